@@ -28,6 +28,6 @@ func declaredProgress(row any) sagadef.Progress {
 	}
 	return sagadef.Progress{
 		Open: !p.ended(), Completed: p.Phase == Completed, Started: p.Started, Reached: reached, Undoable: undoable,
-		SentPivot: p.Pivot >= pivotSent, PassedPivot: p.Pivot == pivotPassed,
+		SentPivot: p.Pivot >= pivotSent, PassedPivot: p.Pivot == pivotPassed, HasEventID: p.Causation != "",
 	}
 }

@@ -31,12 +31,13 @@ type Definition struct {
 	ProgressOf func(row any) Progress
 }
 
-// Progress is the part of a stored saga that refers to its definition.
+// Progress is the part of a stored saga that plans and restores need.
 type Progress struct {
 	Open, Completed bool     // neither is set for a compensated saga
 	Started         int64    // Unix milliseconds
 	Reached         []string // the IDs of the current step and the finished ones
 	Undoable        []string // the IDs of the steps that were sent while they had an Undo, and are not undone
+	HasEventID      bool     // otherwise the command IDs are derived from the offset of the start
 	SentPivot       bool
 	PassedPivot     bool
 }

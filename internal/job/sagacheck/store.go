@@ -24,6 +24,8 @@ type store struct {
 	// The sagas that started last show which steps the deployed release sends. An ended saga no longer says which were undoable, so that
 	// comes from an earlier row, unless compaction has removed it.
 	lastCompleted, lastAtPivot sagadef.Progress
+
+	last *sagadef.Progress // of the saga that started last, in any phase
 }
 
 // A blockedSaga is an open saga that cannot follow the definition.
@@ -48,9 +50,13 @@ func (s *store) add(rowKey, value []byte) error {
 		return nil
 	}
 	key, p, err := s.reader.Read(rowKey, value)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	if s.last == nil || p.Started >= s.last.Started {
+		s.last = &p
+	}
+	switch {
 	case p.Open:
 		if conflicts := s.node.Saga.Conflicts(p); len(conflicts) > 0 {
 			s.blocked[string(rowKey)] = blockedSaga{string(key), conflicts}
@@ -117,7 +123,14 @@ func (s *store) reasonsToStop() (list []string) {
 	return list
 }
 
-// warnings describes the moved steps of which the open sagas do not say whether they had an Undo.
+// followsRepartition reports whether records reach n through a repartition topic, whose offsets a restore changes.
+func followsRepartition(n *graph.Node) bool {
+	return n.Kind == graph.RepartitionSource ||
+		slices.ContainsFunc(n.Parents, func(up *graph.Node) bool { return up != n.LookupTable && followsRepartition(up) })
+}
+
+// warnings describes the moved steps of which the open sagas do not say whether they had an Undo, and starts that a restore would repeat
+// under other command IDs.
 func (s *store) warnings() (list []string) {
 	counts := map[string]int{}
 	for _, steps := range s.unverified {
@@ -129,6 +142,10 @@ func (s *store) warnings() (list []string) {
 		list = append(list, fmt.Sprintf("saga %s: step %s is now the pivot or follows it, and open sagas that may still compensate have sent "+
 			"it (%d). If it had an Undo and an earlier version of Weir sent it, they will not undo it; in that case, wait until they have ended",
 			s.node.Declared(), step, counts[step]))
+	}
+	if s.last != nil && !s.last.HasEventID && followsRepartition(s.node) {
+		list = append(list, fmt.Sprintf("saga %s: its starts have no event ID and pass a repartition topic, so a start that a restore reads "+
+			"again gets new command IDs, and participants run its steps twice; give each start an event ID", s.node.Declared()))
 	}
 	return list
 }

@@ -74,7 +74,9 @@ func TestOperatorSelectsTenantOfSharedKey(t *testing.T) {
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	require.NoError(t, err)
-	var shown struct{ Sagas []struct{ Tenant, Data string } }
+	var shown struct {
+		Sagas []struct{ Tenant, Data string }
+	}
 	require.NoError(t, json.Unmarshal(body, &shown), "%s", body)
 	require.Len(t, shown.Sagas, 4)
 	for _, saga := range shown.Sagas {

@@ -31,7 +31,8 @@ func (r *restore) noteSagaReplies() {
 		case r.storedName(r.plan.ChangelogTopic(n)) == "":
 		case !saved.Source || !r.isSavedTopic(topic):
 			r.report.note("Saga %s repeats its decisions since the savepoint only if topic %s holds all later records of the saved reply "+
-				"topic. Otherwise, a saga that was canceled or timed out since then continues.", name, topic)
+				"topic. Otherwise, a saga that was canceled or timed out since then continues. If a start has no event ID and is read "+
+				"again at another offset, its steps run twice.", name, topic)
 		case r.isFork():
 			r.report.note("Saga %s shares reply topic %s with application %s. While both run, each acts on the timeouts and call results "+
 				"of the other, so stop the original or give the fork its own reply topic.", name, topic, r.manifest.App)

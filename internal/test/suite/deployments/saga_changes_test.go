@@ -6,13 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/storage/inventory"
-	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
 // plan returns the output of streamrun plan, with the savepoint from if that is not empty.
@@ -126,9 +124,7 @@ func TestPlanCountsSagasOfAllTenantsOfAKey(t *testing.T) {
 	simulateAgency(t, func(t *testing.T, a *agency) {
 		a.start(travel)
 		for _, tenant := range []string{"acme", "globex", "initech"} {
-			start := replyRecord("ann", []byte("1"))
-			start.Topic, start.Headers = tripTopic, event.Meta{ID: "booked", Tenant: tenant}.Headers()
-			kafkatest.Produce(t, a.addrs, start)
+			a.book(tenant, "ann")
 		}
 		a.serve("flight")
 		require.Contains(t, a.plan(travelWith(mail, hotel, pay, ticket), ""), "step flight, which 3 open sagas")

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/event/saga"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/deploy"
@@ -46,10 +47,12 @@ var mail, flight, hotel, ticket = plainStep("mail"), undoableStep("flight"), und
 var pay = step{Name: "pay", Do: mail.Do, Timeout: stepTimeout, Pivot: true}
 
 func travelWith(steps ...step) release {
-	return func(top *stream.Topology) {
-		saga.Saga[int64]{Name: "booking", Replies: replyTopic, Steps: steps}.Run(top, top.Stream(topic(tripTopic))).
-			Map(func(s saga.Status[int64]) string { return string(s.Phase) }).To(stream.NewTopic(phaseTopic, serde.String, serde.String))
-	}
+	return func(top *stream.Topology) { runBooking(top, top.Stream(topic(tripTopic)), steps...) }
+}
+
+func runBooking(top *stream.Topology, trips stream.Stream[string, int64], steps ...step) {
+	saga.Saga[int64]{Name: "booking", Replies: replyTopic, Steps: steps}.Run(top, trips).
+		Map(func(s saga.Status[int64]) string { return string(s.Phase) }).To(stream.NewTopic(phaseTopic, serde.String, serde.String))
 }
 
 var travel = travelWith(mail, flight, hotel, pay, ticket)
@@ -94,15 +97,25 @@ func replyRecord(key string, value []byte) *kgo.Record {
 	return &kgo.Record{Topic: replyTopic, Key: []byte(key), Value: value, Partition: flow.Murmur2.Place([]byte(key), partitions)}
 }
 
+// book starts trips with an event ID.
+func (a *agency) book(tenant string, keys ...string) {
+	for _, key := range keys {
+		start := replyRecord(key, []byte("1"))
+		start.Topic, start.Headers = tripTopic, event.Meta{ID: "booked-" + key, Tenant: tenant}.Headers()
+		kafkatest.Produce(a.t, a.addrs, start)
+	}
+}
+
 func (a *agency) cancel(key string) {
 	kafkatest.Produce(a.t, a.addrs, replyRecord(key, []byte(`{"action":"cancel"}`)))
 }
 
-// commandsOf returns the distinct commands that a trip has received, in order.
+// commandsOf returns the steps of a trip's commands, in order, and once for each command ID.
 func (a *agency) commandsOf(key string) (steps []string) {
+	seen := map[string]bool{}
 	for _, r := range a.read(commandTopic) {
-		if command, step := a.stepOf(r); command.Key == key && !slices.Contains(steps, step) {
-			steps = append(steps, step)
+		if command, step := a.stepOf(r); command.Key == key && !seen[command.ID] {
+			seen[command.ID], steps = true, append(steps, step)
 		}
 	}
 	return steps
@@ -123,12 +136,12 @@ func (a *agency) restore(r release, o restore.Options) error {
 
 // cancelAcross takes a savepoint of a trip that waits for its flight. It then books the flight, cancels the trip and undoes it. A second
 // trip does the same, but starts after the savepoint.
-func (a *agency) cancelAcross(savepoint func()) {
-	a.start(travel)
-	a.send(tripTopic, 0, "ann=1")
+func (a *agency) cancelAcross(r release, savepoint func()) {
+	a.start(r)
+	a.book("", "ann")
 	a.serve("flight")
 	savepoint()
-	a.send(tripTopic, 0, "bob=1", "cat=1")
+	a.book("", "bob", "cat")
 	a.serve("hotel")
 	a.cancel("ann")
 	a.cancel("bob")
@@ -142,13 +155,14 @@ func (a *agency) requireStillCanceled() {
 	for _, key := range []string{"ann", "bob"} {
 		require.Equal(a.t, []string{"mail", "flight", "hotel", "hotel:undo", "flight:undo"}, a.commandsOf(key), key)
 	}
+	require.Equal(a.t, []string{"mail", "flight", "hotel", "pay", "ticket"}, a.commandsOf("cat"))
 	a.hasRows(phaseTopic, "ann=compensated", "bob=compensated", "cat=completed")
 }
 
 func TestRestoreReadsSagaRepliesAgain(t *testing.T) {
 	simulateAgency(t, func(t *testing.T, a *agency) {
 		var saved string
-		a.cancelAcross(func() { saved = a.savepoint(travel) })
+		a.cancelAcross(travel, func() { saved = a.savepoint(travel) })
 		require.ErrorContains(t, a.restore(travel, restore.Options{Savepoint: saved}), "add --replay-outputs")
 		require.NoError(t, a.restore(travel, restore.Options{Savepoint: saved, ReplayOutputs: true}))
 		a.start(travel)
@@ -157,10 +171,29 @@ func TestRestoreReadsSagaRepliesAgain(t *testing.T) {
 	})
 }
 
+// The replies to a trip that started after the savepoint are read before its start has passed the repartition topic.
+func TestRestoreReadsSagaRepliesAgainDownstreamOfRepartition(t *testing.T) {
+	repartitioned := func(top *stream.Topology) {
+		runBooking(top, top.Stream(topic(tripTopic)).Repartition("trips"), mail, flight, hotel, pay, ticket)
+	}
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		var saved string
+		a.cancelAcross(repartitioned, func() { saved = a.savepoint(repartitioned) })
+		require.NoError(t, a.restore(repartitioned, restore.Options{Savepoint: saved, ReplayOutputs: true}))
+		a.start(repartitioned)
+		a.requireStillCanceled()
+
+		require.NotContains(t, a.plan(repartitioned, ""), "Warnings")
+		a.send(tripTopic, 0, "dan=1")
+		a.settle()
+		require.Contains(t, a.plan(repartitioned, ""), "its starts have no event ID and pass a repartition topic")
+	})
+}
+
 func TestRollbackReadsSagaRepliesAgain(t *testing.T) {
 	simulateAgency(t, func(t *testing.T, a *agency) {
 		var id string
-		a.cancelAcross(func() { id = a.deploy(travel.and(paymentCounts)) })
+		a.cancelAcross(travel, func() { id = a.deploy(travel.and(paymentCounts)) })
 		a.deployWith(travel, deploy.Options{Rollback: id, ReplayOutputs: true})
 		a.requireStillCanceled()
 	})
@@ -169,7 +202,7 @@ func TestRollbackReadsSagaRepliesAgain(t *testing.T) {
 func TestRestoreRefusesDeletedSagaReplies(t *testing.T) {
 	simulateAgency(t, func(t *testing.T, a *agency) {
 		var saved string
-		a.cancelAcross(func() { saved = a.savepoint(travel) })
+		a.cancelAcross(travel, func() { saved = a.savepoint(travel) })
 		a.deleteRecords(replyTopic)
 		require.ErrorContains(t, a.restore(travel, restore.Options{Savepoint: saved, ReplayOutputs: true}),
 			"a saga that was canceled or timed out since the savepoint will continue; to accept that, add --accept-gap")
@@ -195,7 +228,7 @@ func TestRestoreKeepsRepliesToStoppedSagasWithoutFlags(t *testing.T) {
 func TestForkReadsSharedSagaRepliesAgain(t *testing.T) {
 	simulateAgency(t, func(t *testing.T, a *agency) {
 		var saved string
-		a.cancelAcross(func() { saved = a.savepoint(travel) })
+		a.cancelAcross(travel, func() { saved = a.savepoint(travel) })
 		a.stop()
 		a.id, a.dir = "fork", t.TempDir()
 		require.NoError(t, a.restore(travel, restore.Options{Savepoint: saved, ReplayOutputs: true}))
