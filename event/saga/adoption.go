@@ -82,7 +82,7 @@ func (t *transition) handleConflicts() {
 		t.compensate(fmt.Sprintf("a reply shows that step %s was undone", t.plan.label(t.Conflicts[0])), t.Attempt > 0)
 		return
 	}
-	t.stick(t.describeConflict())
+	t.stickAll(t.describeConflict())
 }
 
 func (t *transition) describeConflict() string {

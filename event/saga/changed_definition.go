@@ -12,7 +12,7 @@ import (
 // the saga becomes stuck: a renamed step might otherwise run twice, and a removed one would not be undone.
 func (t *transition) matchPlan() bool {
 	if unknown := t.unknownSteps(); len(unknown) > 0 {
-		t.stick(fmt.Sprintf("step %s is not in the saga's definition; restore it and retry, or skip it", unknown[0]))
+		t.stickAll(fmt.Sprintf("step %s is not in the saga's definition; restore it and retry, or skip it", unknown[0]))
 		return false
 	}
 	t.updatePivot()

@@ -8,7 +8,7 @@ import "slices"
 //
 //   - There are branches only in the phase Running. No later step starts until all are finished.
 //   - If a step is stuck, the focus is on a stuck one, so the saga as a whole is stuck and has no timer. The other steps still accept
-//     replies, and their deadlines apply again afterwards.
+//     replies, and an operator's request gives them new attempts.
 //   - Otherwise the saga's timer is set to the earliest deadline.
 //
 // A transition sends at most one command. The coordinator therefore follows it with one for each branch that is not yet launched.
@@ -58,7 +58,30 @@ func (t *transition) focus(matches func(branch) bool) bool {
 	return i >= 0
 }
 
-func (t *transition) focusOn(step string) { t.focus(func(b branch) bool { return b.Step == step }) }
+// focusOn turns to the step that a message concerns.
+func (t *transition) focusOn(step string) {
+	if current := t.Step; t.focus(func(b branch) bool { return b.Step == step }) {
+		t.unfocused = current
+	}
+}
+
+// stickAll makes the saga stuck for a reason that concerns all its steps. Only the step that had the focus is marked. Others would
+// keep that reason after an operator has dealt with it, and a second skip would then count them as done.
+func (t *transition) stickAll(reason string) {
+	t.focusOn(t.unfocused)
+	t.unfocused = ""
+	t.stick(reason)
+}
+
+// restartBranches gives the branches of a stuck saga new attempts, because their deadlines may have passed and their replies been ignored.
+func (t *transition) restartBranches() {
+	t.Branches = slices.Clone(t.Branches)
+	for i := range t.Branches {
+		if b := &t.Branches[i]; !b.Stuck && b.isLaunched() {
+			b.Backoff, b.Spent, b.Wake = true, b.Attempt, t.now
+		}
+	}
+}
 
 func (t *transition) focusOnEarliest() {
 	for t.focus(func(b branch) bool { return b.Wake < t.Wake }) {

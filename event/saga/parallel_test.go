@@ -113,7 +113,28 @@ func TestStuckBranchHoldsBackTimersButNotReplies(t *testing.T) {
 	broken = false
 	s.request("a", "retry")
 	s.Sleep(time.Second)
-	require.Equal(t, "step cars timed out", s.status("a").Reason)
+	s.reply(s.command("hotels"), nil)
+	s.reply(s.command("cars"), nil)
+	require.Equal(t, "charge", s.status("a").Step)
+}
+
+func TestSkipOfRemovedStepSkipsNoBranch(t *testing.T) {
+	trip := newTrip(1)
+	trip.Steps = append(newCheckout().Steps[:1], trip.Steps...)
+	s := newShop(t, topologyOf(trip))
+	s.start("a", "e1")
+	s.reply(s.command("reserves"), nil)
+	flight, hotel, car := s.branches()
+	s.Restore(topologyOf(newTrip(1)))
+	for _, c := range []saga.Command{flight, hotel, car} {
+		s.reply(c, errDeclined)
+	}
+	s.request("a", "skip")
+	s.request("a", "skip")
+	s.Sleep(time.Second)
+	s.branches()
+	require.Empty(t, s.commands("charges"))
+	require.False(t, s.status("a").Stuck)
 }
 
 func TestOmittedBranchIsNotAwaited(t *testing.T) {

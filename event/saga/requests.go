@@ -64,8 +64,10 @@ func (t *transition) unstick(action string) error {
 	switch matches := t.matchPlan(); {
 	case t.Phase != phase: // a conflict has started the compensation
 	case action == actionSkip && (matches || !t.changed): // otherwise the operator has not seen the new reason
+		t.restartBranches()
 		t.skip()
 	case matches:
+		t.restartBranches()
 		t.retry()
 	default:
 		return errors.New(t.Error)

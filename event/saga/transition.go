@@ -43,6 +43,8 @@ type transition struct {
 	plan *plan
 	user userFunctions
 	now  int64 // wall clock, ms
+
+	unfocused string // the step that had the focus before focusOn
 }
 
 // effects is what the caller of a transition must do.
