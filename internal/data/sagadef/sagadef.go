@@ -35,7 +35,7 @@ type Definition struct {
 type Progress struct {
 	Open, Completed bool     // neither is set for a compensated saga
 	Started         int64    // Unix milliseconds
-	Reached         []string // the IDs of the current step and the finished ones
+	Reached         []string // the IDs of the open steps and the finished ones
 	Undoable        []string // the IDs of the steps that were sent while they had an Undo, and are not undone
 	HasEventID      bool     // otherwise the command IDs are derived from the offset of the start
 	SentPivot       bool

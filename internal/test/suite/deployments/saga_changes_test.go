@@ -120,6 +120,19 @@ func TestUndoneStepNoLongerBlocksItsRemoval(t *testing.T) {
 	})
 }
 
+func TestRemovalOfOpenParallelStepIsRefused(t *testing.T) {
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		news := plainStep("news")
+		news.Parallel = true
+		a.start(travelWith(mail, news, pay))
+		a.book("", "ann")
+		a.serve("mail", "news")
+		out := a.plan(travelWith(pay), "")
+		require.Contains(t, out, "no longer has step mail")
+		require.Contains(t, out, "no longer has step news")
+	})
+}
+
 func TestPlanCountsSagasOfAllTenantsOfAKey(t *testing.T) {
 	simulateAgency(t, func(t *testing.T, a *agency) {
 		a.start(travel)
