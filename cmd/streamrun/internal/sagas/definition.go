@@ -45,6 +45,7 @@ type State struct {
 	Stuck       bool     `json:"stuck"`
 	Cancelable  bool     `json:"cancelable"`
 	Done        []string `json:"done"`
+	Branches    []Branch `json:"branches,omitempty"`
 	Error       string   `json:"error,omitempty"`
 	Cause       string   `json:"cause,omitempty"`
 	Started     string   `json:"started"`
@@ -52,6 +53,15 @@ type State struct {
 	Tenant      string   `json:"tenant,omitempty"`
 	Correlation string   `json:"correlation,omitempty"`
 	Causation   string   `json:"causation,omitempty"`
+}
+
+// A Branch is an open step that runs in parallel with State.Step. Requests apply to State.Step, which is a stuck step if there is one.
+type Branch struct {
+	Step    string `json:"step"`
+	Attempt int    `json:"attempt"`
+	Backoff bool   `json:"backoff"`
+	Stuck   bool   `json:"stuck"`
+	Error   string `json:"error,omitempty"`
 }
 
 // The phases of package saga.

@@ -178,7 +178,8 @@ func (s shownSaga) print(out io.Writer) error {
 	}
 	for _, line := range [][2]string{
 		{"Saga", s.Saga}, {"Key", s.printedKey()}, {"ID", s.ID}, {"Phase", s.printedPhase()}, {doneLabel, strings.Join(s.Done, ", ")},
-		{"Step", s.printedStep()}, {"Command", s.Command}, {"Error", s.Error}, {"Cause", s.Cause}, {"Started", s.Started},
+		{"Step", s.printedStep()}, {"Command", s.Command}, {"Error", s.Error}, {"In parallel", s.printedBranches()},
+		{"Cause", s.Cause}, {"Started", s.Started},
 		{"Updated", s.Updated}, {"Tenant", s.Tenant}, {"Correlation", s.Correlation}, {"Start event", s.Causation},
 		{"Data", cmp.Or(s.DataError, string(s.Data))},
 	} {
@@ -187,6 +188,18 @@ func (s shownSaga) print(out io.Writer) error {
 		}
 	}
 	return w.Flush()
+}
+
+func (s State) printedBranches() string {
+	var list []string
+	for _, b := range s.Branches {
+		text := State{Phase: running, Step: b.Step, Attempt: b.Attempt, Backoff: b.Backoff}.printedStep()
+		if b.Stuck {
+			text += ", stuck: " + b.Error
+		}
+		list = append(list, text)
+	}
+	return strings.Join(list, "; ")
 }
 
 // printedStep describes the current command, or returns "" for an ended saga.
