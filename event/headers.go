@@ -96,9 +96,16 @@ func (m Meta) appendHeaders(h stream.Headers, names int) stream.Headers {
 	if !m.Time.IsZero() {
 		values[fieldTime] = m.Time.UTC().Format(time.RFC3339Nano)
 	}
+	// One buffer holds all values, which saves an allocation per header.
+	n, size := 0, 0
+	for _, value := range values {
+		n, size = n+min(len(value), 1), size+len(value)
+	}
+	h = slices.Grow(h, n)
+	buf := make([]byte, size)
 	for field, value := range values {
-		if value != "" {
-			h = append(h, stream.Header{Key: headerNames[field][names], Value: []byte(value)})
+		if n := copy(buf, value); n > 0 {
+			h, buf = append(h, stream.Header{Key: headerNames[field][names], Value: buf[:n:n]}), buf[n:]
 		}
 	}
 	return h

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/event/saga"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -35,6 +36,59 @@ func TestEarlyCancelPreventsPivotThatIsFirstStep(t *testing.T) {
 	s.start("a", "e1")
 	require.Empty(t, s.commands("charges"))
 	require.Equal(t, saga.Compensated, s.status("a").Phase)
+}
+
+func TestFirstStepThatIsPivotWaitsForItsPlaceInReplyTopic(t *testing.T) {
+	checkout := newCheckout()
+	checkout.Steps = checkout.Steps[1:]
+	s := newShop(t, topologyOf(checkout))
+	s.start("a", "e1")
+	charge := s.command("charges")
+	ready := s.ReceivedBytes(replies.Name)
+	require.Len(t, ready, 1)
+	require.Equal(t, `{"id":"`+charge.ID+`","attempt":0,"outcome":"ready"}`, string(ready[0].Value))
+	require.Equal(t, []saga.Status[Order]{{Data: pen, Phase: saga.Running, Step: "charge", Attempt: 1}}, s.Values(statuses))
+
+	// After a restore, a cancel request that followed that record is rejected again. So is one that followed only a reply.
+	for _, first := range [][]byte{ready[0].Value, charge.Reply(nil, errDown)} {
+		s = newShop(t, topologyOf(checkout))
+		s.Send(replies, "a", first, noon)
+		s.request("a", "cancel")
+		s.start("a", "e1")
+		require.Equal(t, saga.Running, s.status("a").Phase)
+	}
+}
+
+// After a restore, a saga's timer is late. The timestamps still show that its key was used again after Retain.
+func TestKeyIsReusableByTimestampsOfRecords(t *testing.T) {
+	checkout := newCheckout()
+	checkout.Retain = time.Hour
+	s := newShop(t, topologyOf(checkout))
+	start := func(eventID string, at time.Time) int {
+		s.SendRecord(orders, stream.Record[string, Order]{Key: "a", Value: pen, Time: at, Headers: event.Meta{ID: eventID}.Headers()})
+		return len(s.commands("reserves"))
+	}
+	began := noon.Add(-24 * time.Hour)
+	s.SendRecord(orders, stream.Record[string, Order]{Key: "a", Value: pen, Time: began, Headers: event.Meta{ID: "e1"}.Headers()})
+	reserve := s.command("reserves")
+	require.Zero(t, start("e2", noon), "the saga is open")
+	s.Send(replies, "a", reserve.Reply(nil, errDeclined), began.Add(time.Hour))
+	require.Zero(t, start("e2", began.Add(119*time.Minute)))
+	require.Zero(t, start("e1", noon), "a repeated start")
+	require.Equal(t, 1, start("e2", began.Add(2*time.Hour)))
+}
+
+func TestFinalStatusIsTheLast(t *testing.T) {
+	s := newShop(t, topologyOf(newCheckout()))
+	s.start("a", "e1")
+	reserve := s.command("reserves")
+	s.reply(reserve, errDeclined)
+	require.Len(t, s.Values(statuses), 2)
+	s.reply(reserve, nil)
+	require.Equal(t, 1, s.rows(".stuck-sagas"))
+	s.request("a", "skip")
+	require.Zero(t, s.rows(".stuck-sagas"))
+	require.Empty(t, s.Values(statuses))
 }
 
 func TestEarlyCancelExpiresAndIsCounted(t *testing.T) {
@@ -117,4 +171,18 @@ func TestCallsMayReturnDataUpToTheLimit(t *testing.T) {
 		require.Len(t, s.status("a").Data.Receipt, size)
 		require.Empty(t, s.drops())
 	}
+}
+
+func TestLargeHeadersOfReplyDoNotStopNextCall(t *testing.T) {
+	checkout := newCheckout()
+	checkout.Steps = checkout.Steps[:2]
+	checkout.Steps[1] = saga.Step[Order]{Name: "call", Do: saga.Call(func(_ context.Context, _ saga.Command, o Order) (Order, error) {
+		return o, nil
+	})}
+	s := newShop(t, topologyOf(checkout), streamtest.MaxMessageBytes(1_000_000))
+	s.Send(orders, "a", Order{Receipt: strings.Repeat("x", 200<<10)}, noon)
+	s.SendRecord(replies, stream.Record[string, []byte]{
+		Key: "a", Value: s.command("reserves").Reply(nil, nil), Time: noon, Headers: stream.Headers{}.With("baggage", make([]byte, 900_000)),
+	})
+	require.Equal(t, saga.Completed, s.status("a").Phase)
 }

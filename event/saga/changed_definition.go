@@ -55,7 +55,7 @@ func (t *transition) updatePivot() {
 		t.Pivot = pivotPassed
 	case len(t.Branches) > 0 && (t.Step == pivot || slices.Contains(t.branchSteps(), pivot)):
 		t.Pivot = pivotPassed // a release has made a branch the pivot, so the refusal of another one must not compensate
-	case t.Step == pivot && t.Attempt > 0:
+	case t.Step == pivot && t.Attempt > 0 && !t.step().awaits: // an Await has no effect until it is finished
 		t.Pivot = max(t.Pivot, pivotSent)
 	}
 }

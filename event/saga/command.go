@@ -2,6 +2,7 @@ package saga
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -18,6 +19,10 @@ const (
 	startedHeader   = "saga-started"
 	undoesHeader    = "saga-undoes"
 	retriableHeader = "saga-retriable"
+
+	// These are part of the envelope. CommandOf does not need the rest of it.
+	tenantHeader      = "tenant"
+	correlationHeader = "correlation-id"
 )
 
 // Command identifies a request from a saga to a participant. It travels in record headers.
@@ -46,9 +51,8 @@ func CommandOf(h stream.Headers) (Command, error) {
 	c := Command{
 		Key: string(h.Get(keyHeader)), ID: string(h.Get(idHeader)), Undoes: string(h.Get(undoesHeader)),
 		ReplyTo: string(h.Get(replyToHeader)), Retriable: string(h.Get(retriableHeader)) == "true",
+		Tenant: string(h.Get(tenantHeader)), Correlation: string(h.Get(correlationHeader)),
 	}
-	meta, _ := event.Read(h) // the envelope is optional
-	c.Tenant, c.Correlation = meta.Tenant, meta.Correlation
 	attempt, err := strconv.Atoi(string(h.Get(attemptHeader)))
 	switch {
 	case c.ID == "":
@@ -80,6 +84,7 @@ func (c Command) Headers() stream.Headers {
 
 // appendHeaders appends the headers that are not part of the envelope.
 func (c Command) appendHeaders(h stream.Headers) stream.Headers {
+	h = slices.Grow(h, 7)
 	// One buffer holds all values, which saves an allocation per header.
 	buf := make([]byte, 0, len(c.ID)+len(c.Key)+len(c.ReplyTo)+len(c.Undoes)+32)
 	add := func(key string, extended []byte) {

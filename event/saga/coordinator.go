@@ -3,6 +3,7 @@ package saga
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -69,7 +70,7 @@ func (c *coordinator[S]) Process(ctx *stream.Context[Status[S]], r stream.Record
 	case r.Value.IsStart:
 		return c.onStart(ctx, &r)
 	default:
-		c.onMessage(ctx, r.Key, r.Value.Message)
+		c.onMessage(ctx, r.Key, r.Value.Message, r.Time)
 	}
 	return nil
 }
@@ -78,7 +79,13 @@ func (c *coordinator[S]) Process(ctx *stream.Context[Status[S]], r stream.Record
 func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Record[string, input[S]]) error {
 	meta, _ := event.Read(r.Headers) // the envelope is optional
 	id := deriveID(c.name, r.Key, meta.Source, meta.Tenant, meta.ID)
+	now, tr := ctx.Now(), traceOf(r.Headers)
 	saga, exists := c.store.byTenant(meta.Tenant)
+	if exists && id != saga.ID && saga.expiredAt(r.Time.UnixMilli(), now.UnixMilli(), c.retain) {
+		c.begin(saga, now).expired = true
+		c.finish(ctx, r.Key, tr)
+		saga, exists = c.store.byTenant(meta.Tenant)
+	}
 	switch {
 	case exists && (meta.ID == "" || id == saga.ID):
 		ctx.Drop(stream.DropDuplicate, nil)
@@ -91,14 +98,14 @@ func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Recor
 	if err := checkStart(callhooks.Of(ctx), c.replies, r.Key, meta); err != nil {
 		return err
 	}
-	now, tr := ctx.Now(), traceOf(r.Headers)
 	if meta.ID == "" {
 		id = deriveID(c.name, r.Key, position(r.Origin, r.Time, now))
 		if saga.secondary && c.store.has(id) { // one input has started the sagas of several tenants
 			id = deriveID(id, meta.Tenant)
 		}
 	}
-	saga.progress = progress{ID: id, Tenant: meta.Tenant, Correlation: meta.Correlation, Causation: meta.ID}
+	saga.progress = progress{ID: id, Tenant: meta.Tenant, Correlation: meta.Correlation, Causation: meta.ID, Unordered: true}
+	saga.Latest = r.Time.UnixMilli()
 	t := c.begin(saga, now)
 	if err := c.setData(r.Value.Data); err != nil {
 		return stream.Permanent(fmt.Errorf("cannot start a saga: %w", err))
@@ -129,7 +136,7 @@ func checkStart(call callhooks.Call, replies, key string, meta event.Meta) error
 	if err == nil && ofKey != ofTask {
 		return stream.Permanent(fmt.Errorf("cannot start a saga: the start is in partition %d, but Murmur2 places the replies "+
 			"for key %.120q in partition %d of topic %s"+remedy.List(
-			"put a Repartition before Saga.Run",
+			"put a Repartition before Saga.Run, and give each start an event ID",
 			"produce the starts with the Murmur2 partitioner",
 		), ofTask, key, ofKey, replies))
 	}
@@ -144,13 +151,13 @@ func position(o stream.Origin, at, now time.Time) string {
 	return fmt.Sprintf("%s/%d/%d@%d", o.Topic, o.Partition, o.Offset, at.UnixMilli())
 }
 
-func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, value []byte) {
+func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, value []byte, at time.Time) {
 	m, err := decodeMessage(value)
 	if err != nil {
 		c.discard(ctx, stream.DropUndecodable, err)
 		return
 	}
-	if m.ID == "" && m.Tenant == "" {
+	if m.written = at.UnixMilli(); m.ID == "" && m.Tenant == "" {
 		meta, _ := event.Read(ctx.Headers())
 		m.Tenant = meta.Tenant
 	}
@@ -186,7 +193,7 @@ var errNoSaga = errors.New("no such saga has this key in this partition: it has 
 
 // keep stores a message whose saga may still start. One that is not expected to arrive first is also reported.
 func (c *coordinator[S]) keep(ctx *stream.Context[Status[S]], m *message, value []byte) {
-	err := c.early.keep(value, m.Tenant, ctx.Now().Add(min(keepEarly, time.Duration(c.retain)*time.Millisecond)))
+	err := c.early.keep(earlyMessage{slices.Clone(value), m.Tenant, m.written}, ctx.Now().Add(min(keepEarly, time.Duration(c.retain)*time.Millisecond)))
 	switch {
 	case m.mayBeEarly() && err != nil:
 		c.discard(ctx, stream.DropUnmatched, fmt.Errorf("cannot %s: %w", m.verb(), err))
@@ -252,7 +259,7 @@ func (c *coordinator[S]) applyEffects(ctx *stream.Context[Status[S]], key string
 	}
 	ctx.SetHeaders(tr.appendHeaders(nil))
 	if t.timeout {
-		ctx.EmitTo(timeoutsTag, (&message{ID: t.commandID(), Attempt: t.Attempt, Outcome: outcomeTimeout}).encode())
+		ctx.EmitTo(timeoutsTag, t.ownMessage().encode())
 	}
 	t.mergeBranches()
 	c.store.save(&c.loaded, t, tr)
@@ -262,13 +269,18 @@ func (c *coordinator[S]) applyEffects(ctx *stream.Context[Status[S]], key string
 	if t.Stuck {
 		c.warn(ctx, "saga is stuck; see streamrun saga show", "saga_id", t.ID, "reason", t.Error)
 	}
+	if c.loaded.ended() || t.isHeld() { // the final status is the last, since the data is gone
+		return
+	}
+	status := Status[S]{Data: data, Phase: t.Phase, Step: c.label(t.Step), Reason: t.reason(), Attempt: t.Attempt, Stuck: t.Stuck}
 	if t.ended() {
+		status.Reason, status.Stuck = t.Cause, false
 		c.deleteData()
 	}
 	envelope := t.envelope(t.statusID(), c.name)
 	envelope.Version = t.Version
 	ctx.SetHeaders(tr.appendHeaders(envelope.Headers()))
-	ctx.Emit(Status[S]{Data: data, Phase: t.Phase, Step: c.label(t.Step), Reason: t.reason(), Attempt: t.Attempt, Stuck: t.Stuck})
+	ctx.Emit(status)
 }
 
 func (c *coordinator[S]) sendCommand(ctx *stream.Context[Status[S]], key string, data S, tr trace) {
@@ -287,7 +299,7 @@ func (c *coordinator[S]) sendCommand(ctx *stream.Context[Status[S]], key string,
 	}
 	// The input is often the result of the previous Call. Together, the two copies of the data could exceed the size of a record.
 	ctx.EmitTo(c.callsTag, data)
-	callhooks.Of(ctx).OmitInputValue()
+	callhooks.Of(ctx).ShrinkInput()
 }
 
 func (p *progress) envelope(id, eventType string) event.Meta {

@@ -45,7 +45,7 @@
 // the traceparent and tracestate of the start or reply that led to it. If a start has no event ID, command IDs are derived from its
 // offset.
 //
-// Unknown fields of a reply are ignored. Weir itself writes the outcomes "timeout" and "panic", the field "state", which holds the
+// Unknown fields of a reply are ignored. Weir itself writes the outcomes "timeout", "panic" and "ready", the field "state", which holds the
 // data that a Call returned, and the events of an [Await], with the field "signal". An operator's request has the "action" "retry",
 // "skip" or "cancel". With the optional "id" (of the command or the saga) and "attempt", it is rejected if the saga has moved on.
 // Without an ID, the field or header "tenant" selects among the sagas of a key.

@@ -29,6 +29,7 @@ type earlyMessages struct {
 type earlyMessage struct {
 	Value  []byte `msgpack:"v" json:"value"`
 	Tenant string `msgpack:"t,omitempty" json:"tenant,omitempty"` // of a request, which may have it in a header
+	Time   int64  `msgpack:"w" json:"time"`
 }
 
 // An earlyBuffer keeps messages until their saga starts.
@@ -38,14 +39,14 @@ type earlyBuffer struct {
 }
 
 // keep stores a message until a time, or returns why it cannot.
-func (b *earlyBuffer) keep(value []byte, tenant string, until time.Time) error {
+func (b *earlyBuffer) keep(early earlyMessage, until time.Time) error {
 	e, exists := b.row.Get()
-	size := len(value) + len(tenant)
+	size := len(early.Value) + len(early.Tenant)
 	for _, m := range e.Messages {
 		size += len(m.Value) + len(m.Tenant)
 	}
 	if e.Full = e.Full || len(e.Messages) == maxEarlyMessages || size > maxEarlyBytes; !e.Full {
-		e.Messages = append(e.Messages, earlyMessage{slices.Clone(value), tenant})
+		e.Messages = append(e.Messages, early)
 	}
 	if b.row.Set(e); !e.Full || !exists {
 		b.timer.Set(until)
@@ -64,7 +65,7 @@ func (b *earlyBuffer) take(id, tenant string) (taken []*message) {
 		m, err := decodeMessage(kept.Value)
 		matches := err == nil && (sagaOf(m.ID) == id || m.ID == "" && (kept.Tenant == tenant || kept.Tenant == "" || tenant == ""))
 		if matches {
-			taken = append(taken, m)
+			m.written, taken = kept.Time, append(taken, m)
 		}
 		return matches
 	})

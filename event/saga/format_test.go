@@ -31,10 +31,10 @@ func TestStoredRowFormat(t *testing.T) {
 			Pivot: pivotPassed, Error: "E", Cause: "C", Version: 9, Started: 1.8e12, Updated: 1.8e12 + 1,
 			Tenant: "t", Correlation: "r", Causation: "c",
 		},
-		"\x8b" + id + "\xa1p\xa7running\xa1o\x91\xa1a\xa1U\x91\xa1b\xa1S\x91\xa1c\xa1A\xc3\xa1X\x91\xa1d\xa1q\x01" +
-			started + updated + "\xa1w\x05": {
+		"\x8d" + id + "\xa1p\xa7running\xa1o\x91\xa1a\xa1U\x91\xa1b\xa1S\x91\xa1c\xa1A\xc3\xa1X\x91\xa1d\xa1O\xc3\xa1q\x01" +
+			started + updated + "\xa1l\x04\xa1w\x05": {
 			ID: simulatedID, Phase: Running, Omitted: []string{"a"}, Undoable: []string{"b"}, Settled: []string{"c"}, AllSettled: true,
-			Conflicts: []string{"d"}, Version: 1, Started: 1.8e12, Updated: 1.8e12 + 1, Due: 5,
+			Conflicts: []string{"d"}, Unordered: true, Version: 1, Started: 1.8e12, Updated: 1.8e12 + 1, Latest: 4, Due: 5,
 		},
 		"\x88" + id + "\xa1p\xa7running\xa1B\x91\x88\xa1s\xa1b\xa1a\x02\xa1n\x01\xa1b\xc3\xa1k\xc3\xa1x\xc3\xa1e\xa1E\xa1W\x07" +
 			"\xa1W\x06\xa1G\x91\xa1c\xa1q\x01" + started + updated: {
@@ -50,7 +50,8 @@ func TestStoredRowFormat(t *testing.T) {
 		require.Equal(t, row, decoded)
 	}
 	require.Equal(t, "saga data stuck-sagas due", fmt.Sprint(progressVariable, " ", dataVariable, " ", stuckVariable, " ", timerVariable))
-	require.Equal(t, strings.Fields("tenant-sagas tenant-data tenant-stuck tenant-ids tenant-deadlines tenant-due early early-due signals"), []string{
+	const more = "tenant-sagas tenant-data tenant-stuck tenant-ids tenant-deadlines tenant-due early early-due signals"
+	require.Equal(t, strings.Fields(more), []string{
 		tenantProgressVariable, tenantDataVariable, tenantStuckVariable, tenantIDVariable, tenantDeadlineVariable, tenantTimerVariable,
 		earlyVariable, earlyTimerVariable, signalsVariable,
 	})

@@ -1,6 +1,8 @@
 package saga_test
 
 import (
+	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -297,11 +299,33 @@ func (h *history) recover(tenant string, s saga.Status[Order]) {
 	h.request(request, tenant)
 }
 
+// findStuckAfterEnd adds the sagas that have become stuck after their final status, as streamrun saga list would show them.
+func (h *history) findStuckAfterEnd() {
+	for tenant, s := range h.statuses {
+		if s.Phase == saga.Completed || s.Phase == saga.Compensated {
+			h.statuses[tenant] = saga.Status[Order]{Phase: s.Phase}
+		}
+	}
+	for _, row := range h.driver.Store[string, any]("trip.stuck-sagas") {
+		var stuck struct {
+			Phase         saga.Phase
+			Tenant, Error string
+		}
+		text, err := json.Marshal(row)
+		require.NoError(h.t, errors.Join(err, json.Unmarshal(text, &stuck)))
+		if s := h.statuses[stuck.Tenant]; !s.Stuck {
+			h.check(s.Phase == stuck.Phase && s.Step == "", "a stuck saga that is open has a status that says so")
+			h.statuses[stuck.Tenant] = saga.Status[Order]{Phase: s.Phase, Reason: stuck.Error, Stuck: true}
+		}
+	}
+}
+
 // settle ends all faults, and lets an operator recover the stuck sagas.
 func (h *history) settle() {
 	h.faulty = false
 	for n := 0; ; n++ {
 		h.drain()
+		h.findStuckAfterEnd()
 		i := slices.IndexFunc(tenants, func(tenant string) bool {
 			s := h.statuses[tenant]
 			return s.Stuck || s.Phase == saga.Running || s.Phase == saga.Compensating

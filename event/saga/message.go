@@ -20,6 +20,7 @@ const (
 	outcomeFailed  = "failed"  // the outcome is unknown
 	outcomeTimeout = "timeout" // written by the saga's timer
 	outcomePanic   = "panic"   // the function of a Call panicked, or its result cannot be stored
+	outcomeReady   = "ready"   // written by a saga that holds its pivot
 )
 
 // The actions of an operator.
@@ -49,6 +50,8 @@ type message struct {
 	Action string `json:"action"`
 	Reason string `json:"reason"`
 	Tenant string `json:"tenant"` // selects one of the key's sagas if there is no ID
+
+	written int64 // the record's timestamp
 }
 
 // verb says what a request or signal would do.
@@ -135,6 +138,7 @@ func (m *message) validate() error {
 		return fmt.Errorf(`"id" is missing; copy it from the command's %s header`, idHeader)
 	}
 	switch m.Outcome {
+	case outcomeReady:
 	case outcomeDone:
 		if len(m.Binary) > 0 && len(m.Data) > 0 && m.Data.Kind() != 'n' {
 			return errors.New(`it has both "data" and "data_base64"`)

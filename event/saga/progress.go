@@ -48,6 +48,9 @@ type progress struct {
 	// Signals lists the Await steps whose event has arrived and is stored.
 	Signals []string `msgpack:"G,omitempty" json:"signals,omitempty"`
 
+	// Unordered is set until the saga has received a record that was written after its start. See holdPivot.
+	Unordered bool `msgpack:"O,omitempty" json:"-"`
+
 	// Pivot only grows, so that a changed definition cannot make the saga compensate after its point of no return.
 	Pivot pivotState `msgpack:"v,omitempty" json:"pivot,omitempty"`
 
@@ -57,6 +60,7 @@ type progress struct {
 	Version int64 `msgpack:"q" json:"version"` // the number of transitions
 	Started int64 `msgpack:"t" json:"started"`
 	Updated int64 `msgpack:"u" json:"updated"`
+	Latest  int64 `msgpack:"l,omitempty" json:"-"` // the latest timestamp of a record that changed the saga
 	Due     int64 `msgpack:"w,omitempty" json:"-"` // the saga's deadline, unless it has a timer of its own
 
 	// From the envelope of the start.
@@ -78,6 +82,12 @@ const undoSuffix = ":undo"
 
 func (p *progress) ended() bool   { return p.Phase == Completed || p.Phase == Compensated }
 func (p *progress) undoing() bool { return p.Phase == Compensating }
+
+// expiredAt reports whether Retain had passed when a record was written. After a restore or downtime, the saga's timer is late, and
+// a key that has been used again would otherwise seem to be in use.
+func (p *progress) expiredAt(written, now, retain int64) bool {
+	return p.ended() && !p.Stuck && min(written, now) >= cmp.Or(p.Latest, p.Updated)+retain
+}
 
 // retriable reports whether the current command is retried after a refusal.
 func (p *progress) retriable() bool { return p.undoing() || p.Pivot == pivotPassed }

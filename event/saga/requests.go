@@ -45,8 +45,8 @@ func (t *transition) cancel(reason string) error {
 
 func canceled(reason string) string { return "canceled: " + cmp.Or(reason, "no reason given") }
 
-// startCanceled begins a saga whose cancel request arrived first. It sends no Do, even if the first step is the pivot. It does send
-// the first step's Undo, because after a restore, the abandoned history may have seen the start first and have sent that Do.
+// startCanceled begins a saga whose cancel request arrived first. It sends no Do. It does send the first step's Undo, because
+// after a restore, the abandoned history may have seen the start first and have sent that Do.
 func (t *transition) startCanceled(reason string) {
 	if t.start(); t.ended() {
 		return
@@ -54,7 +54,7 @@ func (t *transition) startCanceled(reason string) {
 	if !t.step().hasUndo {
 		t.Attempt = 0
 	}
-	t.send, t.Pivot = false, beforePivot
+	t.send, t.timeout = false, false
 	t.compensate(canceled(reason), t.Attempt > 0)
 }
 

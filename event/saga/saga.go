@@ -119,8 +119,7 @@ func Call[S any](f func(context.Context, Command, S) (S, error)) Action[S] {
 // Phase is the stage of a saga's life.
 type Phase string
 
-// The phases of a saga. Completed and Compensated are final. A saga in a final phase is stuck only if a reply contradicts its
-// outcome after a restore.
+// The phases of a saga. Completed and Compensated are final.
 const (
 	Running      Phase = "running"
 	Compensating Phase = "compensating"

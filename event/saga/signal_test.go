@@ -79,6 +79,24 @@ func TestRefusedOrMissingSignalCompensates(t *testing.T) {
 	require.Equal(t, map[string]int64{"checkout duplicate": 1}, s.drops())
 }
 
+func TestAwaitIsPivotOnlyOnceItsSignalHasArrived(t *testing.T) {
+	top, checkout := stream.New("shop"), newCheckout()
+	checkout.Steps[1] = saga.Step[Order]{Name: "review", Do: saga.Await(top.Stream(reviews), withReview), Timeout: time.Hour, Pivot: true}
+	checkout.Run(top, top.Stream(orders)).To(statuses)
+	s := newShop(t, top)
+	for _, key := range []string{"accepted", "canceled", "ignored"} {
+		s.start(key, "e1")
+		s.reply(s.command("reserves"), nil)
+	}
+	s.Send(reviews, "accepted", Review{"risk", true}, noon)
+	s.request("accepted", "cancel")
+	require.True(t, s.command("shipments").Retriable)
+	s.request("canceled", "cancel")
+	s.reply(s.command("releases"), nil)
+	s.Sleep(time.Hour + time.Second)
+	require.Equal(t, "ignored", s.command("releases").Key)
+}
+
 func TestSagaThatIsStuckBehindPivotAcceptsAnotherSignal(t *testing.T) {
 	s := newShop(t, reviewed(2, withReview))
 	s.start("a", "e1")

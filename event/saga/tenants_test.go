@@ -130,5 +130,6 @@ func TestRequestSelectsItsTenant(t *testing.T) {
 		Key: "a", Value: []byte(`{"action":"cancel"}`), Time: noon, Headers: event.Meta{Tenant: "globex"}.Headers(),
 	})
 	s.startFor("initech", "e1")
-	require.Equal(t, map[string]saga.Phase{"acme": saga.Running, "globex": saga.Compensating, "initech": saga.Compensating}, s.phasesByTenant())
+	require.Equal(t, map[string]saga.Phase{"acme": saga.Running, "globex": saga.Compensating, "initech": saga.Compensating},
+		s.phasesByTenant())
 }

@@ -51,7 +51,7 @@ type transition struct {
 type effects struct {
 	changed bool  // store the progress and emit a status
 	send    bool  // send the prepared command
-	timeout bool  // write a timeout for the current attempt to the reply topic
+	timeout bool  // write a timeout for the current attempt to the reply topic, or the record that a held pivot waits for
 	expired bool  // delete the saga
 	wake    int64 // if not 0, set the timer to this time
 
@@ -104,6 +104,9 @@ func (t *transition) receive(m *message) {
 		t.ignored, t.why = unknown, fmt.Errorf("command %.120q does not belong to saga %s, which has this key", m.ID, t.ID)
 	case t.ended() || m.ID != t.commandID():
 		t.adopt(m)
+	case t.isHeld():
+		t.releasePivot(m)
+	case m.Outcome == outcomeReady:
 	case t.Attempt == 0 || m.Outcome != outcomeDone && m.Attempt > t.Attempt && !t.isReplayed(m):
 		t.ignored, t.why = unknown, fmt.Errorf("attempt %d of command %s has not been sent", m.Attempt, m.ID)
 	case !t.matchPlan():
@@ -118,6 +121,9 @@ func (t *transition) receive(m *message) {
 	if !t.changed && t.ignored == notIgnored {
 		t.ignored = stale
 	}
+	if t.changed {
+		t.Latest = max(t.Latest, m.written)
+	}
 }
 
 // isReplayed reports whether m answers the attempt that the backoff timer has yet to send. That happens when the reply topic
@@ -127,6 +133,7 @@ func (t *transition) isReplayed(m *message) bool { return t.Backoff && m.Attempt
 func (t *transition) step() *stepPlan { return &t.plan.steps[t.plan.index(t.Step)] }
 
 func (t *transition) succeed(m *message) {
+	t.Unordered = false
 	t.finishUnless(t.user.apply(t.plan.index(t.Step), t.undoing(), m))
 }
 
@@ -276,6 +283,10 @@ func (t *transition) enter(step string) {
 // sendCommand sends the next attempt of the current command, or omits a step that has just been reached and is not wanted.
 func (t *transition) sendCommand() {
 	step, wanted := t.plan.index(t.Step), true
+	if t.Unordered && t.Phase == Running && t.Attempt == 0 && step == t.plan.pivot {
+		t.holdPivot()
+		return
+	}
 	var err error
 	if t.Phase == Running && t.Attempt == 0 {
 		wanted, err = t.user.wants(step)
@@ -323,7 +334,7 @@ func (t *transition) stick(reason string) {
 
 func (t *transition) end(phase Phase) {
 	t.enter("")
-	t.Phase, t.Omitted, t.Undoable, t.wake = phase, nil, nil, t.now+t.plan.retain
+	t.Phase, t.Omitted, t.Undoable, t.Unordered, t.wake = phase, nil, nil, false, t.now+t.plan.retain
 	if len(t.Conflicts) > 0 {
 		t.stick(t.describeConflict())
 	}

@@ -8,9 +8,9 @@ type Call interface {
 	// Placement returns the partition of topic to which Murmur2 assigns key, and the partition that the task reads.
 	Placement(topic, key string) (ofKey, ofTask int32, err error)
 
-	// OmitInputValue hides the value of the input record from the operators that receive the latest side output. MapDurable would
-	// store that value for dead letters, in one row with the output.
-	OmitInputValue()
+	// ShrinkInput hides the value of the input record, and its headers if they exceed 64 KiB, from the operators that receive the latest
+	// side output. MapDurable would store them for dead letters, in one row with the output.
+	ShrinkInput()
 }
 
 // Key is the context key under which a stream.Context returns its Call.

@@ -59,14 +59,16 @@ func (c *Call) SendSideOutput(send func(*flow.Context)) {
 	c.sent = append(c.sent, stagedOutput{time: c.Time, headers: c.Headers, side: send})
 }
 
-// OmitInputValue implements callhooks.Call.
-func (c *Call) OmitInputValue() {
+// ShrinkInput implements callhooks.Call.
+func (c *Call) ShrinkInput() {
 	last := &c.sent[len(c.sent)-1]
 	send := last.side
 	last.side = func(fc *flow.Context) {
 		if input := fc.Source; input != nil {
-			withoutValue := *input
-			withoutValue.Value, fc.Source = nil, &withoutValue
+			shrunk := *input
+			if shrunk.Value, fc.Source = nil, &shrunk; flow.RecordSize(nil, nil, input.Headers) > 64<<10 {
+				shrunk.Headers = nil
+			}
 			defer func() { fc.Source = input }()
 		}
 		send(fc)
