@@ -66,6 +66,7 @@ func (t *transition) canUndo() bool {
 	if t.plan.index(t.Step) < t.plan.pivot || !slices.Contains(t.Undoable, t.Step) {
 		return true
 	}
-	t.stick(fmt.Sprintf("step %s has no Undo, because it is no longer before the pivot; undo it by hand, then skip", t.plan.label(t.Step)))
+	t.stick(fmt.Sprintf("step %s has run and may need an Undo, but this definition does not have it before the pivot; "+
+		"undo it by hand, then skip", t.plan.label(t.Step)))
 	return false
 }

@@ -17,17 +17,20 @@ import (
 // maxEnvelopeBytes limits what is copied from a start into every row and command.
 const maxEnvelopeBytes = 16 << 10
 
+// timeoutsTag is the side output to the reply topic.
 var timeoutsTag = stream.NewTag[[]byte]("timeouts")
 
-// An input is a start or a record of the reply topic.
+// An input is a start, a record of the reply topic, or a signal on its way to that topic.
 type input[S any] struct {
 	Data    S
 	Message []byte
 	IsStart bool
+	Forward bool
 }
 
-func startInput[S any](data S) input[S]       { return input[S]{Data: data, IsStart: true} }
-func replyInput[S any](value []byte) input[S] { return input[S]{Message: value} }
+func startInput[S any](data S) input[S]        { return input[S]{Data: data, IsStart: true} }
+func replyInput[S any](value []byte) input[S]  { return input[S]{Message: value} }
+func signalInput[S any](value []byte) input[S] { return input[S]{Message: value, Forward: true} }
 
 // A coordinator runs the sagas of one task: it loads a saga, computes a transition, and applies the effects.
 type coordinator[S any] struct {
@@ -67,6 +70,9 @@ func (c *coordinator[S]) Process(ctx *stream.Context[Status[S]], r stream.Record
 		c.discard(ctx, stream.DropUndecodable, errors.New("malformed saga reply: the record has no value"))
 	case r.Deleted: // a tombstone neither starts nor ends a saga
 		ctx.Drop(stream.DropUnmatched, nil)
+	case r.Value.Forward:
+		ctx.SetTime(ctx.Now())
+		ctx.EmitTo(timeoutsTag, r.Value.Message)
 	case r.Value.IsStart:
 		return c.onStart(ctx, &r)
 	default:
@@ -193,7 +199,8 @@ var errNoSaga = errors.New("no such saga has this key in this partition: it has 
 
 // keep stores a message whose saga may still start. One that is not expected to arrive first is also reported.
 func (c *coordinator[S]) keep(ctx *stream.Context[Status[S]], m *message, value []byte) {
-	err := c.early.keep(earlyMessage{slices.Clone(value), m.Tenant, m.written}, ctx.Now().Add(min(keepEarly, time.Duration(c.retain)*time.Millisecond)))
+	until := ctx.Now().Add(min(keepEarly, time.Duration(c.retain)*time.Millisecond))
+	err := c.early.keep(earlyMessage{slices.Clone(value), m.Tenant, m.written}, until)
 	switch {
 	case m.mayBeEarly() && err != nil:
 		c.discard(ctx, stream.DropUnmatched, fmt.Errorf("cannot %s: %w", m.verb(), err))

@@ -47,8 +47,8 @@
 //
 // Unknown fields of a reply are ignored. Weir itself writes the outcomes "timeout", "panic" and "ready", the field "state", which holds the
 // data that a Call returned, and the events of an [Await], with the field "signal". An operator's request has the "action" "retry",
-// "skip" or "cancel". With the optional "id" (of the command or the saga) and "attempt", it is rejected if the saga has moved on.
-// Without an ID, the field or header "tenant" selects among the sagas of a key.
+// "skip" or "cancel". With the optional "id" (of the command or the saga) and "attempt", it is rejected if the saga has moved on;
+// a cancel request ignores the attempt. Without an ID, the field or header "tenant" selects among the sagas of a key.
 //
 // # State and sizes
 //

@@ -114,6 +114,7 @@ func (h *history) do(a action) (sent []saga.Command) {
 	switch headers := (event.Meta{Tenant: a.tenant}).Headers(); {
 	case a.deploy != nil:
 		h.release = *a.deploy
+		h.retired[approval] = h.retired[approval] || !h.release.has(approval) // see release.topology
 		for _, s := range h.release.steps {
 			h.retired[s.id] = h.retired[s.id] || s.retired
 		}

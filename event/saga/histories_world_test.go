@@ -126,7 +126,7 @@ func (r release) topology(participant func(saga.Command) error) *stream.Topology
 	trip.Steps = []saga.Step[Order]{{Name: "send", Do: send, If: never}, {Name: "call", Do: call, If: never}}
 	await := saga.Await(top.Stream(approvals), approve)
 	if !r.has(approval) {
-		trip.Steps = slices.Insert(trip.Steps, 0, saga.Step[Order]{Name: "await", Do: await, Timeout: time.Minute, If: never})
+		trip.Steps = slices.Insert(trip.Steps, 0, saga.Step[Order]{Name: approval, Do: await, Timeout: time.Minute, If: never})
 	}
 	passed, mayJoin := false, false
 	for _, s := range r.steps {

@@ -137,6 +137,22 @@ func TestSkipOfRemovedStepSkipsNoBranch(t *testing.T) {
 	require.False(t, s.status("a").Stuck)
 }
 
+func TestLateReplyToBranchWithoutUndoIsNoConflict(t *testing.T) {
+	trip := newTrip(1)
+	trip.Steps[2].Undo = saga.Action[Order]{}
+	s := newShop(t, topologyOf(trip))
+	s.start("a", "e1")
+	flight, _, car := s.branches()
+	s.reply(flight, errDeclined)
+	trip.Steps[2].Parallel = false
+	trip.Steps[2], trip.Steps[3] = trip.Steps[3], trip.Steps[2]
+	s.Restore(topologyOf(trip))
+	s.reply(car, nil)
+	s.reply(s.command("hotels"), nil)
+	require.Equal(t, saga.Compensated, s.status("a").Phase)
+	require.Zero(t, s.rows(".stuck-sagas"))
+}
+
 func TestOmittedBranchIsNotAwaited(t *testing.T) {
 	for omitted := range 3 {
 		trip := newTrip(1)

@@ -8,12 +8,13 @@ import (
 )
 
 // request handles an operator's request. Its optional ID and attempt keep a repeated request from acting on a later state.
+// A cancel request ignores the attempt: that also advances with the backoff timer, which does not fire while a restore reads replies.
 func (t *transition) request(m *message) {
 	var err error
 	switch {
 	case t.ended() && (!t.Stuck || m.Action == actionCancel):
 		err = fmt.Errorf("the saga is %s", t.Phase)
-	case m.ID != "" && m.ID != t.ID && m.ID != t.commandID(), m.Attempt != 0 && m.Attempt != t.Attempt:
+	case m.ID != "" && m.ID != t.ID && m.ID != t.commandID(), m.Action != actionCancel && m.Attempt != 0 && m.Attempt != t.Attempt:
 		err = errors.New("the saga has changed since the request was made")
 	case m.Action == actionCancel:
 		err = t.cancel(m.Reason)
@@ -54,7 +55,7 @@ func (t *transition) startCanceled(reason string) {
 	if !t.step().hasUndo {
 		t.Attempt = 0
 	}
-	t.send, t.timeout = false, false
+	t.send, t.timeout, t.Branches = false, false, nil
 	t.compensate(canceled(reason), t.Attempt > 0)
 }
 

@@ -27,7 +27,9 @@ func (s Saga[S]) Run(top *stream.Topology, starts stream.Stream[string, S]) stre
 	d.dataSerde = onceSerde[S](top)
 	// The source can only reject a record's timestamp, which must not stop the app either.
 	replies := top.Stream(topic, stream.Watermarks(watermark.Bounded(0).Idle(repliesIdle)), stream.OnError(stream.Skip()))
-	out := starts.Map(startInput).Merge(replies.Map(replyInput[S])).Process(s.Name, d.newCoordinator)
+	first := starts.Map(startInput)
+	others := append([]stream.Stream[string, input[S]]{replies.Map(replyInput[S])}, d.signals(top)...)
+	out := first.Merge(others...).Process(s.Name, d.newCoordinator)
 	d.declare(top, s.Name, s.Replies)
 	out.Side(timeoutsTag).To(topic)
 	hasCalls := false
@@ -35,11 +37,8 @@ func (s Saga[S]) Run(top *stream.Topology, starts stream.Stream[string, S]) stre
 		for direction := range d.actions[i] {
 			a := &d.actions[i][direction]
 			hasCalls = hasCalls || a.kind == callAction
-			switch a.kind {
-			case sendAction:
+			if a.kind == sendAction {
 				a.emit = a.route(out, a.eventType)
-			case awaitAction:
-				a.apply = a.connect(top, d.steps[i].name, topic)
 			}
 		}
 	}

@@ -19,7 +19,8 @@ type Saga[S any] struct {
 	Steps []Step[S]
 
 	// Retain is how long the key of an ended saga is remembered, so that a repeated start is ignored. The default is 30 days.
-	// A record of the reply topic that arrives before its start is kept for a day, or for Retain if that is shorter.
+	// A record of the reply topic that arrives before its start is kept for a day after the key's last such record, or for Retain
+	// if that is shorter.
 	Retain time.Duration
 
 	// Calls limits the [Call] functions that each task runs concurrently. The default is 64.
@@ -69,8 +70,8 @@ type Action[S any] struct {
 
 	call func(context.Context, Command, S) (S, error)
 
-	// connect writes the events of an Await to the reply topic, and returns the function that applies an encoded event.
-	connect func(top *stream.Topology, step string, replies stream.Topic[string, []byte]) applyFunc[S]
+	// connect returns the events of an Await as messages, and the function that applies an encoded event.
+	connect func(top *stream.Topology, step string) (stream.Stream[string, []byte], applyFunc[S])
 }
 
 type actionKind uint8

@@ -16,14 +16,14 @@ import (
 // or a panic, the saga becomes stuck.
 //
 // An event that arrives before its step is kept until the saga ends. One that arrives before the saga's start is kept for a day, or
-// for [Saga.Retain] if that is shorter. Events pass through the reply topic, so that a restore finds them in the same order relative
-// to timeouts. They are encoded with the topology's serde for E, in at most 512 KiB; others follow the error policy of events.
+// for [Saga.Retain] if that is shorter. Events are encoded with the topology's serde for E, in at most 512 KiB; larger ones follow the
+// error policy of events. They pass through the repartition topic "SAGA-STEP-signals", whose watermark also bounds that of the statuses.
 func Await[S, E any](events stream.Stream[string, E], apply func(S, E) (S, error)) Action[S] {
 	a := Action[S]{kind: awaitAction}
 	if apply == nil {
 		return a
 	}
-	a.connect = func(top *stream.Topology, step string, replies stream.Topic[string, []byte]) applyFunc[S] {
+	a.connect = func(top *stream.Topology, step string) (stream.Stream[string, []byte], applyFunc[S]) {
 		eventSerde := onceSerde[E](top)
 		encode := func(e E) (encoded []byte, err error) {
 			s, err := eventSerde()
@@ -32,8 +32,7 @@ func Await[S, E any](events stream.Stream[string, E], apply func(S, E) (S, error
 			}
 			return encodeSignal(step, encoded, err)
 		}
-		events.TryMap(encode).FilterRecord(hasValue).SetHeaders(signalHeaders).To(replies)
-		return func(data S, encoded []byte) (S, error) {
+		return events.TryMap(encode), func(data S, encoded []byte) (S, error) {
 			s, err := eventSerde()
 			var e E
 			if err == nil {
@@ -46,6 +45,25 @@ func Await[S, E any](events stream.Stream[string, E], apply func(S, E) (S, error
 		}
 	}
 	return a
+}
+
+// signals returns the inputs that the Await steps add to the coordinator.
+//
+// The coordinator itself forwards each signal to the reply topic, where a restore finds it in the same order relative to the step's
+// timeout. Its timers wait for its inputs to catch up, so after downtime no timeout overtakes a signal that was written in time.
+func (d *definition[S]) signals(top *stream.Topology) (inputs []stream.Stream[string, input[S]]) {
+	for i, step := range d.steps {
+		if a := d.action(i, false); step.awaits {
+			var messages stream.Stream[string, []byte]
+			messages, a.apply = a.connect(top, step.name)
+			inputs = append(inputs, repartitionSignals(messages, d.name+"-"+step.name+"-signals").Map(signalInput[S]))
+		}
+	}
+	return inputs
+}
+
+func repartitionSignals(messages stream.Stream[string, []byte], name string) stream.Stream[string, []byte] {
+	return messages.FilterRecord(hasValue).SetHeaders(signalHeaders).Repartition(name)
 }
 
 // encodeSignal returns the message for an event, given the results of its serde.

@@ -245,7 +245,7 @@ func (t *transition) compensate(cause string, undoCurrent bool) {
 	if t.Done = with(t.Done, adopted...); undoCurrent {
 		t.Done = append(t.Done, t.Step)
 	}
-	t.Settled, t.AllSettled, t.Conflicts = with(with(t.Settled, t.Done...), t.Conflicts...), true, nil
+	t.Settled, t.AllSettled, t.Conflicts = with(t.Settled, slices.Concat(t.Done, t.Conflicts, t.branchSteps())...), true, nil
 	t.Phase, t.Cause, t.Branches = Compensating, shorten(cause), nil // the branches that were sent are in Undoable
 	t.undoNext()
 }

@@ -154,6 +154,18 @@ func TestRepeatedRequestDoesNotActOnLaterState(t *testing.T) {
 	}
 }
 
+// While a restore reads the reply topic, the saga is still backing off from the attempt before the one that was canceled.
+func TestCancelDoesNotDependOnBackoffTimer(t *testing.T) {
+	for attempt, backoff := range map[int]bool{1: true, 2: false} {
+		for _, seen := range []int{1, 2} {
+			saga := progress{ID: simulatedID, Phase: Running, Step: "a", Attempt: attempt, Backoff: backoff}
+			tr := &transition{progress: saga, plan: planOf("a b!"), user: &faultyFunctions{}}
+			tr.receive(&message{Action: actionCancel, ID: saga.commandID(), Attempt: seen})
+			require.Equal(t, Compensating, tr.Phase)
+		}
+	}
+}
+
 func TestCallMayQueueBeforeItTimesOut(t *testing.T) {
 	p := planOf("a")
 	p.steps[0].undoCalls = true
