@@ -33,8 +33,8 @@ type Projection[E any] struct {
 	// their Kafka partitions. Set it if one aggregate's rows depend on another's, as with a unique index on a name that one aggregate
 	// releases and another takes. Partitions then wait for each other, and a new projection first applies all past events.
 	//
-	// An event keeps its place if its transaction commits within 10 s of appending it, and if neither it nor an earlier event of its
-	// aggregate is rejected or cannot be decoded. Otherwise it is applied later.
+	// An event follows all that its command could see, if their transactions committed within 10 s of appending them, and if their
+	// aggregates are not held back. Events of concurrent transactions can be applied in another order than by a rebuild.
 	Ordered bool
 }
 
