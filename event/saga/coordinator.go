@@ -2,20 +2,13 @@ package saga
 
 import (
 	"errors"
-	"fmt"
-	"slices"
-	"strconv"
 	"time"
 
 	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/internal/data/callhooks"
-	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
-
-// maxEnvelopeBytes limits what is copied from a start into every row and command.
-const maxEnvelopeBytes = 16 << 10
 
 // timeoutsTag is the side output to the reply topic.
 var timeoutsTag = stream.NewTag[[]byte]("timeouts")
@@ -81,144 +74,6 @@ func (c *coordinator[S]) Process(ctx *stream.Context[Status[S]], r stream.Record
 	return nil
 }
 
-// onStart returns an error for a start that is misplaced or too large, which thus follows the error policy like any invalid input.
-func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Record[string, input[S]]) error {
-	meta, _ := event.Read(r.Headers) // the envelope is optional
-	id := deriveID(c.name, r.Key, meta.Source, meta.Tenant, meta.ID)
-	now, tr := ctx.Now(), traceOf(r.Headers)
-	saga, exists := c.store.byTenant(meta.Tenant)
-	if exists && id != saga.ID && saga.expiredAt(r.Time.UnixMilli(), now.UnixMilli(), c.retain) {
-		c.begin(saga, now).expired = true
-		c.finish(ctx, r.Key, tr)
-		saga, exists = c.store.byTenant(meta.Tenant)
-	}
-	switch {
-	case exists && (meta.ID == "" || id == saga.ID):
-		ctx.Drop(stream.DropDuplicate, nil)
-		return nil
-	case exists:
-		c.discard(ctx, stream.DropDuplicate, fmt.Errorf("event %.120q cannot start a saga, because its key is in use by saga %s, "+
-			"which is %s; use a new key, or lower Retain", meta.ID, saga.ID, saga.Phase))
-		return nil
-	}
-	if err := checkStart(callhooks.Of(ctx), c.replies, r.Key, meta); err != nil {
-		return err
-	}
-	if meta.ID == "" {
-		id = deriveID(c.name, r.Key, position(r.Origin, r.Time, now))
-		if saga.secondary && c.store.has(id) { // one input has started the sagas of several tenants
-			id = deriveID(id, meta.Tenant)
-		}
-	}
-	saga.progress = progress{ID: id, Tenant: meta.Tenant, Correlation: meta.Correlation, Causation: meta.ID, Unordered: true}
-	saga.Latest = r.Time.UnixMilli()
-	t := c.begin(saga, now)
-	if err := c.setData(r.Value.Data); err != nil {
-		return stream.Permanent(fmt.Errorf("cannot start a saga: %w", err))
-	}
-	early := c.early.take(id, meta.Tenant)
-	if cancel := onlyCanceled(early); cancel != nil {
-		t.startCanceled(cancel.Reason)
-		early = nil
-	} else {
-		t.start()
-	}
-	c.finish(ctx, r.Key, tr)
-	for _, m := range early {
-		saga, _ = c.store.byID(id)
-		c.begin(saga, now).receive(m)
-		c.finish(ctx, r.Key, tr)
-	}
-	return nil
-}
-
-// checkStart returns an error if a start is too large, or in a task that its replies and timeouts would not reach.
-func checkStart(call callhooks.Call, replies, key string, meta event.Meta) error {
-	if n := len(key) + len(meta.ID) + len(meta.Tenant) + len(meta.Correlation); n > maxEnvelopeBytes {
-		return stream.Permanent(fmt.Errorf("cannot start a saga: its key, event ID, tenant and correlation ID have %d bytes, "+
-			"but the limit is %d", n, maxEnvelopeBytes))
-	}
-	ofKey, ofTask, err := call.Placement(replies, key)
-	if err == nil && ofKey != ofTask {
-		return stream.Permanent(fmt.Errorf("cannot start a saga: the start is in partition %d, but Murmur2 places the replies "+
-			"for key %.120q in partition %d of topic %s"+remedy.List(
-			"put a Repartition before Saga.Run, and give each start an event ID",
-			"produce the starts with the Murmur2 partitioner",
-		), ofTask, key, ofKey, replies))
-	}
-	return err
-}
-
-// position identifies a start that has no event ID. The timestamp tells apart equal offsets of a recreated topic.
-func position(o stream.Origin, at, now time.Time) string {
-	if o.Topic == "" { // timer output or a table update
-		return "@" + strconv.FormatInt(now.UnixMilli(), 10)
-	}
-	return fmt.Sprintf("%s/%d/%d@%d", o.Topic, o.Partition, o.Offset, at.UnixMilli())
-}
-
-func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, value []byte, at time.Time) {
-	m, err := decodeMessage(value)
-	if err != nil {
-		c.discard(ctx, stream.DropUndecodable, err)
-		return
-	}
-	if m.written = at.UnixMilli(); m.ID == "" && m.Tenant == "" {
-		meta, _ := event.Read(ctx.Headers())
-		m.Tenant = meta.Tenant
-	}
-	saga, matches := c.store.addressee(m)
-	switch matches {
-	case 0:
-		c.keep(ctx, m, value)
-		return
-	case 2:
-		c.discard(ctx, stream.DropUnmatched, fmt.Errorf(`cannot %s: several tenants have a saga with this key; `+
-			`name one in the header "tenant"`, m.verb()))
-		return
-	}
-	t := c.begin(saga, ctx.Now())
-	t.receive(m)
-	switch t.ignored {
-	case stale:
-		ctx.Drop(stream.DropDuplicate, nil)
-	case unknown:
-		c.discard(ctx, stream.DropUnmatched, t.why)
-	case rejected:
-		c.reject(ctx, t.why)
-	default:
-		if m.Action != "" {
-			ctx.Logger().Info("saga accepted an operator's request", "action", m.Action, "reason", m.Reason, "saga_id", t.ID, "step", saga.Step)
-		}
-	}
-	c.finish(ctx, key, traceOf(ctx.Headers()))
-}
-
-var errNoSaga = errors.New("no such saga has this key in this partition: it has not started, it has expired, " +
-	"or the record is not partitioned by Murmur2")
-
-// keep stores a message whose saga may still start. One that is not expected to arrive first is also reported.
-func (c *coordinator[S]) keep(ctx *stream.Context[Status[S]], m *message, value []byte) {
-	until := ctx.Now().Add(min(keepEarly, time.Duration(c.retain)*time.Millisecond))
-	err := c.early.keep(earlyMessage{slices.Clone(value), m.Tenant, m.written}, until)
-	switch {
-	case m.mayBeEarly() && err != nil:
-		c.discard(ctx, stream.DropUnmatched, fmt.Errorf("cannot %s: %w", m.verb(), err))
-	case m.mayBeEarly():
-	case m.Action != "":
-		c.reject(ctx, fmt.Errorf("cannot %s: %w", m.Action, errNoSaga))
-	default:
-		c.discard(ctx, stream.DropUnmatched, errNoSaga)
-	}
-}
-
-func (c *coordinator[S]) onEarlyTimer(ctx *stream.Context[Status[S]], key string, _ time.Time) error {
-	for _, m := range c.early.expire() {
-		c.reject(ctx, fmt.Errorf("key %.120q: cannot %s: %w", key, m.verb(), errNoSaga))
-	}
-	return nil
-}
-
 func (c *coordinator[S]) onTimer(ctx *stream.Context[Status[S]], key string, at time.Time) error {
 	if p, exists := c.store.primary.Get(); exists {
 		c.begin(row{progress: p}, notBefore(at, ctx.Now())).fire()
@@ -276,7 +131,7 @@ func (c *coordinator[S]) applyEffects(ctx *stream.Context[Status[S]], key string
 	if t.Stuck {
 		c.warn(ctx, "saga is stuck; see streamrun saga show", "saga_id", t.ID, "reason", t.Error)
 	}
-	if c.loaded.ended() || t.isHeld() { // the final status is the last, since the data is gone
+	if c.loaded.ended() || t.isHeld() { // no status follows the final one, since the data is gone
 		return
 	}
 	status := Status[S]{Data: data, Phase: t.Phase, Step: c.label(t.Step), Reason: t.reason(), Attempt: t.Attempt, Stuck: t.Stuck}

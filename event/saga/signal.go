@@ -110,6 +110,6 @@ func (t *transition) consumeSignal() {
 		t.finishUnless(err)
 		return
 	}
-	t.Signals, t.Stuck, t.Acted = without(t.Signals, t.Step), false, false // a retry waits for another event
+	t.Signals, t.Backoff, t.Stuck, t.Acted = without(t.Signals, t.Step), false, false, false // a retry waits for another event
 	t.fail(&message{Outcome: outcomeRefused, Error: shorten(err.Error())})
 }

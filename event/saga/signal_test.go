@@ -2,6 +2,7 @@ package saga_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -34,7 +35,7 @@ func withReview(o Order, r Review) (Order, error) {
 func reviewed(before int, apply func(Order, Review) (Order, error)) *stream.Topology {
 	top, checkout := stream.New("shop"), newCheckout()
 	review := saga.Step[Order]{Name: "review", Do: saga.Await(top.Stream(reviews), apply), Timeout: 48 * time.Hour}
-	checkout.Steps = append(checkout.Steps[:before:before], append([]saga.Step[Order]{review}, checkout.Steps[before:]...)...)
+	checkout.Steps = slices.Insert(checkout.Steps, before, review)
 	checkout.Run(top, top.Stream(orders)).To(statuses)
 	return top
 }
@@ -126,6 +127,20 @@ func TestSignalThatCannotBeAppliedIsKeptForRetry(t *testing.T) {
 	broken = false
 	s.request("a", "retry")
 	require.Equal(t, "pen, accepted by risk", s.status("a").Data.Item)
+}
+
+func TestRefusalOfSignalCountsWhileItsBranchRestarts(t *testing.T) {
+	top, checkout := stream.New("shop"), newCheckout()
+	checkout.Steps[0].Apply = func(o Order, _ []byte) (Order, error) { return o, errDown }
+	review := saga.Step[Order]{Name: "review", Do: saga.Await(top.Stream(reviews), withReview), Timeout: time.Hour, Parallel: true}
+	checkout.Steps = slices.Insert(checkout.Steps, 1, review)
+	checkout.Run(top, top.Stream(orders)).To(statuses)
+	s := newShop(t, top)
+	s.start("a", "e1")
+	s.reply(s.command("reserves"), nil)
+	s.request("a", "retry")
+	s.Send(reviews, "a", Review{By: "risk"}, noon)
+	require.Equal(t, saga.Compensating, s.status("a").Phase)
 }
 
 func TestSignalSelectsItsTenant(t *testing.T) {

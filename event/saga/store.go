@@ -5,20 +5,21 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
 
-// The names of the coordinator's state variables are stored, and streamrun queries them.
+// The names of the coordinator's state variables are stored. Package sagadef has those that streamrun queries.
 const (
-	progressVariable = "saga"
-	dataVariable     = "data"
-	stuckVariable    = "stuck-sagas"
+	progressVariable = sagadef.ProgressVariable
+	dataVariable     = sagadef.DataVariable
+	stuckVariable    = sagadef.StuckVariable
 	timerVariable    = "due"
 
-	tenantProgressVariable = "tenant-sagas"
-	tenantDataVariable     = "tenant-data"
-	tenantStuckVariable    = "tenant-stuck"
+	tenantProgressVariable = sagadef.TenantProgressVariable
+	tenantDataVariable     = sagadef.TenantDataVariable
+	tenantStuckVariable    = sagadef.TenantStuckVariable
 	tenantIDVariable       = "tenant-ids"
 	tenantDeadlineVariable = "tenant-deadlines"
 	tenantTimerVariable    = "tenant-due"

@@ -1,0 +1,74 @@
+package saga
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/event"
+	"github.com/weirstream/weir/stream"
+)
+
+// onMessage handles a record of the reply topic.
+func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, value []byte, at time.Time) {
+	m, err := decodeMessage(value)
+	if err != nil {
+		c.discard(ctx, stream.DropUndecodable, err)
+		return
+	}
+	if m.written = at.UnixMilli(); m.ID == "" && m.Tenant == "" {
+		meta, _ := event.Read(ctx.Headers())
+		m.Tenant = meta.Tenant
+	}
+	saga, matches := c.store.addressee(m)
+	switch matches {
+	case 0:
+		c.keep(ctx, m, value)
+		return
+	case 2:
+		c.discard(ctx, stream.DropUnmatched, fmt.Errorf(`cannot %s: several tenants have a saga with this key; `+
+			`name one in the header "tenant"`, m.verb()))
+		return
+	}
+	t := c.begin(saga, ctx.Now())
+	t.receive(m)
+	switch t.ignored {
+	case stale:
+		ctx.Drop(stream.DropDuplicate, nil)
+	case unknown:
+		c.discard(ctx, stream.DropUnmatched, t.why)
+	case rejected:
+		c.reject(ctx, t.why)
+	default:
+		if m.Action != "" {
+			ctx.Logger().Info("saga accepted an operator's request", "action", m.Action, "reason", m.Reason, "saga_id", t.ID, "step", saga.Step)
+		}
+	}
+	c.finish(ctx, key, traceOf(ctx.Headers()))
+}
+
+var errNoSaga = errors.New("no such saga has this key in this partition: it has not started, it has expired, " +
+	"or the record is not partitioned by Murmur2")
+
+// keep stores a message whose saga may still start. One that is not expected to arrive first is also reported.
+func (c *coordinator[S]) keep(ctx *stream.Context[Status[S]], m *message, value []byte) {
+	until := ctx.Now().Add(min(keepEarly, time.Duration(c.retain)*time.Millisecond))
+	err := c.early.keep(earlyMessage{slices.Clone(value), m.Tenant, m.written}, until)
+	switch {
+	case m.mayBeEarly() && err != nil:
+		c.discard(ctx, stream.DropUnmatched, fmt.Errorf("cannot %s: %w", m.verb(), err))
+	case m.mayBeEarly():
+	case m.Action != "":
+		c.reject(ctx, fmt.Errorf("cannot %s: %w", m.Action, errNoSaga))
+	default:
+		c.discard(ctx, stream.DropUnmatched, errNoSaga)
+	}
+}
+
+func (c *coordinator[S]) onEarlyTimer(ctx *stream.Context[Status[S]], key string, _ time.Time) error {
+	for _, m := range c.early.expire() {
+		c.reject(ctx, fmt.Errorf("key %.120q: cannot %s: %w", key, m.verb(), errNoSaga))
+	}
+	return nil
+}
