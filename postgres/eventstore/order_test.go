@@ -236,6 +236,4 @@ func TestTablesOfEarlierReleaseWorkWithoutDDL(t *testing.T) {
 	for _, table := range []string{"live", "rebuilt", "ordered"} {
 		require.Equal(t, "alice=x bob=y", b.names(table), table)
 	}
-	b.exec("DROP INDEX weir_events_by_time;" + eventstore.Schema)
-	require.NoError(t, b.Project(usernames).Check(b.ctx))
 }

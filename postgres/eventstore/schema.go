@@ -33,10 +33,10 @@ CREATE TABLE IF NOT EXISTS weir_events (` + idColumns + `
 	causation      text NOT NULL,   -- the command's ID
 	recorded_at    timestamptz NOT NULL,
 	PRIMARY KEY (aggregate, tenant, key, version)
-);
-CREATE INDEX IF NOT EXISTS ` + timeIndex + createTrigger
+);` + createTrigger
 
-// timeIndex serves catchUp. Only an Ordered projection requires it, because tables of earlier releases lack it.
+// timeIndex serves catchUp. It is created with a new table, and only an Ordered projection requires it. It is not part of Schema, which a
+// migration may run on a large table, where building it would block commands.
 const timeIndex = "weir_events_by_time ON weir_events (aggregate, recorded_at);"
 
 const createTrigger = `
@@ -95,7 +95,7 @@ func table(name, create string, more columns, key []string, privileges []string)
 }
 
 func eventsTable(privileges ...string) dbaccess.Table {
-	return table("weir_events", createEvents, columns{
+	return table("weir_events", createEvents+"\nCREATE INDEX IF NOT EXISTS "+timeIndex, columns{
 		"id": pgtype.UUIDOID, "type": pgtype.TextOID, "schema_version": pgtype.Int4OID, "payload": pgtype.ByteaOID,
 		"correlation": pgtype.TextOID, "causation": pgtype.TextOID, "recorded_at": pgtype.TimestamptzOID,
 	}, []string{"version"}, privileges)
