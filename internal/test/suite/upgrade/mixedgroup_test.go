@@ -30,7 +30,7 @@ func TestMixedGroup(t *testing.T) {
 	j := job.Jobs["payments"]
 	addrs := newBroker(t, j)
 	start := func(commit string, flags ...string) *streamruntest.Process {
-		p := streamruntest.Launch(t, exec.Command(buildInstance(t, commit), append(flags,
+		p := streamruntest.Launch(t, exec.Command(build(t, commit, "instance"), append(flags,
 			"-brokers", addrs[0], "-state-dir", t.TempDir(), "-workers", "1", "-queries", "127.0.0.1:0")...))
 		p.AwaitOutput(t, &p.Err, `msg="task (runs|started)".* task=0_`) // the sub-topology of the queried store
 		return p
@@ -74,10 +74,10 @@ func checkLatestPayment(address string, account []byte, cents int) error {
 	return fmt.Errorf("%s: account %s has %d cents (%s), want %d", address, account, row.Value.Cents, resp.Status, cents)
 }
 
-// buildInstance builds command instance with the engine of a commit, or of the working tree if commit is empty.
-func buildInstance(t *testing.T, commit string) string {
+// build builds a command with the engine of a commit, or of the working tree if commit is empty. dir is relative to this package.
+func build(t *testing.T, commit, dir string) string {
 	const pkg = "internal/test/suite/upgrade"
-	root, binary := "../../../..", filepath.Join(t.TempDir(), "instance")
+	root, binary := "../../../..", filepath.Join(t.TempDir(), filepath.Base(dir))
 	if commit != "" {
 		archive := binary + ".tar"
 		require.NoError(t, streamruntest.Command("git", "-C", root, "archive", "-o", archive, commit))
@@ -85,6 +85,6 @@ func buildInstance(t *testing.T, commit string) string {
 		require.NoError(t, streamruntest.Command("tar", "-xf", archive, "-C", root, "--exclude", pkg))
 		require.NoError(t, os.CopyFS(filepath.Join(root, pkg), os.DirFS(".")))
 	}
-	require.NoError(t, streamruntest.Command("go", "-C", root, "build", "-ldflags=-s -w", "-o", binary, "./"+pkg+"/instance"))
+	require.NoError(t, streamruntest.Command("go", "-C", root, "build", "-ldflags=-s -w", "-o", binary, "./"+filepath.Join(pkg, dir)))
 	return binary
 }
