@@ -110,6 +110,8 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./internal/test/suite/brokers ./internal/test/suite/queries
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 -p 1 ./event/... ./postgres/eventstore ./postgres/internal/test/...
 	go run ./internal/test/cmd/mistakes -checkout
+	go run ./internal/test/cmd/mistakes -sagas
+	go test -timeout 1h -count=1 ./event/saga -run TestGeneratedHistories -histories $(CHAOS_CASES)
 	WEIR_TESTS=thorough go test -timeout 3h -count=1 -p 1 -parallel 1 ./bridge/...
 
 pauses: ## measure task downtime when instances are stopped, killed or added (ARGS="-state 1g" for large state)

@@ -1,11 +1,13 @@
 // Command mistakes tests the tests. It injects bugs ("mistakes") that lose or corrupt data into the engine, one at a time, and
 // reports whether and how the tests find each.
 //
-//	go run ./internal/test/cmd/mistakes [-generated | -stamps | -matrix | -restore | -checkout] [-only NAME,...] [-seeds N] [-at-once N]
+//	go run ./internal/test/cmd/mistakes [-generated | -stamps | -matrix | -restore | -checkout | -sagas]
+//		[-only NAME,...] [-seeds N] [-at-once N]
 //
 // The patches are in mistakes.txt for the simulator, in generated.txt for the generated topologies, in stamps.txt for their releases,
-// in matrix.txt for the fault matrix, in restore.txt for the restore tests, and in checkout.txt for the chaos test of the order flow.
-// They are applied as a build overlay, so no source file changes. The exit status is 1 if any bug goes undetected.
+// in matrix.txt for the fault matrix, in restore.txt for the restore tests, in checkout.txt for the chaos test of the order flow, and in
+// sagas.txt for the generated trips. They are applied as a build overlay, so no source file changes. The exit status is 1 if any bug goes
+// undetected.
 package main
 
 import (

@@ -52,6 +52,10 @@ var suites = map[string]suite{
 		patches: "checkout.txt", test: always("postgres/internal/test/checkout", ""), tier: "integration",
 		detection: regexp.MustCompile(`(\d+ of \d+ orders are wrong: .*)`),
 	},
+	"sagas": {
+		patches: "sagas.txt", test: always("postgres/internal/test/trips", ""), tier: "integration",
+		detection: regexp.MustCompile(`wrong: (trip-.*)`),
+	},
 }
 
 // restoreTests names the test that each mistake of restore.txt must fail.
