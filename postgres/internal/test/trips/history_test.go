@@ -21,7 +21,7 @@ import (
 
 var (
 	embedded = flag.Bool("embedded", false, "use the embedded broker instead of Kafka")
-	seedFlag = flag.Uint64("seed", 0, "the seed of the releases and trips (default: a random one)")
+	seedFlag = flag.Uint64("seed", 0, "the seed of the releases and trips (default: 1, or a random one in a thorough run)")
 )
 
 // TestEveryTripEndsDoneOrUndone runs generated trips through generated releases and a rollback. With WEIR_TESTS=thorough it books 1,000
@@ -30,9 +30,9 @@ var (
 // It stays within the two limits that the manual states: no completed trip is started again, and no reply is lost. Retain is short
 // only once every command from before the restore has been answered.
 func TestEveryTripEndsDoneOrUndone(t *testing.T) {
-	seed, total, releases := cmp.Or(*seedFlag, rand.Uint64()), 120, 1
+	seed, total, releases := cmp.Or(*seedFlag, 1), 120, 1
 	if kafkatest.Thorough {
-		total, releases = 1000, 6
+		seed, total, releases = cmp.Or(*seedFlag, rand.Uint64()), 1000, 6
 	}
 	t.Log("-seed", seed)
 	w, changes := newWorld(t, seed), rand.New(rand.NewPCG(seed, 4)) // timing affects the draws of a world, but not the releases
