@@ -64,7 +64,7 @@ func main() {
 	flag.DurationVar(&o.paced, "paced", 4*time.Second, "duration of the load at a fixed rate")
 	flag.IntVar(&o.rate, "rate", 100, "sagas per second of the load at a fixed rate")
 	flag.IntVar(&o.weirInFlight, "weir-in-flight", 20_000, "open sagas of Weir under the saturating load")
-	flag.IntVar(&o.dbosInFlight, "dbos-in-flight", 16, "open sagas and database connections of DBOS under the saturating load")
+	flag.IntVar(&o.dbosInFlight, "dbos-in-flight", 4, "open sagas and database connections of DBOS under the saturating load")
 	flag.StringVar(&o.profile, "cpuprofile", "", "write a CPU profile to this `file`")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
