@@ -106,7 +106,11 @@ func (s *storedRecord) context(t *flow.Env, p *pendingRecord, ms int64) flow.Con
 //
 //	flags | 11 varints | idempotency key | headers | [topic | partition | offset | timestamp | key | value | [headers]]
 func (s *storedRecord) encode() []kgo.RecordHeader {
-	b := make([]byte, 1, 256)
+	size := 256 + flow.RecordSize(nil, nil, s.headers)
+	if r := s.source; r != nil {
+		size += len(r.Key) + len(r.Value)
+	}
+	b := make([]byte, 1, size)
 	for _, n := range [...]int64{
 		int64(s.retries.attempts), int64(s.retries.failures), s.retries.due, s.since, s.carried, s.fired,
 		s.window.StartMs(), s.window.EndMs(), int64(s.part), int64(s.via), int64(s.pair),

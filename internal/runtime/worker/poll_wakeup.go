@@ -28,8 +28,18 @@ func (w *waker) wake() {
 func (w *waker) launch(call func()) {
 	go func() {
 		defer w.wake()
+		growStack(0)
 		call()
 	}()
+}
+
+// growStack grows the stack of a new goroutine to 16 KiB. Growing it in the middle of a call would copy and adjust all frames, several
+// times, which costs as much as a short call itself.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [8 << 10]byte
+	return frame[i]
 }
 
 // withTimeout returns a context that is canceled after d or by wake.
