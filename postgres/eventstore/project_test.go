@@ -97,7 +97,7 @@ func TestRejectedEventStopsOnlyItsAggregate(t *testing.T) {
 		},
 		"plain":     func(context.Context, pgx.Tx) error { return errors.New("unlucky") },
 		"truncated": func(context.Context, pgx.Tx) error { return io.ErrUnexpectedEOF },
-		"URL":       func(context.Context, pgx.Tx) error { _, err := url.Parse(":"); return err },
+		"URL":       func(context.Context, pgx.Tx) error { _, err := url.ParseRequestURI(":"); return err },
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBank(t, balancesTable("balances"))
