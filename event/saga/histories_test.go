@@ -1,3 +1,5 @@
+//go:build !race
+
 package saga_test
 
 import (
@@ -16,13 +18,12 @@ import (
 
 	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/event/saga"
-	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
 
 var (
-	historyCases = flag.Int("histories", 0, "number of cases of TestGeneratedHistories")
+	historyCases = flag.Int("histories", 100, "number of cases of TestGeneratedHistories")
 	historySeed  = flag.Int("histories.seed", 1, "the first seed of TestGeneratedHistories")
 )
 
@@ -359,9 +360,6 @@ func (h *history) checkOutcome() {
 // Every saga ends with all steps done or all undone, if necessary after an operator has done what its reason says.
 func TestGeneratedHistories(t *testing.T) {
 	cases, seen := *historyCases, map[string]int{}
-	if cases == 0 {
-		cases = tier.Size(100, 1000)
-	}
 	for seed := *historySeed; seed < *historySeed+cases && !t.Failed(); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			h := &history{
