@@ -107,6 +107,35 @@ func TestEarlyCancelExpiresAndIsCounted(t *testing.T) {
 	}
 }
 
+// A restore reads an expired request again, without the time that had passed before its start.
+func TestEarlyCancelExpiresByTimestampsInEitherOrder(t *testing.T) {
+	for age, want := range map[time.Duration]saga.Phase{24*time.Hour - time.Millisecond: saga.Compensating, 24 * time.Hour: saga.Running} {
+		for _, startsFirst := range []bool{false, true} {
+			s := newShop(t, topologyOf(newCheckout()))
+			if startsFirst {
+				s.start("a", "e1")
+			}
+			s.Send(replies, "a", []byte(`{"action":"cancel"}`), noon.Add(-age))
+			if !startsFirst {
+				s.start("a", "e1")
+			}
+			require.Equal(t, want, s.status("a").Phase)
+			if want == saga.Running {
+				require.Equal(t, map[string]int64{"checkout unmatched": 1}, s.drops())
+				s.request("a", "cancel")
+				require.Equal(t, saga.Compensating, s.status("a").Phase, "the request can be sent again")
+			}
+		}
+	}
+}
+
+func TestStartWithFutureTimestampCanBeCanceled(t *testing.T) {
+	s := newShop(t, topologyOf(newCheckout()))
+	s.Send(orders, "a", pen, noon.AddDate(0, 0, 2))
+	s.request("a", "cancel")
+	require.Equal(t, saga.Compensating, s.status("a").Phase)
+}
+
 // After a restore, the replies of a saga can be read before its start.
 func TestRejectedCancelStaysRejectedIfHistoryOvertakesStart(t *testing.T) {
 	before, after := newShop(t, topologyOf(newCheckout())), newShop(t, topologyOf(newCheckout()))

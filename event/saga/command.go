@@ -18,6 +18,7 @@ const (
 	attemptHeader   = "saga-attempt"
 	startedHeader   = "saga-started"
 	undoesHeader    = "saga-undoes"
+	forgottenHeader = "saga-forgotten"
 	retriableHeader = "saga-retriable"
 
 	// These are part of the envelope. CommandOf does not need the rest of it.
@@ -29,7 +30,7 @@ const (
 //
 // A participant must store the result of each ID with the command's effect, and return that result when the ID arrives
 // again. If an Undo arrives for a command that has not run, the participant must do nothing and report success. After any
-// Undo, it must refuse the command that was undone.
+// Undo, it must refuse the command that was undone. See also Forgotten.
 type Command struct {
 	Key     string    // the saga's key, which must also be the record key of the reply
 	ID      string    // unique among all sagas, and the same in every attempt; at most 102 ASCII characters
@@ -37,6 +38,10 @@ type Command struct {
 	ReplyTo string    // the topic for the reply
 	Attempt int       // 1 for the first attempt
 	Started time.Time // when the saga started; a participant needs the results that it has stored since then
+
+	// Forgotten is set in an Undo, to Started less [Saga.Retain]. If the Do first ran with a Started that is not after it, the saga has
+	// run before, and its start has been repeated. That run may have completed, so the participant should refuse to undo its work.
+	Forgotten time.Time
 
 	// Tenant and Correlation come from the envelope of the saga's start, and are empty if that has none.
 	Tenant, Correlation string
@@ -63,14 +68,26 @@ func CommandOf(h stream.Headers) (Command, error) {
 		return Command{}, headerError(h, attemptHeader, "a positive integer")
 	}
 	c.Attempt = attempt
-	if text := h.Get(startedHeader); text != nil {
-		ms, err := strconv.ParseInt(string(text), 10, 64)
-		if err != nil {
-			return Command{}, headerError(h, startedHeader, "a time in Unix milliseconds")
-		}
-		c.Started = time.UnixMilli(ms).UTC()
+	if c.Started, err = timeHeader(h, startedHeader); err != nil {
+		return Command{}, err
+	}
+	if c.Forgotten, err = timeHeader(h, forgottenHeader); err != nil {
+		return Command{}, err
 	}
 	return c, nil
+}
+
+// timeHeader returns the zero time if the header is missing.
+func timeHeader(h stream.Headers, name string) (time.Time, error) {
+	text := h.Get(name)
+	if text == nil {
+		return time.Time{}, nil
+	}
+	ms, err := strconv.ParseInt(string(text), 10, 64)
+	if err != nil {
+		return time.Time{}, headerError(h, name, "a time in Unix milliseconds")
+	}
+	return time.UnixMilli(ms).UTC(), nil
 }
 
 func headerError(h stream.Headers, name, want string) error {
@@ -100,6 +117,9 @@ func (c Command) appendHeaders(h stream.Headers) stream.Headers {
 	}
 	if c.Undoes != "" {
 		add(undoesHeader, append(buf, c.Undoes...))
+	}
+	if !c.Forgotten.IsZero() {
+		add(forgottenHeader, strconv.AppendInt(buf, c.Forgotten.UnixMilli(), 10))
 	}
 	if c.Retriable {
 		add(retriableHeader, append(buf, "true"...))

@@ -153,6 +153,7 @@ func (c *coordinator[S]) sendCommand(ctx *stream.Context[Status[S]], key string,
 	}
 	if t.undoing() {
 		command.Undoes = command.ID[:len(command.ID)-len(undoSuffix)]
+		command.Forgotten = time.UnixMilli(t.Started - c.retain)
 	}
 	ctx.SetHeaders(tr.appendHeaders(command.appendHeaders(t.envelope(command.ID, a.eventType).Headers())))
 	if a.kind == sendAction {

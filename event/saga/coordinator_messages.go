@@ -53,7 +53,7 @@ var errNoSaga = errors.New("no such saga has this key in this partition: it has 
 
 // keep stores a message whose saga may still start. One that is not expected to arrive first is also reported.
 func (c *coordinator[S]) keep(ctx *stream.Context[Status[S]], m *message, value []byte) {
-	until := ctx.Now().Add(min(keepEarly, time.Duration(c.retain)*time.Millisecond))
+	until := ctx.Now().Add(time.Duration(c.keepEarly()) * time.Millisecond)
 	err := c.early.keep(earlyMessage{slices.Clone(value), m.Tenant, m.written}, until)
 	switch {
 	case m.mayBeEarly() && err != nil:

@@ -1,7 +1,9 @@
 package saga
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -44,15 +46,15 @@ func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Recor
 		}
 	}
 	saga.progress = progress{ID: id, Tenant: meta.Tenant, Correlation: meta.Correlation, Causation: meta.ID, Unordered: true}
-	saga.Latest = r.Time.UnixMilli()
+	saga.Started, saga.Latest = now.UnixMilli(), r.Time.UnixMilli()
 	t := c.begin(saga, now)
 	if err := c.setData(r.Value.Data); err != nil {
 		return stream.Permanent(fmt.Errorf("cannot start a saga: %w", err))
 	}
 	early := c.early.take(id, meta.Tenant)
-	if cancel := onlyCanceled(early); cancel != nil {
-		t.startCanceled(cancel.Reason)
-		early = nil
+	if i := t.earlyCancel(early); i >= 0 {
+		t.startCanceled(early[i].Reason)
+		early = slices.Delete(early, i, i+1)
 	} else {
 		t.start()
 	}
@@ -60,6 +62,9 @@ func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Recor
 	for _, m := range early {
 		saga, _ = c.store.byID(id)
 		c.begin(saga, now).receive(m)
+		if c.current.ignored != notIgnored && m.mayBeEarly() { // the others were reported when they arrived
+			c.reject(ctx, cmp.Or(c.current.why, fmt.Errorf("cannot %s: the saga no longer needs it", m.verb())))
+		}
 		c.finish(ctx, r.Key, tr)
 	}
 	return nil

@@ -22,9 +22,7 @@ func declaredProgress(row any) sagadef.Progress {
 	if p.Step != "" {
 		reached = append(reached, p.Step)
 	}
-	for _, b := range p.Branches {
-		reached = append(reached, b.Step)
-	}
+	reached = append(reached, p.branchSteps()...)
 	undoable := p.Undoable
 	if p.undoing() { // a step that has left Done is undone
 		undoable = slices.DeleteFunc(slices.Clone(undoable), func(step string) bool { return !slices.Contains(reached, step) })

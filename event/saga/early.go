@@ -13,9 +13,10 @@ import (
 // history, for example while the start passes through a repartition topic. Replies must then be kept with the requests, and in order:
 // a cancel request that was rejected because it followed the pivot would be accepted without them.
 //
-// For the same reason, the kept messages of a key expire together, and once one has not fit, no later one is kept.
+// For the same reason, the kept messages of a key are deleted together, and once one has not fit, no later one is kept. That deletion
+// only frees the space: a restore reads the messages again, before or after the start. Timestamps decide whether one has expired.
 const (
-	keepEarly        = 24 * time.Hour
+	maxEarlyAge      = 24 * time.Hour
 	maxEarlyMessages = 256
 	maxEarlyBytes    = 768 << 10 // the largest result of a Call fits, and the row stays below Kafka's default limit of 1 MB
 )
@@ -58,6 +59,15 @@ func (b *earlyBuffer) keep(early earlyMessage, until time.Time) error {
 	return nil
 }
 
+// keepEarly returns how long a cancel request or signal waits for its start, in ms.
+func (p *plan) keepEarly() int64 { return min(maxEarlyAge.Milliseconds(), p.retain) }
+
+// isExpired reports whether m was written too long before the saga's start. Once a step has succeeded, the reply topic alone orders
+// the saga's messages, so no restore can read them differently.
+func (t *transition) isExpired(m *message) bool {
+	return t.Unordered && m.mayBeEarly() && m.written <= min(t.Latest, t.Started)-t.plan.keepEarly()
+}
+
 // take removes and returns the messages for a saga that starts.
 func (b *earlyBuffer) take(id, tenant string) (taken []*message) {
 	e, _ := b.row.Get()
@@ -92,15 +102,11 @@ func (b *earlyBuffer) expire() (unreported []*message) {
 	return unreported
 }
 
-// onlyCanceled returns the first cancel request in messages, unless there is also a reply, which shows that the saga has run before.
-func onlyCanceled(messages []*message) (cancel *message) {
-	for _, m := range slices.Backward(messages) {
-		if m.Outcome != "" {
-			return nil
-		}
-		if m.Action == actionCancel {
-			cancel = m
-		}
+// earlyCancel returns the index of the first cancel request in messages that has not expired. It returns -1 if there is none, or if
+// there is a reply, which shows that the saga has run before.
+func (t *transition) earlyCancel(messages []*message) int {
+	if slices.ContainsFunc(messages, func(m *message) bool { return m.Outcome != "" }) {
+		return -1
 	}
-	return cancel
+	return slices.IndexFunc(messages, func(m *message) bool { return m.Action == actionCancel && !t.isExpired(m) })
 }

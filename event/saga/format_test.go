@@ -66,13 +66,14 @@ func TestSagaIDFormat(t *testing.T) {
 func TestCommandHeaderFormat(t *testing.T) {
 	c := Command{
 		Key: "k", ID: "1:a:undo", Undoes: "1:a", ReplyTo: "replies", Attempt: 2, Started: time.UnixMilli(1.8e12).UTC(), Retriable: true,
+		Forgotten: time.UnixMilli(1.7e12).UTC(),
 	}
 	var text []string
 	for _, h := range c.Headers() {
 		text = append(text, h.Key+"="+string(h.Value))
 	}
 	require.Equal(t, "saga-command-id=1:a:undo saga-key=k saga-reply-to=replies saga-attempt=2 saga-started=1800000000000 "+
-		"saga-undoes=1:a saga-retriable=true", strings.Join(text, " "))
+		"saga-undoes=1:a saga-forgotten=1700000000000 saga-retriable=true", strings.Join(text, " "))
 	got, err := CommandOf(c.Headers())
 	require.NoError(t, err)
 	require.Equal(t, c, got)

@@ -31,11 +31,13 @@ var tenants = []string{"acme", "globex"} // they use the same key
 
 // An action is something that happened to the job. Repeating the actions up to a savepoint rebuilds its state.
 type action struct {
-	start   string // a tenant
-	message []byte // for the reply topic
-	signal  *bool  // for the topic of approvals
-	tenant  string // of a message or signal
+	start   string    // a tenant
+	message []byte    // for the reply topic
+	signal  *bool     // for the topic of approvals
+	tenant  string    // of a message or signal
+	at      time.Time // the timestamp of a record
 	sleep   time.Duration
+	stopped bool // the job is down during the sleep
 	deploy  *release
 	written bool // the job wrote the message itself, and has already read it
 }
@@ -45,8 +47,8 @@ type savepoint struct{ actions, calls int }
 
 // A history runs the trips of two tenants through releases, restores, repeats and faults.
 //
-// It stays within the two limits that the manual states. A trip that has been completed and forgotten is not started again among faults.
-// If there are both releases and restores, the reply to a successful command is not lost, because no saga could know of that success.
+// It stays within a limit that the manual states: if there are both releases and restores, the reply to a successful command is not
+// lost, because no saga could know of that success.
 type history struct {
 	t    *testing.T
 	rng  *rand.Rand
@@ -61,10 +63,11 @@ type history struct {
 	executed  []saga.Command // may be repeated at any age
 	replies   [][]byte       // in flight
 	retired   map[string]bool
-	forgotten bool // Retain has passed at least once
+	forgotten map[string]release // by tenant: the release that had completed the trip when Retain passed
 
 	// The job.
 	driver    *streamtest.Driver
+	now       time.Time
 	release   release
 	actions   []action
 	calls     []error // the results of Calls
@@ -80,7 +83,7 @@ func (h *history) note(format string, args ...any) {
 
 func (h *history) check(ok bool, format string, args ...any) {
 	if !ok {
-		require.FailNow(h.t, fmt.Sprintf(format, args...), "%s\nparticipants: %v", strings.Join(h.text, "\n"), h.world)
+		require.FailNow(h.t, fmt.Sprintf(format, args...), "%s\nparticipants: %v", strings.Join(h.text, "\n"), h.world.states)
 	}
 }
 
@@ -120,24 +123,29 @@ func (h *history) do(a action) (sent []saga.Command) {
 			h.retired[s.id] = h.retired[s.id] || s.retired
 		}
 		if top := h.release.topology(h.call); h.driver == nil {
-			h.driver = streamtest.New(h.t, top, streamtest.Clock(noon), streamtest.Partitions(1))
+			h.driver, h.now = streamtest.New(h.t, top, streamtest.Clock(noon), streamtest.Partitions(1)), noon
 		} else {
 			h.driver.Restore(top)
 		}
 	case a.start != "":
 		h.driver.SendRecord(orders, stream.Record[string, Order]{
-			Key: "trip", Value: pen, Time: noon, Headers: event.Meta{ID: "e1", Tenant: a.start}.Headers(),
+			Key: "trip", Value: pen, Time: a.at, Headers: event.Meta{ID: "e1", Tenant: a.start}.Headers(),
 		})
 	case a.message != nil:
-		h.driver.SendRecord(replies, stream.Record[string, []byte]{Key: "trip", Value: a.message, Time: noon, Headers: headers})
+		h.driver.SendRecord(replies, stream.Record[string, []byte]{Key: "trip", Value: a.message, Time: a.at, Headers: headers})
 	case a.signal != nil:
-		h.driver.SendRecord(approvals, stream.Record[string, bool]{Key: "trip", Value: *a.signal, Time: noon, Headers: headers})
+		h.driver.SendRecord(approvals, stream.Record[string, bool]{Key: "trip", Value: *a.signal, Time: a.at, Headers: headers})
+	case a.stopped: // no timer fires before the next sleep, as while a job catches up
+		_ = h.driver.Fails(func() { h.driver.Restore(stream.New("empty")) })
+		h.driver.Sleep(a.sleep)
+		h.driver.Crash()
 	default:
 		h.driver.Sleep(a.sleep)
 	}
+	h.now = h.now.Add(a.sleep)
 	h.actions = append(h.actions, a)
 	for _, r := range h.driver.ReceivedBytes(replies.Name) {
-		h.actions = append(h.actions, action{message: r.Value, tenant: string(r.Headers.Get("tenant")), written: true})
+		h.actions = append(h.actions, action{message: r.Value, tenant: string(r.Headers.Get("tenant")), at: r.Time, written: true})
 	}
 	for _, r := range h.driver.Received(statuses) {
 		meta, _ := event.Read(r.Headers)
@@ -156,6 +164,9 @@ func (h *history) do(a action) (sent []saga.Command) {
 }
 
 func (h *history) run(a action) {
+	if a.at.IsZero() {
+		a.at = h.now
+	}
 	switch {
 	case a.deploy != nil:
 		h.note("deploy %v", *a.deploy)
@@ -164,14 +175,14 @@ func (h *history) run(a action) {
 	case a.signal != nil:
 		h.note("approval of %s: %t", a.tenant, *a.signal)
 	default:
-		h.note("send %s%s", a.start, a.message)
+		h.note("send %s%s at %v", a.start, a.message, a.at.Sub(noon))
 	}
 	h.commands = append(h.commands, h.do(a)...)
 }
 
 // restore goes back to the savepoint, with its release or the current one, and reads both topics again in some order.
 func (h *history) restore() {
-	actions, current, lines := h.actions, h.release, len(h.text)
+	actions, current, now, lines := h.actions, h.release, h.now, len(h.text)
 	h.recorded = h.calls[:h.saved.calls]
 	h.driver, h.actions, h.calls, h.statuses = nil, nil, nil, map[string]saga.Status[Order]{}
 	for _, a := range actions[:h.saved.actions] {
@@ -181,6 +192,9 @@ func (h *history) restore() {
 	}
 	h.check(len(h.actions) == h.saved.actions && len(h.recorded) == 0, "the same actions give the same state")
 	h.text = append(h.text[:lines], fmt.Sprintf("restore %v", h.release))
+	if now.After(h.now) {
+		h.run(action{sleep: now.Sub(h.now), stopped: true})
+	}
 	if h.rng.IntN(2) == 0 {
 		h.run(action{deploy: &current})
 	}
@@ -224,9 +238,7 @@ func (h *history) randomEvent() {
 	tenant := tenants[h.rng.IntN(len(tenants))]
 	switch roll := h.rng.IntN(100); {
 	case roll < 10:
-		if !h.forgotten || len(h.world.effects(tenant)) == 0 {
-			h.run(action{start: tenant})
-		}
+		h.run(action{start: tenant})
 	case roll < 38 && len(h.commands) > 0:
 		h.answer(pick(h, &h.commands))
 	case roll < 68 && len(h.replies) > 0:
@@ -234,7 +246,7 @@ func (h *history) randomEvent() {
 	case roll < 40 && h.release.has(approval):
 		granted := h.rng.IntN(4) > 0
 		if granted {
-			h.world[bookedStep{tenant, approval}] = stepDone
+			h.world.set(bookedStep{tenant, approval}, stepDone, h.now)
 		}
 		h.run(action{signal: &granted, tenant: tenant})
 	case roll < 68:
@@ -251,7 +263,11 @@ func (h *history) randomEvent() {
 	case roll < 77:
 		h.drain()
 		h.run(action{sleep: 2 * tripRetain})
-		h.forgotten = true
+		for tenant, s := range h.statuses {
+			if s.Phase == saga.Completed {
+				h.forgotten[tenant] = h.completed[tenant]
+			}
+		}
 	case roll < 80:
 		h.request("cancel", tenant)
 	case roll < 82:
@@ -272,8 +288,11 @@ var namedStep = regexp.MustCompile(`step ([a-z]+)`)
 // recover applies the remedy that a stuck saga's reason names.
 func (h *history) recover(tenant string, s saga.Status[Order]) {
 	byHand := func(state stepState) {
+		if state == stepUndone && h.hasEarlierRun(tenant) {
+			return
+		}
 		for _, match := range namedStep.FindAllStringSubmatch(s.Reason, -1) {
-			h.world[bookedStep{tenant, match[1]}] = state
+			h.world.set(bookedStep{tenant, match[1]}, state, h.now)
 		}
 	}
 	says := func(text string) bool {
@@ -288,7 +307,7 @@ func (h *history) recover(tenant string, s saga.Status[Order]) {
 	case says("restore it and retry"):
 		h.run(action{deploy: new(h.release.withStep(namedStep.FindStringSubmatch(s.Reason)[1], 0))})
 		request = "retry"
-	case says("undo it by hand, then skip"), says("undo that by hand, then skip"):
+	case says("undo it by hand, then skip"), says("undo that by hand, then skip"), says(errEarlierRun.Error()):
 		byHand(stepUndone)
 	case says("undo what was done by hand, then retry"):
 		byHand(stepUndone)
@@ -344,15 +363,30 @@ func (h *history) settle() {
 	}
 }
 
+// missing returns the steps of a release that are not done.
+func (h *history) missing(tenant string, r release) (steps []string) {
+	for _, s := range r.steps {
+		if !h.retired[s.id] && h.world.states[bookedStep{tenant, s.id}] != stepDone {
+			steps = append(steps, s.id)
+		}
+	}
+	return steps
+}
+
+// hasEarlierRun reports whether a run that the job has forgotten has completed the trip, and all its steps are still done.
+func (h *history) hasEarlierRun(tenant string) bool {
+	r, exists := h.forgotten[tenant]
+	return exists && len(h.missing(tenant, r)) == 0
+}
+
 func (h *history) checkOutcome() {
 	for _, tenant := range tenants {
 		phase := h.statuses[tenant].Phase
-		if h.seen[string(phase)]++; phase != saga.Completed {
+		if h.seen[string(phase)]++; phase == saga.Completed {
+			missing := h.missing(tenant, h.completed[tenant])
+			h.check(len(missing) == 0, "the trip of %s is completed without %v", tenant, missing)
+		} else if !h.hasEarlierRun(tenant) {
 			h.check(len(h.world.effects(tenant)) == 0, "the trip of %s is %s, but keeps %v", tenant, phase, h.world.effects(tenant))
-			continue
-		}
-		for _, s := range h.completed[tenant].steps {
-			h.check(h.retired[s.id] || h.world[bookedStep{tenant, s.id}] == stepDone, "the trip of %s is completed without %s", tenant, s.id)
 		}
 	}
 }
@@ -364,7 +398,9 @@ func TestGeneratedHistories(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			h := &history{
 				t: t, rng: rand.New(rand.NewPCG(uint64(seed), 2)), seen: seen, releases: seed%4 != 0, restores: seed%3 != 0, faulty: true,
-				world: participants{}, retired: map[string]bool{}, statuses: map[string]saga.Status[Order]{}, completed: map[string]release{},
+				world:   participants{map[bookedStep]stepState{}, map[bookedStep]time.Time{}},
+				retired: map[string]bool{}, forgotten: map[string]release{},
+				statuses: map[string]saga.Status[Order]{}, completed: map[string]release{},
 			}
 			h.run(action{deploy: new(firstRelease(h.rng))})
 			for range 20 + h.rng.IntN(120) {
@@ -378,7 +414,7 @@ func TestGeneratedHistories(t *testing.T) {
 	if cases >= 1000 {
 		for _, situation := range []string{
 			string(saga.Completed), string(saga.Compensated), "restore it and retry", "undo it by hand, then skip",
-			"undo that by hand, then skip", "do that again by hand, then skip",
+			"undo that by hand, then skip", "do that again by hand, then skip", errEarlierRun.Error(),
 		} {
 			require.Contains(t, seen, situation)
 		}

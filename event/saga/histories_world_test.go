@@ -4,6 +4,7 @@ package saga_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -166,28 +167,41 @@ type bookedStep struct{ tenant, step string }
 func bookedBy(c saga.Command) bookedStep { return bookedStep{c.Tenant, strings.Split(c.ID, ":")[1]} }
 
 // participants follow the contract of saga.Command. A restore does not take them back.
-type participants map[bookedStep]stepState
+type participants struct {
+	states  map[bookedStep]stepState
+	started map[bookedStep]time.Time // of the saga for which a step was done
+}
+
+var errEarlierRun = stream.Permanent(errors.New("an earlier run did it"))
+
+func (p participants) set(b bookedStep, state stepState, started time.Time) {
+	if p.states[b] != state {
+		p.states[b], p.started[b] = state, started
+	}
+}
 
 // isRepeat reports whether a command can no longer change anything.
 func (p participants) isRepeat(c saga.Command) bool {
-	state := p[bookedBy(c)]
+	state := p.states[bookedBy(c)]
 	return state != stepNew && (c.Undoes == "" || state != stepDone)
 }
 
 func (p participants) execute(c saga.Command, refuses bool) error {
 	b := bookedBy(c)
-	switch state := p[b]; {
+	switch state := p.states[b]; {
 	case refuses && !p.isRepeat(c):
 		if !c.Retriable {
-			p[b] = stepRefused
+			p.set(b, stepRefused, c.Started)
 		}
 		return errDeclined
+	case c.Undoes != "" && state == stepDone && !p.started[b].After(c.Forgotten):
+		return errEarlierRun
 	case c.Undoes != "":
-		p[b] = stepUndone
+		p.set(b, stepUndone, c.Started)
 	case state == stepRefused, state == stepUndone:
 		return errDeclined
 	default:
-		p[b] = stepDone
+		p.set(b, stepDone, c.Started)
 	}
 	return nil
 }
@@ -195,7 +209,7 @@ func (p participants) execute(c saga.Command, refuses bool) error {
 // effects returns the steps of a tenant that are done and need an Undo.
 func (p participants) effects(tenant string) (steps []string) {
 	for _, step := range tripSteps {
-		if needsUndo(step) && p[bookedStep{tenant, step}] == stepDone {
+		if needsUndo(step) && p.states[bookedStep{tenant, step}] == stepDone {
 			steps = append(steps, step)
 		}
 	}

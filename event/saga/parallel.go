@@ -40,8 +40,8 @@ func (t *transition) setBranch(b branch) {
 	t.Wake, t.wake = b.Wake, 0
 }
 
-func (t *transition) branchSteps() (steps []string) {
-	for _, b := range t.Branches {
+func (p *progress) branchSteps() (steps []string) {
+	for _, b := range p.Branches {
 		steps = append(steps, b.Step)
 	}
 	return steps

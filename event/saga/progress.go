@@ -60,7 +60,7 @@ type progress struct {
 	Version int64 `msgpack:"q" json:"version"` // the number of transitions
 	Started int64 `msgpack:"t" json:"started"`
 	Updated int64 `msgpack:"u" json:"updated"`
-	Latest  int64 `msgpack:"l,omitempty" json:"-"` // the latest timestamp of a record that changed the saga
+	Latest  int64 `msgpack:"l,omitempty" json:"-"` // the latest timestamp of a record that changed the saga; while Unordered, the start's
 	Due     int64 `msgpack:"w,omitempty" json:"-"` // the saga's deadline, unless it has a timer of its own
 
 	// From the envelope of the start.

@@ -19,8 +19,7 @@ type Saga[S any] struct {
 	Steps []Step[S]
 
 	// Retain is how long the key of an ended saga is remembered, so that a repeated start is ignored. The default is 30 days.
-	// A record of the reply topic that arrives before its start is kept for a day after the key's last such record, or for Retain
-	// if that is shorter.
+	// A cancel request or signal that precedes its start expires after a day, or after Retain if that is shorter.
 	Retain time.Duration
 
 	// Calls limits the [Call] functions that each task runs concurrently. The default is 64.

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"slices"
 	"strconv"
+	"time"
 )
 
 // The rules of a saga are the methods of transition. They read no clock, state store or topic.
@@ -96,6 +97,9 @@ func (t *transition) receive(m *message) {
 		t.focusOn(step)
 	}
 	switch {
+	case t.isExpired(m):
+		t.ignored, t.why = rejected, fmt.Errorf("cannot %s: the record's timestamp is %v before that of the saga's start; send it again",
+			m.verb(), time.Duration(t.Latest-m.written)*time.Millisecond)
 	case m.Action != "":
 		t.request(m)
 	case m.Signal != "":
@@ -121,7 +125,7 @@ func (t *transition) receive(m *message) {
 	if !t.changed && t.ignored == notIgnored {
 		t.ignored = stale
 	}
-	if t.changed {
+	if t.changed && !t.Unordered {
 		t.Latest = max(t.Latest, m.written)
 	}
 }
