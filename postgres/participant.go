@@ -74,6 +74,7 @@ func (p *Participant) Check(ctx context.Context) error {
 //     decode, find or apply an event is never a refusal, even if f marks it as permanent.
 //   - After any other error, a panic, or more than 512 KiB of data, nothing is stored, and the next attempt calls f again.
 //   - An Undo calls f only if its Do has succeeded. After the Undo, that Do is refused, whether or not it had run.
+//   - An Undo is refused if an earlier run of the saga did the step; see [saga.Command.Forgotten].
 //
 // Once returns a Permanent error only for a refusal. f must not commit or roll back tx, or leave it idle for longer than
 // [IdleTimeout]. Its statements wait at most 3 s for a lock, and ctx ends after two minutes. After a deadlock or a serialization
@@ -141,9 +142,9 @@ func (p *Participant) transact(ctx context.Context, conn *pgx.Conn, cmd saga.Com
 		return r, err
 	}
 	if cmd.Undoes == "" {
-		r, err = row.do(ctx, tx, f)
+		r, err = row.do(ctx, tx, cmd, f)
 	} else {
-		r, err = row.undo(ctx, tx, f)
+		r, err = row.undo(ctx, tx, cmd, f)
 	}
 	if err != nil || r.refusal != nil && (cmd.Retriable || cmd.Undoes != "") {
 		return r, err
@@ -155,7 +156,7 @@ func (p *Participant) transact(ctx context.Context, conn *pgx.Conn, cmd saga.Com
 }
 
 // do answers the step's Do, and updates the row.
-func (s *stepRow) do(ctx context.Context, tx pgx.Tx, f commandFunc) (r commandResult, err error) {
+func (s *stepRow) do(ctx context.Context, tx pgx.Tx, cmd saga.Command, f commandFunc) (r commandResult, err error) {
 	switch s.state {
 	case stepDone:
 		return commandResult{data: s.result}, nil
@@ -170,16 +171,21 @@ func (s *stepRow) do(ctx context.Context, tx pgx.Tx, f commandFunc) (r commandRe
 		s.state, s.result = stepRefused, []byte(r.refusal.Error())
 	} else {
 		s.state, s.result = stepDone, r.data
+		s.setStarted(cmd.Started)
 	}
 	return r, err
 }
 
 // undo answers the step's Undo, and updates the row.
-func (s *stepRow) undo(ctx context.Context, tx pgx.Tx, f commandFunc) (r commandResult, err error) {
+func (s *stepRow) undo(ctx context.Context, tx pgx.Tx, cmd saga.Command, f commandFunc) (r commandResult, err error) {
 	switch s.state {
 	case stepNew:
 		s.state = stepBlocked
 	case stepDone:
+		if s.startedBy(cmd.Forgotten) {
+			return commandResult{refusal: stream.Permanent(fmt.Errorf("the step was done by an earlier run of this saga, which started "+
+				"at %s, longer ago than Retain; if that run has completed, skip; otherwise undo the step by hand, then skip", s.undoResult))}, nil
+		}
 		r, err = callInSavepoint(ctx, tx, f)
 		s.state, s.undoResult = stepUndone, r.data
 	case stepUndone:

@@ -28,6 +28,21 @@ type stepRow struct {
 	result, undoResult []byte
 }
 
+// Until a step is undone, its undo_result holds the Started of the Do that ran, as text. A column of its own would require an ALTER
+// TABLE, which the application's role may not be allowed. Rows without that time are never taken for those of an earlier run.
+
+func (s *stepRow) setStarted(started time.Time) {
+	if !started.IsZero() {
+		s.undoResult = started.UTC().AppendFormat(nil, time.RFC3339Nano)
+	}
+}
+
+// startedBy reports whether the step was done for a saga that started at or before a time.
+func (s *stepRow) startedBy(limit time.Time) bool {
+	started, err := time.Parse(time.RFC3339Nano, string(s.undoResult))
+	return err == nil && !started.After(limit)
+}
+
 // The values of the state column.
 const (
 	stepNew     = "new" // never committed
@@ -51,7 +66,7 @@ func (t resultsTable) definition() string {
 	id          text PRIMARY KEY,     -- of the step's Do
 	state       text NOT NULL,        -- done, refused, undone, or blocked by an Undo that arrived first
 	result      bytea,                -- the Do's data, or the reason for its refusal
-	undo_result bytea,
+	undo_result bytea,                -- the Undo's data; before the Undo, when the Do's saga started
 	expires_at  timestamptz NOT NULL
 );
 CREATE INDEX ON ` + t.name.quoted() + ` (expires_at)`

@@ -97,6 +97,18 @@ func TestOnceAnswersSequencesOfCommands(t *testing.T) {
 	const refused, blocked = "refused: no\x00\xff", "refused: the command was undone before it ran"
 	const undone = "refused: the command has been undone"
 	retriable := func(id string) saga.Command { return saga.Command{ID: id, Retriable: true} }
+	const earlier = "refused: the step was done by an earlier run of this saga, which started at STARTED, longer ago than Retain; " +
+		"if that run has completed, skip; otherwise undo the step by hand, then skip"
+	started := time.Now().UTC().Truncate(time.Millisecond)
+	// ofRun returns the commands of a saga with a Retain of one hour that starts after a delay.
+	ofRun := func(delay time.Duration, command func(string) saga.Command) func(string) saga.Command {
+		return func(id string) saga.Command {
+			c := command(id)
+			c.Started, c.Forgotten = started.Add(delay), started.Add(delay-time.Hour)
+			return c
+		}
+	}
+	first, restored, repeated := time.Duration(0), time.Hour-time.Millisecond, time.Hour
 	type call struct {
 		command func(string) saga.Command
 		err     error
@@ -116,12 +128,21 @@ func TestOnceAnswersSequencesOfCommands(t *testing.T) {
 		"Undo after failure": {[]call{{do, failure, "failed"}, {undo, nil, "done: "}, {do, nil, blocked}}, ""},
 		"refused Undo":       {[]call{{do, nil, "done: 0"}, {undo, refusal, refused}, {undo, failure, "failed"}, {undo, nil, "done: 3"}}, "0 3"},
 		"after the pivot":    {[]call{{retriable, refusal, refused}, {retriable, nil, "done: 1"}, {retriable, nil, "done: 1"}}, "1"},
+
+		"Undo of a later run": {[]call{
+			{ofRun(first, do), nil, "done: 0"}, {ofRun(repeated, do), nil, "done: 0"}, {ofRun(repeated, undo), nil, earlier},
+		}, "0"},
+		"Undo after a restore": {[]call{
+			{ofRun(first, do), nil, "done: 0"}, {ofRun(restored, undo), nil, "done: 1"}, {ofRun(repeated, undo), nil, "done: 1"},
+		}, "0 1"},
+		"Do without a start time": {[]call{{do, nil, "done: 0"}, {ofRun(repeated, undo), nil, "done: 1"}}, "0 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for n, call := range c.calls {
 				// A new participant for each call shows that the results are in the database.
 				data, err := newParticipant(pool).Once(t.Context(), call.command(name), write(name, fmt.Sprint(n), call.err))
-				require.Equal(t, call.want, outcome(data, err), "call %d: %v", n, err)
+				want := strings.Replace(call.want, "STARTED", started.Format(time.RFC3339Nano), 1)
+				require.Equal(t, want, outcome(data, err), "call %d: %v", n, err)
 			}
 			require.Equal(t, c.ledger, entries(t, pool, name))
 		})
