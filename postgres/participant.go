@@ -184,7 +184,7 @@ func (s *stepRow) undo(ctx context.Context, tx pgx.Tx, cmd saga.Command, f comma
 	case stepDone:
 		if s.startedBy(cmd.Forgotten) {
 			return commandResult{refusal: stream.Permanent(fmt.Errorf("the step was done by an earlier run of this saga, which started "+
-				"at %s, longer ago than Retain; if that run has completed, skip; otherwise undo the step by hand, then skip", s.undoResult))}, nil
+				"at %s; if that run has completed, skip; otherwise undo the step by hand, then skip", s.undoResult))}, nil
 		}
 		r, err = callInSavepoint(ctx, tx, f)
 		s.state, s.undoResult = stepUndone, r.data

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/event/saga"
+	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -74,8 +75,54 @@ func TestKeyIsReusableByTimestampsOfRecords(t *testing.T) {
 	require.Zero(t, start("e2", noon), "the saga is open")
 	s.Send(replies, "a", reserve.Reply(nil, errDeclined), began.Add(time.Hour))
 	require.Zero(t, start("e2", began.Add(119*time.Minute)))
-	require.Zero(t, start("e1", noon), "a repeated start")
+	require.Zero(t, start("e1", began.Add(119*time.Minute)), "a repeated start")
 	require.Equal(t, 1, start("e2", began.Add(2*time.Hour)))
+}
+
+func TestLateEndOfSagaNeitherShortensRetainNorLosesNextCancel(t *testing.T) {
+	checkout := newCheckout()
+	checkout.Retain = time.Hour
+	began := noon.Add(-24 * time.Hour)
+	endLate := func() *shop {
+		s := newShop(t, topologyOf(checkout))
+		s.SendRecord(orders, stream.Record[string, Order]{Key: "a", Value: pen, Time: began, Headers: event.Meta{ID: "e1"}.Headers()})
+		s.Send(replies, "a", s.command("reserves").Reply(nil, errDeclined), began)
+		return s
+	}
+	s := endLate()
+	s.start("a", "e2")
+	require.Empty(t, s.commands("reserves"), "the saga has only just ended")
+
+	s, reused := endLate(), began.Add(2*time.Hour)
+	s.Send(replies, "a", []byte(`{"action":"cancel"}`), reused)
+	s.SendRecord(orders, stream.Record[string, Order]{Key: "a", Value: pen, Time: reused, Headers: event.Meta{ID: "e2"}.Headers()})
+	require.Empty(t, s.commands("reserves"))
+	require.Equal(t, saga.Compensating, s.status("a").Phase)
+}
+
+// Before a restore, the start may have come first, and the replies to its commands may be lost.
+func TestEarlyCancelUndoesAllThatStartCouldHaveSent(t *testing.T) {
+	checkout := newCheckout()
+	first, second := checkout.Steps[0], checkout.Steps[0]
+	second.Name, second.Parallel = "second", true
+	top := stream.New("shop")
+	answers := stream.NewTopic("answers", serde.String, serde.String)
+	await := saga.Await(top.Stream(answers), func(o Order, _ string) (Order, error) { return o, nil })
+	checkout.Steps = append([]saga.Step[Order]{{Name: "ask", Do: await, Timeout: time.Hour}, first, second}, checkout.Steps[1:]...)
+	checkout.Run(top, top.Stream(orders)).To(statuses)
+	s := newShop(t, top)
+	s.Send(answers, "a", "yes", noon)
+	s.request("a", "cancel")
+	s.start("a", "e1")
+	var undone []string
+	for range 2 {
+		undo := s.command("releases")
+		undone = append(undone, strings.Split(undo.ID, ":")[1])
+		s.reply(undo, nil)
+	}
+	require.ElementsMatch(t, []string{"reserve", "second"}, undone)
+	require.Empty(t, s.commands("reserves"))
+	require.Equal(t, saga.Compensated, s.status("a").Phase)
 }
 
 func TestFinalStatusIsTheLast(t *testing.T) {

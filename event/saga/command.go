@@ -39,8 +39,8 @@ type Command struct {
 	Attempt int       // 1 for the first attempt
 	Started time.Time // when the saga started; a participant needs the results that it has stored since then
 
-	// Forgotten is set in an Undo, to Started less [Saga.Retain]. If the Do first ran with a Started that is not after it, the saga has
-	// run before, and its start has been repeated. That run may have completed, so the participant should refuse to undo its work.
+	// Forgotten is set in an Undo, to Started less a day, or less [Saga.Retain] if that is shorter. If the Do first ran with a Started
+	// that is not after it, the saga may have completed before, and have been started again. The participant should refuse the Undo.
 	Forgotten time.Time
 
 	// Tenant and Correlation come from the envelope of the saga's start, and are empty if that has none.

@@ -41,6 +41,11 @@ type coordinator[S any] struct {
 	warnings logLimiter
 	scratch  []byte
 
+	// canceling is set while a saga starts whose cancel request arrived first. It makes the same transitions as if the start had come
+	// first, but emits nothing until it compensates. It thus sends no Do, but every Undo that the other order would need: after a
+	// restore, the abandoned history may have seen that order.
+	canceling bool
+
 	// Valid during one transition.
 	loaded  row
 	current transition
@@ -90,6 +95,17 @@ func (c *coordinator[S]) onSharedTimer(ctx *stream.Context[Status[S]], key strin
 	return nil
 }
 
+// deleteIfExpired deletes a saga whose Retain had passed when a record was written, and reports whether it did.
+func (c *coordinator[S]) deleteIfExpired(ctx *stream.Context[Status[S]], key string, saga row, written time.Time) bool {
+	now := ctx.Now()
+	if !saga.expiredAt(min(written.UnixMilli(), now.UnixMilli()), c.retain) {
+		return false
+	}
+	c.begin(saga, now).expired = true
+	c.finish(ctx, key, trace{})
+	return true
+}
+
 // notBefore keeps a timer's transition from running before its time if the clock was set back.
 func notBefore(at, now time.Time) time.Time {
 	if now.Before(at) {
@@ -116,16 +132,17 @@ func (c *coordinator[S]) applyEffects(ctx *stream.Context[Status[S]], key string
 	t, data := &c.current, c.getData()
 	// With the time of an old start, a topic's retention might delete a command at once.
 	ctx.SetTime(time.UnixMilli(t.now))
-	if t.send {
+	silent := c.canceling && t.Phase == Running
+	if t.send && !silent {
 		c.sendCommand(ctx, key, data, tr)
 	}
 	ctx.SetHeaders(tr.appendHeaders(nil))
-	if t.timeout {
+	if t.timeout && !silent {
 		ctx.EmitTo(timeoutsTag, t.ownMessage().encode())
 	}
 	t.mergeBranches()
 	c.store.save(&c.loaded, t, tr)
-	if !t.changed {
+	if !t.changed || silent {
 		return
 	}
 	if t.Stuck {
@@ -145,6 +162,10 @@ func (c *coordinator[S]) applyEffects(ctx *stream.Context[Status[S]], key string
 	ctx.Emit(status)
 }
 
+// A start is processed a second time after a restore, and if it is repeated after Retain. Participants tell the two apart by the delay.
+// maxRestartDelay keeps the line between them from moving when Retain is raised, which brings back no saga that has been deleted.
+const maxRestartDelay = 24 * time.Hour
+
 func (c *coordinator[S]) sendCommand(ctx *stream.Context[Status[S]], key string, data S, tr trace) {
 	t := &c.current
 	a := c.action(c.index(t.Step), t.undoing())
@@ -153,7 +174,7 @@ func (c *coordinator[S]) sendCommand(ctx *stream.Context[Status[S]], key string,
 	}
 	if t.undoing() {
 		command.Undoes = command.ID[:len(command.ID)-len(undoSuffix)]
-		command.Forgotten = time.UnixMilli(t.Started - c.retain)
+		command.Forgotten = time.UnixMilli(t.Started - min(c.retain, maxRestartDelay.Milliseconds()))
 	}
 	ctx.SetHeaders(tr.appendHeaders(command.appendHeaders(t.envelope(command.ID, a.eventType).Headers())))
 	if a.kind == sendAction {

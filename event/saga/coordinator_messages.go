@@ -22,6 +22,9 @@ func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, v
 		m.Tenant = meta.Tenant
 	}
 	saga, matches := c.store.addressee(m)
+	if matches == 1 && m.ID == "" && m.mayBeEarly() && c.deleteIfExpired(ctx, key, saga, at) { // it is for the key's next saga
+		saga, matches = c.store.addressee(m)
+	}
 	switch matches {
 	case 0:
 		c.keep(ctx, m, value)

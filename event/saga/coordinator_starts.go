@@ -3,7 +3,6 @@ package saga
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
@@ -22,9 +21,7 @@ func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Recor
 	id := deriveID(c.name, r.Key, meta.Source, meta.Tenant, meta.ID)
 	now, tr := ctx.Now(), traceOf(r.Headers)
 	saga, exists := c.store.byTenant(meta.Tenant)
-	if exists && id != saga.ID && saga.expiredAt(r.Time.UnixMilli(), now.UnixMilli(), c.retain) {
-		c.begin(saga, now).expired = true
-		c.finish(ctx, r.Key, tr)
+	if exists && c.deleteIfExpired(ctx, r.Key, saga, r.Time) {
 		saga, exists = c.store.byTenant(meta.Tenant)
 	}
 	switch {
@@ -52,12 +49,9 @@ func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Recor
 		return stream.Permanent(fmt.Errorf("cannot start a saga: %w", err))
 	}
 	early := c.early.take(id, meta.Tenant)
-	if i := t.earlyCancel(early); i >= 0 {
-		t.startCanceled(early[i].Reason)
-		early = slices.Delete(early, i, i+1)
-	} else {
-		t.start()
-	}
+	c.canceling = t.willBeCanceled(early)
+	defer func() { c.canceling = false }()
+	t.start()
 	c.finish(ctx, r.Key, tr)
 	for _, m := range early {
 		saga, _ = c.store.byID(id)

@@ -62,7 +62,7 @@ func (b *earlyBuffer) keep(early earlyMessage, until time.Time) error {
 // keepEarly returns how long a cancel request or signal waits for its start, in ms.
 func (p *plan) keepEarly() int64 { return min(maxEarlyAge.Milliseconds(), p.retain) }
 
-// isExpired reports whether m was written too long before the saga's start. Once a step has succeeded, the reply topic alone orders
+// isExpired reports whether m was written too long before the saga's start. Once a command has succeeded, the reply topic alone orders
 // the saga's messages, so no restore can read them differently.
 func (t *transition) isExpired(m *message) bool {
 	return t.Unordered && m.mayBeEarly() && m.written <= min(t.Latest, t.Started)-t.plan.keepEarly()
@@ -102,11 +102,11 @@ func (b *earlyBuffer) expire() (unreported []*message) {
 	return unreported
 }
 
-// earlyCancel returns the index of the first cancel request in messages that has not expired. It returns -1 if there is none, or if
-// there is a reply, which shows that the saga has run before.
-func (t *transition) earlyCancel(messages []*message) int {
-	if slices.ContainsFunc(messages, func(m *message) bool { return m.Outcome != "" }) {
-		return -1
+// willBeCanceled reports whether the early messages of a new saga are certain to cancel it. Without a reply among them, the saga
+// holds its pivot.
+func (t *transition) willBeCanceled(early []*message) bool {
+	cancels := func(m *message) bool {
+		return m.Action == actionCancel && (m.ID == "" || m.ID == t.ID) && !t.isExpired(m)
 	}
-	return slices.IndexFunc(messages, func(m *message) bool { return m.Action == actionCancel && !t.isExpired(m) })
+	return slices.ContainsFunc(early, cancels) && !slices.ContainsFunc(early, func(m *message) bool { return m.Outcome != "" })
 }

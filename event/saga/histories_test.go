@@ -3,6 +3,7 @@
 package saga_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -37,7 +38,7 @@ type action struct {
 	tenant  string    // of a message or signal
 	at      time.Time // the timestamp of a record
 	sleep   time.Duration
-	stopped bool // the job is down during the sleep
+	stopped bool // the job is down from the start of the sleep to the next deploy
 	deploy  *release
 	written bool // the job wrote the message itself, and has already read it
 }
@@ -47,8 +48,8 @@ type savepoint struct{ actions, calls int }
 
 // A history runs the trips of two tenants through releases, restores, repeats and faults.
 //
-// It stays within a limit that the manual states: if there are both releases and restores, the reply to a successful command is not
-// lost, because no saga could know of that success.
+// It stays within a limit that the manual states. With a release or a second run, a restored saga can decide differently. The reply to
+// a successful command is then not lost, because the saga could not know of that success.
 type history struct {
 	t    *testing.T
 	rng  *rand.Rand
@@ -56,14 +57,15 @@ type history struct {
 	seen map[string]int
 
 	releases, restores, faulty bool
+	reruns                     bool // a start may be repeated after Retain
 
 	// Outside the job.
-	world     participants
-	commands  []saga.Command // in flight
-	executed  []saga.Command // may be repeated at any age
-	replies   [][]byte       // in flight
-	retired   map[string]bool
-	forgotten map[string]release // by tenant: the release that had completed the trip when Retain passed
+	world    participants
+	commands []saga.Command // in flight
+	executed []saga.Command // may be repeated at any age
+	replies  [][]byte       // in flight
+	retired  map[string]bool
+	started  map[string]time.Time // by tenant, for the first time
 
 	// The job.
 	driver    *streamtest.Driver
@@ -75,6 +77,7 @@ type history struct {
 	saved     *savepoint
 	statuses  map[string]saga.Status[Order] // by tenant
 	completed map[string]release            // by tenant: the release that completed the trip
+	forgotten map[string]release            // the same, for a trip that has been started again since
 }
 
 func (h *history) note(format string, args ...any) {
@@ -87,7 +90,7 @@ func (h *history) check(ok bool, format string, args ...any) {
 	}
 }
 
-func (h *history) mayLoseSuccess() bool { return h.faulty && !(h.releases && h.restores) }
+func (h *history) mayLoseSuccess() bool { return h.faulty && !(h.restores && (h.releases || h.reruns)) }
 
 func (h *history) execute(c saga.Command) (err error) {
 	switch roll := h.rng.IntN(24); {
@@ -135,21 +138,27 @@ func (h *history) do(a action) (sent []saga.Command) {
 		h.driver.SendRecord(replies, stream.Record[string, []byte]{Key: "trip", Value: a.message, Time: a.at, Headers: headers})
 	case a.signal != nil:
 		h.driver.SendRecord(approvals, stream.Record[string, bool]{Key: "trip", Value: *a.signal, Time: a.at, Headers: headers})
-	case a.stopped: // no timer fires before the next sleep, as while a job catches up
+	case a.stopped:
 		_ = h.driver.Fails(func() { h.driver.Restore(stream.New("empty")) })
 		h.driver.Sleep(a.sleep)
-		h.driver.Crash()
 	default:
 		h.driver.Sleep(a.sleep)
 	}
 	h.now = h.now.Add(a.sleep)
 	h.actions = append(h.actions, a)
-	for _, r := range h.driver.ReceivedBytes(replies.Name) {
+	written := h.driver.ReceivedBytes(replies.Name)
+	if a.message != nil {
+		written = written[1:]
+	}
+	for _, r := range written {
 		h.actions = append(h.actions, action{message: r.Value, tenant: string(r.Headers.Get("tenant")), at: r.Time, written: true})
 	}
 	for _, r := range h.driver.Received(statuses) {
 		meta, _ := event.Read(r.Headers)
-		if r.Value.Phase == saga.Completed && h.statuses[meta.Tenant].Phase != saga.Completed {
+		if h.statuses[meta.Tenant].Phase == saga.Completed {
+			h.forgotten[meta.Tenant] = h.completed[meta.Tenant]
+		}
+		if r.Value.Phase == saga.Completed {
 			h.completed[meta.Tenant] = h.release
 		}
 		h.statuses[meta.Tenant] = r.Value
@@ -185,6 +194,7 @@ func (h *history) restore() {
 	actions, current, now, lines := h.actions, h.release, h.now, len(h.text)
 	h.recorded = h.calls[:h.saved.calls]
 	h.driver, h.actions, h.calls, h.statuses = nil, nil, nil, map[string]saga.Status[Order]{}
+	clear(h.forgotten)
 	for _, a := range actions[:h.saved.actions] {
 		if !a.written {
 			h.do(a)
@@ -192,11 +202,13 @@ func (h *history) restore() {
 	}
 	h.check(len(h.actions) == h.saved.actions && len(h.recorded) == 0, "the same actions give the same state")
 	h.text = append(h.text[:lines], fmt.Sprintf("restore %v", h.release))
-	if now.After(h.now) {
-		h.run(action{sleep: now.Sub(h.now), stopped: true})
-	}
 	if h.rng.IntN(2) == 0 {
 		h.run(action{deploy: &current})
+	}
+	// After a long time, timers are due, and wait only for the records that the job finds when it starts. It reads those by timestamp.
+	isDown := now.Sub(h.now) >= tripRetain
+	if isDown {
+		h.run(action{sleep: now.Sub(h.now), stopped: true})
 	}
 	unread := slices.DeleteFunc(slices.Clone(actions[h.saved.actions:]), func(a action) bool { return a.deploy != nil || a.sleep > 0 })
 	startsFirst := h.rng.IntN(3) - 1 // or last, or as before
@@ -204,6 +216,9 @@ func (h *history) restore() {
 	for _, a := range unread {
 		a.written = false
 		h.run(a)
+	}
+	if isDown {
+		h.run(action{deploy: new(h.release)})
 	}
 }
 
@@ -238,7 +253,9 @@ func (h *history) randomEvent() {
 	tenant := tenants[h.rng.IntN(len(tenants))]
 	switch roll := h.rng.IntN(100); {
 	case roll < 10:
-		h.run(action{start: tenant})
+		if h.started[tenant] = cmp.Or(h.started[tenant], h.now); h.reruns || h.now.Sub(h.started[tenant]) < tripRetain {
+			h.run(action{start: tenant})
+		}
 	case roll < 38 && len(h.commands) > 0:
 		h.answer(pick(h, &h.commands))
 	case roll < 68 && len(h.replies) > 0:
@@ -263,11 +280,6 @@ func (h *history) randomEvent() {
 	case roll < 77:
 		h.drain()
 		h.run(action{sleep: 2 * tripRetain})
-		for tenant, s := range h.statuses {
-			if s.Phase == saga.Completed {
-				h.forgotten[tenant] = h.completed[tenant]
-			}
-		}
 	case roll < 80:
 		h.request("cancel", tenant)
 	case roll < 82:
@@ -397,9 +409,10 @@ func TestGeneratedHistories(t *testing.T) {
 	for seed := *historySeed; seed < *historySeed+cases && !t.Failed(); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			h := &history{
-				t: t, rng: rand.New(rand.NewPCG(uint64(seed), 2)), seen: seen, releases: seed%4 != 0, restores: seed%3 != 0, faulty: true,
+				t: t, rng: rand.New(rand.NewPCG(uint64(seed), 2)), seen: seen,
+				releases: seed%4 != 0, restores: seed%3 != 0, reruns: seed%8 != 0, faulty: true,
 				world:   participants{map[bookedStep]stepState{}, map[bookedStep]time.Time{}},
-				retired: map[string]bool{}, forgotten: map[string]release{},
+				retired: map[string]bool{}, started: map[string]time.Time{}, forgotten: map[string]release{},
 				statuses: map[string]saga.Status[Order]{}, completed: map[string]release{},
 			}
 			h.run(action{deploy: new(firstRelease(h.rng))})

@@ -84,9 +84,14 @@ func (p *progress) ended() bool   { return p.Phase == Completed || p.Phase == Co
 func (p *progress) undoing() bool { return p.Phase == Compensating }
 
 // expiredAt reports whether Retain had passed when a record was written. After a restore or downtime, the saga's timer is late, and
-// a key that has been used again would otherwise seem to be in use.
-func (p *progress) expiredAt(written, now, retain int64) bool {
-	return p.ended() && !p.Stuck && min(written, now) >= cmp.Or(p.Latest, p.Updated)+retain
+// a key that has been used again would otherwise seem to be in use. For a record that was waiting while the saga ended, Retain counts
+// from the timestamp of the saga's last record, since a restore moves the end.
+func (p *progress) expiredAt(written, retain int64) bool {
+	end := p.Updated
+	if written < end {
+		end = cmp.Or(p.Latest, end)
+	}
+	return p.ended() && !p.Stuck && written >= end+retain
 }
 
 // retriable reports whether the current command is retried after a refusal.

@@ -39,24 +39,9 @@ func (t *transition) cancel(reason string) error {
 	case t.Pivot != beforePivot:
 		return errors.New("the pivot's command has been sent")
 	default:
-		t.compensate(canceled(reason), t.Attempt > 0)
+		t.compensate("canceled: "+cmp.Or(reason, "no reason given"), t.Attempt > 0)
 	}
 	return nil
-}
-
-func canceled(reason string) string { return "canceled: " + cmp.Or(reason, "no reason given") }
-
-// startCanceled begins a saga whose cancel request arrived first. It sends no Do. It does send the first step's Undo, because
-// after a restore, the abandoned history may have seen the start first and have sent that Do.
-func (t *transition) startCanceled(reason string) {
-	if t.start(); t.ended() {
-		return
-	}
-	if !t.step().hasUndo {
-		t.Attempt = 0
-	}
-	t.send, t.timeout, t.Branches = false, false, nil
-	t.compensate(canceled(reason), t.Attempt > 0)
 }
 
 // unstick retries or skips.

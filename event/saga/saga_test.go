@@ -137,7 +137,7 @@ func TestUnknownOutcomeIsRetriedAndThenUndone(t *testing.T) {
 		undo := s.command("releases")
 		require.Equal(t, saga.Command{
 			Key: "a", ID: first.ID + ":undo", Undoes: first.ID, ReplyTo: replies.Name, Attempt: 1, Started: noon, Retriable: true,
-			Forgotten: noon.AddDate(0, 0, -30),
+			Forgotten: noon.AddDate(0, 0, -1),
 		}, undo)
 		s.reply(second, nil) // too late
 		s.reply(undo, nil)

@@ -97,7 +97,7 @@ func TestOnceAnswersSequencesOfCommands(t *testing.T) {
 	const refused, blocked = "refused: no\x00\xff", "refused: the command was undone before it ran"
 	const undone = "refused: the command has been undone"
 	retriable := func(id string) saga.Command { return saga.Command{ID: id, Retriable: true} }
-	const earlier = "refused: the step was done by an earlier run of this saga, which started at STARTED, longer ago than Retain; " +
+	const earlier = "refused: the step was done by an earlier run of this saga, which started at STARTED; " +
 		"if that run has completed, skip; otherwise undo the step by hand, then skip"
 	started := time.Now().UTC().Truncate(time.Millisecond)
 	// ofRun returns the commands of a saga with a Retain of one hour that starts after a delay.

@@ -27,8 +27,8 @@ var (
 // TestEveryTripEndsDoneOrUndone runs generated trips through generated releases and a rollback. With WEIR_TESTS=thorough it books 1,000
 // trips. "go run ./internal/test/cmd/mistakes -sagas" shows which bugs it finds.
 //
-// It stays within the two limits that the manual states: no completed trip is started again, and no reply is lost. Retain is short
-// only once every command from before the restore has been answered.
+// No reply is lost, and no completed trip is started again; saga's TestGeneratedHistories has those cases. Retain is short only once
+// every command from before the restore has been answered.
 func TestEveryTripEndsDoneOrUndone(t *testing.T) {
 	seed, total, releases := cmp.Or(*seedFlag, 1), 120, 1
 	if kafkatest.Thorough {

@@ -76,6 +76,9 @@ func (w *world) operate() (requests []*kgo.Record) {
 			action = "retry"
 		case says("undo it by hand, then skip"), says("undo that by hand, then skip"):
 			w.correct(tr, reason, 0)
+		case says("otherwise undo the step by hand, then skip"): // Retain is shorter than the age of the savepoint
+			subject, _, _ := strings.Cut(reason, ":")
+			w.correct(tr, subject, 0)
 		case says("undo what was done by hand, then retry"):
 			w.correct(tr, reason, 0)
 			action = "retry"
