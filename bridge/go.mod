@@ -12,7 +12,7 @@ require (
 	github.com/stretchr/testify v1.12.1
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
-	github.com/weirstream/weir v0.0.0-20261229122039-65f32fb0530a
+	github.com/weirstream/weir v0.0.0-20261229160951-8506c5a4467b
 )
 
 require (
