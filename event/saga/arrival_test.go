@@ -100,6 +100,25 @@ func TestLateEndOfSagaNeitherShortensRetainNorLosesNextCancel(t *testing.T) {
 	require.Equal(t, saga.Compensating, s.status("a").Phase)
 }
 
+// The history before a restore has run the saga twice. If the restored job dropped the second start, no saga would undo that run's steps.
+func TestStartThatWasRepeatedAfterRetainRunsAgainDespiteLateTimer(t *testing.T) {
+	checkout := newCheckout()
+	checkout.Retain = time.Hour
+	s, began := newShop(t, topologyOf(checkout)), noon.Add(-24*time.Hour)
+	for _, at := range []time.Time{began, began.Add(time.Hour)} {
+		s.SendRecord(orders, stream.Record[string, Order]{Key: "a", Value: pen, Time: at, Headers: event.Meta{ID: "e1"}.Headers()})
+		s.Send(replies, "a", s.command("reserves").Reply(nil, errDeclined), at)
+	}
+}
+
+func TestCancelExpiresRelativeToStartAndNotToLaterRecords(t *testing.T) {
+	s, began := newShop(t, topologyOf(newCheckout())), noon.Add(-48*time.Hour)
+	s.Send(orders, "a", pen, began)
+	s.reply(s.command("reserves"), errDown)
+	s.Send(replies, "a", []byte(`{"action":"cancel"}`), began)
+	require.Equal(t, saga.Compensating, s.status("a").Phase)
+}
+
 // Before a restore, the start may have come first, and the replies to its commands may be lost.
 func TestEarlyCancelUndoesAllThatStartCouldHaveSent(t *testing.T) {
 	checkout := newCheckout()
