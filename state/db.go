@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/weirstream/weir/internal/data/durable"
 	"github.com/weirstream/weir/state/internal/compaction"
 	"github.com/weirstream/weir/state/internal/packed"
 )
@@ -126,7 +127,7 @@ func pebbleOptions(memoryLimit int64) *pebble.Options {
 func (d *DB) pebbleDir() string { return d.fs.PathJoin(d.dir, "pebble") }
 
 func (d *DB) lockDir() (err error) {
-	if err := d.fs.MkdirAll(d.pebbleDir(), 0o755); err != nil {
+	if err := durable.MkdirAll(d.fs, d.pebbleDir(), 0o755); err != nil {
 		return err
 	}
 	var file *fs.PathError

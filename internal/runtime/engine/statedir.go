@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/uuid"
 
+	"github.com/weirstream/weir/internal/data/durable"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/state"
 )
@@ -82,7 +83,7 @@ func openDirectory(files vfs.FS, path, app, instance string, workers int) (*dire
 		d.record.Workers = workers
 		return d, nil
 	}
-	if err := d.fs.MkdirAll(path, 0o755); err != nil {
+	if err := durable.MkdirAll(d.fs, path, 0o755); err != nil {
 		return nil, state.AtDirectory(path, err)
 	}
 	lock, err := d.fs.Lock(filepath.Join(path, "lock"))

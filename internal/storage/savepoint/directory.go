@@ -8,7 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/internal/data/durable"
 )
 
 // directory is a Storage in the local file system. Only the owner can read its files, because they hold all state in clear text.
@@ -20,7 +23,7 @@ func (d directory) path(name string) string {
 
 func (d directory) Put(_ context.Context, name string, write func(io.Writer) error) error {
 	dir := filepath.Dir(d.path(name))
-	if err := makeDirs(dir); err != nil {
+	if err := durable.MkdirAll(vfs.Default, dir, 0o700); err != nil {
 		return err
 	}
 	file, err := os.CreateTemp(dir, ".partial-*")
@@ -36,33 +39,7 @@ func (d directory) Put(_ context.Context, name string, write func(io.Writer) err
 	if err != nil {
 		return errors.Join(err, os.Remove(file.Name()))
 	}
-	return syncDir(dir)
-}
-
-// makeDirs is like os.MkdirAll, but the new directories survive a power failure.
-func makeDirs(dir string) error {
-	parent := filepath.Dir(dir)
-	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || parent == dir {
-		return err
-	}
-	if err := makeDirs(parent); err != nil {
-		return err
-	}
-	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	return syncDir(parent)
-}
-
-func syncDir(dir string) error {
-	if runtime.GOOS == "windows" { // which cannot sync a directory
-		return nil
-	}
-	file, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(file.Sync(), file.Close())
+	return durable.SyncDir(vfs.Default, dir)
 }
 
 // Open follows no symbolic link out of the directory, and opens no pipe or device, which could block forever.
