@@ -201,8 +201,20 @@ func (d *DB) closePebble() (err error) {
 	return pebbleOf(d).Close()
 }
 
-// Checkpoint flushes the memtables, which makes all previous writes durable.
-func (d *DB) Checkpoint() error { return d.health.wait(pebbleOf(d).Flush) }
+// Checkpoint flushes the memtables, which makes all previous writes durable. If they already are, it does not touch the disk.
+func (d *DB) Checkpoint() error {
+	// Pebble replaces its memtable and syncs its manifest even if there is nothing to flush.
+	h := d.health
+	committed := h.committed.Load()
+	if committed == h.flushed.Load() && h.firstFailure() == nil {
+		return nil
+	}
+	if err := h.wait(pebbleOf(d).Flush); err != nil {
+		return err
+	}
+	h.flushed.Store(committed) // if a concurrent call has stored more, this costs one more flush
+	return nil
+}
 
 // Look checks that the database directory still exists. If it was deleted, Look marks the database as failed, which
 // closes the channel returned by [DB.Failed]. Writes alone do not detect this, because open files stay writable after

@@ -114,6 +114,9 @@ type health struct {
 
 	closing atomic.Bool // the final flush is done; running compactions are canceled
 
+	committed atomic.Int64 // number of finished batch commits
+	flushed   atomic.Int64 // how many of them are known to be durable
+
 	mu          sync.Mutex
 	failure     *Failure
 	open        bool       // pebble.Open has returned; until then, nothing would release a blocked call
@@ -239,6 +242,7 @@ func (h *health) commit(b pebbleBatch) error {
 	h.addCommitting(1)
 	return h.run(func() error {
 		defer h.addCommitting(-1)
+		defer h.committed.Add(1)
 		return errors.Join(b.Commit(pebble.NoSync), b.Close())
 	})
 }

@@ -7,12 +7,15 @@ import (
 	"os"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/test/kit/disk"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -58,6 +61,43 @@ func TestOpenFailsIfDirIsAFile(t *testing.T) {
 	_, err := Open(Options{Dir: file})
 	require.ErrorContains(t, err, "state directory "+file+": cannot open the database")
 	require.NotContains(t, err.Error(), "another process")
+}
+
+// An idle instance calls Checkpoint periodically, which must cost nothing.
+//
+//weir:race
+func TestCheckpointFlushesOnlyAfterWrites(t *testing.T) {
+	var syncs atomic.Int64
+	fs := vfs.NewCrashableMem()
+	db := openDB(t, errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData {
+			syncs.Add(1)
+		}
+		return nil
+	})))
+	defer func() { require.NoError(t, db.Close()) }()
+	s, err := OpenKeyValue(lease(t, db, "key-value"), discardLog{}, serde.String)
+	require.NoError(t, err)
+	var want []string
+	for n, key := range []string{"a", "b"} {
+		r, _, err := s.Upsert([]byte(key))
+		require.NoError(t, err)
+		r.Value = "set"
+		s.Touch(r)
+		commitAndWrite(t, s, int64(n+1))
+		require.NoError(t, db.Checkpoint())
+
+		survivor := openDB(t, disk.Crashed(fs, 0, 0))
+		restored, err := OpenKeyValue(lease(t, survivor, "key-value"), discardLog{}, serde.String)
+		require.NoError(t, err)
+		want = append(want, key+"=set")
+		require.ElementsMatch(t, want, all(t, restored))
+		require.NoError(t, survivor.Close())
+
+		before := syncs.Load()
+		require.NoError(t, db.Checkpoint())
+		require.Equal(t, before, syncs.Load(), "syncs without a write")
+	}
 }
 
 //weir:race
