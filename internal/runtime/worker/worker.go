@@ -182,8 +182,9 @@ func (w *Worker) Run(ctx context.Context) error {
 		}
 		w.cfg.Log.Warn("restarting the worker with a new Kafka client", "worker", w.cfg.Client.Instance, "because", err)
 		w.cfg.Metrics.Rebuilds.Inc()
-		// Fencing late requests is routine on an unreliable network, and no reason to wait longer while commits succeed.
-		if time.Since(began) > time.Minute || errors.Is(err, client.ErrUnusable) && w.txn.interval > interval {
+		// Replacing the client is routine on an unreliable network, and no reason to wait longer while commits succeed. But two
+		// processes that fence each other also commit in between.
+		if time.Since(began) > time.Minute || w.txn.interval > interval && w.failures.fences == 0 {
 			backoff = 100 * time.Millisecond
 		}
 		if sleep.For(ctx, backoff/2+rand.N(backoff/2)) != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -122,4 +123,36 @@ func TestEndTxnFaults(t *testing.T) {
 			check(t, c.ListenAddrs(), records, i.fs)
 		}))
 	}
+}
+
+// A worker that commits between failures resumes as quickly after the tenth failure as after the first.
+func TestRestartsStayQuickWhileCommitsSucceed(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+		c := kafkatest.Fake(t)
+		addrs := c.ListenAddrs()
+		cluster(t, addrs, records[:50])
+		var failNext atomic.Bool
+		c.ControlKey(int16(kmsg.EndTxn), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			if !r.(*kmsg.EndTxnRequest).Commit || !failNext.Swap(false) {
+				return nil, nil, false
+			}
+			resp := r.ResponseKind().(*kmsg.EndTxnResponse)
+			resp.ErrorCode = kerr.UnknownServerError.Code
+			return resp, nil, true
+		})
+		i := start(t, &instance{cfg: configOf(addrs)}, (*stream.App).Run)
+		awaitCaughtUp(t, addrs)
+		for more := range slices.Chunk(records[50:], 50) {
+			failNext.Store(true)
+			began := time.Now()
+			fill(t, addrs, more)
+			awaitCaughtUp(t, addrs)
+			require.False(t, failNext.Load(), "the fault was not injected")
+			require.Less(t, time.Since(began), 2*time.Second) // the longest backoff is at least 2.5 s
+		}
+		require.NoError(t, i.stop())
+		check(t, addrs, records, finish(t, configOf(addrs), i.fs).fs)
+	})
 }
