@@ -65,7 +65,8 @@ func TestRegistryOutageLosesNoRecords(t *testing.T) {
 			s.stop()
 			kafkatest.Produce(t, addrs, newer...)
 			log.Await(t, "transient serde error")
-			require.Error(t, app.Ready())
+			// The task logs the error before its worker publishes the status.
+			require.Eventually(t, func() bool { return app.Ready() != nil }, time.Minute, time.Millisecond)
 			s.start()
 			billed(t, addrs, 20)
 		})
