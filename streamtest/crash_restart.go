@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -121,10 +122,13 @@ func (d *Driver) crash(wipe bool) {
 	d.stop(nil)
 	old := d.db
 	d.globals = nil
+	// CrashClone draws a number per unsynced block, and Pebble's background work determines how many there are. With d.rng, all
+	// later choices would depend on timing.
+	disk := rand.New(rand.NewPCG(d.rng.Uint64(), 0))
 	if wipe {
 		d.fs = vfs.NewCrashableMem()
 	} else {
-		d.fs = d.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50 * d.rng.IntN(3), RNG: d.rng})
+		d.fs = d.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50 * disk.IntN(3), RNG: disk})
 	}
 	if err := errors.Join(old.Close(), d.openState()); err != nil {
 		d.t.Fatalf("streamtest: %v", err)

@@ -85,8 +85,9 @@ func Missing(topic string) Option { return func(o *options) { o.missing[topic] =
 // exceeds it stops the app. By default there is no limit; Kafka's default is 1048588.
 func MaxMessageBytes(n int) Option { return func(o *options) { o.maxBytes = int32(n) } }
 
-// Seed seeds the driver's random choices, such as when rows are written to the state directory, which unsynced
-// writes a crash loses, and the order in which partitions go idle at the same time. Results must not depend on the seed. The default is 1.
+// Seed seeds the driver's random choices, such as when rows are written to the state directory, what share of the unsynced
+// writes a crash loses, and the order in which partitions go idle at the same time. Results must not depend on the seed.
+// The default is 1.
 func Seed(seed uint64) Option { return func(o *options) { o.seed = seed } }
 
 func (o *options) topic(name string) *flow.Topic {
