@@ -23,7 +23,7 @@ type databaseWriter struct {
 const maxDatabaseFailures = 1000
 
 // syncDatabases applies committed output to the database sinks. If the app is about to crash, it skips random
-// partitions, which must catch up after the restart.
+// partitions. They catch up at the restart, before the test can read the database.
 func (d *Driver) syncDatabases(crashing bool) error {
 	for _, sub := range d.plan.Subs {
 		for _, n := range sub.Databases {
@@ -128,11 +128,6 @@ func (d *Driver) flushDatabases() {
 	d.t.Helper()
 	if d.stopped == nil {
 		d.commit()
-	}
-	if d.stopped == nil {
-		if err := d.syncDatabases(false); err != nil {
-			d.fail(err)
-		}
 	}
 }
 

@@ -63,7 +63,8 @@
 //	...
 //	require.Len(t, rows.Records(), 2)
 //
-// Its Before and After hooks simulate outages, rejected records and lost responses.
+// Its Before and After hooks simulate outages, rejected records and lost responses. A real database works too: it
+// holds all committed output whenever a method of the Driver returns and the app is running.
 //
 // # Savepoints
 //

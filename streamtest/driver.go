@@ -39,8 +39,9 @@ type Driver struct {
 	delivered   map[topicPartition]int64          // next log offsets of at-least-once sinks; like Kafka, it survives a crash
 	counted     map[topicPartition]int64          // global table offsets below which drops have been counted
 	workers     []*worker
-	steps       int // completed steps
-	pending     int // steps since the last commit
+	steps       int  // steps begun
+	crashDue    bool // a step is running, and a crash follows it
+	pending     int  // steps since the last commit
 	received    map[string]int64
 	drops       map[Drop]int64
 	stopped     error // why the app has stopped
@@ -120,6 +121,7 @@ func (d *Driver) close() {
 // finishStep processes the input of a step, then commits and crashes as configured.
 func (d *Driver) finishStep() {
 	d.t.Helper()
+	d.beginStep()
 	if d.pending++; d.pending >= d.opts.commitEvery {
 		d.commit()
 	} else {
@@ -128,11 +130,18 @@ func (d *Driver) finishStep() {
 	d.crashIfDue()
 }
 
-// crashIfDue counts a step and crashes if CrashEvery requires it.
+// beginStep counts a step, and determines whether CrashEvery requires a crash at its end.
+func (d *Driver) beginStep() {
+	d.steps++
+	d.crashDue = d.opts.crashEvery > 0 && d.steps%d.opts.crashEvery == 0
+}
+
+// crashIfDue ends a step.
 func (d *Driver) crashIfDue() {
 	d.t.Helper()
-	d.steps++
-	if d.opts.crashEvery > 0 && d.steps%d.opts.crashEvery == 0 && d.stopped == nil {
+	due := d.crashDue
+	d.crashDue = false
+	if due && d.stopped == nil {
 		d.Crash()
 	}
 }
@@ -183,14 +192,11 @@ func (d *Driver) runUntilIdle(commit bool) {
 	}
 	d.retries = 0
 	if d.stopped == nil && d.plan.HasDatabases() {
-		if err := d.syncDatabases(d.willCrash() && d.rng.IntN(2) == 0); err != nil {
+		if err := d.syncDatabases(d.crashDue && d.rng.IntN(2) == 0); err != nil {
 			d.fail(err)
 		}
 	}
 }
-
-// willCrash reports whether the app will crash at the end of this step.
-func (d *Driver) willCrash() bool { return d.opts.crashEvery > 0 && (d.steps+1)%d.opts.crashEvery == 0 }
 
 // stop closes the workers without committing.
 func (d *Driver) stop(cause error) {

@@ -124,3 +124,29 @@ func TestDatabaseRejectionStopsAppByDefault(t *testing.T) {
 	require.ErrorContains(t, err, `operator rows: app-rows-changelog, partition 0, offset 0, key "a": `)
 	require.ErrorContains(t, err, "no")
 }
+
+// A test reads a real database without the driver's knowledge, so every call must leave it up to date.
+func TestDatabaseHasCommittedOutputAfterEveryCall(t *testing.T) {
+	for seed := range uint64(20) {
+		db, stored := streamtest.NewDatabase[string, int64](), 0
+		db.After = func(records []stream.Record[string, int64]) error {
+			stored += len(records)
+			return nil
+		}
+		top := stream.New("app")
+		top.Stream(readings).Into("rows", db)
+		d := streamtest.New(t, top, streamtest.CommitEvery(2), streamtest.CrashEvery(1), streamtest.Seed(seed))
+		for i, commit := range []func(){
+			d.Finish,
+			func() { d.Advance(time.UnixMilli(100)) },
+			func() { d.Sleep(time.Second) },
+			func() { d.Rescale(2) },
+			func() { d.Drops() },
+			func() { d.Backlog(func() {}) },
+		} {
+			d.Send(readings, "a", int64(i), time.UnixMilli(int64(i)))
+			commit()
+			require.Equal(t, i+1, stored, "seed %d, call %d", seed, i)
+		}
+	}
+}

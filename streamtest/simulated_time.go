@@ -14,6 +14,7 @@ import (
 // upstream of it.
 func (d *Driver) Advance(at time.Time) {
 	d.t.Helper()
+	d.beginStep()
 	ms := at.UnixMilli()
 	d.drain()
 	d.advancing = &ms
@@ -30,6 +31,7 @@ func (d *Driver) Advance(at time.Time) {
 // clock advances, which simulates downtime.
 func (d *Driver) Sleep(p time.Duration) {
 	d.t.Helper()
+	d.beginStep()
 	d.commit() // records in open transactions must arrive before timeouts fire
 	end := d.now + p.Milliseconds()
 	for i := int64(0); d.now < end && d.stopped == nil; i++ {
