@@ -24,6 +24,7 @@ type Conditions struct {
 	Compacted     bool          // the topics of tables have gaps from compaction
 	Skipped       bool          // undecodable records lie between the records
 	Distant       bool          // there are three brokers at different distances
+	Kafka3        bool          // the brokers offer only the original transaction protocol
 	Crash         bool          // the job crashes and restarts
 	Workers       int           // 0 is the same as 1
 	Commits       time.Duration // the commit interval; 0 is the default

@@ -52,6 +52,7 @@ var conditions = map[string]func(c Case) bool{
 	"compacted":       func(c Case) bool { return len(c.CompactedTopics()) > 0 },
 	"skipped":         func(c Case) bool { return c.Skipped },
 	"distant brokers": func(c Case) bool { return c.Distant },
+	"Kafka 3":         func(c Case) bool { return c.Kafka3 },
 	"crash":           func(c Case) bool { return c.Crash },
 	"two workers":     func(c Case) bool { return c.Workers > 1 },
 	"commits at 2 ms": func(c Case) bool { return c.Commits.Milliseconds() == 2 },

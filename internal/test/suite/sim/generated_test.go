@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/runtime/hooks"
@@ -144,7 +145,11 @@ func (r *caseRun) startBrokers() (err error) {
 	if r.Distant {
 		ports = []int{9092, 9093, 9094}
 	}
-	if r.broker, err = kfake.NewCluster(kfake.Ports(ports...), kfake.ListenFn(r.net.Listen)); err != nil {
+	opts := []kfake.Opt{kfake.Ports(ports...), kfake.ListenFn(r.net.Listen)}
+	if r.Kafka3 {
+		opts = append(opts, kfake.MaxVersions(kversion.V3_9_0()))
+	}
+	if r.broker, err = kfake.NewCluster(opts...); err != nil {
 		return err
 	}
 	for _, topic := range r.Topics() {
