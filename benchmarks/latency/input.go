@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/sys/sleep"
+	"github.com/weirstream/weir/internal/test/kit/measure"
 )
 
 const (
@@ -83,5 +84,6 @@ func (r *run) sendBacklog(ctx context.Context, count int) error {
 	if err := client.Flush(ctx); err != nil {
 		return err
 	}
+	measure.FlushPageCache()
 	return client.EndTransaction(ctx, kgo.TryCommit)
 }

@@ -19,6 +19,7 @@ func (r *run) loads(ctx context.Context) (results []result, err error) {
 		return nil, fmt.Errorf("warm-up: %w", err)
 	}
 	for _, rate := range r.rates {
+		measure.FlushPageCache()
 		// Weir saves up unused commits for 2 s. The pause gives every load the same start, whichever load preceded it.
 		if err := sleep.For(ctx, r.quiet); err != nil {
 			return nil, err

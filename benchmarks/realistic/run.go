@@ -146,6 +146,7 @@ func (r *run) backlog(ctx context.Context, p *phase) (result, error) {
 	if err := r.sender.hold(ctx, p); err != nil {
 		return result{}, err
 	}
+	measure.FlushPageCache()
 	var writes time.Duration
 	if (r.workload.writesState || p.load == tableLoad) && r.system != floor {
 		writes = r.writeDelay
@@ -190,6 +191,7 @@ func (r *run) awaitTable(ctx context.Context) error {
 
 // steadyLoad measures a steady phase after it has settled.
 func (r *run) steadyLoad(ctx context.Context, p *phase) (result, error) {
+	measure.FlushPageCache()
 	start, sent := time.Now(), make(chan error, 1)
 	r.reader.begin(p, start, r.settleTime(r.workload))
 	go func() { sent <- r.sender.pace(ctx, p, start) }()

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -39,6 +40,10 @@ func Cluster(nodes int, opts ...kafkatest.Option) (c *kafkatest.Cluster, pids []
 	}
 	return c, pids, nil
 }
+
+// FlushPageCache writes what earlier loads have left in the page cache to disk. The kernel would otherwise do so at some later time, and
+// a broker's appends to a log can block for over half a second meanwhile, which would count against an unrelated load.
+func FlushPageCache() { syscall.Sync() }
 
 // BrokerCPU returns the total CPU time of the brokers, without JIT compilation.
 func BrokerCPU(pids []int) (total time.Duration, err error) {
