@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/test/cmd/chaos/load"
 	"github.com/weirstream/weir/internal/test/kit/childapp"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/measure"
 )
 
 // A harness controls the brokers, instances and input of a run.
@@ -90,7 +90,7 @@ func (g *harness) run(ctx context.Context) error {
 		return err
 	}
 	// Brokers and instances share a disk. Sync now, or the first shutdown would wait for the whole initial load.
-	syscall.Sync()
+	measure.FlushPageCache()
 	g.report.logf("%d tasks have %d MB of state each, after %v", g.tasks, g.state/1e6, time.Since(began).Round(time.Second))
 	if err := g.settle(ctx); err != nil {
 		return err
