@@ -25,6 +25,10 @@ const heapOverhead = 24 << 20
 // time.
 const minGCHeadroom = 56 << 20
 
+// minGoLimit is the Go memory limit below which a job with full buffers spends much of its time collecting garbage. The heap gets this
+// much, or half of a smaller MemoryLimit, even if that takes from the reserve for off-heap memory.
+const minGoLimit = 52 << 20
+
 // GoLimit returns the Go memory limit (see debug.SetMemoryLimit), in bytes, for a process that only runs an app with
 // the given MemoryLimit.
 func GoLimit(limit int64) int64 { return goLimit(limit, pebbleInHeap) }
@@ -36,7 +40,7 @@ func goLimit(limit int64, pebbleInHeap bool) int64 {
 	if !pebbleInHeap {
 		rest -= pebbleShare(limit) + 16<<20
 	}
-	return max(rest, limit/2)
+	return max(rest, min(limit/2, minGoLimit))
 }
 
 func pebbleShare(limit int64) int64 { return limit / 4 }

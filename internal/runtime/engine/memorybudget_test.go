@@ -35,6 +35,8 @@ func TestDivideMemory(t *testing.T) {
 func TestGoLimit(t *testing.T) {
 	require.EqualValues(t, 312<<20, goLimit(480<<20, false))
 	require.EqualValues(t, 448<<20, goLimit(480<<20, true))
+	require.EqualValues(t, 52<<20, goLimit(128<<20, false), "the binary, Pebble and the C allocator take up to 70 MiB")
+	require.EqualValues(t, 32<<20, goLimit(64<<20, false))
 	for _, inHeap := range []bool{false, true} {
 		for limit := int64(256 << 20); limit <= 8<<30; limit *= 2 {
 			most := goLimit(limit, inHeap)
