@@ -120,11 +120,11 @@ func (in *Ingester) Run(ctx context.Context) (err error) {
 		return err
 	}
 	defer group.Close()
-	return (&ingest.Loop{Config: in.cfg, Source: in.from, Election: group, Observer: in.monitor}).Run(ctx)
+	return (&ingest.Loop{Config: in.cfg, Source: in.from, Election: group, Observer: in.monitor, Report: in.monitor.Report}).Run(ctx)
 }
 
 // Ready returns nil while the instance reads the source or stands by. Otherwise it returns the reason: the instance is starting, is
-// recovering from an error, or has stopped. It is safe for concurrent use.
+// recovering from an error, or has stopped, or a part of the source, such as a table, is held back. It is safe for concurrent use.
 func (in *Ingester) Ready() error { return in.monitor.Ready() }
 
 // Handler returns an HTTP handler for health checks and metrics.

@@ -29,8 +29,9 @@ type Source interface {
 	// Ingest uses the Topic, Key, Value, Headers and optional Timestamp of each record, and partitions by key. It does not modify the
 	// records, and needs them until Ack or Close. See [Rejected] for a message that cannot be converted.
 	//
-	// A position has at most 64 KiB. An empty one leaves the position unchanged, so a source that has no positions always returns
-	// nil. A batch without records commits only its position.
+	// A position has at most 16 MiB. Above 64 KiB, Ingest does not write an unchanged end again, so put what changes most often first. An
+	// empty position leaves the last one unchanged, so a source that has none always returns nil. A batch without records commits only
+	// its position.
 	Next(ctx context.Context) (records []*kgo.Record, position []byte, err error)
 
 	// Ack reports that the last batch is committed, so the source may delete its messages. It is also called during shutdown.

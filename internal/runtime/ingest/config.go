@@ -41,6 +41,8 @@ type Config struct {
 	// SourceKeepsBatch says that the source durably stores its current batch under its position, as the outbox does. Such a source is
 	// reopened after every error, and detects a lost position itself. Its position topic holds nothing but keys and values.
 	SourceKeepsBatch bool
+
+	uncompressed bool // the brokers have rejected a codec; belongs to the Loop's goroutine
 }
 
 // Terms are the words that messages use.
@@ -73,8 +75,12 @@ func (c *Config) clientOptions(defaults ...kgo.Opt) []kgo.Opt {
 		}
 		return noLimit
 	}
+	compression := kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression())
+	if c.uncompressed {
+		compression = kgo.ProducerBatchCompression()
+	}
 	return slices.Concat([]kgo.Opt{
-		kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression()), kgo.ProducerBatchMaxBytesFn(unlimited),
+		compression, kgo.ProducerBatchMaxBytesFn(unlimited),
 		kgo.MetadataMinAge(metadataAge),
 	}, defaults, c.Client, []kgo.Opt{kgo.SeedBrokers(c.Brokers...)})
 }

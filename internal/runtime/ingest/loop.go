@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -22,8 +23,6 @@ const (
 	healthyAfter = time.Minute
 	// resignAfter is the number of failures in a row after which a standby gets its turn.
 	resignAfter = 6
-	// maxPosition is the maximum size of a position, in bytes.
-	maxPosition = 64 << 10
 )
 
 // Source is stream.Source, which documents it.
@@ -71,6 +70,7 @@ type Loop struct {
 	Source   Source
 	Election Election
 	Observer Observer
+	Report   func(problems []error) // receives the source's calls of Host.Report, and nil when it is closed; optional
 
 	runID        string // makes Position.Batch unique
 	batches      int64
@@ -100,6 +100,9 @@ func (l *Loop) Run(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
+		case !fromSource && isCodecRejected(err) && !l.Config.uncompressed:
+			l.Config.uncompressed = true
+			l.Config.Log.Warn("the brokers reject the compression codec; continuing without compression, unless one is configured", "error", err)
 		case flow.IsPermanent(err) || !fromSource && client.Permanent(err):
 			return err
 		case errors.Is(err, errIsolated):
@@ -119,6 +122,11 @@ func (l *Loop) Run(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// isCodecRejected reports whether err can mean that the brokers do not accept LZ4. Azure Event Hubs returns the second error for it.
+func isCodecRejected(err error) bool {
+	return errors.Is(err, kerr.UnsupportedCompressionType) || errors.Is(err, kerr.UnsupportedForMessageFormat)
 }
 
 // hasPosition reports whether the source is open and can resume from a position. Such a source is closed as soon as the role is
@@ -179,6 +187,7 @@ func (l *Loop) lead(ctx context.Context, kafka *Cluster, id Identity) error {
 		return err
 	}
 	defer p.Close()
+	ctx = WithHost(ctx, sessionHost{l, kafka})
 	if err := l.resume(ctx, p); err != nil {
 		return err
 	}
@@ -217,8 +226,8 @@ func (l *Loop) next(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(position) > maxPosition {
-		return permanent(fmt.Errorf("the source returned a position of %d bytes; the limit is %d", len(position), maxPosition))
+	if len(position) > MaxPosition {
+		return permanent(fmt.Errorf("the source returned a position of %d bytes; the limit is %d", len(position), MaxPosition))
 	}
 	for i, r := range records {
 		if r == nil {
@@ -273,8 +282,15 @@ func (l *Loop) closeSource() {
 	}
 	l.isOpen, l.pending = false, nil
 	l.Observer.Holding(nil)
+	l.report(nil)
 	if err := l.Source.Close(); err != nil {
 		l.Config.Log.Warn("cannot close the source", "error", err)
+	}
+}
+
+func (l *Loop) report(problems []error) {
+	if l.Report != nil {
+		l.Report(problems)
 	}
 }
 

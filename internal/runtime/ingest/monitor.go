@@ -33,6 +33,7 @@ type Monitor struct {
 
 	mu                         sync.Mutex
 	unready                    error
+	problems                   []error // see Host.Report
 	isActive                   bool
 	records, commits, restarts int64
 	rejected                   map[string]int64 // by reason
@@ -50,11 +51,21 @@ func NewMonitor(cfg *Config, instance string) *Monitor {
 	return m
 }
 
-// Ready returns nil if the instance is working or standing by, and otherwise the cause.
+// Ready returns nil if the instance is reading the whole source or standing by, and otherwise the cause.
 func (m *Monitor) Ready() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.unready == nil && len(m.problems) > 0 {
+		return fmt.Errorf("a part of the source is not being ingested (problem 1 of %d): %w", len(m.problems), m.problems[0])
+	}
 	return m.unready
+}
+
+// Report is the Loop's function of that name.
+func (m *Monitor) Report(problems []error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.problems = problems
 }
 
 // setState reports whether the state has changed.
@@ -158,7 +169,8 @@ func (m *Monitor) samples() (samples []prometheus.Metric) {
 	}
 	flag := map[bool]float64{true: 1}
 	gauge("ingest_active", flag[m.isActive])
-	gauge("ingest_ready", flag[m.unready == nil])
+	gauge("ingest_ready", flag[m.unready == nil && len(m.problems) == 0])
+	gauge("ingest_problems", float64(len(m.problems)))
 	gauge("ingest_lag_messages", float64(m.lag.Messages))
 	gauge("ingest_lag_bytes", float64(m.lag.Bytes))
 	gauge("ingest_retained_bytes", float64(m.lag.RetainedBytes))

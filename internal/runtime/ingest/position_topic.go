@@ -1,12 +1,10 @@
 package ingest
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,43 +22,12 @@ import (
 const (
 	cleanupPolicy = "cleanup.policy"
 	segmentBytes  = "segment.bytes"
-
-	// batchHeader holds Position.Batch.
-	batchHeader = "weir.batch"
 )
 
 // Identity determines the Kafka resources through which batches are committed.
 type Identity struct {
 	Name string // the transactional ID, and the name of the position topic
 	Key  string // of the position records
-}
-
-// Position is a record of the position topic. The zero value means that there is none.
-type Position struct {
-	Value []byte // the source's position; nil if it has none
-	Batch string // unique per batch, which resolves an unknown commit outcome even without a Value; optional
-}
-
-func (p Position) equal(q Position) bool { return p.Batch == q.Batch && bytes.Equal(p.Value, q.Value) }
-
-func (id Identity) record(p Position) kgo.Record {
-	r := kgo.Record{Topic: id.Name, Key: []byte(id.Key), Value: append([]byte{}, p.Value...)} // never a tombstone
-	if p.Batch != "" {
-		r.Headers = []kgo.RecordHeader{{Key: batchHeader, Value: []byte(p.Batch)}}
-	}
-	return r
-}
-
-func positionOf(r *kgo.Record) (p Position) {
-	if len(r.Value) > 0 {
-		p.Value = bytes.Clone(r.Value)
-	}
-	for _, h := range r.Headers {
-		if h.Key == batchHeader {
-			p.Batch = string(h.Value)
-		}
-	}
-	return p
 }
 
 // positionTopicError describes a failed operation on a position topic.
@@ -168,13 +135,13 @@ func (c *Cluster) warnIfExpiring(ctx context.Context, topic string) {
 	}
 }
 
-// lastPosition returns the identity's last committed position. Its previous producer must have been fenced.
-func (c *Cluster) lastPosition(ctx context.Context, id Identity) (Position, error) {
+// lastPosition returns the identity's last committed position, and its pieces. Its previous producer must have been fenced.
+func (c *Cluster) lastPosition(ctx context.Context, id Identity) (Position, [][]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	bounds, err := topicio.Bounds(ctx, c.client, topicio.HighWatermark, id.Name)
 	if err != nil {
-		return Position{}, c.cfg.positionTopicError("read", id.Name, err)
+		return Position{}, nil, c.cfg.positionTopicError("read", id.Name, err)
 	}
 	log := bounds[client.Partition(id.Name, 0)]
 	// The last one is close to the end, unless many transactions were aborted.
@@ -183,26 +150,29 @@ func (c *Cluster) lastPosition(ctx context.Context, id Identity) (Position, erro
 		last, err := c.readLast(ctx, id.Name, from, log.To, id.Key, startKey)
 		switch {
 		case err != nil:
-			return Position{}, c.cfg.positionTopicError("read", id.Name, err)
+			return Position{}, nil, c.cfg.positionTopicError("read", id.Name, err)
 		case last[id.Key] != nil:
-			return positionOf(last[id.Key]), nil
+			return c.assemble(ctx, id, last[id.Key], log.From)
 		case from > log.From:
 		case last[startKey] == nil && !c.cfg.SourceKeepsBatch:
-			return Position{}, lostPositionError(id)
+			return Position{}, nil, lostPositionError(id)
 		default:
-			return Position{}, nil
+			return Position{}, nil, nil
 		}
 	}
 }
 
-// readLast returns the last committed record of each of the keys between two offsets.
+// readLast returns the last committed record of each of the keys between two offsets, or nil for a key that has none.
 func (c *Cluster) readLast(ctx context.Context, topic string, from, end int64, keys ...string) (map[string]*kgo.Record, error) {
 	last := map[string]*kgo.Record{}
+	for _, key := range keys {
+		last[key] = nil
+	}
 	for r, err := range topicio.Scan(ctx, c.cfg.clientOptions(), topicio.Ranges{client.Partition(topic, 0): {From: from, To: end}}) {
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(keys, string(r.Key)) {
+		if _, wanted := last[string(r.Key)]; wanted {
 			last[string(r.Key)] = r
 		}
 	}

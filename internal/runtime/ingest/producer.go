@@ -41,6 +41,7 @@ type Producer struct {
 	kafka  *Cluster
 	id     Identity
 	client *topicio.Producer
+	pieces [][]byte // of Committed, as they are in Kafka
 
 	// The records of the current transaction. They are copies, because franz-go modifies records, even after a failed attempt.
 	copies []kgo.Record
@@ -57,7 +58,7 @@ func (c *Cluster) StartProducer(ctx context.Context, id Identity) (p *Producer, 
 		return nil, err
 	}
 	if err = p.init(ctx); err == nil {
-		p.Committed, err = c.lastPosition(ctx, id)
+		p.Committed, p.pieces, err = c.lastPosition(ctx, id)
 	}
 	if err != nil {
 		p.Close()
@@ -125,6 +126,7 @@ func (p *Producer) Commit(ctx context.Context, b *Batch) error {
 		return err
 	}
 	p.Committed = b.Position
+	_, p.pieces = b.Position.split()
 	clear(p.copies) // releases the source's memory
 	return nil
 }
@@ -134,12 +136,13 @@ func outgoing(r *kgo.Record) kgo.Record {
 	return kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
 }
 
-// applyPolicy sets the records of the transaction. copies[i] stands for b.Records[i], and the last one is the position.
+// applyPolicy sets the records of the transaction. copies[i] stands for b.Records[i], and the rest are the position.
 func (p *Producer) applyPolicy(b *Batch) error {
 	cfg, n := p.kafka.cfg, len(b.Records)
-	p.copies = slices.Grow(p.copies[:0], n+1)[:n+1]
-	p.copies[n] = p.id.record(b.Position)
-	p.sent = append(p.sent[:0], &p.copies[n])
+	p.copies, p.sent = p.id.appendRecords(slices.Grow(p.copies[:0], n+1)[:n], b.Position, p.pieces), p.sent[:0]
+	for i := n; i < len(p.copies); i++ {
+		p.sent = append(p.sent, &p.copies[i])
+	}
 	for i, r := range b.Records {
 		switch rejection, rejected := b.Rejected[i]; {
 		case !rejected:
@@ -172,7 +175,7 @@ func (p *Producer) produce(ctx context.Context, b *Batch) error {
 		switch rejection, rejected := b.Rejected[i]; {
 		case cause == nil:
 			continue
-		case i == len(b.Records):
+		case i >= len(b.Records):
 			err = cfg.positionTopicError("write", p.id.Name, cause)
 		case rejected:
 			err = fmt.Errorf("cannot write a dead letter to topic %s: %w%s (original error: %v)", cfg.Policy.Topic, cause,

@@ -70,11 +70,52 @@ func TestEmptyBatchesAndPositions(t *testing.T) {
 	require.Equal(t, "b", string(s.opened))
 }
 
+// numbers returns n bytes in which no piece of a position equals another.
+func numbers(n int) string { return strings.Join(indexes(n/4), " ")[:n] }
+
+func TestLargePositionIsWrittenInPiecesThatHaveChanged(t *testing.T) {
+	t.Parallel()
+	cfg, end := fake(t), numbers(1200<<10) // more than a record can hold
+	size := func() int { return len(strings.Join(values(committed(t, cfg, name)), "")) }
+	resume := func(from string, next ...batch) {
+		t.Helper()
+		s, err := play(t, cfg, next...)
+		require.NoError(t, err)
+		require.True(t, from == string(s.opened), "opened at %.20q, with %d bytes", s.opened, len(s.opened))
+	}
+	resume("", batch{nil, "9" + end}, batch{nil, "10" + end})
+	resume("10"+end, batch{nil, "11" + end})
+	require.Less(t, size(), len(end)+100)
+
+	// Pieces of earlier positions stay in the topic.
+	changed, short := "12"+end[:len(end)-1]+"x", end[:64<<10+1]
+	resume("11"+end, batch{nil, changed})
+	resume(changed, batch{nil, short})
+	resume(short, batch{nil, "small"})
+	resume("small", batch{nil, changed})
+	resume(changed)
+}
+
+func TestLostPieceOfAPositionStopsIngestUntilOneIsWritten(t *testing.T) {
+	t.Parallel()
+	cfg := fake(t)
+	_, err := play(t, cfg, batch{nil, numbers(100 << 10)})
+	require.NoError(t, err)
+	kafkatest.Produce(t, cfg.Brokers, &kgo.Record{Topic: name, Key: []byte("position"), Value: []byte("1"),
+		Headers: []kgo.RecordHeader{{Key: "weir.pieces", Value: []byte("7")}}})
+	_, err = play(t, cfg)
+	require.ErrorContains(t, err, `has lost the record with the key "position/6"`)
+	kafkatest.Produce(t, cfg.Brokers, &kgo.Record{Topic: name, Key: []byte("position"), Value: []byte{}})
+	s, err := play(t, cfg)
+	require.NoError(t, err)
+	require.Nil(t, s.opened)
+}
+
 func TestInvalidBatchStopsIngest(t *testing.T) {
 	t.Parallel()
 	cfg := fake(t)
-	_, err := play(t, cfg, batch{nil, strings.Repeat("x", 64<<10+1)})
-	require.ErrorContains(t, err, "a position of 65537 bytes")
+	_, err := play(t, cfg, batch{nil, strings.Repeat("x", 16<<20+1)})
+	require.ErrorContains(t, err, "a position of 16777217 bytes")
 	_, err = play(t, cfg, batch{[]*kgo.Record{nil}, "a"})
 	require.ErrorContains(t, err, "record 0 is nil")
 }
