@@ -107,6 +107,8 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./state/... ./streamtest ./internal/test/suite/faults ./examples/...
 	WEIR_TESTS=thorough go test -timeout 4h -count=1 ./internal/test/suite/faultmatrix
 	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 . ./outbox
+	cd postgres && go test -timeout 2h -count=1 ./cdc -run TestGeneratedMigrations -histories 500
+	cd postgres && PATH="$$(internal/pgtest/install18.sh):$$PATH" go test -timeout 2h -count=1 ./cdc -run TestGeneratedMigrations -histories 500
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./internal/test/suite/brokers ./internal/test/suite/queries
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 -p 1 ./event/... ./postgres/eventstore ./postgres/internal/test/...
 	go run ./internal/test/cmd/mistakes -checkout

@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -65,4 +66,94 @@ func TestSwappedTablesDoNotShareATopicUnnoticed(t *testing.T) {
 	require.NoError(t, p.until(func() bool { return len(p.records) > 0 }))
 	p.expect(`retired snapshot 1 {"id":1,"n":2}`, `t snapshot 5 {"id":5,"n":5}`)
 	require.Contains(t, p.logs.String(), "holds the rows of another table")
+}
+
+func TestKeyFollowsItsColumnWhenAnotherTakesItsName(t *testing.T) {
+	for name, columns := range map[string]string{"first": "id int PRIMARY KEY, junk int", "after a dropped one": "junk int, id int PRIMARY KEY"} {
+		for _, stopped := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", stopped ", stopped), func(t *testing.T) {
+				p := captureTables(t, "CREATE TABLE t ("+columns+")", "ALTER TABLE t REPLICA IDENTITY FULL",
+					"INSERT INTO t (id) VALUES (1), (2)", publishT)
+				require.NoError(t, p.catchUp())
+				if p.take(); stopped {
+					p.crash()
+				}
+				const uuid = "00000000-0000-0000-0000-000000000007"
+				p.exec("ALTER TABLE t DROP junk", "ALTER TABLE t RENAME id TO legacy_id", "ALTER TABLE t ADD id uuid",
+					"UPDATE t SET id = '"+uuid+"' WHERE legacy_id = 1", "DELETE FROM t WHERE legacy_id = 2")
+				p.expect(`t update 1 {"legacy_id":1,"id":"`+uuid+`"}`, "t delete 2")
+			})
+		}
+	}
+}
+
+func TestPublicationThatWasRenamedAndRenamedBackStopsTheSource(t *testing.T) {
+	p := captureTables(t, simpleTable, publishT)
+	p.expect()
+	const rename, renameBack = "ALTER PUBLICATION pub RENAME TO other", "ALTER PUBLICATION other RENAME TO pub"
+	p.exec(rename)
+	p.expectStop("rename it back")
+	p.exec(renameBack, "INSERT INTO t VALUES (1, 1)")
+	p.expect(`t insert 1 {"id":1,"n":1}`)
+
+	p.crash()
+	p.exec(rename, "INSERT INTO t VALUES (2, 2)", renameBack, "INSERT INTO t VALUES (3, 3)")
+	p.expectStop("the publication did not exist then", "drop the slot")
+	require.Empty(t, p.take())
+	p.release()
+	p.exec("SELECT pg_drop_replication_slot(" + quoteLiteral(p.source.slot) + ")")
+	p.position = nil
+	p.expect(`t snapshot 1 {"id":1,"n":1}`, `t snapshot 2 {"id":2,"n":2}`, `t snapshot 3 {"id":3,"n":3}`)
+}
+
+func TestChangesBeforeADetachReachTheOldTopic(t *testing.T) {
+	p := captureTables(t, append(partitionedT, "INSERT INTO t VALUES (1, 1), (2, 2)", "CREATE PUBLICATION pub FOR ALL TABLES")...)
+	p.expect(`t snapshot 1 {"id":1,"n":1}`, `t snapshot 2 {"id":2,"n":2}`)
+	p.crash()
+	p.missing["t1"] = true
+	p.exec("DELETE FROM t", "ALTER TABLE t DETACH PARTITION t1", "INSERT INTO t1 VALUES (3, 3)")
+	p.expect("t delete 1", "t delete 2")
+	p.expectProblem("public.t1", "create the topic")
+	p.missing["t1"] = false
+	p.expect(`t1 snapshot 3 {"id":3,"n":3}`)
+}
+
+func TestTablesWithOneTopicAreReported(t *testing.T) {
+	p := captureTables(t, append(partitionedT, "CREATE TABLE t2 PARTITION OF t FOR VALUES FROM (0) TO (9)", "CREATE SCHEMA archive",
+		"CREATE PUBLICATION pub FOR ALL TABLES")...)
+	p.topics["archive.t"] = "t"
+	p.expect()
+	require.NotContains(t, p.logs.String(), "several tables")
+	p.exec("CREATE TABLE archive.t (id int PRIMARY KEY)")
+	p.expect()
+	p.expect()
+	require.Equal(t, 1, strings.Count(p.logs.String(), "topic=t table=archive.t other_table=public.t"))
+}
+
+func TestRenamedEnumLabelCopiesTheTableAgain(t *testing.T) {
+	for column, value := range map[string]string{"mood": `"%s"`, "moods": `["%s"]`} {
+		p := captureTables(t, "CREATE TYPE mood AS ENUM ('ok')", "CREATE DOMAIN moods AS mood[]",
+			"CREATE TABLE t (id int PRIMARY KEY, m "+column+")", "ALTER TABLE t REPLICA IDENTITY FULL",
+			"INSERT INTO t VALUES (1, '"+map[string]string{"mood": "ok", "moods": "{ok}"}[column]+"')", publishT)
+		row := `t snapshot 1 {"id":1,"m":` + value + "}"
+		p.expect(fmt.Sprintf(row, "ok"))
+		p.exec("ALTER TYPE mood ADD VALUE 'bad' BEFORE 'ok'")
+		p.expect()
+		p.crash()
+		p.exec("ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'")
+		p.expect(fmt.Sprintf(row, "fine"))
+	}
+}
+
+func TestValuesThatChangeWithoutTheLogAreReported(t *testing.T) {
+	p := captureTables(t, simpleTable, "INSERT INTO t VALUES (1, 1)", publishT)
+	p.expect(`t snapshot 1 {"id":1,"n":1}`)
+	p.exec("VACUUM FULL t")
+	p.expect()
+	require.NotContains(t, p.logs.String(), columnsChanged)
+	p.exec("ALTER TABLE t ALTER n TYPE int USING 100 * n")
+	p.expect()
+	require.Contains(t, p.logs.String(), columnsChanged)
+	p.exec("ALTER PUBLICATION pub DROP TABLE t; ALTER PUBLICATION pub ADD TABLE t")
+	p.expect(`t snapshot 1 {"id":1,"n":100}`)
 }

@@ -16,12 +16,14 @@ const (
 // a JSON object. A DELETE is a tombstone, and a change of the key is a tombstone followed by the new row.
 //
 // The topic function receives names such as "public.orders"; for a partition, it receives the name of the partitioned table. It
-// returns the table's topic, which must exist, or "" to ignore the table. If it is nil, the name is the topic.
+// returns the table's topic, or "" to ignore the table. If it is nil, the name is the topic. A table waits until its topic exists.
 //
 // dsn is a connection string or URL in pgx's syntax; an empty one uses the PG* variables. The source creates the replication slot
 // if it has no position yet, and never drops it. A slot serves one Config.ID.
 //
-// The source stops with a permanent error instead of skipping changes: on TRUNCATE, or if the slot is lost or has been advanced.
+// The source never skips changes. After a problem with one table, such as a TRUNCATE, it suspends that table's topic and continues with
+// the others; [stream.Ingester.Ready] then returns the cause. It stops with a permanent error if no table can continue, or if the slot
+// is lost or has been advanced.
 func Tables(dsn, slot, publication string, topic func(table string) string) stream.Source {
 	if topic == nil {
 		topic = func(table string) string { return table }

@@ -23,8 +23,8 @@ const (
 	untranslatableCharacter  = "22P05"
 	insufficientPrivilege    = "42501"
 	undefinedObject          = "42704"
+	notInPrerequisiteState   = "55000"
 	objectInUse              = "55006"
-	lockNotAvailable         = "55P03"
 	undefinedFile            = "58P01"
 )
 
@@ -34,8 +34,10 @@ var sessionSettings = map[string]string{
 	"client_encoding": "UTF8", "datestyle": "ISO, YMD", "timezone": "UTC", "intervalstyle": "iso_8601",
 	"extra_float_digits": "3", "bytea_output": "hex",
 
-	// A snapshot is read only as fast as Kafka accepts it.
-	"statement_timeout": "0", "idle_in_transaction_session_timeout": "0", "idle_session_timeout": "0",
+	// A snapshot is read only as fast as Kafka accepts it, and the creation of a slot waits for locks. See also checkServer.
+	"statement_timeout": "0", "lock_timeout": "0", "idle_in_transaction_session_timeout": "0", "idle_session_timeout": "0",
+
+	"client_min_messages": "warning", // see isSkippedPublication
 
 	"jit": "off", "standard_conforming_strings": "on", "default_transaction_isolation": "read committed",
 }
@@ -102,6 +104,13 @@ func quoteLiteral(text string) string { return "'" + strings.ReplaceAll(text, "'
 func hasCode(err error, codes ...string) bool {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && slices.Contains(codes, e.Code)
+}
+
+// isSkippedPublication reports whether err is the warning with which PostgreSQL 18 and later omit all changes while the publication does
+// not exist. Earlier versions fail instead. The message itself may be translated.
+func isSkippedPublication(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && e.Code == notInPrerequisiteState && e.Routine == "LoadPublications"
 }
 
 // serverAdvice returns the DETAIL and HINT of a server error, which its message omits.

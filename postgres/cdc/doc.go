@@ -9,30 +9,33 @@
 //
 // # Records
 //
-// The key is the primary key, or the index of REPLICA IDENTITY USING INDEX. One column gives its value without quotes. Several give a
-// JSON array in the key's column order, such as [42,"abc"]. Keys have the stored text, so 1.0 and 1.00 differ. Changes of the key's
-// type among integer types, between varchar and text, or of a numeric's precision need no new topic. Give each table its own topic,
-// unless their keys cannot collide.
+// The key is the primary key, or the index of REPLICA IDENTITY USING INDEX. With REPLICA IDENTITY FULL, a table keeps its key for as long
+// as a unique index has those columns. One column gives its value without quotes. Several give a JSON array in the key's column order,
+// such as [42,"abc"]. Keys have the stored text, so 1.0 and 1.00 differ. Renaming a key column, and changing its type among integer types,
+// between varchar and text, or in a numeric's precision, need no new topic. Give each table its own topic, unless their keys cannot
+// collide.
 //
 // # Publications
 //
-// Row filters and column lists apply to the snapshot too. PostgreSQL rejects updates of a table that has both a column list and REPLICA
-// IDENTITY FULL, so the source accepts a column list without it, and stops if a large value is omitted; remove that column from the
-// list. In PostgreSQL 18, the server likewise rejects updates of a table with a generated column and REPLICA IDENTITY FULL unless
-// publish_generated_columns is stored. Operations that the publish option excludes are not captured. With FOR ALL TABLES, create a
-// table and set its replica identity in one transaction.
+// Row filters and column lists apply to the snapshot too. PostgreSQL rejects updates of a table with REPLICA IDENTITY FULL if any
+// publication has a column list for it, or if it has a virtual generated column. The source accepts such a table without FULL, and
+// suspends it if a large value is omitted. Operations that the publish option excludes are not captured, and neither are unlogged or
+// foreign partitions.
 //
-// The source checks the catalog every 5 s. It warns of each of these:
+// The source checks the catalog every 5 s, or at ten times the duration of the check if that is longer. It warns of each of these:
 //
 //   - A table that is published through its schema, its parent or FOR ALL TABLES is rewritten, attached again, or moved back into the
 //     schema. It is copied again. VACUUM FULL and CLUSTER count, because they look like SET UNLOGGED and SET LOGGED.
 //   - A table or partition joins and leaves the publication before it is copied, as while the source is stopped. Its changes are not
 //     captured.
-//   - A table gets another topic, as after a rename. It is copied into the new topic, and the old one may lack its last changes.
+//   - A table gets another topic, as after a rename. It is copied into the new topic, and the old one may lack its last changes. If ATTACH
+//     or DETACH PARTITION is the cause, the old topic gets the changes up to that statement. The log does not show it, so the source goes
+//     by transaction IDs, and can misjudge the changes of its own transaction and of concurrent ones.
 //   - A table takes over the topic of another, as in a swap by renaming. It is copied into the topic, where keys that only the other
 //     table had stay.
 //   - A table or partition is dropped, detached or leaves the publication. Its rows stay in the topic; DELETE them first to get
 //     tombstones.
+//   - A key column is replaced by another of the same name. The source assumes that it has the same values.
 //
 // Prefer the default of publish_via_partition_root = false. With true, the existing rows of an attached partition and the TRUNCATE of a
 // single partition are not in the log, and the source only warns that the partitions have changed.
@@ -42,9 +45,12 @@
 //
 // # Implementation
 //
-// Changes that commit before a row is copied are part of its snapshot record. An interrupted copy resumes after its last key: the
-// source takes a new snapshot from a temporary slot, and first applies the log up to it to the keys already copied. Copying again and
-// replaying the log would repeat rows, and move keys back to older values.
+// Changes that commit before a row is copied are part of its snapshot record. An interrupted copy resumes after its last key. Copying
+// again and replaying the log would repeat rows, and move keys back to older values. Tables are read from ordinary snapshots, which are
+// aligned with the log by transaction IDs. The exact snapshot of a replication slot, which the outbox uses, would wait for each open
+// transaction in the cluster, and the log would have to wait for the whole copy.
+//
+// The position of [Tables] has format 2. The source reads format 1, but a release that writes format 1 stops at format 2.
 //
 // The source reads at most 8 MiB ahead, and sends status updates while it waits for Kafka, so wal_sender_timeout does not end its
 // connection. It decodes pgoutput itself, because pgconn's message API cannot send those while another goroutine reads, and

@@ -11,19 +11,29 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-func TestPositionFormatIsStable(t *testing.T) {
-	const stored = `{"format":1,"system":"7","timeline":2,"slot":"s","client":"C","lsn":"1/A0","commit":"1/B0","changes":5,"stops":1,` +
-		`"tables":{"16384":{"t":"orders","k":["id"],"n":[1],"f":["i"],"a":"cd","m":9,"p":"ab","copy":"first","after":["42"],"removed":"2/0"}},` +
-		`"outbox":{"drained":true,"membership":9,"seqs":"AQM=","newest":"2024-01-02T03:04:05Z"}}`
-	p, err := decodePosition([]byte(stored))
-	require.NoError(t, err)
-	require.Equal(t, lsn(1<<32|0xA0), p.LSN)
-	seqs, err := decodeSeqs(p.Outbox.Seqs)
+func TestPositionFormatsAreStable(t *testing.T) {
+	const (
+		start  = `"system":"7","timeline":2,"slot":"s","client":"C","lsn":"1/A0","commit":"1/B0","changes":5,"stops":1,`
+		orders = `"tables":{"16384":{"t":"orders","k":["id"],"n":[1],"f":["i"],"a":"cd","m":9,"p":"ab",`
+		outbox = `{"format":1,` + start + `"outbox":{"drained":true,"membership":9,"seqs":"AQM=","newest":"2024-01-02T03:04:05Z"}}`
+		tables = `{"format":2,` + start + `"behind":{"orders":{"lsn":"1/10","commit":"1/10","changes":2}},"cursors":{"16384":["42"]},` +
+			orders + `"r":3,"s":4,"e":"e1/ab","d":5,"x":6,"copy":"first","removed":"2/0","moved":7}}}`
+	)
+	for stored, want := range map[string]string{
+		outbox: outbox, tables: tables,
+		`{"format":1,` + start + orders + `"copy":"first","after":["42"],"removed":"2/0"}}}`: `{"format":1,` + start +
+			`"cursors":{"16384":["42"]},` + orders + `"copy":"first","removed":"2/0"}}}`,
+	} {
+		p, err := decodePosition([]byte(stored))
+		require.NoError(t, err)
+		require.Equal(t, lsn(1<<32|0xA0), p.LSN)
+		encoded, err := p.encode()
+		require.NoError(t, err)
+		require.Equal(t, want, string(encoded))
+	}
+	seqs, err := decodeSeqs([]byte{1, 3})
 	require.NoError(t, err)
 	require.Equal(t, []int64{1, 2, 3}, seqs)
-	encoded, err := p.encode()
-	require.NoError(t, err)
-	require.Equal(t, stored, string(encoded))
 }
 
 func TestBadArgumentsArePermanentErrors(t *testing.T) {
@@ -32,7 +42,8 @@ func TestBadArgumentsArePermanentErrors(t *testing.T) {
 		{dsn, "Orders", "", "lower-case"},
 		{dsn + " password=secret port=x", "s", "", "invalid connection string"},
 		{dsn, "s", "42", "not written by package cdc"},
-		{dsn, "s", `{"format":2}`, "later version"},
+		{dsn, "s", `{"format":2,"tables":{"1":null}}`, "not written by package cdc"},
+		{dsn, "s", `{"format":3}`, "later version"},
 		{dsn, "s", `{"format":1,"slot":"other"}`, "belongs to slot other"},
 	} {
 		source := Tables(c.dsn, c.slot, "pub", nil)
@@ -78,6 +89,6 @@ func TestTruncatedMessagesAreMalformed(t *testing.T) {
 func TestTransactionIDsAreWidenedAcrossEpochs(t *testing.T) {
 	v := visibility{xmax: 1<<32 + 5, running: map[uint64]bool{1<<32 - 2: true}}
 	for xid, want := range map[uint32]bool{math.MaxUint32: true, math.MaxUint32 - 1: false, 4: true, 5: false} {
-		require.Equal(t, want, v.sees(v.widen(xid)), xid)
+		require.Equal(t, want, v.seesLogged(xid), xid)
 	}
 }

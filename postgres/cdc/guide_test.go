@@ -2,11 +2,9 @@ package cdc_test
 
 import (
 	"context"
-	"encoding/json"
 	"log"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/postgres/cdc"
 	"github.com/weirstream/weir/serde"
@@ -30,8 +28,8 @@ func ExampleTables_consumer() {
 	top := stream.New("billing")
 	type Order struct {
 		ID     int64       `json:"id"`
-		Amount json.Number `json:"amount"`
-		PaidAt *time.Time  `json:"paid_at"`
+		Amount cdc.Numeric `json:"amount"`
+		PaidAt *cdc.Time   `json:"paid_at"`
 	}
 	orders := top.Table(stream.NewTopic("db.orders", serde.String, serde.JSON[Order]()))
 	_ = orders

@@ -4,8 +4,11 @@ package cdc
 import (
 	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -17,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/runtime/ingest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/stream"
@@ -32,6 +36,9 @@ type pipeline struct {
 	topics map[string]string // overrides of the default topic, which is the table's name without "public."
 	logs   *bytes.Buffer
 
+	missing  map[string]bool // topics that do not exist
+	problems []error         // as last reported
+
 	position []byte
 	records  []*kgo.Record // committed, and not yet returned by take
 	batches  []int         // sizes of the committed batches that had records
@@ -40,7 +47,8 @@ type pipeline struct {
 var slots atomic.Int64
 
 func newPipeline(t *testing.T, server *pgtest.Server, statements ...string) *pipeline {
-	p := &pipeline{t: t, pool: server.Pool(t, statements...), topics: map[string]string{}, logs: new(bytes.Buffer)}
+	p := &pipeline{t: t, pool: server.Pool(t, statements...), topics: map[string]string{}, logs: new(bytes.Buffer),
+		missing: map[string]bool{}}
 	previous := slog.Default()
 	slog.SetDefault(slog.New(slog.NewTextHandler(p.logs, nil)))
 	t.Cleanup(func() { slog.SetDefault(previous) })
@@ -54,12 +62,38 @@ func captureTables(t *testing.T, statements ...string) *pipeline {
 
 func captureTablesOn(t *testing.T, server *pgtest.Server, statements ...string) *pipeline {
 	p := newPipeline(t, server, statements...)
-	return p.use(Tables(p.pool.Config().ConnString(), fmt.Sprint("slot_", slots.Add(1)), "pub", func(table string) string {
-		if topic, ok := p.topics[table]; ok {
-			return topic
+	return p.use(Tables(p.pool.Config().ConnString(), fmt.Sprint("slot_", slots.Add(1)), "pub", p.topicOf))
+}
+
+func (p *pipeline) topicOf(table string) string {
+	if topic, ok := p.topics[table]; ok {
+		return topic
+	}
+	return strings.TrimPrefix(table, "public.")
+}
+
+// connectAsReader makes the source connect as a new role, which has only the REPLICATION attribute, and returns its name.
+func (p *pipeline) connectAsReader() string {
+	role := "reader_" + p.source.slot
+	p.exec("CREATE ROLE " + role + " LOGIN REPLICATION")
+	p.source.dsn = strings.Replace(p.source.dsn, "user=postgres", "user="+role, 1)
+	return role
+}
+
+func (p *pipeline) isAtLeast(version int) bool {
+	return p.query("SELECT (current_setting('server_version_num')::int >= $1)::text", version)[0] == "true"
+}
+
+func (p *pipeline) Report(problems []error) { p.problems = problems }
+
+func (p *pipeline) UnusableTopics(_ context.Context, topics []string) map[string]error {
+	unusable := map[string]error{}
+	for _, topic := range topics {
+		if p.missing[topic] {
+			unusable[topic] = errors.New("create the topic")
 		}
-		return strings.TrimPrefix(table, "public.")
-	}))
+	}
+	return unusable
 }
 
 func (p *pipeline) use(from stream.Source) *pipeline {
@@ -108,7 +142,7 @@ func (p *pipeline) crash() { require.NoError(p.t, p.source.Close()) }
 
 // commit commits the next batch without acknowledging it.
 func (p *pipeline) commit() error {
-	ctx, cancel := context.WithTimeout(p.t.Context(), deadline)
+	ctx, cancel := context.WithTimeout(ingest.WithHost(p.t.Context(), p), deadline)
 	defer cancel()
 	if p.source.session == nil {
 		if err := p.source.Open(ctx, p.position); err != nil {
@@ -119,6 +153,9 @@ func (p *pipeline) commit() error {
 	if err != nil {
 		return err
 	}
+	current, err := json.Marshal(&p.source.session.pos)
+	require.NoError(p.t, err)
+	require.Equal(p.t, string(current), string(position), "a call of tablesChanged is missing")
 	for _, r := range records {
 		c := &kgo.Record{Topic: r.Topic, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Timestamp: r.Timestamp, Context: r.Context}
 		for _, h := range r.Headers {
@@ -168,8 +205,33 @@ func (p *pipeline) catchUp() error {
 	began := time.Now()
 	return p.until(func() bool {
 		s := p.source.session
-		return s.pos.LSN >= target && !s.feed.needsCopy() && s.inspectAt.After(began.Add(s.interval)) && s.fatal == nil
+		if s.pos.resumeAt().LSN < target || s.fatal != nil {
+			return false
+		}
+		if s.inspectedAt.After(began) && p.isSettled() {
+			return true
+		}
+		if f, ok := s.feed.(*tablesFeed); !ok || f.snapshot == nil {
+			s.inspectAt = time.Time{}
+		}
+		return false
 	})
+}
+
+// isSettled reports whether the source has copied, retired or reported each table.
+func (p *pipeline) isSettled() bool {
+	f, ok := p.source.session.feed.(*tablesFeed)
+	if !ok {
+		return p.source.session.pos.Outbox.Drained
+	}
+	for oid, state := range f.pos.Tables {
+		w := f.waiting[oid]
+		isReported := w != nil && w.problem(deadline) != nil && f.reported[w.problem(deadline).Error()]
+		if !f.pos.isSuspended(state.Topic) && (state.Removed != 0 || state.Copy != copied && !isReported) {
+			return false
+		}
+	}
+	return true
 }
 
 // take returns the records since its last call as "topic operation key value".
@@ -201,6 +263,38 @@ func (p *pipeline) expectStop(texts ...string) {
 			require.ErrorContains(p.t, err, text)
 		}
 	}
+}
+
+// expectProblem catches up, and returns the only problem that the source reports, which must contain the texts.
+func (p *pipeline) expectProblem(texts ...string) error {
+	p.t.Helper()
+	require.NoError(p.t, p.catchUp())
+	require.Len(p.t, p.problems, 1)
+	for _, text := range texts {
+		require.ErrorContains(p.t, p.problems[0], text)
+	}
+	return p.problems[0]
+}
+
+var advisedStatement = regexp.MustCompile(`(ALTER|GRANT) [^;\n]*`)
+
+// runAdvice runs the statements that an error contains.
+func (p *pipeline) runAdvice(err error) {
+	p.t.Helper()
+	statements := advisedStatement.FindAllString(err.Error(), -1)
+	require.NotEmpty(p.t, statements, err)
+	p.exec(statements...)
+}
+
+// begin runs statements in a transaction that stays open.
+func (p *pipeline) begin(statements string) pgx.Tx {
+	p.t.Helper()
+	tx, err := p.pool.Begin(p.t.Context())
+	require.NoError(p.t, err)
+	p.t.Cleanup(func() { _ = tx.Rollback(context.Background()) })
+	_, err = tx.Exec(p.t.Context(), statements)
+	require.NoError(p.t, err)
+	return tx
 }
 
 func (p *pipeline) untilRecords(n int) {

@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 )
@@ -11,17 +12,19 @@ type logReader struct {
 	stream    *walStream
 	baseTypes map[uint32]string // from the Type messages since the last Relation message
 	change    change
+	at        point // may be before the position, if a topic is behind
 
 	inTransaction bool
 	txn           transaction
 	seen          int64 // number of its changes so far
 
-	// Where the current transaction begins in the batch, and the position's Changes at that point.
+	// Where the current transaction begins in the batch, and at.Changes at that point.
 	start        mark
 	startChanges int64
 }
 
 func (s *session) startReader(ctx context.Context) error {
+	from := s.pos.resumeAt()
 	if err := s.awaitSlot(ctx); err != nil {
 		return err
 	}
@@ -30,7 +33,7 @@ func (s *session) startReader(ctx context.Context) error {
 		return err
 	}
 	command := fmt.Sprintf("START_REPLICATION SLOT %s LOGICAL %s (proto_version '1', publication_names %s)",
-		quoteIdentifier(s.slot), s.pos.LSN, quoteLiteral(quoteIdentifier(s.publication)))
+		quoteIdentifier(s.slot), from.LSN, quoteLiteral(quoteIdentifier(s.publication)))
 	stream, err := startStream(ctx, conn, command, s.server.senderTimeout)
 	if hasCode(err, objectInUse) {
 		return fmt.Errorf("%w; each Config.ID needs its own slot, so stop the other client", err)
@@ -41,42 +44,68 @@ func (s *session) startReader(ctx context.Context) error {
 		stream.close()
 		return err
 	}
-	stream.confirm(s.committed) // not earlier: it could move the slot back and hide a gap
-	s.reader = &logReader{stream: stream, baseTypes: map[uint32]string{}}
-	s.log.Info("reading the log", "lsn", s.pos.LSN)
+	stream.confirm(s.retained) // not earlier: it could move the slot back and hide a gap
+	s.reader = &logReader{stream: stream, baseTypes: map[uint32]string{}, at: from}
+	s.log.Info("reading the log", "lsn", from.LSN)
 	return nil
 }
 
-// readLog adds changes to the batch. Even after a stopError, the batch and the position match.
-func (s *session) readLog(ctx context.Context) error {
+// rereadError is an error of feed.apply after which the session can continue. readLog removes the transaction's changes from the batch,
+// and reads them again in its next call.
+type rereadError struct{ error }
+
+// readLog adds changes to the batch, and waits for the first one as long as the timeout. If until is not 0, it ends before the first
+// transaction that commits there or later. An error that needs an operator becomes s.fatal. The batch and the position match then,
+// and after a rereadError.
+func (s *session) readLog(ctx context.Context, until lsn, timeout time.Duration) error {
+	err := s.explainDecoding(s.continueReading(ctx, until, timeout))
+	if r := s.reader; r != nil {
+		failed := isStop(err) || errors.As(err, new(rereadError))
+		if failed && r.inTransaction {
+			s.batch.truncate(r.start)
+			r.at.Changes = r.startChanges
+		}
+		if s.pos.advance(r.at); failed {
+			s.closeReader()
+		}
+	}
+	if isStop(err) {
+		s.fatal, err = err, nil
+	}
+	return err
+}
+
+func (s *session) continueReading(ctx context.Context, until lsn, timeout time.Duration) error {
+	if s.reader != nil && s.reader.at.compare(s.pos.resumeAt()) != 0 { // a topic was resumed, or suspended while it was catching up
+		s.closeReader()
+	}
 	if s.reader == nil {
 		if err := withTimeout(ctx, s.startReader); err != nil {
 			return err
 		}
 	}
 	r := s.reader
-	r.start, r.startChanges = mark{}, s.pos.Changes
-	err := s.readBatch(ctx, r)
-	switch {
+	r.start, r.startChanges = mark{}, r.at.Changes
+	return s.readBatch(ctx, r, until, timeout)
+}
+
+// explainDecoding adds the remedy to an error that keeps the server from decoding its log.
+func (s *session) explainDecoding(err error) error {
+	switch at := s.pos.resumeAt().LSN; {
 	case hasCode(err, undefinedFile):
-		err = stop("the slot is lost: %w; %s", err, s.startOver())
-	case hasCode(err, undefinedObject):
-		err = stop("PostgreSQL cannot decode the log after %s, because the publication did not exist then: %w; %s",
-			s.pos.LSN, err, s.startOver())
+		return stop("the slot is lost: %w; %s", err, s.startOver())
+	case hasCode(err, undefinedObject), isSkippedPublication(err):
+		return stop("PostgreSQL cannot decode the log after %s, because the publication did not exist then: %w; %s", at, err, s.startOver())
 	case hasCode(err, characterNotInRepertoire, untranslatableCharacter):
-		err = stop("a change after %s has text that cannot be converted to UTF-8, which the encoding SQL_ASCII permits: %w; correct the "+
-			"value in its table, and then %s", s.pos.LSN, err, s.startOver())
-	}
-	if isStop(err) && r.inTransaction {
-		s.batch.truncate(r.start)
-		s.pos.Changes = r.startChanges
+		return stop("a change after %s has text that cannot be converted to UTF-8, which the encoding SQL_ASCII permits: %w; correct the "+
+			"value in its table, and then %s", at, err, s.startOver())
 	}
 	return err
 }
 
-func (s *session) readBatch(ctx context.Context, r *logReader) error {
-	// An empty batch ends after the interval, which commits the position that keepalives have reported and so releases the log.
-	timer := time.NewTimer(s.interval)
+func (s *session) readBatch(ctx context.Context, r *logReader, until lsn, emptyTimeout time.Duration) error {
+	// Even an empty batch ends, which commits the position that keepalives have reported and so releases the log.
+	timer := time.NewTimer(max(emptyTimeout, time.Millisecond))
 	defer timer.Stop()
 	for {
 		timeout := timer.C
@@ -100,7 +129,7 @@ func (s *session) readBatch(ctx context.Context, r *logReader) error {
 		if err != nil {
 			return err
 		}
-		if !r.inTransaction && (urgent || s.snap != nil && s.pos.LSN >= s.snap.lsn) {
+		if urgent && !r.inTransaction || until != 0 && r.at.reached(until) {
 			return nil
 		}
 	}
@@ -113,16 +142,16 @@ func (s *session) handle(ctx context.Context, r *logReader, d *decoder) (urgent 
 	case 'k': // keepalive
 		sent, _, replyRequested := lsn(d.uint64()), d.uint64(), d.byte() != 0
 		if !r.inTransaction && !d.malformed {
-			s.pos.LSN = max(s.pos.LSN, sent)
+			r.at.LSN = max(r.at.LSN, sent)
 		}
-		urgent = replyRequested && s.pos.LSN > s.committed // a server that shuts down waits for the confirmation
+		urgent = replyRequested && r.at.LSN > s.committed // a server that shuts down waits for the confirmation
 	case 'w': // XLogData
 		d.bytes(3 * 8) // positions and time
 		kind = d.byte()
 		err = s.handleOutput(ctx, r, kind, d)
 	}
 	if d.malformed {
-		return false, fmt.Errorf("the server sent a malformed replication message of type %q after %s", kind, s.pos.LSN)
+		return false, fmt.Errorf("the server sent a malformed replication message of type %q after %s", kind, r.at.LSN)
 	}
 	return urgent, err
 }
@@ -135,7 +164,7 @@ func (s *session) handleOutput(ctx context.Context, r *logReader, kind byte, d *
 			return s.begin(r, txn)
 		}
 	case 'C':
-		s.pos.LSN, s.pos.Commit, s.pos.Changes, r.inTransaction = d.commit(), 0, 0, false
+		r.at, r.inTransaction = point{LSN: d.commit()}, false
 	case 'Y':
 		if oid, schema, name := d.uint32(), d.string(), d.string(); schema == "" { // pg_catalog
 			r.baseTypes[oid] = name
@@ -143,14 +172,15 @@ func (s *session) handleOutput(ctx context.Context, r *logReader, kind byte, d *
 	case 'R':
 		defer clear(r.baseTypes)
 		if described := d.relation(r.baseTypes); !d.malformed {
-			s.feed.describe(described)
+			s.feed.describe(&r.txn, described)
 		}
 	case insertMessage, updateMessage, deleteMessage, truncateMessage:
-		if r.seen++; r.seen <= s.pos.Changes {
+		if r.seen++; r.seen <= r.at.Changes {
 			return nil // the server repeats a split transaction from its start
 		}
 		if d.change(kind, &r.change); !d.malformed {
-			s.pos.Commit, s.pos.Changes = r.txn.commit, r.seen
+			r.at.Commit, r.at.Changes = r.txn.commit, r.seen
+			r.change.end = r.at
 			return s.feed.apply(ctx, &r.txn, &r.change)
 		}
 	case 'O': // origin
@@ -161,15 +191,11 @@ func (s *session) handleOutput(ctx context.Context, r *logReader, kind byte, d *
 }
 
 func (s *session) begin(r *logReader, txn transaction) error {
-	if s.pos.Commit != 0 && s.pos.Commit != txn.commit {
+	if r.at.Commit != 0 && r.at.Commit != txn.commit {
 		return stop("gap in the log: Kafka has a part of the transaction at %s, but the server continues with the one at %s; %s",
-			s.pos.Commit, txn.commit, s.startOver())
+			r.at.Commit, txn.commit, s.startOver())
 	}
-	if s.snap != nil && txn.commit >= s.snap.lsn {
-		s.pos.LSN = s.snap.lsn // the transaction is read again after the copy, on a new connection
-		return nil
-	}
-	r.inTransaction, r.txn, r.seen = true, txn, 0
-	r.start, r.startChanges = s.batch.mark(), s.pos.Changes
+	r.inTransaction, r.txn, r.seen, r.at.LSN = true, txn, 0, max(r.at.LSN, txn.commit)
+	r.start, r.startChanges = s.batch.mark(), r.at.Changes
 	return nil
 }

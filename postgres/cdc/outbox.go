@@ -16,11 +16,13 @@ import (
 // outboxFeed is the feed of [Outbox].
 //
 // Apart from the position's last batch, the table holds exactly the events that are not in Kafka. A snapshot of it can therefore
-// replace the log up to that snapshot, however often the copy is interrupted.
+// replace the log up to that snapshot, however often the copy is interrupted. The feed takes a snapshot, reads the log exactly up to its
+// position, copies rows while the log waits, and continues with the log.
 type outboxFeed struct {
 	*session
 	table  *table
 	logged map[uint32]*eventDecoder // by OID; only of relations with the outbox's columns
+	snap   *slotSnapshot            // nil unless rows are being copied, or the log is being read up to the snapshot
 	copier *eventDecoder
 
 	events []batchedEvent // parallel to the batch's records
@@ -41,7 +43,7 @@ func (f *outboxFeed) open(ctx context.Context) error {
 	if f.pos.Outbox == nil {
 		f.pos.Outbox = &outboxState{}
 	}
-	f.logged = map[uint32]*eventDecoder{}
+	f.pos.Format, f.logged = outboxFormat, map[uint32]*eventDecoder{}
 	var hasTables, hasPublication bool
 	// A deletion that a crash undoes would leave published events in the table, so commits must be durable.
 	if err := f.conn.QueryRow(ctx, `SELECT to_regclass('weir_outbox') IS NOT NULL AND to_regclass('weir_relays') IS NOT NULL,
@@ -77,12 +79,12 @@ func (f *outboxFeed) inspect(ctx context.Context) error {
 	if err := f.conn.QueryRow(ctx, "SELECT 'weir_outbox'::regclass::oid").Scan(&oid); err != nil {
 		return err
 	}
-	p, err := f.readPublication(ctx)
+	p, err := f.readPublication(ctx, publication{})
 	if err != nil {
 		return err
 	}
-	f.table = p.find(oid)
-	if f.table == nil || !p.inserts || f.table.RowFilter != "" || findColumns(f.table.Columns, eventColumns) == nil {
+	f.table = p.byOID[oid]
+	if f.table == nil || !p.inserts || f.table.RowFilter != 0 || findColumns(f.table.Columns, eventColumns) == nil {
 		return stop("publication %q must publish all inserts into weir_outbox with all columns; alter it to match: %s",
 			f.publication, f.createPublication())
 	}
@@ -92,29 +94,54 @@ func (f *outboxFeed) inspect(ctx context.Context) error {
 	return nil
 }
 
-func (f *outboxFeed) needsCopy() bool { return !f.pos.Outbox.Drained }
+func (f *outboxFeed) fill(ctx context.Context) error {
+	if f.snap == nil {
+		if err := f.inspectIfDue(ctx); err != nil {
+			return err
+		}
+	}
+	for f.snap == nil && !f.pos.Outbox.Drained {
+		if err := f.beginCopy(ctx); err != nil {
+			return err
+		}
+	}
+	switch {
+	case f.snap == nil:
+		return f.readLog(ctx, 0, f.interval)
+	case !f.pos.reached(f.snap.lsn):
+		return f.readLog(ctx, f.snap.lsn, f.interval)
+	}
+	return f.copyRows(ctx) // the reader stays connected, so that the slot does not count as idle
+}
 
-func (f *outboxFeed) beginCopy(ctx context.Context, snap *snapshot) (bool, error) {
+// beginCopy sets f.snap, unless the table was published again while the snapshot was taken.
+func (f *outboxFeed) beginCopy(ctx context.Context) (err error) {
+	if f.snap, err = f.takeSnapshot(ctx); err != nil {
+		return fmt.Errorf("take a snapshot: %w", err)
+	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	before := f.pos.Outbox.Membership
 	if err := f.inspect(ctx); err != nil || before != f.pos.Outbox.Membership {
-		return false, err
+		f.closeSnapshot()
+		return err
 	}
-	copying, err := readVisibility(ctx, snap.conn)
+	copying, err := readVisibility(ctx, f.snap.conn)
 	if err != nil {
-		return false, err
+		return err
 	}
-	return true, f.awaitVisible(ctx, func(now visibility) bool { return now.includes(copying) })
+	return f.awaitVisible(ctx, func(now visibility) bool { return now.includes(copying) })
 }
 
-func (f *outboxFeed) copyRows(ctx context.Context, snap *snapshot) error {
+func (f *outboxFeed) copyRows(ctx context.Context) error {
+	snap := f.snap
+	defer context.AfterFunc(ctx, snap.cancel)()
 	if snap.rows == nil {
-		if err := lockUnchanged(ctx, snap, f.table); err != nil {
+		if err := lockUnchanged(ctx, snap.conn, f.table); err != nil {
 			return copyError(f.table, err)
 		}
 		f.copier = newEventDecoder(f.conn.TypeMap(), f.table.Columns)
-		snap.query(f.table.selectAll() + " ORDER BY seq")
+		snap.rows = snap.conn.ExecParams(snap.ctx, f.table.selectAll()+" ORDER BY seq", nil, nil, nil, nil)
 	}
 	for !f.batch.full() {
 		row, err := snap.nextRow()
@@ -123,6 +150,7 @@ func (f *outboxFeed) copyRows(ctx context.Context, snap *snapshot) error {
 		}
 		if row == nil {
 			f.pos.Outbox.Drained = true
+			f.closeSnapshot()
 			return nil
 		}
 		if err := f.add(f.copier, row, 0); err != nil {
@@ -132,7 +160,14 @@ func (f *outboxFeed) copyRows(ctx context.Context, snap *snapshot) error {
 	return nil
 }
 
-func (f *outboxFeed) describe(r *relation) {
+func (f *outboxFeed) closeSnapshot() {
+	if f.snap != nil {
+		f.snap.close()
+		f.snap = nil
+	}
+}
+
+func (f *outboxFeed) describe(_ *transaction, r *relation) {
 	if delete(f.logged, r.oid); findColumns(r.columns, eventColumns) != nil {
 		f.logged[r.oid] = newEventDecoder(f.conn.TypeMap(), r.columns)
 	}

@@ -6,11 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // finish stores the batch's sequence numbers in the position, so that a successor can delete the events after a crash.
@@ -28,8 +24,9 @@ func (f *outboxFeed) finish(ctx context.Context) error {
 	if len(events) == 0 || events[0].xid == 0 {
 		return nil
 	}
+	// DELETE would miss the events of a transaction that is not visible.
 	return f.awaitVisible(ctx, func(now visibility) bool {
-		return !slices.ContainsFunc(events, func(e batchedEvent) bool { return !now.sees(now.widen(e.xid)) })
+		return !slices.ContainsFunc(events, func(e batchedEvent) bool { return !now.seesLogged(e.xid) })
 	})
 }
 
@@ -96,67 +93,4 @@ func decodeSeqs(data []byte) ([]int64, error) {
 		}
 	}
 	return seqs, nil
-}
-
-// visibility says which transactions a snapshot sees as finished.
-type visibility struct {
-	xmax    uint64
-	running map[uint64]bool
-}
-
-func readVisibility(ctx context.Context, conn *pgconn.PgConn) (v visibility, err error) {
-	row, err := queryRow(ctx, conn, "SELECT pg_current_snapshot()", 1)
-	if err != nil {
-		return v, err
-	}
-	v.running = map[uint64]bool{}
-	for i, field := range strings.FieldsFunc(row[0], func(r rune) bool { return r == ':' || r == ',' }) { // xmin:xmax:xid,xid
-		xid, err := strconv.ParseUint(field, 10, 64)
-		switch {
-		case err != nil:
-			return v, fmt.Errorf("unexpected snapshot %q", row[0])
-		case i == 1:
-			v.xmax = xid
-		case i > 1:
-			v.running[xid] = true
-		}
-	}
-	return v, nil
-}
-
-func (v visibility) sees(xid uint64) bool { return xid < v.xmax && !v.running[xid] }
-
-// widen adds the epoch to a transaction ID of the log.
-func (v visibility) widen(xid uint32) uint64 { return v.xmax + uint64(int32(xid-uint32(v.xmax))) }
-
-// includes reports whether v sees every transaction that other sees.
-func (v visibility) includes(other visibility) bool {
-	for xid := range v.running {
-		if other.sees(xid) {
-			return false
-		}
-	}
-	for xid := v.xmax; xid < other.xmax; xid++ {
-		if other.sees(xid) {
-			return false
-		}
-	}
-	return true
-}
-
-// awaitVisible waits until new statements see the transactions that the caller is about to publish. A commit is in the log before it
-// is visible, for a long time if it waits for a synchronous standby, and DELETE would then miss its events.
-func (f *outboxFeed) awaitVisible(ctx context.Context, done func(now visibility) bool) error {
-	for wait := time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
-		now, err := readVisibility(ctx, f.conn.PgConn())
-		if err == nil && done(now) {
-			return nil
-		}
-		if err == nil {
-			err = pause(ctx, wait)
-		}
-		if err != nil {
-			return fmt.Errorf("wait for committed events to become visible, which an unavailable synchronous standby prevents: %w", err)
-		}
-	}
 }

@@ -39,6 +39,13 @@ type column struct {
 	Name string
 	Type uint32
 
+	// These fields come from the catalog.
+	Number    int
+	Modifier  int32
+	Collation uint32
+	Large     bool // its values can be stored out of line (TOAST)
+
+	// These fields come from the log.
 	identifying bool   // part of the replica identity
 	baseType    string // name of the built-in type behind a domain, if the log gives it
 }
@@ -49,6 +56,7 @@ type change struct {
 	oid       uint32
 	old, new  tuple // empty if absent
 	truncated []uint32
+	end       point // just after the change
 }
 
 type tuple struct {

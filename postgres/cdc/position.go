@@ -2,17 +2,17 @@ package cdc
 
 import (
 	"encoding/json"
-	"fmt"
-	"strconv"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/runtime/ingest"
 )
 
+// Formats of the position. Format 2 added Behind and Cursors, without which a reader would lose changes.
 const (
-	positionFormat   = 1
-	maxPositionBytes = 64 << 10 // the limit of stream.Ingest
+	outboxFormat = 1
+	tablesFormat = 2
 )
 
 // position describes what is in Kafka. It commits together with the records, and its JSON form is a stored format.
@@ -23,17 +23,24 @@ type position struct {
 	Slot     string `json:"slot"`
 	Client   string `json:"client"` // in the application_name of all instances, so that they recognize each other's connections
 
-	// All transactions whose commit record starts before LSN are in Kafka. The LSNs of single changes are of no use here, because
-	// concurrent transactions interleave them.
-	LSN lsn `json:"lsn"`
-	// If a transaction was split, Commit is the start of its commit record, and its first Changes are in Kafka.
-	Commit  lsn   `json:"commit,omitempty"`
-	Changes int64 `json:"changes,omitempty"`
-
+	point     // all changes before it are in Kafka, except for the topics in Behind
 	Stops int `json:"stops,omitempty"` // see session.next
 
-	Tables map[uint32]*tableState `json:"tables,omitempty"` // by OID
-	Outbox *outboxState           `json:"outbox,omitempty"`
+	Outbox *outboxState `json:"outbox,omitempty"`
+
+	Behind  map[string]*topicPoint `json:"behind,omitempty"`  // by topic
+	Cursors map[uint32][]string    `json:"cursors,omitempty"` // by OID: the last key that an unfinished copy has written, as text
+
+	// Tables can take megabytes, and rarely changes. It comes last, so that Ingest does not write it with each batch.
+	Tables        map[uint32]*tableState `json:"tables,omitempty"` // by OID; call tablesChanged after each change
+	encodedTables []byte
+}
+
+// topicPoint is the point of a topic that is suspended, or is catching up after a suspension. The tables of a topic share it, so that
+// their changes stay in commit order.
+type topicPoint struct {
+	point
+	suspended bool // not stored: each session finds out whether the cause remains
 }
 
 // tableState is the part of the position that belongs to one table.
@@ -46,10 +53,18 @@ type tableState struct {
 	Membership uint32   `json:"m"`           // see table.Membership
 	Partitions string   `json:"p,omitempty"` // see table.Partitions
 
-	Copy  copyMode `json:"copy,omitempty"`
-	After []string `json:"after,omitempty"` // the last key that the unfinished copy has written, as text
+	// Format 1 lacks these fields.
+	Root    uint32 `json:"r,omitempty"` // see table.Root
+	Shape   uint32 `json:"s,omitempty"` // see table.shape
+	Labels  string `json:"e,omitempty"` // the enumForm of table.labels
+	File    uint32 `json:"d,omitempty"` // see table.File
+	Altered uint32 `json:"x,omitempty"` // see table.Altered
 
-	Removed lsn `json:"removed,omitempty"` // set when the table has left the publication; the log has no changes of it after this
+	Copy  copyMode `json:"copy,omitempty"`
+	After []string `json:"after,omitempty"` // where format 1 has the cursor
+
+	Removed lsn    `json:"removed,omitempty"` // set when the table has left the topic, which gets no changes of it after this
+	MovedBy uint32 `json:"moved,omitempty"`   // the transaction that attached or detached it, if that gave it another topic
 }
 
 // copyMode says whether a table still needs a snapshot.
@@ -57,7 +72,7 @@ type copyMode string
 
 const (
 	copied copyMode = ""
-	// In firstCopy, Kafka has the keys up to After and nothing else. Changes of other keys are left to the snapshot.
+	// In firstCopy, Kafka has the keys up to the cursor and nothing else. Changes of other keys are left to the snapshot.
 	firstCopy copyMode = "first"
 	// In repeatCopy, Kafka may have any key, so all changes are written, and the snapshot repeats current rows.
 	repeatCopy copyMode = "repeat"
@@ -74,46 +89,129 @@ type outboxState struct {
 }
 
 func decodePosition(data []byte) (p position, err error) {
-	if err := json.Unmarshal(data, &p); err != nil || p.Format < 1 {
+	if err := json.Unmarshal(data, &p); err != nil || p.Format < 1 || hasNil(p.Tables) || hasNil(p.Behind) {
 		return p, stop("the position in Kafka, %.80q, was not written by package cdc; give each source its own Config.ID", data)
 	}
-	if p.Format > positionFormat {
+	if p.Format > tablesFormat {
 		return p, stop("the position in Kafka has format %d, which needs a later version of Weir", p.Format)
+	}
+	for oid, state := range p.Tables {
+		if state.After != nil {
+			p.setCursor(oid, state.After)
+			state.After = nil
+		}
 	}
 	return p, nil
 }
 
-func (p *position) encode() ([]byte, error) {
-	data, err := json.Marshal(p)
-	if len(data) > maxPositionBytes {
-		return nil, stop("the position of %d tables takes %d bytes, more than the limit of %d"+remedy.List(
-			"split the publication among several sources",
-			"set publish_via_partition_root",
-		), len(p.Tables), len(data), maxPositionBytes)
+func hasNil[K comparable, V any](m map[K]*V) bool {
+	for _, v := range m {
+		if v == nil {
+			return true
+		}
 	}
-	return data, err
+	return false
 }
 
-// lsn is a log sequence number: a byte position in the write-ahead log.
-type lsn uint64
+func (p *position) tablesChanged() { p.encodedTables = nil }
 
-func (l lsn) String() string { return fmt.Sprintf("%X/%X", uint32(l>>32), uint32(l)) }
-
-// MarshalText implements encoding.TextMarshaler.
-func (l lsn) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
-
-// UnmarshalText implements encoding.TextUnmarshaler.
-func (l *lsn) UnmarshalText(text []byte) (err error) {
-	*l, err = parseLSN(string(text))
-	return err
+func (p *position) encode() (data []byte, err error) {
+	start := *p
+	start.Tables = nil
+	if data, err = json.Marshal(&start); err != nil || len(p.Tables) == 0 {
+		return data, err
+	}
+	if p.encodedTables == nil {
+		if p.encodedTables, err = json.Marshal(p.Tables); err != nil {
+			return nil, err
+		}
+	}
+	data = slices.Concat(data[:len(data)-1], []byte(`,"tables":`), p.encodedTables, []byte("}"))
+	if len(data) > ingest.MaxPosition {
+		return nil, stop("the position of %d tables and partitions takes %d bytes, more than the limit of %d"+remedy.List(
+			"ignore the tables that you do not need",
+			"move tables to another publication and source",
+		), len(p.Tables), len(data), ingest.MaxPosition)
+	}
+	return data, nil
 }
 
-func parseLSN(text string) (lsn, error) {
-	first, second, _ := strings.Cut(text, "/")
-	high, errHigh := strconv.ParseUint(first, 16, 32)
-	low, errLow := strconv.ParseUint(second, 16, 32)
-	if errHigh != nil || errLow != nil {
-		return 0, fmt.Errorf("invalid LSN %q", text)
+// of returns the point up to which a topic has all changes.
+func (p *position) of(topic string) point {
+	if behind := p.Behind[topic]; behind != nil {
+		return behind.point
 	}
-	return lsn(high<<32 | low), nil
+	return p.point
+}
+
+// resumeAt returns the point from which the log must be read for the topics that are not suspended.
+func (p *position) resumeAt() point {
+	first := p.point
+	for _, behind := range p.Behind {
+		if !behind.suspended && behind.compare(first) < 0 {
+			first = behind.point
+		}
+	}
+	return first
+}
+
+// retained returns the LSN from which the server must keep its log.
+func (p *position) retained() lsn {
+	first := p.LSN
+	for _, behind := range p.Behind {
+		first = min(first, behind.LSN)
+	}
+	return first
+}
+
+// advance records that the log has been read from resumeAt to the point at.
+func (p *position) advance(at point) {
+	p.point.advance(at)
+	for topic, behind := range p.Behind {
+		if behind.suspended {
+			continue
+		}
+		if behind.advance(at); behind.compare(p.point) >= 0 {
+			delete(p.Behind, topic)
+		}
+	}
+}
+
+// suspend keeps a topic at its current point.
+func (p *position) suspend(topic string) {
+	if p.Behind == nil {
+		p.Behind = map[string]*topicPoint{}
+	}
+	p.Behind[topic] = &topicPoint{p.of(topic), true}
+}
+
+func (p *position) isSuspended(topic string) bool {
+	return p.Behind[topic] != nil && p.Behind[topic].suspended
+}
+
+func (p *position) setCursor(oid uint32, key []string) {
+	if p.Cursors == nil {
+		p.Cursors = map[uint32][]string{}
+	}
+	p.Cursors[oid] = slices.Clone(key)
+}
+
+// setCopy starts or ends the copy of a table.
+func (p *position) setCopy(oid uint32, mode copyMode) {
+	p.Tables[oid].Copy = mode
+	delete(p.Cursors, oid)
+	p.tablesChanged()
+}
+
+func (p *position) forget(oid uint32) {
+	delete(p.Tables, oid)
+	delete(p.Cursors, oid)
+	p.tablesChanged()
+}
+
+// followsLog reports whether changes of a table can concern rows in Kafka. If not, the table is ignored or unusable, or has yet to be
+// found by inspect, or a snapshot will include the changes.
+func (p *position) followsLog(oid uint32) bool {
+	state := p.Tables[oid]
+	return state != nil && (state.Copy != firstCopy || p.Cursors[oid] != nil)
 }

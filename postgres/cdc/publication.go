@@ -2,35 +2,55 @@ package cdc
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
+	"hash/crc32"
+	"maps"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // publication is the current definition of a publication.
 type publication struct {
 	inserts, updates, truncates bool // which operations it publishes
-	tables                      []*table
-	readAt                      lsn // the log's end after the catalog was read
+
+	tables []*table // in the order of their OIDs
+	byOID  map[uint32]*table
+	labels map[uint32]map[uint32]string // for each type that contains enums, their labels by OID
+
+	seen   visibility // the definition includes at least these transactions
+	readAt lsn        // the log's end after the catalog was read
 }
 
 // table is the current definition of a published table. If the publication does not set publish_via_partition_root, each partition
-// is a table.
+// is a table. A table that has not changed keeps its address from one publication to the next.
 type table struct {
 	OID         uint32
 	SQLName     string // quoted
+	Schema      string // quoted
 	Name        string // for the topic function
+	Root        uint32 // OID of the table of that name, if this is a partition of it
 	Partitioned bool
-	IsPartition bool
-	Columns     []column // those that the log includes
-	ColumnList  bool
-	RowFilter   string
-	Key         []keyColumn // of the replica identity index, or else of the primary key
-	Deferrable  bool        // the key is not checked after each row
+	Tree        []uint32 // OIDs of the table and its partitions
+	Version     string   // see tableVersion
+
+	Columns   []column // those that the log includes
+	RowFilter uint32   // OID of the catalog row that has it, or 0
+
+	File       uint32 // changes when the table is rewritten
+	Altered    uint32 // changes when a column is altered in any way
+	Reparented uint32 // the transaction that created, attached or detached the table, unless all columns were altered since
+
+	Full      bool     // it has REPLICA IDENTITY FULL
+	Indexes   []index  // see indexesQuery
+	NotFull   []string // the table or its partitions, if they can store values out of line and lack REPLICA IDENTITY FULL
+	Obstacles identityObstacles
+
+	Unreadable  bool // the user lacks a privilege for copying it
+	RowSecurity bool // row-level security applies to the user
 
 	// Membership is the OID of the catalog row that puts the table into the publication. It changes if the table is removed and added
 	// again, even between two inspections, and if its row filter or column list changes.
@@ -38,91 +58,28 @@ type table struct {
 	// Attachment does the same for a table that is published through its schema, its parent or FOR ALL TABLES. It is a hash of what
 	// DETACH PARTITION, SET SCHEMA and SET UNLOGGED change permanently. SET UNLOGGED is indistinguishable from other table rewrites.
 	Attachment string
-	Partitions string   // a hash of a partitioned table's partitions, their attachments and their files
-	Incomplete []string // the table or its partitions, if an UPDATE can omit a published value from the log
+	Partitions string // a hash of a partitioned table's partitions, their attachments and their files
+
+	digest [sha256.Size]byte // of the fields above
+
+	// The feed of Tables sets these fields.
+	topic string
+	key   index
 }
 
-type keyColumn struct {
-	Name      string
-	Number    int
-	Type      string // SQL
-	Collation string // a COLLATE clause, if the type has one
-	Operators string // the schema of the index's comparison operators
-
-	BaseType uint32 // OID of Type
-	Modifier int32
-	Labels   []string // of an enum, in the order of their creation
-}
-
-func (t *table) keyNames() (names []string) {
-	for _, k := range t.Key {
-		names = append(names, k.Name)
+// readPublication reads the catalog. It reuses the unchanged tables of the previous result.
+func (s *session) readPublication(ctx context.Context, previous publication) (p publication, err error) {
+	if p.seen, err = readVisibility(ctx, s.conn.PgConn()); err != nil {
+		return p, err
 	}
-	return names
-}
-
-func (t *table) keyNumbers() (numbers []int) {
-	for _, k := range t.Key {
-		numbers = append(numbers, k.Number)
-	}
-	return numbers
-}
-
-// tablesQuery returns a table as JSON per row. Before version 18 ($2), the log omits generated columns, but attnames can list them.
-const tablesQuery = `
-SELECT json_build_object('OID', c.oid::bigint, 'SQLName', format('%I.%I', n.nspname, c.relname), 'Partitioned', c.relkind = 'p',
-	'IsPartition', c.relispartition,
-	'Attachment', CASE WHEN member.direct IS NOT TRUE THEN left(encode(sha256(concat_ws('/', c.relfilenode,
-		(SELECT string_agg(xmin::text, ',' ORDER BY inhrelid) FROM pg_inherits WHERE inhrelid = ANY (lineage) AND c.relispartition),
-		(SELECT string_agg(xmin::text, ',' ORDER BY objid) FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = ANY (lineage)
-			AND refclassid = 'pg_namespace'::regclass AND member.oid IS NULL AND NOT p.puballtables))::bytea), 'hex'), 8) END,
-	'Name', (SELECT rn.nspname || '.' || r.relname FROM pg_class r JOIN pg_namespace rn ON rn.oid = r.relnamespace
-		WHERE r.oid = coalesce(pg_partition_root(c.oid), c.oid)),
-	'Columns', cols.list, 'ColumnList', member.column_list, 'RowFilter', t.rowfilter, 'Deferrable', NOT i.indimmediate,
-	'Key', (SELECT json_agg(json_build_object('Name', a.attname, 'Number', a.attnum, 'Operators', o.opcnamespace::regnamespace::text,
-			'Type', format_type(base, modifier), 'BaseType', base::bigint, 'Modifier', modifier,
-			'Labels', (SELECT json_agg(enumlabel ORDER BY e.oid) FROM pg_enum e WHERE enumtypid = base),
-			'Collation', ' COLLATE ' || nullif(i.indcollation[k], 0)::regcollation::text) ORDER BY k)
-		FROM generate_series(0, i.indnkeyatts - 1) k JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = i.indkey[k]
-		JOIN pg_opclass o ON o.oid = i.indclass[k] JOIN pg_type y ON y.oid = a.atttypid,
-		LATERAL (SELECT coalesce(nullif(y.typbasetype, 0), a.atttypid), greatest(y.typtypmod, a.atttypmod)) b(base, modifier)),
-	'Membership', coalesce(member.oid, (SELECT min(oid::bigint) FROM pg_publication_namespace
-		WHERE pnpubid = p.oid AND pnnspid = c.relnamespace), p.oid::bigint),
-	'Partitions', CASE c.relkind WHEN 'p' THEN left(leaves.hash, 8) END, 'Incomplete', CASE WHEN cols.toastable THEN leaves.incomplete END)
-FROM pg_publication p JOIN pg_publication_tables t ON t.pubname = p.pubname
-JOIN pg_namespace n ON n.nspname = t.schemaname JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = t.tablename
-LEFT JOIN LATERAL (SELECT * FROM pg_index WHERE indrelid = c.oid AND (indisreplident AND c.relreplident = 'i' OR indisprimary)
-	ORDER BY indisreplident DESC LIMIT 1) i ON true,
-LATERAL (SELECT json_agg(json_build_object('Name', attname, 'Type', atttypid::bigint) ORDER BY attnum) AS list,
-		bool_or(attstorage <> 'p' AND attnum <> ALL ((i.indkey::int2[])[0:i.indnkeyatts - 1])) AS toastable
-	FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND attname = ANY (t.attnames) AND (attgenerated = '' OR $2)) cols,
-LATERAL (SELECT c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)) OFFSET 0) ancestors(lineage),
-LATERAL (SELECT min(oid::bigint) AS oid, bool_or(prattrs IS NOT NULL) AS column_list, bool_or(prrelid = c.oid) AS direct
-	FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = ANY (lineage)) member,
-LATERAL (SELECT encode(sha256(string_agg(concat_ws('/', l.oid, l.relfilenode,
-			(SELECT max(xmin::text) FROM pg_inherits WHERE inhrelid = l.oid)), ',' ORDER BY l.oid)::bytea), 'hex') AS hash,
-		array_agg(l.oid::regclass::text ORDER BY l.oid) FILTER (WHERE l.reltoastrelid <> 0 AND l.relreplident <> 'f') AS incomplete
-	FROM pg_class l WHERE l.relkind = 'r' AND l.oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid)))) leaves
-WHERE p.pubname = $1 ORDER BY c.oid`
-
-func (s *session) readPublication(ctx context.Context) (p publication, err error) {
-	// PostgreSQL locks tables to describe them. The timeout is below the default deadlock_timeout, so that this query gives way to a
-	// migration instead of aborting it.
-	var b pgx.Batch
-	b.Queue("SELECT set_config('lock_timeout', '200ms', true)")
-	b.Queue(tablesQuery, s.publication, s.server.version >= postgres18).Query(func(rows pgx.Rows) (err error) {
-		p.tables, err = pgx.CollectRows(rows, pgx.RowTo[*table])
-		return err
-	})
-	if err := s.conn.SendBatch(ctx, &b).Close(); err != nil {
+	if err := s.readTables(ctx, &p, previous); err != nil {
 		return p, fmt.Errorf("read the tables of publication %s: %w", s.publication, err)
 	}
 	var end string
 	err = s.conn.QueryRow(ctx, `SELECT pubinsert, pubupdate, pubtruncate, pg_current_wal_insert_lsn()::text FROM pg_publication
 		WHERE pubname = $1`, s.publication).Scan(&p.inserts, &p.updates, &p.truncates, &end)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return p, stop("publication %q does not exist in this database; create it with CREATE PUBLICATION %s FOR TABLE and the names "+
-			"of the tables", s.publication, quoteIdentifier(s.publication))
+		return p, s.missingPublication()
 	} else if err != nil {
 		return p, fmt.Errorf("read publication %s: %w", s.publication, err)
 	}
@@ -130,40 +87,71 @@ func (s *session) readPublication(ctx context.Context) (p publication, err error
 	return p, err
 }
 
-// find returns the table with the OID, or nil.
-func (p publication) find(oid uint32) *table {
-	for _, t := range p.tables {
-		if t.OID == oid {
-			return t
+func (s *session) missingPublication() error {
+	if s.committed == 0 {
+		return stop("publication %q does not exist in this database; create it with CREATE PUBLICATION %s FOR TABLE and the names "+
+			"of the tables", s.publication, quoteIdentifier(s.publication))
+	}
+	return stop("publication %q does not exist in this database; rename it back, or create it again with CREATE PUBLICATION; if any "+
+		"table has changed without it, the log cannot be decoded, so also %s", s.publication, s.startOver())
+}
+
+func (s *session) readTables(ctx context.Context, p *publication, previous publication) error {
+	unchanged := map[[sha256.Size]byte]*table{}
+	for _, t := range previous.tables {
+		unchanged[t.digest] = t
+	}
+	p.byOID = map[uint32]*table{}
+	var definition []byte
+	rows, _ := s.conn.Query(ctx, tablesQuery, s.publication, s.server.version >= postgres18)
+	_, err := pgx.ForEachRow(rows, []any{&definition}, func() (err error) {
+		digest := sha256.Sum256(definition)
+		t := unchanged[digest]
+		if t == nil {
+			t = &table{digest: digest}
+			err = json.Unmarshal(definition, t)
 		}
+		p.tables, p.byOID[t.OID] = append(p.tables, t), t
+		return err
+	})
+	return err
+}
+
+// readLabels sets p.labels.
+func (s *session) readLabels(ctx context.Context, p *publication) error {
+	p.labels = map[uint32]map[uint32]string{}
+	var container, oid uint32
+	var label string
+	rows, _ := s.conn.Query(ctx, labelsQuery)
+	if _, err := pgx.ForEachRow(rows, []any{&container, &oid, &label}, func() error {
+		if p.labels[container] == nil {
+			p.labels[container] = map[uint32]string{}
+		}
+		p.labels[container][oid] = label
+		return nil
+	}); err != nil {
+		return fmt.Errorf("read the labels of enums: %w", err)
 	}
 	return nil
 }
 
-// checkKey returns an error if the table's changes cannot be keyed.
-func (t *table) checkKey() error {
-	const otherwise = "remove the table from the publication"
-	switch {
-	case len(t.Key) == 0:
-		return stop("table %s has no primary key%s", t.SQLName, remedy.List("add one", "set REPLICA IDENTITY USING INDEX", otherwise))
-	case t.Deferrable: // SET id = id + 1 would write a row, and then the tombstone of the row that had its key
-		return stop("the primary key of table %s is DEFERRABLE, so two rows can have one key during a transaction%s",
-			t.SQLName, remedy.List("make it NOT DEFERRABLE", otherwise))
-	case findColumns(t.Columns, t.keyNames()) == nil:
-		return stop("the log lacks a key column of table %s (%s), because it is generated or not in the column list%s",
-			t.SQLName, strings.Join(t.keyNames(), ", "), remedy.List("publish it", otherwise))
+// labelsOf returns the enum labels that a table's rows can contain, in the order of their creation.
+func (p *publication) labelsOf(t *table) (labels []string) {
+	all := map[uint32]string{}
+	for _, c := range t.Columns {
+		maps.Copy(all, p.labels[c.Type])
 	}
-	return nil
+	for _, oid := range slices.Sorted(maps.Keys(all)) {
+		labels = append(labels, all[oid])
+	}
+	return labels
 }
 
-// toastRemedy says how to get all values of an updated row into the log.
-func (t *table) toastRemedy() string {
-	if t.ColumnList {
-		return "publish the table without its large columns, or without a column list and with REPLICA IDENTITY FULL"
+// shape returns a hash of the columns' names and types.
+func (t *table) shape() uint32 {
+	var text []byte
+	for _, c := range t.Columns {
+		text = fmt.Appendln(text, c.Number, c.Name, c.Type, c.Modifier, c.Collation)
 	}
-	var statements []string
-	for _, name := range t.Incomplete {
-		statements = append(statements, "ALTER TABLE "+name+" REPLICA IDENTITY FULL;")
-	}
-	return "run " + strings.Join(statements, " ")
+	return crc32.ChecksumIEEE(text)
 }

@@ -50,7 +50,13 @@ func (s *session) checkServer(ctx context.Context) error {
 		s.log.Warn("max_slot_wal_keep_size is not set, so the replication slot can fill the database's disk while this source is " +
 			"stopped; set it, and alert on weir_ingest_retained_bytes")
 	}
-	return nil
+	if s.server.version < postgres17 {
+		return nil
+	}
+	// Earlier servers reject a connection with this setting. It also applies to the transaction in which the server decodes its log.
+	s.config.RuntimeParams["transaction_timeout"] = "0"
+	_, err := s.conn.Exec(ctx, "SET transaction_timeout = 0")
+	return err
 }
 
 // identity is the response to IDENTIFY_SYSTEM.

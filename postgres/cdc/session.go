@@ -2,7 +2,6 @@ package cdc
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -16,28 +15,23 @@ import (
 type feed interface {
 	// open runs once the server is known to be the right one, and before the slot is checked or created.
 	open(ctx context.Context) error
-	// inspect checks the catalog. It runs between batches, and not between beginCopy and the end of the copy.
+	// inspect checks the catalog. It runs while the batch is empty.
 	inspect(ctx context.Context) error
+	// fill collects the next batch, from a snapshot or with readLog. It may leave the batch empty.
+	fill(ctx context.Context) error
 
-	needsCopy() bool
-	// beginCopy prepares for copying from a new snapshot. It returns false if it needs another snapshot instead.
-	beginCopy(ctx context.Context, snap *snapshot) (bool, error)
-	// copyRows adds rows until the batch is full or needsCopy is false. The position has reached the snapshot.
-	copyRows(ctx context.Context, snap *snapshot) error
-
-	describe(r *relation)
+	// readLog calls describe and apply.
+	describe(txn *transaction, r *relation)
 	apply(ctx context.Context, txn *transaction, c *change) error
 
 	// finish completes the batch before it is returned, and ack runs when it is in Kafka.
 	finish(ctx context.Context) error
 	ack(ctx context.Context) error
+
+	closeSnapshot()
 }
 
 // session is the state of a source from Open to Close. It belongs to Ingest's goroutine, and must be closed after an error.
-//
-// Snapshots never race with the log. The session takes a snapshot, reads the log exactly up to the snapshot's position, copies rows
-// while the log waits, and continues with the log from that position. The same steps serve the first start, an interrupted copy and
-// a table that is added later.
 type session struct {
 	*source
 	log    *slog.Logger
@@ -48,16 +42,17 @@ type session struct {
 
 	pos       position // includes the records in batch
 	committed lsn      // the LSN of the position in Kafka; 0 if there is none
+	retained  lsn      // from where on that position needs the log
 	batch     batch
 	fatal     error // see next
 
-	snap      *snapshot  // nil unless rows are being copied, or the log is being read up to the snapshot
-	reader    *logReader // nil while rows are being copied
-	inspectAt time.Time
+	reader      *logReader // nil until readLog needs it
+	inspectedAt time.Time  // the start of the last inspection
+	inspectAt   time.Time  // when the next one is due
 }
 
 func (s *session) open(ctx context.Context, stored []byte) (err error) {
-	s.pos = position{Format: positionFormat, Slot: s.slot, Client: s.client}
+	s.pos = position{Slot: s.slot, Client: s.client}
 	if len(stored) > 0 {
 		if s.pos, err = decodePosition(stored); err != nil {
 			return err
@@ -68,7 +63,7 @@ func (s *session) open(ctx context.Context, stored []byte) (err error) {
 				"start over with a new Config.ID",
 			), s.pos.Slot)
 		}
-		s.committed = s.pos.LSN
+		s.committed, s.retained = s.pos.LSN, s.pos.retained()
 	}
 	if s.config, err = connectionConfig(s.dsn, s.pos.Client); err != nil {
 		return err
@@ -76,12 +71,11 @@ func (s *session) open(ctx context.Context, stored []byte) (err error) {
 	if s.conn, err = pgx.ConnectConfig(ctx, s.config); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context) error{s.checkServer, s.checkHistory, s.evictZombies, s.feed.open, s.feed.inspect} {
+	for _, step := range []func(context.Context) error{s.checkServer, s.checkHistory, s.evictZombies, s.feed.open, s.inspectNow} {
 		if err := withTimeout(ctx, step); err != nil {
 			return err
 		}
 	}
-	s.inspectAt = time.Now().Add(s.interval)
 	if _, err := s.pos.encode(); err != nil { // before the slot exists and retains the log
 		return err
 	}
@@ -99,8 +93,10 @@ func (s *session) next(ctx context.Context) ([]*kgo.Record, []byte, error) {
 		return nil, nil, s.fatal
 	}
 	s.batch.reset()
-	if err := s.fill(ctx); err != nil {
-		return nil, nil, err
+	if s.committed != 0 { // the first batch is empty: a successor needs the position's Client to evict this instance from the slot
+		if err := s.feed.fill(ctx); err != nil {
+			return nil, nil, err
+		}
 	}
 	if s.fatal != nil {
 		// The error waits for one more commit. That delivers the transactions before it, and proves that this instance is still the
@@ -114,60 +110,34 @@ func (s *session) next(ctx context.Context) ([]*kgo.Record, []byte, error) {
 	return s.batch.records, encoded, err
 }
 
-// fill collects the next batch. It may leave the batch empty.
-func (s *session) fill(ctx context.Context) error {
-	if s.committed == 0 {
-		return nil // a successor needs the position's Client to evict this instance from the slot
-	}
-	if s.snap == nil && !time.Now().Before(s.inspectAt) {
-		// A long migration of one table must not hold up the others.
-		if err := withTimeout(ctx, s.feed.inspect); err != nil && !hasCode(err, lockNotAvailable) {
-			return err
-		}
-		s.inspectAt = time.Now().Add(s.interval)
-	}
-	for s.snap == nil && s.feed.needsCopy() {
-		if err := s.beginCopy(ctx); err != nil {
-			return err
-		}
-	}
-	if s.snap != nil && s.pos.LSN >= s.snap.lsn {
-		return s.copyRows(ctx)
-	}
-	err := s.readLog(ctx)
-	if isStop(err) {
-		s.fatal, err = err, nil
-	}
+// inspectionShare is the inverse of the share of time that periodic inspections may take. With many tables, it prolongs the interval.
+const inspectionShare = 10
+
+func (s *session) inspectNow(ctx context.Context) error {
+	s.inspectedAt = time.Now()
+	err := withTimeout(ctx, s.feed.inspect)
+	s.inspectAt = time.Now().Add(max(s.interval, inspectionShare*time.Since(s.inspectedAt)))
 	return err
 }
 
-func (s *session) beginCopy(ctx context.Context) (err error) {
-	if s.snap, err = s.takeSnapshot(ctx); err != nil {
-		return fmt.Errorf("take a snapshot: %w", err)
+func (s *session) inspectIfDue(ctx context.Context) error {
+	if time.Now().Before(s.inspectAt) {
+		return nil
 	}
-	usable, err := s.feed.beginCopy(ctx, s.snap)
-	if !usable {
-		s.closeSnapshot()
-	}
-	return err
+	return s.inspectNow(ctx)
 }
 
-func (s *session) copyRows(ctx context.Context) error {
-	s.closeReader()
-	defer context.AfterFunc(ctx, s.snap.cancel)()
-	if err := s.feed.copyRows(ctx, s.snap); err != nil {
-		return err
-	}
-	if !s.feed.needsCopy() {
-		s.closeSnapshot()
-	}
-	return nil
+// flushLog makes the server send its log up to l soon. It sends only what is on disk, and an idle server writes an incomplete page
+// only after a commit. Assigning a transaction ID causes one.
+func (s *session) flushLog(ctx context.Context, l lsn) error {
+	_, err := s.conn.Exec(ctx, "SELECT pg_current_xact_id() WHERE pg_current_wal_flush_lsn() < $1::text::pg_lsn", l.String())
+	return err
 }
 
 func (s *session) ack(ctx context.Context) error {
-	s.committed = s.pos.LSN
+	s.committed, s.retained = s.pos.LSN, s.pos.retained()
 	if s.reader != nil {
-		s.reader.stream.confirm(s.committed)
+		s.reader.stream.confirm(s.retained)
 	}
 	return withTimeout(ctx, s.feed.ack)
 }
@@ -179,16 +149,9 @@ func (s *session) closeReader() {
 	}
 }
 
-func (s *session) closeSnapshot() {
-	if s.snap != nil {
-		s.snap.close()
-		s.snap = nil
-	}
-}
-
 func (s *session) close() {
 	s.closeReader()
-	s.closeSnapshot()
+	s.feed.closeSnapshot()
 	if s.conn != nil {
 		disconnect(s.conn.PgConn())
 	}

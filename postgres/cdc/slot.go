@@ -38,7 +38,7 @@ func (s *session) readSlot(ctx context.Context) (*slotStatus, error) {
 			remedy.List("check the connection string", "choose another slot name"))
 	case invalidated != "":
 		return nil, stop("the slot is lost: PostgreSQL has invalidated it (%s), as it does when the source falls behind by more than "+
-			"max_slot_wal_keep_size; %s", invalidated, s.startOver())
+			"max_slot_wal_keep_size, or is stopped for longer than idle_replication_slot_timeout; %s", invalidated, s.startOver())
 	}
 	slot.confirmed, err = parseLSN(confirmed)
 	return &slot, err
@@ -93,9 +93,9 @@ func (s *session) checkGap(ctx context.Context) error {
 		return err
 	case slot == nil:
 		return errors.New("the connection string leads to different servers")
-	case slot.confirmed > s.pos.LSN:
+	case slot.confirmed > s.pos.retained():
 		return stop("gap in the log: Kafka has the changes up to %s, but the slot has moved on to %s; another client has read, advanced "+
-			"or recreated the slot, or Kafka has lost committed records; %s", s.pos.LSN, slot.confirmed, s.startOver())
+			"or recreated the slot, or Kafka has lost committed records; %s", s.pos.retained(), slot.confirmed, s.startOver())
 	}
 	return nil
 }

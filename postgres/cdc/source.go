@@ -25,13 +25,14 @@ type source struct {
 	client                 string // the position's Client if there is no position yet
 	interval               time.Duration
 	batchRecords           int
+	snapshotAge            time.Duration
 
 	session *session // from Open to Close; belongs to Ingest's goroutine
 }
 
 func newSource(dsn, slot, publication string, newFeed func(*session) feed) *source {
 	return &source{dsn: dsn, slot: slot, publication: publication, newFeed: newFeed, client: rand.Text()[:12],
-		interval: defaultInterval, batchRecords: maxBatchRecords}
+		interval: defaultInterval, batchRecords: maxBatchRecords, snapshotAge: maxSnapshotAge}
 }
 
 var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)

@@ -3,10 +3,10 @@ package cdc
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 )
@@ -14,114 +14,158 @@ import (
 // version is a table's definition at the current point of the log.
 type version struct {
 	*relation
+	since  uint32     // the transaction in which the server described it
 	name   []byte     // for TableHeader
 	format *rowFormat // nil until a change needs it
 }
 
-func (f *tablesFeed) describe(r *relation) {
-	previous := f.logged[r.oid]
-	if previous == nil || !slices.Equal(previous.columns, r.columns) {
-		f.inspectAt = time.Time{} // the table may be new or altered
+func (f *tablesFeed) describe(txn *transaction, r *relation) {
+	if f.published.byOID[r.oid] == nil && !f.inspectedAfter(txn) {
+		f.inspectSoon()
 	}
-	f.logged[r.oid] = &version{relation: r, name: []byte(r.name)}
+	f.logged[r.oid] = &version{relation: r, since: txn.xid, name: []byte(r.name)}
 }
 
 func (f *tablesFeed) apply(ctx context.Context, txn *transaction, c *change) error {
 	if c.kind == truncateMessage {
-		return f.truncate(txn, c.truncated)
+		return f.truncate(ctx, txn, c)
 	}
 	state, v := f.pos.Tables[c.oid], f.logged[c.oid]
-	if state == nil && v != nil && f.untracked[c.oid] == nil {
-		f.untracked[c.oid] = &untrackedTable{name: v.relation.name, first: txn.commit}
-	}
-	if !state.followsLog() {
-		return nil
-	}
 	if v == nil || !v.fits(c.old, c.kind == deleteMessage) || !v.fits(c.new, c.kind != deleteMessage) {
 		return fmt.Errorf("the server sent a change at %s that does not match its description of table %d", txn.commit, c.oid)
 	}
-	if v.format == nil {
-		if err := f.prepare(ctx, v, state); err != nil || v.format == nil {
-			return err
-		}
+	if state == nil && f.untracked[c.oid] == nil {
+		f.untracked[c.oid] = &untrackedTable{name: v.relation.name, first: *txn}
 	}
-	from := &origin{topic: state.Topic, table: v.name, format: v.format, lsn: txn.commit, time: txn.time}
-	omitted := c.restoreUnchanged()
-	rekeyed := c.kind == updateMessage && len(c.old.values) > 0 && !sameKey(v.format.key, c.old.values, c.new.values)
-	if c.kind == deleteMessage || rekeyed {
-		if err := f.writeChange(from, c.oid, deleteOperation, c.old.values, true); err != nil {
-			return err
-		}
-	}
-	switch {
-	case omitted >= 0:
-		return f.omittedValue(from, c.oid, v.columns[omitted].Name)
-	case c.kind == insertMessage || rekeyed:
-		return f.writeChange(from, c.oid, insertOperation, c.new.values, false)
-	case c.kind == deleteMessage:
+	if state == nil || !f.lacks(state.Topic, c) || state.hasLeft(txn, v) {
 		return nil
 	}
-	return f.writeChange(from, c.oid, updateOperation, c.new.values, false)
+	if state.Copy != copied {
+		if f.noteWriter(c.oid, txn); !f.pos.followsLog(c.oid) && !f.snapshot.misses(c.oid, txn) {
+			return nil
+		}
+	}
+	switch err := f.applyRow(ctx, txn, c, state, v); {
+	case err == nil || !isStop(err):
+		return err
+	case f.tables[c.oid] == nil: // the table has left the topic, so nothing could repair the change
+		f.warnOnce(v.relation.name, "the topic lacks changes of a table that has left it", "topic", state.Topic, "error", err)
+	case !f.pos.followsLog(c.oid): // a later snapshot will include the change
+		f.abandonSnapshot(err)
+	default:
+		return f.failed(f.tables[c.oid], err)
+	}
+	return nil
 }
 
-// followsLog reports whether changes of the table can concern rows in Kafka. If not, the table is ignored, or a snapshot that is
-// later than the change will include it. A nil state is a table that inspect has yet to find, or that has no topic.
-func (s *tableState) followsLog() bool { return s != nil && (s.Copy != firstCopy || s.After != nil) }
+// lacks reports whether a topic needs a change now.
+func (f *tablesFeed) lacks(topic string, c *change) bool {
+	return !f.pos.isSuspended(topic) && f.pos.of(topic).compare(c.end) < 0
+}
+
+// hasLeft reports whether a change came after its table left the topic. The log does not show ATTACH and DETACH PARTITION, but the
+// server describes a table again after them.
+func (s *tableState) hasLeft(txn *transaction, v *version) bool {
+	return s.Removed != 0 && (txn.commit >= s.Removed || s.MovedBy != 0 && int32(v.since-s.MovedBy) > 0)
+}
 
 func (v *version) fits(t tuple, required bool) bool {
 	return len(t.values) == len(v.columns) || len(t.values) == 0 && !required
 }
 
-// prepare sets v.format. It leaves it nil for a removed table whose key cannot be found.
-func (f *tablesFeed) prepare(ctx context.Context, v *version, state *tableState) (err error) {
-	current := f.tables[v.oid]
-	if current != nil && !current.IsPartition && !f.inspectedAfter(f.pos.Commit) && f.topic(v.relation.name) != state.Topic {
-		// Another table may have taken over the topic. The next session starts with an inspection.
-		return fmt.Errorf("table %s was renamed to %s; checking the publication again", current.Name, v.relation.name)
-	}
-	key := v.findKey(state.Key)
-	if key == nil && current != nil { // a key column may have been renamed since the last inspection
-		if current, err = f.currentTable(ctx, v.oid); err != nil {
+// applyRow writes an insert, an update or a delete. A stopError concerns only its table.
+func (f *tablesFeed) applyRow(ctx context.Context, txn *transaction, c *change, state *tableState, v *version) error {
+	if v.format == nil {
+		if err := f.prepare(ctx, txn, v, state); err != nil {
 			return err
 		}
 	}
-	if current == nil && key == nil {
-		return nil
+	from := &origin{topic: state.Topic, table: v.name, format: v.format, lsn: txn.commit, time: txn.time}
+	write := func(operation []byte, row [][]byte, tombstone bool) error {
+		if err := from.checkKey(row); err != nil {
+			return err
+		}
+		if state.Copy != copied && !f.concernsTopic(c.oid, txn, from, row, tombstone) {
+			return nil
+		}
+		return f.write(from, operation, row, tombstone)
 	}
-	if key == nil && slices.Equal(current.keyNumbers(), state.KeyNumbers) {
-		if key = v.findKey(current.keyNames()); key != nil {
-			state.Key = current.keyNames()
+	omitted := c.restoreUnchanged()
+	rekeyed := c.kind == updateMessage && len(c.old.values) > 0 && !sameKey(v.format.key, c.old.values, c.new.values)
+	if c.kind == deleteMessage || rekeyed {
+		if err := write(deleteOperation, c.old.values, true); err != nil {
+			return err
 		}
 	}
+	switch {
+	case omitted >= 0:
+		return f.omittedValue(ctx, txn, c.oid, v.columns[omitted].Name)
+	case c.kind == insertMessage || rekeyed:
+		return write(insertOperation, c.new.values, false)
+	case c.kind == deleteMessage:
+		return nil
+	}
+	return write(updateOperation, c.new.values, false)
+}
+
+// prepare sets v.format.
+func (f *tablesFeed) prepare(ctx context.Context, txn *transaction, v *version, state *tableState) (err error) {
+	current := f.tables[v.oid]
+	if current != nil {
+		if err := f.confirmDefinition(ctx, txn, current); err != nil {
+			return err
+		}
+		v.name = []byte(current.Name)
+		// The inspections miss a change of the columns that is undone between two of them.
+		if !slices.EqualFunc(v.columns, current.Columns, func(a, b column) bool { return a.Name == b.Name && a.Type == b.Type }) {
+			f.warnOnce(current.SQLName, columnsChanged, "table", current.SQLName, "topic", state.Topic)
+		}
+	}
+	key := v.findKey(state, current)
 	if key == nil {
 		return stop("at %s, table %s was not identified by the key (%s) that its records have; map the table to a new topic",
-			f.pos.Commit, v.name, strings.Join(state.Key, ", "))
+			txn.commit, v.name, strings.Join(state.Key, ", "))
 	}
-	if current != nil {
-		v.name = []byte(current.Name)
+	if current != nil && slices.Equal(key, findColumns(v.columns, current.key.names())) && !slices.Equal(state.Key, current.key.names()) {
+		state.Key = current.key.names()
+		f.pos.tablesChanged()
 	}
 	v.format, err = f.types.newFormat(ctx, v.columns, key)
 	return err
 }
 
-// currentTable reads a table's definition without changing the position. It returns nil if the table is no longer published.
-func (f *tablesFeed) currentTable(ctx context.Context, oid uint32) (*table, error) {
+// confirmDefinition calls inspectFirst if t is older than a transaction, and is no longer the table's definition. The change could
+// otherwise get the wrong key, or go to a topic that another table has taken over.
+func (f *tablesFeed) confirmDefinition(ctx context.Context, txn *transaction, t *table) error {
+	if f.inspectedAfter(txn) {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	p, err := f.readPublication(ctx)
-	return p.find(oid), err
+	if err := f.awaitTransaction(ctx, txn); err != nil {
+		return err
+	}
+	var same bool
+	if err := f.conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_class c WHERE c.oid = $1 AND "+tableVersion+" = $2)", t.OID, t.Version).
+		Scan(&same); err != nil || same {
+		return err
+	}
+	return f.inspectFirst(ctx, txn)
 }
 
-// findKey returns the indexes of the named columns if the log reports every change of them. With REPLICA IDENTITY FULL all columns
-// are identifying, and with NOTHING none is, but PostgreSQL then rejects updates and deletes.
-func (r *relation) findKey(names []string) []int {
-	key := findColumns(r.columns, names)
-	for i, c := range r.columns {
-		if r.identity != 'f' && r.identity != 'n' && c.identifying != slices.Contains(key, i) {
-			return nil
-		}
+// inspectFirst returns the error with which apply gets a transaction again, after an inspection that sees it.
+func (f *tablesFeed) inspectFirst(ctx context.Context, txn *transaction) error {
+	if err := f.awaitTransaction(ctx, txn); err != nil {
+		return err
 	}
-	return key
+	f.inspectSoon()
+	return rereadError{errors.New("the last inspection is older than the transaction")}
+}
+
+func (f *tablesFeed) awaitTransaction(ctx context.Context, txn *transaction) error {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	return f.awaitVisible(ctx, func(now visibility) bool { return now.seesLogged(txn.xid) })
 }
 
 // restoreUnchanged takes the omitted values of the new row from the old one. It returns a column for which that failed, or -1.
@@ -146,52 +190,61 @@ func sameKey(key []int, a, b [][]byte) bool {
 	return true
 }
 
-func (f *tablesFeed) writeChange(from *origin, oid uint32, operation []byte, row [][]byte, tombstone bool) error {
-	for _, i := range from.format.key {
+func (o *origin) checkKey(row [][]byte) error {
+	for _, i := range o.format.key {
 		if row[i] == nil {
 			return stop("a change of table %s at %s lacks the key column %s; give all partitions the table's replica identity, and map "+
-				"the table to a new topic", from.table, from.lsn, from.format.columns[i].Name)
+				"the table to a new topic", o.table, o.lsn, o.format.columns[i].Name)
 		}
-	}
-	if f.pos.Tables[oid].Copy == firstCopy {
-		f.undecided = append(f.undecided, undecidedKey{oid, len(f.batch.records), from.format.keyText(row)})
-	}
-	return f.write(from, operation, row, tombstone)
-}
-
-// omittedValue handles an update whose row is incomplete. Once the operator has removed the cause, a new copy supplies the row.
-func (f *tablesFeed) omittedValue(from *origin, oid uint32, column string) error {
-	t, state := f.tables[oid], f.pos.Tables[oid]
-	switch {
-	case t == nil, state.Copy == repeatCopy && state.After == nil:
-	case len(t.Incomplete) > 0:
-		return stop("an UPDATE of table %s at %s left a large (TOAST) value in column %s unchanged, so the log omits it; %s and restart "+
-			"the source, which then copies the table again", t.SQLName, from.lsn, column, t.toastRemedy())
-	case !f.inspectedAfter(from.lsn):
-		return fmt.Errorf("an UPDATE of table %s at %s omits a value; checking the table's definition again", t.SQLName, from.lsn)
-	default:
-		f.log.Warn("the log has incomplete updates from before the table's definition was corrected; copying the table again in their place",
-			"table", t.SQLName, "column", column, "lsn", from.lsn)
-		state.Copy, state.After = repeatCopy, nil
 	}
 	return nil
 }
 
-func (f *tablesFeed) inspectedAfter(l lsn) bool { return f.published.readAt > l }
+// omittedValue handles an update whose row is incomplete. Once the operator has removed the cause, a new copy supplies the row.
+func (f *tablesFeed) omittedValue(ctx context.Context, txn *transaction, oid uint32, column string) error {
+	t := f.tables[oid]
+	omitted := fmt.Errorf("an UPDATE of table %s at %s left a large (TOAST) value in column %s unchanged, so the log omits it",
+		f.logged[oid].name, txn.commit, column)
+	switch {
+	case t == nil || !f.pos.followsLog(oid):
+		return stopError{omitted}
+	case f.pos.Tables[oid].Copy == repeatCopy && f.pos.Cursors[oid] == nil:
+		if f.snapshot.misses(oid, txn) {
+			f.abandonSnapshot(omitted)
+		}
+	case !f.inspectedAfter(txn):
+		return f.inspectFirst(ctx, txn)
+	case len(t.omissibleColumns()) > 0:
+		return stop("%w; %s; the source then copies the table again", omitted, strings.TrimSuffix(t.toastRemedy(), ";"))
+	default:
+		f.log.Warn("the log has incomplete updates from before the table's definition was corrected; copying the table again in their place",
+			"table", t.SQLName, "topic", t.topic, "column", column, "lsn", txn.commit)
+		f.copyAgain(oid)
+	}
+	return nil
+}
 
-func (f *tablesFeed) truncate(txn *transaction, oids []uint32) error {
-	for _, oid := range oids {
-		t, state := f.tables[oid], f.pos.Tables[oid]
+func (f *tablesFeed) truncate(ctx context.Context, txn *transaction, c *change) error {
+	for _, oid := range c.truncated {
+		t := f.tables[oid]
+		if t == nil || !f.lacks(t.topic, c) {
+			continue
+		}
+		if f.noteWriter(oid, txn); f.snapshot.misses(oid, txn) {
+			f.abandonSnapshot(fmt.Errorf("table %s was truncated", t.SQLName))
+		}
 		switch {
-		case t == nil || !state.followsLog():
-		case !f.published.truncates && f.inspectedAfter(txn.commit):
+		case !f.pos.followsLog(oid):
+		case !f.inspectedAfter(txn): // it may have been detached or dropped
+			return f.inspectFirst(ctx, txn)
+		case !f.published.truncates:
 			f.log.Warn("ignoring a TRUNCATE, because the publication no longer includes that operation; the rows stay in the topic",
-				"table", t.SQLName, "topic", state.Topic, "lsn", txn.commit)
+				"table", t.SQLName, "topic", t.topic, "lsn", txn.commit)
 		default:
-			return stop("table %s was truncated at %s, and the log does not list the keys that need tombstones"+remedy.List(
+			return f.failed(t, stop("table %s was truncated at %s, and the log does not list the keys that need tombstones"+remedy.List(
 				"map the table to a new topic, which takes a new snapshot of it",
 				"keep the old rows in topic %s with ALTER PUBLICATION %s SET (publish = 'insert, update, delete')",
-			), t.SQLName, txn.commit, state.Topic, quoteIdentifier(f.publication))
+			), t.SQLName, txn.commit, t.topic, quoteIdentifier(f.publication)))
 		}
 	}
 	return nil

@@ -2,167 +2,300 @@ package cdc
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"reflect"
+	"maps"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A table is copied in key order, and the position holds the last key. An interrupted copy continues after that key, from a new
-// snapshot. Before it does, the log up to the new snapshot is applied to the keys that were already copied. Each key therefore has
-// one snapshot record at most, followed by each later change, and never returns to an older value.
+// Tables are copied while the log continues. The invariant is that after each batch, the topic has the table as of the position, for the
+// keys up to the table's cursor. Each key therefore has one snapshot record at most, followed by each later change, and never returns to
+// an older value.
+//
+//   - A table is copied in key order. A change from the log is written if its key is at or before the cursor.
+//   - Rows come from an ordinary snapshot, which has no exact position in the log. Every transaction that it sees has committed before
+//     snapshot.end, so no row is written until the position has reached that.
+//   - The position can also be past transactions that the snapshot does not see. Their changes are collected in the table's overlay, and
+//     take the place of the snapshot's rows. pendingCopy ensures that the log has passed none of them before the snapshot.
+//
+// The snapshot and the overlay together are thus the table as of the position. Neither is stored: after a crash, or when they reach a
+// limit, the copy continues after the cursor from a new snapshot.
 
-// tableCopy is a running snapshot query.
+const (
+	// maxSnapshotAge is how long a snapshot is used after its first row. It holds back vacuuming, and locks the table that it reads.
+	maxSnapshotAge = 30 * time.Second
+	// The overlays of a snapshot hold at most the rows and the bytes of overlayBatches batches.
+	overlayBatches = 8
+	// copyTimeout is how long a batch waits for rows, and so how long the log waits for a slow query.
+	copyTimeout = 100 * time.Millisecond
+)
+
+// snapshot is a read-only transaction from which tables are copied one after the other.
+type snapshot struct {
+	*tableReader
+	queue   []*tableCopy // the tables that are not finished, beginning with the current one
+	byOID   map[uint32]*tableCopy
+	piece   piece     // the rest of the last one
+	expires time.Time // zero before the first row
+
+	overlayRows, overlayBytes int
+}
+
+// tableCopy is a table of a snapshot.
 type tableCopy struct {
-	table *table
-	from  origin
-	rows  int64
+	*pendingCopy
+	from    origin
+	overlay map[string]overlayRow // by the key of the record
 }
 
-// pending returns the tables that need a copy, beginning with one whose copy was interrupted.
-func (f *tablesFeed) pending() (tables []*table) {
-	for _, t := range f.published.tables {
-		switch state := f.pos.Tables[t.OID]; {
-		case state == nil || state.Copy == copied:
-		case state.After != nil:
-			tables = slices.Insert(tables, 0, t)
-		default:
-			tables = append(tables, t)
-		}
-	}
-	return tables
+// overlayRow is the result of the last change of a key.
+type overlayRow struct {
+	from origin
+	row  [][]byte // nil if it was deleted, or if the log has written it anyway
 }
 
-func (f *tablesFeed) needsCopy() bool { return len(f.pending()) > 0 }
+// has reports whether a table is being copied from s, which may be nil.
+func (s *snapshot) has(oid uint32) bool { return s != nil && s.byOID[oid] != nil }
 
-// beginCopy accepts the snapshot if the tables were the same before and after it was taken. The snapshot of a table that joined the
-// publication later would miss the changes in between.
-func (f *tablesFeed) beginCopy(ctx context.Context, _ *snapshot) (bool, error) {
-	before := f.pending()
-	if err := withTimeout(ctx, f.inspect); err != nil {
-		return false, err
-	}
-	return reflect.DeepEqual(before, f.pending()), nil
+// misses reports whether a table is being copied from s without the changes of a transaction.
+func (s *snapshot) misses(oid uint32, txn *transaction) bool {
+	return s.has(oid) && !s.seen.seesLogged(txn.xid)
 }
 
-func (f *tablesFeed) copyRows(ctx context.Context, snap *snapshot) error {
-	for {
-		if f.copying == nil {
-			pending := f.pending()
-			if len(pending) == 0 {
-				return nil
-			}
-			if err := f.startCopy(ctx, snap, pending[0]); err != nil {
-				return copyError(pending[0], err)
-			}
-		}
-		c := f.copying
-		row, err := snap.nextRow()
-		if err == nil && row != nil {
-			err = f.write(&c.from, snapshotOperation, row, false)
-			c.rows++
-		}
-		switch {
-		case err != nil:
-			return copyError(c.table, err)
-		case row == nil:
-			f.log.Info("copied a table", "table", c.table.SQLName, "rows", c.rows)
-			state := f.pos.Tables[c.table.OID]
-			state.Copy, state.After, f.copying = copied, nil, nil
-		case f.batch.full():
-			f.pos.Tables[c.table.OID].After = c.from.format.keyText(row)
-			return nil
-		}
+func (f *tablesFeed) closeSnapshot() {
+	if f.snapshot != nil {
+		f.snapshot.close()
+		f.snapshot, f.copyAt = nil, time.Now()
 	}
 }
 
-func copyError(t *table, err error) error {
-	if hasCode(err, insufficientPrivilege) {
-		return stop("cannot copy table %s: %w; the user needs SELECT on it, and BYPASSRLS if it has row-level security", t.SQLName, err)
+// abandonSnapshot closes a snapshot that cannot follow the log. The cause is reported if the copy makes no progress.
+func (f *tablesFeed) abandonSnapshot(cause error) {
+	if f.snapshot != nil {
+		c := f.snapshot.queue[0]
+		c.postpone(fmt.Errorf("the copy of table %s needs one new snapshot after another: %v", c.table.SQLName, cause), 0)
+		f.closeSnapshot()
 	}
-	if hasCode(err, characterNotInRepertoire, untranslatableCharacter) {
-		return stop("table %s has text that cannot be converted to UTF-8: %w; correct the value and restart the source", t.SQLName, err)
-	}
-	return fmt.Errorf("copy table %s: %w", t.SQLName, err)
 }
 
-func (f *tablesFeed) startCopy(ctx context.Context, snap *snapshot, t *table) error {
-	format, err := f.types.newFormat(ctx, t.Columns, findColumns(t.Columns, t.keyNames()))
+// renewSnapshot closes a snapshot that has expired, and takes one if there is none and a table is ready for it.
+func (f *tablesFeed) renewSnapshot(ctx context.Context) error {
+	if s := f.snapshot; s != nil && !s.expires.IsZero() && time.Now().After(s.expires) {
+		f.closeSnapshot()
+	}
+	if f.snapshot != nil || f.copyAt.IsZero() || time.Now().Before(f.copyAt) {
+		return nil
+	}
+	defer func() { f.copyAt = f.nextAttempt() }()
+	ready, err := f.readyCopies(ctx)
+	if len(ready) == 0 {
+		return err
+	}
+	reader, err := openTableReader(ctx, f.config)
 	if err != nil {
+		for _, p := range ready {
+			p.postpone(copyError(p.table, err), f.interval)
+		}
+		return ctx.Err()
+	}
+	// A table must have the same definition before and after the snapshot. If it was published again in between, the log lacks changes.
+	err = errors.Join(f.flushLog(ctx, reader.end), f.inspectNow(ctx))
+	if ready = slices.DeleteFunc(ready, func(p *pendingCopy) bool { return !f.mayCopy(p) }); err != nil || len(ready) == 0 {
+		reader.close()
 		return err
 	}
-	if err := lockUnchanged(ctx, snap, t); err != nil {
-		return err
+	s := &snapshot{tableReader: reader, byOID: map[uint32]*tableCopy{}}
+	for _, p := range ready {
+		c := &tableCopy{pendingCopy: p, overlay: map[string]overlayRow{}}
+		s.queue, s.byOID[p.table.OID] = append(s.queue, c), c
+		reader.add(p.table, f.pos.Cursors[p.table.OID])
 	}
-	state := f.pos.Tables[t.OID]
-	f.log.Info("copying a table", "table", t.SQLName, "topic", state.Topic, "resumed", state.After != nil)
-	snap.query(t.copyQuery(state.After != nil), state.After...)
-	f.copying = &tableCopy{table: t, from: origin{topic: state.Topic, table: []byte(t.Name), format: format, lsn: snap.lsn, time: snap.time}}
+	f.snapshot = s
 	return nil
 }
 
-// lockUnchanged locks the table, and fails if it was rewritten or replaced after the snapshot, which would then show it as empty.
-// The snapshot's pg_class has the old file, whereas pg_relation_filenode returns the current one.
-func lockUnchanged(ctx context.Context, snap *snapshot, t *table) error {
-	if err := snap.conn.Exec(ctx, t.selectAll()+" LIMIT 0").Close(); err != nil { // LOCK TABLE needs more than column privileges
-		return err
+// concernsTopic handles a change of a table that is being copied, and reports whether to add it to the batch.
+func (f *tablesFeed) concernsTopic(oid uint32, txn *transaction, from *origin, row [][]byte, tombstone bool) bool {
+	repeated := f.pos.Tables[oid].Copy == repeatCopy
+	if s := f.snapshot; s.misses(oid, txn) {
+		key, err := from.format.appendKey(nil, row)
+		result, size := overlayRow{from: *from}, 0
+		if !tombstone && !repeated {
+			result.row, size = cloneRow(row)
+		}
+		s.byOID[oid].overlay[string(key)] = result
+		s.overlayRows, s.overlayBytes = s.overlayRows+1, s.overlayBytes+len(key)+size
+		if err != nil {
+			f.abandonSnapshot(err)
+		} else if s.overlayRows > overlayBatches*f.batchRecords || s.overlayBytes > overlayBatches*maxBatchBytes {
+			f.abandonSnapshot(errors.New("too many rows change before the first ones are read"))
+		}
 	}
-	row, err := queryRow(ctx, snap.conn, fmt.Sprintf(`SELECT %s::regclass::oid = %d AND NOT EXISTS (SELECT FROM pg_class
-		WHERE oid = ANY (%[2]d::oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(%[2]d::oid)))
-		AND relkind = 'r' AND relfilenode <> pg_relation_filenode(oid))`, quoteLiteral(t.SQLName), t.OID), 1)
-	if err == nil && row[0] != "t" {
-		return fmt.Errorf("the table was rewritten or replaced after the snapshot at %s; a new snapshot is needed", snap.lsn)
+	if !repeated && f.pos.Cursors[oid] != nil {
+		f.undecided = append(f.undecided, undecidedKey{oid, len(f.batch.records), from.format.keyText(row)})
 	}
+	return f.pos.followsLog(oid)
+}
+
+// copyRows adds rows until the batch is full, the snapshot is finished, or copyTimeout has passed. The position has reached the snapshot.
+func (f *tablesFeed) copyRows(ctx context.Context) error {
+	s := f.snapshot
+	s.start(f.batchRecords)
+	timer := time.NewTimer(copyTimeout)
+	defer timer.Stop()
+	for len(s.queue) > 0 {
+		c := s.queue[0]
+		if err := f.describeCopy(ctx, c); err != nil {
+			return err
+		}
+		last, failure := f.copyTable(ctx, c, timer.C)
+		ended := s.piece.isLast && len(s.piece.rows) == 0
+		if ended && failure == nil {
+			failure = s.piece.err
+		}
+		if err := f.moveCursor(ctx, c, last, ended && failure == nil); err != nil {
+			return err
+		}
+		if failure != nil {
+			c.postpone(copyError(c.table, failure), f.interval)
+		}
+		if !ended && failure == nil {
+			return ctx.Err()
+		} else if !ended {
+			break // the reader would continue with the rows of this table
+		}
+		s.queue, s.piece = s.queue[1:], piece{}
+		delete(s.byOID, c.table.OID)
+	}
+	f.closeSnapshot()
+	return nil
+}
+
+// describeCopy sets c.from for the current batch.
+func (f *tablesFeed) describeCopy(ctx context.Context, c *tableCopy) (err error) {
+	if t := c.table; c.from.format == nil {
+		if f.pos.Cursors[t.OID] == nil && c.obstacle == nil {
+			f.log.Info("copying a table", "table", t.SQLName, "topic", t.topic)
+		}
+		c.from = origin{topic: t.topic, table: []byte(t.Name), time: f.snapshot.time}
+		c.from.format, err = f.types.newFormat(ctx, t.Columns, findColumns(t.Columns, t.key.names()))
+	}
+	c.from.lsn = f.pos.LSN
 	return err
 }
 
-func (t *table) selectAll() string {
-	names := make([]string, len(t.Columns))
-	for i, c := range t.Columns {
-		names[i] = quoteIdentifier(c.Name)
+// copyTable adds rows of the current table, except those in its overlay. It returns the last row that it has passed, if any.
+func (f *tablesFeed) copyTable(ctx context.Context, c *tableCopy, timeout <-chan time.Time) (last [][]byte, failure error) {
+	s := f.snapshot
+	var key []byte
+	for !f.batch.full() {
+		if len(s.piece.rows) == 0 {
+			if s.piece.isLast || !s.receive(ctx, &s.piece, timeout) {
+				break
+			}
+			if s.expires.IsZero() && len(s.piece.rows) > 0 {
+				s.expires = time.Now().Add(f.snapshotAge)
+			}
+			continue
+		}
+		row, changed := s.piece.rows[0], false
+		if len(c.overlay) > 0 {
+			key, _ = c.from.format.appendKey(key[:0], row) // an invalid key is not in the overlay
+			_, changed = c.overlay[string(key)]
+		}
+		if !changed {
+			if err := f.write(&c.from, snapshotOperation, row, false); err != nil {
+				return last, err
+			}
+		}
+		last, s.piece.rows = row, s.piece.rows[1:]
 	}
-	only := "ONLY " // children by inheritance are published as tables of their own
-	if t.Partitioned {
-		only = ""
-	}
-	return "SELECT " + strings.Join(names, ", ") + " FROM " + only + t.SQLName
+	return last, nil
 }
 
-// copyQuery selects the table's published rows in key order. If resume is set, it selects those after the key in its parameters.
-func (t *table) copyQuery(resume bool) string {
-	columns := make([]string, len(t.Key))
-	for i, k := range t.Key {
-		columns[i] = k.cast(quoteIdentifier(k.Name))
+// moveCursor moves a table's cursor to the row last, or ends its copy. It adds the overlay's rows that the cursor passes.
+func (f *tablesFeed) moveCursor(ctx context.Context, c *tableCopy, last [][]byte, finished bool) error {
+	if last == nil && !finished {
+		return nil
 	}
-	where := "true"
-	if resume {
-		where = t.keyAfter(columns)
+	oid := c.table.OID
+	var cursor []string
+	if !finished {
+		cursor = c.from.format.keyText(last)
 	}
-	if t.RowFilter != "" {
-		where += " AND (" + t.RowFilter + ")"
+	if err := f.writeOverlay(ctx, c, f.pos.Cursors[oid], cursor); err != nil {
+		return err
 	}
-	return t.selectAll() + " WHERE " + where + " ORDER BY " + strings.Join(columns, ", ")
+	if c.since, c.obstacle = time.Now(), nil; !finished {
+		f.pos.setCursor(oid, cursor)
+		return nil
+	}
+	f.log.Info("copied a table", "table", c.table.SQLName)
+	f.pos.setCopy(oid, copied)
+	delete(f.waiting, oid)
+	return nil
 }
 
-func (k keyColumn) cast(expression string) string { return expression + "::" + k.Type + k.Collation }
-
-// keyAfter returns the condition that the key in columns sorts after the key in the parameters $1, $2 and so on. It is not a row
-// comparison, because the operators of each column can be in another schema.
-func (t *table) keyAfter(columns []string) (condition string) {
-	for i, k := range slices.Backward(t.Key) {
-		compare := func(operator string) string {
-			return fmt.Sprintf("(%s) OPERATOR(%s.%s) (%s)", columns[i], k.Operators, operator, k.cast(fmt.Sprintf("$%d::text", i+1)))
-		}
-		if condition == "" {
-			condition = compare(">")
-		} else {
-			condition = fmt.Sprintf("%s AND (%s OR %s)", compare(">="), compare(">"), condition)
-		}
+// writeOverlay adds the overlay's rows whose keys are after from, and at or before to. A nil key is no bound. Rows at or before from
+// have been written as changes.
+func (f *tablesFeed) writeOverlay(ctx context.Context, c *tableCopy, from, to []string) error {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(c.overlay)), func(name string) bool { return c.overlay[name].row == nil })
+	keys := make([][]string, len(names))
+	for i, name := range names {
+		keys[i] = c.overlay[name].from.format.keyText(c.overlay[name].row)
 	}
-	return condition
+	afterFrom, errFrom := f.sortAfter(ctx, c.table, from, keys)
+	afterTo, errTo := f.sortAfter(ctx, c.table, to, keys)
+	if err := errors.Join(errFrom, errTo); err != nil {
+		return err
+	}
+	for i, name := range names {
+		if afterTo[i] {
+			continue
+		}
+		r := c.overlay[name]
+		if r.from.lsn = c.from.lsn; from == nil || afterFrom[i] {
+			if err := f.write(&r.from, snapshotOperation, r.row, false); err != nil {
+				return fmt.Errorf("%v", err) // the next snapshot has the row, and reports the error as that of the table
+			}
+		}
+		delete(c.overlay, name)
+	}
+	return nil
+}
+
+// sortAfter reports for each key whether it sorts after a cursor, unless that is nil. Only the server knows the order of keys.
+func (f *tablesFeed) sortAfter(ctx context.Context, t *table, cursor []string, keys [][]string) ([]bool, error) {
+	after := make([]bool, len(keys))
+	if cursor == nil || len(keys) == 0 {
+		return after, nil
+	}
+	var args []any
+	for _, value := range cursor {
+		args = append(args, value)
+	}
+	for i := range cursor {
+		values := make([]string, len(keys))
+		for n, key := range keys {
+			values[n] = key[i]
+		}
+		args = append(args, values)
+	}
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	var n int
+	rows, _ := f.conn.Query(ctx, t.key.compareQuery(), args...)
+	if _, err := pgx.ForEachRow(rows, []any{&n}, func() error {
+		after[n-1] = true
+		return nil
+	}); err != nil {
+		return nil, fmt.Errorf("compare keys of table %s: %w", t.SQLName, err)
+	}
+	return after, nil
 }
 
 // undecidedKey is the key of a change to a partly copied table.
@@ -172,39 +305,28 @@ type undecidedKey struct {
 	key    []string
 }
 
-// finish removes the changes of keys that the interrupted copy has not reached. Only the server knows the order of keys.
+// finish removes the changes of keys that a copy has not reached.
 func (f *tablesFeed) finish(ctx context.Context) error {
 	f.reportUntracked() // before the commit that passes their changes
-	undecided := slices.DeleteFunc(f.undecided, func(u undecidedKey) bool {
-		return u.record >= len(f.batch.records) || f.pos.Tables[u.oid].Copy != firstCopy
-	})
-	f.undecided = nil
-	if len(undecided) == 0 {
+	records, keys := map[uint32][]int{}, map[uint32][][]string{}
+	for _, u := range f.undecided {
+		if u.record < len(f.batch.records) && f.pos.Tables[u.oid].Copy == firstCopy {
+			records[u.oid], keys[u.oid] = append(records[u.oid], u.record), append(keys[u.oid], u.key)
+		}
+	}
+	if f.undecided = nil; len(records) == 0 {
 		return nil
 	}
-	t := f.tables[undecided[0].oid] // tables are copied one after the other, so only one can be partly copied
-	var args []any
-	for _, value := range f.pos.Tables[t.OID].After {
-		args = append(args, value)
-	}
-	var arrays, names, columns []string
-	for i, k := range t.Key {
-		values := make([]string, len(undecided))
-		for n, u := range undecided {
-			values[n] = u.key[i]
+	for oid, indexes := range records {
+		after, err := f.sortAfter(ctx, f.tables[oid], f.pos.Cursors[oid], keys[oid])
+		if err != nil {
+			return err
 		}
-		args = append(args, values)
-		arrays, names = append(arrays, fmt.Sprintf("$%d::text[]", len(args))), append(names, fmt.Sprint("k", i))
-		columns = append(columns, k.cast(names[i]))
-	}
-	rows, _ := f.conn.Query(ctx, fmt.Sprintf("SELECT n FROM unnest(%s) WITH ORDINALITY u(%s, n) WHERE %s",
-		strings.Join(arrays, ", "), strings.Join(names, ", "), t.keyAfter(columns)), args...)
-	later, err := pgx.CollectRows(rows, pgx.RowTo[int])
-	if err != nil {
-		return fmt.Errorf("compare keys of table %s: %w", t.SQLName, err)
-	}
-	for _, n := range later {
-		f.batch.records[undecided[n-1].record] = nil
+		for i, index := range indexes {
+			if after[i] {
+				f.batch.records[index] = nil
+			}
+		}
 	}
 	f.batch.records = slices.DeleteFunc(f.batch.records, func(r *kgo.Record) bool { return r == nil })
 	return nil

@@ -4,10 +4,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -25,12 +30,102 @@ func TestInterruptedCopyContinuesAfterItsLastKey(t *testing.T) {
 
 // ALTER TABLE and TRUNCATE can make a table look empty to an older snapshot.
 func TestTableThatIsRewrittenAfterTheSnapshotIsCopiedFromANewOne(t *testing.T) {
-	p := captureTables(t, "CREATE TABLE first (id int PRIMARY KEY)", simpleTable, "INSERT INTO first VALUES (1)",
-		"INSERT INTO t VALUES (1, 1)", "CREATE PUBLICATION pub FOR ALL TABLES")
+	p := captureTables(t, "CREATE TABLE first (id int PRIMARY KEY)", simpleTable,
+		"INSERT INTO first SELECT generate_series(1, 10)", "INSERT INTO t VALUES (1, 1)", "CREATE PUBLICATION pub FOR ALL TABLES")
 	p.source.batchRecords = 1
 	p.untilRecords(1)
+	p.source.session.inspectAt = time.Now().Add(deadline) // the copy is first to meet the new file
 	p.exec("ALTER TABLE t ALTER n TYPE bigint")
-	p.expect(`first snapshot 1 {"id":1}`, `t snapshot 1 {"id":1,"n":1}`)
+	p.untilRecords(11)
+	require.Equal(t, `t snapshot 1 {"id":1,"n":1}`, p.take()[10])
+	p.expect()
+}
+
+func TestOtherTablesFlowDuringACopy(t *testing.T) {
+	p := captureTables(t, simpleTable, "CREATE TABLE small (id int PRIMARY KEY)", "CREATE TABLE large (id int PRIMARY KEY, n int)",
+		"INSERT INTO small VALUES (1)", "INSERT INTO large SELECT 10 * g, 0 FROM generate_series(1, 100) g", publishT)
+	p.expect()
+	p.source.session.batch.limit, p.source.batchRecords = 2, 2
+	p.exec("ALTER PUBLICATION pub ADD TABLE small, large")
+	p.untilRecords(4)
+	require.Equal(t, []string{`small snapshot 1 {"id":1}`, `large snapshot 10 {"id":10,"n":0}`}, p.take()[:2])
+	p.exec("BEGIN; LOCK small NOWAIT; COMMIT")
+
+	snapshot := p.source.session.feed.(*tablesFeed).snapshot
+	p.exec("INSERT INTO t VALUES (1, 1); UPDATE large SET n = 1 WHERE id IN (10, 1000); DELETE FROM large WHERE id = 990; " +
+		"INSERT INTO large VALUES (995, 1)")
+	require.NoError(t, p.until(func() bool { return slices.ContainsFunc(p.records, func(r *kgo.Record) bool { return r.Topic == "t" }) }))
+	require.Same(t, snapshot, p.source.session.feed.(*tablesFeed).snapshot, "the copy had to end or to start again")
+	require.NoError(t, p.catchUp())
+	lines := p.take()
+	require.ElementsMatch(t, []string{`t insert 1 {"id":1,"n":1}`, `large update 10 {"id":10,"n":1}`, `large snapshot 995 {"id":995,"n":1}`,
+		`large snapshot 1000 {"id":1000,"n":1}`}, slices.DeleteFunc(lines, func(line string) bool {
+		return strings.HasSuffix(line, `0,"n":0}`) && !strings.Contains(line, " 990 ") && !strings.Contains(line, " 1000 ")
+	}))
+}
+
+func TestCopyWaitsOnlyForTheWritersOfItsTable(t *testing.T) {
+	p := captureTables(t, simpleTable, "CREATE TABLE late (id int PRIMARY KEY)", "CREATE TABLE calm (id int PRIMARY KEY)",
+		"INSERT INTO calm VALUES (1)", publishT)
+	elsewhere := newPipeline(t, pgtest.SharedLogical(t))
+	p.expect()
+	elsewhere.begin("CREATE TABLE other ()")
+	writer := p.begin("INSERT INTO late VALUES (1)") // the log will not have this row
+	p.exec("ALTER PUBLICATION pub ADD TABLE late, calm", "INSERT INTO t VALUES (1, 1)")
+	require.NoError(t, p.until(func() bool { return len(p.problems) > 0 && len(p.records) == 2 }))
+	require.ErrorContains(t, p.problems[0], "public.late waits for transaction")
+	require.Equal(t, []string{`t insert 1 {"id":1,"n":1}`, `calm snapshot 1 {"id":1}`}, p.take())
+	require.NoError(t, writer.Commit(t.Context()))
+	p.expect(`late snapshot 1 {"id":1}`)
+}
+
+// A commit that waits for a synchronous standby is in the log, but no snapshot sees it.
+func TestCopyWaitsForACommitThatIsNotVisibleYet(t *testing.T) {
+	server := pgtest.Start(t, append(pgtest.Logical, "synchronous_standby_names=absent", "synchronous_commit=local")...)
+	p := captureTablesOn(t, server, simpleTable, publishT)
+	p.missing["t"] = true
+	p.expectProblem("create the topic")
+	committed := make(chan error)
+	go func() {
+		_, err := p.pool.Exec(t.Context(), "SET LOCAL synchronous_commit = on; INSERT INTO t VALUES (1, 1)")
+		committed <- err
+	}()
+	const waiting = " FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+	p.await("SELECT count(*) = 1" + waiting)
+	p.expectProblem("create the topic")
+	p.missing["t"] = false
+	require.NoError(t, p.until(func() bool {
+		return len(p.problems) > 0 && strings.Contains(p.problems[0].Error(), "waits for transaction")
+	}))
+	p.exec("SELECT pg_cancel_backend(pid)" + waiting)
+	require.NoError(t, <-committed)
+	p.expect(`t snapshot 1 {"id":1,"n":1}`)
+}
+
+func TestTimeoutsOfTheRoleAndTheServerDoNotApply(t *testing.T) {
+	p := captureTablesOn(t, pgtest.Start(t, pgtest.Logical...), simpleTable, "INSERT INTO t SELECT g, 0 FROM generate_series(1, 9) g", publishT)
+	role := p.connectAsReader()
+	p.exec("GRANT SELECT ON t TO "+role, "ALTER ROLE "+role+" SET lock_timeout = 1")
+	if p.isAtLeast(postgres18) {
+		p.exec("ALTER ROLE "+role+" SET transaction_timeout = '1s'", "ALTER SYSTEM SET idle_replication_slot_timeout = '1s'",
+			"SELECT pg_reload_conf()")
+	}
+	writer, created := p.begin("CREATE TABLE other ()"), make(chan error)
+	p.source.batchRecords = 1
+	go func() { created <- p.step() }()
+	p.await("SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND waitstart < now() - interval '1.2 s')")
+	require.NoError(t, writer.Commit(t.Context()))
+	require.NoError(t, <-created)
+
+	p.untilRecords(1)
+	p.await("SELECT now() > $1::text::timestamptz + interval '1.2 s'", p.query("SELECT now()::text")[0])
+	p.exec("CHECKPOINT") // invalidates idle slots
+	for len(p.records) < 9 {
+		require.NoError(t, p.step())
+	}
+	p.take()
+	p.exec("INSERT INTO t VALUES (10, 0)")
+	p.expect(`t insert 10 {"id":10,"n":0}`)
 }
 
 // Every write increments a row's version, so a lost or repeated record shows as a wrong step. The key's order is not its byte order.

@@ -197,6 +197,11 @@ func (w *walStream) nextFrame() (kind byte, body []byte, err error) {
 		if err = response.Decode(body); err == nil {
 			err = pgconn.ErrorResponseToPgError(&response)
 		}
+	case 'N':
+		var notice pgproto3.ErrorResponse // has the same fields
+		if notice.Decode(body) == nil && isSkippedPublication(pgconn.ErrorResponseToPgError(&notice)) {
+			err = pgconn.ErrorResponseToPgError(&notice)
+		}
 	case 'c', 'C': // CopyDone, CommandComplete
 		err = errors.New("the server has ended replication, as it does when it shuts down")
 	}

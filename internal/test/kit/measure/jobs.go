@@ -19,6 +19,15 @@ const FixedCompilerThreads = "-XX:-UseDynamicNumberOfCompilerThreads"
 // BuildJob builds a main package, given relative to the repository, as streamrun build would, in the new directory dir. With a commit, it
 // builds the current package against that commit's engine.
 func BuildJob(ctx context.Context, jobPackage, dir, commit string) (binary string, err error) {
+	return build(ctx, jobPackage, dir, commit, true)
+}
+
+// BuildRelease is like [BuildJob], but builds the package as the commit has it.
+func BuildRelease(ctx context.Context, mainPackage, dir, commit string) (binary string, err error) {
+	return build(ctx, mainPackage, dir, commit, false)
+}
+
+func build(ctx context.Context, jobPackage, dir, commit string, currentJob bool) (binary string, err error) {
 	root, err := output(ctx, "", "go", "list", "-m", "-f", "{{.Dir}}", "github.com/weirstream/weir")
 	if err != nil {
 		return "", fmt.Errorf("cannot find the repository; run the benchmarks inside it: %w", err)
@@ -28,7 +37,10 @@ func BuildJob(ctx context.Context, jobPackage, dir, commit string) (binary strin
 	}
 	if commit != "" {
 		tree := filepath.Join(dir, "tree")
-		if err := export(ctx, root, jobPackage, commit, tree); err != nil {
+		if err = export(ctx, root, commit, tree); err == nil && currentJob {
+			err = replace(filepath.Join(tree, jobPackage), filepath.Join(root, jobPackage))
+		}
+		if err != nil {
 			return "", err
 		}
 		root = tree
@@ -38,18 +50,20 @@ func BuildJob(ctx context.Context, jobPackage, dir, commit string) (binary strin
 	return binary, err
 }
 
-// export writes a commit's files to tree, and replaces its jobs with the current ones.
-func export(ctx context.Context, root, jobPackage, commit, tree string) error {
+// export writes a commit's files to tree.
+func export(ctx context.Context, root, commit, tree string) error {
 	if _, err := output(ctx, root, "git", "archive", "--prefix=tree/", "-o", tree+".tar", "--end-of-options", commit); err != nil {
 		return err
 	}
-	if _, err := output(ctx, filepath.Dir(tree), "tar", "-xf", tree+".tar"); err != nil {
+	_, err := output(ctx, filepath.Dir(tree), "tar", "-xf", tree+".tar")
+	return err
+}
+
+func replace(dir, with string) error {
+	if err := os.RemoveAll(dir); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(filepath.Join(tree, jobPackage)); err != nil {
-		return err
-	}
-	return os.CopyFS(filepath.Join(tree, jobPackage), os.DirFS(filepath.Join(root, jobPackage)))
+	return os.CopyFS(dir, os.DirFS(with))
 }
 
 func output(ctx context.Context, dir, program string, args ...string) (string, error) {

@@ -32,17 +32,20 @@ func enumForm(labels []string) string {
 	return fmt.Sprintf("e%d/%x", len(labels), crc32.ChecksumIEEE([]byte(strings.Join(labels, "\x00"))))
 }
 
+// extendsEnum reports whether labels start with those of an earlier enumForm.
+func extendsEnum(labels []string, earlier string) bool {
+	var n int
+	_, err := fmt.Sscanf(earlier, "e%d/", &n)
+	return err == nil && n > 0 && n <= len(labels) && enumForm(labels[:n]) == earlier
+}
+
 // keeps reports whether values that were written in an earlier form still have the same text. An enum may have gained labels.
 func (k keyColumn) keeps(earlier string) bool {
-	var n int
-	if _, err := fmt.Sscanf(earlier, "e%d/", &n); err == nil && n > 0 && n <= len(k.Labels) {
-		return enumForm(k.Labels[:n]) == earlier
-	}
-	return k.form() == earlier
+	return k.form() == earlier || extendsEnum(k.Labels, earlier)
 }
 
 func (t *table) keyForms() (forms []string) {
-	for _, k := range t.Key {
+	for _, k := range t.key.Columns {
 		forms = append(forms, k.form())
 	}
 	return forms
@@ -50,7 +53,7 @@ func (t *table) keyForms() (forms []string) {
 
 // reformedKey returns the name of a key column that does not keep its earlier form, or "".
 func (t *table) reformedKey(earlier []string) string {
-	for i, k := range t.Key {
+	for i, k := range t.key.Columns {
 		if i < len(earlier) && !k.keeps(earlier[i]) {
 			return k.Name
 		}

@@ -4,15 +4,13 @@ import (
 	"context"
 	"crypto/rand"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// snapshot is a read-only transaction that sees exactly the transactions whose commit record starts before lsn.
-type snapshot struct {
+// slotSnapshot is a read-only transaction that sees exactly the transactions whose commit record starts before lsn.
+type slotSnapshot struct {
 	lsn  lsn
-	time time.Time // by the server's clock, just before the snapshot
 	conn *pgconn.PgConn
 	rows *pgconn.ResultReader // the running query, if any
 
@@ -22,13 +20,8 @@ type snapshot struct {
 }
 
 // takeSnapshot imports the snapshot of a temporary slot. Only the creation of a slot yields a snapshot with an exact log position.
-func (s *session) takeSnapshot(ctx context.Context) (_ *snapshot, err error) {
-	snap := &snapshot{}
-	if err := withTimeout(ctx, func(ctx context.Context) error {
-		return s.conn.QueryRow(ctx, "SELECT clock_timestamp()").Scan(&snap.time)
-	}); err != nil {
-		return nil, err
-	}
+func (s *session) takeSnapshot(ctx context.Context) (_ *slotSnapshot, err error) {
+	snap := &slotSnapshot{}
 	exporter, err := s.connectReplication(ctx)
 	if err != nil {
 		return nil, err
@@ -45,9 +38,6 @@ func (s *session) takeSnapshot(ctx context.Context) (_ *snapshot, err error) {
 	}
 	config := s.config.Config.Copy()
 	config.RuntimeParams["row_security"] = "off" // fail instead of hiding rows that the log includes
-	if s.server.version >= postgres17 {
-		config.RuntimeParams["transaction_timeout"] = "0"
-	}
 	if snap.conn, err = pgconn.ConnectConfig(ctx, config); err != nil {
 		return nil, err
 	}
@@ -60,17 +50,8 @@ func (s *session) takeSnapshot(ctx context.Context) (_ *snapshot, err error) {
 	return snap, nil
 }
 
-// query starts a query whose parameters and results are text.
-func (s *snapshot) query(sql string, args ...string) {
-	values := make([][]byte, len(args))
-	for i, arg := range args {
-		values[i] = append([]byte{}, arg...)
-	}
-	s.rows = s.conn.ExecParams(s.ctx, sql, values, nil, nil, nil)
-}
-
 // nextRow returns the next row of the query, which is valid until the next call, or nil at the end.
-func (s *snapshot) nextRow() ([][]byte, error) {
+func (s *slotSnapshot) nextRow() ([][]byte, error) {
 	if s.rows.NextRow() {
 		return s.rows.Values(), nil
 	}
@@ -79,7 +60,7 @@ func (s *snapshot) nextRow() ([][]byte, error) {
 	return nil, err
 }
 
-func (s *snapshot) close() {
+func (s *slotSnapshot) close() {
 	s.cancel()
 	disconnect(s.conn)
 }

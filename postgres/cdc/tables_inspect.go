@@ -1,0 +1,262 @@
+package cdc
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+)
+
+// inspect brings the position's tables in line with the publication.
+func (f *tablesFeed) inspect(ctx context.Context) error {
+	published, err := f.readPublication(ctx, f.published)
+	if err == nil {
+		err = f.readLabels(ctx, &published)
+	}
+	if err != nil {
+		return err
+	}
+	f.published, f.tables, f.problems = published, map[uint32]*table{}, map[uint32]error{}
+	for _, t := range published.tables {
+		if t.topic = f.topic(t.Name); t.topic != "" {
+			f.tables[t.OID] = t
+		}
+	}
+	f.reportMoves()
+	f.reportUntracked()
+	f.reportSharedTopics()
+	if f.retireTables() {
+		if err := f.flushLog(ctx, published.readAt); err != nil {
+			return err
+		}
+	}
+	f.chooseKeys()
+	for _, t := range published.tables {
+		if f.tables[t.OID] == nil {
+			continue
+		}
+		if err := f.track(t); err != nil {
+			f.problems[t.OID] = err
+		}
+	}
+	f.pos.tablesChanged()
+	f.reviewSuspensions()
+	f.reviewCopies()
+	f.forgetDropped()
+	return f.report(ctx)
+}
+
+// warnOnce logs a warning unless the session has logged it about the same subject.
+func (f *tablesFeed) warnOnce(subject, message string, args ...any) {
+	if key := [2]string{subject, message}; !f.warned[key] {
+		f.warned[key] = true
+		f.log.Warn(message, args...)
+	}
+}
+
+// reportMoves warns about rows that a table leaves behind in a topic.
+func (f *tablesFeed) reportMoves() {
+	vacated := map[string]bool{}
+	for oid, state := range f.pos.Tables {
+		t := f.tables[oid]
+		if !f.pos.followsLog(oid) || state.Removed != 0 || t != nil && t.topic == state.Topic {
+			continue
+		}
+		if vacated[state.Topic] = true; t == nil {
+			f.log.Warn("a table or partition was dropped, detached or excluded; its rows stay in the topic", "oid", oid, "topic", state.Topic)
+		} else {
+			f.log.Warn("a table has moved to another topic; the old topic keeps its rows, and may lack its last changes",
+				"table", t.SQLName, "old_topic", state.Topic, "topic", t.topic)
+		}
+	}
+	for oid, t := range f.tables {
+		if state := f.pos.Tables[oid]; vacated[t.topic] && (state == nil || state.Topic != t.topic) {
+			f.log.Warn("a table will be copied into a topic that holds the rows of another table; keys that only the other table had "+
+				"stay in the topic", "table", t.SQLName, "topic", t.topic)
+		}
+	}
+}
+
+// reportSharedTopics warns about tables whose keys can collide. Only the user can know that they do not.
+func (f *tablesFeed) reportSharedTopics() {
+	first := map[string]*table{}
+	for _, t := range f.published.tables {
+		if other := first[t.topic]; other == nil {
+			first[t.topic] = t
+		} else if t.topic != "" && other.Name != t.Name {
+			f.warnOnce(t.topic, "several tables have one topic, in which rows with the same key replace each other; unless their keys "+
+				"differ, map each table to a new topic", "topic", t.topic, "table", t.Name, "other_table", other.Name)
+		}
+	}
+}
+
+// untrackedTable is a table without a state whose changes were skipped.
+type untrackedTable struct {
+	name     string
+	first    transaction
+	resolved bool
+}
+
+// reportUntracked warns about skipped changes that no snapshot will replace. The topic function cannot excuse them: the log names a
+// partition, and its former parent is unknown.
+func (f *tablesFeed) reportUntracked() {
+	for oid, u := range f.untracked {
+		if u.resolved || !f.inspectedAfter(&u.first) {
+			continue
+		}
+		if u.resolved = true; f.published.byOID[oid] == nil {
+			f.log.Warn("a table or partition left the publication before the source could copy it; its changes are not captured",
+				"table", u.name, "lsn", u.first.commit)
+		}
+	}
+}
+
+func (f *tablesFeed) inspectedAfter(txn *transaction) bool {
+	return f.published.seen.seesLogged(txn.xid)
+}
+
+// retireTables handles the tables that have left their topics, and reports whether one has done so since the last inspection. If the
+// table has left the publication, or was attached or detached, the topic first gets the changes that are in the log. The table is
+// new to its next topic after that.
+func (f *tablesFeed) retireTables() (found bool) {
+	for oid, state := range f.pos.Tables {
+		t := f.tables[oid]
+		if t != nil && t.topic == state.Topic {
+			continue
+		}
+		if state.Removed == 0 && (t == nil || t.Root != state.Root) {
+			if state.Removed, found = f.published.readAt, true; t != nil {
+				state.MovedBy = t.Reparented
+			}
+		}
+		if state.Copy == firstCopy || f.pos.of(state.Topic).LSN >= state.Removed {
+			f.pos.forget(oid)
+		} else {
+			f.pos.setCopy(oid, copied)
+			delete(f.tables, oid)
+		}
+	}
+	return found
+}
+
+func (f *tablesFeed) chooseKeys() {
+	keys := map[uint32][]string{} // of the partitions that have records, by root
+	for oid, t := range f.tables {
+		if f.pos.followsLog(oid) {
+			t.chooseKey(f.pos.Tables[oid], nil)
+			keys[cmp.Or(t.Root, oid)] = t.key.names()
+		}
+	}
+	for oid, t := range f.tables {
+		if !f.pos.followsLog(oid) {
+			t.chooseKey(nil, keys[t.Root])
+		}
+	}
+}
+
+// track updates the state of a published table. It returns an error if the table cannot be captured as it is.
+func (f *tablesFeed) track(t *table) error {
+	isNew := !f.pos.followsLog(t.OID)
+	if isNew {
+		f.pos.forget(t.OID)
+		if v := f.logged[t.OID]; v != nil {
+			v.format = nil // the key may differ
+		}
+	}
+	if err := cmp.Or(t.checkKey(), f.checkIdentity(t, isNew)); err != nil {
+		return err
+	}
+	state, labels := f.pos.Tables[t.OID], f.published.labelsOf(t)
+	if isNew {
+		state = &tableState{Topic: t.topic, Key: t.key.names(), Copy: firstCopy}
+		f.pos.Tables[t.OID] = state
+	} else if err := f.compareKey(t, state); err != nil {
+		return err
+	} else {
+		f.compareRows(t, state, labels)
+	}
+	state.KeyNumbers, state.KeyForms, state.Removed, state.MovedBy = t.key.numbers(), t.keyForms(), 0, 0
+	state.Membership, state.Attachment, state.Partitions, state.Root = t.Membership, t.Attachment, t.Partitions, t.Root
+	state.Shape, state.File, state.Altered, state.Labels = t.shape(), t.File, t.Altered, ""
+	if len(labels) > 0 {
+		state.Labels = enumForm(labels)
+	}
+	return nil
+}
+
+// checkIdentity rejects a new table if its updates can omit values. It only warns about a table that is being captured, and about one
+// that cannot simply get REPLICA IDENTITY FULL. See omittedValue for those.
+func (f *tablesFeed) checkIdentity(t *table, isNew bool) error {
+	switch {
+	case len(t.omissibleColumns()) == 0 || !f.published.updates:
+	case isNew && !t.Obstacles.needChoice():
+		return stop("table %s can store large values out of line (TOAST), and the log omits those that an UPDATE does not change; %s",
+			t.SQLName, t.toastRemedy())
+	default:
+		f.warnOnce(t.SQLName, "a table will be suspended if an UPDATE leaves a large (TOAST) value unchanged",
+			"table", t.SQLName, "remedy", t.toastRemedy())
+	}
+	return nil
+}
+
+// compareKey returns an error if a table's rows no longer have the keys of their records.
+func (f *tablesFeed) compareKey(t *table, state *tableState) error {
+	replaced := !slices.Equal(state.KeyNumbers, t.key.numbers())
+	if replaced && !slices.Equal(state.Key, t.key.names()) {
+		return stop("the key of table %s has changed from (%s) to (%s), so new records would not replace those in topic %s; "+
+			"map the table to a new topic", t.SQLName, strings.Join(state.Key, ", "), strings.Join(t.key.names(), ", "), t.topic)
+	}
+	if name := t.reformedKey(state.KeyForms); name != "" {
+		return stop("the type or an enum label of key column %s of table %s has changed, so new records may not replace those in topic %s; "+
+			"map the table to a new topic", name, t.SQLName, t.topic)
+	}
+	if replaced { // the usual way to widen a key without a long lock
+		f.log.Warn("a key column was replaced by another of the same name; unless it has the same values, map the table to a new topic",
+			"table", t.SQLName, "topic", t.topic)
+	}
+	return nil
+}
+
+const columnsChanged = "the columns of a table have changed, but its records keep their form and values until their rows change; " +
+	"to write them all again, publish the table again, or map it to a new topic"
+
+// compareRows handles what has changed a table's rows without a trace in the log.
+func (f *tablesFeed) compareRows(t *table, state *tableState, labels []string) {
+	reshaped := state.Shape != 0 && state.Shape != t.shape()
+	switch {
+	case state.Membership != t.Membership || state.Attachment != t.Attachment || state.Removed != 0:
+		f.log.Warn("a table was rewritten, or published again, and will be copied again; rows that were deleted while it was "+
+			"not published, or that a new row filter excludes, stay in the topic", "table", t.SQLName, "topic", t.topic)
+		f.copyAgain(t.OID)
+	case reshaped || state.File != t.File && state.Altered != t.Altered && state.Shape != 0:
+		f.log.Warn(columnsChanged, "table", t.SQLName, "topic", t.topic)
+		if f.pos.Cursors[t.OID] != nil { // the order of the keys may differ
+			f.copyAgain(t.OID)
+		}
+	case state.Labels != "" && !extendsEnum(labels, state.Labels):
+		f.log.Warn("an enum label was renamed, so a table will be copied again", "table", t.SQLName, "topic", t.topic)
+		f.copyAgain(t.OID)
+	}
+	if state.Partitions != t.Partitions {
+		f.log.Warn("the partitions of a table have changed; with publish_via_partition_root, the log lacks rows that were attached, "+
+			"detached, dropped or truncated with a partition, or written while it was detached or unlogged", "table", t.SQLName, "topic", t.topic)
+	}
+}
+
+// maxDropped is the number of dropped tables or types that a session remembers.
+const maxDropped = 10_000
+
+// forgetDropped limits the caches. The server describes a table once per connection, so clearing them takes a new one.
+func (f *tablesFeed) forgetDropped() {
+	if max(len(f.logged), len(f.warned)/2, len(f.types.known)) > len(f.published.tables)+maxDropped && f.pos.Commit == 0 {
+		f.closeReader()
+		clear(f.logged)
+		clear(f.warned)
+		clear(f.untracked)
+		clear(f.types.known)
+	}
+}
+
+// inspectSoon makes the next batch begin with an inspection.
+func (f *tablesFeed) inspectSoon() { f.inspectAt = time.Time{} }

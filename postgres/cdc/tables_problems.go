@@ -1,0 +1,110 @@
+package cdc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/runtime/ingest"
+)
+
+// A problem with one table does not stop the others, and no change is skipped because of it.
+//
+// If Kafka has no row of the table yet, its copy waits. Otherwise its topic is suspended: the position keeps the topic's point in the
+// log, and the slot retains the log from there. When the cause is gone, the log is read again from that point. A change is written
+// only if it is after the point of its topic, so the other topics get nothing twice.
+
+// failure is a change that cannot be written. The log is read again once the table or the publication has another definition.
+type failure struct {
+	error
+	table     *table
+	truncates bool // of the publication
+}
+
+// failed returns the error with which apply suspends a table.
+func (f *tablesFeed) failed(t *table, err error) error {
+	return rereadError{failure{err, t, f.published.truncates}}
+}
+
+// fail suspends the topic of a failure. The position must be before the change.
+func (f *tablesFeed) fail(cause failure) {
+	f.failures[cause.table.OID] = cause
+	f.pos.suspend(cause.table.topic)
+}
+
+// reviewSuspensions suspends and resumes topics after an inspection.
+func (f *tablesFeed) reviewSuspensions() {
+	for oid, cause := range f.failures {
+		if f.tables[oid] != cause.table || cause.truncates != f.published.truncates || !f.pos.followsLog(oid) {
+			delete(f.failures, oid)
+		}
+	}
+	suspended := map[string]bool{} // has an entry for each topic that follows the log
+	for oid, state := range f.pos.Tables {
+		if f.pos.followsLog(oid) {
+			suspended[state.Topic] = suspended[state.Topic] || f.problems[oid] != nil || f.failures[oid].error != nil
+		}
+	}
+	for topic, behind := range f.pos.Behind {
+		if remains, needed := suspended[topic]; !needed {
+			delete(f.pos.Behind, topic)
+		} else if behind.suspended && !remains {
+			f.log.Info("resuming a topic", "topic", topic, "lsn", behind.LSN)
+			behind.suspended = false
+		}
+	}
+	for topic, is := range suspended {
+		if is {
+			f.pos.suspend(topic)
+		}
+	}
+}
+
+// problemOf returns why a table is not being captured, or nil. The error is a stopError if only an operator can remove the cause.
+func (f *tablesFeed) problemOf(t *table) error {
+	if err := f.problems[t.OID]; err != nil {
+		return err
+	}
+	if err := f.failures[t.OID].error; err != nil {
+		return err
+	}
+	if p := f.waiting[t.OID]; p != nil {
+		return p.problem(f.interval)
+	}
+	return nil
+}
+
+// maxJoined is the number of problems that an error lists. The log has all of them.
+const maxJoined = 10
+
+// report logs new problems, and passes all of them to Ingest. It returns an error if they leave no table that can continue.
+func (f *tablesFeed) report(ctx context.Context) error {
+	var problems []error
+	previous, working := f.reported, false
+	f.reported = map[string]bool{}
+	for _, t := range f.published.tables {
+		if t.topic == "" {
+			continue
+		}
+		err, suspended := f.problemOf(t), f.pos.isSuspended(t.topic)
+		if working = working || !suspended && !isStop(err); err == nil {
+			continue
+		}
+		problems, f.reported[err.Error()] = append(problems, err), true
+		switch {
+		case previous[err.Error()]:
+		case suspended:
+			f.log.Error("a topic is suspended, and the slot retains its changes", "topic", t.topic, "lsn", f.pos.of(t.topic).LSN, "error", err)
+		default:
+			f.log.Error("a table cannot be copied", "table", t.SQLName, "topic", t.topic, "error", err)
+		}
+	}
+	ingest.HostOf(ctx).Report(problems)
+	if working || len(problems) == 0 {
+		return nil
+	}
+	if more := len(problems) - maxJoined; more > 0 {
+		problems = append(problems[:maxJoined:maxJoined], fmt.Errorf("the log lists the problems of %d more tables", more))
+	}
+	return errors.Join(problems...)
+}

@@ -1,0 +1,141 @@
+package capture
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/test/kit/apptest"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/measure"
+	"github.com/weirstream/weir/internal/test/kit/proc"
+	"github.com/weirstream/weir/postgres/cdc"
+	"github.com/weirstream/weir/stream"
+)
+
+func (d database) exec(t *testing.T, statements ...string) {
+	t.Helper()
+	for _, statement := range statements {
+		_, err := d.pool.Exec(t.Context(), statement)
+		require.NoError(t, err, statement)
+	}
+}
+
+// capture runs a source for the publication "pub", whose topics have the names of the tables.
+func (d database) capture(t *testing.T, cfg stream.Config) (*stream.Ingester, *apptest.Run) {
+	cfg.ID = slotOf(d.Address())
+	in, err := stream.NewIngester(cfg, cdc.Tables(d.Address(), cfg.ID, "pub", nil))
+	require.NoError(t, err)
+	return in, apptest.Start(t, in.Run)
+}
+
+// reader returns a function that waits for the next n records of the topics, and returns them as "topic operation key", sorted.
+func reader(t *testing.T, brokers []string, topics ...string) func(n int) []string {
+	consumer := kafkatest.NewClient(t, brokers, kgo.ConsumeTopics(topics...), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	return func(n int) (lines []string) {
+		t.Helper()
+		ctx, cancel := context.WithTimeout(t.Context(), deadline)
+		defer cancel()
+		for len(lines) < n {
+			for _, r := range consumer.PollRecords(ctx, n-len(lines)).Records() {
+				lines = append(lines, fmt.Sprintf("%s %s %s", r.Topic, stream.Headers(r.Headers).Get(cdc.OperationHeader), r.Key))
+			}
+			require.NoError(t, ctx.Err(), "after %d of %d records", len(lines), n)
+		}
+		return slices.Sorted(slices.Values(lines))
+	}
+}
+
+func TestTableWaitsForItsTopicInsteadOfBecomingDeadLetters(t *testing.T) {
+	d := newDatabase(t, "", "CREATE TABLE a (id int PRIMARY KEY)", "CREATE TABLE late (id int PRIMARY KEY)", "INSERT INTO late VALUES (1)",
+		"INSERT INTO a VALUES (1)", "CREATE PUBLICATION pub FOR TABLE a, late")
+	brokers := kafkatest.Fake(t, kfake.SeedTopics(1, "public.a", "rejected")).ListenAddrs()
+	in, _ := d.capture(t, stream.Config{Brokers: brokers, OnError: stream.DeadLetter("rejected")})
+	next := reader(t, brokers, "public.a")
+	require.Equal(t, []string{"public.a snapshot 1"}, next(1))
+	kafkatest.Eventually(t, deadline, func() error {
+		if err := in.Ready(); err == nil || !strings.Contains(err.Error(), "create the topic") {
+			return fmt.Errorf("the missing topic is not reported: %v", err)
+		}
+		return nil
+	})
+	d.exec(t, "INSERT INTO late VALUES (2); INSERT INTO a VALUES (2)")
+	require.Equal(t, []string{"public.a insert 2"}, next(1))
+
+	kafkatest.CreateTopic(t, brokers, "public.late", 1, nil)
+	require.Equal(t, []string{"public.late snapshot 1", "public.late snapshot 2"}, reader(t, brokers, "public.late")(2))
+	kafkatest.Eventually(t, deadline, in.Ready)
+	require.Empty(t, slices.Concat(kafkatest.ReadAll(t, brokers, "rejected", kgo.ReadCommitted())...))
+}
+
+// With WEIR_TESTS=thorough, there are 10,000 partitions and tables.
+func TestManyTablesAndPartitions(t *testing.T) {
+	partitions, tables := size(900, 9000), size(100, 1000)
+	d := newDatabase(t, "", "CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY LIST (id)", "CREATE PUBLICATION pub FOR ALL TABLES")
+	topics := []string{"public.t"}
+	for i := range partitions {
+		d.exec(t, fmt.Sprintf("CREATE TABLE p%d PARTITION OF t FOR VALUES IN (%[1]d); INSERT INTO p%[1]d VALUES (%[1]d, 0)", i))
+	}
+	for i := range tables {
+		d.exec(t, fmt.Sprintf("CREATE TABLE t%d (id int PRIMARY KEY); INSERT INTO t%[1]d VALUES (0)", i))
+		topics = append(topics, fmt.Sprint("public.t", i))
+	}
+	cfg := stream.Config{Brokers: kafkatest.Fake(t, kfake.SeedTopics(1, topics...)).ListenAddrs()}
+	next, began := reader(t, cfg.Brokers, topics...), time.Now()
+	_, run := d.capture(t, cfg)
+	require.Len(t, slices.Compact(next(partitions+tables)), partitions+tables)
+	t.Logf("copied %d tables and partitions in %v", partitions+tables, time.Since(began))
+	d.exec(t, "UPDATE p0 SET n = 1")
+	require.Equal(t, []string{"public.t update 0"}, next(1))
+
+	require.NoError(t, run.TryStop())
+	d.exec(t, "DELETE FROM p7; DELETE FROM t7; CREATE TABLE added PARTITION OF t FOR VALUES IN (-1); INSERT INTO added VALUES (-1, 0)")
+	d.capture(t, cfg)
+	require.Equal(t, []string{"public.t delete 7", "public.t snapshot -1", "public.t7 delete 0"}, next(3))
+}
+
+// The release stops in the middle of a copy, because a topic is missing. No table may be copied again.
+func TestPositionOfAnEarlierReleaseResumes(t *testing.T) {
+	const rows = 7000
+	d := newDatabase(t, "", "CREATE TYPE mood AS ENUM ('ok')", "CREATE TABLE direct (id mood PRIMARY KEY)", "INSERT INTO direct VALUES ('ok')",
+		"CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY RANGE (id)", "CREATE TABLE part PARTITION OF parted DEFAULT",
+		"CREATE SCHEMA s", "CREATE TABLE s.t (id int PRIMARY KEY)", "CREATE TABLE large (id int PRIMARY KEY)",
+		"CREATE TABLE last (id int PRIMARY KEY)", "INSERT INTO parted VALUES (1); INSERT INTO s.t VALUES (1); INSERT INTO last VALUES (1)",
+		fmt.Sprintf("INSERT INTO large SELECT generate_series(1, %d)", rows),
+		"CREATE PUBLICATION pub FOR TABLE direct, parted, large, last, TABLES IN SCHEMA s")
+	topics := []string{"public.direct", "public.parted", "s.t", "public.large"}
+	brokers := kafkatest.Fake(t, kfake.SeedTopics(1, topics...)).ListenAddrs()
+	relay, err := measure.BuildRelease(t.Context(), "postgres/cmd/weir-relay", filepath.Join(t.TempDir(), "build"), "5542c78c")
+	require.NoError(t, err)
+	cmd := exec.Command(relay)
+	cmd.Env = append(os.Environ(), "WEIR_BROKERS="+brokers[0], "DATABASE_URL="+d.Address(), "CDC_SLOT="+slotOf(d.Address()),
+		"CDC_PUBLICATION=pub", "WEIR_HTTP=127.0.0.1:0")
+	old := proc.StartInTest(t, cmd)
+	require.True(t, old.ExitsWithin(t.Context(), deadline))
+	require.Contains(t, old.Tail(), "create the topic")
+	next := reader(t, brokers, topics...)
+	copied := next(5000)
+
+	d.exec(t, "DELETE FROM direct; DELETE FROM parted; INSERT INTO s.t VALUES (2); DELETE FROM large WHERE id IN (1, 7000)")
+	kafkatest.CreateTopic(t, brokers, "public.last", 1, nil)
+	d.capture(t, stream.Config{Brokers: brokers})
+	require.Equal(t, []string{"public.last snapshot 1"}, reader(t, brokers, "public.last")(1))
+	want := []string{"public.direct snapshot ok", "public.direct delete ok", "public.parted snapshot 1", "public.parted delete 1",
+		"s.t snapshot 1", "s.t insert 2", "public.large delete 1"}
+	for id := 1; id < rows; id++ {
+		want = append(want, fmt.Sprint("public.large snapshot ", id))
+	}
+	require.Equal(t, slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(append(copied, next(len(want)-len(copied))...))))
+	d.exec(t, "INSERT INTO s.t VALUES (3)")
+	require.Equal(t, []string{"s.t insert 3"}, next(1))
+}
