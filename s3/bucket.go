@@ -39,7 +39,7 @@ func (b *bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	return object.Body, nil
+	return &download{ctx: ctx, bucket: b, key: b.prefix + name, etag: object.ETag, size: object.ContentLength, body: object.Body}, nil
 }
 
 func (b *bucket) List(ctx context.Context) (names []string, err error) {

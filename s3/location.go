@@ -66,7 +66,8 @@ func open(u *url.URL) (savepoint.Storage, error) {
 		if p.endpoint != "" {
 			o.BaseEndpoint = &p.endpoint
 		}
-		// Savepoints have checksums of their own, and some compatible servers reject those of the SDK.
+		o.HTTPSignerV4 = signer{o.HTTPSignerV4}
+		// Some compatible servers reject the SDK's checksums. Uploads have a Content-MD5 instead, and savepoints checksums of their own.
 		o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
 		o.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
 	})

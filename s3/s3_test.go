@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -41,10 +43,13 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// server is an S3 server on the loopback interface with the bucket "backups".
+// server is an S3 server on the loopback interface with the bucket "backups". Like a bucket with Object Lock, it rejects an upload
+// without a checksum. Like Google Cloud Storage, it rejects a signature that covers Accept-Encoding.
 type server struct {
 	url      string
 	failPuts atomic.Int32 // number of PUT requests that are still to fail
+	cutGets  atomic.Int32 // number of GET responses that are still to break off
+	cutAfter atomic.Int32 // bytes
 }
 
 func newServer(t *testing.T) *server {
@@ -57,7 +62,22 @@ func newServer(t *testing.T) *server {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		fake.ServeHTTP(w, r)
+		switch {
+		case r.Method == http.MethodPut && r.Header.Get("Content-MD5") == "":
+			w.WriteHeader(http.StatusBadRequest)
+		case strings.Contains(r.Header.Get("Authorization"), "accept-encoding"):
+			w.WriteHeader(http.StatusForbidden)
+		case r.Method == http.MethodGet && s.cutGets.Add(-1) >= 0:
+			whole := httptest.NewRecorder()
+			fake.ServeHTTP(whole, r)
+			maps.Copy(w.Header(), whole.Header())
+			w.WriteHeader(whole.Code)
+			_, _ = w.Write(whole.Body.Next(int(s.cutAfter.Load())))
+			w.(http.Flusher).Flush()
+			panic(http.ErrAbortHandler)
+		default:
+			fake.ServeHTTP(w, r)
+		}
 	}))
 	t.Cleanup(listener.Close)
 	s.url = listener.URL
@@ -93,6 +113,26 @@ func TestObjectsOfAnySizeSurviveTransientErrors(t *testing.T) {
 		require.NoError(t, errors.Join(err, file.Close()))
 		require.True(t, bytes.Equal(data[:size], got), "size %d", size)
 	}
+}
+
+func TestReadResumesAfterABrokenConnection(t *testing.T) {
+	s := newServer(t)
+	b, data := s.open(t, "backups/a"), make([]byte, 100_000)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
+	require.NoError(t, b.Put(t.Context(), "x", put(data)))
+	read := func(cuts, after int32) ([]byte, error) {
+		s.cutGets.Store(cuts)
+		s.cutAfter.Store(after)
+		file, err := b.Open(t.Context(), "x")
+		require.NoError(t, err)
+		defer file.Close()
+		return io.ReadAll(file)
+	}
+	got, err := read(3*maxAttempts, 1000)
+	require.NoError(t, err)
+	require.True(t, bytes.Equal(data, got))
+	_, err = read(maxAttempts, 0)
+	require.ErrorContains(t, err, "the connection failed 8 times at byte 0 of a/x")
 }
 
 func TestFailedPutLeavesNoObjectOrParts(t *testing.T) {

@@ -3,6 +3,8 @@ package s3
 import (
 	"bytes"
 	"context"
+	"crypto/md5"
+	"encoding/base64"
 	"fmt"
 	"time"
 
@@ -56,7 +58,7 @@ func (u *upload) sendPart() error {
 	}
 	number := aws.Int32(int32(len(u.parts)) + 1)
 	part, err := b.client.UploadPart(u.ctx, &s3.UploadPartInput{
-		Bucket: &b.name, Key: &u.key, UploadId: u.id, PartNumber: number, Body: bytes.NewReader(u.buffer),
+		Bucket: &b.name, Key: &u.key, UploadId: u.id, PartNumber: number, Body: bytes.NewReader(u.buffer), ContentMD5: u.checksum(),
 	})
 	if err != nil {
 		return err
@@ -65,10 +67,18 @@ func (u *upload) sendPart() error {
 	return nil
 }
 
+// checksum returns the Content-MD5 of the buffer. A bucket with Object Lock rejects an upload that has no checksum.
+func (u *upload) checksum() *string {
+	sum := md5.Sum(u.buffer)
+	return aws.String(base64.StdEncoding.EncodeToString(sum[:]))
+}
+
 func (u *upload) complete() error {
 	b := u.bucket
 	if u.id == nil {
-		_, err := b.client.PutObject(u.ctx, &s3.PutObjectInput{Bucket: &b.name, Key: &u.key, Body: bytes.NewReader(u.buffer)})
+		_, err := b.client.PutObject(u.ctx, &s3.PutObjectInput{
+			Bucket: &b.name, Key: &u.key, Body: bytes.NewReader(u.buffer), ContentMD5: u.checksum(),
+		})
 		return err
 	}
 	if err := u.sendPart(); err != nil {
