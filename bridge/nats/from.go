@@ -111,7 +111,7 @@ func (s *source) open(ctx context.Context, position []byte) error {
 	}
 	info := handle.CachedInfo()
 	s.warnOfSurprises(stream.IngestLogger(ctx), info.Config)
-	ss := &session{buffer: newPrefetchBuffer(), idPrefix: s.stream + "-" + strconv.FormatInt(info.Created.UnixNano(), 36) + "-"}
+	ss, created := &session{buffer: newPrefetchBuffer()}, info.Created
 	var consumer *jetstream.ConsumerInfo
 	if info.Config.Retention == jetstream.LimitsPolicy {
 		ss.tracker, consumer, err = s.openAtPosition(ctx, handle, position)
@@ -121,10 +121,11 @@ func (s *source) open(ctx context.Context, position []byte) error {
 	if err != nil {
 		return err
 	}
-	ss.consumer = consumer.Name
-	if ss.tracker != nil && position == nil {
-		ss.buffer.add(batch{position: ss.tracker.encode()}) // so that a gap before the first message is detected too
+	if ss.tracker != nil {
+		created = ss.tracker.Created
+		ss.buffer.add(batch{position: ss.tracker.encode()}) // stores Seen, and lets a gap before the first message be detected
 	}
+	ss.consumer, ss.idPrefix = consumer.Name, s.stream+"-"+strconv.FormatInt(created.UnixNano(), 36)+"-"
 	life, stop := context.WithCancel(context.Background())
 	ss.stop = stop
 	ss.running.Go(func() { ss.buffer.fail(s.prefetch(life, ss, consumer.Config)) })

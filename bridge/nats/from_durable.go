@@ -44,7 +44,7 @@ func (s *source) openDurable(ctx context.Context, handle jetstream.Stream) (*jet
 	case err != nil:
 		return nil, fmt.Errorf("cannot get consumer %s: %w", name, err)
 	}
-	if problem := s.durableProblem(consumer.CachedInfo().Config); problem != "" {
+	if problem := s.durableProblem(consumer.CachedInfo().Config, handle.CachedInfo().Config); problem != "" {
 		return nil, stream.Permanent(fmt.Errorf("consumer %s %s"+remedy.List(
 			"change it",
 			"name another with the option Consumer",
@@ -54,7 +54,7 @@ func (s *source) openDurable(ctx context.Context, handle jetstream.Stream) (*jet
 }
 
 // durableProblem describes the setting of a consumer that could lose messages, or returns "".
-func (s *source) durableProblem(cfg jetstream.ConsumerConfig) string {
+func (s *source) durableProblem(cfg jetstream.ConsumerConfig, of jetstream.StreamConfig) string {
 	filters := cfg.FilterSubjects
 	if cfg.FilterSubject != "" {
 		filters = []string{cfg.FilterSubject}
@@ -64,6 +64,9 @@ func (s *source) durableProblem(cfg jetstream.ConsumerConfig) string {
 		return "does not require an explicit acknowledgement of each message"
 	case cfg.MaxDeliver > 0:
 		return fmt.Sprintf("gives up on a message after %d deliveries (MaxDeliver)", cfg.MaxDeliver)
+	case cfg.InactiveThreshold > 0 && of.Retention == jetstream.InterestPolicy:
+		return fmt.Sprintf("is deleted after %v without a reader, and the stream then discards its messages (InactiveThreshold, of the "+
+			"consumer or of the stream's ConsumerLimits)", cfg.InactiveThreshold)
 	case cfg.HeadersOnly:
 		return "delivers no message bodies (HeadersOnly)"
 	case len(cfg.PriorityGroups) > 0:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	natsgo "github.com/nats-io/nats.go"
@@ -20,6 +21,9 @@ type sourcePosition struct {
 	Created  time.Time `json:"created"`       // of the stream; a recreated stream reuses sequence numbers
 	Sequence uint64    `json:"sequence"`      // every message up to this one has been read
 	Time     time.Time `json:"time,omitzero"` // of that message, if it was delivered
+
+	// Seen is the server's time when the source last opened the stream. See isSameStream.
+	Seen time.Time `json:"seen,omitzero"`
 }
 
 const startAgain = "to copy the messages that the stream has now, use a new Config.ID"
@@ -53,6 +57,7 @@ func (s *source) openAtPosition(
 	if err := t.checkStream(info, t.Sequence+1); err != nil {
 		return nil, nil, err
 	}
+	t.Seen = info.TimeStamp.UTC()
 	cfg := jetstream.ConsumerConfig{
 		Description: "Weir: copies the stream to Kafka topic " + s.topic, AckPolicy: jetstream.AckNonePolicy,
 		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: t.Sequence + 1,
@@ -74,10 +79,24 @@ func (s *source) openAtPosition(
 	return t, consumer.CachedInfo(), err
 }
 
+// isSameStream reports whether info describes the stream that had a creation time, and is known to have existed at other times.
+//
+// A server before 2.14.6 that is not in a cluster replaces the creation time with that of its start, if the stream is updated and the
+// server restarts again. A stream that was really recreated has no message from before its creation, unless it is a mirror, and its
+// predecessor did not exist after that.
+func isSameStream(info *jetstream.StreamInfo, created time.Time, existed ...time.Time) bool {
+	if !info.Created.After(created) || created.IsZero() || info.Cluster != nil && info.Cluster.Name != "" {
+		return info.Created.Equal(created)
+	}
+	isOlder := func(message time.Time) bool { return message.After(created) && message.Before(info.Created) }
+	return slices.ContainsFunc(existed, info.Created.Before) ||
+		info.Config.Mirror == nil && (isOlder(info.State.FirstTime) || isOlder(info.State.LastTime))
+}
+
 // checkIdentity returns a permanent error unless the stream still has the history that the position refers to.
 func (t *sequenceTracker) checkIdentity(info *jetstream.StreamInfo) error {
 	switch {
-	case !info.Created.Equal(t.Created):
+	case !isSameStream(info, t.Created, t.Seen, t.Time):
 		return stream.Permanent(fmt.Errorf("the stream was recreated at %s, but the position in Kafka belongs to the one created at %s; %s",
 			info.Created.UTC().Format(time.RFC3339Nano), t.Created.Format(time.RFC3339Nano), startAgain))
 	case info.State.LastSeq < t.Sequence:

@@ -144,7 +144,9 @@ func (p *puller) receive(m *natsgo.Msg) error {
 	} else if isNew, err := tracker.observe(meta); !isNew {
 		return err
 	}
-	if m.Header[positionHeader] == nil {
+	// The server adds a marker when the last message of a subject expires or is purged, if the stream has a SubjectDeleteMarkerTTL.
+	isMarker := len(m.Data) == 0 && m.Header[jetstream.MarkerReasonHeader] != nil
+	if m.Header[positionHeader] == nil && !isMarker {
 		p.received.records = append(p.received.records, p.source.record(m, meta, p.session.idPrefix))
 		p.received.bytes += m.Size()
 	}

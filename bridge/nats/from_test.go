@@ -1,6 +1,7 @@
 package nats_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -302,4 +303,77 @@ func TestFromAppliesTheErrorPolicyIfTheKeyFunctionPanics(t *testing.T) {
 	source := nats.From(f.js, streamName, "orders", nats.Key(func(m *natsgo.Msg) []byte { return []byte{m.Data[0]} }))
 	err := stream.Ingest(f.ctx, stream.Config{Brokers: brokers, ID: "panics"}, source)
 	require.ErrorContains(t, err, "the Key function panicked on a message with subject orders.1")
+}
+
+// redated reports another creation time for each stream, as a server before 2.14.6 does after a restart, an update and a restart.
+type redated struct {
+	jetstream.JetStream
+	created time.Time
+}
+
+type redatedStream struct {
+	jetstream.Stream
+	created time.Time
+}
+
+func (r redated) Stream(ctx context.Context, name string) (jetstream.Stream, error) {
+	handle, err := r.JetStream.Stream(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	handle.CachedInfo().Created = r.created
+	return redatedStream{handle, r.created}, nil
+}
+
+func (r redatedStream) Info(ctx context.Context, opts ...jetstream.StreamInfoOpt) (*jetstream.StreamInfo, error) {
+	info, err := r.Stream.Info(ctx, opts...)
+	if err == nil {
+		info.Created = r.created
+	}
+	return info, err
+}
+
+func TestFromResumesWhenOnlyTheCreationTimeHasChanged(t *testing.T) {
+	for _, evidence := range []string{"an older message", "a later read"} {
+		f := newFixture(t, jetstream.StreamConfig{})
+		r := f.reader()
+		f.publish("orders.1", "a")
+		r.expect("a")
+		r.close()
+		restarted := time.Now()
+		if evidence == "a later read" {
+			require.NoError(t, r.readBatch())
+			r.close()
+			require.NoError(t, f.stream.Purge(f.ctx))
+		}
+		f.publish("orders.1", "b")
+		r.source = nats.From(redated{f.js, restarted}, streamName, "orders")
+		r.expect("a", "b")
+		first, second := stream.Headers(r.records[0].Headers).Get("event-id"), stream.Headers(r.records[1].Headers).Get("event-id")
+		require.Equal(t, strings.TrimSuffix(string(first), "1")+"2", string(second))
+	}
+}
+
+func TestFromSkipsDeleteMarkers(t *testing.T) {
+	f := newFixture(t, jetstream.StreamConfig{AllowMsgTTL: true, SubjectDeleteMarkerTTL: time.Second})
+	r := f.reader(nats.SkipGaps())
+	require.NoError(t, r.readBatch())
+	f.publishMsg(&natsgo.Msg{Subject: "orders.1", Data: []byte("a"), Header: natsgo.Header{"Nats-TTL": {"1s"}}})
+	require.NoError(t, r.readUntil(func() bool { return strings.Contains(string(r.position), `"sequence":2`) }))
+	f.publish("orders.2", "b")
+	r.expect("a", "b")
+}
+
+func TestFromRefusesAnInterestConsumerThatCanExpire(t *testing.T) {
+	f := newFixture(t, jetstream.StreamConfig{Retention: jetstream.InterestPolicy})
+	cfg := jetstream.ConsumerConfig{Durable: "weir-orders", AckPolicy: jetstream.AckExplicitPolicy, InactiveThreshold: time.Hour}
+	_, err := f.stream.CreateConsumer(f.ctx, cfg)
+	require.NoError(t, err)
+	f.publish("orders.1", "a")
+	r := f.reader()
+	r.expectError("InactiveThreshold")
+	cfg.InactiveThreshold = 0
+	_, err = f.stream.UpdateConsumer(f.ctx, cfg)
+	require.NoError(t, err)
+	r.expect("a")
 }

@@ -45,7 +45,9 @@ func (w *batchWriter) claim(ctx context.Context, handle jetstream.Stream, log st
 	if c.storedPosition, err = readPositionMessage(ctx, handle, c.subject); err != nil {
 		return stream.Claim{}, err
 	}
-	c.Created = info.Created.UTC()
+	if c.Created = info.Created.UTC(); isSameStream(info, copied.Created) {
+		copied.Created = c.Created
+	}
 	// Both writes are conditional, so they fail if another writer has been active since the reads.
 	if err := w.commit(ctx, c, nil, resumeOffset(c.storedPosition, copied, info.State.LastSeq)); err != nil {
 		return stream.Claim{}, err

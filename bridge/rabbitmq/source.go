@@ -28,7 +28,8 @@ const (
 // (x-single-active-consumer) and no priorities.
 //
 // A quorum queue drops a message that exceeds its delivery limit, 20 by default, and each restart of the source counts as a delivery
-// of all prefetched messages. Give the queue a dead-letter exchange, or disable the limit.
+// of the messages that it holds. It therefore takes redelivered messages one at a time, so that one which stops Ingest is the only one
+// to reach the limit. Give the queue a dead-letter exchange, or disable the limit.
 func From(dial Dialer, queue, topic string, opts ...FromOption) stream.Source {
 	s := &source{dial: dial, queue: queue, topic: topic, monitor: newPool(dial, 1, nil)}
 	s.prefetch = defaultPrefetch
@@ -65,7 +66,13 @@ type source struct {
 	deliveries <-chan amqp.Delivery
 	unacked    uint64 // delivery tag of the last message of the current batch, or 0
 	warned     bool   // about the delivery count, since Open
+	cautious   bool   // the consumer is cautiousConsumer
+	counted    bool   // the queue has counted an earlier delivery of the last message
 }
+
+// The source starts with a consumer whose prefetch count is 1. It changes to the full count after the first message that a quorum queue
+// has not delivered before. That takes a second consumer, because the count of an existing one is fixed.
+const cautiousConsumer, fullConsumer = "weir-cautious", "weir"
 
 func (s *source) validate() error {
 	switch {
@@ -83,24 +90,35 @@ func (s *source) Open(ctx context.Context, _ []byte) error {
 	if err := s.validate(); err != nil {
 		return stream.Permanent(err)
 	}
-	// The server sends at most prefetch messages, so sending to this channel never blocks. The client's own channel is unbuffered, so
-	// Next could not tell from it how many messages have arrived.
-	buffered := make(chan amqp.Delivery, s.prefetch)
-	l, err := connect(ctx, s.dial, func(l *link) error { return s.consume(l, buffered) })
+	buffered := make(chan amqp.Delivery, 1)
+	l, err := connect(ctx, s.dial, func(l *link) error { return s.consume(l, cautiousConsumer, buffered) })
 	if err != nil {
 		return err
 	}
-	s.link, s.deliveries, s.unacked, s.warned = l, buffered, 0, false
+	s.link, s.deliveries, s.unacked, s.warned, s.cautious = l, buffered, 0, false, true
 	return nil
 }
 
-// consume forwards the queue's messages to buffered, and closes it when the consumer ends.
-func (s *source) consume(l *link, buffered chan<- amqp.Delivery) error {
-	if err := l.channel.Qos(s.prefetch, 0, false); err != nil {
+// prefetchFully replaces the cautious consumer, whose message is not acknowledged yet, so that no other is on its way to it.
+func (s *source) prefetchFully(ctx context.Context) error {
+	l, buffered := s.link, make(chan amqp.Delivery, s.prefetch)
+	s.deliveries, s.cautious = buffered, false
+	return l.run(ctx, func() error {
+		if err := s.consume(l, fullConsumer, buffered); err != nil {
+			return err
+		}
+		return l.channel.Cancel(cautiousConsumer, false)
+	})
+}
+
+// consume forwards the queue's messages to buffered, and closes it when the consumer ends. Its capacity is the prefetch count, so sending
+// to it never blocks. The client's own channel is unbuffered, so Next could not tell from it how many messages have arrived.
+func (s *source) consume(l *link, consumer string, buffered chan<- amqp.Delivery) error {
+	if err := l.channel.Qos(cap(buffered), 0, false); err != nil {
 		return fmt.Errorf("cannot set the prefetch count for RabbitMQ queue %s: %w", s.queue, err)
 	}
 	// The priority is the default. It is given because streams reject it, and a consumer of a stream would skip what it has missed.
-	deliveries, err := l.channel.Consume(s.queue, "", false, false, false, false, amqp.Table{"x-priority": int32(0)})
+	deliveries, err := l.channel.Consume(s.queue, consumer, false, false, false, false, amqp.Table{"x-priority": int32(0)})
 	if hasCode(err, amqp.PreconditionFailed) {
 		return stream.Permanent(fmt.Errorf("cannot consume from RabbitMQ queue %s, which must be a classic or quorum queue: %w", s.queue, err))
 	}
@@ -130,7 +148,7 @@ func (s *source) Next(ctx context.Context) ([]*kgo.Record, []byte, error) {
 	}
 	records, size := make([]*kgo.Record, 0, min(1+len(s.deliveries), maxBatchRecords)), 0
 	for {
-		s.warnIfNearDeliveryLimit(ctx, &d)
+		s.checkDeliveryCount(ctx, &d)
 		r := s.record(&d)
 		records, size, s.unacked = append(records, r), size+recordSize(r), d.DeliveryTag
 		if len(s.deliveries) == 0 || len(records) == maxBatchRecords || size >= maxBatchBytes {
@@ -162,11 +180,12 @@ func (s *source) record(d *amqp.Delivery) (r *kgo.Record) {
 	return m.Record(s.topic)
 }
 
-func (s *source) warnIfNearDeliveryLimit(ctx context.Context, d *amqp.Delivery) {
-	if !d.Redelivered || s.warned {
+func (s *source) checkDeliveryCount(ctx context.Context, d *amqp.Delivery) {
+	if s.counted = false; !d.Redelivered {
 		return
 	}
-	if count, _ := d.Headers["x-delivery-count"].(int64); count >= deliveryCountWarning {
+	count, _ := d.Headers["x-delivery-count"].(int64)
+	if s.counted = count > 0; count >= deliveryCountWarning && !s.warned {
 		s.warned = true
 		stream.IngestLogger(ctx).Warn("RabbitMQ has redelivered a message many times; a quorum queue drops it at the delivery limit "+
 			"unless the queue has a dead-letter exchange", "queue", s.queue, "deliveries", count)
@@ -178,7 +197,14 @@ func (s *source) Ack(ctx context.Context) error {
 	if s.unacked = 0; tag == 0 { // tag 0 would acknowledge every prefetched message
 		return nil
 	}
-	if err := l.run(ctx, func() error { return l.channel.Ack(tag, true) }); err != nil {
+	var err error
+	if s.cautious && !s.counted {
+		err = s.prefetchFully(ctx)
+	}
+	if err == nil {
+		err = l.run(ctx, func() error { return l.channel.Ack(tag, true) })
+	}
+	if err != nil {
 		return fmt.Errorf("cannot acknowledge messages of RabbitMQ queue %s, so they will be delivered again: %w", s.queue, l.cause(err))
 	}
 	return nil

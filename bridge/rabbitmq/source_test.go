@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -44,6 +45,9 @@ func TestSourceAcknowledgesOnlyTheCommittedBatch(t *testing.T) {
 	s := f.open()
 	f.publishNumbers(1)
 	require.Len(t, next(t, s), 1)
+	require.NoError(t, s.Ack(bounded(t))) // prefetching begins
+	f.publishNumbers(1)
+	require.Len(t, next(t, s), 1)
 	f.publishNumbers(5)
 	kafkatest.Eventually(t, timeout, func() error {
 		if n := len(s.(*source).deliveries); n != 5 {
@@ -63,14 +67,17 @@ func TestSourceAcknowledgesOnlyTheCommittedBatch(t *testing.T) {
 		for _, r := range next(t, s) {
 			values = append(values, string(r.Value))
 		}
+		require.NoError(t, s.Ack(bounded(t)))
 	}
 	require.Equal(t, []string{"0", "1", "2", "3", "4"}, values)
 }
 
 func TestPrefetchLeavesTheRestInTheQueueAsLag(t *testing.T) {
 	f := newFixture(t, nil)
-	f.publishNumbers(10)
+	f.publishNumbers(11)
 	s := f.open(Prefetch(3))
+	next(t, s)
+	require.NoError(t, s.Ack(bounded(t)))
 	kafkatest.Eventually(t, timeout, func() error {
 		lag, err := s.(stream.LagReporter).Lag(bounded(t))
 		if lag.Messages != 7 {
@@ -147,6 +154,27 @@ func TestRestartsApproachTheDeliveryLimitWithAWarning(t *testing.T) {
 	}
 	next(t, s)
 	require.True(t, s.(*source).warned)
+}
+
+func TestMessageThatStopsIngestDoesNotUseUpTheDeliveriesOfOthers(t *testing.T) {
+	const valid, oversized = 50, "oversized"
+	f := newFixture(t, amqp.Table{"x-queue-type": "quorum", "x-delivery-limit": 3, "x-single-active-consumer": true})
+	f.publishNumbers(2)
+	require.NoError(t, f.publish(bounded(t), []string{"key"}, amqp.Publishing{Body: []byte(oversized)}))
+	f.publishNumbers(valid)
+	s, copied, restarts := f.open(), 0, 0
+	for copied < 2+valid {
+		records := next(t, s)
+		if slices.ContainsFunc(records, func(r *kgo.Record) bool { return string(r.Value) == oversized }) {
+			restarts++
+			require.NoError(t, s.Close())
+			require.NoError(t, s.Open(bounded(t), nil))
+			continue
+		}
+		copied += len(records)
+		require.NoError(t, s.Ack(bounded(t)))
+	}
+	require.NotZero(t, restarts)
 }
 
 func TestDeletedQueueIsATransientError(t *testing.T) {

@@ -24,6 +24,15 @@ const (
 	TombstoneHeader = "weir-tombstone" // "true" if the record value is null
 )
 
+// defaultEventID returns the event ID for headers that have none. That of a CloudEvent comes first, because readers prefer EventIDHeader
+// to it, and a publisher that sends the event again gives it another message ID.
+func defaultEventID(headers stream.Headers, messageID string) []byte {
+	if id := headers.Get("ce_id"); len(id) > 0 {
+		return id
+	}
+	return []byte(messageID)
+}
+
 // A Message is a broker's message in a neutral form.
 type Message struct {
 	ID      string          // the broker's message ID
@@ -51,7 +60,7 @@ func (m Message) Record(topic string) *kgo.Record {
 		}
 	}
 	if !hasID && m.ID != "" {
-		r.Headers = append(r.Headers, stream.Header{Key: EventIDHeader, Value: []byte(m.ID)})
+		r.Headers = append(r.Headers, stream.Header{Key: EventIDHeader, Value: defaultEventID(r.Headers, m.ID)})
 	}
 	if !isValidTimestamp(r.Timestamp.UnixMilli()) {
 		r.Timestamp = time.Time{} // the producer uses the current time
@@ -132,7 +141,7 @@ func (e Encoder[K, V]) Message(r stream.Record[K, V], id string) (m Message, err
 		}
 	}
 	if stream.Headers(m.Headers).Get(EventIDHeader) == nil {
-		m.Headers = append(m.Headers, stream.Header{Key: EventIDHeader, Value: []byte(id)})
+		m.Headers = append(m.Headers, stream.Header{Key: EventIDHeader, Value: defaultEventID(m.Headers, id)})
 	}
 	if len(m.Key) > 0 {
 		m.Headers = append(m.Headers, stream.Header{Key: KeyHeader, Value: m.Key})

@@ -55,6 +55,17 @@ func TestEmptyEventIDIsReplaced(t *testing.T) {
 	require.Equal(t, headers("event-id", "id"), m.Headers)
 }
 
+func TestCloudEventKeepsItsIDInBothDirections(t *testing.T) {
+	encoder := mapping.Encoder[string, string]{Keys: serde.String, Values: serde.String}
+	for _, messageID := range []string{"first", "sent again"} {
+		want := headers("ce_id", "7", "event-id", "7")
+		require.Equal(t, want, mapping.Message{ID: messageID, Headers: headers("ce_id", "7")}.Record("topic").Headers)
+		m, err := encoder.Message(stream.Record[string, string]{Headers: headers("ce_id", "7")}, messageID)
+		require.NoError(t, err)
+		require.Equal(t, want, m.Headers)
+	}
+}
+
 type failingSerde struct {
 	serde.Serde[string]
 	err error
