@@ -1,9 +1,11 @@
 package registry_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -150,4 +152,31 @@ func TestPrepareRejectsUnreadableInputSchema(t *testing.T) {
 	err := serde.PreparerOf(orders).Prepare(t.Context(), use)
 	require.ErrorContains(t, err, "the Go type cannot decode values of the latest schema, version 1")
 	require.ErrorContains(t, err, "total")
+}
+
+func TestSourceWhoseLatestJSONSchemaHasAnotherTypeIsRefused(t *testing.T) {
+	type line struct {
+		SKU    string
+		Amount json.Number
+		Count  int `json:",string"`
+		At     time.Time
+		Parts  []line
+	}
+	for properties, want := range map[string]string{
+		`"SKU":{"type":"integer"}`:                                    "SKU",
+		`"sku":{"oneOf":[{"type":"null"},{"type":"integer"}]}`:        "sku",
+		`"Parts":{"items":{"properties":{"SKU":{"type":"boolean"}}}}`: "Parts.SKU",
+		`"SKU":{"type":["integer","string"]},"Amount":{"type":"string"},"Count":{"type":"string"},"At":{"type":"string"},` +
+			`"Parts":{"type":"array","items":{"$ref":"#"}},"other":{"type":"integer"}`: "",
+	} {
+		s := newServer(t)
+		s.SeedSchema("lines-value", 1, 7, sr.Schema{Type: sr.TypeJSON, Schema: `{"type":"object","properties":{` + properties + `}}`})
+		err := serde.PreparerOf(registry.JSON[line](s.open())).Prepare(t.Context(), serde.Use{Topic: "lines"})
+		if want == "" {
+			require.NoError(t, err)
+			continue
+		}
+		require.ErrorContains(t, err, "the Go type cannot decode values of the latest schema, version 1")
+		require.ErrorContains(t, err, want)
+	}
 }

@@ -136,6 +136,11 @@ func (f *jsonFormat[T]) reader(w resolvedSchema, check typeCheck) (decoder[T], e
 		return nil, err
 	}
 	t := reflect.TypeFor[T]()
+	if check.latest && writer.isOwnType == nil && writer.corrected == nil {
+		if err := (readabilityCheck{}).check(t, writer.schema, ""); err != nil {
+			return nil, err
+		}
+	}
 	var precheck *jsonPrecheck
 	if writer.isOwnType == nil {
 		precheck = newJSONPrecheck(writer.schema, t)

@@ -24,6 +24,7 @@ func isWrongType(err error) bool { return errors.As(err, &wrongTypeError{}) }
 type typeCheck struct {
 	aliases []string
 	strict  bool // for the members of OneOf, which have only the name to tell them apart
+	latest  bool // the schema is the subject's latest, so a Go type that cannot decode one of its fields is an error of the program
 	// onlyType reports whether the topic holds no other type than the one with this name. It is nil if the subject name
 	// strategy implies several types.
 	onlyType func(name string) (bool, error)

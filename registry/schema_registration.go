@@ -51,7 +51,9 @@ func (s *registered[T]) checkReadable(ctx context.Context, f format[T], subject 
 	case err != nil:
 		return classifyStartupError(err)
 	}
-	if _, err := f.reader(w, s.typeCheck(ctx, []string{subject}, w)); err != nil {
+	check := s.typeCheck(ctx, []string{subject}, w)
+	check.latest = true
+	if _, err := f.reader(w, check); err != nil {
 		return fmt.Errorf("the Go type cannot decode values of the latest schema, version %d: %w", version, err)
 	}
 	return nil
