@@ -2,6 +2,14 @@
 groups:
   - name: weir
     rules:
+      - alert: WeirJobDown
+        # An instance that has exited exports nothing, so the rule remembers the jobs of the last day. A backfill ends by design.
+        expr: max by (app) (max_over_time(weir_commits_total{app!~".+-fill-.+"}[1d])) unless on (app) weir_commits_total
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "no instance of {{ $labels.app }} is running"
+          description: "The last log line of an instance shows why it has exited."
       - alert: WeirLagGrows
         expr: sum by (app) (weir_lag_records) > 10000 and sum by (app) (deriv(weir_lag_records[10m])) > 0
         for: 10m
@@ -49,7 +57,10 @@ groups:
           summary: "{{ $labels.app }} aborted {{ $value }} transactions in 15 minutes"
           description: "Records are reprocessed without loss or duplication. Brokers may be slow or restarting."
       - alert: WeirDeadLetters
-        expr: sum by (app, topic) (increase(weir_dead_letters_total[15m])) > 0
+        # The counter appears with the first dead letter, which increase() alone would miss.
+        expr: >-
+          sum by (app, topic) (increase(weir_dead_letters_total[15m]) > 0
+          or (weir_dead_letters_total unless weir_dead_letters_total offset 15m)) > 0
         labels: {severity: warn}
         annotations:
           summary: "{{ $value }} records of {{ $labels.app }} became dead letters in {{ $labels.topic }}"
@@ -76,9 +87,10 @@ groups:
           summary: "the watermark of {{ $labels.topic }} in task {{ $labels.task }} of {{ $labels.app }} is more than a day ahead"
           description: "New records are late. The log names the record that caused it; set watermark.Strategy.MaxAhead, then use streamrun restore --watermark."
       - alert: WeirRecordsDropped
-        # Sagas receive duplicate replies in normal operation.
+        # The counter appears with the first drop. Sagas receive duplicate replies in normal operation.
         expr: >-
-          sum by (app, operator, reason) (increase(weir_records_dropped_total{reason!="late"}[15m])
+          sum by (app, operator, reason) ((increase(weir_records_dropped_total{reason!="late"}[15m]) > 0
+          or (weir_records_dropped_total{reason!="late"} unless weir_records_dropped_total{reason!="late"} offset 15m))
           unless (weir_records_dropped_total{reason="duplicate"} and on (app, operator) weir_processor_keys{variable="stuck-sagas"})) > 0
         labels: {severity: warn}
         annotations:
@@ -130,6 +142,13 @@ groups:
         annotations:
           summary: "no instance of {{ $labels.app }} is reading its source"
           description: "The instances' logs and /readyz show the cause."
+      - alert: WeirIngestIncomplete
+        expr: max by (app) (weir_ingest_problems) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.app }} is not ingesting {{ $value }} tables of its source"
+          description: "The log and /readyz show the cause and the remedy. A suspended table makes the replication slot retain WAL."
       - alert: WeirIngestBehind
         expr: max by (app) (weir_ingest_oldest_message_seconds) > 300
         for: 10m

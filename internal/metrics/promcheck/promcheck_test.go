@@ -8,6 +8,7 @@
 package promcheck
 
 import (
+	"cmp"
 	"encoding/json"
 	"log/slog"
 	"os"
@@ -71,11 +72,24 @@ func TestDashboard(t *testing.T) {
 	}
 }
 
-// scenario holds two 30-minute sets of series: the alert must fire on bad and not on good. Series use promtool's test
-// notation, with one sample per minute.
-type scenario struct{ bad, good, labels string }
+// scenario holds 30-minute sets of series: the alert must fire on bad and not on good. An alert for a counter that appears with its first
+// increment must also fire on first. Series use promtool's test notation, with one sample per minute.
+type scenario struct{ bad, first, good, labels string }
 
 var scenarios = map[string]scenario{
+	"WeirJobDown": {
+		bad: `weir_commits_total{app="a", instance_id="exited"} 0+9x10
+			weir_commits_total{app="a-fill-1", instance_id="finished"} 0+9x10
+			weir_commits_total{app="b", instance_id="i"} 0x30`,
+		good: `weir_commits_total{app="a", instance_id="replaced"} 0+9x10
+			weir_commits_total{app="a", instance_id="idle"} _x10 0x20`,
+		labels: `{app="a"}`,
+	},
+	"WeirIngestIncomplete": {
+		bad:    `weir_ingest_problems{app="a", instance_id="i"} 0x20 1x10`,
+		good:   `weir_ingest_problems{app="a", instance_id="i"} 1x20 0x10`,
+		labels: `{app="a"}`,
+	},
 	"WeirLagGrows": {
 		bad:    `weir_lag_records{app="a", topic="t", partition="0"} 9000+500x30`,
 		good:   `weir_lag_records{app="a", topic="t", partition="0"} 90000-500x30`,
@@ -119,6 +133,7 @@ var scenarios = map[string]scenario{
 	},
 	"WeirDeadLetters": {
 		bad:    `weir_dead_letters_total{app="a", topic="d"} 0x20 1x10`,
+		first:  `weir_dead_letters_total{app="a", topic="d"} _x20 1x10`,
 		good:   `weir_dead_letters_total{app="a", topic="d"} 5x30`,
 		labels: `{app="a", topic="d"}`,
 	},
@@ -128,7 +143,8 @@ var scenarios = map[string]scenario{
 		labels: `{app="a", topic="d"}`,
 	},
 	"WeirLateRecords": {
-		bad: `weir_records_dropped_total{app="a", operator="hourly", reason="late"} 0+9x30`,
+		bad:   `weir_records_dropped_total{app="a", operator="hourly", reason="late"} 0+9x30`,
+		first: `weir_records_dropped_total{app="a", operator="hourly", reason="late"} _x20 1x10`,
 		good: `weir_records_dropped_total{app="a", operator="hourly", reason="late"} 9x30
 			weir_records_dropped_total{app="a", operator="hourly", reason="failed"} 0+9x30`,
 		labels: `{app="a", operator="hourly"}`,
@@ -139,7 +155,8 @@ var scenarios = map[string]scenario{
 		labels: `{app="a", task="0_0", topic="t"}`,
 	},
 	"WeirRecordsDropped": {
-		bad: `weir_records_dropped_total{app="a", operator="parse", reason="failed"} 0x20 3x10`,
+		bad:   `weir_records_dropped_total{app="a", operator="parse", reason="failed"} 0x20 3x10`,
+		first: `weir_records_dropped_total{app="a", operator="parse", reason="failed"} _x20 1x10`,
 		good: `weir_records_dropped_total{app="a", operator="parse", reason="late"} 0+9x30
 			weir_records_dropped_total{app="a", operator="checkout", reason="duplicate"} 0+9x30
 			weir_processor_keys{app="a", operator="checkout", variable="stuck-sagas", task="0_0"} 0x30`,
@@ -219,8 +236,10 @@ func TestAlerts(t *testing.T) {
 				t.Fatal("the alert has no scenario")
 			}
 			expr := "count by (" + strings.Join(labelNames(s.labels), ", ") + ") (" + r.Expr + ")"
-			if got := eval(t, engine, s.bad, expr); got != s.labels+" => 1 @[1800000]" {
-				t.Errorf("alert should fire, got %q", got)
+			for _, series := range []string{s.bad, cmp.Or(s.first, s.bad)} {
+				if got := eval(t, engine, series, expr); got != s.labels+" => 1 @[1800000]" {
+					t.Errorf("alert should fire on %s, got %q", series, got)
+				}
 			}
 			if got := eval(t, engine, s.good, expr); got != "" {
 				t.Errorf("alert should not fire, got %q", got)
