@@ -149,7 +149,7 @@ func (e *Engine) clientOptions() []kgo.Opt {
 	return append([]kgo.Opt{
 		kgo.SeedBrokers(e.cfg.Brokers...), kgo.ClientID("weir-" + e.cfg.Plan.App), kgo.MetadataMinAge(metadataMinAge),
 		kgo.WithLogger(clientLogger{e.cfg.Log, &e.health.connecting}), kgo.DisableClientMetrics(), // client telemetry would delay Close
-		fetchwakeup.Opt(),
+		fetchwakeup.Opt(), kgo.ProducerBatchCompression(), // none; some services reject franz-go's default, Snappy
 	}, append(e.cfg.Client, e.cfg.Replaced.Client...)...)
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -50,7 +51,8 @@ func (c *Connection) Connect(ctx context.Context, opts ...kgo.Opt) (settings.Val
 	if err != nil {
 		return nil, err
 	}
-	if c.Client, err = kgo.NewClient(append(options, opts...)...); err != nil {
+	uncompressed := []kgo.Opt{kgo.ProducerBatchCompression()} // some services reject franz-go's default, Snappy
+	if c.Client, err = kgo.NewClient(slices.Concat(uncompressed, options, opts)...); err != nil {
 		return nil, Failed(err)
 	}
 	c.Admin = kadm.NewClient(c.Client)

@@ -32,6 +32,7 @@ type Profile struct {
 	// Describe may change the configs that are reported for a topic.
 	Describe func(configs map[string]string)
 
+	OnlyGzip              bool // a batch with another codec is rejected
 	HidesBrokerConfigs    bool
 	AnyTransactionTimeout bool // InitProducerID with a timeout of 0 succeeds
 }
@@ -104,7 +105,8 @@ var (
 	Google = Profile{Name: "google", Kafka: kafka37}
 
 	EventHubs = Profile{
-		Name: "event-hubs", Kafka: kafka39, MaxRequestBytes: 1_046_528, HidesBrokerConfigs: true,
+		Name: "event-hubs", Kafka: kafka39, MaxRequestBytes: 1_046_528, HidesBrokerConfigs: true, OnlyGzip: true,
+		Versions: kversion.V2_7_0(), // without topic IDs
 		Missing: []kmsg.Key{kmsg.DeleteRecords, kmsg.OffsetForLeaderEpoch, kmsg.ListTransactions, kmsg.DescribeTransactions,
 			kmsg.DescribeProducers},
 		Create: func(configs map[string]string) *Rejection {

@@ -17,6 +17,7 @@ var rules = map[kmsg.Key]func(*Profile, kmsg.Request, forward) (kmsg.Response, e
 	kmsg.CreateTopics:    (*Profile).createTopics,
 	kmsg.DescribeConfigs: (*Profile).describeConfigs,
 	kmsg.InitProducerID:  (*Profile).initProducerID,
+	kmsg.Produce:         (*Profile).produce,
 }
 
 func (p *Profile) highestVersion(key kmsg.Key) (version int16, capped bool) {
@@ -118,6 +119,27 @@ func (p *Profile) reported(actual []kmsg.DescribeConfigsResponseResourceConfig) 
 func (p *Profile) initProducerID(request kmsg.Request, send forward) (kmsg.Response, error) {
 	if req := request.(*kmsg.InitProducerIDRequest); p.AnyTransactionTimeout && req.TransactionalID != nil {
 		req.TransactionTimeoutMillis = max(req.TransactionTimeoutMillis, 1)
+	}
+	return send()
+}
+
+// produce rejects the whole request if the service does not accept the codec of a batch.
+func (p *Profile) produce(request kmsg.Request, send forward) (kmsg.Response, error) {
+	const codecOffset, codecMask, gzip = 22, 7, 1 // in the attributes of a record batch
+	req, accepted := request.(*kmsg.ProduceRequest), true
+	rejection := req.ResponseKind().(*kmsg.ProduceResponse)
+	for _, topic := range req.Topics {
+		rejected := kmsg.ProduceResponseTopic{Topic: topic.Topic}
+		for _, partition := range topic.Partitions {
+			accepted = accepted && (!p.OnlyGzip || partition.Records[codecOffset]&codecMask <= gzip)
+			answer := kmsg.NewProduceResponseTopicPartition()
+			answer.Partition, answer.ErrorCode = partition.Partition, kerr.UnsupportedForMessageFormat.Code
+			rejected.Partitions = append(rejected.Partitions, answer)
+		}
+		rejection.Topics = append(rejection.Topics, rejected)
+	}
+	if !accepted {
+		return rejection, nil
 	}
 	return send()
 }
