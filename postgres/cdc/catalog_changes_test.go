@@ -69,7 +69,9 @@ func TestSwappedTablesDoNotShareATopicUnnoticed(t *testing.T) {
 }
 
 func TestKeyFollowsItsColumnWhenAnotherTakesItsName(t *testing.T) {
-	for name, columns := range map[string]string{"first": "id int PRIMARY KEY, junk int", "after a dropped one": "junk int, id int PRIMARY KEY"} {
+	for name, columns := range map[string]string{
+		"first": "id int PRIMARY KEY, junk int", "after a dropped one": "junk int, id int PRIMARY KEY",
+	} {
 		for _, stopped := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, ", stopped ", stopped), func(t *testing.T) {
 				p := captureTables(t, "CREATE TABLE t ("+columns+")", "ALTER TABLE t REPLICA IDENTITY FULL",

@@ -392,8 +392,8 @@ func (h *history) decode(value []byte) modelRow {
 // tableRows returns the published rows by table and key. The server says which tables, columns and rows are published.
 func (h *history) tableRows() map[string]map[string]modelRow {
 	tables := map[string]map[string]modelRow{}
-	for _, line := range h.query(`SELECT concat_ws('|', c.oid, 'public.' || coalesce(pg_partition_root(c.oid), c.oid::regclass), c.oid::regclass,
-		(SELECT string_agg(attname, ',') FROM pg_attribute WHERE attrelid = c.oid AND attname = ANY (attnames) AND attnum > 0
+	for _, line := range h.query(`SELECT concat_ws('|', c.oid, 'public.' || coalesce(pg_partition_root(c.oid), c.oid::regclass),
+		c.oid::regclass, (SELECT string_agg(attname, ',') FROM pg_attribute WHERE attrelid = c.oid AND attname = ANY (attnames) AND attnum > 0
 			AND (attgenerated = '' OR current_setting('server_version_num')::int >= 180000)), coalesce(rowfilter, 'true'))
 		FROM pg_publication_tables JOIN pg_class c ON relname = tablename AND relpersistence = 'p' WHERE pubname = 'pub'`) {
 		var oid uint32

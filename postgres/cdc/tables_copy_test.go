@@ -103,7 +103,8 @@ func TestCopyWaitsForACommitThatIsNotVisibleYet(t *testing.T) {
 }
 
 func TestTimeoutsOfTheRoleAndTheServerDoNotApply(t *testing.T) {
-	p := captureTablesOn(t, pgtest.Start(t, pgtest.Logical...), simpleTable, "INSERT INTO t SELECT g, 0 FROM generate_series(1, 9) g", publishT)
+	p := captureTablesOn(t, pgtest.Start(t, pgtest.Logical...), simpleTable,
+		"INSERT INTO t SELECT g, 0 FROM generate_series(1, 9) g", publishT)
 	role := p.connectAsReader()
 	p.exec("GRANT SELECT ON t TO "+role, "ALTER ROLE "+role+" SET lock_timeout = 1")
 	if p.isAtLeast(postgres18) {
