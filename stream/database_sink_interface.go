@@ -44,7 +44,7 @@ type Database[K, V any] interface {
 // Log identifies the Kafka topic partition from which records are written to a [Database].
 type Log struct {
 	Topic     string
-	ID        string // Kafka topic ID; a recreated topic has a new ID and counts as a new log
+	ID        string // Kafka topic ID, or a random one on brokers without them; a recreated topic has a new ID and counts as a new log
 	Partition int32
 }
 

@@ -64,7 +64,7 @@ func (e *Engine) newDatabases() *database.Manager {
 	}
 	k := database.New(database.Config{
 		Plan: e.cfg.Plan, Catalog: e.catalog, Admin: e.admin, Ends: e.ends(), Options: e.clientOptions(), Fetch: e.databaseFetchBytes(),
-		Log: e.cfg.Log, Metrics: e.metrics, MostWaiting: e.cfg.Replaced.MaxSinkLag,
+		Log: e.cfg.Log, Metrics: e.metrics, LogIDs: e.layout.LogIDs, MostWaiting: e.cfg.Replaced.MaxSinkLag,
 	})
 	e.databases.Store(k)
 	return k

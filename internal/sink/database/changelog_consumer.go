@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -183,7 +184,7 @@ func (f *follower) follow(ctx context.Context) error {
 
 // claim claims the partition. The result has a position even if the target cannot store one.
 func (f *follower) claim(ctx context.Context) (claim *flow.Claim, _ error) {
-	id := f.manager.cfg.Catalog.ID(f.topic).String()
+	id := cmp.Or(f.manager.cfg.LogIDs[f.topic], f.manager.cfg.Catalog.ID(f.topic).String())
 	err := guarded(ctx, func(ctx context.Context) (err error) {
 		if claim, err = f.node.Database.Claim(ctx, f.topic, id, f.partition); err != nil {
 			return err

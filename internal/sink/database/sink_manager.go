@@ -32,6 +32,7 @@ type Config struct {
 	Fetch   int32     // maximum fetch size per partition, in bytes
 	Log     *slog.Logger
 	Metrics *metrics.App
+	LogIDs  map[string]string // replaces the IDs of some topics; see inventory.Inventory
 
 	MostWaiting int64 // overrides defaultMaxLag if not 0
 }

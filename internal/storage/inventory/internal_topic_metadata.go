@@ -29,10 +29,15 @@ const (
 	layout = 1
 	// restoredLayout is written once a restore has begun. Versions that know only layout 1 would ignore the mark and the generation.
 	restoredLayout = 2
+	// logIDsLayout is written while there are LogIDs. Earlier versions would erase them, and so lose the positions of database sinks.
+	logIDsLayout = 3
 )
 
 // layoutOf returns the lowest format version that can hold the inventory.
 func layoutOf(inv *Inventory) int {
+	if len(inv.LogIDs) > 0 {
+		return logIDsLayout
+	}
 	if inv.Restoring != nil || inv.Generation != 0 {
 		return restoredLayout
 	}
@@ -60,6 +65,8 @@ type Inventory struct {
 	Reserved []string `json:"reserved,omitempty"`
 	// Adopted lists the committed offsets without metadata that an earlier version of Weir had accepted, as topic/partition@offset.
 	Adopted []string `json:"adopted,omitempty"`
+	// LogIDs replaces the topic IDs of database sinks' logs that were created on brokers without topic IDs, by topic.
+	LogIDs map[string]string `json:"log_ids,omitempty"`
 	// Outline describes the last topology, or is nil if its version of Weir did not record it.
 	Outline *Outline `json:"outline,omitempty"`
 
@@ -188,9 +195,9 @@ func decode(topic string, value []byte) (*Inventory, error) {
 		return nil, fmt.Errorf("topic %s contains a record that Weir did not write (%w); the topic is reserved for metadata "+
 			"about internal topics: delete it, and the next start recreates it", topic, cmp.Or(err, errNoLayout))
 	}
-	if inv.Layout > restoredLayout {
+	if inv.Layout > logIDsLayout {
 		return nil, fmt.Errorf("topic %s was written by a newer version of Weir (format %d; this version supports %d); upgrade Weir",
-			topic, inv.Layout, restoredLayout)
+			topic, inv.Layout, logIDsLayout)
 	}
 	if inv.Topics == nil {
 		inv.Topics = map[string]Topic{}

@@ -112,8 +112,11 @@ func (k *Manager) recordAndCreate(ctx context.Context, l *Layout, v inventory.Ve
 	if err == nil {
 		err = k.create(ctx, missing...)
 	}
-	if err != nil || undecided || len(missing) == 0 {
+	if err != nil || len(missing) == 0 || undecided && len(l.LogIDs) == 0 {
 		return err
+	}
+	if undecided {
+		return k.reserveTopics(ctx, l, facts, missing) // for the IDs of logs
 	}
 	return k.reconcileInventory(ctx, l, facts) // for the IDs
 }

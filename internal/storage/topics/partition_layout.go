@@ -18,6 +18,8 @@ type Layout struct {
 
 	Generation int64    // of the inventory at startup; see inventory.Control
 	Restored   []string // the IDs of the topics that the last restore wrote
+
+	LogIDs map[string]string // see inventory.Inventory
 }
 
 // Partitions is the number of partitions of a topic.

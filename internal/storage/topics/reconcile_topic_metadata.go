@@ -102,10 +102,11 @@ func (k *Manager) updateAtStartup(ctx context.Context, l *Layout, change invento
 	err := k.ensureInventoryTopic(ctx, len(k.internal(l)) > 0 || k.Plan.HasBackfills())
 	if err == nil && k.Catalog.Known(k.Inventory.Topic) != nil {
 		err = retryUnknownTopic(ctx, func() (err error) {
-			k.current, _, err = k.Inventory.Update(ctx, change)
+			k.current, _, err = k.Inventory.Update(ctx, k.withLogIDs(ctx, l, change))
 			return err
 		})
 		if l.Added = k.added(k.current); k.current != nil {
+			l.LogIDs = k.current.LogIDs
 			if l.Generation = k.current.Generation; k.current.Restored != nil {
 				l.Restored = k.current.Restored.Created
 			}

@@ -99,7 +99,7 @@ func (r *restore) settleDatabases(ctx context.Context) error {
 
 func (r *restore) settleLog(ctx context.Context, l savedLog, f savepoint.File) error {
 	name := l.node.Name
-	log, err := database.ClaimSaved(ctx, r.plan, l.node, l.topic.ID, f, r.topics.Catalog, r.client)
+	log, err := database.ClaimSaved(ctx, r.plan, l.node, r.manifest.Inventory.LogID(l.topic.Name, l.topic.ID), f, r.topics.Catalog, r.client)
 	switch {
 	case err != nil:
 		return err

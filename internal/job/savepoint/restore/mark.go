@@ -160,6 +160,12 @@ func (r *restore) commit(ctx context.Context) error {
 		ids[name] = id.String()
 	}
 	restored := r.comparison.Restored(r.plan, ids)
+	restored.LogIDs = map[string]string{}
+	for name, id := range ids {
+		if id == noTopicID && restored.Topics[name].Role == inventory.DatabaseLog {
+			restored.LogIDs[name] = inventory.NewLogID()
+		}
+	}
 	restored.Inputs = []string{} // inputs without offsets must count as new
 	for _, in := range r.inputs {
 		if len(in.offsets) > 0 {
