@@ -1,0 +1,38 @@
+// Package debezium reads the change events of Debezium as a table. It works with the connectors for PostgreSQL, MySQL and other
+// relational databases, and with package postgres/cdc when that writes Debezium's format. See docs/integrations/debezium.md.
+//
+// Keys and values must come from Kafka Connect's JsonConverter, with or without schemas.
+package debezium
+
+import (
+	"errors"
+
+	"github.com/weirstream/weir/stream"
+)
+
+// Table reads a topic of change events as a table, in a state store named after the topic. A row is the after field of its key's
+// last event, decoded into V as by serde.JSON. A delete event or a tombstone deletes it.
+//
+// K is a struct with a field for each column of the key. If the key has one column, K can be the type of its value instead, such as
+// int64. The events are repartitioned by K, because Debezium has partitioned them by the bytes of its own keys. The table can therefore
+// be joined like the result of any other Repartition.
+//
+// The source's error policy handles the events that a table cannot apply: a TRUNCATE, an event without a key, and an update in which
+// Debezium has put its placeholder for an unavailable value into a field of V.
+func Table[K, V any](top *stream.Topology, topic string, opts ...stream.SourceOption) stream.Table[K, V] {
+	return top.Stream(stream.NewTopic(topic, newKeySerde[K](), newEventSerde[V]()), opts...).
+		FilterRecord(func(r stream.Record[*K, *envelope[V]]) bool { return r.Key != nil || !r.Deleted }).
+		TryMapRecord(func(r stream.Record[*K, *envelope[V]]) (*V, error) {
+			if r.Key == nil {
+				return nil, errNoKey
+			}
+			return r.Value.After, nil
+		}).
+		DeleteWhen(func(row *V) bool { return row == nil }).
+		Map(func(row *V) V { return *row }).
+		SelectKeyRecord(func(r stream.Record[*K, V]) K { return *r.Key }).
+		Repartition(topic + "-by-key").
+		ToTable(topic)
+}
+
+var errNoKey = errors.New("the change event has no key; give the table a primary key, or set Debezium's message.key.columns")
