@@ -5,7 +5,7 @@ import "github.com/weirstream/weir/stream"
 // Headers of the records of [Tables].
 const (
 	TableHeader     = "cdc-table"     // the name that the topic function received
-	OperationHeader = "cdc-operation" // snapshot, insert, update or delete
+	OperationHeader = "cdc-operation" // snapshot, insert, update or delete; in Debezium's format also truncate
 	LSNHeader       = "cdc-lsn"       // where the transaction's commit record starts, or the snapshot's position, such as 0/16B3748
 )
 
@@ -25,10 +25,14 @@ const (
 // the others; [stream.Ingester.Ready] then returns the cause. It stops with a permanent error if no table can continue, or if the slot
 // is lost or has been advanced.
 func Tables(dsn, slot, publication string, topic func(table string) string) stream.Source {
-	if topic == nil {
-		topic = func(table string) string { return table }
-	}
-	return newSource(dsn, slot, publication, func(s *session) feed { return newTablesFeed(s, topic) })
+	return TablesWith(dsn, slot, publication, Options{Topic: topic})
+}
+
+// TablesWith is [Tables] with options, such as Debezium's format.
+func TablesWith(dsn, slot, publication string, options Options) stream.Source {
+	s := newSource(dsn, slot, publication, newTablesFeed)
+	s.options = options
+	return s
 }
 
 // Outbox returns a source that publishes the events stored by outbox.Write, as the same records that outbox.Relay writes. It first

@@ -6,6 +6,7 @@
 //
 // Each change is written to Kafka exactly once, and the changes of one key are in commit order. The server must be a primary of
 // version 15 or later with wal_level=logical. See docs/integrations/cdc.md for the record format and the behavior on failure.
+// [TablesWith] adds options, such as Debezium's format.
 //
 // # Records
 //

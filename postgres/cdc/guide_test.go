@@ -35,6 +35,23 @@ func ExampleTables_consumer() {
 	_ = orders
 }
 
+func ExampleTablesWith() {
+	source := cdc.TablesWith(os.Getenv("DATABASE_URL"), "shop", "shop", cdc.Options{
+		ExcludeColumns: []string{"public.users.password"},
+		Keyless:        []string{"public.clicks"},
+		CreateTopics:   &cdc.NewTopics{Partitions: 6},
+	})
+	log.Fatal(stream.Ingest(context.Background(), stream.Config{Brokers: []string{"localhost:9092"}, ID: "shop"}, source))
+}
+
+func ExampleTablesWith_debezium() {
+	source := cdc.TablesWith(os.Getenv("DATABASE_URL"), "debezium", "dbz_publication", cdc.Options{
+		Debezium:   &cdc.Debezium{Prefix: "shop"},
+		NoSnapshot: true,
+	})
+	log.Fatal(stream.Ingest(context.Background(), stream.Config{Brokers: []string{"localhost:9092"}, ID: "shop"}, source))
+}
+
 func ExampleOutbox() {
 	ctx, cfg := context.Background(), stream.Config{Brokers: []string{"localhost:9092"}, ID: "shop-outbox"}
 	err := stream.Ingest(ctx, cfg, cdc.Outbox(os.Getenv("DATABASE_URL"), "shop_outbox"))

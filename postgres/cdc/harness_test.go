@@ -36,8 +36,9 @@ type pipeline struct {
 	topics map[string]string // overrides of the default topic, which is the table's name without "public."
 	logs   *bytes.Buffer
 
-	missing  map[string]bool // topics that do not exist
-	problems []error         // as last reported
+	missing   map[string]bool // topics that do not exist
+	compacted map[string]bool
+	problems  []error // as last reported
 
 	position []byte
 	records  []*kgo.Record // committed, and not yet returned by take
@@ -48,7 +49,7 @@ var slots atomic.Int64
 
 func newPipeline(t *testing.T, server *pgtest.Server, statements ...string) *pipeline {
 	p := &pipeline{t: t, pool: server.Pool(t, statements...), topics: map[string]string{}, logs: new(bytes.Buffer),
-		missing: map[string]bool{}}
+		missing: map[string]bool{}, compacted: map[string]bool{}}
 	previous := slog.Default()
 	slog.SetDefault(slog.New(slog.NewTextHandler(p.logs, nil)))
 	t.Cleanup(func() { slog.SetDefault(previous) })
@@ -86,11 +87,13 @@ func (p *pipeline) isAtLeast(version int) bool {
 
 func (p *pipeline) Report(problems []error) { p.problems = problems }
 
-func (p *pipeline) UnusableTopics(_ context.Context, topics []string) map[string]error {
+func (p *pipeline) UnusableTopics(_ context.Context, topics []ingest.Destination) map[string]error {
 	unusable := map[string]error{}
 	for _, topic := range topics {
-		if p.missing[topic] {
-			unusable[topic] = errors.New("create the topic")
+		if p.missing[topic.Name] {
+			unusable[topic.Name] = errors.New("create the topic")
+		} else if topic.Keyless && p.compacted[topic.Name] {
+			unusable[topic.Name] = errors.New("set cleanup.policy=delete")
 		}
 	}
 	return unusable
@@ -106,7 +109,9 @@ func (p *pipeline) use(from stream.Source) *pipeline {
 // successor returns another instance that starts from p's position.
 func (p *pipeline) successor() *pipeline {
 	next := &pipeline{t: p.t, pool: p.pool, topics: p.topics, logs: p.logs, position: p.position}
-	return next.use(newSource(p.source.dsn, p.source.slot, p.source.publication, p.source.newFeed))
+	from := newSource(p.source.dsn, p.source.slot, p.source.publication, p.source.newFeed)
+	from.options = p.source.options
+	return next.use(from)
 }
 
 // exec runs each statement in its own transaction.
@@ -305,5 +310,5 @@ func (p *pipeline) untilRecords(n int) {
 // release closes the source and waits until its slot is free.
 func (p *pipeline) release() {
 	p.crash()
-	p.await("SELECT NOT active FROM pg_replication_slots WHERE slot_name = $1", p.source.slot)
+	p.await("SELECT NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)", p.source.slot)
 }

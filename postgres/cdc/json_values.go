@@ -18,11 +18,15 @@ const (
 	byteaValue
 	timestampValue
 	arrayValue
+	convertedValue
 )
 
 // valueType converts the values of one PostgreSQL type. It expects the text forms that sessionSettings select.
 type valueType struct {
 	kind      valueKind
+	oid       uint32     // of the type, or of the base type of a domain
+	modifier  int32      // that a domain gives its base type, or -1
+	convert   converter  // of a convertedValue
 	element   *valueType // of an array
 	delimiter byte       // between its elements
 }
@@ -53,6 +57,8 @@ func (t *valueType) appendJSON(dst, text []byte) ([]byte, error) {
 		return append(appendTimestamp(append(dst, '"'), text), '"'), nil
 	case arrayValue:
 		return t.appendArray(dst, text)
+	case convertedValue:
+		return t.convert(dst, text)
 	}
 	return appendString(dst, text), nil
 }

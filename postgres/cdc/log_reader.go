@@ -146,7 +146,8 @@ func (s *session) handle(ctx context.Context, r *logReader, d *decoder) (urgent 
 		}
 		urgent = replyRequested && r.at.LSN > s.committed // a server that shuts down waits for the confirmation
 	case 'w': // XLogData
-		d.bytes(3 * 8) // positions and time
+		r.change.lsn = lsn(d.uint64())
+		d.bytes(2 * 8) // the end of the log, and the time
 		kind = d.byte()
 		err = s.handleOutput(ctx, r, kind, d)
 	}
@@ -183,7 +184,8 @@ func (s *session) handleOutput(ctx context.Context, r *logReader, kind byte, d *
 			r.change.end = r.at
 			return s.feed.apply(ctx, &r.txn, &r.change)
 		}
-	case 'O': // origin
+	case 'O':
+		r.txn.originLSN, r.txn.origin = lsn(d.uint64()), d.string()
 	default:
 		d.malformed = true
 	}

@@ -141,7 +141,7 @@ func (f *outboxFeed) copyRows(ctx context.Context) error {
 			return copyError(f.table, err)
 		}
 		f.copier = newEventDecoder(f.conn.TypeMap(), f.table.Columns)
-		snap.rows = snap.conn.ExecParams(snap.ctx, f.table.selectAll()+" ORDER BY seq", nil, nil, nil, nil)
+		snap.rows = snap.conn.ExecParams(snap.ctx, f.table.selectColumns("")+" ORDER BY seq", nil, nil, nil, nil)
 	}
 	for !f.batch.full() {
 		row, err := snap.nextRow()

@@ -25,25 +25,32 @@ type transaction struct {
 	commit lsn // start of the commit record
 	time   time.Time
 	xid    uint32
+
+	// From the Origin message of a transaction that was replicated to this server.
+	origin    string
+	originLSN lsn
 }
 
 // relation describes a table as it was at the time of the changes that follow.
 type relation struct {
 	oid      uint32
+	schema   string
 	name     string // with the schema
 	identity byte   // pg_class.relreplident
 	columns  []column
 }
 
 type column struct {
-	Name string
-	Type uint32
+	Name     string
+	Type     uint32
+	Modifier int32
+	excluded bool // values omit it; see tables_exclude.go
 
 	// These fields come from the catalog.
-	Number    int
-	Modifier  int32
-	Collation uint32
-	Large     bool // its values can be stored out of line (TOAST)
+	Number     int
+	Collation  uint32
+	Large      bool // its values can be stored out of line (TOAST)
+	Unreadable bool // the user lacks SELECT on it
 
 	// These fields come from the log.
 	identifying bool   // part of the replica identity
@@ -56,6 +63,7 @@ type change struct {
 	oid       uint32
 	old, new  tuple // empty if absent
 	truncated []uint32
+	lsn       lsn   // of its record
 	end       point // just after the change
 }
 
@@ -105,13 +113,12 @@ func (d *decoder) commit() lsn {
 
 // relation decodes a Relation message. baseTypes holds the content of the preceding Type messages.
 func (d *decoder) relation(baseTypes map[uint32]string) *relation {
-	r := &relation{oid: d.uint32()}
-	r.name = d.string() + "." + d.string()
+	r := &relation{oid: d.uint32(), schema: d.string()}
+	r.name = r.schema + "." + d.string()
 	r.identity = d.byte()
 	for n := d.count(); n > 0 && !d.malformed; n-- {
-		c := column{identifying: d.byte()&1 != 0, Name: d.string(), Type: d.uint32()}
+		c := column{identifying: d.byte()&1 != 0, Name: d.string(), Type: d.uint32(), Modifier: int32(d.uint32())}
 		c.baseType = baseTypes[c.Type]
-		d.uint32() // type modifier
 		r.columns = append(r.columns, c)
 	}
 	return r

@@ -46,7 +46,7 @@ type topicPoint struct {
 // tableState is the part of the position that belongs to one table.
 type tableState struct {
 	Topic      string   `json:"t"`
-	Key        []string `json:"k"`           // names of the key columns, as the log last gave them
+	Key        []string `json:"k"`           // names of the key columns, as the log last gave them; none without a key
 	KeyNumbers []int    `json:"n"`           // their attnums, which survive a rename
 	KeyForms   []string `json:"f,omitempty"` // see keyColumn.form
 	Attachment string   `json:"a,omitempty"` // see table.Attachment
@@ -59,6 +59,9 @@ type tableState struct {
 	Labels  string `json:"e,omitempty"` // the enumForm of table.labels
 	File    uint32 `json:"d,omitempty"` // see table.File
 	Altered uint32 `json:"x,omitempty"` // see table.Altered
+
+	Encoding string         `json:"enc,omitempty"`  // see table.encoding
+	Excluded map[string]int `json:"excl,omitempty"` // attnums by their entry in Options.ExcludeColumns
 
 	Copy  copyMode `json:"copy,omitempty"`
 	After []string `json:"after,omitempty"` // where format 1 has the cursor

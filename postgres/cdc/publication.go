@@ -32,6 +32,7 @@ type table struct {
 	SQLName     string // quoted
 	Schema      string // quoted
 	Name        string // for the topic function
+	Namespace   string // the schema in Name
 	Root        uint32 // OID of the table of that name, if this is a partition of it
 	Partitioned bool
 	Tree        []uint32 // OIDs of the table and its partitions
@@ -49,7 +50,7 @@ type table struct {
 	NotFull   []string // the table or its partitions, if they can store values out of line and lack REPLICA IDENTITY FULL
 	Obstacles identityObstacles
 
-	Unreadable  bool // the user lacks a privilege for copying it
+	Unreadable  bool // the user lacks USAGE on its schema
 	RowSecurity bool // row-level security applies to the user
 
 	// Membership is the OID of the catalog row that puts the table into the publication. It changes if the table is removed and added
@@ -103,7 +104,7 @@ func (s *session) readTables(ctx context.Context, p *publication, previous publi
 	}
 	p.byOID = map[uint32]*table{}
 	var definition []byte
-	rows, _ := s.conn.Query(ctx, tablesQuery, s.publication, s.server.version >= postgres18)
+	rows, _ := s.conn.Query(ctx, tablesQuery, s.publication, s.server.version >= postgres18, s.options.Debezium != nil)
 	_, err := pgx.ForEachRow(rows, []any{&definition}, func() (err error) {
 		digest := sha256.Sum256(definition)
 		t := unchanged[digest]
@@ -139,7 +140,9 @@ func (s *session) readLabels(ctx context.Context, p *publication) error {
 func (p *publication) labelsOf(t *table) (labels []string) {
 	all := map[uint32]string{}
 	for _, c := range t.Columns {
-		maps.Copy(all, p.labels[c.Type])
+		if t.needs(c) {
+			maps.Copy(all, p.labels[c.Type])
+		}
 	}
 	for _, oid := range slices.Sorted(maps.Keys(all)) {
 		labels = append(labels, all[oid])
@@ -151,7 +154,14 @@ func (p *publication) labelsOf(t *table) (labels []string) {
 func (t *table) shape() uint32 {
 	var text []byte
 	for _, c := range t.Columns {
-		text = fmt.Appendln(text, c.Number, c.Name, c.Type, c.Modifier, c.Collation)
+		if t.needs(c) {
+			text = fmt.Appendln(text, c.Number, c.Name, c.Type, c.Modifier, c.Collation)
+		}
 	}
 	return crc32.ChecksumIEEE(text)
+}
+
+// isReadable reports whether the user has the privileges for copying the table.
+func (t *table) isReadable() bool {
+	return !t.Unreadable && !slices.ContainsFunc(t.Columns, func(c column) bool { return c.Unreadable && t.needs(c) })
 }

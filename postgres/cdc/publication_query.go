@@ -8,8 +8,8 @@ package cdc
 const tableVersion = `concat_ws('/', c.xmin, (SELECT sum(xmin::text::bigint) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0),
 	(SELECT sum(xmin::text::bigint) FROM pg_index WHERE indrelid = c.oid))`
 
-// tablesQuery returns a table of publication $1 as JSON per row. $2 says whether the server is PostgreSQL 18 or later. Positions store
-// Membership, Attachment and Partitions, so another formula would copy all tables again.
+// tablesQuery returns a table of publication $1 as JSON per row. $2 says whether the server is PostgreSQL 18 or later, and $3 whether
+// partitions keep their own names. Positions store Membership, Attachment and Partitions, so another formula would copy all tables again.
 const tablesQuery = `
 WITH RECURSIVE p AS (
 	SELECT x.oid, puballtables, pubviaroot, coalesce(to_jsonb(x) ->> 'pubgencols' = 's', false) AS generated,
@@ -22,11 +22,11 @@ included(oid, through_parent) AS (
 	UNION SELECT inhrelid, true FROM included JOIN pg_inherits ON inhparent = included.oid JOIN pg_class c ON c.oid = inhrelid
 		WHERE c.relispartition AND NOT inhdetachpending)
 SELECT json_build_object('OID', c.oid::bigint, 'SQLName', format('%I.%I', n.nspname, c.relname), 'Partitioned', c.relkind = 'p',
-	'Name', (SELECT rn.nspname || '.' || r.relname FROM pg_class r JOIN pg_namespace rn ON rn.oid = r.relnamespace WHERE r.oid = root),
+	'Name', named.namespace || '.' || named.relname, 'Namespace', named.namespace,
 	'Root', nullif(root, c.oid)::bigint, 'Version', ` + tableVersion + `, 'File', c.relfilenode::bigint,
 	'Schema', quote_ident(n.nspname), 'Columns', cols.list, 'RowFilter', CASE WHEN own.prqual IS NOT NULL THEN own.oid::bigint END,
 	'Altered', cols.altered, 'Reparented', cols.oldest, 'Full', c.relreplident = 'f', 'Indexes', (` + indexesQuery + `),
-	'Unreadable', NOT (cols.readable AND has_schema_privilege(n.oid, 'USAGE')), 'RowSecurity', row_security_active(c.oid),
+	'Unreadable', NOT has_schema_privilege(n.oid, 'USAGE'), 'RowSecurity', row_security_active(c.oid),
 	'Membership', coalesce(member.oid, (SELECT min(oid::bigint) FROM pg_publication_namespace
 		WHERE pnpubid = p.oid AND pnnspid = c.relnamespace), p.oid::bigint),
 	'Attachment', CASE WHEN member.direct IS NOT TRUE THEN left(encode(sha256(concat_ws('/', c.relfilenode,
@@ -37,16 +37,20 @@ SELECT json_build_object('OID', c.oid::bigint, 'SQLName', format('%I.%I', n.nspn
 	'Obstacles', CASE WHEN leaves.not_full IS NOT NULL THEN (` + obstaclesQuery + `) END)::text
 FROM p, (SELECT oid, bool_or(through_parent) AS through_parent FROM included GROUP BY oid) published
 JOIN pg_class c ON c.oid = published.oid JOIN pg_namespace n ON n.oid = c.relnamespace,
-LATERAL (SELECT c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)), coalesce(pg_partition_root(c.oid)::oid, c.oid),
+LATERAL (SELECT c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)),
+	coalesce(CASE WHEN NOT $3 THEN pg_partition_root(c.oid)::oid END, c.oid),
 	ARRAY(WITH RECURSIVE below(oid) AS (SELECT c.oid UNION ALL SELECT inhrelid FROM below JOIN pg_inherits ON inhparent = below.oid
 		WHERE c.relkind = 'p') SELECT oid FROM below) OFFSET 0) family(lineage, root, tree),
+LATERAL (SELECT rn.nspname AS namespace, r.relname FROM pg_class r JOIN pg_namespace rn ON rn.oid = r.relnamespace
+	WHERE r.oid = root OFFSET 0) named,
 LATERAL (SELECT min(oid::bigint) AS oid, bool_or(prrelid = c.oid) AS direct
 	FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = ANY (lineage)) member,
 LATERAL (SELECT r.* FROM (SELECT) one LEFT JOIN pg_publication_rel r ON r.prrelid = c.oid AND r.prpubid = p.oid
 	AND c.relnamespace <> ALL (p.schemas) OFFSET 0) own,
 LATERAL (SELECT json_agg(json_build_object('Name', attname, 'Type', atttypid::bigint, 'Number', attnum, 'Modifier', atttypmod,
-			'Collation', attcollation::bigint, 'Large', attstorage <> 'p') ORDER BY attnum) AS list,
-		bool_and(has_column_privilege(c.oid, attnum, 'SELECT')) AS readable, sum(xmin::text::bigint) % 4294967296 AS altered,
+			'Collation', attcollation::bigint, 'Large', attstorage <> 'p',
+			'Unreadable', NOT has_column_privilege(c.oid, attnum, 'SELECT')) ORDER BY attnum) AS list,
+		sum(xmin::text::bigint) % 4294967296 AS altered,
 		(array_agg(xmin::text::bigint ORDER BY age(xmin) DESC))[1] AS oldest
 	FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND CASE WHEN own.prattrs IS NULL
 		THEN attgenerated = '' OR attgenerated = 's' AND p.generated

@@ -12,10 +12,12 @@ import (
 
 // rowFormat encodes the rows of one version of a table. The snapshot and the log use the same code on the same text.
 type rowFormat struct {
-	columns []column
-	types   []*valueType
-	labels  [][]byte // what precedes each value, such as ,"name":
-	key     []int    // indexes of the key columns
+	columns     []column
+	types       []*valueType
+	labels      [][]byte // what precedes each value, such as "name":
+	fields      []int    // indexes of the columns that are not excluded
+	key         []int    // indexes of the key columns; empty if the table has no key
+	keyIsObject bool     // as in Debezium's format
 }
 
 // findColumns returns the indexes of the named columns, or nil if one is missing.
@@ -36,15 +38,25 @@ func (f *rowFormat) estimate(row [][]byte, keyOnly bool) (size int) {
 	for _, i := range f.key {
 		size += len(row[i]) + punctuation
 	}
-	for i := 0; i < len(row) && !keyOnly; i++ {
-		size += len(f.labels[i]) + len(row[i]) + punctuation
+	if !keyOnly {
+		for _, i := range f.fields {
+			size += len(f.labels[i]) + len(row[i]) + punctuation
+		}
 	}
 	return size + size/8
 }
 
-func (f *rowFormat) appendRow(dst []byte, row [][]byte) (_ []byte, err error) {
-	for i, value := range row {
-		if dst, err = f.types[i].appendJSON(append(dst, f.labels[i]...), value); err != nil {
+func (f *rowFormat) appendRow(dst []byte, row [][]byte) ([]byte, error) {
+	return f.appendObject(dst, row, f.fields)
+}
+
+func (f *rowFormat) appendObject(dst []byte, row [][]byte, fields []int) (_ []byte, err error) {
+	dst = append(dst, '{')
+	for n, i := range fields {
+		if n > 0 {
+			dst = append(dst, ',')
+		}
+		if dst, err = f.types[i].appendJSON(append(dst, f.labels[i]...), row[i]); err != nil {
 			return dst, fmt.Errorf("column %s: %w", f.columns[i].Name, err)
 		}
 	}
@@ -52,6 +64,9 @@ func (f *rowFormat) appendRow(dst []byte, row [][]byte) (_ []byte, err error) {
 }
 
 func (f *rowFormat) appendKey(dst []byte, row [][]byte) (_ []byte, err error) {
+	if f.keyIsObject {
+		return f.appendObject(dst, row, f.key)
+	}
 	if len(f.key) == 1 {
 		return f.types[f.key[0]].appendKey(dst, row[f.key[0]])
 	}
@@ -84,23 +99,27 @@ var builtinKinds = map[uint32]valueKind{
 
 // typeCatalog resolves type OIDs. It has an entry for each column type that the session has seen.
 type typeCatalog struct {
-	conn  *pgx.Conn
-	known map[uint32]*valueType
+	conn     *pgx.Conn
+	debezium *Debezium // nil unless that is the format
+	known    map[uint32]*valueType
 }
 
 func (c *typeCatalog) newFormat(ctx context.Context, columns []column, key []int) (*rowFormat, error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	f := &rowFormat{columns: columns, key: key}
-	separator := byte('{')
-	for _, col := range columns {
+	f := &rowFormat{columns: columns, key: key, keyIsObject: c.debezium != nil}
+	for i, col := range columns {
 		t, err := c.resolve(ctx, col.Type, col.baseType)
 		if err != nil {
 			return nil, fmt.Errorf("look up the type of column %s: %w", col.Name, err)
 		}
-		f.types = append(f.types, t)
-		f.labels = append(f.labels, append(appendString([]byte{separator}, []byte(col.Name)), ':'))
-		separator = ','
+		label := appendString(nil, []byte(col.Name))
+		if c.debezium != nil {
+			t, label = c.debezium.valueType(t, col.Modifier), appendJacksonString(nil, []byte(col.Name))
+		}
+		if f.types, f.labels = append(f.types, t), append(f.labels, append(label, ':')); !col.excluded {
+			f.fields = append(f.fields, i)
+		}
 	}
 	return f, nil
 }
@@ -108,17 +127,18 @@ func (c *typeCatalog) newFormat(ctx context.Context, columns []column, key []int
 // resolve looks up a type. If it has been dropped since the change, the built-in type named fallback takes its place, or else text.
 func (c *typeCatalog) resolve(ctx context.Context, oid uint32, fallback string) (*valueType, error) {
 	if kind, ok := builtinKinds[oid]; ok {
-		return &valueType{kind: kind}, nil
+		return &valueType{kind: kind, oid: oid, modifier: -1}, nil
 	}
 	if t := c.known[oid]; t != nil {
 		return t, nil
 	}
 	var found, base, element uint32
+	var modifier int32
 	var delimiter string
 	err := c.conn.QueryRow(ctx, `SELECT oid, typbasetype, CASE typoutput WHEN 'array_out'::regproc THEN typelem ELSE 0::oid END,
-		typdelim::text FROM pg_type WHERE oid = $1 OR typname = $2 AND typnamespace = 'pg_catalog'::regnamespace
-		ORDER BY oid <> $1 LIMIT 1`, oid, fallback).Scan(&found, &base, &element, &delimiter)
-	t := &valueType{kind: textValue}
+		typdelim::text, typtypmod FROM pg_type WHERE oid = $1 OR typname = $2 AND typnamespace = 'pg_catalog'::regnamespace
+		ORDER BY oid <> $1 LIMIT 1`, oid, fallback).Scan(&found, &base, &element, &delimiter, &modifier)
+	t := &valueType{kind: textValue, oid: oid, modifier: -1}
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		err = nil
@@ -126,7 +146,10 @@ func (c *typeCatalog) resolve(ctx context.Context, oid uint32, fallback string) 
 	case found != oid:
 		t, err = c.resolve(ctx, found, "")
 	case base != 0: // a domain
-		t, err = c.resolve(ctx, base, "")
+		if t, err = c.resolve(ctx, base, ""); err == nil && modifier >= 0 {
+			t = new(*t)
+			t.modifier = modifier
+		}
 	case element != 0 && len(delimiter) == 1:
 		t.kind, t.delimiter = arrayValue, delimiter[0]
 		t.element, err = c.resolve(ctx, element, "")

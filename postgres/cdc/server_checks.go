@@ -23,6 +23,7 @@ const (
 // serverInfo holds the server's settings that the source depends on.
 type serverInfo struct {
 	version       int
+	database      string
 	senderTimeout time.Duration // wal_sender_timeout; 0 if disabled
 }
 
@@ -31,8 +32,9 @@ func (s *session) checkServer(ctx context.Context) error {
 	var standby, unlimited bool
 	var timeout int64
 	if err := s.conn.QueryRow(ctx, `SELECT current_setting('server_version_num')::int, current_setting('wal_level'), pg_is_in_recovery(),
-		coalesce(current_setting('max_slot_wal_keep_size', true), '-1') = '-1', setting::bigint
-		FROM pg_settings WHERE name = 'wal_sender_timeout'`).Scan(&s.server.version, &walLevel, &standby, &unlimited, &timeout); err != nil {
+		coalesce(current_setting('max_slot_wal_keep_size', true), '-1') = '-1', setting::bigint, current_database()
+		FROM pg_settings WHERE name = 'wal_sender_timeout'`).
+		Scan(&s.server.version, &walLevel, &standby, &unlimited, &timeout, &s.server.database); err != nil {
 		return fmt.Errorf("read the server's settings: %w", err)
 	}
 	s.server.senderTimeout = time.Duration(timeout) * time.Millisecond

@@ -54,6 +54,11 @@ func (s *session) openSlot(ctx context.Context) error {
 	case slot == nil && s.committed != 0:
 		return stop("the slot is lost: it no longer exists, so the changes after %s cannot be read (a slot survives a failover only "+
 			"with slot synchronization, in PostgreSQL 17 or later); %s", s.pos.LSN, s.startOver())
+	case slot == nil && s.options.NoSnapshot:
+		return stop("the slot does not exist, and a start without a snapshot continues an existing one"+remedy.List(
+			"correct its name",
+			"to capture only future changes, run SELECT pg_create_logical_replication_slot(%s, 'pgoutput');",
+		), quoteLiteral(s.slot))
 	case slot == nil:
 		return s.createSlot(ctx)
 	case s.committed != 0:

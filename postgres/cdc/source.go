@@ -21,6 +21,7 @@ const defaultInterval = 5 * time.Second
 type source struct {
 	// These fields are constant.
 	dsn, slot, publication string
+	options                Options // zero for the outbox
 	newFeed                func(*session) feed
 	client                 string // the position's Client if there is no position yet
 	interval               time.Duration
@@ -41,6 +42,9 @@ var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)
 func (s *source) Open(ctx context.Context, position []byte) error {
 	if !slotName.MatchString(s.slot) {
 		return s.report(stop("the slot name must consist of 1 to 63 lower-case letters, digits and underscores"))
+	}
+	if err := s.options.check(); err != nil {
+		return s.report(err)
 	}
 	s.session = &session{source: s, log: stream.IngestLogger(ctx).With("slot", s.slot), batch: batch{limit: s.batchRecords}}
 	s.session.feed = s.newFeed(s.session)

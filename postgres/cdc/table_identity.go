@@ -19,11 +19,11 @@ func (o identityObstacles) needChoice() bool { return len(o.ColumnLists)+len(o.V
 
 // omissibleColumns returns the columns whose values an UPDATE can omit from the log.
 func (t *table) omissibleColumns() (names []string) {
-	if len(t.NotFull) == 0 {
+	if len(t.NotFull) == 0 || t.isKeyless() { // PostgreSQL rejects the updates of a table without a key, unless it has FULL
 		return nil
 	}
 	for _, c := range t.Columns {
-		if c.Large && !slices.Contains(t.key.numbers(), c.Number) {
+		if c.Large && !c.excluded && !slices.Contains(t.key.numbers(), c.Number) {
 			names = append(names, c.Name)
 		}
 	}

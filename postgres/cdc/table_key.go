@@ -57,13 +57,18 @@ func (t *table) chooseKey(state *tableState, partitions []string) {
 	}
 }
 
-// checkKey returns an error if the table's changes cannot be keyed.
-func (t *table) checkKey() error {
+// checkKey returns an error if the table's changes cannot be keyed, unless it has no key and needs none.
+func (t *table) checkKey(optional bool) error {
 	const otherwise = "remove the table from the publication"
 	switch {
-	case len(t.key.Columns) == 0:
-		return stop("table %s has no primary key%s", t.SQLName,
-			remedy.List("add one", "set REPLICA IDENTITY USING INDEX, with a unique index of NOT NULL columns", otherwise))
+	case t.isKeyless() && optional:
+	case t.isKeyless():
+		return stop("table %s has no primary key"+remedy.List(
+			"add one",
+			"set REPLICA IDENTITY USING INDEX, with a unique index of NOT NULL columns",
+			"to capture it as an append-only stream, add %s to Options.Keyless or CDC_KEYLESS",
+			otherwise,
+		), t.SQLName, t.Name)
 	case t.key.Deferrable: // SET id = id + 1 would write a row, and then the tombstone of the row that had its key
 		return stop("the primary key of table %s is DEFERRABLE, so two rows can have one key during a transaction%s",
 			t.SQLName, remedy.List("make it NOT DEFERRABLE", otherwise))
@@ -77,6 +82,9 @@ func (t *table) checkKey() error {
 // findKey returns the indexes of the columns that have the key of a table's records, or nil if it cannot tell, or if the log does not
 // report every change of them. current is a definition that is not older than r, or nil for a table that has left its topic.
 func (r *relation) findKey(state *tableState, current *table) (key []int) {
+	if state.isKeyless() {
+		return []int{}
+	}
 	if current == nil {
 		key = findColumns(r.columns, state.Key)
 	} else {

@@ -1,8 +1,10 @@
 package cdc
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -59,4 +61,15 @@ func (t *table) reformedKey(earlier []string) string {
 		}
 	}
 	return ""
+}
+
+// encoding identifies the options that affect the table's keys.
+func (t *table) encoding(d *Debezium) string {
+	switch {
+	case d == nil:
+		return ""
+	case slices.ContainsFunc(t.key.Columns, func(k keyColumn) bool { return k.BaseType == pgtype.NumericOID || k.BaseType == moneyOID }):
+		return "Debezium's format with the decimal mode " + string(cmp.Or(d.Decimals, DecimalPrecise))
+	}
+	return "Debezium's format"
 }

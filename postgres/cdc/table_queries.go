@@ -15,7 +15,7 @@ var errRedefined = errors.New("the table was rewritten, replaced or altered afte
 // lockUnchanged locks the table in the transaction of a snapshot. It fails if the table was rewritten or replaced after the snapshot,
 // which would then show it as empty. The snapshot's pg_class has the old file, whereas pg_relation_filenode returns the current one.
 func lockUnchanged(ctx context.Context, snapshot *pgconn.PgConn, t *table) error {
-	if err := snapshot.Exec(ctx, t.selectAll()+" LIMIT 0").Close(); err != nil { // LOCK TABLE needs more than column privileges
+	if err := snapshot.Exec(ctx, t.selectColumns("")+" LIMIT 0").Close(); err != nil { // LOCK TABLE needs more than column privileges
 		return err
 	}
 	row, err := queryRow(ctx, snapshot, fmt.Sprintf(`SELECT %s::regclass::oid = %d AND NOT EXISTS (SELECT FROM pg_class
@@ -37,16 +37,19 @@ func copyError(t *table, err error) error {
 	return fmt.Errorf("copy table %s: %w", t.SQLName, err)
 }
 
-func (t *table) selectAll() string {
+// selectColumns returns a query for the table's columns, with NULL for those that records omit, followed by more.
+func (t *table) selectColumns(more string) string {
 	names := make([]string, len(t.Columns))
 	for i, c := range t.Columns {
-		names[i] = quoteIdentifier(c.Name)
+		if names[i] = "NULL"; t.needs(c) {
+			names[i] = quoteIdentifier(c.Name)
+		}
 	}
 	only := "ONLY " // children by inheritance are published as tables of their own
 	if t.Partitioned {
 		only = ""
 	}
-	return "SELECT " + strings.Join(names, ", ") + " FROM " + only + t.SQLName
+	return "SELECT " + strings.Join(names, ", ") + more + " FROM " + only + t.SQLName
 }
 
 // copyQuery selects the table's rows that pass a filter, in key order. If resume is set, it selects those after the key in its parameters.
@@ -59,7 +62,7 @@ func (t *table) copyQuery(filter string, resume bool) string {
 	if resume {
 		where += " AND " + t.key.after(columns)
 	}
-	return t.selectAll() + " WHERE " + where + " ORDER BY " + strings.Join(columns, ", ")
+	return t.selectColumns("") + " WHERE " + where + " ORDER BY " + strings.Join(columns, ", ")
 }
 
 // compareQuery returns the numbers, from 1, of the keys that sort after another. Its parameters are the values of that key, followed by

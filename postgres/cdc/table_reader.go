@@ -51,6 +51,8 @@ func openTableReader(ctx context.Context, base *pgx.ConnConfig) (_ *tableReader,
 	config.RuntimeParams["row_security"] = "off"   // fail instead of hiding rows that the log includes
 	config.RuntimeParams["lock_timeout"] = "200ms" // continue with the next table during a migration
 	config.RuntimeParams["enable_sort"] = "off"    // each new snapshot would sort the rest of the table again
+	// A table without a key is read from its first page to its last.
+	config.RuntimeParams["synchronize_seqscans"], config.RuntimeParams["max_parallel_workers_per_gather"] = "off", "0"
 	r := &tableReader{}
 	if r.conn, err = pgconn.ConnectConfig(ctx, config); err != nil {
 		return nil, err
@@ -129,7 +131,14 @@ func (r *tableReader) read(ctx context.Context, from *tableRange, pieceRows int)
 	if err != nil {
 		return piece{err: err}
 	}
+	var order addressOrder
 	for size := 0; rows.NextRow(); {
+		if from.table.isKeyless() {
+			if p.err = order.check(rows.Values()); p.err != nil {
+				_, _ = rows.Close()
+				return p
+			}
+		}
 		if len(p.rows) >= pieceRows || size >= maxPieceBytes {
 			if !r.send(ctx, p) {
 				break
@@ -154,14 +163,22 @@ func (r *tableReader) query(ctx context.Context, from *tableRange) (_ *pgconn.Re
 			return nil, err
 		}
 	}
+	query, cursor := t.copyQuery, from.cursor
+	if t.isKeyless() {
+		query, cursor = t.scanQuery, cursor[min(len(cursor), cursorSnapshot):]
+		if err := r.conn.Exec(ctx, "SET LOCAL enable_indexscan = off").Close(); err != nil { // until the rollback after this table
+			return nil, err
+		}
+	}
 	var args [][]byte
-	for _, value := range from.cursor {
+	for _, value := range cursor {
 		args = append(args, append([]byte{}, value...))
 	}
-	rows := r.conn.ExecParams(ctx, t.copyQuery(filter[0], from.cursor != nil), args, nil, nil, nil)
+	rows := r.conn.ExecParams(ctx, query(filter[0], from.cursor != nil), args, nil, nil, nil)
 	// The query names the columns, and a name can have passed to another column since the inspection.
-	if !slices.EqualFunc(rows.FieldDescriptions(), t.Columns, func(f pgconn.FieldDescription, c column) bool {
-		return int(f.TableAttributeNumber) == c.Number
+	fields := rows.FieldDescriptions()
+	if !slices.EqualFunc(fields[:min(len(fields), len(t.Columns))], t.Columns, func(f pgconn.FieldDescription, c column) bool {
+		return int(f.TableAttributeNumber) == c.Number || !t.needs(c)
 	}) {
 		_, err := rows.Close()
 		return nil, cmp.Or(err, errRedefined)

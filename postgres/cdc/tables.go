@@ -4,16 +4,14 @@ import (
 	"context"
 	"errors"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // tablesFeed is the feed of [Tables]. It follows the catalog (tables_inspect.go), applies the log (tables_changes.go), copies tables
-// (tables_copy.go), and keeps a problem with one table from stopping the others (tables_problems.go).
+// (tables_copy.go), keeps a problem with one table from stopping the others (tables_problems.go), and writes records (records.go).
 type tablesFeed struct {
 	*session
-	topic func(table string) string
-	types typeCatalog
+	types    typeCatalog
+	debezium *debeziumEncoder // nil unless that is the format
 
 	published publication
 	tables    map[uint32]*table   // those of published that have a topic, and have left their former one; by OID
@@ -35,9 +33,9 @@ type tablesFeed struct {
 	lsnText []byte
 }
 
-func newTablesFeed(s *session, topic func(string) string) *tablesFeed {
+func newTablesFeed(s *session) feed {
 	return &tablesFeed{
-		session: s, topic: topic, logged: map[uint32]*version{}, untracked: map[uint32]*untrackedTable{}, warned: map[[2]string]bool{},
+		session: s, logged: map[uint32]*version{}, untracked: map[uint32]*untrackedTable{}, warned: map[[2]string]bool{},
 		failures: map[uint32]failure{}, waiting: map[uint32]*pendingCopy{},
 	}
 }
@@ -49,7 +47,10 @@ func (f *tablesFeed) open(ctx context.Context) error {
 	if f.pos.Format = tablesFormat; f.pos.Tables == nil {
 		f.pos.Tables = map[uint32]*tableState{}
 	}
-	f.types = typeCatalog{f.conn, map[uint32]*valueType{}}
+	f.types = typeCatalog{f.conn, f.options.Debezium, map[uint32]*valueType{}}
+	if f.options.Debezium != nil {
+		f.debezium = newDebeziumEncoder(f.options.Debezium, f.server.database)
+	}
 	// The search path affects the text of row filters, type names and reg* values, so all connections use the same one.
 	f.config.RuntimeParams["search_path"] = "pg_catalog"
 	_, err := f.conn.Exec(ctx, "SET search_path = pg_catalog")
@@ -91,45 +92,3 @@ func (f *tablesFeed) fill(ctx context.Context) error {
 }
 
 func (f *tablesFeed) ack(context.Context) error { return nil }
-
-// Values of OperationHeader.
-var (
-	snapshotOperation = []byte("snapshot")
-	insertOperation   = []byte("insert")
-	updateOperation   = []byte("update")
-	deleteOperation   = []byte("delete")
-)
-
-// origin is what a record says about its source.
-type origin struct {
-	topic  string
-	table  []byte
-	format *rowFormat
-	lsn    lsn
-	time   time.Time
-}
-
-// write adds a row, or the tombstone of its key, to the batch.
-func (f *tablesFeed) write(from *origin, operation []byte, row [][]byte, tombstone bool) (err error) {
-	if f.lsn != from.lsn {
-		f.lsn, f.lsnText = from.lsn, []byte(from.lsn.String())
-	}
-	b := &f.batch
-	r := b.newRecord(kgo.RecordHeader{Key: TableHeader, Value: from.table}, kgo.RecordHeader{Key: OperationHeader, Value: operation},
-		kgo.RecordHeader{Key: LSNHeader, Value: f.lsnText})
-	r.Topic, r.Timestamp = from.topic, from.time
-	b.reserve(from.format.estimate(row, tombstone))
-	start := len(b.data)
-	b.data, err = from.format.appendKey(b.data, row)
-	r.Key = b.since(start)
-	if err == nil && !tombstone {
-		start = len(b.data)
-		b.data, err = from.format.appendRow(b.data, row)
-		r.Value = b.since(start)
-	}
-	if err != nil {
-		return stop("cannot convert a row of table %s at %s to JSON: %w", from.table, from.lsn, err)
-	}
-	b.add(r)
-	return nil
-}

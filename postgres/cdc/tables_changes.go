@@ -7,15 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // version is a table's definition at the current point of the log.
 type version struct {
 	*relation
-	since  uint32     // the transaction in which the server described it
-	name   []byte     // for TableHeader
+	since  uint32 // the transaction in which the server described it
+	name   *tableName
 	format *rowFormat // nil until a change needs it
 }
 
@@ -23,7 +21,7 @@ func (f *tablesFeed) describe(txn *transaction, r *relation) {
 	if f.published.byOID[r.oid] == nil && !f.inspectedAfter(txn) {
 		f.inspectSoon()
 	}
-	f.logged[r.oid] = &version{relation: r, since: txn.xid, name: []byte(r.name)}
+	f.logged[r.oid] = &version{relation: r, since: txn.xid, name: newTableName(r.schema, r.name)}
 }
 
 func (f *tablesFeed) apply(ctx context.Context, txn *transaction, c *change) error {
@@ -80,32 +78,44 @@ func (f *tablesFeed) applyRow(ctx context.Context, txn *transaction, c *change, 
 			return err
 		}
 	}
-	from := &origin{topic: state.Topic, table: v.name, format: v.format, lsn: txn.commit, time: txn.time}
-	write := func(operation []byte, row [][]byte, tombstone bool) error {
-		if err := from.checkKey(row); err != nil {
-			return err
-		}
-		if state.Copy != copied && !f.concernsTopic(c.oid, txn, from, row, tombstone) {
-			return nil
-		}
-		return f.write(from, operation, row, tombstone)
+	if state.isKeyless() && f.debezium == nil && c.kind != insertMessage {
+		f.warnOnce(v.relation.name, notAppendOnly, "table", v.relation.name, "topic", state.Topic, "lsn", txn.commit)
+		return nil
 	}
-	omitted := c.restoreUnchanged()
-	rekeyed := c.kind == updateMessage && len(c.old.values) > 0 && !sameKey(v.format.key, c.old.values, c.new.values)
-	if c.kind == deleteMessage || rekeyed {
-		if err := write(deleteOperation, c.old.values, true); err != nil {
+	from := &origin{topic: state.Topic, table: v.name, format: v.format, lsn: txn.commit, time: txn.time, txn: txn, change: c.lsn}
+	omitted, before, after := c.restoreUnchanged(v.format), c.old.values, c.new.values
+	rekeyed := c.kind == updateMessage && len(before) > 0 && !sameKey(v.format.key, before, after)
+	if omitted >= 0 && rekeyed { // the next copy supplies the new row, but not this tombstone
+		if err := f.applyEvent(c.oid, state, from, &event{op: deleteOperation, before: before}); err != nil {
 			return err
 		}
 	}
 	switch {
 	case omitted >= 0:
 		return f.omittedValue(ctx, txn, c.oid, v.columns[omitted].Name)
-	case c.kind == insertMessage || rekeyed:
-		return write(insertOperation, c.new.values, false)
+	case c.kind == insertMessage:
+		return f.applyEvent(c.oid, state, from, &event{op: insertOperation, after: after})
 	case c.kind == deleteMessage:
-		return nil
+		return f.applyEvent(c.oid, state, from, &event{op: deleteOperation, before: before})
+	case !rekeyed:
+		return f.applyEvent(c.oid, state, from, &event{op: updateOperation, before: before, after: after})
 	}
-	return write(updateOperation, c.new.values, false)
+	if err := f.applyEvent(c.oid, state, from, &event{op: deleteOperation, before: before, other: after}); err != nil {
+		return err
+	}
+	return f.applyEvent(c.oid, state, from, &event{op: insertOperation, after: after, other: before})
+}
+
+const notAppendOnly = "a table without a key is an append-only stream, so its topic does not get updates, deletes and truncations"
+
+func (f *tablesFeed) applyEvent(oid uint32, state *tableState, from *origin, e *event) error {
+	if err := from.checkKey(e.row()); err != nil {
+		return err
+	}
+	if state.Copy != copied {
+		return f.writeDuringCopy(oid, from, e)
+	}
+	return f.write(from, e)
 }
 
 // prepare sets v.format.
@@ -115,7 +125,7 @@ func (f *tablesFeed) prepare(ctx context.Context, txn *transaction, v *version, 
 		if err := f.confirmDefinition(ctx, txn, current); err != nil {
 			return err
 		}
-		v.name = []byte(current.Name)
+		v.name = newTableName(current.Namespace, current.Name)
 		// The inspections miss a change of the columns that is undone between two of them.
 		if !slices.EqualFunc(v.columns, current.Columns, func(a, b column) bool { return a.Name == b.Name && a.Type == b.Type }) {
 			f.warnOnce(current.SQLName, columnsChanged, "table", current.SQLName, "topic", state.Topic)
@@ -129,6 +139,9 @@ func (f *tablesFeed) prepare(ctx context.Context, txn *transaction, v *version, 
 	if current != nil && slices.Equal(key, findColumns(v.columns, current.key.names())) && !slices.Equal(state.Key, current.key.names()) {
 		state.Key = current.key.names()
 		f.pos.tablesChanged()
+	}
+	if err := f.markLogged(v, state, current); err != nil {
+		return err
 	}
 	v.format, err = f.types.newFormat(ctx, v.columns, key)
 	return err
@@ -168,13 +181,14 @@ func (f *tablesFeed) awaitTransaction(ctx context.Context, txn *transaction) err
 	return f.awaitVisible(ctx, func(now visibility) bool { return now.seesLogged(txn.xid) })
 }
 
-// restoreUnchanged takes the omitted values of the new row from the old one. It returns a column for which that failed, or -1.
-func (c *change) restoreUnchanged() (omitted int) {
+// restoreUnchanged takes the omitted values of the new row from the old one. It returns a column of the format for which that
+// failed, or -1.
+func (c *change) restoreUnchanged(format *rowFormat) (omitted int) {
 	omitted = -1
 	for _, i := range c.new.unchanged {
 		if len(c.old.values) > 0 && c.old.values[i] != nil {
 			c.new.values[i] = c.old.values[i]
-		} else {
+		} else if slices.Contains(format.fields, i) || slices.Contains(format.key, i) {
 			omitted = i
 		}
 	}
@@ -206,7 +220,7 @@ func (f *tablesFeed) omittedValue(ctx context.Context, txn *transaction, oid uin
 	omitted := fmt.Errorf("an UPDATE of table %s at %s left a large (TOAST) value in column %s unchanged, so the log omits it",
 		f.logged[oid].name, txn.commit, column)
 	switch {
-	case t == nil || !f.pos.followsLog(oid):
+	case t == nil || !f.pos.followsLog(oid) || t.isKeyless():
 		return stopError{omitted}
 	case f.pos.Tables[oid].Copy == repeatCopy && f.pos.Cursors[oid] == nil:
 		if f.snapshot.misses(oid, txn) {
@@ -220,32 +234,6 @@ func (f *tablesFeed) omittedValue(ctx context.Context, txn *transaction, oid uin
 		f.log.Warn("the log has incomplete updates from before the table's definition was corrected; copying the table again in their place",
 			"table", t.SQLName, "topic", t.topic, "column", column, "lsn", txn.commit)
 		f.copyAgain(oid)
-	}
-	return nil
-}
-
-func (f *tablesFeed) truncate(ctx context.Context, txn *transaction, c *change) error {
-	for _, oid := range c.truncated {
-		t := f.tables[oid]
-		if t == nil || !f.lacks(t.topic, c) {
-			continue
-		}
-		if f.noteWriter(oid, txn); f.snapshot.misses(oid, txn) {
-			f.abandonSnapshot(fmt.Errorf("table %s was truncated", t.SQLName))
-		}
-		switch {
-		case !f.pos.followsLog(oid):
-		case !f.inspectedAfter(txn): // it may have been detached or dropped
-			return f.inspectFirst(ctx, txn)
-		case !f.published.truncates:
-			f.log.Warn("ignoring a TRUNCATE, because the publication no longer includes that operation; the rows stay in the topic",
-				"table", t.SQLName, "topic", t.topic, "lsn", txn.commit)
-		default:
-			return f.failed(t, stop("table %s was truncated at %s, and the log does not list the keys that need tombstones"+remedy.List(
-				"map the table to a new topic, which takes a new snapshot of it",
-				"keep the old rows in topic %s with ALTER PUBLICATION %s SET (publish = 'insert, update, delete')",
-			), t.SQLName, txn.commit, t.topic, quoteIdentifier(f.publication)))
-		}
 	}
 	return nil
 }

@@ -50,6 +50,7 @@ type tableCopy struct {
 	*pendingCopy
 	from    origin
 	overlay map[string]overlayRow // by the key of the record
+	missed  []missedEvent         // instead, if the table has no key; see tables_keyless.go
 }
 
 // overlayRow is the result of the last change of a key.
@@ -84,7 +85,7 @@ func (f *tablesFeed) abandonSnapshot(cause error) {
 
 // renewSnapshot closes a snapshot that has expired, and takes one if there is none and a table is ready for it.
 func (f *tablesFeed) renewSnapshot(ctx context.Context) error {
-	if s := f.snapshot; s != nil && !s.expires.IsZero() && time.Now().After(s.expires) {
+	if s := f.snapshot; s != nil && !s.expires.IsZero() && time.Now().After(s.expires) && !s.queue[0].table.isKeyless() {
 		f.closeSnapshot()
 	}
 	if f.snapshot != nil || f.copyAt.IsZero() || time.Now().Before(f.copyAt) {
@@ -118,27 +119,44 @@ func (f *tablesFeed) renewSnapshot(ctx context.Context) error {
 	return nil
 }
 
-// concernsTopic handles a change of a table that is being copied, and reports whether to add it to the batch.
-func (f *tablesFeed) concernsTopic(oid uint32, txn *transaction, from *origin, row [][]byte, tombstone bool) bool {
+// writeDuringCopy handles a change of a table that is being copied.
+func (f *tablesFeed) writeDuringCopy(oid uint32, from *origin, e *event) error {
+	if len(from.format.key) == 0 {
+		if !f.collect(oid, from, e) {
+			return nil
+		}
+		return f.write(from, e)
+	}
 	repeated := f.pos.Tables[oid].Copy == repeatCopy
-	if s := f.snapshot; s.misses(oid, txn) {
-		key, err := from.format.appendKey(nil, row)
+	if s := f.snapshot; s.misses(oid, from.txn) {
+		key, err := from.format.appendKey(nil, e.row())
 		result, size := overlayRow{from: *from}, 0
-		if !tombstone && !repeated {
-			result.row, size = cloneRow(row)
+		if result.from.txn = nil; e.op != deleteOperation && !repeated {
+			result.row, size = cloneRow(e.after)
 		}
 		s.byOID[oid].overlay[string(key)] = result
-		s.overlayRows, s.overlayBytes = s.overlayRows+1, s.overlayBytes+len(key)+size
-		if err != nil {
+		if f.growOverlay(len(key) + size); err != nil {
 			f.abandonSnapshot(err)
-		} else if s.overlayRows > overlayBatches*f.batchRecords || s.overlayBytes > overlayBatches*maxBatchBytes {
-			f.abandonSnapshot(errors.New("too many rows change before the first ones are read"))
 		}
 	}
-	if !repeated && f.pos.Cursors[oid] != nil {
-		f.undecided = append(f.undecided, undecidedKey{oid, len(f.batch.records), from.format.keyText(row)})
+	if !f.pos.followsLog(oid) {
+		return nil
 	}
-	return f.pos.followsLog(oid)
+	start := len(f.batch.records)
+	err := f.write(from, e)
+	for i := start; i < len(f.batch.records) && !repeated; i++ {
+		f.undecided = append(f.undecided, undecidedKey{oid, i, from.format.keyText(e.row())})
+	}
+	return err
+}
+
+// growOverlay counts a row that is kept for the snapshot, and abandons the snapshot at the limit.
+func (f *tablesFeed) growOverlay(size int) {
+	s := f.snapshot
+	s.overlayRows, s.overlayBytes = s.overlayRows+1, s.overlayBytes+size
+	if s.overlayRows > overlayBatches*f.batchRecords || s.overlayBytes > overlayBatches*maxBatchBytes {
+		f.abandonSnapshot(errors.New("too many rows change before the first ones are read"))
+	}
 }
 
 // copyRows adds rows until the batch is full, the snapshot is finished, or copyTimeout has passed. The position has reached the snapshot.
@@ -181,7 +199,11 @@ func (f *tablesFeed) describeCopy(ctx context.Context, c *tableCopy) (err error)
 		if f.pos.Cursors[t.OID] == nil && c.obstacle == nil {
 			f.log.Info("copying a table", "table", t.SQLName, "topic", t.topic)
 		}
-		c.from = origin{topic: t.topic, table: []byte(t.Name), time: f.snapshot.time}
+		if t.isKeyless() && f.pos.Cursors[t.OID] != nil {
+			f.log.Warn("resuming the copy of a table without a key; rows that were inserted since it began can be repeated",
+				"table", t.SQLName, "topic", t.topic)
+		}
+		c.from = origin{topic: t.topic, table: newTableName(t.Namespace, t.Name), time: f.snapshot.time}
 		c.from.format, err = f.types.newFormat(ctx, t.Columns, findColumns(t.Columns, t.key.names()))
 	}
 	c.from.lsn = f.pos.LSN
@@ -208,7 +230,7 @@ func (f *tablesFeed) copyTable(ctx context.Context, c *tableCopy, timeout <-chan
 			_, changed = c.overlay[string(key)]
 		}
 		if !changed {
-			if err := f.write(&c.from, snapshotOperation, row, false); err != nil {
+			if err := f.write(&c.from, &event{op: snapshotOperation, after: row}); err != nil {
 				return last, err
 			}
 		}
@@ -223,11 +245,8 @@ func (f *tablesFeed) moveCursor(ctx context.Context, c *tableCopy, last [][]byte
 		return nil
 	}
 	oid := c.table.OID
-	var cursor []string
-	if !finished {
-		cursor = c.from.format.keyText(last)
-	}
-	if err := f.writeOverlay(ctx, c, f.pos.Cursors[oid], cursor); err != nil {
+	cursor, err := f.passKeys(ctx, c, last, finished)
+	if err != nil {
 		return err
 	}
 	if c.since, c.obstacle = time.Now(), nil; !finished {
@@ -238,6 +257,17 @@ func (f *tablesFeed) moveCursor(ctx context.Context, c *tableCopy, last [][]byte
 	f.pos.setCopy(oid, copied)
 	delete(f.waiting, oid)
 	return nil
+}
+
+// passKeys writes what the log has contributed up to the row last, or to the end, and returns the cursor of that row.
+func (f *tablesFeed) passKeys(ctx context.Context, c *tableCopy, last [][]byte, finished bool) (cursor []string, _ error) {
+	if c.table.isKeyless() {
+		return f.passRows(c, last)
+	}
+	if !finished {
+		cursor = c.from.format.keyText(last)
+	}
+	return cursor, f.writeOverlay(ctx, c, f.pos.Cursors[c.table.OID], cursor)
 }
 
 // writeOverlay adds the overlay's rows whose keys are after from, and at or before to. A nil key is no bound. Rows at or before from
@@ -259,7 +289,7 @@ func (f *tablesFeed) writeOverlay(ctx context.Context, c *tableCopy, from, to []
 		}
 		r := c.overlay[name]
 		if r.from.lsn = c.from.lsn; from == nil || afterFrom[i] {
-			if err := f.write(&r.from, snapshotOperation, r.row, false); err != nil {
+			if err := f.write(&r.from, &event{op: snapshotOperation, after: r.row}); err != nil {
 				return fmt.Errorf("%v", err) // the next snapshot has the row, and reports the error as that of the table
 			}
 		}

@@ -3,9 +3,14 @@ package cdc
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // inspect brings the position's tables in line with the publication.
@@ -17,11 +22,8 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f.published, f.tables, f.problems = published, map[uint32]*table{}, map[uint32]error{}
-	for _, t := range published.tables {
-		if t.topic = f.topic(t.Name); t.topic != "" {
-			f.tables[t.OID] = t
-		}
+	if err := f.chooseTopics(published); err != nil {
+		return err
 	}
 	f.reportMoves()
 	f.reportUntracked()
@@ -33,18 +35,67 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 	}
 	f.chooseKeys()
 	for _, t := range published.tables {
-		if f.tables[t.OID] == nil {
+		if f.tables[t.OID] == nil || f.problems[t.OID] != nil {
 			continue
 		}
 		if err := f.track(t); err != nil {
 			f.problems[t.OID] = err
 		}
 	}
+	if f.options.NoSnapshot && f.committed == 0 {
+		if err := f.skipCopies(ctx); err != nil {
+			return err
+		}
+	}
 	f.pos.tablesChanged()
-	f.reviewSuspensions()
+	f.reviewSuspensions(ctx)
 	f.reviewCopies()
 	f.forgetDropped()
 	return f.report(ctx)
+}
+
+// chooseTopics applies the options to a new definition of the publication.
+func (f *tablesFeed) chooseTopics(published publication) error {
+	previous := f.published
+	f.published, f.tables, f.problems = published, map[uint32]*table{}, map[uint32]error{}
+	for _, t := range published.tables {
+		if previous.byOID[t.OID] != t {
+			f.markExcluded(t)
+		}
+		if t.topic = f.options.topic(t.Name); t.topic == "" {
+			continue
+		}
+		f.tables[t.OID] = t
+		if err := f.checkRenames(t); err != nil {
+			f.problems[t.OID], t.topic = err, f.pos.Tables[t.OID].Topic // a move would discard the state that shows the rename
+		}
+	}
+	return f.checkEntries()
+}
+
+// skipCopies marks all tables as copied, for a first start without a snapshot. It accepts no table that would have to wait, because
+// a later copy would lack the tombstones of the rows that are deleted until then.
+func (f *tablesFeed) skipCopies(ctx context.Context) error {
+	tables := slices.DeleteFunc(slices.Clone(f.published.tables), func(t *table) bool { return t.topic == "" })
+	var problems []error
+	for _, t := range tables {
+		if err := f.problems[t.OID]; err != nil {
+			problems = append(problems, err)
+		}
+	}
+	if len(problems) == 0 {
+		unusable := f.unusableTopics(ctx, tables, false)
+		for _, topic := range slices.Sorted(maps.Keys(unusable)) {
+			problems = append(problems, unusable[topic])
+		}
+	}
+	if len(problems) > 0 {
+		return fmt.Errorf("a start without a snapshot needs all tables at once: %w", errors.Join(problems[:min(len(problems), maxJoined)]...))
+	}
+	for _, t := range tables {
+		f.pos.setCopy(t.OID, copied)
+	}
+	return nil
 }
 
 // warnOnce logs a warning unless the session has logged it about the same subject.
@@ -84,7 +135,7 @@ func (f *tablesFeed) reportSharedTopics() {
 	for _, t := range f.published.tables {
 		if other := first[t.topic]; other == nil {
 			first[t.topic] = t
-		} else if t.topic != "" && other.Name != t.Name {
+		} else if t.topic != "" && other.Name != t.Name && len(t.Indexes) > 0 {
 			f.warnOnce(t.topic, "several tables have one topic, in which rows with the same key replace each other; unless their keys "+
 				"differ, map each table to a new topic", "topic", t.topic, "table", t.Name, "other_table", other.Name)
 		}
@@ -164,14 +215,14 @@ func (f *tablesFeed) track(t *table) error {
 			v.format = nil // the key may differ
 		}
 	}
-	if err := cmp.Or(t.checkKey(), f.checkIdentity(t, isNew)); err != nil {
+	if err := cmp.Or(t.checkKey(slices.Contains(f.options.Keyless, t.Name)), f.checkIdentity(t, isNew)); err != nil {
 		return err
 	}
 	state, labels := f.pos.Tables[t.OID], f.published.labelsOf(t)
 	if isNew {
 		state = &tableState{Topic: t.topic, Key: t.key.names(), Copy: firstCopy}
 		f.pos.Tables[t.OID] = state
-	} else if err := f.compareKey(t, state); err != nil {
+	} else if err := cmp.Or(f.compareKey(t, state), f.checkScan(t)); err != nil {
 		return err
 	} else {
 		f.compareRows(t, state, labels)
@@ -179,6 +230,7 @@ func (f *tablesFeed) track(t *table) error {
 	state.KeyNumbers, state.KeyForms, state.Removed, state.MovedBy = t.key.numbers(), t.keyForms(), 0, 0
 	state.Membership, state.Attachment, state.Partitions, state.Root = t.Membership, t.Attachment, t.Partitions, t.Root
 	state.Shape, state.File, state.Altered, state.Labels = t.shape(), t.File, t.Altered, ""
+	state.Encoding, state.Excluded = t.encoding(f.options.Debezium), t.exclusions()
 	if len(labels) > 0 {
 		state.Labels = enumForm(labels)
 	}
@@ -211,6 +263,13 @@ func (f *tablesFeed) compareKey(t *table, state *tableState) error {
 		return stop("the type or an enum label of key column %s of table %s has changed, so new records may not replace those in topic %s; "+
 			"map the table to a new topic", name, t.SQLName, t.topic)
 	}
+	if encoding := t.encoding(f.options.Debezium); encoding != state.Encoding {
+		const own = "Weir's format"
+		return stop("table %s is now written in %s, so new records would not replace those in topic %s, which have %s"+remedy.List(
+			"restore the earlier options",
+			"map the table to a new topic",
+		), t.SQLName, cmp.Or(encoding, own), t.topic, cmp.Or(state.Encoding, own))
+	}
 	if replaced { // the usual way to widen a key without a long lock
 		f.log.Warn("a key column was replaced by another of the same name; unless it has the same values, map the table to a new topic",
 			"table", t.SQLName, "topic", t.topic)
@@ -224,8 +283,14 @@ const columnsChanged = "the columns of a table have changed, but its records kee
 // compareRows handles what has changed a table's rows without a trace in the log.
 func (f *tablesFeed) compareRows(t *table, state *tableState, labels []string) {
 	reshaped := state.Shape != 0 && state.Shape != t.shape()
+	republished := state.Membership != t.Membership || state.Attachment != t.Attachment || state.Removed != 0
+	relabeled := state.Labels != "" && !extendsEnum(labels, state.Labels)
 	switch {
-	case state.Membership != t.Membership || state.Attachment != t.Attachment || state.Removed != 0:
+	case t.isKeyless() && (republished || reshaped || relabeled):
+		f.log.Warn("a table without a key was rewritten, altered or published again; it is not copied again, so its records keep their "+
+			"form, and the topic lacks any rows that were inserted while it was not published", "table", t.SQLName, "topic", t.topic)
+	case t.isKeyless():
+	case republished:
 		f.log.Warn("a table was rewritten, or published again, and will be copied again; rows that were deleted while it was "+
 			"not published, or that a new row filter excludes, stay in the topic", "table", t.SQLName, "topic", t.topic)
 		f.copyAgain(t.OID)
@@ -234,7 +299,7 @@ func (f *tablesFeed) compareRows(t *table, state *tableState, labels []string) {
 		if f.pos.Cursors[t.OID] != nil { // the order of the keys may differ
 			f.copyAgain(t.OID)
 		}
-	case state.Labels != "" && !extendsEnum(labels, state.Labels):
+	case relabeled:
 		f.log.Warn("an enum label was renamed, so a table will be copied again", "table", t.SQLName, "topic", t.topic)
 		f.copyAgain(t.OID)
 	}

@@ -81,7 +81,7 @@ func (f *tablesFeed) reviewCopies() {
 			p = &pendingCopy{table: t, since: time.Now()}
 		}
 		p.writers = slices.DeleteFunc(p.writers, f.published.seen.seesLogged)
-		if f.waiting[oid] = p; t.Unreadable || t.RowSecurity {
+		if f.waiting[oid] = p; !t.isReadable() || t.RowSecurity {
 			p.postpone(f.deniedError(t), f.interval)
 		}
 	}
@@ -92,7 +92,7 @@ func (f *tablesFeed) reviewCopies() {
 
 func (f *tablesFeed) deniedError(t *table) error {
 	user := quoteIdentifier(f.config.User)
-	if !t.Unreadable {
+	if t.isReadable() {
 		return stop("cannot copy table %s, because row-level security would hide rows; run ALTER ROLE %s BYPASSRLS;", t.SQLName, user)
 	}
 	return stop("cannot copy table %s: the user needs SELECT on it, which pg_read_all_data also gives for future partitions; "+
@@ -102,7 +102,7 @@ func (f *tablesFeed) deniedError(t *table) error {
 // mayCopy reports whether p is current, and nothing in the database is known to prevent the copy.
 func (f *tablesFeed) mayCopy(p *pendingCopy) bool {
 	t := p.table
-	return f.waiting[t.OID] == p && f.pos.Behind[t.topic] == nil && !t.Unreadable && !t.RowSecurity
+	return f.waiting[t.OID] == p && f.pos.Behind[t.topic] == nil && t.isReadable() && !t.RowSecurity
 }
 
 // noteWriter records that the log has passed a change of a table.
@@ -128,11 +128,11 @@ func (f *tablesFeed) readyCopies(ctx context.Context) ([]*pendingCopy, error) {
 	if due = due[:min(len(due), maxSnapshotTables)]; len(due) == 0 {
 		return nil, nil
 	}
-	var topics []string
+	var tables []*table
 	for _, p := range due {
-		topics = append(topics, p.table.topic)
+		tables = append(tables, p.table)
 	}
-	unusable := ingest.HostOf(ctx).UnusableTopics(ctx, topics)
+	unusable := f.unusableTopics(ctx, tables, false)
 	if err := f.listWriters(ctx, due); err != nil {
 		return nil, fmt.Errorf("read pg_locks: %w", err)
 	}
@@ -152,6 +152,20 @@ func (f *tablesFeed) readyCopies(ctx context.Context) ([]*pendingCopy, error) {
 		}
 		return true
 	}), nil
+}
+
+// unusableTopics creates the tables' topics if the options say so, and returns the cause for each one that cannot take their records.
+// With truncation, the record is one without a key.
+func (f *tablesFeed) unusableTopics(ctx context.Context, tables []*table, truncation bool) map[string]error {
+	var topics []ingest.Destination
+	for _, t := range tables {
+		d := ingest.Destination{Name: t.topic, Keyless: truncation || t.isKeyless()}
+		if !truncation {
+			d.Create = (*ingest.NewTopic)(f.options.CreateTopics)
+		}
+		topics = append(topics, d)
+	}
+	return ingest.HostOf(ctx).UnusableTopics(ctx, topics)
 }
 
 // listWriters finds the running transactions that have written to the tables, unless that was done before.

@@ -19,11 +19,12 @@ type failure struct {
 	error
 	table     *table
 	truncates bool // of the publication
+	ofTopic   bool // the topic has refused a record without a key, so it is enough if that changes
 }
 
 // failed returns the error with which apply suspends a table.
 func (f *tablesFeed) failed(t *table, err error) error {
-	return rereadError{failure{err, t, f.published.truncates}}
+	return rereadError{failure{error: err, table: t, truncates: f.published.truncates}}
 }
 
 // fail suspends the topic of a failure. The position must be before the change.
@@ -33,9 +34,10 @@ func (f *tablesFeed) fail(cause failure) {
 }
 
 // reviewSuspensions suspends and resumes topics after an inspection.
-func (f *tablesFeed) reviewSuspensions() {
+func (f *tablesFeed) reviewSuspensions(ctx context.Context) {
 	for oid, cause := range f.failures {
-		if f.tables[oid] != cause.table || cause.truncates != f.published.truncates || !f.pos.followsLog(oid) {
+		if f.tables[oid] != cause.table || cause.truncates != f.published.truncates || !f.pos.followsLog(oid) ||
+			cause.ofTopic && len(f.unusableTopics(ctx, []*table{cause.table}, true)) == 0 {
 			delete(f.failures, oid)
 		}
 	}

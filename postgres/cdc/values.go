@@ -47,15 +47,21 @@ func (t *Time) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &text); err != nil || text == nil {
 		return err
 	}
-	switch *text {
-	case "infinity":
-		*t = Time{Infinity: 1}
-		return nil
-	case "-infinity":
-		*t = Time{Infinity: -1}
-		return nil
+	parsed, err := parseTime(*text)
+	if err == nil {
+		*t = parsed
 	}
-	rest, isBC := strings.CutSuffix(*text, " BC")
+	return err
+}
+
+func parseTime(text string) (Time, error) {
+	switch text {
+	case "infinity":
+		return Time{Infinity: 1}, nil
+	case "-infinity":
+		return Time{Infinity: -1}, nil
+	}
+	rest, isBC := strings.CutSuffix(text, " BC")
 	digits, rest, _ := strings.Cut(strings.TrimSuffix(rest, "Z"), "-")
 	if !strings.Contains(rest, "T") {
 		rest += "T00:00:00"
@@ -63,13 +69,12 @@ func (t *Time) UnmarshalJSON(data []byte) error {
 	year, errYear := strconv.Atoi(digits)
 	inYear, err := time.Parse("01-02T15:04:05", rest) // in the year 0, which has a 29 February
 	if errYear != nil || err != nil {
-		return fmt.Errorf("cdc: %q is not a date or timestamp", *text)
+		return Time{}, fmt.Errorf("cdc: %q is not a date or timestamp", text)
 	}
 	if isBC {
 		year = 1 - year
 	}
-	*t = Time{Time: inYear.AddDate(year, 0, 0)}
-	return nil
+	return Time{Time: inYear.AddDate(year, 0, 0)}, nil
 }
 
 // MarshalJSON writes the value as the source writes a timestamptz.

@@ -12,6 +12,7 @@ import (
 
 // visibility says which transactions a snapshot sees as finished.
 type visibility struct {
+	text    string // as pg_snapshot
 	xmax    uint64
 	running map[uint64]bool
 }
@@ -21,7 +22,7 @@ func readVisibility(ctx context.Context, conn *pgconn.PgConn) (v visibility, err
 	if err != nil {
 		return v, err
 	}
-	v.running = map[uint64]bool{}
+	v.text, v.running = row[0], map[uint64]bool{}
 	for i, field := range strings.FieldsFunc(row[0], func(r rune) bool { return r == ':' || r == ',' }) { // xmin:xmax:xid,xid
 		xid, err := strconv.ParseUint(field, 10, 64)
 		switch {

@@ -3,20 +3,30 @@ package ingest
 import (
 	"context"
 	"fmt"
-	"slices"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/weirstream/weir/internal/kafka/topicname"
+	"maps"
 )
 
 // A Host gives a source with independent parts, such as the tables of a database, the means to hold back one part while the others
 // continue. It is passed in the context, which also reaches a source that the user has wrapped. It is valid during that call only.
 type Host interface {
-	// UnusableTopics returns the cause for each of the topics that is not known to exist.
-	UnusableTopics(ctx context.Context, topics []string) map[string]error
+	// UnusableTopics returns the cause for each of the topics that is not known to accept its records, by name.
+	UnusableTopics(ctx context.Context, topics []Destination) map[string]error
 	// Report replaces the list of parts that are held back. The instance is not ready while it has any.
 	Report(problems []error)
+}
+
+// Destination is a topic to which a source is about to write.
+type Destination struct {
+	Name    string
+	Keyless bool      // its records have no keys
+	Create  *NewTopic // nil if the topic is not to be created
+}
+
+// NewTopic holds the settings of a topic. Zero values stand for the broker's defaults.
+type NewTopic struct {
+	Partitions  int32
+	Replication int16
+	Configs     map[string]string
 }
 
 type hostKey struct{}
@@ -36,8 +46,8 @@ func HostOf(ctx context.Context) Host {
 
 type noHost struct{}
 
-func (noHost) UnusableTopics(context.Context, []string) map[string]error { return nil }
-func (noHost) Report([]error)                                            {}
+func (noHost) UnusableTopics(context.Context, []Destination) map[string]error { return nil }
+func (noHost) Report([]error)                                                 {}
 
 // sessionHost is the Host of a session of a Loop.
 type sessionHost struct {
@@ -48,24 +58,17 @@ type sessionHost struct {
 func (h sessionHost) Report(problems []error) { h.loop.report(problems) }
 
 // UnusableTopics does not fail if Kafka is unavailable, because an error of the source would make the loop reopen it.
-func (h sessionHost) UnusableTopics(ctx context.Context, topics []string) map[string]error {
+func (h sessionHost) UnusableTopics(ctx context.Context, topics []Destination) map[string]error {
 	ctx, cancel := context.WithTimeout(ctx, Grace)
 	defer cancel()
-	unusable := map[string]error{}
-	var unknown []string
-	for _, topic := range topics {
-		switch {
-		case h.kafka.destination(topic) != nil || unusable[topic] != nil:
-		case topicname.IsValid(topic):
-			unusable[topic], unknown = kerr.UnknownTopicOrPartition, append(unknown, topic)
-		default:
-			unusable[topic] = kerr.InvalidTopicException
-		}
+	unusable := h.kafka.findDestinations(ctx, topics)
+	if created := h.kafka.createDestinations(ctx, topics, unusable); len(created) > 0 {
+		maps.Copy(unusable, h.kafka.awaitDestinations(ctx, created))
 	}
-	if len(unknown) > 0 {
-		if err := h.kafka.lookUpDestinations(ctx, unknown, unusable); err != nil {
-			for _, topic := range slices.DeleteFunc(unknown, func(topic string) bool { return unusable[topic] == nil }) {
-				unusable[topic] = err
+	for _, d := range topics {
+		if d.Keyless && unusable[d.Name] == nil {
+			if err := h.kafka.acceptsNoKey(ctx, d.Name); err != nil {
+				unusable[d.Name] = err
 			}
 		}
 	}

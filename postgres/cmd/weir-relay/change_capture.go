@@ -19,13 +19,14 @@ import (
 func captureSource(cfg *stream.Config) (stream.Source, error) {
 	slot, publication, dsn := os.Getenv("CDC_SLOT"), os.Getenv("CDC_PUBLICATION"), os.Getenv("DATABASE_URL")
 	topics, deadLetters := os.Getenv("CDC_TOPICS"), os.Getenv("CDC_DEAD_LETTER_TOPIC")
+	option := firstOption()
 	switch {
-	case slot+publication+topics+deadLetters == "":
+	case slot+publication+option+deadLetters == "":
 		return nil, nil
 	case slot == "":
 		return nil, errors.New("change data capture needs the name of a replication slot: set CDC_SLOT, as in CDC_SLOT=shop")
-	case publication == "" && topics != "":
-		return nil, errors.New("CDC_TOPICS needs CDC_PUBLICATION; without it, the relay publishes the outbox, whose events name their topics")
+	case publication == "" && option != "":
+		return nil, errors.New(option + " needs CDC_PUBLICATION; without it, the relay publishes the outbox, whose events name their topics")
 	}
 	cfg.ID = cmp.Or(cfg.ID, slot)
 	if deadLetters != "" {
@@ -34,17 +35,25 @@ func captureSource(cfg *stream.Config) (stream.Source, error) {
 	if publication == "" {
 		return cdc.Outbox(dsn, slot), nil
 	}
+	options, err := captureOptions()
+	if err != nil {
+		return nil, err
+	}
+	if options.Debezium != nil && topics == "" {
+		return cdc.TablesWith(dsn, slot, publication, options), nil
+	}
 	topic, listed, err := parseTopics(topics)
 	if err != nil {
 		return nil, fmt.Errorf("CDC_TOPICS: %w; an example is public.orders=orders,public.audit=,db.{schema}.{table}", err)
 	}
 	checked := &checkedTopics{listed: listed, seen: map[string]bool{}}
-	checked.Source = cdc.Tables(dsn, slot, publication, func(table string) string {
+	options.Topic = func(table string) string {
 		if slices.Contains(listed, table) {
 			checked.seen[table] = true
 		}
 		return topic(table)
-	})
+	}
+	checked.Source = cdc.TablesWith(dsn, slot, publication, options)
 	checked.LagReporter = checked.Source.(stream.LagReporter)
 	return checked, nil
 }

@@ -26,7 +26,8 @@ func TestChangeCapture(t *testing.T) {
 	t.Setenv("WEIR_BROKERS", brokers[0])
 	t.Setenv("WEIR_INSTANCE", "pod-0")
 	reader := func(t *testing.T, topic string) func() string {
-		consumer := kafkatest.NewClient(t, brokers, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		consumer := kafkatest.NewClient(t, brokers, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+			kgo.MetadataMinAge(100*time.Millisecond))
 		return func() string {
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 			defer cancel()
@@ -52,6 +53,27 @@ func TestChangeCapture(t *testing.T) {
 		require.Equal(t, "1=", next())
 		await(t, address+"/readyz", http.StatusOK, "^ready$")
 		await(t, address+"/metrics", http.StatusOK, `^weir_ingest_retained_bytes\{app="tables",instance_id="pod-0"\} \d`)
+	})
+	t.Run("in place of Debezium", func(t *testing.T) {
+		_, err := pool.Exec(t.Context(), "ALTER TABLE orders ADD card int, ADD total numeric, REPLICA IDENTITY FULL; INSERT INTO orders VALUES (2)")
+		require.NoError(t, err)
+		_, err = pool.Exec(t.Context(), "SELECT pg_create_logical_replication_slot('debezium', 'pgoutput')")
+		require.NoError(t, err)
+		_, err = pool.Exec(t.Context(), "INSERT INTO orders VALUES (3, 4111, 1.50)")
+		require.NoError(t, err)
+		t.Setenv("CDC_SLOT", "debezium")
+		t.Setenv("CDC_DEBEZIUM_DECIMALS", "string")
+		require.ErrorContains(t, run(t.Context(), io.Discard), "CDC_DEBEZIUM_DECIMALS needs CDC_PUBLICATION")
+		t.Setenv("CDC_PUBLICATION", "shop")
+		require.ErrorContains(t, run(t.Context(), io.Discard), "need CDC_DEBEZIUM_PREFIX")
+		t.Setenv("CDC_DEBEZIUM_PREFIX", "shop")
+		t.Setenv("CDC_SNAPSHOT", "no")
+		require.ErrorContains(t, run(t.Context(), io.Discard), "use true or false")
+		t.Setenv("CDC_SNAPSHOT", "false")
+		t.Setenv("CDC_EXCLUDE_COLUMNS", "public.orders.card")
+		t.Setenv("CDC_NEW_TOPIC_PARTITIONS", "2")
+		await(t, start(t)+"/readyz", http.StatusOK, "^ready$")
+		require.Contains(t, reader(t, "shop.public.orders")(), `{"id":3}={"before":null,"after":{"id":3,"total":"1.50"},`)
 	})
 	t.Run("outbox", func(t *testing.T) {
 		t.Setenv("CDC_SLOT", "outbox")

@@ -27,15 +27,22 @@ const usage = `Usage: weir-relay
 
 Publishes a PostgreSQL outbox, or the changes of tables, to Kafka until it is interrupted. It has no flags. Its variables are:
 
-  WEIR_BROKERS           Kafka brokers, such as localhost:9092 (required)
-  DATABASE_URL           the database; if unset, the PG* variables apply
-  WEIR_ID                the name under which progress is stored (default: outbox, or CDC_SLOT)
-  WEIR_HTTP              host:port for /healthz, /readyz and /metrics
-  WEIR_LOG_LEVEL         debug, info, warn or error
-  CDC_SLOT               a replication slot; reads the log instead of polling
-  CDC_PUBLICATION        captures the tables of this publication instead of the outbox
-  CDC_TOPICS             their topics, such as public.orders=orders,public.audit=,db.{schema}.{table}
-  CDC_DEAD_LETTER_TOPIC  receives the records that Kafka cannot accept
+  WEIR_BROKERS              Kafka brokers, such as localhost:9092 (required)
+  DATABASE_URL              the database; if unset, the PG* variables apply
+  WEIR_ID                   the name under which progress is stored (default: outbox, or CDC_SLOT)
+  WEIR_HTTP                 host:port for /healthz, /readyz and /metrics
+  WEIR_LOG_LEVEL            debug, info, warn or error
+  CDC_SLOT                  a replication slot; reads the log instead of polling
+  CDC_PUBLICATION           captures the tables of this publication instead of the outbox
+  CDC_TOPICS                their topics, such as public.orders=orders,public.audit=,db.{schema}.{table}
+  CDC_DEAD_LETTER_TOPIC     receives the records that Kafka cannot accept
+  CDC_SNAPSHOT              false continues an existing slot without copying the tables
+  CDC_KEYLESS               tables that may lack a primary key, such as public.clicks,public.log
+  CDC_EXCLUDE_COLUMNS       columns that values omit, such as public.users.password
+  CDC_NEW_TOPIC_PARTITIONS  creates missing topics with this many partitions
+  CDC_DEBEZIUM_PREFIX       selects Debezium's format, with this topic.prefix
+  CDC_DEBEZIUM_DECIMALS     precise (default), string or double
+  CDC_DEBEZIUM_TOMBSTONES   false omits the tombstone after a delete event
 
 See docs/integrations/outbox.md and docs/integrations/cdc.md, and docs/reference/configuration.md for TLS and SASL.
 `

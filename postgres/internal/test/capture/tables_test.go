@@ -41,7 +41,8 @@ func (d database) capture(t *testing.T, cfg stream.Config) (*stream.Ingester, *a
 
 // reader returns a function that waits for the next n records of the topics, and returns them as "topic operation key", sorted.
 func reader(t *testing.T, brokers []string, topics ...string) func(n int) []string {
-	consumer := kafkatest.NewClient(t, brokers, kgo.ConsumeTopics(topics...), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	consumer := kafkatest.NewClient(t, brokers, kgo.ConsumeTopics(topics...), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.MetadataMinAge(100*time.Millisecond))
 	return func(n int) (lines []string) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), deadline)
@@ -138,4 +139,27 @@ func TestPositionOfAnEarlierReleaseResumes(t *testing.T) {
 	require.Equal(t, slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(append(copied, next(len(want)-len(copied))...))))
 	d.exec(t, "INSERT INTO s.t VALUES (3)")
 	require.Equal(t, []string{"s.t insert 3"}, next(1))
+}
+
+func TestTopicsAreCreatedOnRequest(t *testing.T) {
+	d := newDatabase(t, "", "CREATE TABLE made (id int PRIMARY KEY)", "CREATE TABLE made_log (n int)", "CREATE PUBLICATION pub FOR ALL TABLES",
+		"INSERT INTO made VALUES (1); INSERT INTO made_log VALUES (1)")
+	brokers, slot := kafkatest.Shared(t).Addrs(), slotOf(d.Address())
+	in, err := stream.NewIngester(stream.Config{Brokers: brokers, ID: slot}, cdc.TablesWith(d.Address(), slot, "pub", cdc.Options{
+		Debezium: &cdc.Debezium{Prefix: slot}, Keyless: []string{"public.made_log"},
+		CreateTopics: &cdc.NewTopics{Partitions: 3, Configs: map[string]string{"retention.ms": "-1"}},
+	}))
+	require.NoError(t, err)
+	apptest.Start(t, in.Run)
+	keyed, keyless := slot+".public.made", slot+".public.made_log"
+	next := reader(t, brokers, keyed, keyless)
+	require.Equal(t, []string{keyed + ` snapshot {"id":1}`, keyless + " snapshot "}, next(2))
+	require.Len(t, kafkatest.ReadAll(t, brokers, keyed, kgo.ReadCommitted()), 3)
+
+	d.exec(t, "TRUNCATE made, made_log")
+	require.Equal(t, []string{keyless + " truncate "}, next(1))
+	require.ErrorContains(t, in.Ready(), "set its cleanup.policy to delete")
+	kafkatest.SetTopicConfigs(t, brokers, keyed, map[string]string{"cleanup.policy": "delete"})
+	require.Equal(t, []string{keyed + " truncate "}, next(1))
+	kafkatest.Eventually(t, deadline, in.Ready)
 }

@@ -1,0 +1,90 @@
+package ingest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/kafka/topicname"
+	"github.com/weirstream/weir/internal/sys/sleep"
+)
+
+// findDestinations returns the cause for each of the topics that is not known to exist.
+func (c *Cluster) findDestinations(ctx context.Context, topics []Destination) map[string]error {
+	unusable := map[string]error{}
+	var unknown []string
+	for _, d := range topics {
+		switch {
+		case c.destination(d.Name) != nil || unusable[d.Name] != nil:
+		case topicname.IsValid(d.Name):
+			unusable[d.Name], unknown = kerr.UnknownTopicOrPartition, append(unknown, d.Name)
+		default:
+			unusable[d.Name] = kerr.InvalidTopicException
+		}
+	}
+	if len(unknown) > 0 {
+		if err := c.lookUpDestinations(ctx, unknown, unusable); err != nil {
+			for _, topic := range slices.DeleteFunc(unknown, func(topic string) bool { return unusable[topic] == nil }) {
+				unusable[topic] = err
+			}
+		}
+	}
+	return unusable
+}
+
+// createDestinations creates the missing topics that have settings, and returns them. It removes them from unusable.
+func (c *Cluster) createDestinations(ctx context.Context, topics []Destination, unusable map[string]error) (created []Destination) {
+	for _, d := range topics {
+		if d.Create == nil || unusable[d.Name] != kerr.UnknownTopicOrPartition {
+			continue
+		}
+		configs := map[string]*string{cleanupPolicy: new("compact")}
+		for key, value := range d.Create.Configs {
+			configs[key] = &value
+		}
+		if d.Keyless {
+			configs[cleanupPolicy] = new("delete")
+		}
+		resp, err := c.admin.CreateTopic(ctx, cmp.Or(d.Create.Partitions, -1), cmp.Or(d.Create.Replication, -1), configs, d.Name)
+		switch {
+		case err == nil || errors.Is(err, kerr.TopicAlreadyExists):
+			created = append(created, d)
+			delete(unusable, d.Name)
+		case errors.Is(err, kerr.TopicAuthorizationFailed):
+			unusable[d.Name] = fmt.Errorf("it does not exist, and creating it needs the Create ACL: %v", err)
+		default:
+			unusable[d.Name] = fmt.Errorf("it does not exist, and could not be created: %v", client.WithMessage(err, resp.ErrMessage))
+		}
+	}
+	return created
+}
+
+// awaitDestinations is findDestinations for new topics, of which the brokers learn one by one.
+func (c *Cluster) awaitDestinations(ctx context.Context, topics []Destination) map[string]error {
+	for {
+		unusable := c.findDestinations(ctx, topics)
+		if !slices.ContainsFunc(slices.Collect(maps.Values(unusable)), kerr.IsRetriable) || sleep.For(ctx, metadataAge) != nil {
+			return unusable
+		}
+	}
+}
+
+// acceptsNoKey returns an error if a known topic is compacted. It reads the policy again, so that the remedy needs no restart.
+func (c *Cluster) acceptsNoKey(ctx context.Context, topic string) error {
+	cached := *c.destination(topic)
+	current, err := c.describe(ctx, topic)
+	if err != nil {
+		return err
+	}
+	cached.Keyed = current.Keyed // the producer has fixed the other limits
+	if c.destinations.Store(topic, &cached); cached.Keyed {
+		return errors.New("it is compacted, and so rejects records without a key; set its cleanup.policy to delete")
+	}
+	return nil
+}

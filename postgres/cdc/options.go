@@ -1,0 +1,96 @@
+package cdc
+
+import (
+	"slices"
+	"strings"
+)
+
+// Options configure [TablesWith]. The zero value gives the behavior of [Tables] without a topic function.
+//
+// A table is named as for the topic function, such as "public.orders", without quotes.
+type Options struct {
+	// Topic returns a table's topic, or "" to ignore the table. If it is nil, the topic is the table's name, or the one that
+	// Debezium would choose.
+	Topic func(table string) string
+
+	// Debezium, if not nil, selects Debezium's format for keys and values.
+	Debezium *Debezium
+
+	// NoSnapshot makes the first start continue an existing slot, without copying the tables that are published then. The source
+	// refuses that start if the slot does not exist, or if a table cannot be captured. Tables that are published later are copied.
+	NoSnapshot bool
+
+	// Keyless lists the tables that may lack a primary key. Such a table becomes a stream of records without keys, which has the rows
+	// of the snapshot and each inserted row. Only Debezium's format also has its updates and deletes.
+	Keyless []string
+
+	// ExcludeColumns lists columns, such as "public.users.password", that values omit. Keys still include them. An entry that matches
+	// no column is an error at the first start, and a warning later. If an excluded column or its table is renamed, the topic is
+	// suspended until the list has the new name, or lacks the old one.
+	ExcludeColumns []string
+
+	// CreateTopics, if not nil, makes the source create the topics that do not exist.
+	CreateTopics *NewTopics
+}
+
+// NewTopics are the settings of the topics that a source creates. Zero values stand for the broker's defaults.
+type NewTopics struct {
+	Partitions  int32
+	Replication int16
+	// Configs may override cleanup.policy=compact. The topic of a table without a key always gets cleanup.policy=delete.
+	Configs map[string]string
+}
+
+// Debezium describes the Debezium PostgreSQL connector whose records a source writes. They are those of Kafka Connect's JsonConverter
+// with schemas.enable=false. As in Debezium, a partition has its own name and topic, unless the publication has
+// publish_via_partition_root. See docs/integrations/debezium.md for the differences.
+type Debezium struct {
+	Prefix       string      // topic.prefix; required
+	Decimals     DecimalMode // decimal.handling.mode
+	NoTombstones bool        // tombstones.on.delete=false
+}
+
+// DecimalMode is the representation of numeric and money values in Debezium's format.
+type DecimalMode string
+
+// The values of Debezium's decimal.handling.mode. The empty string stands for DecimalPrecise.
+const (
+	DecimalPrecise DecimalMode = "precise" // the unscaled value in base64; cannot represent NaN or infinity
+	DecimalString  DecimalMode = "string"
+	DecimalDouble  DecimalMode = "double" // rounds
+)
+
+// check returns an error for options that no database can satisfy.
+func (o *Options) check() error {
+	for _, table := range o.Keyless {
+		if !strings.Contains(table, ".") {
+			return stop("the list of tables without a key has %q; write it as schema.table", table)
+		}
+	}
+	for _, column := range o.ExcludeColumns {
+		if strings.Count(column, ".") < 2 {
+			return stop("the list of excluded columns has %q; write it as schema.table.column", column)
+		}
+	}
+	if t := o.CreateTopics; t != nil && (t.Partitions < 0 || t.Replication < 0) {
+		return stop("new topics cannot have %d partitions and %d replicas; use 0 for the broker's default", t.Partitions, t.Replication)
+	}
+	switch d := o.Debezium; {
+	case d == nil:
+	case d.Prefix == "" || d.Prefix != debeziumTopic(d.Prefix):
+		return stop("Debezium's topic prefix is %q; use 1 to 249 letters, digits, '.', '_' and '-'", d.Prefix)
+	case !slices.Contains([]DecimalMode{"", DecimalPrecise, DecimalString, DecimalDouble}, d.Decimals):
+		return stop("Debezium's decimal mode is %q; use precise, string or double", d.Decimals)
+	}
+	return nil
+}
+
+func (o *Options) topic(table string) string {
+	switch {
+	case o.Topic != nil:
+		return o.Topic(table)
+	case o.Debezium != nil:
+		return debeziumTopic(o.Debezium.Prefix + "." + table)
+	}
+	return table
+}

@@ -1,0 +1,114 @@
+package cdc
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A table without a key cannot be copied in key order, and a repeated row would not replace the earlier one. Its copy therefore has the
+// rows of exactly one snapshot, the first, and the log supplies every transaction that this snapshot does not see.
+//
+//   - Until the first rows are written, those transactions are collected in tableCopy.missed. From then on, the table follows the log.
+//   - Rows are read in their physical order, and the cursor is the address of the last one. The snapshot does not expire.
+//   - After an interruption, a new snapshot reads the rows after the cursor whose xmin the first one saw. That test can only err by
+//     repeating a row: it cannot recognize the subtransactions of a transaction that was running, and is omitted once transaction IDs
+//     have wrapped around, because a frozen row then looks like a new one.
+//   - The table is never copied again.
+
+// The elements of the cursor.
+const (
+	cursorFiles    = iota // see table.files
+	cursorSnapshot        // the first one, as text
+	cursorTable           // the last row's tableoid
+	cursorRow             // and its ctid
+	cursorLength
+)
+
+func (t *table) isKeyless() bool { return len(t.key.Columns) == 0 }
+
+func (s *tableState) isKeyless() bool { return len(s.Key) == 0 }
+
+// files identifies the storage of a table. Addresses and xmins of rows change with it.
+func (t *table) files() string { return fmt.Sprint(t.File, t.Partitions) }
+
+// addressColumns end each row of the copy.
+const addressColumns = ", tableoid, ctid"
+
+// scanQuery is copyQuery for a table without a key. Its parameters are the cursor without its first element.
+func (t *table) scanQuery(filter string, resume bool) string {
+	query := t.selectColumns(addressColumns) + " WHERE (" + filter + ")"
+	if resume {
+		query += ` AND (pg_snapshot_xmax(pg_current_snapshot()) >= '4294967296' OR pg_visible_in_snapshot(xmin::text::xid8, $1::pg_snapshot))
+			AND (tableoid, ctid) > ($2::oid, $3::tid)`
+	}
+	if t.Partitioned {
+		return query + " ORDER BY tableoid, ctid"
+	}
+	return query // a sequential scan with the settings of openTableReader has this order, without sorting the table
+}
+
+// checkScan returns an error if an interrupted copy cannot continue.
+func (f *tablesFeed) checkScan(t *table) error {
+	if cursor := f.pos.Cursors[t.OID]; t.isKeyless() && cursor != nil && (len(cursor) != cursorLength || cursor[cursorFiles] != t.files()) {
+		return stop("table %s, which has no key, was rewritten or has other partitions since its copy began; map the table to a new topic",
+			t.SQLName)
+	}
+	return nil
+}
+
+// missedEvent is a change that the snapshot does not see.
+type missedEvent struct {
+	from origin
+	event
+}
+
+// collect handles a change of a table without a key that is being copied, and reports whether to add it to the batch.
+func (f *tablesFeed) collect(oid uint32, from *origin, e *event) bool {
+	if f.pos.followsLog(oid) {
+		return true
+	}
+	if s := f.snapshot; s.misses(oid, from.txn) {
+		m, size, more := missedEvent{*from, event{op: e.op}}, 0, 0
+		m.from.txn = new(*from.txn)
+		m.before, size = cloneRow(e.before)
+		m.after, more = cloneRow(e.after)
+		s.byOID[oid].missed = append(s.byOID[oid].missed, m)
+		f.growOverlay(size + more)
+	}
+	return false
+}
+
+// passRows writes the collected changes, and returns the cursor for the row last, unless that is nil.
+func (f *tablesFeed) passRows(c *tableCopy, last [][]byte) (cursor []string, err error) {
+	for _, m := range c.missed {
+		if err := f.write(&m.from, &m.event); err != nil {
+			return nil, fmt.Errorf("%v", err) // the next snapshot has the row, and reports the error as that of the table
+		}
+	}
+	if c.missed = nil; last == nil {
+		return nil, nil
+	}
+	first := f.snapshot.seen.text
+	if previous := f.pos.Cursors[c.table.OID]; previous != nil {
+		first = previous[cursorSnapshot]
+	}
+	return []string{c.table.files(), first, string(last[len(last)-2]), string(last[len(last)-1])}, nil
+}
+
+// addressOrder verifies that the rows of a scan arrive in the order of their addresses, which SQL does not promise.
+type addressOrder struct{ last [3]uint64 }
+
+func (o *addressOrder) check(row [][]byte) error {
+	block, item, _ := strings.Cut(strings.Trim(string(row[len(row)-1]), "()"), ",")
+	var address [3]uint64
+	for i, text := range []string{string(row[len(row)-2]), block, item} {
+		address[i], _ = strconv.ParseUint(text, 10, 32)
+	}
+	if slices.Compare(address[:], o.last[:]) <= 0 {
+		return fmt.Errorf("the server did not return the rows in their physical order, at %s", row[len(row)-1])
+	}
+	o.last = address
+	return nil
+}
