@@ -81,16 +81,17 @@ producer.batch.size=524288
 	connectorProperties = `name=%[1]s
 connector.class=io.debezium.connector.postgresql.PostgresConnector
 database.hostname=127.0.0.1
-database.port=%[2]d
+database.port=%[3]d
 database.user=postgres
-database.dbname=%[1]s
+database.dbname=%[2]s
 database.sslmode=disable
 topic.prefix=%[1]s
 slot.name=%[1]s
 plugin.name=pgoutput
 publication.name=pub
 publication.autocreate.mode=disabled
-snapshot.mode=no_data
+`
+	benchmarkProperties = `snapshot.mode=no_data
 decimal.handling.mode=string
 tombstones.on.delete=false
 extended.headers.enabled=false
@@ -106,40 +107,48 @@ transforms.unwrap.delete.tombstone.handling.mode=tombstone
 )
 
 func startDebezium(ctx context.Context, r *run, unwrap bool) (output, error) {
-	source, _ := fs.Sub(debeziumSource, "debezium")
-	program, err := java.Build(ctx, source)
+	out, err := r.consume(ctx, debeziumDecoder(unwrap))
 	if err != nil {
 		return nil, err
 	}
-	out, err := r.consume(ctx, func(record *kgo.Record) (int64, *order, error) {
+	connector := fmt.Sprintf(connectorProperties, r.name, r.name, r.port) + benchmarkProperties
+	if unwrap {
+		connector += unwrapProperties
+	}
+	return out, r.launchConnect(ctx, connector)
+}
+
+func debeziumDecoder(unwrapped bool) func(*kgo.Record) (int64, *order, error) {
+	return func(record *kgo.Record) (int64, *order, error) {
 		var key struct{ ID int64 }
 		var envelope struct{ After *order }
 		err := json.Unmarshal(record.Key, &key)
-		if err == nil && !unwrap {
+		if err == nil && !unwrapped {
 			err = json.Unmarshal(record.Value, &envelope)
 		} else if err == nil && record.Value != nil {
 			err = json.Unmarshal(record.Value, &envelope.After)
 		}
 		return key.ID, envelope.After, err
-	})
+	}
+}
+
+// launchConnect starts a Kafka Connect worker with the properties of its connectors.
+func (r *run) launchConnect(ctx context.Context, connectors ...string) error {
+	source, _ := fs.Sub(debeziumSource, "debezium")
+	program, err := java.Build(ctx, source)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	settings := []string{
-		fmt.Sprintf(workerProperties, strings.Join(r.brokers, ","), filepath.Join(r.dir, "offsets")),
-		fmt.Sprintf(connectorProperties, r.name, r.port),
-	}
-	if unwrap {
-		settings[1] += unwrapProperties
-	}
-	files := []string{filepath.Join(r.dir, "worker.properties"), filepath.Join(r.dir, "connector.properties")}
-	for i, file := range files {
-		if err := os.WriteFile(file, []byte(settings[i]), 0o600); err != nil {
-			return nil, err
+	worker := fmt.Sprintf(workerProperties, strings.Join(r.brokers, ","), filepath.Join(r.dir, "offsets"))
+	var files []string
+	for i, properties := range append([]string{worker}, connectors...) {
+		files = append(files, filepath.Join(r.dir, fmt.Sprint(i, ".properties")))
+		if err := os.WriteFile(files[i], []byte(properties), 0o600); err != nil {
+			return err
 		}
 	}
 	flags := []string{"-Xms1g", "-Xmx1g", "-XX:+UseParallelGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"}
-	return out, r.launch(program.Command(flags, "Connect", files...))
+	return r.launch(program.Command(flags, "Connect", files...))
 }
 
 // topicOutput is the output of a reader that writes to Kafka. It decodes records only after the measurement.
