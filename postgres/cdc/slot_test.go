@@ -137,6 +137,9 @@ func TestServerFailures(t *testing.T) {
 	p.expect(`t snapshot 1 {"id":1,"n":1}`, `t snapshot 2 {"id":2,"n":2}`)
 	restarted(server.Restore())
 	p.expectStop("the database was restored")
+	startOver(p)
+	p.expect(`t snapshot 1 {"id":1,"n":1}`)
+	p.expectWorking()
 }
 
 func TestFailover(t *testing.T) {
@@ -165,4 +168,7 @@ func TestFailover(t *testing.T) {
 	moved.expectStop("on timeline 2", "standby that was behind")
 	moved.position = shared
 	moved.expectStop("slot is lost", "slot synchronization")
+	moved.exec("DELETE FROM t")
+	startOver(moved)
+	moved.expectWorking()
 }
