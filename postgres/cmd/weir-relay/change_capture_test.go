@@ -55,7 +55,8 @@ func TestChangeCapture(t *testing.T) {
 		await(t, address+"/metrics", http.StatusOK, `^weir_ingest_retained_bytes\{app="tables",instance_id="pod-0"\} \d`)
 	})
 	t.Run("in place of Debezium", func(t *testing.T) {
-		_, err := pool.Exec(t.Context(), "ALTER TABLE orders ADD card int, ADD total numeric, REPLICA IDENTITY FULL; INSERT INTO orders VALUES (2)")
+		_, err := pool.Exec(t.Context(), "ALTER TABLE orders ADD card int, ADD total numeric, REPLICA IDENTITY FULL;"+
+			"INSERT INTO orders VALUES (2)")
 		require.NoError(t, err)
 		_, err = pool.Exec(t.Context(), "SELECT pg_create_logical_replication_slot('debezium', 'pgoutput')")
 		require.NoError(t, err)
