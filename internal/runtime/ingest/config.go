@@ -75,12 +75,12 @@ func (c *Config) clientOptions(defaults ...kgo.Opt) []kgo.Opt {
 		}
 		return noLimit
 	}
-	compression := kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression())
+	codecs := []kgo.CompressionCodec{kgo.Lz4Compression(), kgo.NoCompression()}
 	if c.uncompressed {
-		compression = kgo.ProducerBatchCompression()
+		codecs = nil
 	}
 	return slices.Concat([]kgo.Opt{
-		compression, kgo.ProducerBatchMaxBytesFn(unlimited),
+		kgo.ProducerBatchCompression(codecs...), kgo.ProducerBatchMaxBytesFn(unlimited),
 		kgo.MetadataMinAge(metadataAge),
 	}, defaults, c.Client, []kgo.Opt{kgo.SeedBrokers(c.Brokers...)})
 }
