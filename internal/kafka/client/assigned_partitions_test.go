@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
@@ -44,6 +45,24 @@ func TestLateTopicMetadataDoesNotPausePartitions(t *testing.T) {
 	})
 	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "late", Value: []byte("value")})
 	kafkatest.Eventually(t, 10*time.Second, func() error { return poll(t, c) })
+}
+
+// franz-go validates the epoch of a seek that precedes the OffsetFetch response, and retries forever if it cannot.
+func TestResumeOnBrokersWithoutOffsetForLeaderEpoch(t *testing.T) {
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(int16(kmsg.OffsetForLeaderEpoch), -1)
+	cluster := kafkatest.Fake(t, kfake.MaxVersions(versions), kfake.SeedTopics(1, "in", "out"))
+	addrs, resumed := cluster.ListenAddrs(), make(chan struct{})
+	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "in"}, &kgo.Record{Topic: "in"})
+	cluster.ControlKey(int16(kmsg.OffsetFetch), func(kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.SleepControl(func() { <-resumed })
+		return nil, nil, false
+	})
+	c := connect(t, addrs, kadm.NewClient(kafkatest.NewClient(t, addrs)), func(map[string][]int32) {}, "in")
+	require.NoError(t, c.AwaitAssigned(t.Context(), map[string][]int32{"in": {0}}))
+	c.Resume(map[string]map[int32]kgo.EpochOffset{"in": {0: {Epoch: 0, Offset: 1}}})
+	close(resumed)
+	kafkatest.Eventually(t, 20*time.Second, func() error { return poll(t, c) })
 }
 
 // poll returns an error if there is nothing to read.

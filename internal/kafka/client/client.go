@@ -140,17 +140,22 @@ func (c *Client) AllowRebalance() { c.kgo.AllowRebalance() }
 // with a placeholder epoch, and a second seek corrects it. Nothing is polled in between.
 func (c *Client) Resume(at map[string]map[int32]kgo.EpochOffset) {
 	const placeholderEpoch = -2 // unknown, like -1, but different from every stored epoch
-	parts, provisional := map[string][]int32{}, map[string]map[int32]kgo.EpochOffset{}
+	parts := map[string][]int32{}
+	provisional, final := map[string]map[int32]kgo.EpochOffset{}, map[string]map[int32]kgo.EpochOffset{}
 	for topic, ps := range at {
-		provisional[topic] = map[int32]kgo.EpochOffset{}
+		provisional[topic], final[topic] = map[int32]kgo.EpochOffset{}, map[int32]kgo.EpochOffset{}
 		for p, o := range ps {
 			parts[topic] = append(parts[topic], p)
 			provisional[topic][p] = kgo.EpochOffset{Epoch: placeholderEpoch, Offset: o.Offset}
+			if !c.cfg.Brokers.ValidatesEpochs() {
+				o.Epoch = -1
+			}
+			final[topic][p] = o
 		}
 	}
 	c.kgo.SetOffsets(provisional)
 	c.kgo.ResumeFetchPartitions(parts)
-	c.kgo.SetOffsets(at)
+	c.kgo.SetOffsets(final)
 }
 
 // Pause stops fetching partitions.

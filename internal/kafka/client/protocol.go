@@ -113,6 +113,10 @@ func (c *Capabilities) Supports(key kmsg.Key, version int16) bool {
 	return c.brokersSupport(r) && c.userAllows(r)
 }
 
+// ValidatesEpochs reports whether a consumer may be given a position with a leader epoch. franz-go validates it with
+// OffsetForLeaderEpoch, and never fetches the partition from brokers that lack that request.
+func (c *Capabilities) ValidatesEpochs() bool { return c.Supports(kmsg.OffsetForLeaderEpoch, 2) }
+
 // Check returns an error that lists the requests that the processing guarantee needs and that cannot be sent.
 func (c *Capabilities) Check(exactlyOnce bool) error {
 	if err := c.require(requiredAlways, "Weir", ""); err != nil || !exactlyOnce {

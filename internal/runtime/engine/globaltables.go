@@ -29,7 +29,7 @@ func (e *Engine) loadGlobals(ctx context.Context) error {
 	e.globals = &globaltable.Reader{
 		Options: append([]kgo.Opt{kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(fetchBytes)}, e.clientOptions()...),
 		Admin:   e.admin, Ends: e.ends(), Log: e.cfg.Log, OnWait: e.health.setPhase,
-		Count: e.recordGlobalMetrics, OnTruncated: e.countTruncation,
+		Count: e.recordGlobalMetrics, OnTruncated: e.countTruncation, IgnoreEpochs: !e.brokers.ValidatesEpochs(),
 		OnBlocked: func(cause error) { e.health.globalErr.Store(&cause) },
 	}
 	for _, n := range nodes {

@@ -22,6 +22,7 @@ type Reader struct {
 	Options       []kgo.Opt // Kafka client options
 	Admin         *kadm.Client
 	Ends          client.OffsetLister
+	IgnoreEpochs  bool // see client.Capabilities.ValidatesEpochs
 	Log           *slog.Logger
 	OnWait        func(doing string) // receives a status text while Load is waiting
 	Count         func(t *Table)     // called after each poll, to update metrics
@@ -81,7 +82,7 @@ func (r *Reader) load(ctx context.Context) error {
 		from[t.Node.Topic] = map[int32]kgo.Offset{}
 		for p, next := range t.Next() {
 			from[t.Node.Topic][p] = kgo.NewOffset().At(next)
-			if epoch, ok := t.extent.Epochs[p]; ok {
+			if epoch, ok := t.extent.Epochs[p]; ok && !r.IgnoreEpochs {
 				from[t.Node.Topic][p] = kgo.NewOffset().At(next).WithEpoch(epoch)
 			}
 		}
