@@ -14,8 +14,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/weirstream/weir/stream"
 )
 
 var (
@@ -48,6 +46,8 @@ type history struct {
 	tables []*modelTable
 	names  int
 
+	debezium bool // see migrations_options_test.go
+
 	open     func() // ends the transaction that is open, if any
 	steady   int    // number of updates of the table "steady"
 	executed []string
@@ -71,10 +71,12 @@ func newHistory(t *testing.T, seed uint64) *history {
 	scope := pick(h, "TABLE steady", "TABLE steady", "ALL TABLES", "TABLES IN SCHEMA public")
 	h.listed = scope == "TABLE steady"
 	h.try("GRANT SELECT ON steady TO %s; CREATE PUBLICATION pub FOR %s WITH (publish_via_partition_root = %t)", h.role, scope, h.oneIn(4))
+	h.chooseOptions()
 	for _, partitioned := range []bool{false, true, false} {
 		h.createTable(partitioned)
 	}
-	require.NoError(t, h.until(func() bool { return len(h.records) > 0 }))
+	require.NoError(t, h.until(func() bool { return len(h.topicRows("steady")) > 0 }))
+	h.excludeSecrets()
 	if h.oneIn(2) {
 		require.NoError(t, h.catchUp())
 	}
@@ -122,7 +124,7 @@ func (h *history) equip(name string) {
 
 func (h *history) createTable(partitioned bool) {
 	m := &modelTable{name: h.newName("t"), key: "id", others: []string{"junk"}, partitioned: partitioned, partitions: map[int]string{}}
-	columns := pick(h, "junk int, id int", "id int, junk int") + fmt.Sprintf(", v bigint DEFAULT nextval('versions'), body %s, "+
+	columns := pick(h, "junk int, id int", "id int, junk int") + h.secretColumn() + fmt.Sprintf(", v bigint DEFAULT nextval('versions'), body %s, "+
 		"mood mood DEFAULT enum_first(NULL::mood), CONSTRAINT %s_pkey PRIMARY KEY (id)", pick(h, "text", "text", "char(8)"), m.name)
 	if partitioned {
 		h.try("CREATE TABLE %s (%s, code int) PARTITION BY RANGE (id)", m.name, columns)
@@ -161,7 +163,7 @@ func (h *history) next() {
 	m := pick(h, h.tables...)
 	switch n := h.random.IntN(20); {
 	case n < 8:
-		if h.try("UPDATE steady SET v = v + 1; %s; %s", h.write(m), pick(h, "", h.write(pick(h, h.tables...)))) {
+		if h.try("UPDATE steady SET v = v + 1; %s; %s; %s", journalEntry, h.write(m), pick(h, "", h.write(pick(h, h.tables...)))) {
 			h.steady++
 		}
 	case n < 12:
@@ -302,13 +304,8 @@ func (h *history) verify() {
 	require.NoError(t, h.until(func() bool { return h.topicRows("steady")["1"].V == int64(h.steady) && len(h.topicRows("steady")) == 1 }))
 	h.open()
 	h.applyRemedies()
-	versions := 0
-	for _, r := range h.records {
-		if r.Topic == "steady" && string(stream.Headers(r.Headers).Get(OperationHeader)) == "update" {
-			versions++
-		}
-	}
-	require.Equal(t, int64(h.steady), h.firstSteady()+int64(versions), "changes of the table that was not migrated")
+	steady := h.changes("steady")
+	require.Len(t, steady, h.steady-int(steady[0].row.V)+1, "changes of the table that was not migrated")
 
 	for name := range h.tableRows() {
 		if topic := h.topicOf(name); !h.matches(name, topic) {
@@ -320,15 +317,7 @@ func (h *history) verify() {
 	for name, want := range h.tableRows() {
 		require.Equal(t, want, h.topicRows(h.topicOf(name)), name)
 	}
-}
-
-func (h *history) firstSteady() int64 {
-	for _, r := range h.records {
-		if r.Topic == "steady" {
-			return h.decode(r.Value).V
-		}
-	}
-	return -1
+	h.verifyOptions()
 }
 
 // applyRemedies does what the reported problems say, until none is left.
@@ -384,6 +373,7 @@ type modelRow struct {
 func (h *history) decode(value []byte) modelRow {
 	var columns map[string]any
 	require.NoError(h.t, json.Unmarshal(value, &columns))
+	delete(columns, secretName) // see verifyOptions
 	canonical, err := json.Marshal(columns)
 	require.NoError(h.t, err)
 	return modelRow{int64(columns["v"].(float64)), regexp.MustCompile(`\w{100,}`).ReplaceAllString(string(canonical), "large")}
@@ -392,10 +382,12 @@ func (h *history) decode(value []byte) modelRow {
 // tableRows returns the published rows by table and key. The server says which tables, columns and rows are published.
 func (h *history) tableRows() map[string]map[string]modelRow {
 	tables := map[string]map[string]modelRow{}
-	for _, line := range h.query(`SELECT concat_ws('|', c.oid, 'public.' || coalesce(pg_partition_root(c.oid), c.oid::regclass),
-		c.oid::regclass, (SELECT string_agg(attname, ',') FROM pg_attribute WHERE attrelid = c.oid AND attname = ANY (attnames) AND attnum > 0
+	for _, line := range h.query(`SELECT concat_ws('|', c.oid,
+		'public.' || coalesce(CASE WHEN NOT $1 THEN pg_partition_root(c.oid) END, c.oid::regclass), c.oid::regclass,
+		(SELECT string_agg(attname, ',') FROM pg_attribute WHERE attrelid = c.oid AND attname = ANY (attnames) AND attnum > 0
 			AND (attgenerated = '' OR current_setting('server_version_num')::int >= 180000)), coalesce(rowfilter, 'true'))
-		FROM pg_publication_tables JOIN pg_class c ON relname = tablename AND relpersistence = 'p' WHERE pubname = 'pub'`) {
+		FROM pg_publication_tables JOIN pg_class c ON relname = tablename AND relpersistence = 'p'
+		WHERE pubname = 'pub' AND relname <> 'journal'`, h.debezium) {
 		var oid uint32
 		fields := strings.Split(line, "|")
 		_, _ = fmt.Sscan(fields[0], &oid)
@@ -417,26 +409,33 @@ func (h *history) tableRows() map[string]map[string]modelRow {
 
 func (h *history) topicRows(topic string) map[string]modelRow {
 	rows := map[string]modelRow{}
-	for _, r := range h.records {
-		if r.Topic == topic && r.Value == nil {
-			delete(rows, string(r.Key))
-		} else if r.Topic == topic {
-			rows[string(r.Key)] = h.decode(r.Value)
+	for _, c := range h.changes(topic) {
+		switch c.operation {
+		case "truncate":
+			clear(rows)
+		case "delete":
+			delete(rows, c.key)
+		default:
+			rows[c.key] = c.row
 		}
 	}
 	return rows
 }
 
+const staleRowsWarning = "stay in the topic|keeps its rows"
+
+func (h *history) warned(topic, pattern string) bool {
+	return regexp.MustCompile(`level=WARN .*(` + pattern + `).*topic=` + topic + `\b`).Match(h.logs.Bytes())
+}
+
 // matches reports whether a topic equals its table. It fails unless a warning has announced each kind of difference.
 func (h *history) matches(name, topic string) bool {
-	warned := func(pattern string) bool {
-		return regexp.MustCompile(`level=WARN .*(` + pattern + `).*topic=` + topic + `\b`).Match(h.logs.Bytes())
-	}
+	warned := func(pattern string) bool { return h.warned(topic, pattern) }
 	want, got := h.tableRows()[name], h.topicRows(topic)
 	if warned("the partitions of a table have changed") {
 		return maps.Equal(want, got)
 	}
-	staleRows := warned("stay in the topic|keeps its rows")
+	staleRows := warned(staleRowsWarning)
 	for key, row := range want {
 		require.Equal(h.t, row.V, got[key].V, "version of key %s in topic %s", key, topic)
 		require.True(h.t, row == got[key] || warned("the columns of a table have changed"), "%s has %v instead of %v", topic, got[key], row)
@@ -444,13 +443,12 @@ func (h *history) matches(name, topic string) bool {
 	require.True(h.t, len(want) == len(got) || staleRows, "topic %s has %v instead of %v", topic, got, want)
 
 	latest := map[string]int64{}
-	for _, r := range h.records {
-		if r.Topic == topic && r.Value != nil && !staleRows {
-			v, isSnapshot := h.decode(r.Value).V, string(stream.Headers(r.Headers).Get(OperationHeader)) == "snapshot"
-			last, seen := latest[string(r.Key)]
-			require.True(h.t, !seen || v > last || v == last && isSnapshot && warned("again"), "%s: key %s has version %d after %d",
-				topic, r.Key, v, last)
-			latest[string(r.Key)] = v
+	for _, c := range h.changes(topic) {
+		if v := c.row.V; c.row.JSON != "" && !staleRows {
+			last, seen := latest[c.key]
+			require.True(h.t, !seen || v > last || v == last && c.operation == "snapshot" && warned("again"),
+				"%s: key %s has version %d after %d", topic, c.key, v, last)
+			latest[c.key] = v
 		}
 	}
 	return maps.Equal(want, got)

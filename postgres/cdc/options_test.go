@@ -197,6 +197,17 @@ func TestDebeziumEventsDuringACopy(t *testing.T) {
 		p.events())
 }
 
+func TestDebeziumKeysSurviveTheRenameOfTheirColumn(t *testing.T) {
+	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1), (2)", "CREATE PUBLICATION pub FOR TABLE t").
+		with(inDebeziumFormat)
+	p.source.batchRecords = 1
+	p.untilRecords(1)
+	p.crash()
+	p.exec("ALTER TABLE t RENAME id TO legacy_id", "DELETE FROM t WHERE legacy_id = 1")
+	require.Equal(t, []string{`t {"id":1} r null {"id":1}`, `t {"id":1} d {"legacy_id":1} null`, `t {"id":1}`,
+		`t {"id":2} r null {"legacy_id":2}`}, p.events())
+}
+
 func TestTruncateEventWaitsForATopicThatAcceptsIt(t *testing.T) {
 	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY)", "CREATE TABLE other (id int PRIMARY KEY)",
 		"CREATE PUBLICATION pub FOR TABLE t, other").with(inDebeziumFormat)

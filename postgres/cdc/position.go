@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/runtime/ingest"
 )
 
@@ -14,6 +13,9 @@ const (
 	outboxFormat = 1
 	tablesFormat = 2
 )
+
+// maxTablesBytes limits position.Tables. It leaves room for what suspensions, copies and removals add, which cannot be refused.
+const maxTablesBytes = ingest.MaxPosition / 2
 
 // position describes what is in Kafka. It commits together with the records, and its JSON form is a stored format.
 type position struct {
@@ -62,6 +64,8 @@ type tableState struct {
 
 	Encoding string         `json:"enc,omitempty"`  // see table.encoding
 	Excluded map[string]int `json:"excl,omitempty"` // attnums by their entry in Options.ExcludeColumns
+	// KeyFields are the names in a key of Debezium's format. They survive a rename, so that later records replace earlier ones.
+	KeyFields []string `json:"kf,omitempty"`
 
 	Copy  copyMode `json:"copy,omitempty"`
 	After []string `json:"after,omitempty"` // where format 1 has the cursor
@@ -124,19 +128,15 @@ func (p *position) encode() (data []byte, err error) {
 	if data, err = json.Marshal(&start); err != nil || len(p.Tables) == 0 {
 		return data, err
 	}
+	tables, err := p.encodeTables()
+	return slices.Concat(data[:len(data)-1], []byte(`,"tables":`), tables, []byte("}")), err
+}
+
+func (p *position) encodeTables() (_ []byte, err error) {
 	if p.encodedTables == nil {
-		if p.encodedTables, err = json.Marshal(p.Tables); err != nil {
-			return nil, err
-		}
+		p.encodedTables, err = json.Marshal(p.Tables)
 	}
-	data = slices.Concat(data[:len(data)-1], []byte(`,"tables":`), p.encodedTables, []byte("}"))
-	if len(data) > ingest.MaxPosition {
-		return nil, stop("the position of %d tables and partitions takes %d bytes, more than the limit of %d"+remedy.List(
-			"ignore the tables that you do not need",
-			"move tables to another publication and source",
-		), len(p.Tables), len(data), ingest.MaxPosition)
-	}
-	return data, nil
+	return p.encodedTables, err
 }
 
 // of returns the point up to which a topic has all changes.

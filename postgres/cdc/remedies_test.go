@@ -96,6 +96,54 @@ func TestRemediesForOneTable(t *testing.T) {
 	}
 }
 
+func TestRemediesForThePositionLimit(t *testing.T) {
+	for advice, apply := range map[string]remedyAction{
+		"ignore the tables":   func(p *pipeline) { p.topics["public.old"] = "" },
+		"another publication": running("ALTER PUBLICATION pub DROP TABLE old"),
+	} {
+		t.Run(advice, func(t *testing.T) {
+			p := captureTables(t, "CREATE TABLE old (id int PRIMARY KEY)", "CREATE TABLE b (id int PRIMARY KEY)", simpleTable,
+				"CREATE PUBLICATION pub FOR TABLE old, b")
+			p.expect()
+			p.source.tablesBytes = len(p.source.session.pos.encodedTables) + 50
+			p.exec("ALTER PUBLICATION pub ADD TABLE t", "INSERT INTO t VALUES (1, 1)", "INSERT INTO b VALUES (1)")
+			p.expectProblem("table public.t waits", advice)
+			p.expect(`b insert 1 {"id":1}`)
+			apply(p)
+			p.expect(`t snapshot 1 {"id":1,"n":1}`)
+			p.expectWorking()
+			startOver(p)
+		})
+	}
+}
+
+func TestRemediesForTheOutbox(t *testing.T) {
+	p := captureOutbox(t, pgtest.SharedLogical(t))
+	role := p.connectAsReader()
+	p.writeKeys("a")
+	_, statement, _ := strings.Cut(p.step().Error(), "the owner of weir_outbox can run: ")
+	p.exec(statement)
+	p.expectStop("needs SELECT and DELETE on weir_outbox")
+	p.exec("GRANT SELECT, DELETE ON weir_outbox TO "+role, "GRANT ALL ON weir_relays TO "+role)
+	p.expectKeys("a")
+
+	p.crash()
+	p.exec("ALTER TABLE weir_outbox ENABLE ROW LEVEL SECURITY")
+	p.writeKeys("b")
+	p.expectStop("BYPASSRLS")
+	p.exec("ALTER ROLE " + role + " BYPASSRLS")
+	p.expectKeys("b")
+
+	p.crash()
+	alter := "ALTER PUBLICATION " + p.source.publication
+	p.exec(alter + " SET TABLE weir_outbox WHERE (topic = 'none')")
+	p.writeKeys("c")
+	p.expectStop("alter it to match")
+	p.exec(alter + " SET TABLE weir_outbox")
+	p.expectKeys("c")
+	startOver(p)
+}
+
 func TestRemediesForAMissingPublication(t *testing.T) {
 	p := captureTables(t, simpleTable, publishT)
 	p.expect()

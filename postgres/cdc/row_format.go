@@ -12,12 +12,12 @@ import (
 
 // rowFormat encodes the rows of one version of a table. The snapshot and the log use the same code on the same text.
 type rowFormat struct {
-	columns     []column
-	types       []*valueType
-	labels      [][]byte // what precedes each value, such as "name":
-	fields      []int    // indexes of the columns that are not excluded
-	key         []int    // indexes of the key columns; empty if the table has no key
-	keyIsObject bool     // as in Debezium's format
+	columns   []column
+	types     []*valueType
+	labels    [][]byte // what precedes each value, such as "name":
+	fields    []int    // indexes of the columns that are not excluded
+	key       []int    // indexes of the key columns; empty if the table has no key
+	keyLabels [][]byte // like labels, if the key is an object, as in Debezium's format
 }
 
 // findColumns returns the indexes of the named columns, or nil if one is missing.
@@ -47,16 +47,16 @@ func (f *rowFormat) estimate(row [][]byte, keyOnly bool) (size int) {
 }
 
 func (f *rowFormat) appendRow(dst []byte, row [][]byte) ([]byte, error) {
-	return f.appendObject(dst, row, f.fields)
+	return f.appendObject(dst, row, f.fields, f.labels)
 }
 
-func (f *rowFormat) appendObject(dst []byte, row [][]byte, fields []int) (_ []byte, err error) {
+func (f *rowFormat) appendObject(dst []byte, row [][]byte, fields []int, labels [][]byte) (_ []byte, err error) {
 	dst = append(dst, '{')
 	for n, i := range fields {
 		if n > 0 {
 			dst = append(dst, ',')
 		}
-		if dst, err = f.types[i].appendJSON(append(dst, f.labels[i]...), row[i]); err != nil {
+		if dst, err = f.types[i].appendJSON(append(dst, labels[i]...), row[i]); err != nil {
 			return dst, fmt.Errorf("column %s: %w", f.columns[i].Name, err)
 		}
 	}
@@ -64,8 +64,8 @@ func (f *rowFormat) appendObject(dst []byte, row [][]byte, fields []int) (_ []by
 }
 
 func (f *rowFormat) appendKey(dst []byte, row [][]byte) (_ []byte, err error) {
-	if f.keyIsObject {
-		return f.appendObject(dst, row, f.key)
+	if f.keyLabels != nil {
+		return f.appendObject(dst, row, f.key, f.keyLabels)
 	}
 	if len(f.key) == 1 {
 		return f.types[f.key[0]].appendKey(dst, row[f.key[0]])
@@ -104,10 +104,11 @@ type typeCatalog struct {
 	known    map[uint32]*valueType
 }
 
-func (c *typeCatalog) newFormat(ctx context.Context, columns []column, key []int) (*rowFormat, error) {
+// newFormat returns the format of rows with the given columns. For keyFields, see tableState.KeyFields.
+func (c *typeCatalog) newFormat(ctx context.Context, columns []column, key []int, keyFields []string) (*rowFormat, error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	f := &rowFormat{columns: columns, key: key, keyIsObject: c.debezium != nil}
+	f := &rowFormat{columns: columns, key: key}
 	for i, col := range columns {
 		t, err := c.resolve(ctx, col.Type, col.baseType)
 		if err != nil {
@@ -119,6 +120,12 @@ func (c *typeCatalog) newFormat(ctx context.Context, columns []column, key []int
 		}
 		if f.types, f.labels = append(f.types, t), append(f.labels, append(label, ':')); !col.excluded {
 			f.fields = append(f.fields, i)
+		}
+	}
+	if c.debezium != nil {
+		f.keyLabels = slices.Clone(f.labels)
+		for n := range min(len(key), len(keyFields)) {
+			f.keyLabels[key[n]] = append(appendJacksonString(nil, []byte(keyFields[n])), ':')
 		}
 	}
 	return f, nil

@@ -76,9 +76,6 @@ func (s *session) open(ctx context.Context, stored []byte) (err error) {
 			return err
 		}
 	}
-	if _, err := s.pos.encode(); err != nil { // before the slot exists and retains the log
-		return err
-	}
 	return s.openSlot(ctx)
 }
 

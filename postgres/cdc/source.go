@@ -27,13 +27,14 @@ type source struct {
 	interval               time.Duration
 	batchRecords           int
 	snapshotAge            time.Duration
+	tablesBytes            int
 
 	session *session // from Open to Close; belongs to Ingest's goroutine
 }
 
 func newSource(dsn, slot, publication string, newFeed func(*session) feed) *source {
 	return &source{dsn: dsn, slot: slot, publication: publication, newFeed: newFeed, client: rand.Text()[:12],
-		interval: defaultInterval, batchRecords: maxBatchRecords, snapshotAge: maxSnapshotAge}
+		interval: defaultInterval, batchRecords: maxBatchRecords, snapshotAge: maxSnapshotAge, tablesBytes: maxTablesBytes}
 }
 
 var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)

@@ -143,7 +143,7 @@ func (f *tablesFeed) prepare(ctx context.Context, txn *transaction, v *version, 
 	if err := f.markLogged(v, state, current); err != nil {
 		return err
 	}
-	v.format, err = f.types.newFormat(ctx, v.columns, key)
+	v.format, err = f.types.newFormat(ctx, v.columns, key, state.KeyFields)
 	return err
 }
 

@@ -204,7 +204,7 @@ func (f *tablesFeed) describeCopy(ctx context.Context, c *tableCopy) (err error)
 				"table", t.SQLName, "topic", t.topic)
 		}
 		c.from = origin{topic: t.topic, table: newTableName(t.Namespace, t.Name), time: f.snapshot.time}
-		c.from.format, err = f.types.newFormat(ctx, t.Columns, findColumns(t.Columns, t.key.names()))
+		c.from.format, err = f.types.newFormat(ctx, t.Columns, findColumns(t.Columns, t.key.names()), f.pos.Tables[t.OID].KeyFields)
 	}
 	c.from.lsn = f.pos.LSN
 	return err

@@ -42,12 +42,15 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 			f.problems[t.OID] = err
 		}
 	}
+	f.pos.tablesChanged()
+	if err := f.limitTables(); err != nil {
+		return err
+	}
 	if f.options.NoSnapshot && f.committed == 0 {
 		if err := f.skipCopies(ctx); err != nil {
 			return err
 		}
 	}
-	f.pos.tablesChanged()
 	f.reviewSuspensions(ctx)
 	f.reviewCopies()
 	f.forgetDropped()
@@ -221,6 +224,9 @@ func (f *tablesFeed) track(t *table) error {
 	state, labels := f.pos.Tables[t.OID], f.published.labelsOf(t)
 	if isNew {
 		state = &tableState{Topic: t.topic, Key: t.key.names(), Copy: firstCopy}
+		if f.debezium != nil {
+			state.KeyFields = state.Key
+		}
 		f.pos.Tables[t.OID] = state
 	} else if err := cmp.Or(f.compareKey(t, state), f.checkScan(t)); err != nil {
 		return err

@@ -2,9 +2,11 @@ package cdc
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/runtime/ingest"
 )
 
@@ -60,6 +62,25 @@ func (f *tablesFeed) reviewSuspensions(ctx context.Context) {
 			f.pos.suspend(topic)
 		}
 	}
+}
+
+// limitTables makes the newest tables wait if the position has no room for them.
+func (f *tablesFeed) limitTables() error {
+	encoded, err := f.pos.encodeTables()
+	excess := len(encoded) - f.tablesBytes
+	for i := len(f.published.tables) - 1; i >= 0 && excess > 0 && err == nil; i-- {
+		t := f.published.tables[i]
+		if state := f.pos.Tables[t.OID]; state != nil && !f.pos.followsLog(t.OID) {
+			encoded, err = json.Marshal(state)
+			excess -= len(encoded)
+			f.pos.forget(t.OID)
+			f.problems[t.OID] = stop("table %s waits, because the position's list of tables has reached its limit of %d bytes"+remedy.List(
+				"ignore the tables that you do not need",
+				"move tables to another publication and source",
+			), t.SQLName, f.tablesBytes)
+		}
+	}
+	return err
 }
 
 // problemOf returns why a table is not being captured, or nil. The error is a stopError if only an operator can remove the cause.
