@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -65,6 +66,20 @@ func transactionsBetween(before, after kadm.DescribedTransactions) (count int) {
 	return count
 }
 
+// profiled makes a Go job write a CPU profile during do, if the settings ask for that.
+func (r *run) profiled(res *result, do func() error) error {
+	if r.profileDir == "" || r.system == kstreams {
+		return do()
+	}
+	name := fmt.Sprintf("%s-%s-%d.pprof", r.system, res.Case, r.rep)
+	if _, err := fmt.Fprintln(r.control, filepath.Join(r.profileDir, name)); err != nil {
+		return err
+	}
+	err := do()
+	_, errStop := fmt.Fprintln(r.control)
+	return errors.Join(err, errStop)
+}
+
 // metered adds the cost of the time that do takes to a result.
 func (r *run) metered(ctx context.Context, res *result, do func() error) error {
 	before, err := r.sample(ctx)
@@ -72,7 +87,7 @@ func (r *run) metered(ctx context.Context, res *result, do func() error) error {
 		return err
 	}
 	peak := measure.WatchMemory(r.child.Pid())
-	err = do()
+	err = r.profiled(res, do)
 	if res.PeakMiB = peak(); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"time"
 
@@ -33,6 +34,7 @@ type run struct {
 	rep int    // from 1
 
 	child            *proc.Child
+	control          io.Writer // the standard input of the child
 	ledger           *ledger
 	producer, reader *kgo.Client
 	readerDone       chan struct{} // closed when the reader has reached endKey in all partitions, or was closed
@@ -75,7 +77,11 @@ func (r *run) start(ctx context.Context) (err error) {
 	}
 	r.readerDone = make(chan struct{})
 	go r.read()
-	r.child, err = proc.Start(r.command())
+	cmd := r.command()
+	if r.control, err = cmd.StdinPipe(); err != nil {
+		return err
+	}
+	r.child, err = proc.Start(cmd)
 	return err
 }
 

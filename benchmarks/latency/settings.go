@@ -29,6 +29,7 @@ type settings struct {
 
 	memoryMiB  int64
 	baseCommit string
+	profileDir string
 }
 
 func parseSettings(flags *flag.FlagSet, args []string) (s settings, err error) {
@@ -50,6 +51,7 @@ func parseSettings(flags *flag.FlagSet, args []string) (s settings, err error) {
 	flags.DurationVar(&s.brokerWarmUp, "broker-warmup", 30*time.Second, "time for which the brokers are warmed up")
 	flags.Int64Var(&s.memoryMiB, "memory", 512, "Weir's MemoryLimit and the JVM's heap, in `MiB`")
 	flags.StringVar(&s.baseCommit, "weir-commit", "", "also measure Weir at this Git `commit`, as the system weir-base")
+	flags.StringVar(&s.profileDir, "cpuprofile", "", "existing `directory` for a CPU profile of each load of a Go job")
 	if err := flags.Parse(args); err != nil {
 		return s, err
 	}

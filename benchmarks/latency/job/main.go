@@ -16,6 +16,7 @@ import (
 )
 
 func main() {
+	go serveProfiles(os.Stdin)
 	if err := run(os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, "job:", err)
 		os.Exit(1)
