@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/serde"
@@ -73,17 +74,20 @@ func checkOperation(op string, hasRow bool) error {
 		"read the topic with Topology.Table", op)
 }
 
-// placeholder is the default of Debezium's unavailable.value.placeholder. A binary column has it in base64.
-var (
-	placeholder       = []byte("__debezium_unavailable_value")
-	binaryPlaceholder = base64.StdEncoding.AppendEncode(nil, placeholder)
-)
+// placeholder is the default of Debezium's unavailable.value.placeholder.
+var placeholder = []byte("__debezium_unavailable_value")
+
+// placeholders are its forms in columns of text, bytes, integer arrays and UUID arrays. The last is the version 3 UUID of its bytes.
+var placeholders = [][]byte{
+	placeholder, base64.StdEncoding.AppendEncode(nil, placeholder), bytes.ReplaceAll(fmt.Append(nil, placeholder), []byte(" "), []byte(",")),
+	[]byte("b68a35a7-17ad-35b3-af2a-ae46edb4545a"),
+}
 
 var errUnavailable = errors.New("the change event has Debezium's placeholder instead of a large value that an UPDATE did not change" +
 	remedy.List("set REPLICA IDENTITY FULL on the table, and take a new snapshot", "remove the column's field from the Go type"))
 
 func hasPlaceholder(text []byte) bool {
-	return bytes.Contains(text, placeholder) || bytes.Contains(text, binaryPlaceholder)
+	return slices.ContainsFunc(placeholders, func(p []byte) bool { return bytes.Contains(text, p) })
 }
 
 // keySerde decodes the object of a key's columns. The result is a pointer, so that an event without a key differs from the zero key.

@@ -33,8 +33,10 @@ func ExampleTable() {
 }
 
 type row struct {
-	Name string `json:"name"`
-	Data []byte `json:"data"`
+	IDs  []string `json:"ids,omitempty"`
+	List []int    `json:"list,omitempty"`
+	Name string   `json:"name"`
+	Data []byte   `json:"data"`
 }
 
 func send(d *streamtest.Driver, partition int, key, value string) {
@@ -107,6 +109,9 @@ func TestEventsThatATableCannotApplyFollowTheErrorPolicy(t *testing.T) {
 		{`{"id":1}`, `{"op":"u"}`, "does not fit its op"},
 		{`{"id":1}`, `{"after":{"name":"__debezium_unavailable_value"},"op":"u"}`, "REPLICA IDENTITY FULL"},
 		{`{"id":1}`, `{"after":{"data":"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="},"op":"u"}`, "REPLICA IDENTITY FULL"},
+		{`{"id":1}`, `{"after":{"ids":["b68a35a7-17ad-35b3-af2a-ae46edb4545a"]},"op":"u"}`, "REPLICA IDENTITY FULL"},
+		{`{"id":1}`, `{"after":{"list":[95,95,100,101,98,101,122,105,117,109,95,117,110,97,118,97,105,108,97,98,108,101,` +
+			`95,118,97,108,117,101]},"op":"u"}`, "REPLICA IDENTITY FULL"},
 	} {
 		top := stream.New("app")
 		debezium.Table[int64, row](top, "db.t")
