@@ -31,15 +31,18 @@
 //     captured.
 //   - A table gets another topic, as after a rename. It is copied into the new topic, and the old one may lack its last changes. If ATTACH
 //     or DETACH PARTITION is the cause, the old topic gets the changes up to that statement. The log does not show it, so the source goes
-//     by transaction IDs, and can misjudge the changes of its own transaction and of concurrent ones.
+//     by transaction IDs, and can misjudge the changes of its own transaction and of concurrent ones. If a detached partition stays
+//     published, and is changed and dropped before the next check, the old topic gets those changes too.
 //   - A table takes over the topic of another, as in a swap by renaming. It is copied into the topic, where keys that only the other
-//     table had stay.
+//     table had stay. The same goes for a change of publish_via_partition_root, and rows that are deleted before the new copy.
 //   - A table or partition is dropped, detached or leaves the publication. Its rows stay in the topic; DELETE them first to get
 //     tombstones.
 //   - A key column is replaced by another of the same name. The source assumes that it has the same values.
 //
 // Prefer the default of publish_via_partition_root = false. With true, the existing rows of an attached partition and the TRUNCATE of a
 // single partition are not in the log, and the source only warns that the partitions have changed.
+//
+// An enum label that is added, used and renamed between two checks goes unnoticed if it occurs only in arrays or composite values.
 //
 // For [Outbox], row-level security needs BYPASSRLS. If the user does not own weir_outbox, the error gives the statement with which the
 // owner creates the publication.

@@ -17,7 +17,9 @@ func TestPositionFormatsAreStable(t *testing.T) {
 		orders = `"tables":{"16384":{"t":"orders","k":["id"],"n":[1],"f":["i"],"a":"cd","m":9,"p":"ab",`
 		outbox = `{"format":1,` + start + `"outbox":{"drained":true,"membership":9,"seqs":"AQM=","newest":"2024-01-02T03:04:05Z"}}`
 		tables = `{"format":2,` + start + `"behind":{"orders":{"lsn":"1/10","commit":"1/10","changes":2}},"cursors":{"16384":["42"]},` +
-			orders + `"r":3,"s":4,"e":"e1/ab","d":5,"x":6,"copy":"first","removed":"2/0","moved":7}}}`
+			`"excluded":{"16384":[{"e":"public.t.c","n":2,"a":["c","d"],"d":"1/20"}]},` +
+			orders + `"r":3,"s":4,"d":5,"x":6,"e":{"16390":"e1/ab"},"rk":["key"],"enc":"f","kf":["id"],` +
+			`"copy":"first","removed":"2/0","moved":7}}}`
 	)
 	for stored, want := range map[string]string{
 		outbox: outbox, tables: tables,

@@ -3,6 +3,7 @@ package cdc
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 
@@ -51,6 +52,17 @@ func (h *history) secretColumn() string {
 		return ""
 	}
 	return ", " + secretName + " text DEFAULT 'classified'"
+}
+
+// changeSecret renames or drops the excluded column of a table, if the source has seen it.
+func (h *history) changeSecret(m *modelTable) {
+	stored, err := decodePosition(h.position)
+	require.NoError(h.t, err)
+	for _, name := range h.query(`SELECT attname::text FROM pg_attribute WHERE attrelid = to_regclass($1) AND attrelid = ANY ($2)
+		AND starts_with(attname, $3)`, m.name, slices.Collect(maps.Keys(stored.Excluded)), secretName) {
+		rename := fmt.Sprintf("ALTER TABLE %s RENAME %s TO %s", m.name, name, h.newName(secretName))
+		h.try("%s", pick(h, rename, rename, "ALTER TABLE "+m.name+" DROP "+name))
+	}
 }
 
 func (h *history) verifyOptions() {

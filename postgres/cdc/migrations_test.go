@@ -124,8 +124,9 @@ func (h *history) equip(name string) {
 
 func (h *history) createTable(partitioned bool) {
 	m := &modelTable{name: h.newName("t"), key: "id", others: []string{"junk"}, partitioned: partitioned, partitions: map[int]string{}}
-	columns := pick(h, "junk int, id int", "id int, junk int") + h.secretColumn() + fmt.Sprintf(", v bigint DEFAULT nextval('versions'), body %s, "+
-		"mood mood DEFAULT enum_first(NULL::mood), CONSTRAINT %s_pkey PRIMARY KEY (id)", pick(h, "text", "text", "char(8)"), m.name)
+	columns := pick(h, "junk int, id int", "id int, junk int") + h.secretColumn() +
+		fmt.Sprintf(", v bigint DEFAULT nextval('versions'), body %s, "+
+			"mood mood DEFAULT enum_first(NULL::mood), CONSTRAINT %s_pkey PRIMARY KEY (id)", pick(h, "text", "text", "char(8)"), m.name)
 	if partitioned {
 		h.try("CREATE TABLE %s (%s, code int) PARTITION BY RANGE (id)", m.name, columns)
 	} else {
@@ -167,7 +168,7 @@ func (h *history) next() {
 			h.steady++
 		}
 	case n < 12:
-		pick(h, h.changeColumns, h.changeKey, h.changeTable, h.changePartition, h.changePublication)(m)
+		pick(h, h.changeColumns, h.changeKey, h.changeTable, h.changePartition, h.changePublication, h.changeSecret)(m)
 	case n < 13:
 		h.open()
 		tx, err := h.pool.Begin(h.t.Context())
@@ -373,7 +374,7 @@ type modelRow struct {
 func (h *history) decode(value []byte) modelRow {
 	var columns map[string]any
 	require.NoError(h.t, json.Unmarshal(value, &columns))
-	delete(columns, secretName) // see verifyOptions
+	maps.DeleteFunc(columns, func(name string, _ any) bool { return strings.HasPrefix(name, secretName) }) // see verifyOptions
 	canonical, err := json.Marshal(columns)
 	require.NoError(h.t, err)
 	return modelRow{int64(columns["v"].(float64)), regexp.MustCompile(`\w{100,}`).ReplaceAllString(string(canonical), "large")}

@@ -25,8 +25,8 @@ type Options struct {
 	Keyless []string
 
 	// ExcludeColumns lists columns, such as "public.users.password", that values omit. Keys still include them. An entry that matches
-	// no column is an error at the first start, and a warning later. If an excluded column or its table is renamed, the topic is
-	// suspended until the list has the new name, or lacks the old one.
+	// no column is an error at the first start, and a warning later. An entry also covers the table's partitions and children. A column
+	// that it has matched stays excluded for as long as the entry is listed, even if it or its table is renamed or detached.
 	ExcludeColumns []string
 
 	// CreateTopics, if not nil, makes the source create the topics that do not exist.

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -78,114 +77,6 @@ func TestStartWithoutASnapshotContinuesTheSlot(t *testing.T) {
 	p.expect(`c snapshot 1 {"id":1}`)
 }
 
-func TestExcludedColumnsNeedNoPrivilegeAndNoFullIdentity(t *testing.T) {
-	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY, secret text, n int)", "INSERT INTO t VALUES (1, "+largeText+", 0)",
-		"CREATE PUBLICATION pub FOR TABLE t")
-	p.exec("GRANT SELECT (id, n) ON t TO " + p.connectAsReader())
-	p.with(func(o *Options) { o.ExcludeColumns = []string{"public.t.secert"} }).expectStop("excluded column public.t.secert")
-	p.with(func(o *Options) { o.ExcludeColumns = []string{"public.t.secret", "public.t.id"} }).expect(`t snapshot 1 {"n":0}`)
-	p.exec("UPDATE t SET n = 1")
-	p.expect(`t update 1 {"n":1}`)
-	p.exec("ALTER TABLE t DROP secret; UPDATE t SET n = 2")
-	p.expect(`t update 1 {"n":2}`)
-	require.Contains(t, p.logs.String(), "does not include some excluded columns")
-}
-
-func TestRenameDoesNotPublishAnExcludedColumn(t *testing.T) {
-	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY, ssn int)", "CREATE TABLE other (id int PRIMARY KEY)",
-		"CREATE PUBLICATION pub FOR TABLE t, other").with(func(o *Options) { o.ExcludeColumns = []string{"public.t.ssn"} })
-	p.expect()
-	p.exec("INSERT INTO t VALUES (1, 7)", "ALTER TABLE t RENAME ssn TO tax_id", "INSERT INTO t VALUES (2, 7)")
-	p.expectProblem("public.t.ssn is now public.t.tax_id")
-	p.with(func(o *Options) { o.ExcludeColumns = []string{"public.t.tax_id"} }).expect(`t insert 1 {"id":1}`, `t insert 2 {"id":2}`)
-
-	p.crash()
-	p.exec("ALTER TABLE t RENAME tax_id TO unseen", "INSERT INTO t VALUES (3, 7)", "ALTER TABLE t RENAME unseen TO tax_id")
-	p.expect(`t insert 3 {"id":3}`)
-
-	p.exec("DELETE FROM t WHERE id > 1")
-	p.expect("t delete 2", "t delete 3")
-	p.exec("ALTER TABLE t RENAME TO people")
-	p.expectProblem("public.t.tax_id is now public.people.tax_id")
-	require.Empty(t, p.take())
-	p.with(func(o *Options) { o.ExcludeColumns = nil }).expect(`people snapshot 1 {"id":1,"tax_id":7}`)
-}
-
-func TestTableWithoutAKeyIsAnAppendOnlyStream(t *testing.T) {
-	p := captureTables(t, "CREATE TABLE log (line text)", "INSERT INTO log VALUES ('a'), ('a')", "CREATE PUBLICATION pub FOR ALL TABLES",
-		"CREATE TABLE other (id int PRIMARY KEY)")
-	p.expectProblem("add public.log to Options.Keyless")
-	p.compacted["log"] = true
-	p.with(func(o *Options) { o.Keyless = []string{"public.log"} }).expectProblem("cleanup.policy=delete")
-	p.compacted["log"] = false
-	p.untilRecords(2)
-	require.Nil(t, p.records[0].Key)
-	p.exec("INSERT INTO log VALUES ('b')")
-	p.expect(`log snapshot  {"line":"a"}`, `log snapshot  {"line":"a"}`, `log insert  {"line":"b"}`)
-
-	p.exec("ALTER TABLE log REPLICA IDENTITY FULL; DELETE FROM log WHERE line = 'a'", "VACUUM FULL log", "INSERT INTO log VALUES ('c')")
-	p.expect(`log insert  {"line":"c"}`)
-	p.exec("TRUNCATE log")
-	p.expect()
-	require.Contains(t, p.logs.String(), notAppendOnly)
-
-	p.exec("INSERT INTO log VALUES ('d'); ALTER TABLE log ADD PRIMARY KEY (line)")
-	p.expectProblem("has changed from () to (line)")
-	p.topics["public.log"], p.records = "keyed", nil
-	p.expect(`keyed snapshot d {"line":"d"}`)
-}
-
-// Deleted rows leave room in the first pages and in the last ones, so new rows land before and after the cursor.
-func TestInterruptedCopyOfATableWithoutAKeyHasEachRowOnce(t *testing.T) {
-	for name, tables := range map[string]string{
-		"plain": "CREATE TABLE t (n int)",
-		"partitioned": "CREATE TABLE t (n int) PARTITION BY HASH (n); CREATE TABLE odd PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 1);" +
-			"CREATE TABLE even PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 0)",
-	} {
-		t.Run(name, func(t *testing.T) {
-			p := captureTables(t, tables, "CREATE INDEX ON t (n DESC); INSERT INTO t SELECT generate_series(1, 1200); DELETE FROM t WHERE n % 2 = 0",
-				"VACUUM t", "CREATE PUBLICATION pub FOR TABLE t WHERE (n > 0) WITH (publish_via_partition_root)").
-				with(func(o *Options) { o.Keyless = []string{"public.t"} })
-			p.source.batchRecords = 40
-			require.NoError(t, p.step())
-			feed := p.source.session.feed.(*tablesFeed)
-			require.NoError(t, feed.renewSnapshot(t.Context()))
-			p.exec("INSERT INTO t VALUES (5000)") // after the snapshot, and before its first row
-			for len(feed.snapshot.queue[0].missed) == 0 {
-				require.NoError(t, feed.readLog(t.Context(), 0, 0))
-			}
-			for i := 1; len(p.records) < 600; i++ {
-				open := p.begin(fmt.Sprintf("INSERT INTO t VALUES (%d)", 10_000+i))
-				require.NoError(t, p.until(func() bool { return true }))
-				require.NoError(t, open.Commit(t.Context()))
-				p.exec(fmt.Sprintf("INSERT INTO t VALUES (%d), (%[1]d)", 20_000+i))
-				if p.untilRecords(len(p.records) + 1); i%3 == 0 {
-					p.crash()
-				}
-			}
-			require.NoError(t, p.catchUp())
-			var got []string
-			for _, r := range p.records {
-				got = append(got, string(r.Value))
-			}
-			require.Equal(t, p.query(`SELECT format('{"n":%s}', n) COLLATE "C" FROM t ORDER BY 1`), slices.Sorted(slices.Values(got)))
-			require.Contains(t, p.logs.String(), "resuming the copy")
-		})
-	}
-}
-
-func TestRewriteDuringTheCopyOfATableWithoutAKey(t *testing.T) {
-	p := captureTables(t, "CREATE TABLE t AS SELECT generate_series(1, 3) n", "CREATE PUBLICATION pub FOR TABLE t").
-		with(func(o *Options) { o.Keyless = []string{"public.t"} })
-	p.source.batchRecords = 1
-	p.untilRecords(1)
-	p.crash()
-	p.exec("VACUUM FULL t")
-	p.expectStop("was rewritten", "map the table to a new topic")
-	p.topics["public.t"], p.records = "again", nil
-	p.expect(`again snapshot  {"n":1}`, `again snapshot  {"n":2}`, `again snapshot  {"n":3}`)
-}
-
 func TestDebeziumEventsDuringACopy(t *testing.T) {
 	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1), (2), (3)", "CREATE PUBLICATION pub FOR TABLE t").
 		with(inDebeziumFormat)
@@ -243,4 +134,24 @@ func TestValuesThatDebeziumsFormatCannotRepresent(t *testing.T) {
 	p.with(func(o *Options) { o.Debezium.Decimals = DecimalString }).expectStop("column i", "exclude the column")
 	p.with(func(o *Options) { o.ExcludeColumns = []string{"public.t.i"} })
 	require.Equal(t, []string{`t {"id":1} c null {"id":1,"n":"NAN"}`}, p.events())
+}
+
+func TestOldValuesOfAPartitionThatLacksFullIdentity(t *testing.T) {
+	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY RANGE (id); CREATE TABLE t1 PARTITION OF t DEFAULT",
+		"ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1, 5)",
+		"CREATE PUBLICATION pub FOR TABLE t WITH (publish_via_partition_root)").with(inDebeziumFormat)
+	p.events()
+	p.exec("UPDATE t SET n = 6", "DELETE FROM t")
+	require.Equal(t, []string{`t {"id":1} u null {"id":1,"n":6}`, `t {"id":1} d {"id":1,"n":null} null`, `t {"id":1}`}, p.events())
+}
+
+// The topic may only be unavailable, so a source without other tables does not stop.
+func TestTruncateEventOfTheOnlyTableWaits(t *testing.T) {
+	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY)", "CREATE PUBLICATION pub FOR TABLE t").with(inDebeziumFormat)
+	p.expect()
+	p.missing["t"] = true
+	p.exec("TRUNCATE t")
+	p.expectProblem("was truncated")
+	p.missing["t"] = false
+	require.Equal(t, []string{`t t null null`}, p.events())
 }

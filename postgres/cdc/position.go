@@ -14,7 +14,7 @@ const (
 	tablesFormat = 2
 )
 
-// maxTablesBytes limits position.Tables. It leaves room for what suspensions, copies and removals add, which cannot be refused.
+// maxTablesBytes limits catalogState. It leaves room for what suspensions, copies and removals add, which cannot be refused.
 const maxTablesBytes = ingest.MaxPosition / 2
 
 // position describes what is in Kafka. It commits together with the records, and its JSON form is a stored format.
@@ -33,9 +33,15 @@ type position struct {
 	Behind  map[string]*topicPoint `json:"behind,omitempty"`  // by topic
 	Cursors map[uint32][]string    `json:"cursors,omitempty"` // by OID: the last key that an unfinished copy has written, as text
 
-	// Tables can take megabytes, and rarely changes. It comes last, so that Ingest does not write it with each batch.
-	Tables        map[uint32]*tableState `json:"tables,omitempty"` // by OID; call tablesChanged after each change
-	encodedTables []byte
+	catalogState
+	encodedTables []byte // of catalogState
+}
+
+// catalogState can take megabytes, and rarely changes. It comes last, so that Ingest does not write it with each batch. Call tablesChanged
+// after each change.
+type catalogState struct {
+	Excluded map[uint32][]exclusion `json:"excluded,omitempty"` // by OID
+	Tables   map[uint32]*tableState `json:"tables,omitempty"`   // by OID
 }
 
 // topicPoint is the point of a topic that is suspended, or is catching up after a suspension. The tables of a topic share it, so that
@@ -58,12 +64,12 @@ type tableState struct {
 	// Format 1 lacks these fields.
 	Root    uint32 `json:"r,omitempty"` // see table.Root
 	Shape   uint32 `json:"s,omitempty"` // see table.shape
-	Labels  string `json:"e,omitempty"` // the enumForm of table.labels
 	File    uint32 `json:"d,omitempty"` // see table.File
 	Altered uint32 `json:"x,omitempty"` // see table.Altered
 
-	Encoding string         `json:"enc,omitempty"`  // see table.encoding
-	Excluded map[string]int `json:"excl,omitempty"` // attnums by their entry in Options.ExcludeColumns
+	Labels   map[uint32]string `json:"e,omitempty"`   // the enumForm of each column type that has labels
+	Renamed  []string          `json:"rk,omitempty"`  // the names of the key columns in the catalog, if they differ from Key
+	Encoding string            `json:"enc,omitempty"` // see table.encoding
 	// KeyFields are the names in a key of Debezium's format. They survive a rename, so that later records replace earlier ones.
 	KeyFields []string `json:"kf,omitempty"`
 
@@ -124,17 +130,20 @@ func (p *position) tablesChanged() { p.encodedTables = nil }
 
 func (p *position) encode() (data []byte, err error) {
 	start := *p
-	start.Tables = nil
-	if data, err = json.Marshal(&start); err != nil || len(p.Tables) == 0 {
+	start.catalogState = catalogState{}
+	if data, err = json.Marshal(&start); err != nil || len(p.Tables)+len(p.Excluded) == 0 {
 		return data, err
 	}
 	tables, err := p.encodeTables()
-	return slices.Concat(data[:len(data)-1], []byte(`,"tables":`), tables, []byte("}")), err
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(data[:len(data)-1], []byte(","), tables[1:]), nil
 }
 
 func (p *position) encodeTables() (_ []byte, err error) {
 	if p.encodedTables == nil {
-		p.encodedTables, err = json.Marshal(p.Tables)
+		p.encodedTables, err = json.Marshal(&p.catalogState)
 	}
 	return p.encodedTables, err
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -20,6 +19,7 @@ type publication struct {
 	tables []*table // in the order of their OIDs
 	byOID  map[uint32]*table
 	labels map[uint32]map[uint32]string // for each type that contains enums, their labels by OID
+	enums  map[uint32]map[string]bool   // the labels of each enum
 
 	seen   visibility // the definition includes at least these transactions
 	readAt lsn        // the log's end after the catalog was read
@@ -41,9 +41,10 @@ type table struct {
 	Columns   []column // those that the log includes
 	RowFilter uint32   // OID of the catalog row that has it, or 0
 
-	File       uint32 // changes when the table is rewritten
-	Altered    uint32 // changes when a column is altered in any way
-	Reparented uint32 // the transaction that created, attached or detached the table, unless all columns were altered since
+	File       uint32      // changes when the table is rewritten
+	Files      [][2]uint32 // the OID and the File of each partition in Tree that has rows, in that order
+	Altered    uint32      // changes when a column is altered in any way
+	Reparented uint32      // the last transaction that created, attached or detached it or an ancestor, or altered all their columns
 
 	Full      bool     // it has REPLICA IDENTITY FULL
 	Indexes   []index  // see indexesQuery
@@ -116,38 +117,6 @@ func (s *session) readTables(ctx context.Context, p *publication, previous publi
 		return err
 	})
 	return err
-}
-
-// readLabels sets p.labels.
-func (s *session) readLabels(ctx context.Context, p *publication) error {
-	p.labels = map[uint32]map[uint32]string{}
-	var container, oid uint32
-	var label string
-	rows, _ := s.conn.Query(ctx, labelsQuery)
-	if _, err := pgx.ForEachRow(rows, []any{&container, &oid, &label}, func() error {
-		if p.labels[container] == nil {
-			p.labels[container] = map[uint32]string{}
-		}
-		p.labels[container][oid] = label
-		return nil
-	}); err != nil {
-		return fmt.Errorf("read the labels of enums: %w", err)
-	}
-	return nil
-}
-
-// labelsOf returns the enum labels that a table's rows can contain, in the order of their creation.
-func (p *publication) labelsOf(t *table) (labels []string) {
-	all := map[uint32]string{}
-	for _, c := range t.Columns {
-		if t.needs(c) {
-			maps.Copy(all, p.labels[c.Type])
-		}
-	}
-	for _, oid := range slices.Sorted(maps.Keys(all)) {
-		labels = append(labels, all[oid])
-	}
-	return labels
 }
 
 // shape returns a hash of the columns' names and types.

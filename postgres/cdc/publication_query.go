@@ -25,7 +25,8 @@ SELECT json_build_object('OID', c.oid::bigint, 'SQLName', format('%I.%I', n.nspn
 	'Name', named.namespace || '.' || named.relname, 'Namespace', named.namespace,
 	'Root', nullif(root, c.oid)::bigint, 'Version', ` + tableVersion + `, 'File', c.relfilenode::bigint,
 	'Schema', quote_ident(n.nspname), 'Columns', cols.list, 'RowFilter', CASE WHEN own.prqual IS NOT NULL THEN own.oid::bigint END,
-	'Altered', cols.altered, 'Reparented', cols.oldest, 'Full', c.relreplident = 'f', 'Indexes', (` + indexesQuery + `),
+	'Altered', cols.altered, 'Reparented', (` + reparentedQuery + `),
+	'Full', c.relreplident = 'f', 'Indexes', (` + indexesQuery + `),
 	'Unreadable', NOT has_schema_privilege(n.oid, 'USAGE'), 'RowSecurity', row_security_active(c.oid),
 	'Membership', coalesce(member.oid, (SELECT min(oid::bigint) FROM pg_publication_namespace
 		WHERE pnpubid = p.oid AND pnnspid = c.relnamespace), p.oid::bigint),
@@ -33,7 +34,8 @@ SELECT json_build_object('OID', c.oid::bigint, 'SQLName', format('%I.%I', n.nspn
 		(SELECT string_agg(xmin::text, ',' ORDER BY inhrelid) FROM pg_inherits WHERE inhrelid = ANY (lineage) AND c.relispartition),
 		(SELECT string_agg(xmin::text, ',' ORDER BY objid) FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = ANY (lineage)
 			AND refclassid = 'pg_namespace'::regclass AND member.oid IS NULL AND NOT p.puballtables))::bytea), 'hex'), 8) END,
-	'Partitions', CASE c.relkind WHEN 'p' THEN left(leaves.hash, 8) END, 'Tree', tree::bigint[], 'NotFull', leaves.not_full,
+	'Partitions', CASE c.relkind WHEN 'p' THEN left(leaves.hash, 8) END, 'Tree', tree::bigint[],
+	'Files', CASE c.relkind WHEN 'p' THEN leaves.files END, 'NotFull', leaves.not_full,
 	'Obstacles', CASE WHEN leaves.not_full IS NOT NULL THEN (` + obstaclesQuery + `) END)::text
 FROM p, (SELECT oid, bool_or(through_parent) AS through_parent FROM included GROUP BY oid) published
 JOIN pg_class c ON c.oid = published.oid JOIN pg_namespace n ON n.oid = c.relnamespace,
@@ -50,17 +52,26 @@ LATERAL (SELECT r.* FROM (SELECT) one LEFT JOIN pg_publication_rel r ON r.prreli
 LATERAL (SELECT json_agg(json_build_object('Name', attname, 'Type', atttypid::bigint, 'Number', attnum, 'Modifier', atttypmod,
 			'Collation', attcollation::bigint, 'Large', attstorage <> 'p',
 			'Unreadable', NOT has_column_privilege(c.oid, attnum, 'SELECT')) ORDER BY attnum) AS list,
-		sum(xmin::text::bigint) % 4294967296 AS altered,
-		(array_agg(xmin::text::bigint ORDER BY age(xmin) DESC))[1] AS oldest
+		sum(xmin::text::bigint) % 4294967296 AS altered
 	FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND CASE WHEN own.prattrs IS NULL
 		THEN attgenerated = '' OR attgenerated = 's' AND p.generated
 		ELSE attnum = ANY (own.prattrs::int2[]) AND (attgenerated = '' OR $2) END) cols,
 LATERAL (SELECT encode(sha256(string_agg(concat_ws('/', l.oid, l.relfilenode,
 			(SELECT max(xmin::text) FROM pg_inherits WHERE inhrelid = l.oid)), ',' ORDER BY l.oid)::bytea), 'hex') AS hash,
+		json_agg(ARRAY[l.oid, l.relfilenode]::bigint[] ORDER BY l.oid) AS files,
 		array_agg(l.oid::regclass::text ORDER BY l.oid) FILTER (WHERE l.reltoastrelid <> 0 AND l.relreplident <> 'f') AS not_full
 	FROM pg_class l WHERE l.relkind = 'r' AND l.oid = ANY (tree)) leaves
 WHERE c.relpersistence = 'p' AND CASE WHEN p.pubviaroot THEN c.relkind IN ('r', 'p') AND NOT through_parent ELSE c.relkind = 'r' END
 ORDER BY c.oid`
+
+// reparentedQuery returns table.Reparented. ATTACH and DETACH PARTITION update all columns of the table that they name, but not those of
+// its partitions. The first transaction of DETACH PARTITION CONCURRENTLY updates only pg_inherits.
+const reparentedQuery = `
+SELECT xid::text::bigint FROM (
+	SELECT (array_agg(xmin ORDER BY age(xmin) DESC))[1] FROM pg_attribute WHERE attrelid = ANY (lineage) AND attnum > 0 AND NOT attisdropped
+		GROUP BY attrelid
+	UNION ALL SELECT xmin FROM pg_inherits WHERE inhrelid = ANY (lineage) AND inhdetachpending) moves(xid)
+ORDER BY age(xid) LIMIT 1`
 
 // indexesQuery returns the indexes by which table c can be keyed, with the preferred one first.
 const indexesQuery = `
@@ -90,7 +101,7 @@ FROM pg_publication x, LATERAL (SELECT bool_or(prattrs IS NOT NULL) FROM pg_publ
 WHERE (x.pubupdate OR x.pubdelete) AND (x.puballtables OR listed.columns IS NOT NULL OR EXISTS (
 	SELECT FROM pg_publication_namespace JOIN pg_class r ON r.relnamespace = pnnspid WHERE pnpubid = x.oid AND r.oid = ANY (lineage || tree)))`
 
-// labelsQuery returns each type that is or contains an enum, with the OID and the text of each of its labels.
+// labelsQuery returns each type that is or contains an enum, with whether it is one, and the OID and the text of each label.
 const labelsQuery = `
 WITH RECURSIVE nesting(container, part) AS (
 	SELECT oid, greatest(typelem, typbasetype) FROM pg_type
@@ -99,4 +110,4 @@ WITH RECURSIVE nesting(container, part) AS (
 uses(container, enum_type) AS (
 	SELECT oid, oid FROM pg_type WHERE typtype = 'e'
 	UNION SELECT nesting.container, enum_type FROM uses JOIN nesting ON part = uses.container)
-SELECT container, e.oid, enumlabel::text FROM uses JOIN pg_enum e ON enumtypid = enum_type`
+SELECT container, container = enum_type, e.oid, enumlabel::text FROM uses JOIN pg_enum e ON enumtypid = enum_type`

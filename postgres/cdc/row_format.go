@@ -14,10 +14,11 @@ import (
 type rowFormat struct {
 	columns   []column
 	types     []*valueType
-	labels    [][]byte // what precedes each value, such as "name":
-	fields    []int    // indexes of the columns that are not excluded
-	key       []int    // indexes of the key columns; empty if the table has no key
-	keyLabels [][]byte // like labels, if the key is an object, as in Debezium's format
+	labels    [][]byte       // what precedes each value, such as "name":
+	fields    []int          // indexes of the columns that are not excluded
+	key       []int          // indexes of the key columns; empty if the table has no key
+	keyLabels [][]byte       // like labels, if the key is an object, as in Debezium's format
+	enums     map[int]uint32 // by index, the base types that may be enums
 }
 
 // findColumns returns the indexes of the named columns, or nil if one is missing.
@@ -30,6 +31,10 @@ func findColumns(columns []column, names []string) (indexes []int) {
 		indexes = append(indexes, i)
 	}
 	return indexes
+}
+
+func sameColumns(a, b []column) bool {
+	return slices.EqualFunc(a, b, func(a, b column) bool { return a.Name == b.Name && a.Type == b.Type })
 }
 
 // estimate returns a size that the key and the value of a record rarely exceed.
@@ -89,6 +94,9 @@ func (f *rowFormat) keyText(row [][]byte) []string {
 	return key
 }
 
+// firstUserOID is the lowest OID of an object that initdb has not created.
+const firstUserOID = 16384
+
 var builtinKinds = map[uint32]valueKind{
 	pgtype.Int2OID: numberValue, pgtype.Int4OID: numberValue, pgtype.Int8OID: numberValue, pgtype.OIDOID: numberValue,
 	pgtype.Float4OID: numberValue, pgtype.Float8OID: numberValue, pgtype.NumericOID: numberValue,
@@ -108,11 +116,14 @@ type typeCatalog struct {
 func (c *typeCatalog) newFormat(ctx context.Context, columns []column, key []int, keyFields []string) (*rowFormat, error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	f := &rowFormat{columns: columns, key: key}
+	f := &rowFormat{columns: columns, key: key, enums: map[int]uint32{}}
 	for i, col := range columns {
 		t, err := c.resolve(ctx, col.Type, col.baseType)
 		if err != nil {
 			return nil, fmt.Errorf("look up the type of column %s: %w", col.Name, err)
+		}
+		if t.kind == textValue && t.oid >= firstUserOID {
+			f.enums[i] = t.oid
 		}
 		label := appendString(nil, []byte(col.Name))
 		if c.debezium != nil {

@@ -27,6 +27,7 @@ type source struct {
 	interval               time.Duration
 	batchRecords           int
 	snapshotAge            time.Duration
+	copyStall              time.Duration // see tableReader.send
 	tablesBytes            int
 
 	session *session // from Open to Close; belongs to Ingest's goroutine
@@ -34,7 +35,8 @@ type source struct {
 
 func newSource(dsn, slot, publication string, newFeed func(*session) feed) *source {
 	return &source{dsn: dsn, slot: slot, publication: publication, newFeed: newFeed, client: rand.Text()[:12],
-		interval: defaultInterval, batchRecords: maxBatchRecords, snapshotAge: maxSnapshotAge, tablesBytes: maxTablesBytes}
+		interval: defaultInterval, batchRecords: maxBatchRecords, snapshotAge: maxSnapshotAge, copyStall: maxSnapshotAge,
+		tablesBytes: maxTablesBytes}
 }
 
 var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)

@@ -86,18 +86,23 @@ func (r *relation) findKey(state *tableState, current *table) (key []int) {
 		return []int{}
 	}
 	if current == nil {
-		key = findColumns(r.columns, state.Key)
+		if key = findColumns(r.columns, state.Renamed); key == nil {
+			key = findColumns(r.columns, state.Key)
+		}
 	} else {
 		for i, k := range current.key.Columns {
 			key = append(key, r.locate(state.Key[i], k, current))
 		}
 	}
-	if slices.Contains(key, -1) {
+	if key == nil || slices.Contains(key, -1) {
 		return nil
 	}
-	// With REPLICA IDENTITY FULL all columns are identifying, and with NOTHING none is, but PostgreSQL then rejects updates and deletes.
+	// With REPLICA IDENTITY FULL all columns are identifying. With NOTHING or without a key none is, but PostgreSQL then allows only inserts.
+	if r.identity == 'f' || !slices.ContainsFunc(r.columns, func(c column) bool { return c.identifying }) {
+		return key
+	}
 	for i, c := range r.columns {
-		if r.identity != 'f' && r.identity != 'n' && c.identifying != slices.Contains(key, i) {
+		if c.identifying != slices.Contains(key, i) {
 			return nil
 		}
 	}

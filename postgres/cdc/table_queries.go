@@ -28,6 +28,10 @@ func lockUnchanged(ctx context.Context, snapshot *pgconn.PgConn, t *table) error
 }
 
 func copyError(t *table, err error) error {
+	if hasCode(err, insufficientPrivilege) && t.isKeyless() {
+		return stop("cannot copy table %s, which has no key: %w; with column privileges, the user also needs SELECT (tableoid, ctid, xmin)",
+			t.SQLName, err)
+	}
 	if hasCode(err, insufficientPrivilege) {
 		return stop("cannot copy table %s: %w; the user needs SELECT on it, and BYPASSRLS if it has row-level security", t.SQLName, err)
 	}

@@ -26,11 +26,12 @@ type tableReader struct {
 	end  lsn       // all transactions in seen have committed before it
 	time time.Time // by the server's clock
 
-	conn    *pgconn.PgConn
-	tables  []tableRange
-	pieces  chan piece // nil until start
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	conn     *pgconn.PgConn
+	tables   []tableRange
+	pieces   chan piece // nil until start
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+	maxStall time.Duration
 }
 
 // tableRange is the rows of a table after a cursor, which may be nil.
@@ -86,13 +87,13 @@ func (r *tableReader) add(t *table, cursor []string) {
 	r.tables = append(r.tables, tableRange{*t, cursor})
 }
 
-// start begins to read, unless it has been called before.
-func (r *tableReader) start(batchRecords int) {
+// start begins to read, unless it has been called before. For maxStall, see send.
+func (r *tableReader) start(batchRecords int, maxStall time.Duration) {
 	if r.pieces != nil {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	r.pieces, r.cancel = make(chan piece, piecesAhead), cancel
+	r.pieces, r.cancel, r.maxStall = make(chan piece, piecesAhead), cancel, maxStall
 	r.running.Go(func() {
 		for _, from := range r.tables {
 			last := r.read(ctx, &from, min(batchRecords, maxPieceRows))
@@ -105,7 +106,11 @@ func (r *tableReader) start(batchRecords int) {
 	})
 }
 
+// send passes a piece to the feed, which takes none while Kafka is unavailable. After maxStall, it therefore closes the connection, so
+// that a migration does not wait for the table's lock. The rest of the snapshot then fails, and is read from a new one.
 func (r *tableReader) send(ctx context.Context, p piece) bool {
+	socket := r.conn.Conn()
+	defer time.AfterFunc(r.maxStall, func() { _ = socket.Close() }).Stop()
 	select {
 	case r.pieces <- p:
 		return true

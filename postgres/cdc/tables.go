@@ -29,6 +29,8 @@ type tablesFeed struct {
 	copyTurn  bool                    // the last batch came from the log
 	undecided []undecidedKey          // see finish
 
+	applying lsn // the commit of the last change from the log
+
 	lsn     lsn // of lsnText
 	lsnText []byte
 }
@@ -81,8 +83,11 @@ func (f *tablesFeed) fill(ctx context.Context) error {
 	f.copyTurn = true
 	err := f.readLog(ctx, until, timeout)
 	if reread, ok := errors.AsType[rereadError](err); ok {
-		f.closeSnapshot() // it has a part of the transaction
-		if cause, ok := reread.error.(failure); ok {
+		cause, failed := reread.error.(failure)
+		if s := f.snapshot; s != nil && (s.collected == f.applying || failed && s.writes(cause.table.topic)) {
+			f.closeSnapshot()
+		}
+		if failed {
 			f.fail(cause)
 			f.fatal = f.report(ctx)
 		}

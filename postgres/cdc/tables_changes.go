@@ -24,8 +24,15 @@ func (f *tablesFeed) describe(txn *transaction, r *relation) {
 	f.logged[r.oid] = &version{relation: r, since: txn.xid, name: newTableName(r.schema, r.name)}
 }
 
+// discardFormat makes the next change of a table prepare its format again.
+func (f *tablesFeed) discardFormat(oid uint32) {
+	if v := f.logged[oid]; v != nil {
+		v.format = nil
+	}
+}
+
 func (f *tablesFeed) apply(ctx context.Context, txn *transaction, c *change) error {
-	if c.kind == truncateMessage {
+	if f.applying = txn.commit; c.kind == truncateMessage {
 		return f.truncate(ctx, txn, c)
 	}
 	state, v := f.pos.Tables[c.oid], f.logged[c.oid]
@@ -79,6 +86,9 @@ func (f *tablesFeed) applyRow(ctx context.Context, txn *transaction, c *change, 
 		}
 	}
 	if state.isKeyless() && f.debezium == nil && c.kind != insertMessage {
+		if c.kind == updateMessage && state.Copy != copied {
+			f.noteUpdate(c.oid)
+		}
 		f.warnOnce(v.relation.name, notAppendOnly, "table", v.relation.name, "topic", state.Topic, "lsn", txn.commit)
 		return nil
 	}
@@ -89,6 +99,9 @@ func (f *tablesFeed) applyRow(ctx context.Context, txn *transaction, c *change, 
 		if err := f.applyEvent(c.oid, state, from, &event{op: deleteOperation, before: before}); err != nil {
 			return err
 		}
+	}
+	if err := f.checkLabels(ctx, txn, v, after); err != nil {
+		return err
 	}
 	switch {
 	case omitted >= 0:
@@ -127,11 +140,20 @@ func (f *tablesFeed) prepare(ctx context.Context, txn *transaction, v *version, 
 		}
 		v.name = newTableName(current.Namespace, current.Name)
 		// The inspections miss a change of the columns that is undone between two of them.
-		if !slices.EqualFunc(v.columns, current.Columns, func(a, b column) bool { return a.Name == b.Name && a.Type == b.Type }) {
+		if !sameColumns(v.columns, current.Columns) {
 			f.warnOnce(current.SQLName, columnsChanged, "table", current.SQLName, "topic", state.Topic)
 		}
+	} else if state.Root != 0 && state.MovedBy == 0 {
+		f.warnOnce(v.relation.name, "writing the last changes of a partition that has left the publication; if it was still published "+
+			"after a DETACH, they can replace rows of other partitions, so map the table to a new topic in that case",
+			"table", v.relation.name, "topic", state.Topic)
 	}
 	key := v.findKey(state, current)
+	if key != nil && current != nil {
+		if err := f.compareLoggedKey(ctx, txn, v, key, current); err != nil {
+			return err
+		}
+	}
 	if key == nil {
 		return stop("at %s, table %s was not identified by the key (%s) that its records have; map the table to a new topic",
 			txn.commit, v.name, strings.Join(state.Key, ", "))
@@ -140,7 +162,7 @@ func (f *tablesFeed) prepare(ctx context.Context, txn *transaction, v *version, 
 		state.Key = current.key.names()
 		f.pos.tablesChanged()
 	}
-	if err := f.markLogged(v, state, current); err != nil {
+	if err := f.markLogged(v, current); err != nil {
 		return err
 	}
 	v.format, err = f.types.newFormat(ctx, v.columns, key, state.KeyFields)

@@ -43,6 +43,7 @@ type snapshot struct {
 	expires time.Time // zero before the first row
 
 	overlayRows, overlayBytes int
+	collected                 lsn // the last transaction in the overlays, which must not be read again
 }
 
 // tableCopy is a table of a snapshot.
@@ -51,6 +52,7 @@ type tableCopy struct {
 	from    origin
 	overlay map[string]overlayRow // by the key of the record
 	missed  []missedEvent         // instead, if the table has no key; see tables_keyless.go
+	updated string                // see cursorUpdated
 }
 
 // overlayRow is the result of the last change of a key.
@@ -61,6 +63,11 @@ type overlayRow struct {
 
 // has reports whether a table is being copied from s, which may be nil.
 func (s *snapshot) has(oid uint32) bool { return s != nil && s.byOID[oid] != nil }
+
+// writes reports whether s has a table of a topic.
+func (s *snapshot) writes(topic string) bool {
+	return slices.ContainsFunc(s.queue, func(c *tableCopy) bool { return c.table.topic == topic })
+}
 
 // misses reports whether a table is being copied from s without the changes of a transaction.
 func (s *snapshot) misses(oid uint32, txn *transaction) bool {
@@ -153,7 +160,7 @@ func (f *tablesFeed) writeDuringCopy(oid uint32, from *origin, e *event) error {
 // growOverlay counts a row that is kept for the snapshot, and abandons the snapshot at the limit.
 func (f *tablesFeed) growOverlay(size int) {
 	s := f.snapshot
-	s.overlayRows, s.overlayBytes = s.overlayRows+1, s.overlayBytes+size
+	s.overlayRows, s.overlayBytes, s.collected = s.overlayRows+1, s.overlayBytes+size, f.applying
 	if s.overlayRows > overlayBatches*f.batchRecords || s.overlayBytes > overlayBatches*maxBatchBytes {
 		f.abandonSnapshot(errors.New("too many rows change before the first ones are read"))
 	}
@@ -162,7 +169,7 @@ func (f *tablesFeed) growOverlay(size int) {
 // copyRows adds rows until the batch is full, the snapshot is finished, or copyTimeout has passed. The position has reached the snapshot.
 func (f *tablesFeed) copyRows(ctx context.Context) error {
 	s := f.snapshot
-	s.start(f.batchRecords)
+	s.start(f.batchRecords, f.copyStall)
 	timer := time.NewTimer(copyTimeout)
 	defer timer.Stop()
 	for len(s.queue) > 0 {

@@ -178,3 +178,14 @@ func TestCrashesDuringCopyRepeatAndLoseNothing(t *testing.T) {
 	}
 	require.ElementsMatch(t, p.query(`SELECT format('["%s",%s] %s', a, b, version) FROM t`), got)
 }
+
+func TestCopyReleasesItsTableWhileKafkaIsUnavailable(t *testing.T) {
+	const rows = 100_000 // more than the socket's buffers hold
+	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY, u uuid)", "CREATE PUBLICATION pub FOR TABLE t",
+		fmt.Sprintf("INSERT INTO t SELECT generate_series(1, %d), gen_random_uuid()", rows))
+	p.source.copyStall = 100 * time.Millisecond
+	p.untilRecords(1)
+	p.exec("SET LOCAL lock_timeout = '1min'; LOCK t")
+	require.NoError(t, p.catchUp())
+	require.Len(t, p.records, rows)
+}

@@ -1,23 +1,122 @@
 package cdc
 
 import (
-	"maps"
+	"context"
+	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 )
 
-// Columns are excluded by name, and usually because they are confidential. A mistyped entry or a rename must therefore not publish one.
+// Columns are excluded by name, and usually because they are confidential, so no migration may publish one. The rule is that an entry of
+// Options.ExcludeColumns holds on to each column that it has ever matched, and to that column in all partitions and children. The position
+// identifies them by OID and attnum, which survive renames and DETACH PARTITION, whether or not the table is being captured.
 
-// entry returns the name by which Options.ExcludeColumns lists a column of the table.
-func (t *table) entry(column string) string { return t.Name + "." + column }
+// exclusion is an excluded column of one table.
+type exclusion struct {
+	Entry   string   `json:"e"`
+	Number  int      `json:"n"`
+	Names   []string `json:"a"`           // all that the inspections have seen
+	Dropped lsn      `json:"d,omitempty"` // the log has the column only before this
+}
 
-// markExcluded sets column.excluded in a table that no other goroutine has yet.
-func (f *tablesFeed) markExcluded(t *table) {
-	for i := 0; i < len(t.Columns) && len(f.options.ExcludeColumns) > 0; i++ {
-		t.Columns[i].excluded = slices.Contains(f.options.ExcludeColumns, t.entry(t.Columns[i].Name))
+// exclusionsQuery returns the columns that the entries $1 name, those that the entries $3 have matched before in the tables $4 with the
+// attnums $5, and their descendants. $2 has the possible column names of $1.
+const exclusionsQuery = `
+WITH RECURSIVE matched(entry, relid, name) AS (
+	SELECT entry, attrelid, attname FROM pg_attribute JOIN pg_class c ON c.oid = attrelid JOIN pg_namespace n ON n.oid = relnamespace
+		JOIN unnest($1::text[]) entry ON entry = concat_ws('.', nspname, relname, attname)
+		WHERE attname = ANY ($2::text[]::name[]) AND attnum > 0 AND relkind IN ('r', 'p')
+	UNION SELECT entry, attrelid, attname FROM unnest($3::text[], $4::oid[], $5::int[]) known(entry, relid, number)
+		JOIN pg_attribute ON attrelid = relid AND attnum = number AND NOT attisdropped
+	UNION SELECT entry, inhrelid, name FROM matched JOIN pg_inherits ON inhparent = relid)
+SELECT entry, relid, attnum, name::text FROM matched JOIN pg_attribute ON attrelid = relid AND attname = name ORDER BY 2, 3, 1`
+
+// maxExclusionNames is the number of names that an exclusion keeps.
+const maxExclusionNames = 8
+
+// readExclusions updates the position's exclusions, and marks the columns of p. It must run after p was read.
+func (f *tablesFeed) readExclusions(ctx context.Context, p *publication) error {
+	found, err := f.queryExclusions(ctx)
+	if err != nil {
+		return fmt.Errorf("find the excluded columns: %w", err)
 	}
+	for oid, known := range f.pos.Excluded {
+		for _, old := range known {
+			exists := false
+			for i, e := range found[oid] {
+				if e.Number == old.Number && e.Dropped == 0 {
+					names := slices.DeleteFunc(slices.Clone(old.Names), func(name string) bool { return slices.Contains(e.Names, name) })
+					names = append(names, e.Names...)
+					found[oid][i].Names, exists = names[max(0, len(names)-maxExclusionNames):], true
+				}
+			}
+			if old.Dropped == 0 {
+				old.Dropped = p.readAt + 1
+			}
+			if !exists && slices.Contains(f.options.ExcludeColumns, old.Entry) && f.pos.retained() < old.Dropped {
+				found[oid] = append(found[oid], old)
+			}
+		}
+	}
+	f.pos.Excluded = found
+	for i, t := range p.tables {
+		if isStale := func(c column) bool { return c.excluded != f.isExcluded(t.OID, c.Number) }; slices.ContainsFunc(t.Columns, isStale) {
+			t = new(*t) // a copy may be reading the old one
+			t.Columns = slices.Clone(t.Columns)
+			for n, c := range t.Columns {
+				t.Columns[n].excluded = f.isExcluded(t.OID, c.Number)
+			}
+			p.tables[i], p.byOID[t.OID] = t, t
+			f.discardFormat(t.OID)
+		}
+	}
+	return f.checkEntries(p)
+}
+
+func (f *tablesFeed) queryExclusions(ctx context.Context) (map[uint32][]exclusion, error) {
+	found := map[uint32][]exclusion{}
+	if len(f.options.ExcludeColumns) == 0 {
+		return found, nil
+	}
+	var entries []string
+	var tables []uint32
+	var numbers []int
+	for oid, known := range f.pos.Excluded {
+		for _, e := range known {
+			if slices.Contains(f.options.ExcludeColumns, e.Entry) {
+				entries, tables, numbers = append(entries, e.Entry), append(tables, oid), append(numbers, e.Number)
+			}
+		}
+	}
+	var e exclusion
+	var oid uint32
+	var name string
+	rows, _ := f.conn.Query(ctx, exclusionsQuery, f.options.ExcludeColumns, f.listedNames(), entries, tables, numbers)
+	_, err := pgx.ForEachRow(rows, []any{&e.Entry, &oid, &e.Number, &name}, func() error {
+		e.Names = []string{name}
+		found[oid] = append(found[oid], e)
+		return nil
+	})
+	return found, err
+}
+
+// listedNames returns the column names that the entries can have. Each part of an entry can itself contain dots.
+func (f *tablesFeed) listedNames() (names []string) {
+	for _, entry := range f.options.ExcludeColumns {
+		for parts, i := strings.Split(entry, "."), 2; i < len(parts); i++ {
+			names = append(names, strings.Join(parts[i:], "."))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (f *tablesFeed) isExcluded(oid uint32, number int) bool {
+	return slices.ContainsFunc(f.pos.Excluded[oid], func(e exclusion) bool { return e.Number == number })
 }
 
 // needs reports whether the table's records include a column.
@@ -25,44 +124,18 @@ func (t *table) needs(c column) bool {
 	return !c.excluded || slices.Contains(t.key.numbers(), c.Number)
 }
 
-// exclusions returns the value of tableState.Excluded.
-func (t *table) exclusions() (numbers map[string]int) {
-	for _, c := range t.Columns {
-		if c.excluded {
-			if numbers == nil {
-				numbers = map[string]int{}
+// checkEntries reports the entries that match no published column. After the first start it only warns, because the column may have
+// been dropped.
+func (f *tablesFeed) checkEntries(p *publication) error {
+	matched := map[string]bool{}
+	for oid, known := range f.pos.Excluded {
+		for _, e := range known {
+			if t := p.byOID[oid]; t != nil && slices.ContainsFunc(t.Columns, func(c column) bool { return c.Number == e.Number }) {
+				matched[e.Entry] = true
 			}
-			numbers[t.entry(c.Name)] = c.Number
 		}
 	}
-	return numbers
-}
-
-// checkRenames returns an error if a column is no longer excluded although its entry is still listed.
-func (f *tablesFeed) checkRenames(t *table) error {
-	state := f.pos.Tables[t.OID]
-	if state == nil || len(state.Excluded) == 0 {
-		return nil
-	}
-	for _, entry := range slices.Sorted(maps.Keys(state.Excluded)) {
-		i := slices.IndexFunc(t.Columns, func(c column) bool { return c.Number == state.Excluded[entry] })
-		if i >= 0 && !t.Columns[i].excluded && slices.Contains(f.options.ExcludeColumns, entry) {
-			return stop("the excluded column %s is now %s"+remedy.List(
-				"add the new name to the excluded columns",
-				"remove the old name from them, which publishes the column",
-			), entry, t.entry(t.Columns[i].Name))
-		}
-	}
-	return nil
-}
-
-// checkEntries reports the entries that match no column. After the first start it only warns, because the column may have been dropped.
-func (f *tablesFeed) checkEntries() error {
-	unmatched := slices.Clone(f.options.ExcludeColumns)
-	for i := 0; i < len(f.published.tables) && len(unmatched) > 0; i++ {
-		found := f.published.tables[i].exclusions()
-		unmatched = slices.DeleteFunc(unmatched, func(entry string) bool { return found[entry] != 0 })
-	}
+	unmatched := slices.DeleteFunc(slices.Clone(f.options.ExcludeColumns), func(entry string) bool { return matched[entry] })
 	switch list := strings.Join(unmatched, ", "); {
 	case len(unmatched) == 0:
 	case f.committed == 0:
@@ -73,25 +146,59 @@ func (f *tablesFeed) checkEntries() error {
 	return nil
 }
 
-// markLogged sets column.excluded in an earlier definition of a table. current is nil if the table has left its topic.
-//
-// The log has no attnums. If it lacks a column that is excluded now, any column that has since disappeared may be that one under
-// another name, and is excluded too.
-func (f *tablesFeed) markLogged(v *version, state *tableState, current *table) error {
-	entries := slices.Collect(maps.Keys(state.Excluded))
-	named := func(c column) func(string) bool {
-		return func(entry string) bool { return strings.HasSuffix(entry, "."+c.Name) }
+// markLogged sets column.excluded in a definition from the log. current is nil if the table has left its topic.
+func (f *tablesFeed) markLogged(v *version, current *table) error {
+	var now []column
+	if current != nil {
+		now = current.Columns
 	}
-	missing := slices.Clone(entries)
-	for _, c := range v.columns {
-		missing = slices.DeleteFunc(missing, named(c))
+	if sameColumns(v.columns, now) {
+		for i, c := range now {
+			v.columns[i].excluded = c.excluded
+		}
+		return nil
 	}
-	if len(missing) > 0 && current == nil {
-		return stop("the log lacks the excluded column %s, which may have had another name", missing[0])
+	listed := f.listedNames()
+	for i, c := range v.columns { // no inspection may have seen a column that has gone since
+		v.columns[i].excluded = slices.Contains(listed, c.Name) && findColumns(now, []string{c.Name}) == nil
 	}
-	for i, c := range v.columns {
-		v.columns[i].excluded = slices.ContainsFunc(entries, named(c)) || slices.Contains(f.options.ExcludeColumns, v.name.String()+"."+c.Name) ||
-			len(missing) > 0 && findColumns(current.Columns, []string{c.Name}) == nil
+	for _, e := range f.pos.Excluded[v.oid] {
+		indexes, isCertain := e.locate(v.columns, now)
+		if !isCertain && current == nil {
+			return stop("the log lacks the excluded column %s, which may have had another name", e.Entry)
+		}
+		for _, i := range indexes {
+			if v.columns[i].excluded = true; !isCertain {
+				f.warnOnce(current.SQLName+v.columns[i].Name, "earlier changes omit a column, because it may be an excluded one under another "+
+					"name", "table", current.SQLName, "column", v.columns[i].Name, "topic", current.topic)
+			}
+		}
 	}
 	return nil
+}
+
+// locate returns the indexes of the columns in the log that can be e. now has the table's current columns.
+//
+// As in relation.locate, a column's index is between its current one and attnum - 1. If that leaves several, a known name decides.
+// Otherwise all of them count that do not have the name and a possible index of another current column.
+func (e exclusion) locate(logged, now []column) (indexes []int, isCertain bool) {
+	logged = logged[:min(e.Number, len(logged))]
+	first := len(slices.DeleteFunc(slices.Clone(now), func(c column) bool { return c.Number >= e.Number }))
+	var named []int
+	for i, c := range logged {
+		if slices.Contains(e.Names, c.Name) {
+			named = append(named, i)
+		}
+		other := slices.IndexFunc(now, func(o column) bool { return o.Name == c.Name && !o.excluded })
+		if i >= first && (other < 0 || i < other || i >= now[other].Number) {
+			indexes = append(indexes, i)
+		}
+	}
+	if first == e.Number-1 && e.Dropped == 0 { // it has had only one index
+		return append(named, indexes...), true
+	}
+	if len(named) > 0 {
+		return named, true
+	}
+	return indexes, len(indexes) == 0
 }

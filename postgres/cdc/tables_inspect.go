@@ -19,12 +19,13 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 	if err == nil {
 		err = f.readLabels(ctx, &published)
 	}
+	if err == nil {
+		err = f.readExclusions(ctx, &published)
+	}
 	if err != nil {
 		return err
 	}
-	if err := f.chooseTopics(published); err != nil {
-		return err
-	}
+	f.chooseTopics(published)
 	f.reportMoves()
 	f.reportUntracked()
 	f.reportSharedTopics()
@@ -58,22 +59,13 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 }
 
 // chooseTopics applies the options to a new definition of the publication.
-func (f *tablesFeed) chooseTopics(published publication) error {
-	previous := f.published
+func (f *tablesFeed) chooseTopics(published publication) {
 	f.published, f.tables, f.problems = published, map[uint32]*table{}, map[uint32]error{}
 	for _, t := range published.tables {
-		if previous.byOID[t.OID] != t {
-			f.markExcluded(t)
-		}
-		if t.topic = f.options.topic(t.Name); t.topic == "" {
-			continue
-		}
-		f.tables[t.OID] = t
-		if err := f.checkRenames(t); err != nil {
-			f.problems[t.OID], t.topic = err, f.pos.Tables[t.OID].Topic // a move would discard the state that shows the rename
+		if t.topic = f.options.topic(t.Name); t.topic != "" {
+			f.tables[t.OID] = t
 		}
 	}
-	return f.checkEntries()
 }
 
 // skipCopies marks all tables as copied, for a first start without a snapshot. It accepts no table that would have to wait, because
@@ -117,7 +109,10 @@ func (f *tablesFeed) reportMoves() {
 		if !f.pos.followsLog(oid) || state.Removed != 0 || t != nil && t.topic == state.Topic {
 			continue
 		}
-		if vacated[state.Topic] = true; t == nil {
+		if vacated[state.Topic] = true; state.isKeyless() {
+			f.log.Warn("a table without a key has left its topic, which keeps its rows; if it returns, it is copied again, so give it a new "+
+				"topic then", "oid", oid, "topic", state.Topic)
+		} else if t == nil {
 			f.log.Warn("a table or partition was dropped, detached or excluded; its rows stay in the topic", "oid", oid, "topic", state.Topic)
 		} else {
 			f.log.Warn("a table has moved to another topic; the old topic keeps its rows, and may lack its last changes",
@@ -179,12 +174,13 @@ func (f *tablesFeed) retireTables() (found bool) {
 		if t != nil && t.topic == state.Topic {
 			continue
 		}
-		if state.Removed == 0 && (t == nil || t.Root != state.Root) {
+		// Format 1 lacks Shape and Root.
+		if state.Removed == 0 && (t == nil || t.Root != state.Root || state.Shape == 0 && t.Attachment != state.Attachment) {
 			if state.Removed, found = f.published.readAt, true; t != nil {
 				state.MovedBy = t.Reparented
 			}
 		}
-		if state.Copy == firstCopy || f.pos.of(state.Topic).LSN >= state.Removed {
+		if !f.pos.followsLog(oid) || f.pos.of(state.Topic).LSN >= state.Removed {
 			f.pos.forget(oid)
 		} else {
 			f.pos.setCopy(oid, copied)
@@ -214,14 +210,12 @@ func (f *tablesFeed) track(t *table) error {
 	isNew := !f.pos.followsLog(t.OID)
 	if isNew {
 		f.pos.forget(t.OID)
-		if v := f.logged[t.OID]; v != nil {
-			v.format = nil // the key may differ
-		}
+		f.discardFormat(t.OID) // the key may differ
 	}
 	if err := cmp.Or(t.checkKey(slices.Contains(f.options.Keyless, t.Name)), f.checkIdentity(t, isNew)); err != nil {
 		return err
 	}
-	state, labels := f.pos.Tables[t.OID], f.published.labelsOf(t)
+	state := f.pos.Tables[t.OID]
 	if isNew {
 		state = &tableState{Topic: t.topic, Key: t.key.names(), Copy: firstCopy}
 		if f.debezium != nil {
@@ -231,14 +225,13 @@ func (f *tablesFeed) track(t *table) error {
 	} else if err := cmp.Or(f.compareKey(t, state), f.checkScan(t)); err != nil {
 		return err
 	} else {
-		f.compareRows(t, state, labels)
+		f.compareRows(t, state)
 	}
 	state.KeyNumbers, state.KeyForms, state.Removed, state.MovedBy = t.key.numbers(), t.keyForms(), 0, 0
 	state.Membership, state.Attachment, state.Partitions, state.Root = t.Membership, t.Attachment, t.Partitions, t.Root
-	state.Shape, state.File, state.Altered, state.Labels = t.shape(), t.File, t.Altered, ""
-	state.Encoding, state.Excluded = t.encoding(f.options.Debezium), t.exclusions()
-	if len(labels) > 0 {
-		state.Labels = enumForm(labels)
+	state.Shape, state.File, state.Altered, state.Labels = t.shape(), t.File, t.Altered, f.published.labelForms(t)
+	if state.Encoding, state.Renamed = t.encoding(f.options.Debezium), nil; !slices.Equal(state.Key, t.key.names()) {
+		state.Renamed = t.key.names()
 	}
 	return nil
 }
@@ -249,8 +242,8 @@ func (f *tablesFeed) checkIdentity(t *table, isNew bool) error {
 	switch {
 	case len(t.omissibleColumns()) == 0 || !f.published.updates:
 	case isNew && !t.Obstacles.needChoice():
-		return stop("table %s can store large values out of line (TOAST), and the log omits those that an UPDATE does not change; %s",
-			t.SQLName, t.toastRemedy())
+		return stop("table %s can store large values of (%s) out of line (TOAST), and the log omits those that an UPDATE does not change; %s",
+			t.SQLName, strings.Join(t.omissibleColumns(), ", "), t.toastRemedy())
 	default:
 		f.warnOnce(t.SQLName, "a table will be suspended if an UPDATE leaves a large (TOAST) value unchanged",
 			"table", t.SQLName, "remedy", t.toastRemedy())
@@ -287,10 +280,10 @@ const columnsChanged = "the columns of a table have changed, but its records kee
 	"to write them all again, publish the table again, or map it to a new topic"
 
 // compareRows handles what has changed a table's rows without a trace in the log.
-func (f *tablesFeed) compareRows(t *table, state *tableState, labels []string) {
+func (f *tablesFeed) compareRows(t *table, state *tableState) {
 	reshaped := state.Shape != 0 && state.Shape != t.shape()
 	republished := state.Membership != t.Membership || state.Attachment != t.Attachment || state.Removed != 0
-	relabeled := state.Labels != "" && !extendsEnum(labels, state.Labels)
+	relabeled := f.published.isRelabeled(t, state.Labels)
 	switch {
 	case t.isKeyless() && (republished || reshaped || relabeled):
 		f.log.Warn("a table without a key was rewritten, altered or published again; it is not copied again, so its records keep their "+
@@ -300,14 +293,14 @@ func (f *tablesFeed) compareRows(t *table, state *tableState, labels []string) {
 		f.log.Warn("a table was rewritten, or published again, and will be copied again; rows that were deleted while it was "+
 			"not published, or that a new row filter excludes, stay in the topic", "table", t.SQLName, "topic", t.topic)
 		f.copyAgain(t.OID)
+	case relabeled:
+		f.log.Warn(labelRenamed, "table", t.SQLName, "topic", t.topic)
+		f.copyAgain(t.OID)
 	case reshaped || state.File != t.File && state.Altered != t.Altered && state.Shape != 0:
 		f.log.Warn(columnsChanged, "table", t.SQLName, "topic", t.topic)
 		if f.pos.Cursors[t.OID] != nil { // the order of the keys may differ
 			f.copyAgain(t.OID)
 		}
-	case relabeled:
-		f.log.Warn("an enum label was renamed, so a table will be copied again", "table", t.SQLName, "topic", t.topic)
-		f.copyAgain(t.OID)
 	}
 	if state.Partitions != t.Partitions {
 		f.log.Warn("the partitions of a table have changed; with publish_via_partition_root, the log lacks rows that were attached, "+

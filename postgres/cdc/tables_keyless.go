@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,14 +13,17 @@ import (
 //
 //   - Until the first rows are written, those transactions are collected in tableCopy.missed. From then on, the table follows the log.
 //   - Rows are read in their physical order, and the cursor is the address of the last one. The snapshot does not expire.
-//   - After an interruption, a new snapshot reads the rows after the cursor whose xmin the first one saw. That test can only err by
-//     repeating a row: it cannot recognize the subtransactions of a transaction that was running, and is omitted once transaction IDs
+//   - After an interruption, a new snapshot reads the rows after the cursor whose xmin the first one saw. That test can repeat an
+//     inserted row: it cannot recognize the subtransactions of a transaction that was running, and is omitted once transaction IDs
 //     have wrapped around, because a frozen row then looks like a new one.
-//   - The table is never copied again.
+//   - An UPDATE gives a row a new xmin, and so would hide it from that test. Unless the format has a record for the update, the
+//     copy cannot be resumed after one.
+//   - The table is not copied again while it stays in its topic.
 
 // The elements of the cursor.
 const (
 	cursorFiles    = iota // see table.files
+	cursorUpdated         // not empty if the table was updated after the first snapshot
 	cursorSnapshot        // the first one, as text
 	cursorTable           // the last row's tableoid
 	cursorRow             // and its ctid
@@ -30,13 +34,18 @@ func (t *table) isKeyless() bool { return len(t.key.Columns) == 0 }
 
 func (s *tableState) isKeyless() bool { return len(s.Key) == 0 }
 
-// files identifies the storage of a table. Addresses and xmins of rows change with it.
-func (t *table) files() string { return fmt.Sprint(t.File, t.Partitions) }
+// files identifies the storage of a table. Addresses and xmins of rows change with it. If there is an earlier result, files ignores the
+// partitions that were created since, because the first snapshot has none of their rows.
+func (t *table) files(earlier string) string {
+	count := len(t.Files)
+	_, _ = fmt.Sscanf(earlier, "%d/", &count)
+	return fmt.Sprintf("%d/%x", count, crc32.ChecksumIEEE(fmt.Append(nil, t.File, t.Files[:min(max(count, 0), len(t.Files))])))
+}
 
 // addressColumns end each row of the copy.
 const addressColumns = ", tableoid, ctid"
 
-// scanQuery is copyQuery for a table without a key. Its parameters are the cursor without its first element.
+// scanQuery is copyQuery for a table without a key. Its parameters are the elements of the cursor from cursorSnapshot on.
 func (t *table) scanQuery(filter string, resume bool) string {
 	query := t.selectColumns(addressColumns) + " WHERE (" + filter + ")"
 	if resume {
@@ -51,11 +60,32 @@ func (t *table) scanQuery(filter string, resume bool) string {
 
 // checkScan returns an error if an interrupted copy cannot continue.
 func (f *tablesFeed) checkScan(t *table) error {
-	if cursor := f.pos.Cursors[t.OID]; t.isKeyless() && cursor != nil && (len(cursor) != cursorLength || cursor[cursorFiles] != t.files()) {
-		return stop("table %s, which has no key, was rewritten or has other partitions since its copy began; map the table to a new topic",
+	switch cursor := f.pos.Cursors[t.OID]; {
+	case !t.isKeyless() || cursor == nil:
+	case len(cursor) != cursorLength || cursor[cursorFiles] != t.files(cursor[cursorFiles]):
+		return stop("table %s, which has no key, was rewritten or has lost partitions since its copy began; map the table to a new topic",
 			t.SQLName)
+	case cursor[cursorUpdated] != "" && !f.snapshot.has(t.OID):
+		return stop("table %s, which has no key, was updated during a copy that was interrupted, so the rest of the copy would lack the "+
+			"updated rows; map the table to a new topic", t.SQLName)
 	}
 	return nil
+}
+
+// noteUpdate records an UPDATE of a table that is being copied, which only the first snapshot can ignore.
+func (f *tablesFeed) noteUpdate(oid uint32) {
+	const mark = "updated"
+	if f.snapshot.has(oid) {
+		f.snapshot.byOID[oid].updated = mark
+	}
+	cursor := slices.Clone(f.pos.Cursors[oid])
+	if cursor == nil {
+		return
+	}
+	cursor[cursorUpdated] = mark
+	if f.pos.setCursor(oid, cursor); f.snapshot.has(oid) && f.snapshot.seen.text != cursor[cursorSnapshot] {
+		f.closeSnapshot()
+	}
 }
 
 // missedEvent is a change that the snapshot does not see.
@@ -90,11 +120,11 @@ func (f *tablesFeed) passRows(c *tableCopy, last [][]byte) (cursor []string, err
 	if c.missed = nil; last == nil {
 		return nil, nil
 	}
-	first := f.snapshot.seen.text
+	files, first := c.table.files(""), f.snapshot.seen.text
 	if previous := f.pos.Cursors[c.table.OID]; previous != nil {
-		first = previous[cursorSnapshot]
+		files, first = previous[cursorFiles], previous[cursorSnapshot]
 	}
-	return []string{c.table.files(), first, string(last[len(last)-2]), string(last[len(last)-1])}, nil
+	return []string{files, c.updated, first, string(last[len(last)-2]), string(last[len(last)-1])}, nil
 }
 
 // addressOrder verifies that the rows of a scan arrive in the order of their addresses, which SQL does not promise.

@@ -110,7 +110,7 @@ func (f *tablesFeed) report(ctx context.Context) error {
 			continue
 		}
 		err, suspended := f.problemOf(t), f.pos.isSuspended(t.topic)
-		if working = working || !suspended && !isStop(err); err == nil {
+		if working = working || !suspended && !isStop(err) || f.failures[t.OID].ofTopic; err == nil {
 			continue
 		}
 		problems, f.reported[err.Error()] = append(problems, err), true

@@ -44,7 +44,7 @@ func (f *tablesFeed) truncate(ctx context.Context, txn *transaction, c *change) 
 // writeTruncation writes Debezium's event, which has no key. Ingest would stop all tables if the topic rejected it.
 func (f *tablesFeed) writeTruncation(ctx context.Context, txn *transaction, c *change, t *table) error {
 	if err := f.unusableTopics(ctx, []*table{t}, true)[t.topic]; err != nil {
-		return rereadError{failure{table: t, truncates: true, ofTopic: true, error: stop("table %s was truncated at %s, and %w; or "+
+		return rereadError{failure{table: t, truncates: true, ofTopic: true, error: fmt.Errorf("table %s was truncated at %s, and %w; or "+
 			keepTruncatedRows, t.SQLName, txn.commit, err, t.topic, quoteIdentifier(f.publication))}}
 	}
 	from := &origin{topic: t.topic, table: newTableName(t.Namespace, t.Name), lsn: txn.commit, time: txn.time, txn: txn, change: c.lsn}

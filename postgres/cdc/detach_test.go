@@ -1,0 +1,88 @@
+package cdc
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestDeletesBeforeTheDetachOfASubpartitionedTable(t *testing.T) {
+	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id)",
+		"CREATE TABLE year PARTITION OF t FOR VALUES FROM (0) TO (10) PARTITION BY RANGE (id)", "CREATE TABLE month PARTITION OF year DEFAULT",
+		"INSERT INTO t VALUES (1)", "CREATE PUBLICATION pub FOR ALL TABLES")
+	p.expect(`t snapshot 1 {"id":1}`)
+	p.crash()
+	p.exec("DELETE FROM t", "ALTER TABLE t DETACH PARTITION year")
+	p.expect("t delete 1")
+}
+
+func TestDeletesBeforeAPendingDetach(t *testing.T) {
+	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id)",
+		"CREATE TABLE t1 PARTITION OF t FOR VALUES FROM (0) TO (10)", "INSERT INTO t VALUES (1)", "CREATE PUBLICATION pub FOR ALL TABLES")
+	p.expect(`t snapshot 1 {"id":1}`)
+	p.crash()
+	p.exec("DELETE FROM t")
+	report := p.begin("SELECT FROM t")
+	detached := make(chan error, 1)
+	go func() {
+		_, err := p.pool.Exec(t.Context(), "ALTER TABLE t DETACH PARTITION t1 CONCURRENTLY")
+		detached <- err
+	}()
+	p.await("SELECT EXISTS (SELECT FROM pg_inherits WHERE inhdetachpending)")
+	require.NoError(t, p.catchUp())
+	require.NoError(t, report.Commit(t.Context()))
+	require.NoError(t, <-detached)
+	p.expect("t delete 1")
+}
+
+func TestDetachWhileUpgradingFromFormat1(t *testing.T) {
+	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id)", "CREATE TABLE t1 PARTITION OF t DEFAULT",
+		"INSERT INTO t VALUES (1)", "CREATE PUBLICATION pub FOR ALL TABLES")
+	p.expect(`t snapshot 1 {"id":1}`)
+	p.crash()
+	old, err := decodePosition(p.position)
+	require.NoError(t, err)
+	old.Format = 1
+	for _, s := range old.Tables {
+		s.Root, s.Shape, s.Labels, s.File, s.Altered = 0, 0, nil, 0, 0
+	}
+	p.position, err = json.Marshal(&old)
+	require.NoError(t, err)
+	p.exec("DELETE FROM t", "ALTER TABLE t DETACH PARTITION t1")
+	p.expect("t delete 1")
+}
+
+func TestDeletesBeforeTheDetachOfAPartlyCopiedPartition(t *testing.T) {
+	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id)", "CREATE TABLE t1 PARTITION OF t DEFAULT",
+		"INSERT INTO t SELECT generate_series(1, 100)", "CREATE PUBLICATION pub FOR TABLE t")
+	p.source.batchRecords = 10
+	p.untilRecords(10)
+	p.crash()
+	p.take()
+	p.exec("DELETE FROM t WHERE id = 1", "ALTER TABLE t DETACH PARTITION t1")
+	p.expect("t delete 1")
+}
+
+func TestDeletesOfADroppedPartitionAfterItsKeyWasRenamed(t *testing.T) {
+	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id)", "CREATE TABLE t1 PARTITION OF t DEFAULT",
+		"INSERT INTO t VALUES (1)", "CREATE PUBLICATION pub FOR TABLE t")
+	p.expect(`t snapshot 1 {"id":1}`)
+	p.exec("ALTER TABLE t RENAME id TO k")
+	p.expect()
+	p.exec("DELETE FROM t; DROP TABLE t1") // as go doc advises, to get tombstones
+	p.expect("t delete 1")
+}
+
+func TestPartitionThatIsDetachedChangedAndDroppedUnseenIsReported(t *testing.T) {
+	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id)", "CREATE TABLE rest PARTITION OF t DEFAULT",
+		"CREATE TABLE t1 PARTITION OF t FOR VALUES FROM (0) TO (10)", "INSERT INTO t VALUES (1)", "CREATE PUBLICATION pub FOR ALL TABLES")
+	p.expect(`t snapshot 1 {"id":1}`)
+	p.crash()
+	p.exec("ALTER TABLE t DETACH PARTITION t1", "INSERT INTO t SELECT * FROM t1", "DELETE FROM t1", "DROP TABLE t1")
+	require.NoError(t, p.catchUp())
+	require.Contains(t, p.logs.String(), "they can replace rows of other partitions, so map the table to a new topic")
+	p.take()
+	mapToNewTopic(p)
+	p.expect(`new snapshot 1 {"id":1}`)
+}
