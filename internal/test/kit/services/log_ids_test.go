@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os/exec"
+	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -12,12 +15,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/measure"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -100,18 +106,31 @@ func TestMessageIDsDoNotRepeatOnBrokersWithoutTopicIDs(t *testing.T) {
 	require.NotEqual(t, byAdministrator, d.deliver(Profile{Name: "upgraded"}))
 }
 
-func TestLogWithoutAnIDKeepsItsPositions(t *testing.T) {
-	d := newDeduplicating(t)
-	d.deliver(EventHubs)
-	log := &inventory.Log{Topic: inventory.TopicOf("app"), Options: []kgo.Opt{kgo.SeedBrokers(d.addrs...)}}
-	_, _, err := log.Update(t.Context(), func(inv *inventory.Inventory) (*inventory.Inventory, error) {
-		released := *inv
-		released.LogIDs = nil
-		return &released, nil
-	})
+func TestLogOfAnEarlierReleaseKeepsItsPositions(t *testing.T) {
+	tier.Integration(t, "builds an earlier release")
+	binary, err := measure.BuildJob(t.Context(), "internal/test/kit/services/sinkjob", filepath.Join(t.TempDir(), "build"), "5542c78c")
 	require.NoError(t, err)
-	require.NoError(t, runBounded(t, d.topology(), d.addrs, NewProxy(t, EventHubs, d.addrs[0]).Dialer()))
-	require.Equal(t, kadm.TopicID{}.String(), d.logID)
+	d := newDeduplicating(t)
+	d.addrs = kafkatest.Fake(t, kfake.SeedTopics(1, "in"), kfake.MaxVersions(kversion.V2_7_0())).ListenAddrs() // without topic IDs
+	runRelease := func() ([]byte, error) { return exec.CommandContext(t.Context(), binary, d.addrs[0], t.TempDir()).Output() }
+	kafkatest.Produce(t, d.addrs, &kgo.Record{Topic: "in", Value: []byte("old")})
+	printed, err := runRelease()
+	require.NoError(t, err)
+	id, value, _ := strings.Cut(string(printed), " ")
+	require.Equal(t, "old\n", value)
+
+	d.values[id], d.sent = "old", 1
+	require.Equal(t, kadm.TopicID{}.String(), d.deliver(EventHubs))
+	printed, err = runRelease()
+	require.NoError(t, err, "the inventory keeps its layout until a log has an ID")
+	require.Empty(t, printed)
+
+	d.deleteTopics(sinkLog)
+	require.NotEqual(t, kadm.TopicID{}.String(), d.deliver(EventHubs))
+	_, err = runRelease()
+	var exit *exec.ExitError
+	require.ErrorAs(t, err, &exit)
+	require.Contains(t, string(exit.Stderr), "written by a newer version of Weir (format 3")
 }
 
 func TestRestoreGivesALogAnotherID(t *testing.T) {
