@@ -66,6 +66,7 @@ type joinSide struct {
 	stored    timeRange // covers the rows in Pebble
 	deleted   int       // number of deleted rows that still have index entries
 	indexFrom int64     // lower bound of those entries
+	pace      deletionPace
 
 	// Only for a side that is not quiet: the evicted rows that Close has yet to visit.
 	due     []string // index entries that were read ahead

@@ -230,39 +230,3 @@ func (s *joinStore) dropClosed() error {
 	}
 	return b.commit(nil)
 }
-
-// deleteClosed adds the deletions of a side's closed rows to b. The closing must be committed.
-func (s *joinStore) deleteClosed(b *batch, side int) error {
-	d, open := &s.sides[side], s.waits.openTime(side, s.closed.Closed)
-	if !s.hasClosedRows(side) {
-		return nil
-	}
-	if d.deleted == 0 {
-		d.indexFrom = d.stored.lo
-	}
-	lo, hi := sideIndexRange(side, d.stored.lo)
-	d.stored.nonEmpty = false
-	err := s.part.scan(indexKind, lo, hi, func(k, _ []byte) (bool, error) {
-		entry := string(k)
-		if ms := indexTime(entry); ms >= open {
-			d.stored.lo, d.stored.nonEmpty = ms, true
-			return false, nil
-		}
-		d.deleted++
-		if err := b.delete(rowKind, entry[9:]); err != nil {
-			return false, err
-		}
-		return true, b.commitIfFull()
-	})
-	if err != nil || d.deleted < s.trimAfter && d.open.nonEmpty {
-		return err
-	}
-	d.deleted = 0
-	return b.deleteRange(indexKind, sideIndexKey(side, d.indexFrom, ""), sideIndexKey(side, open, ""))
-}
-
-// hasClosedRows reports whether closed rows of a side, or the index entries of its last rows, await deletion.
-func (s *joinStore) hasClosedRows(side int) bool {
-	d := &s.sides[side]
-	return d.stored.nonEmpty && d.stored.lo < s.waits.openTime(side, s.closed.Closed) || d.deleted > 0 && !d.open.nonEmpty
-}
