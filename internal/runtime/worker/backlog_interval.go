@@ -38,9 +38,14 @@ func (b *backlogInterval) observe(took time.Duration) {
 	b.recent = append(b.recent, took)
 }
 
+// isDistant reports whether round trips to the brokers take long enough to matter for throughput.
+func (b *backlogInterval) isDistant() bool {
+	return len(b.recent) >= minBacklogSamples && slices.Min(b.recent) >= minDistantCommit
+}
+
 // length returns for how long a worker with a backlog processes before it commits, or 0 if the commit interval applies.
 func (b *backlogInterval) length() time.Duration {
-	if len(b.recent) < minBacklogSamples || slices.Min(b.recent) < minDistantCommit {
+	if !b.isDistant() {
 		return 0
 	}
 	return min(backlogFactor*slices.Min(b.recent), maxBacklogInterval)

@@ -15,7 +15,7 @@ import (
 func (w *Worker) throttle() {
 	var stop, resume map[string][]int32
 	total := w.maxQueued()
-	each, queued := min(total, pollRecords), 0
+	each, queued := w.queueCapacity(), 0
 	for _, t := range w.tasks.running {
 		queued += t.Queued()
 	}

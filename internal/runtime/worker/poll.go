@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	pollRecords = 20_000                // maximum records per poll
+	pollRecords = 20_000                // maximum records per poll; see queueCapacity
 	stepRecords = 1_000                 // maximum records per task step
 	noLimit     = 0                     // a poll that takes all buffered records
 	tick        = 50 * time.Millisecond // maximum poll wait, and target duration of a step
@@ -60,7 +60,16 @@ func (w *Worker) poll(ctx context.Context) error {
 func (w *Worker) maxQueued() int { return w.txn.queues.records(w.cfg.Client.BufferBytes / 2) }
 
 // queueCapacity returns up to how many records a poll fills the queues of the ready tasks.
-func (w *Worker) queueCapacity() int { return min(w.maxQueued(), pollRecords) }
+//
+// The client sends the next fetch to a broker only when the last response has been polled completely, so the queues are all that the
+// worker can process meanwhile. With distant brokers, pollRecords would run out before the response arrives.
+func (w *Worker) queueCapacity() int {
+	capacity := min(w.maxQueued(), pollRecords)
+	if w.txn.backlog.isDistant() {
+		return max(capacity, w.txn.queues.decodedRecords(w.cfg.Client.BufferBytes/4))
+	}
+	return capacity
+}
 
 // fetch takes records from the client.
 func (w *Worker) fetch(ctx context.Context) kgo.Fetches {

@@ -1,6 +1,10 @@
 package worker
 
-import "github.com/twmb/franz-go/pkg/kgo"
+import (
+	"unsafe"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
 
 // queueLimits converts the memory for fetched records into record counts. It belongs to the worker goroutine.
 type queueLimits struct {
@@ -27,3 +31,8 @@ func (q *queueLimits) observe(records []*kgo.Record) {
 
 // records returns how many records fit in the given number of bytes.
 func (q *queueLimits) records(bytes int64) int { return int(max(bytes/(q.recordBytes+1), minQueued)) }
+
+// decodedRecords is like records, but also counts the struct of each record, which is most of the memory of a small one.
+func (q *queueLimits) decodedRecords(bytes int64) int {
+	return int(bytes / (q.recordBytes + int64(unsafe.Sizeof(kgo.Record{}))))
+}

@@ -85,6 +85,33 @@ func TestBacklogIntervalGrowsWithTheDistance(t *testing.T) {
 	}
 }
 
+// A response has about 100,000 records, of which the job processes 1,000 per millisecond. It must not wait for the next one.
+// The measured records are in the third interval, which lasts a second.
+func TestBacklogIsFetchedWhileTheLastResponseIsProcessed(t *testing.T) {
+	const records, measured, distance, commit = 900_000, 500_000, 50 * ms, 100 * ms
+	simulate(t, layout{alone: true, distances: [3]time.Duration{distance}, commit: commit}, func(w *world) {
+		producer := w.client(kgo.ProducerBatchCompression(), kgo.ProducerBatchMaxBytes(64<<10))
+		for range records {
+			producer.Produce(w.t.Context(), &kgo.Record{Topic: "orders", Value: []byte("o")}, nil)
+		}
+		require.NoError(w.t, producer.Flush(w.t.Context()))
+		top, processed, times := stream.New("backlog"), 0, make(chan time.Time, 2)
+		top.Stream(orders).Filter(func(string) bool {
+			if processed++; processed == records-measured || processed == records {
+				times <- time.Now()
+			}
+			if processed%1000 == 0 {
+				_ = sleep.For(w.t.Context(), ms)
+			}
+			return false // output would add the distance to each commit
+		}).To(out)
+		w.config = func(cfg *stream.Config) { cfg.MemoryLimit = 512 << 20 }
+		w.launch(top)
+		began := <-times
+		require.Equal(w.t, measured/1000*ms, (<-times).Sub(began))
+	})
+}
+
 func TestBacklogIntervalEndsWhenOutputIsNotAcknowledged(t *testing.T) {
 	const resultBytes, limit, step = 8 << 10, 2 << 20, 60
 	simulate(t, layout{commit: 100 * ms}, func(w *world) {
