@@ -141,6 +141,26 @@ func TestRemediesForTheOutbox(t *testing.T) {
 	p.expectStop("alter it to match")
 	p.exec(alter + " SET TABLE weir_outbox")
 	p.expectKeys("c")
+
+	p.crash()
+	p.writeKeys("d")
+	p.exec("ALTER TABLE weir_outbox RENAME topic TO other", `INSERT INTO weir_outbox OVERRIDING USER VALUE SELECT seq, id, tenant, aggregate,
+		'e', version, type, other, payload, header_keys, header_values, correlation, causation FROM weir_outbox`,
+		"ALTER TABLE weir_outbox RENAME other TO topic")
+	p.expectStop("did not have the columns", "start with a new Config.ID")
+	require.Len(t, p.take(), 1)
+	startOver(p)
+	p.expectKeys("e")
+
+	p.crash()
+	corrupt, err := decodePosition(p.position)
+	require.NoError(t, err)
+	corrupt.Outbox.Seqs = []byte{0x80}
+	p.position, _ = corrupt.encode()
+	p.writeKeys("f")
+	p.expectStop("corrupt list of events", "start with a new Config.ID")
+	startOver(p)
+	p.expectKeys("f")
 	startOver(p)
 }
 

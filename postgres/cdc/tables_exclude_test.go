@@ -27,6 +27,12 @@ func TestExcludedColumnsNeedNoPrivilegeAndNoFullIdentity(t *testing.T) {
 	require.Contains(t, p.logs.String(), "does not include some excluded columns")
 }
 
+func TestRemovingAnEntryThatMatchesNothing(t *testing.T) {
+	p := captureTables(t, simpleTable, publishT).with(excluding("public.t.gone"))
+	p.expectStop("excluded column public.t.gone", "remove it")
+	p.with(excluding()).expectWorking()
+}
+
 func TestRenameDoesNotPublishAnExcludedColumn(t *testing.T) {
 	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY, ssn int)", "CREATE TABLE other (id int PRIMARY KEY)",
 		"CREATE PUBLICATION pub FOR TABLE t, other").with(func(o *Options) { o.ExcludeColumns = []string{"public.t.ssn"} })

@@ -8,12 +8,15 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
@@ -162,4 +165,31 @@ func TestTopicsAreCreatedOnRequest(t *testing.T) {
 	kafkatest.SetTopicConfigs(t, brokers, keyed, map[string]string{"cleanup.policy": "delete"})
 	require.Equal(t, []string{keyed + " truncate "}, next(1))
 	kafkatest.Eventually(t, deadline, in.Ready)
+}
+
+func TestTableWaitsForTheACLToCreateItsTopic(t *testing.T) {
+	d := newDatabase(t, "", "CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1)", "CREATE PUBLICATION pub FOR TABLE t")
+	cluster, slot := kafkatest.Fake(t), slotOf(d.Address())
+	var granted atomic.Bool
+	cluster.ControlKey(int16(kmsg.CreateTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		req := r.(*kmsg.CreateTopicsRequest)
+		if cluster.KeepControl(); granted.Load() || req.Topics[0].Topic != "public.t" {
+			return nil, nil, false
+		}
+		resp := req.ResponseKind().(*kmsg.CreateTopicsResponse)
+		resp.Topics = append(resp.Topics, kmsg.CreateTopicsResponseTopic{Topic: "public.t", ErrorCode: kerr.TopicAuthorizationFailed.Code})
+		return resp, nil, true
+	})
+	in, err := stream.NewIngester(stream.Config{Brokers: cluster.ListenAddrs(), ID: slot},
+		cdc.TablesWith(d.Address(), slot, "pub", cdc.Options{CreateTopics: &cdc.NewTopics{}}))
+	require.NoError(t, err)
+	apptest.Start(t, in.Run)
+	kafkatest.Eventually(t, deadline, func() error {
+		if err := in.Ready(); !strings.Contains(fmt.Sprint(err), "needs the Create ACL") {
+			return fmt.Errorf("the source reports %v", err)
+		}
+		return nil
+	})
+	granted.Store(true)
+	require.Equal(t, []string{"public.t snapshot 1"}, reader(t, cluster.ListenAddrs(), "public.t")(1))
 }
