@@ -18,7 +18,9 @@ import (
 // The stored position of a global table has a leader epoch, which these brokers cannot validate.
 func TestGlobalTableContinuesOnBrokersWithoutOffsetForLeaderEpoch(t *testing.T) {
 	addrs := kafkatest.Fake(t, kfake.SeedTopics(1, "in", "names", "out")).ListenAddrs()
-	text := func(name string) stream.Topic[string, string] { return stream.NewTopic(name, serde.String, serde.String) }
+	text := func(name string) stream.Topic[string, string] {
+		return stream.NewTopic(name, serde.String, serde.String)
+	}
 	top := stream.New("app")
 	top.Stream(text("in")).
 		JoinGlobal(top.GlobalTable(text("names")), func(id string) string { return id }, func(_, name string) string { return name }).

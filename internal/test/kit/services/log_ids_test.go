@@ -112,7 +112,9 @@ func TestLogOfAnEarlierReleaseKeepsItsPositions(t *testing.T) {
 	require.NoError(t, err)
 	d := newDeduplicating(t)
 	d.addrs = kafkatest.Fake(t, kfake.SeedTopics(1, "in"), kfake.MaxVersions(kversion.V2_7_0())).ListenAddrs() // without topic IDs
-	runRelease := func() ([]byte, error) { return exec.CommandContext(t.Context(), binary, d.addrs[0], t.TempDir()).Output() }
+	runRelease := func() ([]byte, error) {
+		return exec.CommandContext(t.Context(), binary, d.addrs[0], t.TempDir()).Output()
+	}
 	kafkatest.Produce(t, d.addrs, &kgo.Record{Topic: "in", Value: []byte("old")})
 	printed, err := runRelease()
 	require.NoError(t, err)
