@@ -132,7 +132,6 @@ func (s *topics) names() []string {
 }
 
 func compareTopics(ctx context.Context, t *testing.T, theirs, ours *topics) {
-	require.Equal(t, theirs.names(), ours.names())
 	seen := map[difference]bool{}
 	for _, topic := range ours.names() {
 		got := kafkatest.ReadAll(t, ours.brokers, topic, kgo.ReadCommitted())[0]
@@ -152,6 +151,7 @@ func compareTopics(ctx context.Context, t *testing.T, theirs, ours *topics) {
 			}
 		}
 	}
+	require.Equal(t, theirs.names(), ours.names()) // not earlier: Debezium creates its topics in any order
 	require.Len(t, seen, len(differences), "each listed difference occurs")
 }
 
