@@ -74,8 +74,9 @@ func TestDebeziumFormat(t *testing.T) {
 		})
 	}
 	require.NoError(t, r.launchConnect(ctx, connectors...))
-	defer r.reader.Kill()
 	theirs, ours := newTopics(t, r.brokers), newTopics(t, ownBrokers)
+	defer theirs.delete() // the broker is shared with a repetition of the test
+	defer r.reader.Kill()
 	for _, v := range variants {
 		for _, table := range []string{"samples", "plain", "whole", "keyless", "last"} {
 			ours.await(ctx, v.Prefix+".public."+table, 1)
@@ -129,6 +130,11 @@ func (s *topics) names() []string {
 	return slices.DeleteFunc(listed.Names(), func(name string) bool {
 		return !strings.HasPrefix(name, "dz_") || strings.HasPrefix(name, "dz_schemas")
 	})
+}
+
+func (s *topics) delete() {
+	_, err := kadm.NewClient(s.client).DeleteTopics(s.t.Context(), slices.Collect(maps.Keys(s.records))...)
+	require.NoError(s.t, err)
 }
 
 func compareTopics(ctx context.Context, t *testing.T, theirs, ours *topics) {
