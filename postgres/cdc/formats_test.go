@@ -64,8 +64,9 @@ func TestLargestBatchOfScatteredEventsFitsIntoThePosition(t *testing.T) {
 		next += 1 + random.Int64N(1_000_000)
 	}
 	p := position{Outbox: &outboxState{Seqs: encodeSeqs(slices.Clone(seqs))}}
-	_, err := p.encode()
+	encoded, err := p.encode()
 	require.NoError(t, err)
+	require.LessOrEqual(t, len(encoded), 64<<10, "Ingest would split it into pieces, which a reader of format 1 does not know")
 	got, err := decodeSeqs(p.Outbox.Seqs)
 	require.NoError(t, err)
 	require.Equal(t, slices.Sorted(slices.Values(seqs)), got)
