@@ -19,7 +19,7 @@ import (
 type exclusion struct {
 	Entry   string   `json:"e"`
 	Number  int      `json:"n"`
-	Names   []string `json:"a"`           // all that the inspections have seen
+	Names   []string `json:"a"`           // the latest ones that inspections have seen
 	Dropped lsn      `json:"d,omitempty"` // the log has the column only before this
 }
 
