@@ -14,6 +14,7 @@ import (
 // Columns are excluded by name, and usually because they are confidential, so no migration may publish one. The rule is that an entry of
 // Options.ExcludeColumns holds on to each column that it has ever matched, and to that column in all partitions and children. The position
 // identifies them by OID and attnum, which survive renames and DETACH PARTITION, whether or not the table is being captured.
+// The log has no attnums, so markLogged cannot tell a renamed and dropped column from a later one with its name and index.
 
 // exclusion is an excluded column of one table.
 type exclusion struct {
