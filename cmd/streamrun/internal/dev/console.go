@@ -9,22 +9,18 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/console"
 	"github.com/weirstream/weir/cmd/streamrun/internal/get"
 	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/locate"
 	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/job/settings"
-	"github.com/weirstream/weir/internal/runtime/hooks"
 )
 
 // queryPort is where the job serves the console's queries.
 const queryPort = "127.0.0.1:0"
 
 // serveExampleConsole serves the console of a built-in example, which runs in this process.
-func (s *session) serveExampleConsole() (stop func(), err error) {
-	plan, err := hooks.PlanOf(s.job.topology(), "")
-	if err != nil {
-		return nil, err
-	}
+func (s *session) serveExampleConsole(plan *graph.Plan) (stop func(), err error) {
 	run := func(_ context.Context, name string, args, result any) error {
 		request, ok := args.(locate.Request)
 		if !ok {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/cmd/streamrun/internal/console"
+	"github.com/weirstream/weir/cmd/streamrun/internal/fileexport"
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/stream"
 )
@@ -40,11 +41,13 @@ type options struct {
 	verbose        bool
 	plain          bool
 	loads          []string
+	saveFlags      []string
 	columns        string
 	speed          float64
 
-	connection settings.Values // the settings.Connection values for --brokers; empty for the embedded broker
-	client     []kgo.Opt       // made from connection
+	saves      []fileexport.Spec // made from saveFlags
+	connection settings.Values   // the settings.Connection values for --brokers; empty for the embedded broker
+	client     []kgo.Opt         // made from connection
 }
 
 // Command returns the streamrun dev command.
@@ -69,13 +72,18 @@ Two built-in examples include their own data:
 '?key=column&time=column' to choose each record's key and timestamp. For CSV files without a header, name the
 columns with --columns (all files) or '?columns=' (one file).
 
+--save topic=file writes the committed records of a result topic to a .jsonl or .csv file when the job has stopped,
+one value per line. Append '?key=column&time=column' to add the key and timestamp, and '?latest' to keep only the
+last value of each key.
+
 A second run with the same --state-dir resumes where the first one stopped. With --brokers, the job runs on a
 Kafka cluster instead of the embedded broker, and the TLS, SASL and other client settings apply.`,
 		Example: `  streamrun dev --once                          # process January 2013 and verify the results
   streamrun dev --once --data full              # process the whole year
   streamrun dev --data full --state-dir ./demo  # keep state across restarts
   streamrun dev --brokers localhost:9092        # use an existing Kafka cluster
-  streamrun dev ./jobs/clickstream --load 'clicks=clicks.jsonl?key=visitor&time=at'`,
+  streamrun dev ./jobs/clickstream --load 'clicks=clicks.jsonl?key=visitor&time=at'
+  streamrun dev wordcount --once --save 'counts=counts.csv?key=word&latest'`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil
@@ -123,6 +131,7 @@ func (o *options) register(f *pflag.FlagSet) {
 		"picks a free port")
 	f.StringVar(&o.consoleAddr, "console-addr", console.DefaultAddress, "serve the web console on this loopback `host:port`")
 	f.StringArrayVar(&o.loads, "load", nil, "load `topic=file` before the job runs; repeatable")
+	f.StringArrayVar(&o.saveFlags, "save", nil, "write `topic=file` when the job has stopped; repeatable")
 	f.StringVar(&o.columns, "columns", "", "column `names` for all CSV files without a header, for example id,at,name")
 	f.Float64Var(&o.speed, "speed", 0, "replay input at this `multiple` of event-time speed; 0 loads as fast as possible")
 	f.BoolVar(&o.plain, "plain", false, "print plain lines instead of the live view")
@@ -137,7 +146,7 @@ func (o *options) validateForExample(name string) error {
 	case o.columns != "" && !isTable:
 		return errors.New("--columns requires a CSV file: pass one with --data for the flights example, or with --load for your own job")
 	}
-	return nil
+	return o.parseSaves(o.data)
 }
 
 // validate reports all invalid flag values.

@@ -18,9 +18,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/cmd/streamrun/internal/fileexport"
 	"github.com/weirstream/weir/cmd/streamrun/internal/fileimport"
 	"github.com/weirstream/weir/cmd/streamrun/internal/live"
+	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -38,6 +41,7 @@ type session struct {
 	admin   *kadm.Client
 
 	consoleURL string
+	files      []*fileexport.File // of --save
 }
 
 func newSession(cmd *cobra.Command, o *options) *session {
@@ -51,6 +55,13 @@ func newSession(cmd *cobra.Command, o *options) *session {
 }
 
 func (s *session) run(ctx context.Context) error {
+	plan, err := hooks.PlanOf(s.job.topology(), "")
+	if err != nil {
+		return err
+	}
+	if err := s.checkSaves(describe.Of(plan, s.o.guarantee)); err != nil {
+		return err
+	}
 	stopBroker, err := s.openBrokers(ctx)
 	if err != nil {
 		return err
@@ -70,7 +81,7 @@ func (s *session) run(ctx context.Context) error {
 		return err
 	}
 	defer stopHTTP()
-	stopConsole, err := s.serveExampleConsole()
+	stopConsole, err := s.serveExampleConsole(plan)
 	if err != nil {
 		return err
 	}
@@ -257,16 +268,20 @@ func (s *session) lag(ctx context.Context) (int64, error) {
 	return group.Lag.Total(), nil
 }
 
-// summarize waits until all committed results are displayed, then prints the summary.
+// summarize waits until all committed results are displayed, then saves them and prints the summary.
 func (s *session) summarize(v *viewer) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	if err := v.finish(ctx, s.admin); err != nil {
-		return err
+		return errors.Join(err, s.saveResults()) // the files do not depend on the display
 	}
 	err := s.job.summarize(s.out, s.o.once)
 	if terr := s.listTopics(ctx); terr != nil {
 		err = errors.Join(err, terr)
+	}
+	if len(s.files) > 0 {
+		fmt.Fprintln(s.out)
+		err = errors.Join(err, s.saveResults())
 	}
 	if s.o.stateDir == "" && s.o.keep {
 		fmt.Fprintf(s.out, "\nState was kept in %s; pass it as --state-dir to resume.\n", s.dir)

@@ -96,7 +96,11 @@ func ownTopics(top *describe.Topology, roles ...string) []string {
 // runUserJob builds or opens the job at target and runs it.
 func runUserJob(cmd *cobra.Command, target string, args []string, o *options) (err error) {
 	loads, err := o.specs()
-	if err != nil {
+	var inputs []string
+	for _, l := range loads {
+		inputs = append(inputs, l.File)
+	}
+	if err := errors.Join(err, o.parseSaves(inputs...)); err != nil {
 		return err
 	}
 	ctx := cmd.Context()
@@ -106,6 +110,9 @@ func runUserJob(cmd *cobra.Command, target string, args []string, o *options) (e
 	}
 	defer p.Close()
 	s := newSession(cmd, o)
+	if err := s.checkSaves(p.Job.Topology); err != nil {
+		return cli.Failed(err)
+	}
 	var done func() error
 	if s.dir, done, err = openWorkDir(o); err != nil {
 		return cli.Failed(err)

@@ -87,3 +87,64 @@ func TestDevLoadsAnUndatedTableBeforeOlderRecords(t *testing.T) {
 		require.Regexp(t, results, p.Out.String(), jobFlag)
 	}
 }
+
+// The files hold the results of all runs with one --state-dir, whether the last one ends with --once or with SIGINT.
+func TestDevSavesResults(t *testing.T) {
+	job, err := streamruntest.Words()
+	require.NoError(t, err)
+	dir := t.TempDir()
+	input, table, log := filepath.Join(dir, "lines.txt"), filepath.Join(dir, "counts.csv"), filepath.Join(dir, "counts.jsonl")
+	args := []string{"dev", job, "--load", "lines=" + input, "--state-dir", filepath.Join(dir, "home"), "--workers", "1", "--partitions", "3",
+		"--save", "counts=" + table + "?key=word&latest", "--save", "counts=" + log}
+	linesOf := func(file string) []string {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		return strings.Fields(string(text))
+	}
+	require.NoError(t, os.WriteFile(input, []byte("the quick\n"), 0o600))
+	p := streamruntest.Start(t, append(args, "--once")...)
+	require.NoError(t, p.Wait(t))
+	require.Contains(t, p.Out.String(), "2 rows of counts saved to "+table)
+	require.ElementsMatch(t, []string{"word,value", "the,1", "quick,1"}, linesOf(table))
+
+	require.NoError(t, os.WriteFile(input, []byte("the quick\nthe\n"), 0o600))
+	p = streamruntest.Start(t, args...)
+	p.AwaitOutput(t, &p.Out, `counts  \S+ \S+  the  (2)\n`)
+	require.NoError(t, p.Stop(t, syscall.SIGINT))
+	require.ElementsMatch(t, []string{"word,value", "the,2", "quick,1"}, linesOf(table))
+	require.ElementsMatch(t, []string{"1", "1", "2"}, linesOf(log))
+}
+
+func TestDevRejectsInvalidSaveBeforeItRuns(t *testing.T) {
+	job, err := streamruntest.Words()
+	require.NoError(t, err)
+	dir := t.TempDir()
+	input := filepath.Join(dir, "lines.csv")
+	require.NoError(t, os.WriteFile(input, []byte("text\n"), 0o600))
+	require.NoError(t, os.Symlink(dir, filepath.Join(dir, "link")))
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "folder.csv"), 0o700))
+	for args, wantText := range map[string]string{
+		"--save lines=DIR/x.csv":                               "the job does not write topic lines; it writes counts",
+		"--save counts=DIR/missing/x.csv":                      "cannot create a file in",
+		"--save counts=DIR/folder.csv":                         "is not a regular file",
+		"--save counts=DIR/link/lines.csv":                     "would overwrite an input file",
+		"--save counts=DIR/x.csv --save counts=DIR/link/x.csv": "another --save writes that file",
+	} {
+		flags := strings.Fields(strings.ReplaceAll(args, "DIR", dir))
+		p := streamruntest.Start(t, append([]string{"dev", job, "--once", "--load", "lines=" + input}, flags...)...)
+		require.Error(t, p.Wait(t))
+		require.Contains(t, p.Err.String(), wantText)
+		require.Empty(t, p.Out.String())
+	}
+}
+
+func TestDevSavesTheResultsOfAnExample(t *testing.T) {
+	dir := t.TempDir()
+	input, output := filepath.Join(dir, "speech.txt"), filepath.Join(dir, "counts.jsonl")
+	require.NoError(t, os.WriteFile(input, []byte("again again\n"), 0o600))
+	p := streamruntest.Start(t, "dev", "wordcount", "--once", "--data", input, "--save", "counts="+output+"?key=word&latest")
+	require.NoError(t, p.Wait(t))
+	text, err := os.ReadFile(output)
+	require.NoError(t, err)
+	require.Equal(t, `{"word":"again","value":2}`+"\n", string(text))
+}
