@@ -20,7 +20,7 @@ const (
 func (s Side) Other() Side { return 1 - s }
 
 // Window is the time window of a stream-stream join. Two records match if their timestamps satisfy -before <= right -
-// left <= after. Create one with [Within] or [Between]; the zero value equals Within(0). A Window is immutable,
+// left <= after. Create one with [Within], [Between] or [Forever]; the zero value equals Within(0). A Window is immutable,
 // comparable with == and safe for concurrent use.
 type Window struct {
 	before, after, grace int64 // ms
@@ -39,6 +39,14 @@ func Within(d time.Duration) Window { return Between(d, d) }
 func Between(before, after time.Duration) Window {
 	return Window{before: before.Milliseconds(), after: after.Milliseconds(), fractional: isFractional(before) || isFractional(after)}
 }
+
+// foreverMs is the bound of Forever. It exceeds the distance between any two event times, which lie in the years 1 to 9999, and
+// any time.Duration. Unlike math.MaxInt64, it can be added to a timestamp.
+const foreverMs = 1 << 50
+
+// Forever returns a window that matches records however far apart they are, like a SQL join without a time condition. No record is
+// late and none expires, so the join's state grows with its input. Only an inner join can use it, without Grace or KeepTime.
+func Forever() Window { return Window{before: foreverMs, after: foreverMs} }
 
 // Grace sets the grace period: both sides are buffered for d longer, to match records that arrive behind the watermark.
 // d must be whole milliseconds. The default is zero.
@@ -118,6 +126,13 @@ func (w Window) Validate() error {
 	if w.timeSide > Right {
 		errs = append(errs, fmt.Errorf("join: invalid KeepTime side %d: use join.Left or join.Right", w.timeSide))
 	}
+	if w.before == foreverMs && w.grace != 0 {
+		errs = append(errs, errors.New("join: no record is late for Forever, so it takes no grace period: remove Grace"))
+	}
+	if w.before == foreverMs && w.keepsTime {
+		errs = append(errs, errors.New("join: KeepTime would hold back the watermark for as long as a record can match: "+
+			"remove it, or replace Forever with Between"))
+	}
 	if w.fractional {
 		errs = append(errs, errors.New("join: a window bound or the grace period is not a whole number of milliseconds"))
 	}
@@ -127,7 +142,10 @@ func (w Window) Validate() error {
 // String returns a description such as "join before 10s after 5s grace 1m0s". Equal descriptions mean equal windows.
 // The format is stable because it is stored with the state.
 func (w Window) String() string {
-	text := fmt.Sprintf("join before %v after %v", ms(w.before), ms(w.after))
+	text := "join forever"
+	if w.before != foreverMs {
+		text = fmt.Sprintf("join before %v after %v", ms(w.before), ms(w.after))
+	}
 	switch {
 	case w.keepsTime && w.timeSide == Left:
 		text += " keep left time"

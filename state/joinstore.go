@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"math"
+	"time"
 	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -101,6 +102,9 @@ type joinRow struct {
 	isCached bool
 }
 
+// maxForeverKeys limits the filter of a join whose rows never expire to 2 MiB per side. Beyond it, every lookup reads Pebble.
+const maxForeverKeys = 1 << 20
+
 func openJoinStore(p *Partition, log Changelog, w Wait, at Progress) (*joinStore, error) {
 	pos, _, err := p.Position()
 	if err != nil {
@@ -113,6 +117,9 @@ func openJoinStore(p *Partition, log Changelog, w Wait, at Progress) (*joinStore
 	s.segments.from = pos.Offset
 	for side := range s.sides {
 		s.sides[side].rows = joinlog.Log{HashOf: s.hashOf, Ordered: !w.Quiet[side]}
+		if w.Reach[side] > time.Duration(math.MaxInt64).Milliseconds() { // only join.Forever exceeds every duration
+			s.sides[side].filter.MaxKeys = maxForeverKeys
+		}
 	}
 	return s, s.dropClosed()
 }

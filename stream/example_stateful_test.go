@@ -56,6 +56,27 @@ func ExampleStream_DeduplicateRecord() {
 	// ann cake
 }
 
+// Events may be up to ten minutes out of order.
+func ExampleStream_SortByTime() {
+	events := stream.NewTopic("events", serde.String, serde.String)
+	out := stream.NewTopic("out", serde.String, serde.String)
+	tooLate := stream.NewTopic("too-late", serde.String, serde.String)
+	top := stream.New("shop")
+	sorted, late := top.Stream(events).SortByTime("sorted", 10*time.Minute)
+	sorted.To(out)
+	late.To(tooLate)
+
+	d := streamtest.New(&testing.T{}, top)
+	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	d.Send(events, "order-1", "paid", noon.Add(2*time.Minute))
+	d.Send(events, "order-1", "placed", noon)
+	d.Send(events, "order-1", "shipped", noon.Add(time.Hour))
+	d.Send(events, "order-1", "packed", noon.Add(5*time.Minute))
+	fmt.Println(d.Values(out), d.Values(tooLate))
+	// Output:
+	// [placed paid] [packed]
+}
+
 // The value is the version.
 func ExampleStream_LatestVersion() {
 	versions := stream.NewTopic("versions", serde.String, serde.Int64)

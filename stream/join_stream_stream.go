@@ -3,6 +3,7 @@ package stream
 import (
 	"errors"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
@@ -66,6 +67,11 @@ func (s Stream[K, V]) OuterJoin[V2, R any](name string, other Stream[K, V2], w j
 var errWindowsJoined = errors.New("windowed results would lose their window in the join: first put the window in the key " +
 	"(SelectKeyRecord(stream.WindowKey)) or in the value (MapRecord)")
 
+var errOuterForever = errors.New("an unmatched record is emitted when its window closes, which join.Forever never does" + remedy.List(
+	"limit the wait with join.Within or join.Between",
+	"convert both streams with ToTable and join the tables, whose results are updated when a match arrives",
+))
+
 func joinStreams[K, L, R, O any](
 	left handle[K, L], right handle[K, R], name string, kind join.Kind, w join.Window, user any, f operator.Joiner[L, R, O],
 ) Stream[K, O] {
@@ -124,6 +130,9 @@ func joinNode(top *Topology, left, right *graph.Node, name string, kind join.Kin
 	err := w.Validate()
 	if name == "" {
 		err = errors.Join(graph.ValidName(name), err)
+	}
+	if w == join.Forever() && kind != join.Inner {
+		err = errors.Join(err, errOuterForever)
 	}
 	if err != nil {
 		top.graph.Fail(n, err)

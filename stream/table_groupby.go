@@ -22,6 +22,21 @@ func errGroupTTLTooShort(ttl, open int64) error {
 		time.Duration(open)*time.Millisecond, time.Duration(ttl)*time.Millisecond)
 }
 
+// checkGroupTTL makes Build reject a TTL with which a row of n could expire while the rows of its group can still change.
+func (top *Topology) checkGroupTTL(n *graph.Node, mutableFor func() int64) {
+	if n.Store.TTL > 0 && mutableFor == nil {
+		top.graph.Fail(n, errGroupTTL)
+	}
+	check := n.Check
+	n.Check = func(n *graph.Node) error {
+		err := check(n)
+		if ttl := n.Store.TTL; ttl > 0 && mutableFor != nil && mutableFor() > ttl {
+			err = errors.Join(err, errGroupTTLTooShort(ttl, mutableFor()))
+		}
+		return err
+	}
+}
+
 // GroupedTable is a table grouped by a new key, ready to be aggregated. The result has one row for each non-empty
 // group.
 type GroupedTable[K, V any] struct {
@@ -109,18 +124,12 @@ func aggregateTable[K, V, A any](
 	top := g.from.top
 	n := top.addStateful(typeOf[K](), typeOf[A](), op, name, keyValueKind, "", graph.PlainKeys, g.from.at.node, opts)
 	n.Rows.Wrapper = graph.GroupWrapper
-	if n.Store.TTL > 0 && g.mutableFor == nil {
-		top.graph.Fail(n, errGroupTTL)
-	}
+	top.checkGroupTTL(n, g.mutableFor)
 	n.Unused = "the table is never used: add Updates and To to write it to a topic"
 	check := n.Check
 	n.Check = func(n *graph.Node) error {
 		value, err := valueSerdeOf[A](top)
-		err = errors.Join(check(n), err)
-		if ttl := n.Store.TTL; ttl > 0 && g.mutableFor != nil && g.mutableFor() > ttl {
-			err = errors.Join(err, errGroupTTLTooShort(ttl, g.mutableFor()))
-		}
-		if err == nil {
+		if err = errors.Join(check(n), err); err == nil {
 			n.Store.Value = serde.Describe(operator.GroupSerde[A]{Value: value})
 		}
 		return err

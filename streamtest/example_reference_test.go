@@ -200,3 +200,60 @@ func Example_joinTableTwice() {
 	fmt.Println(d.Values(enriched))
 	// Output: [{Ann Bob}]
 }
+
+func Example_changes() {
+	top, balances := stream.New("bank"), amountTopic("balances")
+	overdrawn := stream.NewTopic("overdrawn", serde.String, serde.JSON[stream.Change[int64]]())
+
+	stream.Changes(top.Table(balances)).
+		Filter(func(c stream.Change[int64]) bool { return c.Old != nil && c.New != nil && *c.Old >= 0 && *c.New < 0 }).
+		To(overdrawn)
+
+	d := streamtest.New(&testing.T{}, top)
+	for _, cents := range []int64{10, -5, -7} {
+		d.Send(balances, "ann", cents, time.Unix(0, 0))
+	}
+	for _, c := range d.Values(overdrawn) {
+		fmt.Println(*c.Old, *c.New)
+	}
+	// Output: 10 -5
+}
+
+func Example_top() {
+	type Offer struct {
+		ID, Product string
+		Cents       int64
+	}
+	top := stream.New("market")
+	offers := stream.NewTopic("offers", serde.String, serde.JSON[Offer]())
+	highest := stream.NewTopic("highest", serde.String, serde.JSON[[]Offer]())
+
+	byProduct := top.Table(offers).GroupBy("by-product", func(o Offer) string { return o.Product })
+	stream.Top(byProduct, "highest", 3, func(o Offer) int64 { return o.Cents }, func(o Offer) string { return o.ID }).
+		Updates().To(highest)
+
+	d := streamtest.New(&testing.T{}, top)
+	for _, o := range []Offer{{"a", "lamp", 40}, {"b", "lamp", 10}, {"c", "lamp", 20}, {"d", "lamp", 20}, {"a", "lamp", 5}} {
+		d.Send(offers, o.ID, o, time.Unix(0, 0))
+	}
+	fmt.Println(d.Latest(highest))
+	// Output: map[lamp:[{c lamp 20} {d lamp 20} {b lamp 10}]]
+}
+
+func Example_sortByTime() {
+	text := func(name string) stream.Topic[string, string] {
+		return stream.NewTopic(name, serde.String, serde.String)
+	}
+	top, placed, paid, statuses, unsorted := stream.New("shop"), text("placed"), text("paid"), text("statuses"), text("unsorted")
+
+	sorted, late := top.Stream(placed).Merge(top.Stream(paid)).SortByTime("in-order", time.Minute)
+	sorted.ToTable("status").Updates().To(statuses)
+	late.To(unsorted)
+
+	d := streamtest.New(&testing.T{}, top)
+	d.Send(paid, "order-1", "paid", time.Unix(20, 0))
+	d.Send(placed, "order-1", "placed", time.Unix(10, 0))
+	d.Advance(time.Unix(90, 0))
+	fmt.Println(d.Latest(statuses))
+	// Output: map[order-1:paid]
+}

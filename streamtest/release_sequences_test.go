@@ -29,7 +29,7 @@ type tableExpr struct {
 // tableOps lists the operators by their number of inputs.
 var tableOps = [][]string{
 	{"table"},
-	{"filter", "map", "sum", "count"},
+	{"filter", "map", "sum", "count", "max", "min"},
 	{"join", "left-join", "outer-join", "foreign", "left-foreign"},
 }
 
@@ -47,6 +47,8 @@ func (e *tableExpr) stores() []string {
 	switch e.op {
 	case "table", "sum", "count":
 		return []string{e.name}
+	case "max", "min":
+		return []string{e.name, e.name + "-rows"}
 	case "foreign", "left-foreign":
 		return []string{e.name, e.name + "-sent", e.name + "-subscribers", e.name + "-seen"}
 	}
@@ -86,6 +88,10 @@ func (e *tableExpr) build(top *stream.Topology) stream.Table[string, int64] {
 		return in[0].GroupBy(e.name+"-groups", keyOfValue).Reduce(e.name, plus, minus)
 	case "count":
 		return in[0].GroupBy(e.name+"-groups", keyOfValue).Count(e.name)
+	case "max":
+		return stream.Top(in[0].GroupBy(e.name+"-groups", keyOfValue), e.name, 1, stream.Identity, stream.Identity).Map(slices.Max)
+	case "min":
+		return stream.Bottom(in[0].GroupBy(e.name+"-groups", keyOfValue), e.name, 1, stream.Identity, stream.Identity).Map(slices.Min)
 	case "join":
 		return in[0].Join(in[1], combined)
 	case "left-join":
@@ -126,11 +132,26 @@ func (e *tableExpr) rows(topics map[string]map[string]int64) map[string]int64 {
 			out[keyOfValue(v)] += v
 		case e.op == "count":
 			out[keyOfValue(v)]++
+		case e.op == "max" || e.op == "min":
+			if best, ok := out[keyOfValue(v)]; !ok || (v > best) == (e.op == "max") {
+				out[keyOfValue(v)] = v
+			}
 		default:
 			out[key] = combined(v, r)
 		}
 	}
 	return out
+}
+
+func (e *tableExpr) storedRows(d *streamtest.Driver) map[string]int64 {
+	if e.op != "max" && e.op != "min" {
+		return maps.Collect(d.Store[string, int64](e.name))
+	}
+	rows := map[string]int64{}
+	for key, first := range d.Store[string, []int64](e.name) {
+		rows[key] = first[0]
+	}
+	return rows
 }
 
 // A release writes the updates of some tables, and reads some topics as streams.
@@ -276,7 +297,7 @@ func runReleases(t *testing.T, g *releaseGenerator) (accepted, refused int) {
 		}
 		for _, e := range current.nodes() {
 			if len(e.stores()) > 0 {
-				require.Equal(t, e.rows(topics), maps.Collect(d.Store[string, int64](e.name)), "%v after %v", e, history)
+				require.Equal(t, e.rows(topics), e.storedRows(d), "%v after %v", e, history)
 			}
 		}
 		if round == 6 {

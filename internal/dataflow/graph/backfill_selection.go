@@ -20,7 +20,7 @@ type Selection struct {
 
 	plan      *Plan
 	receivers map[*Node][]*Node // see Plan.receivers
-	needsPast map[int]bool      // the nodes that feed a table which is looked up; its changelog would not say what a record saw
+	needsPast map[int]bool      // the nodes that feed a table which is looked up or read by Changes; its changelog lacks earlier rows
 }
 
 // Select determines the side run that fills the declared nodes. existing becomes Selection.Existing. sameTiming reports whether an
@@ -36,8 +36,12 @@ func (p *Plan) Select(declared []*Node, existing map[int]bool, sameTiming func(*
 		s.fill(filter(runs, func(n *Node) bool { return n.Kind == Stateful && !existing[n.ID] }),
 			func(n *Node) bool { return !existing[n.ID] || n.IsView() })
 		var tables []*Node
-		for _, n := range filter(runs, func(n *Node) bool { return n.LookupTable != nil }) {
-			tables = append(tables, n.LookupTable)
+		for _, n := range runs {
+			if n.LookupTable != nil {
+				tables = append(tables, n.LookupTable)
+			} else if n.Op == TableChanges {
+				tables = append(tables, n.Parents[0])
+			}
 		}
 		s.needsPast = idSet(closure(tables, p.suppliers))
 	}
@@ -64,6 +68,9 @@ func (p *Plan) FoldsUpdates(store *Node) bool {
 	upstream := closure(store.recordParents(), func(n *Node) []*Node {
 		if n.Kind == Stateful {
 			return nil
+		}
+		if n.Op == TableChanges { // it passes on every update that its table has received
+			return p.Upstream(n)
 		}
 		return p.suppliers(n)
 	})
@@ -97,7 +104,8 @@ func (p *Plan) suppliers(n *Node) []*Node {
 }
 
 // receivers returns, for each node, the nodes whose contents change with its own. A lookup is not among them: records that were joined
-// with an earlier row stay as they are. The stores of a foreign-key join share sequence numbers, so they change only together.
+// with an earlier row stay as they are. The stores of a foreign-key join share sequence numbers, so they change only together. So
+// do those of a ranking, whose result would otherwise be computed from the old rows again.
 func (p *Plan) receivers() map[*Node][]*Node {
 	all := map[*Node][]*Node{}
 	for _, n := range p.Nodes {
@@ -108,6 +116,9 @@ func (p *Plan) receivers() map[*Node][]*Node {
 		}
 		if n.Kind == Stateful && n.Rows.ForeignJoin != nil {
 			all[n] = append(all[n], p.Nodes[n.Rows.ForeignJoin.Sent])
+		}
+		if ranking := n.Rows.Ranking; ranking != nil {
+			all[n] = append(all[n], p.Nodes[ranking.Rows])
 		}
 	}
 	return all
@@ -149,7 +160,7 @@ func (n *Node) keepsLatest() bool { return n.Op == TopicTable || n.Op == StreamT
 // StartOf returns the time from which the side run reads a source, or zero for its first record. Since does not apply to the input of a
 // table or a lookup, which would lack its older rows.
 func (s *Selection) StartOf(source *Node) time.Time {
-	stores := s.consumers(source, func(n *Node) bool { return n.Kind != Stateful })
+	stores := s.consumers(source, func(n *Node) bool { return n.Kind != Stateful || n.Op == "newest" || n.Op == "sort-by-time" })
 	feedsTable := s.needsPast[source.ID] || slices.ContainsFunc(stores, func(n *Node) bool { return n.keepsLatest() || n.isVersioned() })
 	if !feedsTable && s.Since.After(source.Reader.From) {
 		return s.Since

@@ -201,12 +201,12 @@ func (n *Node) combinesRecords() bool {
 func (n *Node) delays() bool { return n.Buffers || n.Op == MapDurable }
 
 func (n *Node) isStreamJoin() bool {
-	return n.Store != nil && n.Store.Kind == state.JoinKind && !slices.ContainsFunc(n.Parents, (*Node).isVersioned)
+	return n.Store != nil && n.Store.Kind == state.JoinKind && len(n.Parents) == 2 && !slices.ContainsFunc(n.Parents, (*Node).isVersioned)
 }
 
 // selectApplied finds the stateful operators that processed the record before it failed.
 func (g flowGraph) selectApplied(r *flow.Route, upstream, targets []*Node) {
-	r.Applied = idSet(filter(upstream, (*Node).replaysRows))
+	r.Applied = idSet(filter(upstream, func(n *Node) bool { return n.replaysRows() || n.Rows.Ranking != nil }))
 	// A target other than the failed operator is downstream of the failure, and has not seen the record.
 	failed := filter(targets, func(n *Node) bool {
 		return n.isStreamJoin() && n.Name == r.Site.Operator && (r.Site.Pair != 0 || r.Site.Op == "")

@@ -203,9 +203,7 @@ func (p *Plan) HasDatabases() bool {
 // FeedsWindows reports whether a sub-topology's watermark closes any aggregation, session or join window, directly or
 // through repartition topics.
 func (p *Plan) FeedsWindows(s *Sub) bool {
-	return slices.ContainsFunc(p.Subs, func(to *Sub) bool {
-		return p.reaches(s, to) && slices.ContainsFunc(to.Stores, func(n *Node) bool { return n.Store.Window != "" })
-	})
+	return slices.ContainsFunc(p.Subs, func(to *Sub) bool { return p.reaches(s, to) && slices.ContainsFunc(to.Stores, (*Node).ClosesRows) })
 }
 
 // FollowsClock reports whether the wall clock advances a sub-topology's event time while all input is idle: every source that

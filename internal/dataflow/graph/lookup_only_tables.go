@@ -81,5 +81,5 @@ func (n *Node) usesEventTime() bool {
 	case "count", "reduce", "aggregate":
 		return n.Store != nil && (n.Store.Window != "" || n.Store.TTL > 0)
 	}
-	return n.Kind == Stateful && !strings.Contains(n.Op, "join-foreign")
+	return n.Kind == Stateful && n.Rows.Ranking == nil && !strings.Contains(n.Op, "join-foreign")
 }

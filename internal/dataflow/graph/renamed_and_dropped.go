@@ -107,8 +107,16 @@ func (g *Graph) Drop(name string, fields []string) {
 	}
 }
 
-// foreignJoinSuffixes are appended to the name of a foreign-key join to name its other stores and its repartition topics.
-var foreignJoinSuffixes = []string{"-sent", "-right", "-subscribers", "-left", "-answers", "-seen"}
+// partSuffixes returns what is appended to the name of an operator to name its other stores and its repartition topics.
+func (n *Node) partSuffixes() []string {
+	switch {
+	case strings.Contains(n.Op, "join-foreign"):
+		return []string{"-sent", "-right", "-subscribers", "-left", "-answers", "-seen"}
+	case n.Rows.Ranking != nil && n.Rows.Ranking.Result == n.ID:
+		return []string{RankedRowsSuffix}
+	}
+	return nil
+}
 
 // applyRenames gives renamed operators their first names. It is idempotent, because Build may be called again.
 func (g *Graph) applyRenames() (errs []error) {
@@ -130,8 +138,8 @@ func (g *Graph) applyRenames() (errs []error) {
 		default:
 			first := g.firstName(r.to)
 			n.storeAs(first, r.to)
-			for _, suffix := range foreignJoinSuffixes {
-				if part := g.names[r.to+suffix]; part != nil && strings.Contains(n.Op, "join-foreign") {
+			for _, suffix := range n.partSuffixes() {
+				if part := g.names[r.to+suffix]; part != nil {
 					part.storeAs(first+suffix, r.to+suffix)
 				}
 			}

@@ -32,6 +32,7 @@ type RowAccess struct {
 	Wait    state.Wait
 
 	ForeignJoin *ForeignJoin // set on the stores and repartition sources of a foreign-key join
+	Ranking     *Ranking     // set on both stores of Top and Bottom
 
 	// WindowSuffix is set on an operator that appends a window to its keys without moving records. It returns the suffix length.
 	WindowSuffix func() int
@@ -73,10 +74,20 @@ const (
 	SubscriberWrapper           // operator.subscriberSerde
 	ReportWrapper               // operator.ReportSerde
 	ForeignRowWrapper           // operator.ForeignRowSerde
+	OptionalWrapper             // operator.OptionalSerde
 )
 
 // ForeignJoin holds the node IDs of the stores of one foreign-key join.
 type ForeignJoin struct{ Sent, Subscribers, Result int }
+
+// Ranking holds the node IDs of the stores of one Top or Bottom: the rows of all groups in order, and the table of the first ones.
+type Ranking struct {
+	Rows, Result int
+	Order        string // the direction, the number of rows and the encodings that they are sorted by; it is stored
+}
+
+// RankedRowsSuffix is appended to the name and the operation of a ranking's result for its other store.
+const RankedRowsSuffix = "-rows"
 
 // A RowType is a user type in a store or repartition topic.
 type RowType struct {

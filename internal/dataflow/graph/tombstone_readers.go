@@ -18,7 +18,8 @@ func (p *Plan) TombstoneReaders(source *Node) (stores []*Node) {
 
 // ReadsAsStream reports whether single records of a source affect the results, and not only the latest record of each key.
 func (p *Plan) ReadsAsStream(source *Node) bool {
-	return slices.ContainsFunc(p.reachedByTombstones(source), func(n *Node) bool {
+	emitsEachChange := func(n *Node) bool { return n.Op == TableChanges && slices.Contains(p.Upstream(n), source) }
+	return slices.ContainsFunc(p.Nodes, emitsEachChange) || slices.ContainsFunc(p.reachedByTombstones(source), func(n *Node) bool {
 		return n.Kind == Sink || n.Kind == Database || n.Kind == Stateful && !n.keepsLatestRecord()
 	})
 }
@@ -49,5 +50,5 @@ func (n *Node) materializesInput() bool { return n.keepsLatestRecord() || n.Op =
 
 // forwardsTombstones reports whether a stateful operator can pass a tombstone of its input on.
 func (n *Node) forwardsTombstones() bool {
-	return slices.Contains([]string{"process", "deduplicate", "latest-version", "newest", MapDurable}, n.Op)
+	return slices.Contains([]string{"process", "deduplicate", "latest-version", "newest", "sort-by-time", MapDurable}, n.Op)
 }

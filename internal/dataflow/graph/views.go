@@ -10,12 +10,13 @@ const (
 	KeepRows       = "keep-rows"
 	InnerTableJoin = "join-tables"
 	LeftTableJoin  = "left-join-tables"
+	TableChanges   = "changes" // stream.Changes
 )
 
-// IsView reports whether n is a store that is maintained from the changes of tables: an aggregate of a table, or a part of a
+// IsView reports whether n is a store that is maintained from the changes of tables: an aggregate of a table, or a part of a ranking or
 // foreign-key join. A change retracts the row's previous value, so a view is right only if it has received every change of its inputs.
 func (n *Node) IsView() bool {
-	return n.Kind == Stateful && (n.Rows.Wrapper == GroupWrapper || n.Rows.ForeignJoin != nil)
+	return n.Kind == Stateful && (n.Rows.Wrapper == GroupWrapper || n.Rows.ForeignJoin != nil || n.Rows.Ranking != nil)
 }
 
 // Lineage describes how the input of a view is derived from the nearest stores, as in "by-bank(regroup(filter-table(balances)))".

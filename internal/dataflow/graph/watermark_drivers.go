@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/state"
 )
 
@@ -51,10 +52,17 @@ func (p *Plan) Timing(n *Node) string {
 	return fmt.Sprintf("%.4x", sha256.Sum256(fmt.Append(nil, slices.Compact(facts))))
 }
 
+// ClosesRows reports whether n is a store whose rows the watermark closes, without tombstones.
+func (n *Node) ClosesRows() bool {
+	return n.Store != nil && n.Store.Window != "" && n.Store.Window != foreverWindow
+}
+
+var foreverWindow = join.Forever().String()
+
 // HasFrontier reports whether a task commits how far the node has fired. That includes processors: the output of their timers must
 // not fall behind windows that are closed downstream.
 func (n *Node) HasFrontier() bool {
-	return n.Store != nil && (n.Store.Window != "" || n.Store.Kind == state.Processing)
+	return n.ClosesRows() || n.Store != nil && n.Store.Kind == state.Processing
 }
 
 // HasWallClockTimers reports whether n is a processor with timers or schedules that follow the wall clock.

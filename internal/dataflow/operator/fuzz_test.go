@@ -69,3 +69,9 @@ func FuzzCogroupValue(f *testing.F) {
 	streams := []serde.Serde[Contribution[string]]{contributionSerde[string, string]{value: serde.String}}
 	fuzzEnvelope(f, cogroupSerde[string]{streams: streams}, "\x00v")
 }
+
+func FuzzSortedRow(f *testing.F) {
+	fuzzEnvelope(f, OptionalSerde[string]{Value: serde.String}, "\x01v")
+}
+
+func FuzzRankingResult(f *testing.F) { fuzzEnvelope(f, rankingResultSerde{}, "\x02\x01a\x02bc") }

@@ -358,6 +358,9 @@ func (op *Join[K, L, R, O]) roundUpToStep(w int64) int64 {
 // nothing, and so raise the deadline, without a call to Fire.
 func (op *Join[K, L, R, O]) Deadline() int64 {
 	op.reportedDeadline = op.roundUpToStep(op.closing.Deadline())
+	if op.window == join.Forever() { // the infinite watermark at the end of a bounded run must not expire its rows
+		return math.MaxInt64
+	}
 	return op.reportedDeadline
 }
 
@@ -371,6 +374,9 @@ func (op *Join[K, L, R, O]) NextResult() int64 {
 
 // Fire implements flow.Stateful. It expires buffered records and emits the unmatched ones of an outer side.
 func (op *Join[K, L, R, O]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
+	if op.window == join.Forever() {
+		return false, nil
+	}
 	if watermark != math.MaxInt64 {
 		watermark &^= op.step - 1
 	}

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"bytes"
 	"fmt"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -22,11 +21,10 @@ type UpdatesSpec[K, V any] struct {
 // updates buffers the changes of a table that has no store, and emits the latest value of each row at commit. The
 // buffer need not be durable, because reprocessing after an abort rebuilds it.
 type updates[K, V any] struct {
-	base  base[K, V, V]
-	value serde.Serde[V]
-	rows  map[string]int // index into dirty, by encoded key
-	dirty []updated[K, V]
-	buf   [2][]byte // scratch
+	base   base[K, V, V]
+	values valueComparer[V]
+	rows   map[string]int // index into dirty, by encoded key
+	dirty  []updated[K, V]
 }
 
 type updated[K, V any] struct {
@@ -40,7 +38,7 @@ type updated[K, V any] struct {
 // Updates creates a task's operator that converts table changes to an update stream.
 func Updates[K, V any](t *flow.Env, s UpdatesSpec[K, V]) flow.Push[K, Change[V]] {
 	op := &updates[K, V]{
-		value: s.Value, rows: map[string]int{},
+		values: valueComparer[V]{serde: s.Value}, rows: map[string]int{},
 		base: base[K, V, V]{Spec: Spec[K, V, V]{Node: s.Node, Policy: s.Policy, Key: s.Key, Updates: s.Next}},
 	}
 	t.Register(&updateBuffer{noStore{node: int(s.Node)}, op.flush, op.rows})
@@ -64,7 +62,7 @@ func (op *updates[K, V]) push(c *flow.Context, k K, ch Change[V]) {
 func (op *updates[K, V]) flush(c *flow.Context, watermark int64) error {
 	for i := range op.dirty {
 		u := &op.dirty[i]
-		if same, err := op.unchanged(u); err != nil || same {
+		if same, err := op.values.unchanged(&u.old, &u.latest); err != nil || same {
 			if err != nil {
 				return fmt.Errorf("operator %s: cannot encode the value of key %q: %w", c.Env.Names[op.base.Spec.Node], u.key, err)
 			}
@@ -80,20 +78,6 @@ func (op *updates[K, V]) flush(c *flow.Context, watermark int64) error {
 	clear(op.dirty)
 	op.dirty = op.dirty[:0]
 	return nil
-}
-
-// unchanged reports whether a row has the same value as at the last commit.
-func (op *updates[K, V]) unchanged(u *updated[K, V]) (bool, error) {
-	if u.old.Present != u.latest.Present || !u.latest.Present || op.value == nil {
-		return !u.old.Present && !u.latest.Present, nil
-	}
-	for i, e := range []*Entry[V]{&u.old, &u.latest} {
-		var err error
-		if op.buf[i], err = op.value.Append(op.buf[i][:0], e.Value); err != nil {
-			return false, err
-		}
-	}
-	return bytes.Equal(op.buf[0], op.buf[1]), nil
 }
 
 // updateBuffer is the flow.Stateful of an updates operator. It is a separate type, so that the methods of noStore are not compiled for

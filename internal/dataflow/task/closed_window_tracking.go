@@ -18,9 +18,6 @@ type frontier struct {
 	target int64 // where an interrupted closing ends; watermark.None if there is none
 }
 
-// closesByTime reports whether the rows of a store close without tombstones.
-func closesByTime(n *graph.Node) bool { return n.Store != nil && n.Store.Window != "" }
-
 // interruptedAt returns a store's position in a closing that the commit interrupted.
 func interruptedAt(m checkpoint.Meta, n *graph.Node) (state.Progress, bool) {
 	for _, s := range m.Stores {
@@ -104,7 +101,7 @@ func (t *Task) trackFrontiers() {
 				continue
 			}
 			t.mustCommit = true
-			if closesByTime(o.node) {
+			if o.node.ClosesRows() {
 				missing = append(missing, o.node.Name)
 			}
 		}

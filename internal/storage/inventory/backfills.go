@@ -14,6 +14,8 @@ import (
 func (c *comparer) backfillRemedy(n *graph.Node) string {
 	if join := n.Rows.ForeignJoin; join != nil {
 		n = c.plan.Nodes[join.Result]
+	} else if ranking := n.Rows.Ranking; ranking != nil {
+		n = c.plan.Nodes[ranking.Result]
 	}
 	return fmt.Sprintf(`declare top.Backfill(%q, %d) and run "streamrun deploy"`, n.Declared(), c.entryOf(n).Revision+1)
 }
@@ -204,8 +206,8 @@ func (c *comparer) checkViewInputs(view, of *graph.Node) {
 	for _, in := range of.InputStores() {
 		switch s := c.Backfill; {
 		case !s.Filled[in.ID] && !s.Copied[in.ID]:
-			c.refuseBackfill("%s must match the rows of %s, which the backfill has to compute again because they are windowed or looked up; "+
-				"to fill both, also %s", subjectOf(view), subjectOf(in), c.backfillRemedy(in))
+			c.refuseBackfill("%s must match the rows of %s, which the backfill has to compute again because they are windowed, looked up "+
+				"or read by Changes; to fill both, also %s", subjectOf(view), subjectOf(in), c.backfillRemedy(in))
 		case in.Op == graph.KeepRows: // it forwards the retractions of its input
 			c.checkViewInputs(view, in)
 		}

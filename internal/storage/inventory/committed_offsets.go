@@ -20,7 +20,7 @@ func EmitsOnWatermark(n *graph.Node) bool {
 			return true
 		}
 	}
-	return n.Store.Window != ""
+	return n.ClosesRows()
 }
 
 // compareOffsets checks that the committed offsets tell each task which windows it has closed.

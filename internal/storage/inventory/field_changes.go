@@ -101,9 +101,9 @@ func effectOfNewField(n *graph.Node) string {
 	case n == nil:
 	case n.Op == graph.TopicTable:
 		return "stays zero in each existing row until its key gets another record; if the topic already has the field"
-	case n.IsView() && n.Rows.ForeignJoin == nil:
+	case n.Rows.Wrapper == graph.GroupWrapper:
 		return "lacks the rows that are already in its group, but subtracts them when they change; unless they contribute nothing to it"
-	case n.IsView() && n.Rows.ForeignJoin.Result == n.ID:
+	case n.Rows.ForeignJoin != nil && n.Rows.ForeignJoin.Result == n.ID, n.Rows.Ranking != nil && n.Rows.Ranking.Result == n.ID:
 		return "stays zero in each existing row until one of its inputs changes; to compute it for all rows"
 	}
 	return ""

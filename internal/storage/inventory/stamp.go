@@ -15,6 +15,7 @@ import (
 type Stamp struct {
 	Op      string   `json:"op"`                // see graph.Node.Op
 	Lineage string   `json:"lineage,omitempty"` // of a view; see graph.Node.Lineage
+	Order   string   `json:"order,omitempty"`   // of a ranking; see graph.Ranking
 	Sides   []string `json:"sides,omitempty"`   // of a stream-stream join; see graph.Node.JoinSides
 	Timers  []string `json:"timers,omitempty"`  // those that the processor declares; Topic.Pieces also has all earlier ones
 }
@@ -26,6 +27,9 @@ func stampOf(n *graph.Node) *Stamp {
 	}
 	if n.IsView() {
 		s.Lineage = n.Lineage()
+	}
+	if ranking := n.Rows.Ranking; ranking != nil {
+		s.Order = ranking.Order
 	}
 	for _, name := range slices.Sorted(maps.Keys(n.Store.Pieces)) {
 		if isTimer(n.Store.Pieces[name].Kind) {

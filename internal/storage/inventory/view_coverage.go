@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -79,6 +80,8 @@ func (c *comparer) interruption(view *Change) string {
 	case was == nil:
 	case is.Op != was.Op && (view.Node.Rows.ForeignJoin != nil || !view.migratesRows()): // a migration cannot add or remove rows
 		return fmt.Sprintf("is now computed by %s but was by %s", is.Op, was.Op)
+	case is.Order != was.Order:
+		return fmt.Sprintf("now keeps the %s but kept the %s", cmp.Or(is.Order, "aggregate"), cmp.Or(was.Order, "aggregate"))
 	case is.Lineage != was.Lineage:
 		return fmt.Sprintf("is now derived from %s but was from %s", is.Lineage, was.Lineage)
 	}

@@ -12,6 +12,7 @@ import (
 // The false positive rate is one in several hundred.
 type Filter struct {
 	MatchAllBefore int64 // every key matches below this watermark; covers rows that predate the filter
+	MaxKeys        int   // if not 0, the filter frees its memory at about this size, and matches every key from then on
 	sets           []bloomSet
 	seed           maphash.Seed
 }
@@ -31,13 +32,21 @@ const (
 
 // Add adds a key that expires when the watermark reaches until. watermark is the current watermark.
 func (e *Filter) Add(key string, until, watermark int64) {
+	if e.MatchAllBefore == math.MaxInt64 {
+		return
+	}
 	if len(e.sets) == 0 {
 		e.seed = maphash.MakeSeed()
 		e.grow(minCapacity)
 	}
 	s := &e.sets[len(e.sets)-1]
 	if s.remaining == 0 {
-		s = e.grow(e.nextCapacity(watermark))
+		capacity := e.nextCapacity(watermark)
+		if e.MaxKeys > 0 && capacity >= e.MaxKeys {
+			e.sets, e.MatchAllBefore = nil, math.MaxInt64
+			return
+		}
+		s = e.grow(capacity)
 	}
 	s.remaining--
 	s.until = max(s.until, until)

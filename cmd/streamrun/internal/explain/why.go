@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/watermark"
@@ -74,7 +75,7 @@ func (s store) waitsForTime() bool {
 	case "join": // an inner stream-stream join emits each match at once
 		return s.Op != "join"
 	case "processor":
-		return !strings.Contains(s.Op, "join-foreign")
+		return !strings.Contains(s.Op, "join-foreign") && !strings.HasSuffix(s.Op, graph.RankedRowsSuffix)
 	}
 	return s.Store.Window != ""
 }

@@ -50,7 +50,7 @@ func ClosesByTime(s *graph.Sub) bool {
 				return true
 			}
 		}
-		return n.Store.Window != "" || n.Store.TTL > 0
+		return n.ClosesRows() || n.Store.TTL > 0
 	})
 }
 

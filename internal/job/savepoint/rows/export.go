@@ -100,11 +100,11 @@ func (e *Exporter) linesOf(rec Record) (lines []line, err error) {
 		}
 		switch {
 		case n.Rows.Wrapper == graph.HistoryWrapper:
-			l.Start, l.Time, l.Deleted = formatTime(v.version), formatTime(v.version), v.deleted
+			l.Start, l.Time = formatTime(v.version), formatTime(v.version)
 		case n.Rows.Wrapper == graph.GroupWrapper && len(lines) > 0: // the extra state of a built-in aggregation
 			return v.value, nil
 		}
-		if !v.deleted {
+		if l.Deleted = v.deleted; !v.deleted {
 			l.Value, l.ValueDisplay, err = e.toJSON(v.of, v.value, false)
 		}
 		lines = append(lines, l)
@@ -153,6 +153,8 @@ func (e *Exporter) setKeys(l *line, k rowKey) (err error) {
 // internalLines completes the line of a row without a value of a declared type. Rows that are only bookkeeping have no line.
 func (e *Exporter) internalLines(l line, k rowKey, r row) (lines []line, err error) {
 	switch kind, keys := variableKind(e.node, e.saved, k.variable), e.node.Rows.Keys; {
+	case e.node.Rows.Ranking != nil:
+		return nil, nil
 	case isSchedule(kind), strings.HasSuffix(kind, "timer"):
 		var at int64
 		at, l.PeriodMs, err = parseTimer(r.payload)

@@ -6,11 +6,12 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
 )
 
 // migrateRow converts the user values in a row.
 func (c *Converter) migrateRow(k rowKey, value []byte) ([]byte, error) {
-	if k.auxiliary && c.node.Rows.Wrapper == graph.GroupWrapper {
+	if k.auxiliary && c.node.Rows.Wrapper == graph.GroupWrapper || c.node.Rows.Ranking != nil && k.variable == operator.FailedRows {
 		// These rows are keyed by the hash of a table row's encoding, and the hash of the converted row is unknown.
 		source, _, _ := c.restore.Plan.KeySource(c.node)
 		if len(c.restore.Saved[c.restore.Plan.TopicOf(source)].Migrate) > 0 {

@@ -16,9 +16,8 @@ type item struct {
 	of    *graph.RowType
 	value []byte
 
-	// Versioned tables only.
-	version int64 // when the value became valid
-	deleted bool  // there is no value
+	version int64 // versioned tables only: when the value became valid
+	deleted bool  // there is no value: a tombstone in a versioned table or in SortByTime
 }
 
 // A visitor receives each item of a row and returns its new encoding.
@@ -49,6 +48,11 @@ func rewrite(rows *graph.RowAccess, of *graph.RowType, payload []byte, f visitor
 	case graph.ForeignRowWrapper: // number | has | [value]
 		d.Varint()
 		present = d.Byte() == 1
+	case graph.OptionalWrapper: // present | [value]
+		if d.Byte() == 0 && !d.Short {
+			_, err := f(item{of: of, deleted: true})
+			return payload, err
+		}
 	case graph.ReportWrapper: // kind | task | number | [value]
 		const withResult = 3
 		present = d.Byte() == withResult

@@ -31,6 +31,15 @@ func (b *builder) stream(n node) records {
 		return moved(n, b.streams[n.In[0]])
 	case batch.Deduplicate, batch.LatestVersion, batch.Newest, batch.ProcessState, batch.ProcessTimer:
 		return keyed(n, b.streams[n.In[0]])
+	case batch.SortByTime:
+		sorted, late := b.streams[n.In[0]].SortByTime(n.name, millis(n.Grace))
+		if n.Variant == 0 {
+			return sorted
+		}
+		discard(sorted)
+		return late
+	case batch.Changes:
+		return changes(n, b.tables[n.In[0]])
 	case batch.Forever:
 		return forever(n, b.grouped(n, 0))
 	case batch.Join:
@@ -142,6 +151,8 @@ func joinStreams(n node, left, right records) records {
 		w = w.KeepTime(join.Left)
 	}
 	switch n.Variant &^ batch.KeepTime {
+	case batch.Unbounded:
+		w = join.Forever()
 	case batch.KeepLeft:
 		return left.LeftJoin(n.name, right, w, leftOuter)
 	case batch.KeepLeft | batch.Where:

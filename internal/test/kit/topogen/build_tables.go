@@ -32,6 +32,8 @@ func (b *builder) table(n node) table {
 		return joinTables(n, b.firstTable(n), b.tables[n.In[1]])
 	case batch.GroupTable:
 		return groupTable(n, b.firstTable(n))
+	case batch.Top:
+		return rank(n, b.firstTable(n))
 	}
 	switch t, byRecord := b.tables[n.In[0]], n.is(1, 2); {
 	case n.Op == batch.TableFilter && byRecord:
@@ -89,4 +91,20 @@ func groupTable(n node, t table) table {
 		return g.Summarize(n.name, builtInSum)
 	}
 	return g.Aggregate(n.name, zero, add, subtract)
+}
+
+func rank(n node, t table) table {
+	g, count := t.GroupBy(n.name+"-by", keyOf(n)), n.Variant/2+1
+	if n.Variant%2 == 1 {
+		return stream.Bottom(g, n.name, count, batch.ID, stream.Identity).Map(batch.Folded)
+	}
+	return stream.Top(g, n.name, count, batch.ID, stream.Identity).Map(batch.Folded)
+}
+
+func changes(n node, t table) records {
+	s := stream.Changes(t)
+	if n.Variant == 0 {
+		return s.Map(func(c stream.Change[int64]) int64 { return batch.Pair(c.Old, c.New) })
+	}
+	return s.DeleteWhen(func(c stream.Change[int64]) bool { return c.New == nil }).Map(func(c stream.Change[int64]) int64 { return *c.New })
 }

@@ -15,11 +15,11 @@ var Ops = []batch.Op{
 	batch.Stream, batch.Table, batch.Global,
 	batch.Filter, batch.Map, batch.TryMap, batch.FlatMap, batch.DeleteWhen, batch.Peek, batch.Split, batch.Merge, batch.Rekey,
 	batch.Repartition, batch.Cut, batch.MapAsync, batch.MapDurable, batch.Deduplicate, batch.LatestVersion, batch.Newest,
-	batch.ProcessState, batch.ProcessTimer, batch.Forever,
+	batch.SortByTime, batch.ProcessState, batch.ProcessTimer, batch.Forever,
 	batch.Tumbling, batch.Hopping, batch.Sliding, batch.Cumulative, batch.Session, batch.Late, batch.WindowUpdates, batch.ByWindow,
 	batch.Join, batch.JoinTable, batch.JoinGlobal, batch.JoinAsOf,
 	batch.ToTable, batch.Aggregate, batch.TableFilter, batch.TableMap, batch.TableJoin, batch.JoinForeign, batch.GroupTable,
-	batch.Updates, batch.Every,
+	batch.Top, batch.Updates, batch.Every, batch.Changes,
 }
 
 // A Pair is an operator and another that reads its output.

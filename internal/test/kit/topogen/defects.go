@@ -43,7 +43,7 @@ func (c Case) withDefect(rng *rand.Rand) defect {
 
 // hasRareDefect reports whether a defect in node i is of a kind that few cases can have.
 func (c Case) hasRareDefect(i int) bool {
-	return slices.Contains([]batch.Op{batch.Join, batch.ProcessState, batch.GroupTable, batch.JoinForeign}, c.Nodes[i].Op)
+	return slices.Contains([]batch.Op{batch.Join, batch.ProcessState, batch.GroupTable, batch.Top, batch.JoinForeign}, c.Nodes[i].Op)
 }
 
 // change puts the defect into node i, and reports whether its operator has one.
@@ -52,12 +52,14 @@ func (d *defect) change(i int, rng *rand.Rand) bool {
 	switch n.Op {
 	case batch.Filter, batch.Map, batch.FlatMap, batch.DeleteWhen, batch.TableFilter, batch.TableMap:
 		d.bypass(i)
-	case batch.GroupTable, batch.JoinForeign:
+	case batch.GroupTable, batch.Top, batch.JoinForeign:
 		switch rng.IntN(3) {
 		case 0:
 			n.B = mappedInput
 		case 1:
-			n.Variant ^= 1
+			if n.Variant ^= 1; n.Op == batch.Top && rng.IntN(2) == 0 { // the same direction, and another number of rows
+				n.Variant ^= 3
+			}
 		default:
 			d.addedTo = n.In
 		}

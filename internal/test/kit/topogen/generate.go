@@ -239,7 +239,7 @@ func (g *generator) randomNode(op batch.Op) batch.Node {
 		n.A, n.Timestamps, n.Early = of(0, 0, 3, 10), g.oneIn(3), !g.GoesIdle() && g.oneIn(8)
 	case batch.Cut:
 		n.A = of(0, 10, 100)
-	case batch.Split:
+	case batch.Split, batch.Changes:
 		n.Variant = g.rng.IntN(2)
 	case batch.Rekey:
 		n.A = of(1, 3, 6)
@@ -259,7 +259,13 @@ func (g *generator) randomNode(op batch.Op) batch.Node {
 		}
 		if g.oneIn(4) {
 			n.Variant |= batch.KeepTime
+		} else if n.Variant == 0 && g.oneIn(3) {
+			n.Variant = batch.Unbounded
 		}
+	case batch.SortByTime:
+		n.Grace, n.Variant = of(0, 0, 3, 15), pick(g.rng, 0, 0, 0, 1)
+	case batch.Top:
+		n.A, n.Variant = of(1, 3, 6), g.rng.IntN(6)
 	case batch.JoinAsOf:
 		n.A, n.Grace, n.Variant = of(1, 5, 20), of(0, 0, 5), g.rng.IntN(2)
 	case batch.JoinTable:

@@ -110,3 +110,40 @@ func TestFailureForARowOfAKeptTableFailsTheBackfill(t *testing.T) {
 		}
 	})
 }
+
+// The remedy for a changed ranking fills both of its stores.
+func TestChangedRankingIsBackfilled(t *testing.T) {
+	highest := func(n int, score func(int64) int64) release {
+		return accounts.and(func(top *stream.Topology) {
+			best := stream.Top(top.Table(topic("in")).GroupBy("all", all), "best", n, score, stream.Identity)
+			best.Map(func(rows []int64) int64 { return rows[len(rows)-1] }).Updates().To(topic("new"))
+		})
+	}
+	lastDigit := func(n int64) int64 { return n % 10 }
+	simulate(t, func(t *testing.T, w *world) {
+		w.start(highest(1, stream.Identity))
+		w.send("in", 0, "ann=100", "bob=59", "cy=7", "dan=31")
+		w.hasRows("new", "all=100")
+		w.refused(highest(2, lastDigit), deploy.Options{}, `declare top.Backfill("best", 1) and run "streamrun deploy"`)
+		w.deploy(highest(2, lastDigit).backfill("best", 1))
+		w.send("in", 1, "bob")
+		w.hasRows("new", "all=31")
+	})
+}
+
+// The changelog of a table has only the last value of each commit, so a backfill of its changes reads its input again.
+func TestBackfillOfChangesHasEveryChange(t *testing.T) {
+	withDeltas := accounts.and(func(top *stream.Topology) {
+		stream.Changes(top.Table(topic("in"))).Filter(func(c stream.Change[int64]) bool { return c.Old != nil }).
+			Map(func(c stream.Change[int64]) int64 { return *c.New - *c.Old }).To(topic("new"))
+	})
+	simulate(t, func(t *testing.T, w *world) {
+		w.send("in", 0, "ann=100", "ann=90", "ann=95")
+		w.start(accounts)
+		w.settle()
+		w.cluster.Compact()
+		w.deploy(withDeltas.backfill("new", 1))
+		w.send("in", 1, "ann=96")
+		w.hasRecords("new", "ann=-10", "ann=5", "ann=1")
+	})
+}

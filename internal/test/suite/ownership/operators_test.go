@@ -1,6 +1,7 @@
 package ownership
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -172,6 +173,20 @@ var topologies = map[string]func(j job){
 		g := left.GroupBy("groups", func(c counts) string { return j.key(c)[:0] })
 		j.write(g.Aggregate("a", j.zero, j.add, j.merge).Updates())
 		j.write(g.Reduce("b", j.add, j.merge).Updates())
+	},
+	"changes": func(j job) {
+		rows := j.in.ToTable("rows")
+		for range 2 {
+			j.write(stream.Changes(rows).Map(func(c stream.Change[counts]) counts {
+				return j.merge(*cmp.Or(c.Old, &counts{}), *cmp.Or(c.New, &counts{}))
+			}))
+		}
+		score, id := func(c counts) int64 { return j.step(c)["n"] }, func(c counts) string { return fmt.Sprint(c) }
+		best := stream.Top(rows.GroupBy("groups", func(counts) string { return "all" }), "best", 2, score, id)
+		j.write(best.Map(func(rows []counts) counts { return j.merge(rows[0], maps.Clone(rows[len(rows)-1])) }).Updates())
+		sorted, late := j.in.SortByTime("sorted", grace)
+		j.write(sorted)
+		j.write(late)
 	},
 	"foreign": func(j job) {
 		j.write(j.in.ToTable("left").JoinForeign("foreign", j.top.Table(other), j.key, j.add).Updates())

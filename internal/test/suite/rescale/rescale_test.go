@@ -263,7 +263,7 @@ func TestEveryStoreKindHasARule(t *testing.T) {
 		}
 	}
 	require.Len(t, keys, int(graph.EndOfRowKeys)-1, "every row key format needs a scenario")
-	require.Len(t, wrappers, int(graph.ForeignRowWrapper)+1, "every wrapper needs a scenario")
+	require.Len(t, wrappers, int(graph.OptionalWrapper)+1, "every wrapper needs a scenario")
 
 	files, err := filepath.Glob("../../../../stream/*.go")
 	require.NoError(t, err)

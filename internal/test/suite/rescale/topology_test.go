@@ -153,6 +153,15 @@ var keyedScenarios = []scenario{
 	}},
 	{name: "deduplicate", build: func(j *job) { j.emit(j.a.Deduplicate(j.name, func(p payment) int64 { return p.Cents % 3 }, ms(200))) }},
 	{name: "newest", build: func(j *job) { j.emit(j.a.Newest(j.name, time.Hour)) }},
+	{name: "sorted", build: func(j *job) {
+		sorted, _ := changelog(j.b).SortByTime(j.name, ms(20))
+		j.emit(sorted)
+	}},
+	{name: "top", table: true, build: func(j *job) {
+		g := changelog(j.a).ToTable(j.name+"-input").GroupByRecord(j.name+"-by", regionOf)
+		best := stream.Top(g, j.name, 2, func(p payment) int64 { return p.Cents }, func(p payment) int { return p.ID })
+		j.emit(best.Map(func(rows []payment) payment { return pair(rows[0], rows[len(rows)-1]) }).Updates())
+	}},
 	{name: "latest-version", build: func(j *job) {
 		newer, _ := j.a.LatestVersion(j.name, func(p payment) int64 { return p.Cents })
 		j.emit(newer)
@@ -207,6 +216,7 @@ var joinScenarios = []scenario{
 	{name: "join", build: func(j *job) { j.emit(j.a.Join(j.name, j.b, within, pair)) }},
 	{name: "left-join", build: func(j *job) { j.emit(j.a.LeftJoin(j.name, j.b, within, leftPair)) }},
 	{name: "self-join", build: func(j *job) { j.emit(j.a.Join(j.name, j.a, join.Between(ms(150), ms(10)), pair)) }},
+	{name: "join-forever", build: func(j *job) { j.emit(j.a.Join(j.name, j.b, join.Forever(), pair)) }},
 	{name: "as-of", build: func(j *job) {
 		j.emit(j.a.LeftJoinAsOf(j.name, changelog(j.b).ToVersionedTable(j.name+"-versions", time.Hour), ms(20), leftPair))
 	}},

@@ -86,6 +86,7 @@ const (
 	Deduplicate   Op = "deduplicate"    // within A
 	LatestVersion Op = "latest-version" // with the TTL A, if not 0; Variant 1 is the stale records
 	Newest        Op = "newest"         // keeps times for A
+	SortByTime    Op = "sort-by-time"   // with Grace; Variant 1 is the late records
 	ProcessState  Op = "process-state"  // emits a running sum with the TTL A, if not 0
 	ProcessTimer  Op = "process-timer"  // emits the sum of the values of each time, A later
 	Forever       Op = "forever"        // sums with EveryRecords(A); Variant 1 is Afresh
@@ -120,6 +121,7 @@ const (
 	KeepRight // requires KeepLeft
 	Where     // requires KeepLeft
 	KeepTime  // of the left record
+	Unbounded // join.Forever instead of A, B and Grace; excludes the others
 )
 
 // Operators that make or read tables.
@@ -131,8 +133,10 @@ const (
 	TableJoin   Op = "table-join"   // Variant has KeepLeft and KeepRight
 	JoinForeign Op = "join-foreign" // by a key out of A; Variant has KeepLeft
 	GroupTable  Op = "group-table"  // sums by a key out of A; Variant 1 counts
+	Top         Op = "top"          // the first Variant/2+1 rows by a key out of A, Folded; Bottom if Variant is odd
 	Updates     Op = "updates"
-	Every       Op = "every" // Updates(Every(A))
+	Every       Op = "every"   // Updates(Every(A))
+	Changes     Op = "changes" // the Pair of the old and the new value; Variant 1 is the new value or a tombstone
 )
 
 // A Kind is the type of a node's output.
@@ -150,7 +154,7 @@ func (op Op) Output() Kind {
 	switch op {
 	case Global:
 		return KindGlobal
-	case Table, ToTable, Aggregate, TableFilter, TableMap, TableJoin, JoinForeign, GroupTable, ByWindow:
+	case Table, ToTable, Aggregate, TableFilter, TableMap, TableJoin, JoinForeign, GroupTable, Top, ByWindow:
 		return KindTable
 	}
 	return KindStream
@@ -169,7 +173,7 @@ func (op Op) Inputs() []Kind {
 		return []Kind{KindStream, KindGlobal}
 	case TableJoin, JoinForeign:
 		return []Kind{KindTable, KindTable}
-	case TableFilter, TableMap, GroupTable, Updates, Every:
+	case TableFilter, TableMap, GroupTable, Top, Updates, Every, Changes:
 		return []Kind{KindTable}
 	}
 	return []Kind{KindStream}

@@ -132,6 +132,11 @@ func inOneLane(records []record) bool {
 	return !slices.ContainsFunc(records, func(r record) bool { return r.lane != records[0].lane })
 }
 
+// isTied reports whether one of the records has the key and time of r, and no defined order with it.
+func isTied(records []record, r record) bool {
+	return slices.ContainsFunc(records, func(o record) bool { return o.Key == r.Key && o.Time == r.Time && o.lane != r.lane })
+}
+
 // byKey returns the records of each key, for the keys in the order of their first record.
 func byKey(records []record) (groups [][]record) {
 	index := map[string]int{}

@@ -33,8 +33,16 @@ func Mapped(v int64) int64 { return Mix(v, 2) }
 // Expanded is the function of FlatMap.
 func Expanded(v int64) []int64 { return []int64{Mix(v, 3), Mix(v, 4)}[:Mix(v, 5)%3] }
 
-// ID is the deduplication ID and the version of a value.
+// ID is the deduplication ID, the version and the score of a value.
 func ID(v int64) int64 { return Mix(v, 6) % 4 }
+
+// Folded combines the rows of a Top, such that their order matters.
+func Folded(rows []int64) (v int64) {
+	for _, row := range rows {
+		v = Mix(v, row)
+	}
+	return v
+}
 
 // Key returns the name of key number i.
 func Key(i int64) string { return string(rune('a' + i)) }

@@ -147,6 +147,8 @@ func (it *interpreter) apply(i int, n Node, in []flow) flow {
 		return it.keyed(n, in[0])
 	case ProcessTimer:
 		return it.timers(i, n, in[0])
+	case SortByTime:
+		return it.sortByTime(i, n, in[0])
 	case Join:
 		return it.join(i, n, in)
 	case JoinAsOf:
@@ -163,6 +165,10 @@ func (it *interpreter) apply(i int, n Node, in []flow) flow {
 		return it.joinTables(n, in)
 	case GroupTable:
 		return it.groupTable(n, in[0])
+	case Top:
+		return it.top(n, in[0])
+	case Changes:
+		return it.changes(n, in[0])
 	case Updates, Every:
 		return it.updateStream(n, in[0])
 	}

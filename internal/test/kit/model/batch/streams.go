@@ -209,3 +209,35 @@ func (it *interpreter) timers(node int, n Node, in flow) flow {
 	in.early = false
 	return in.with(out)
 }
+
+// sortByTime evaluates both outputs of SortByTime.
+func (it *interpreter) sortByTime(node int, n Node, in flow) flow {
+	var onTime, late, out []record
+	for _, r := range exact(in) {
+		if r.Time+n.Grace < r.carried {
+			late = append(late, r)
+		} else {
+			onTime = append(onTime, r)
+		}
+	}
+	if it.late += int64(len(late)); n.Variant == 1 {
+		return in.with(late)
+	}
+	slices.SortStableFunc(onTime, func(a, b record) int { return cmp.Compare(a.Time, b.Time) })
+	for k, r := range onTime {
+		it.requireReachable(r)
+		sorted := record{Record: r.Record, carried: r.Time, lane: laneOf(node, r.Key)}
+		if isTied(onTime, r) {
+			sorted.lane = laneOf(node, k)
+		}
+		out = it.closed(out, sorted, in, r.Time+n.Grace+1)
+	}
+	in.delay, in.early = in.delay+n.Grace, false
+	return in.with(out)
+}
+
+// requireReachable excludes a record with the Kafka timestamp of a tombstone if the clock advances event time. That starts at the last
+// event time, decades earlier.
+func (it *interpreter) requireReachable(r record) {
+	require(it.Ending != Advance || r.Time < LoadTime, "the clock may not advance the watermark to the time of a tombstone")
+}

@@ -1,6 +1,9 @@
 package batch
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // toTable returns the changes that a stream makes to a table. A tombstone for a missing row is no change.
 func toTable(in flow, ttl int64) flow {
@@ -117,6 +120,51 @@ func (it *interpreter) groupTable(n Node, in flow) flow {
 		rows[i].Key = KeyOf(rows[i].Value, n.A)
 	}
 	return summed(n, rows, settled(in)).repartitioned()
+}
+
+// top evaluates Top and Bottom.
+func (it *interpreter) top(n Node, in flow) flow {
+	rows, out := it.rows(in), settled(in)
+	for i := range rows {
+		rows[i].Key = KeyOf(rows[i].Value, n.A)
+	}
+	direction := 2*(n.Variant%2) - 1
+	for _, group := range byKey(rows) {
+		var list []int64
+		for _, r := range group {
+			list = append(list, r.Value)
+		}
+		slices.SortFunc(list, func(a, b int64) int { return cmp.Or(direction*cmp.Compare(ID(a), ID(b)), cmp.Compare(a, b)) })
+		out.records = append(out.records, record{Record: Record{Key: group[0].Key, Value: Folded(list[:min(len(list), n.Variant/2+1)])}})
+	}
+	return out.repartitioned()
+}
+
+// changes returns the change stream of a table. If not all changes are defined, the last new value of each row still is.
+func (it *interpreter) changes(n Node, table flow) flow {
+	if table.loose || table.ttl > 0 {
+		require(n.Variant == 1, "the old values of a table depend on the order of its changes, or on when its rows expire")
+		out := it.updates(table)
+		out.loose = true
+		return out
+	}
+	var out []record
+	rows := map[string]*int64{}
+	for _, r := range table.records {
+		before, after := rows[r.Key], new(r.Value)
+		if r.Deleted {
+			after = nil
+		}
+		if rows[r.Key] = after; before != nil && after != nil && *before == *after {
+			continue
+		}
+		if n.Variant == 0 {
+			it.requireReachable(r)
+			r.Value, r.Deleted = Pair(before, after), false
+		}
+		out = append(out, r)
+	}
+	return table.with(out).perKey()
 }
 
 // updates returns the update stream of a table. It is exact if no row changes twice.

@@ -99,6 +99,9 @@ func (it *interpreter) join(node int, n Node, in []flow) flow {
 		Before: n.A, After: n.B, Grace: n.Grace,
 		KeepLeft: n.Variant&KeepLeft != 0, KeepRight: n.Variant&KeepRight != 0, KeepLeftTime: n.Variant&KeepTime != 0,
 	}
+	if n.Variant == Unbounded {
+		setup = model.JoinSetup{Before: 1 << 60, After: 1 << 60}
+	}
 	if n.Variant&Where != 0 {
 		setup.Where = func(l, r int) bool { return Matches(all[l].Value, all[r].Value) }
 	}
@@ -131,9 +134,6 @@ func joined(j model.Joined, all []record) Record {
 // joinAsOf evaluates a join with the versions of the second input.
 func (it *interpreter) joinAsOf(node int, n Node, in []flow) flow {
 	left, versions := values(exact(in[0])), exact(in[1])
-	isTied := func(records []record, r record) bool {
-		return slices.ContainsFunc(records, func(o record) bool { return o.Key == r.Key && o.Time == r.Time && o.lane != r.lane })
-	}
 	require(!slices.ContainsFunc(versions, func(r record) bool { return isTied(versions, r) }), "versions from different partitions are tied")
 	setup := model.JoinSetup{Grace: n.Grace, KeepLeft: n.Variant&KeepLeft != 0}
 	outcome := model.AsOfCarried(setup, n.Grace+n.A, append(forModel(left, 0, 0), forModel(versions, 1, len(left))...))

@@ -1,0 +1,86 @@
+package stream
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/data/keyorder"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
+)
+
+// maxTop limits the rows per group of Top and Bottom. They are stored as one row, which is rewritten whenever one of them changes.
+const maxTop = 10_000
+
+// Top returns a table with the n rows of each group that have the highest scores, highest first. With n = 1, that is the maximum. When
+// one of these rows is deleted or its score falls, the next one takes its place. n must be between 1 and 10,000.
+//
+// Rows with equal scores are ordered by id, lowest first; if that is equal too, their order is unspecified. A score of NaN comes last.
+// score and id must be deterministic. A row for which one of them panics is left out, if the error policy continues.
+//
+// The result is kept in the state store called name, and all rows of the table in one called name + "-rows". A TTL is accepted only
+// for the rows of a windowed table. A row that has expired leaves the result with the next change of its group, and the result is deleted
+// with the group's last row.
+//
+// Top is a function because Go does not allow a method of GroupedTable[K, V] to return a Table[K, []V].
+func Top[K, V any, S, ID cmp.Ordered](
+	g GroupedTable[K, V], name string, n int, score func(V) S, id func(V) ID, opts ...state.Option,
+) Table[K, []V] {
+	return rankTable(g, "top", name, n, score, id, opts)
+}
+
+// Bottom is like [Top], but returns the n rows with the lowest scores, lowest first. With n = 1, that is the minimum.
+func Bottom[K, V any, S, ID cmp.Ordered](
+	g GroupedTable[K, V], name string, n int, score func(V) S, id func(V) ID, opts ...state.Option,
+) Table[K, []V] {
+	return rankTable(g, "bottom", name, n, score, id, opts)
+}
+
+func rankTable[K, V any, S, ID cmp.Ordered](
+	g GroupedTable[K, V], op, name string, count int, score func(V) S, id func(V) ID, opts []state.Option,
+) Table[K, []V] {
+	top, descending := g.from.top, op == "top"
+	rows := top.addStateful(typeOf[K](), typeOf[V](), op+graph.RankedRowsSuffix, name+graph.RankedRowsSuffix, state.Processing, "",
+		graph.ProcessorKeys, g.from.at.node, nil)
+	ranked := &outlet[K, []V]{node: rows}
+	t := toTable(handle[K, []V]{top: top, at: ranked}, op, name, opts)
+	result := t.out.node
+	declareRanking(rows, result, fmt.Sprintf("%s %d by %s score and %s ID", op, count, keyorder.Class[S](), keyorder.Class[ID]()))
+	requireFuncs(top, result, score, id)
+	if count < 1 || count > maxTop {
+		top.graph.Fail(result, fmt.Errorf("invalid number of rows %d: must be between 1 and %d", count, maxTop))
+	}
+	top.checkGroupTTL(result, g.mutableFor)
+	check := rows.Check
+	rows.Check = func(n *graph.Node) error {
+		err := check(n)
+		if value, verr := valueSerdeOf[V](top); verr == nil {
+			operator.DescribeRanking(n.Store, value, opts)
+		}
+		return err
+	}
+	rank := func(v V) []byte {
+		return keyorder.Append(keyorder.Append(make([]byte, 0, 32), score(v), descending), id(v), false)
+	}
+	attach(g.from.at, rows, func(task *flow.Env) (flow.Push[K, operator.Change[V]], error) {
+		next, nerr := ranked.build(task)
+		s, serr := operatorSpec[K](top, task, rows, operator.Fold[operator.Change[V], V]{})
+		if err := errors.Join(nerr, serr); err != nil {
+			return nil, err
+		}
+		return operator.Ranking(task, operator.RankingSpec[K, V]{Spec: s, Count: count, Rank: rank, Options: opts, Next: next})
+	})
+	return t
+}
+
+// declareRanking completes the declarations of the two stores of Top or Bottom.
+func declareRanking(rows, result *graph.Node, order string) {
+	ranking := &graph.Ranking{Rows: rows.ID, Result: result.ID, Order: order}
+	rows.Rows.Ranking, result.Rows.Ranking = ranking, ranking
+	values := rows.Rows.Values[0]
+	values.Part, values.Entry = operator.RankedRows, fixedSerde(typeOf[[]byte](), serde.Bytes).rowType(operator.RankedRows)
+}
