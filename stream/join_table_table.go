@@ -53,7 +53,11 @@ func joinTables[K, L, R, O any](
 	n := top.graph.Add(graph.Stateless, op, "", parents...)
 	n.LooksUp = true
 	requireFuncs(top, n, user)
-	switch shared := func(r *graph.Node) bool { return slices.Contains(right.out.roots, r) }; {
+	// If one change reached both sides, the first would look up a row whose change the join has yet to receive.
+	shared := func(l *graph.Node) bool {
+		return slices.ContainsFunc(right.out.roots, func(r *graph.Node) bool { return l == r || l.FollowsChangesOf(r) || r.FollowsChangesOf(l) })
+	}
+	switch {
 	case right.h.top != top:
 		top.graph.Fail(n, errOtherTopology)
 	case slices.ContainsFunc(left.out.roots, shared):

@@ -1,6 +1,9 @@
 package graph
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Operations that the planner and the inventory tell apart. The inventory stores the operations of stores and of derived tables, so
 // none of them may be renamed.
@@ -34,6 +37,18 @@ func (n *Node) Lineage() string {
 		}
 	}
 	return strings.Join(inputs, ", ")
+}
+
+// FollowsChangesOf reports whether a change of table can reach n at once, through stream.Changes.
+func (n *Node) FollowsChangesOf(table *Node) bool {
+	immediate := func(up *Node) []*Node {
+		if up.FromUpdates {
+			return nil
+		}
+		return up.recordParents()
+	}
+	changes := filter(closure([]*Node{n}, immediate), func(up *Node) bool { return up.Op == TableChanges })
+	return slices.Contains(closure(changes, immediate), table)
 }
 
 // inputs is like Parents, but crosses a repartition topic.

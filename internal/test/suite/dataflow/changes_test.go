@@ -92,3 +92,20 @@ func TestRedriveOfFailedRowIsOneChange(t *testing.T) {
 		require.Equal(t, want, strings.Join(got, " "), script)
 	}
 }
+
+func TestJoinWithOwnChangesNeedsACopy(t *testing.T) {
+	job := func(side func(table) table) *stream.Topology {
+		top := stream.New("app")
+		rows := top.Table(left)
+		changesOf(rows).ToTable("last-change", state.TTL(time.Second)).OuterJoin(side(rows), fullOuter).Updates().To(out)
+		return top
+	}
+	_, err := job(stream.Identity).Build(stream.Config{Brokers: []string{"unused:9092"}, StateDir: "unused"})
+	require.ErrorContains(t, err, "both sides of the join derive from the same table: materialize one of them with Updates and ToTable")
+
+	d := streamtest.New(t, job(func(rows table) table { return rows.Updates().ToTable("copy") }))
+	d.Send(left, "k", "a", at(0))
+	require.Equal(t, map[string]string{"k": "nil+a+a"}, d.Latest(out))
+	d.Advance(at(1000))
+	require.Equal(t, map[string]string{"k": "nil+a"}, d.Latest(out))
+}
