@@ -46,6 +46,9 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 		name = top.graph.Name
 	}
 	plan, err := top.graph.Build(name, &cfg.OnError.p)
+	if cfg.Guarantee == AtLeastOnce {
+		err = errors.Join(err, plan.CheckAtLeastOnce())
+	}
 	if err := errors.Join(err, cfg.check()); err != nil {
 		return nil, err
 	}

@@ -73,7 +73,7 @@ func (top *Topology) partsNamed(name string) (parts []storedPart, err error) {
 
 // afterCheck makes Build call f when all operators are complete, and report its error for the DSL call that is running now.
 func (top *Topology) afterCheck(method, name string, f func(where string) error) {
-	where := graph.CallSite()
+	where := top.graph.CallSite()
 	top.graph.AfterCheck = append(top.graph.AfterCheck, func() error {
 		if err := f(where); err != nil {
 			return fmt.Errorf("%s: %s %q: %w", where, method, name, err)

@@ -155,6 +155,7 @@ type startedProcessor struct {
 	config    operator.Processor
 	call      *processorCall
 	callbacks map[*state.Timer]any // timerFuncs
+	computed  bool                 // see Operator.ComputedOutput
 }
 
 // startProcessor creates the processor of node n for task t, and calls its Open method. next is a flow.Push for its main output.
@@ -166,6 +167,7 @@ func (top *Topology) startProcessor(
 		return nil, err
 	}
 	p := &startedProcessor{user: user, call: &processorCall{node: n, next: next, sides: sides}, callbacks: map[*state.Timer]any{}}
+	p.computed = op.computed
 	for _, timer := range op.timers {
 		p.callbacks[timer.t] = timer.callback
 	}
@@ -195,6 +197,9 @@ func openProcessor[K, V, V2 any, P Processor[K, V, V2]](
 	var retry deepcopy.Func[V]
 	if p.config.Policy.Retry > 0 {
 		retry = operator.ArgumentCopier[V]()
+	}
+	if p.computed {
+		next = withoutOrigin(next)
 	}
 	call := p.call
 	return operator.OpenProcessor(t, p.config, operator.ProcessorFuncs[K, V, V2]{

@@ -30,6 +30,7 @@ type DropReason uint8
 // Reasons for [Context.Drop].
 const (
 	DropDuplicate   = DropReason(flow.Duplicate)   // the record repeats an earlier one
+	DropLate        = DropReason(flow.Late)        // the record is behind the watermark
 	DropUndecodable = DropReason(flow.Undecodable) // the record is malformed
 	DropUnmatched   = DropReason(flow.Unmatched)   // the record refers to something that is not in the processor's state
 )
@@ -40,8 +41,8 @@ const (
 func (c *Context[V]) Drop(reason DropReason, cause error) { c.call.drop(reason, cause) }
 
 func (c *processorCall) drop(reason DropReason, cause error) {
-	if reason != DropDuplicate && reason != DropUndecodable && reason != DropUnmatched {
-		c.Fail(fmt.Errorf("invalid drop reason %d: use DropDuplicate, DropUndecodable or DropUnmatched", reason))
+	if reason != DropDuplicate && reason != DropLate && reason != DropUndecodable && reason != DropUnmatched {
+		c.Fail(fmt.Errorf("invalid drop reason %d: use DropDuplicate, DropLate, DropUndecodable or DropUnmatched", reason))
 		return
 	}
 	c.SendSideOutput(dropper(int32(c.node.ID), c.node.Policy, flow.Reason(reason), cause))

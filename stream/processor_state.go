@@ -27,6 +27,7 @@ type Operator struct {
 	shared       []sharedStoreRef
 	hasSchedules bool
 	keyed        bool // the processor has per-key state or timers
+	computed     bool // see ComputedOutput
 }
 
 type declaredTimer struct {

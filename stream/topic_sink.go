@@ -27,6 +27,7 @@ func (top *Topology) addSink(parent *graph.Node, t *untypedTopic) *graph.Node {
 	n := top.graph.Add(graph.Sink, "sink", t.name, parent)
 	n.Topic, n.Partitioner, n.CustomPartitioner = t.name, t.partitioner.flow(), t.custom
 	n.Key, n.Value = serde.Describe(t.key), serde.Describe(t.value)
+	top.sinkValues[t.name] = t.value
 	needsInnerKey := n.InnerKey && !n.KeyChanged && !n.Partitioner.IsInner() && t.custom == nil && serde.WindowBytes(t.key) > 0
 	n.Check = func(n *graph.Node) error {
 		err := errors.Join(t.check(), checkWindow(n))

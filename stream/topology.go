@@ -23,6 +23,7 @@ type Topology struct {
 
 	streams    map[string][]*declaration    // by topic: its distinct declarations
 	tableDecls map[*graph.Node]*declaration // by table or global table: the declaration that created it
+	sinkValues map[string]any               // by topic: the value serde of its last sink
 
 	windowKeys map[reflect.Type]func() (any, error) // default serdes for the key types of ByWindow
 }
@@ -38,7 +39,7 @@ type source struct {
 func New(name string) *Topology {
 	return &Topology{graph: graph.New(name), serdes: map[reflect.Type]any{}, sources: map[string]source{},
 		tables: map[string]any{}, globals: map[string]source{}, sides: map[*graph.Node]any{},
-		streams: map[string][]*declaration{}, tableDecls: map[*graph.Node]*declaration{},
+		streams: map[string][]*declaration{}, tableDecls: map[*graph.Node]*declaration{}, sinkValues: map[string]any{},
 		windowKeys: map[reflect.Type]func() (any, error){}}
 }
 

@@ -16,7 +16,7 @@ type Backfill struct {
 
 // Backfill adds a declaration, which Build attaches to the nodes that it names.
 func (g *Graph) Backfill(b Backfill) {
-	switch b.Where = caller(); {
+	switch b.Where = g.CallSite(); {
 	case b.Revision < 1:
 		g.Errorf("Backfill(%q, %d): the revision must be at least 1", b.Name, b.Revision)
 	case slices.ContainsFunc(g.backfills, func(other Backfill) bool { return other.Name == b.Name }):

@@ -27,7 +27,7 @@ type Selection struct {
 // existing node has the Timing that it was deployed with.
 func (p *Plan) Select(declared []*Node, existing map[int]bool, sameTiming func(*Node) bool) *Selection {
 	s := &Selection{Filled: idSet(declared), Existing: existing, Since: declared[0].Backfill.Since, plan: p, receivers: p.receivers()}
-	s.fill(declared, func(n *Node) bool { return !existing[n.ID] || !p.FoldsUpdates(n) })
+	s.fill(declared, func(n *Node) bool { return !existing[n.ID] || n.Derived || !p.FoldsUpdates(n) })
 	for size := -1; size != len(s.Filled)+len(s.needsPast); {
 		size = len(s.Filled) + len(s.needsPast)
 		runs := closure(s.Nodes(s.Filled), s.needs)
@@ -39,7 +39,7 @@ func (p *Plan) Select(declared []*Node, existing map[int]bool, sameTiming func(*
 		for _, n := range runs {
 			if n.LookupTable != nil {
 				tables = append(tables, n.LookupTable)
-			} else if n.Op == TableChanges {
+			} else if n.Op == TableChanges && s.needsEveryChange(n) {
 				tables = append(tables, n.Parents[0])
 			}
 		}
@@ -47,6 +47,33 @@ func (p *Plan) Select(declared []*Node, existing map[int]bool, sameTiming func(*
 	}
 	s.findRetimed(sameTiming)
 	return s
+}
+
+// needsEveryChange reports whether a consumer of Changes depends on the history of the table. A derived store depends only on its
+// present rows, unless it keeps versions.
+func (s *Selection) needsEveryChange(changes *Node) bool {
+	consumers := s.consumers(changes, func(n *Node) bool { return n.Kind != Stateful && !n.IsSink() && len(n.SharedStores) == 0 })
+	return slices.ContainsFunc(consumers, func(n *Node) bool { return !n.Derived || n.isVersioned() })
+}
+
+// BackfillRoots returns the stores for which to declare a backfill so that it fills store, and every view on the way matches its inputs.
+// existing is as for Select.
+func (p *Plan) BackfillRoots(store *Node, existing map[int]bool) (roots []*Node) {
+	var s *Selection
+	for declared, size := []*Node{store}, 0; size != len(declared); {
+		s, size = p.Select(declared, existing, func(*Node) bool { return true }), len(declared)
+		for _, view := range filter(s.Nodes(s.Filled), (*Node).IsView) {
+			declared = append(declared, filter(view.InputStores(), func(in *Node) bool { return !s.Filled[in.ID] && !s.Copied[in.ID] })...)
+		}
+	}
+	covered := &Selection{Filled: map[int]bool{}, Existing: existing, receivers: s.receivers}
+	for _, n := range s.Nodes(s.Filled) {
+		if n.Kind == Stateful && !covered.Filled[n.ID] {
+			roots = append(roots, n)
+			covered.fill([]*Node{n}, func(to *Node) bool { return to.Derived || !p.FoldsUpdates(to) })
+		}
+	}
+	return roots
 }
 
 // Nodes returns the nodes of a set, in the order of their IDs.

@@ -111,7 +111,7 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 			}
 		}
 	}
-	return p, errors.Join(errs...)
+	return p, joinLocated(errs)
 }
 
 // resolveNames applies renames, drops and backfills. It runs after the nodes' checks, which may replace a store's descriptor.
@@ -126,7 +126,7 @@ func (g *Graph) resolveNames(p *Plan) []error {
 	}
 	dropped, dropErrs := g.resolveDrops()
 	p.Dropped = dropped
-	return slices.Concat(errs, dropErrs, g.resolveBackfills())
+	return slices.Concat(errs, dropErrs, g.resolveBackfills(), g.resolveAnnotations())
 }
 
 // Prepare initializes the serdes of all topics; if dry is set, it only checks that this would succeed. It returns all

@@ -24,6 +24,7 @@ type Graph struct {
 	Name  string
 	Nodes []*Node
 
+	Location   string         // replaces the Go caller in new declarations, unless empty
 	AfterCheck []func() error // called by Build after the nodes are checked and renamed
 
 	errs          []error
@@ -35,6 +36,8 @@ type Graph struct {
 	renames   []rename
 	drops     []drop
 	backfills []Backfill
+
+	signatures, derived []annotation
 }
 
 // New returns an empty graph.
@@ -130,6 +133,8 @@ type Node struct {
 	// Stored types, for the inventory.
 	Types      []StoredType // of the rows, or of the records in the node's internal topic
 	Migrations []Migration
+	Signature  string // how the data is computed; empty unless declared
+	Derived    bool   // see Graph.Derive
 
 	Rows RowAccess // how savepoints read, convert and move the node's rows
 
@@ -171,7 +176,7 @@ type Reader struct {
 // Add adds an operator downstream of parents and returns it. A non-empty name must be unique; an empty one is
 // generated.
 func (g *Graph) Add(kind Kind, op, name string, parents ...*Node) *Node {
-	n := &Node{ID: len(g.Nodes), Kind: kind, Op: op, Name: name, Where: caller(), Parents: parents}
+	n := &Node{ID: len(g.Nodes), Kind: kind, Op: op, Name: name, Where: g.CallSite(), Parents: parents}
 	if len(parents) > 0 {
 		n.Attr = parents[0].Attr
 	}
@@ -215,7 +220,7 @@ func (g *Graph) Fail(n *Node, err error) {
 
 // Errorf records a topology error at the user's call site, without naming an operator.
 func (g *Graph) Errorf(format string, args ...any) {
-	g.errs = append(g.errs, fmt.Errorf("%s: %w", caller(), fmt.Errorf(format, args...)))
+	g.errs = append(g.errs, fmt.Errorf("%s: %w", g.CallSite(), fmt.Errorf(format, args...)))
 }
 
 // ValidName returns an error if name cannot be part of a topic name.

@@ -62,7 +62,7 @@ func (g *Graph) Rename(from, to string) {
 	case g.firstName(from) == to:
 		g.Errorf("Renamed(%q, %q) leads back to the first name; to undo a rename, remove its call", from, to)
 	default:
-		g.renames = append(g.renames, rename{from, to, caller()})
+		g.renames = append(g.renames, rename{from, to, g.CallSite()})
 	}
 }
 
@@ -103,7 +103,7 @@ func (g *Graph) Drop(name string, fields []string) {
 		fields = []string{""}
 	}
 	for _, field := range fields {
-		g.drops = append(g.drops, drop{name, field, caller()})
+		g.drops = append(g.drops, drop{name, field, g.CallSite()})
 	}
 }
 

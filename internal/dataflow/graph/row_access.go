@@ -143,6 +143,3 @@ func (p *Plan) KeySource(n *Node) (source *Node, reader *Reader, suffix int) {
 	}
 	return n, n.Reader, suffix
 }
-
-// CallSite returns the file:line at which user code called the DSL.
-func CallSite() string { return caller() }

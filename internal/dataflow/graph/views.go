@@ -18,14 +18,41 @@ const (
 
 // IsView reports whether n is a store that is maintained from the changes of tables: an aggregate of a table, or a part of a ranking or
 // foreign-key join. A change retracts the row's previous value, so a view is right only if it has received every change of its inputs.
+// A store that is declared as derived is a view too, unless it is a table of topics.
 func (n *Node) IsView() bool {
+	if n.Derived {
+		return !n.IsTopicTable()
+	}
 	return n.Kind == Stateful && (n.Rows.Wrapper == GroupWrapper || n.Rows.ForeignJoin != nil || n.Rows.Ranking != nil)
+}
+
+// IsTopicTable reports whether n is a table that must hold all rows of its source topics.
+func (n *Node) IsTopicTable() bool {
+	return n.Op == TopicTable || n.Derived && n.Op != "process" && len(n.InputStores()) == 0
+}
+
+// FiresResults reports whether the frontier of a store says which results it has emitted. That of a view does so only if it has timers.
+func (n *Node) FiresResults() bool {
+	return n.HasFrontier() && (!n.IsView() || n.Derived && (len(n.Timers) > 0 || n.AnyKey))
 }
 
 // Lineage describes how the input of a view is derived from the nearest stores, as in "by-bank(regroup(filter-table(balances)))".
 // Stores and repartition topics have their stored names, and other operators their operation.
+// The signature of a derived store stands for those operators, so its lineage only lists the names.
 func (n *Node) Lineage() string {
 	var inputs []string
+	if n.Derived && n.Signature != "" {
+		for _, up := range n.upstreamToStores() {
+			if up.Kind == Stateful || up.Kind == RepartitionSource {
+				inputs = append(inputs, up.Name)
+			}
+		}
+		slices.Sort(inputs)
+		return "[" + strings.Join(inputs, ", ") + "]"
+	}
+	if n.Op == "pattern" { // its sources come and go
+		return ""
+	}
 	for _, parent := range n.Parents {
 		switch parent.Kind {
 		case Stateful:
@@ -61,13 +88,17 @@ func (n *Node) inputs() []*Node {
 
 // InputStores returns the nearest stores upstream of a view.
 func (n *Node) InputStores() []*Node {
-	upstream := closure(n.Parents, func(up *Node) []*Node {
+	return filter(n.upstreamToStores(), func(up *Node) bool { return up.Kind == Stateful })
+}
+
+// upstreamToStores returns the nodes upstream of n, up to and including the nearest stores.
+func (n *Node) upstreamToStores() []*Node {
+	return closure(n.Parents, func(up *Node) []*Node {
 		if up.Kind == Stateful {
 			return nil
 		}
 		return up.inputs()
 	})
-	return filter(upstream, func(up *Node) bool { return up.Kind == Stateful })
 }
 
 // MissedInputs returns the stores and repartition sinks whose data a view would miss if it started empty now. holdsData says which
@@ -92,7 +123,7 @@ func (n *Node) MissedInputs(holdsData func(*Node) bool) []*Node {
 		if len(found) == 0 && n.Op == InnerTableJoin {
 			return nil
 		}
-		missed = append(missed, found...)
+		missed = append(missed, filter(found, func(up *Node) bool { return !slices.Contains(missed, up) })...)
 	}
 	return missed
 }

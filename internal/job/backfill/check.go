@@ -65,7 +65,7 @@ func Check(ctx context.Context, k *topics.Manager, c *inventory.Comparison) (err
 }
 
 func (ch *checker) refuse(format string, args ...any) {
-	ch.comparison.Refuse("cannot backfill: " + fmt.Sprintf(format, args...))
+	ch.comparison.Refuse("cannot backfill: " + ch.Plan.Advice(fmt.Sprintf(format, args...)))
 }
 
 const startEmpty = "remove the Backfill call, and start with empty state"

@@ -124,7 +124,7 @@ func (g *merger) checkFrontiers() error {
 
 // sharesFrontier reports whether a node of the side run is a store that closes windows or fires timers in the application too.
 func sharesFrontier(s *graph.Selection, n *graph.Node) bool {
-	return s.Existing[n.ID] && n.HasFrontier() && !n.IsView()
+	return s.Existing[n.ID] && n.FiresResults()
 }
 
 // initialFrontier returns what counts as closed in a store when the side run starts.

@@ -52,6 +52,8 @@ type Operator struct {
 	LooksUp    bool   `json:"looks_up,omitempty"` // joins with a table of its sub-topology
 	// Timing is set for stores and for both ends of topics that carry a watermark, except by older job binaries.
 	Timing *Timing `json:"timing,omitempty"`
+	// Signature says how the data of a store or repartition topic is computed, if the topology declares that.
+	Signature string `json:"signature,omitempty"`
 }
 
 // Declared returns the operator's name in the source code, which users see. Stored data keeps Name.
@@ -76,6 +78,8 @@ type Topic struct {
 	Value string   `json:"value,omitempty"`
 	// Takes describes the expected record format of an input topic, for tools that produce to it.
 	Takes *InputFormat `json:"takes,omitempty"`
+	// Columns is set if the serde of an output topic declares them.
+	Columns *Columns `json:"columns,omitempty"`
 	// Partitions is the partition count set in the topology. It is 0 if the count comes from the existing topic or from
 	// the inputs of the sub-topology that writes it.
 	Partitions int32 `json:"partitions,omitempty"`
@@ -179,7 +183,7 @@ func Of(p *graph.Plan, guarantee string) *Topology {
 func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	o := Operator{
 		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
-		LooksUp: n.LooksUp, Timing: timing(p, n), Saga: sagaOf(n.Saga),
+		LooksUp: n.LooksUp, Timing: timing(p, n), Saga: sagaOf(n.Saga), Signature: n.Signature,
 	}
 	if n.Declared() != n.Name {
 		o.Renamed = n.Declared()

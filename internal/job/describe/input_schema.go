@@ -19,6 +19,8 @@ type InputFormat struct {
 	Value       *Shape `json:"value,omitempty"`
 	Partitioner string `json:"partitioner"`      // "murmur2", "crc32", or "own" for a custom partitioner
 	Window      int    `json:"window,omitempty"` // number of trailing key bytes that the partitioner ignores
+
+	Columns *Columns `json:"columns,omitempty"` // set if the value serde declares them
 }
 
 // Shape describes the structure of a key or value, so that tools can produce records without the job's Go types. A nil

@@ -57,7 +57,32 @@ func (t *Topology) Text(w io.Writer) error {
 		}
 		fmt.Fprintf(tw, "  %s\t%s\t%s\t%s\n", topic.Name, strings.Join(topic.Roles, ", "), encoding(topic.Key, topic.Value), partitions)
 	}
+	t.writeDeclarations(tw)
 	return tw.Flush()
+}
+
+// writeDeclarations lists the declared columns of topics and the signatures of operators, if there are any.
+func (t *Topology) writeDeclarations(w io.Writer) {
+	heading := "\ncolumns\n"
+	for _, topic := range t.Topics {
+		columns := topic.Columns
+		if columns == nil && topic.Takes != nil {
+			columns = topic.Takes.Columns
+		}
+		if columns != nil {
+			fmt.Fprintf(w, "%s  %s\t%v\n", heading, topic.Name, columns)
+			heading = ""
+		}
+	}
+	heading = "\nsignatures\n"
+	for _, s := range t.Subs {
+		for _, o := range s.Operators {
+			if o.Signature != "" {
+				fmt.Fprintf(w, "%s  %s\t%s\t%s\n", heading, o.Declared(), o.Where, o.Signature)
+				heading = ""
+			}
+		}
+	}
 }
 
 // Reads lists the topics that a sub-topology reads.

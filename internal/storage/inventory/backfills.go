@@ -17,7 +17,20 @@ func (c *comparer) backfillRemedy(n *graph.Node) string {
 	} else if ranking := n.Rows.Ranking; ranking != nil {
 		n = c.plan.Nodes[ranking.Result]
 	}
-	return fmt.Sprintf(`declare top.Backfill(%q, %d) and run "streamrun deploy"`, n.Declared(), c.entryOf(n).Revision+1)
+	stores := []*graph.Node{n}
+	if n.Derived || n.Signature != "" {
+		usable := map[int]bool{}
+		for _, other := range c.plan.Nodes {
+			_, ok := c.deployed(other)
+			usable[other.ID] = ok && (other.IsSink() || !c.entryOf(other).isRedefined(other))
+		}
+		stores = c.plan.BackfillRoots(n, usable)
+	}
+	var calls []string
+	for _, store := range stores {
+		calls = append(calls, fmt.Sprintf("top.Backfill(%q, %d)", store.Declared(), c.entryOf(store).Revision+1))
+	}
+	return remedy.At(n.Where, "declare "+strings.Join(calls, " and ")+` and run "streamrun deploy"`)
 }
 
 // offerBackfill adds a remedy to the refusal of a store whose rows a backfill could replace.
@@ -165,7 +178,7 @@ func (c *comparer) checkContinuity(change *Change) {
 		c.refuseBackfill("%s also changes its partition count; "+separately, change.subject())
 	case s.Copied[n.ID] && len(change.Migrate) > 0:
 		c.refuseBackfill("%s is an input of the backfill, and is also migrated; "+separately, change.subject())
-	case s.Retimed[n.ID] && n.HasFrontier() && !n.IsView():
+	case s.Retimed[n.ID] && n.FiresResults():
 		c.refuseBackfill("%s has another grace period, or its watermark follows other inputs, bounds or delays, so its sinks would lose or "+
 			"repeat results; "+separately, change.subject())
 	}
@@ -205,6 +218,9 @@ func (c *comparer) checkHeldUpdates(store *graph.Node) {
 func (c *comparer) checkViewInputs(view, of *graph.Node) {
 	for _, in := range of.InputStores() {
 		switch s := c.Backfill; {
+		case !s.Filled[in.ID] && in.OpenTable == nil && view.Derived:
+			c.refuseBackfill("%s must match what %s has emitted, which the backfill has to compute again; to fill both, also %s",
+				subjectOf(view), subjectOf(in), c.backfillRemedy(in))
 		case !s.Filled[in.ID] && !s.Copied[in.ID]:
 			c.refuseBackfill("%s must match the rows of %s, which the backfill has to compute again because they are windowed, looked up "+
 				"or read by Changes; to fill both, also %s", subjectOf(view), subjectOf(in), c.backfillRemedy(in))

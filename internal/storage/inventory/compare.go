@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/state"
 )
 
 // Compare determines what the topology p does with the state that stored describes, which is nil if there is none. tasks holds the
@@ -72,8 +73,10 @@ func (c *comparer) stopFirst(format string, args ...any) {
 func (c *comparer) finish() *Comparison {
 	var problems []string
 	for _, change := range c.Changes {
+		c.translate(change.Node, change.Problems)
 		problems = append(problems, change.Problems...)
 	}
+	c.translate(nil, c.Problems)
 	switch c.Problems = append(problems, c.Problems...); {
 	case len(c.Problems) > 0:
 		c.Verdict = Refused
@@ -87,6 +90,17 @@ func (c *comparer) finish() *Comparison {
 		c.Verdict = Rolling
 	}
 	return &c.Comparison
+}
+
+// translate rewrites problems in the language in which their operator is declared. n is nil if they concern none of the topology.
+func (c *comparer) translate(n *graph.Node, problems []string) {
+	for i, text := range problems {
+		if n == nil {
+			problems[i] = c.plan.Advice(text)
+		} else {
+			problems[i] = remedy.At(n.Where, text)
+		}
+	}
 }
 
 // noID is the ID of every topic on brokers without topic IDs.
@@ -168,6 +182,9 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 	}
 	if c.facts.Savepoint {
 		stored.Writers = 0 // a restore rewrites the watermark records
+	}
+	if stored.Format <= state.Format && c.compareSignature(change, stored) {
+		return
 	}
 	mismatch := t.encodingProblem(change.Stored, stored) != ""
 	if empty && mismatch && c.facts.Savepoint && t.Role == stored.Role && t.Placed == stored.Placed {

@@ -93,6 +93,8 @@ type Topic struct {
 	Key   string `json:"key,omitempty"` // encodings
 	Value string `json:"value,omitempty"`
 
+	Signature string `json:"signature,omitempty"` // see signatureOf
+
 	// The fields of the stored types, by graph.StoredType.Part.
 	Shapes    map[string]shape.Shape `json:"shapes,omitempty"`
 	KeyShapes map[string]shape.Shape `json:"key_shapes,omitempty"`

@@ -60,7 +60,7 @@ func fromTopics(p *graph.Plan, topics map[string]Topic, ids map[string]string) *
 	}
 }
 
-// withTypes adds the shapes and migrations of a node. Shapes without fields say no more than the encodings do.
+// withTypes adds the signature, shapes and migrations of a node. Shapes without fields say no more than the encodings do.
 func (t Topic) withTypes(n *graph.Node) Topic {
 	for _, typ := range n.Types {
 		if !typ.Key {
@@ -69,6 +69,7 @@ func (t Topic) withTypes(n *graph.Node) Topic {
 			put(&t.KeyShapes, typ.Part, typ.Shape)
 		}
 	}
+	t.Signature = signatureOf(n)
 	t.ExactShapes = len(t.Shapes)+len(t.KeyShapes) > 0
 	for _, m := range n.Migrations {
 		t.Migrations = append(t.Migrations, migrationID(m))

@@ -32,7 +32,7 @@ func (c *comparer) compareViews() {
 		case change.Action == Incompatible, change.Action == Backfilled:
 		case change.Node.IsView():
 			c.compareView(change)
-		case change.Node.Op == graph.TopicTable:
+		case change.Node.IsTopicTable():
 			c.compareTopicTable(change)
 		}
 	}
@@ -50,6 +50,9 @@ func (c *comparer) compareView(view *Change) {
 	}
 	const mismatch = "%s %s, so its rows would not match its input"
 	switch {
+	case len(missed) > 0 && c.isNew(view) && view.Node.Derived:
+		view.refuseIncomplete("%s at %s %s, so it would lack what is already in %s%s", view.subject(), view.Node.Where, interruption,
+			strings.Join(missed, " and "), remedy.List(c.fillRemedy(view), "if it had another name, declare top.Renamed to keep its rows"))
 	case len(missed) > 0 && c.isNew(view):
 		view.refuseIncomplete("%s %s, so it would lack what is already in %s"+remedy.List(
 			c.fillRemedy(view),
@@ -76,12 +79,16 @@ func (c *comparer) interruption(view *Change) string {
 		return "starts empty"
 	}
 	stored := c.storedEntry(view)
+	if stored.isRedefined(view.Node) {
+		return stored.redefinition(view.Node)
+	}
 	switch is, was := stampOf(view.Node), stored.Stamp; {
 	case was == nil:
 	case is.Op != was.Op && (view.Node.Rows.ForeignJoin != nil || !view.migratesRows()): // a migration cannot add or remove rows
 		return fmt.Sprintf("is now computed by %s but was by %s", is.Op, was.Op)
 	case is.Order != was.Order:
 		return fmt.Sprintf("now keeps the %s but kept the %s", cmp.Or(is.Order, "aggregate"), cmp.Or(was.Order, "aggregate"))
+	case view.Node.Derived && (was.Lineage == "" || stored.Signature != signatureOf(view.Node)): // Derived or Signature is new
 	case is.Lineage != was.Lineage:
 		return fmt.Sprintf("is now derived from %s but was from %s", is.Lineage, was.Lineage)
 	}
@@ -100,6 +107,10 @@ func sameTime(a, b *time.Time) bool { return a != nil && b != nil && a.Equal(*b)
 
 // compareTopicTable refuses a table whose topic the application has read without it. A source is not read again for a new consumer.
 func (c *comparer) compareTopicTable(table *Change) {
+	if table.Node.Derived {
+		c.compareDerivedTable(table)
+		return
+	}
 	source, _, _ := c.plan.KeySource(table.Node)
 	if (c.isNew(table) || c.storedEntry(table).Unused != nil) && slices.Contains(c.stored.Inputs, source.Topic) && !c.isDiscarded(table) {
 		table.refuseIncomplete("%s would lack the rows that the application has already read from topic %s"+remedy.List(
@@ -107,6 +118,27 @@ func (c *comparer) compareTopicTable(table *Change) {
 			c.fillRemedy(table),
 			"to keep only rows that arrive from now on, use Stream and ToTable instead of Table",
 		), table.subject(), source.Topic)
+	}
+}
+
+// compareDerivedTable is compareTopicTable for a table that may have several sources, and stateless operators in between.
+func (c *comparer) compareDerivedTable(table *Change) {
+	n, stored := table.Node, c.storedEntry(table)
+	cause, keep := "at "+n.Where, "if the table had another name, declare top.Renamed to keep its rows"
+	switch {
+	case c.isDiscarded(table):
+		return
+	case stored.isRedefined(n):
+		cause, keep = stored.redefinition(n)+", so it", "revert the change"
+	case !c.isNew(table) && stored.Unused == nil:
+		return
+	}
+	for _, source := range c.plan.Upstream(n) {
+		if source.Kind == graph.Source && !source.ServesEdits() && slices.Contains(c.stored.Inputs, source.Topic) {
+			table.refuseIncomplete("%s %s would lack the rows that the application has already read from topic %s%s",
+				table.subject(), cause, source.Topic, remedy.List(c.fillRemedy(table), keep))
+			return
+		}
 	}
 }
 

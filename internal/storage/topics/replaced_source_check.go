@@ -35,7 +35,7 @@ func CheckReplacedInputs(ctx context.Context, cl *kgo.Client, plan *graph.Plan, 
 			continue
 		}
 		for _, n := range s.Stores {
-			err := checkStateHasInput(ctx, cl, plan.App, plan.ChangelogTopic(n), inputs, l)
+			err := checkStateHasInput(ctx, cl, plan, plan.ChangelogTopic(n), inputs, l)
 			if err != nil && (created || !errors.Is(err, kerr.UnknownTopicOrPartition)) {
 				return err
 			}
@@ -45,15 +45,15 @@ func CheckReplacedInputs(ctx context.Context, cl *kgo.Client, plan *graph.Plan, 
 }
 
 // checkStateHasInput requires a committed offset of some input for each partition of the changelog that has been written to.
-func checkStateHasInput(ctx context.Context, cl *kgo.Client, group, changelog string, inputs []string, l *Layout) error {
+func checkStateHasInput(ctx context.Context, cl *kgo.Client, plan *graph.Plan, changelog string, inputs []string, l *Layout) error {
 	ends, err := topicio.List(ctx, cl, topicio.HighWatermark, changelog)
 	if maps.DeleteFunc(ends, func(_ client.TopicPartition, end int64) bool { return end == 0 }); len(ends) == 0 {
 		return err
 	}
 	// Offsets are read last: a task that is starting on another instance commits them before it writes any state.
-	offsets, err := kadm.NewClient(cl).FetchOffsets(ctx, group)
+	offsets, err := kadm.NewClient(cl).FetchOffsets(ctx, plan.App)
 	if err = errors.Join(err, offsets.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return fmt.Errorf("cannot read the committed offsets of consumer group %s: %w", group, err)
+		return fmt.Errorf("cannot read the committed offsets of consumer group %s: %w", plan.App, err)
 	}
 	for _, p := range slices.SortedFunc(maps.Keys(ends), client.TopicPartition.Compare) {
 		wasRead := func(topic string) bool {
@@ -62,11 +62,11 @@ func checkStateHasInput(ctx context.Context, cl *kgo.Client, group, changelog st
 		}
 		if !slices.ContainsFunc(inputs, wasRead) {
 			return &inventory.RefusedError{Err: fmt.Errorf("cannot recover the watermark of the stateful operator that "+
-				"reads topic %s: all of its inputs are new, but changelog %s already holds state"+remedy.List(
+				"reads topic %s: all of its inputs are new, but changelog %s already holds state"+plan.Advice(remedy.List(
 				"to keep the state, declare Topology.Renamed for a renamed GroupBy or Repartition",
 				"to keep it after another change, %s",
 				"to start with empty state, rename the stateful operator and declare Topology.Dropped",
-			), inputs[0], changelog, inventory.RestoreRemedy)}
+			)), inputs[0], changelog, inventory.RestoreRemedy)}
 		}
 	}
 	return nil

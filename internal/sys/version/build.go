@@ -11,6 +11,9 @@ import (
 // buildIDBytes covers the start of an executable, where the linker puts the build ID: a hash of all that the program was built from.
 const buildIDBytes = 64 << 10
 
+// SQLFile is the environment variable that names the file which weir-sql runs. The file is part of the program.
+const SQLFile = "WEIR_SQL"
+
 // Build returns an ID that differs between builds of the program. If the executable cannot be read, it is only the version of Weir.
 var Build = sync.OnceValue(func() string {
 	path, _ := os.Executable()
@@ -22,6 +25,9 @@ var Build = sync.OnceValue(func() string {
 	head, err := io.ReadAll(io.LimitReader(file, buildIDBytes))
 	if err != nil {
 		return Weir()
+	}
+	if text, err := os.ReadFile(os.Getenv(SQLFile)); err == nil {
+		head = append(head, text...)
 	}
 	return fmt.Sprintf("%x", sha256.Sum256(head))
 })

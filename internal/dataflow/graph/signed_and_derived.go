@@ -1,0 +1,59 @@
+package graph
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// An annotation is a call of Sign or Derive, which may precede the operator that it names.
+type annotation struct{ name, text, where string }
+
+// Sign declares the signature of a store or repartition topic.
+func (g *Graph) Sign(name, text string) {
+	switch {
+	case text == "":
+		g.Errorf("Signature(%q): the text is empty; describe how the data is computed, or remove the call", name)
+	case slices.ContainsFunc(g.signatures, func(a annotation) bool { return a.name == name }):
+		g.Errorf("Signature(%q): an earlier call has this name; combine the texts in one call", name)
+	default:
+		g.signatures = append(g.signatures, annotation{name, text, g.CallSite()})
+	}
+}
+
+// Derive declares that a store is right only if it has seen every change of its input.
+func (g *Graph) Derive(name string) {
+	g.derived = append(g.derived, annotation{name: name, where: g.CallSite()})
+}
+
+// resolveAnnotations sets Node.Signature and Node.Derived.
+func (g *Graph) resolveAnnotations() (errs []error) {
+	for _, a := range g.signatures {
+		if n := g.names[a.name]; n != nil && (n.Kind == Stateful || n.Kind == RepartitionSink) {
+			n.Signature = a.text
+			continue
+		}
+		errs = append(errs, fmt.Errorf("%s: Signature(%q): the topology has no state store or repartition topic with this name", a.where, a.name))
+	}
+	for _, a := range g.derived {
+		if n := g.names[a.name]; n != nil && n.Kind == Stateful && (n.Op == "process" || n.keepsLatest() || n.isVersioned()) {
+			n.Derived = true
+			continue
+		}
+		errs = append(errs, fmt.Errorf("%s: Derived(%q): the topology has no stateful processor, ToTable or versioned table with this name",
+			a.where, a.name))
+	}
+	return errs
+}
+
+// CheckAtLeastOnce reports the operators that would be wrong for good after receiving a record twice.
+func (p *Plan) CheckAtLeastOnce() error {
+	var errs []error
+	for _, n := range p.Nodes {
+		if n.Derived && n.Op == "process" {
+			errs = append(errs, fmt.Errorf("%s: %s %s: its state must see every change of its input exactly once, but the guarantee is "+
+				"at_least_once; use exactly_once, which is the default", n.Where, n.Op, n.Declared()))
+		}
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,55 @@
+package inventory
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
+// maxSignature limits the recorded text of a signature, in bytes, because the whole inventory is one Kafka record.
+const maxSignature = 2000
+
+// signatureOf returns the recorded form of a node's signature. A text that is too long, or that JSON would alter, ends in its hash.
+func signatureOf(n *graph.Node) string {
+	head := strings.ToValidUTF8(n.Signature[:min(len(n.Signature), maxSignature)], "")
+	if head == n.Signature {
+		return head
+	}
+	return fmt.Sprintf("%s... (sha256 %.16x)", head, sha256.Sum256([]byte(n.Signature)))
+}
+
+// isRedefined reports whether the stored data of a node was computed under another signature.
+func (t Topic) isRedefined(n *graph.Node) bool {
+	return t.Signature != "" && t.Signature != signatureOf(n)
+}
+
+// redefinition describes the difference that isRedefined has found, to follow the subject of a message.
+func (t Topic) redefinition(n *graph.Node) string {
+	return fmt.Sprintf("at %s is now defined as `%s` but was as `%s`", n.Where, cmp.Or(signatureOf(n), "(no signature)"), t.Signature)
+}
+
+// compareSignature refuses data that was computed under another signature, and reports whether it has. compareViews judges empty views.
+func (c *comparer) compareSignature(change *Change, stored Topic) (refused bool) {
+	const problem = "%s %s, so its %s would mean something else%s"
+	switch n := change.Node; {
+	case !stored.isRedefined(n):
+		return false
+	case c.facts.Empty[change.Stored]: // the deployed version must not add any
+		c.stopFirst("%s has another signature", change.subject())
+		return false
+	case change.Role == Repartition:
+		change.refuse(problem, change.subject(), stored.redefinition(n), "unprocessed records", remedy.List(
+			"revert the change",
+			"stop all instances of the previous version once it has drained the topic",
+			"declare Backfill for the stores that it feeds",
+		))
+	default:
+		change.refuse(problem, change.subject(), stored.redefinition(n), "stored rows",
+			remedy.List("to keep the state, revert the change", emptyRemedy))
+	}
+	return true
+}
