@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/pgserver"
 	"github.com/weirstream/weir/internal/test/kit/proc"
 )
 
@@ -46,22 +47,22 @@ func (s *Server) Bouncer(t testing.TB, settings ...string) *Bouncer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	proc.StartInTest(t, s.command(path, config)).Eventually(t, startTimeout, b.ping)
+	proc.StartInTest(t, s.Command(path, config)).Eventually(t, startTimeout, b.ping)
 	return b
 }
 
 // configure creates the directory of the socket and the log, and returns the path of the configuration file.
 func (b *Bouncer) configure(s *Server, settings []string) (path string, err error) {
-	if b.home, err = os.MkdirTemp(s.home, "bouncer-"); err != nil {
+	if b.home, err = os.MkdirTemp(s.Host(), "bouncer-"); err != nil {
 		return "", err
 	}
-	if uid, gid := owner(); uid != os.Geteuid() {
+	if uid, gid := pgserver.Owner(); uid != os.Geteuid() {
 		if err := os.Chown(b.home, uid, gid); err != nil {
 			return "", err
 		}
 	}
 	lines := append([]string{
-		"[databases]", "* = host=" + s.home + " port=5432 user=postgres",
+		"[databases]", "* = host=" + s.Host() + " port=5432 user=postgres",
 		"[pgbouncer]", "pool_mode=transaction", "server_round_robin=1", "auth_type=any", "default_pool_size=8",
 		"listen_port=5432", "unix_socket_dir=" + b.home, "logfile=" + b.log(),
 	}, settings...)

@@ -8,8 +8,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -18,28 +16,24 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/pgserver"
 )
 
-// Missing describes what must be installed to run a server, or returns "" if nothing is missing.
-func Missing() string {
-	if _, err := program("initdb"); err != nil {
-		return "PostgreSQL is not installed (on Debian, install the postgresql package): " + err.Error()
-	}
-	return ""
-}
+const startTimeout = pgserver.StartTimeout
 
-// program finds a program of PostgreSQL. Debian keeps them out of the PATH, with several versions side by side.
-func program(name string) (string, error) {
-	// All programs are taken from the directory of initdb, because Debian's PATH has wrappers for the client programs.
-	if initdb, err := exec.LookPath("initdb"); err == nil {
-		initdb, err = filepath.EvalSymlinks(initdb)
-		return filepath.Join(filepath.Dir(initdb), name), err
+// Server is a PostgreSQL server, with the methods that need a database driver.
+type Server struct{ *pgserver.Server }
+
+// Missing describes what must be installed to run a server, or returns "" if nothing is missing.
+func Missing() string { return pgserver.Missing() }
+
+// Launch is like [Start] for programs other than tests. The caller must close the server.
+func Launch(settings ...string) (*Server, error) {
+	s, err := pgserver.Launch(settings...)
+	if err != nil {
+		return nil, err
 	}
-	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name)
-	if len(found) == 0 {
-		return "", fmt.Errorf("%s is neither on the PATH nor in /usr/lib/postgresql", name)
-	}
-	return found[len(found)-1], nil
+	return &Server{s}, nil
 }
 
 // Start starts a server for the duration of the test, or skips the test if PostgreSQL is not installed. Settings use
@@ -53,7 +47,7 @@ func Start(t testing.TB, settings ...string) *Server {
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("the server's log ends with:\n%s", s.logTail())
+			t.Logf("the server's log ends with:\n%s", s.LogTail())
 		}
 		s.Close()
 	})
@@ -101,7 +95,7 @@ func (s *sharedServer) get(t testing.TB, settings ...string) *Server {
 }
 
 // Program returns the path of one of PostgreSQL's programs, such as pg_recvlogical.
-func Program(name string) (string, error) { return program(name) }
+func Program(name string) (string, error) { return pgserver.Program(name) }
 
 var databases atomic.Int64
 

@@ -26,7 +26,7 @@ func TestServer(t *testing.T) {
 	require.NoError(t, s.Resume())
 	require.NoError(t, pool.Ping(ctx))
 	s.Close()
-	_, err := os.Stat(s.home)
+	_, err := os.Stat(s.Host())
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 

@@ -1,4 +1,4 @@
-package pgtest
+package pgserver
 
 import (
 	"fmt"
@@ -23,7 +23,7 @@ func (s *Server) replace(from, to string) error {
 		return err
 	}
 	if out, err := exec.Command("cp", "-a", from, to).CombinedOutput(); err != nil {
-		return fmt.Errorf("pgtest: cannot copy the PostgreSQL data directory: %w\n%s", err, out)
+		return fmt.Errorf("pgserver: cannot copy the PostgreSQL data directory: %w\n%s", err, out)
 	}
 	return s.start()
 }

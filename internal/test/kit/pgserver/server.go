@@ -1,4 +1,4 @@
-package pgtest
+package pgserver
 
 import (
 	"context"
@@ -15,13 +15,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/weirstream/weir/internal/test/kit/proc"
 )
 
-// startTimeout bounds the start of a server, which may have to recover from a crash on a loaded machine.
-const startTimeout = 2 * time.Minute
+// StartTimeout bounds the start of a server, which may have to recover from a crash on a loaded machine.
+const StartTimeout = 2 * time.Minute
 
 // Server is a PostgreSQL server in a temporary directory that by default listens only on a Unix socket. The superuser is
 // "postgres", without a password. Methods that change its state must not be called concurrently.
@@ -34,7 +32,7 @@ type Server struct {
 	once     sync.Once
 }
 
-// Launch is like [Start] for programs other than tests. The caller must close the server. If the calling process dies
+// Launch starts a server with settings in postgresql.conf syntax. The caller must close the server. If the calling process dies
 // first, the server is killed and its directory removed.
 func Launch(settings ...string) (*Server, error) {
 	return launch(settings, func(s *Server) error {
@@ -54,7 +52,7 @@ func launch(settings []string, initialize func(*Server) error) (*Server, error) 
 	s := &Server{home: home, settings: settings}
 	if s.guard, err = startGuard(home); err != nil {
 		os.RemoveAll(home)
-		return nil, fmt.Errorf("pgtest: cannot start the process that cleans up PostgreSQL after the tests exit: %w", err)
+		return nil, fmt.Errorf("pgserver: cannot start the process that cleans up PostgreSQL after the tests exit: %w", err)
 	}
 	if err := initialize(s); err != nil {
 		s.Close()
@@ -82,18 +80,18 @@ func (s *Server) URL(database string) string {
 
 // createData creates the data directory with initdb or pg_basebackup.
 func (s *Server) createData(name string, args ...string) error {
-	path, err := program(name)
+	path, err := Program(name)
 	if err != nil {
 		return err
 	}
-	if uid, gid := owner(); uid != os.Geteuid() {
+	if uid, gid := Owner(); uid != os.Geteuid() {
 		if err := os.Chown(s.home, uid, gid); err != nil {
 			return err
 		}
 	}
-	cmd := s.command(path, append(args, "-D", s.data(), "-U", "postgres", "--no-sync")...)
+	cmd := s.Command(path, append(args, "-D", s.data(), "-U", "postgres", "--no-sync")...)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("pgtest: %s: %w\n%s", name, err, out)
+		return fmt.Errorf("pgserver: %s: %w\n%s", name, err, out)
 	}
 	return nil
 }
@@ -106,19 +104,19 @@ func (s *Server) configure(extra ...string) error {
 	return os.WriteFile(filepath.Join(s.data(), "postgresql.auto.conf"), []byte(strings.Join(conf, "\n")+"\n"), 0o644)
 }
 
-// command prepares a program of PostgreSQL, which refuses to run as root.
-func (s *Server) command(program string, args ...string) *exec.Cmd {
+// Command prepares a program of PostgreSQL, which refuses to run as root.
+func (s *Server) Command(program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.Dir = s.home
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if uid, gid := owner(); uid != os.Geteuid() {
+	if uid, gid := Owner(); uid != os.Geteuid() {
 		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
 	}
 	return cmd
 }
 
-// owner returns the user that runs the server: the current user, or an unprivileged one if that is root.
-func owner() (uid, gid int) {
+// Owner returns the user that runs the server: the current user, or an unprivileged one if that is root.
+func Owner() (uid, gid int) {
 	if os.Geteuid() != 0 {
 		return os.Geteuid(), os.Getegid()
 	}
@@ -133,7 +131,7 @@ func owner() (uid, gid int) {
 }
 
 func (s *Server) start() error {
-	postgres, err := program("postgres")
+	postgres, err := Program("postgres")
 	if err != nil {
 		return err
 	}
@@ -142,10 +140,10 @@ func (s *Server) start() error {
 		return err
 	}
 	defer log.Close()
-	cmd := s.command(postgres, "-D", s.data())
+	cmd := s.Command(postgres, "-D", s.data())
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("pgtest: cannot start the PostgreSQL server: %w", err)
+		return fmt.Errorf("pgserver: cannot start the PostgreSQL server: %w", err)
 	}
 	s.process, s.ended = cmd, make(chan struct{})
 	go func(ended chan struct{}) {
@@ -157,23 +155,30 @@ func (s *Server) start() error {
 
 // ready waits until the server accepts connections.
 func (s *Server) ready() error {
-	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), StartTimeout)
 	defer cancel()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		conn, err := pgx.Connect(ctx, s.URL("postgres"))
-		if err == nil {
-			return conn.Close(ctx)
+		if s.reportsReady() {
+			return nil
 		}
 		select {
 		case <-s.ended:
-			return fmt.Errorf("pgtest: the server exited during startup:\n%s", s.logTail())
+			return fmt.Errorf("pgserver: the server exited during startup:\n%s", s.LogTail())
 		case <-ctx.Done():
-			return fmt.Errorf("pgtest: the server does not accept connections: %w\n%s", err, s.logTail())
+			return fmt.Errorf("pgserver: the server does not accept connections: %w\n%s", ctx.Err(), s.LogTail())
 		case <-tick.C:
 		}
 	}
+}
+
+// reportsReady reads the status in the lock file, as pg_ctl does. The file of a crashed server has another process ID.
+func (s *Server) reportsReady() bool {
+	const statusLine = 7
+	text, _ := os.ReadFile(filepath.Join(s.data(), "postmaster.pid")) // it may not exist yet
+	lines := strings.Split(string(text), "\n")
+	return len(lines) > statusLine && lines[0] == strconv.Itoa(s.process.Process.Pid) && strings.TrimSpace(lines[statusLine]) == "ready"
 }
 
 // Stop shuts the server down cleanly, which ends its connections. Restart starts it again with its data.
@@ -215,7 +220,7 @@ func (s *Server) Restart() error {
 // signal sends a signal to all processes of the server.
 func (s *Server) signal(signal syscall.Signal) error {
 	if s.process == nil {
-		return errors.New("pgtest: the server is stopped")
+		return errors.New("pgserver: the server is stopped")
 	}
 	pid := s.process.Process.Pid
 	// Suspend the postmaster so that it cannot fork new children.
@@ -260,7 +265,8 @@ func (s *Server) Close() {
 
 func (s *Server) log() string { return filepath.Join(s.home, "log") }
 
-func (s *Server) logTail() string {
+// LogTail returns the end of the server's log.
+func (s *Server) LogTail() string {
 	text, err := os.ReadFile(s.log())
 	if err != nil {
 		return err.Error()
@@ -268,3 +274,6 @@ func (s *Server) logTail() string {
 	const size = 4 << 10
 	return string(text[max(0, len(text)-size):])
 }
+
+// Host returns the directory of the server's socket, which is the value of the connection parameter host.
+func (s *Server) Host() string { return s.home }
