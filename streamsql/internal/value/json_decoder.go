@@ -1,0 +1,158 @@
+package value
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unsafe"
+)
+
+// Column describes a field of a JSON object. Unless Quoted is set, ASCII letters of the name match in any case.
+type Column struct {
+	Name            string
+	Type            Type
+	Quoted, NotNull bool
+}
+
+// Decoder reads JSON objects as rows. It is safe for concurrent use.
+type Decoder struct {
+	columns  []Column
+	labels   []string       // the name of each column as compact JSON has it
+	exact    map[string]int // column indexes by name
+	folded   map[string]int // those of unquoted columns, by name in lower case
+	required []int
+}
+
+// NewDecoder returns a decoder for rows with these columns.
+func NewDecoder(columns []Column) *Decoder {
+	d := &Decoder{columns: append([]Column(nil), columns...), exact: map[string]int{}, folded: map[string]int{}}
+	for i, column := range columns {
+		d.labels = append(d.labels, jsonLabel(column.Name))
+		d.exact[column.Name] = i
+		if !column.Quoted {
+			d.folded[Lower(column.Name)] = i
+		}
+		if column.NotNull {
+			d.required = append(d.required, i)
+		}
+	}
+	return d
+}
+
+// Decode reads one object. Missing fields are NULL, and fields without a column are only validated. The row does not refer to json.
+func (d *Decoder) Decode(json []byte) (Row, error) {
+	// The view saves a copy of the input. Every string that outlives this call is cloned or formatted from it.
+	s := scanner{src: unsafe.String(unsafe.SliceData(json), len(json))}
+	if s.peek() != '{' {
+		return nil, errors.New("the value must be a JSON object")
+	}
+	row, likely := make(Row, len(d.columns)), 0
+	for more := s.open('}', 0); more; more = s.next('}') {
+		i, ok := d.column(&s, likely)
+		if !ok {
+			s.skip(1)
+			continue
+		}
+		if !row[i].IsNull() {
+			return nil, fmt.Errorf("column %s matches two fields; if they differ in case, quote the column's name", d.columns[i].Name)
+		}
+		v, err := s.typed(&d.columns[i].Type)
+		if s.err != nil {
+			err = s.err
+		}
+		if err != nil {
+			return nil, fmt.Errorf("column %s: %w", d.columns[i].Name, err)
+		}
+		row[i], likely = v, i+1
+	}
+	if s.end(); s.err != nil {
+		return nil, s.err
+	}
+	for _, i := range d.required {
+		if row[i].IsNull() {
+			return nil, fmt.Errorf("column %s must not be null, but its field is null or missing", d.columns[i].Name)
+		}
+	}
+	return row, nil
+}
+
+// column reads a field name. Fields usually come in the order of the columns, which saves the lookup.
+func (d *Decoder) column(s *scanner, likely int) (index int, ok bool) {
+	if s.peek(); likely < len(d.labels) && s.accept(d.labels[likely]) {
+		return likely, true
+	}
+	name := s.unescape(s.label())
+	if index, ok = d.exact[name]; ok {
+		return index, true
+	}
+	lower := append(make([]byte, 0, 64), name...)
+	for i, b := range lower {
+		if b-'A' < 26 {
+			lower[i] |= 0x20
+		}
+	}
+	index, ok = d.folded[string(lower)]
+	return index, ok
+}
+
+func (s *scanner) typed(t *Type) (Value, error) {
+	switch first := s.peek(); {
+	case first == 'n' && s.accept("null"):
+		return Value{}, nil
+	case t.Kind == JSONB:
+		return parseJSONB(s.skip(0), false)
+	case first == '"':
+		return s.typedString(t)
+	case first == '-' || isDigit(first):
+		return s.typedNumber(t)
+	case t.Kind == Bool && (s.accept("true") || s.accept("false")):
+		return NewBool(first == 't'), nil
+	}
+	return Value{}, wrongType(t, s.skip(1))
+}
+
+func wrongType(t *Type, found string) error {
+	return fmt.Errorf("the JSON value %.64s is not of type %s", found, t)
+}
+
+func (s *scanner) typedString(t *Type) (Value, error) {
+	raw, escaped := s.rawString()
+	text := s.unescape(raw, escaped)
+	switch t.Kind {
+	case Text:
+		if len(text) > MaxText {
+			return Value{}, ErrTextTooLong
+		}
+		if !escaped {
+			text = strings.Clone(text)
+		}
+		return NewText(text), nil
+	case Numeric, Date, Timestamp, TimestampTZ, Interval:
+		return Parse(*t, text)
+	case Double:
+		if text == "NaN" || text == "Infinity" || text == "-Infinity" {
+			return parseDouble(text)
+		}
+	}
+	return Value{}, wrongType(t, `"`+raw+`"`)
+}
+
+func (s *scanner) typedNumber(t *Type) (Value, error) {
+	text, n, small := s.number()
+	switch t.Kind {
+	case Double, Numeric:
+		return Parse(*t, text)
+	case Int, BigInt:
+		if small {
+			return CheckedInt(t.Kind, n)
+		}
+		if v, err := parseNumeric(text); err == nil && compareNumerics(v, Round(v, 0, TowardZero)) == 0 {
+			return NumericToInt(v, t.Kind)
+		}
+	case Timestamp, TimestampTZ:
+		if micros, ok := Mul64(n, 1000); small && ok {
+			return CheckedTimestamp(t.Kind, micros)
+		}
+	}
+	return Value{}, wrongType(t, text)
+}
