@@ -220,6 +220,12 @@ func (p *intervalParser) words() bool {
 			return false
 		}
 		seen[unit.Name], hasTime = true, hasTime || unit.Micros != 0
+		if unit.Micros == Second && fraction != 0 {
+			if seen["millisecond"] || seen["microsecond"] {
+				return false
+			}
+			seen["millisecond"], seen["microsecond"] = true, true
+		}
 		p.add(whole, fraction, unit)
 	}
 	return len(seen) > 0 && p.end()
@@ -234,7 +240,8 @@ func (p *intervalParser) unit() (Unit, bool) {
 	p.spaces()
 	if name := p.letters(); name != "" {
 		unit, ok := LookupUnit(name)
-		return unit, ok && unit.Name != "quarter"
+		separated := p.rest == "" || p.rest[0] == ' ' || len(name) == 1 && p.atDigit() // as in 1h30m
+		return unit, ok && separated && unit.Name != "quarter"
 	}
 	return units["day"], spaced && strings.HasPrefix(strings.TrimLeft(p.rest, "+-0123456789"), ":")
 }
