@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"time"
 
@@ -167,13 +168,13 @@ func (top *Topology) startProcessor(
 		return nil, err
 	}
 	p := &startedProcessor{user: user, call: &processorCall{node: n, next: next, sides: sides}, callbacks: map[*state.Timer]any{}}
-	p.computed = op.computed
+	p.computed, p.call.Resumed = op.computed, math.MinInt64
 	for _, timer := range op.timers {
 		p.callbacks[timer.t] = timer.callback
 	}
 	p.config = operator.Processor{
 		Node: int32(n.ID), Policy: n.Policy, Descriptor: *n.Store, Delay: t.Delays[n.ID], Call: &p.call.Call,
-		Keyed: op.keyed, Scheduled: op.hasSchedules,
+		Keyed: op.keyed, Scheduled: op.hasSchedules, Closes: n.Derived || op.computed,
 	}
 	if n.Kind != graph.Stateless {
 		p.config.Variables = op.variables

@@ -114,6 +114,19 @@ func (c *processorCall) watermark() time.Time {
 	return time.UnixMilli(c.Watermark).UTC()
 }
 
+// Closed returns the event time up to which windows are closed for the current record, or the zero time if none is. It follows the rule
+// of the built-in windows, and so covers the watermark that the record carries from its source partition, and all that has fired in this
+// or an earlier run. The timers that the end of a bounded run has fired count only with [Operator.ComputedOutput] or
+// [Topology.Derived], under which the next run resumes at their time.
+func (c *Context[V]) Closed() time.Time { return c.call.closed() }
+
+func (c *processorCall) closed() time.Time {
+	if ms := max(c.Context.Carried, c.Watermark, c.Resumed); ms != math.MinInt64 {
+		return time.UnixMilli(ms).UTC()
+	}
+	return time.Time{}
+}
+
 // Now returns the current wall-clock time. Prefer it to time.Now, because tests can control this clock.
 func (c *Context[V]) Now() time.Time { return time.UnixMilli(c.call.Context.Env.Now()).UTC() }
 

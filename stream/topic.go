@@ -12,6 +12,11 @@ import (
 
 // Topic describes a Kafka topic: its name and its key and value serdes. Reading or writing it with other types is a
 // compile error. Its methods return modified copies.
+//
+// A value serde that encodes JSON objects may have a method Shape() reflect.Type, which returns a struct type with the same fields.
+// streamrun then uses that type to load, save and describe the topic, and takes every field to be nullable. The struct tag "weir" lists
+// options, separated by commas: key=N for column N of the primary key, from 0; time for the event time; and date or local for a
+// time.Time that is a date, or has no zone.
 type Topic[K, V any] struct {
 	Name        string
 	Key         serde.Serde[K]

@@ -25,6 +25,7 @@ type Processor struct {
 	Keyed     bool             // it has per-key state or timers
 	Scheduled bool             // it has task-level schedules (punctuators)
 	Shared    sharedStores
+	Closes    bool // the time of the timers that fire at the end of a bounded run stays closed, like that of windows
 }
 
 // A Call holds the context and the staged output of one processor invocation.
@@ -34,6 +35,7 @@ type Call struct {
 	Headers   []kgo.RecordHeader // headers for subsequent outputs
 	OnFlush   func()             // for built-in processors; may be nil
 	Time      int64              // event time for subsequent outputs, in ms
+	Resumed   int64              // what earlier runs have closed
 	sent      []stagedOutput
 	values    int // number of sent records that are for the main output
 	err       error
@@ -100,11 +102,12 @@ type processor struct {
 	resumed          int64  // committed input watermark; exceeds the current one after an upstream grace period was extended
 	ended            bool   // a bounded run has ended and all timers have fired
 	armed            bool   // the schedules have been started
+	lastAtEnd        int64  // with Closes: the latest timer that the end of a bounded run has fired
 }
 
 // openProcessor creates a task's operator, and opens its store if it has one.
 func openProcessor(t *flow.Env, p Processor, typed typedProcessor) (*processor, error) {
-	op := &processor{user: p, typed: typed}
+	op := &processor{user: p, typed: typed, lastAtEnd: math.MinInt64}
 	if len(p.Variables) == 0 {
 		return op, nil
 	}
@@ -117,6 +120,7 @@ func openProcessor(t *flow.Env, p Processor, typed typedProcessor) (*processor, 
 	}
 	if p.Call != nil { // the store of a shared map has no calls of its own
 		op.UseHeaders(&p.Call.Headers)
+		p.Call.Resumed = progress.Closed
 	}
 	op.resumed, op.reportedDeadline, op.wall = progress.Closed, op.NextEvent(), op.NextWall()
 	t.Register(op)
@@ -288,6 +292,14 @@ func (op *processor) Deadline() int64 {
 	return op.NextEvent()
 }
 
+// Progress implements flow.Stateful. Until the run has ended, other keys may have a timer at the time of the last one.
+func (op *processor) Progress() state.Progress {
+	if op.ended || op.lastAtEnd == math.MinInt64 {
+		return state.Progress{Closed: op.lastAtEnd}
+	}
+	return state.Progress{Closed: op.lastAtEnd - 1}
+}
+
 // NextResult implements flow.Stateful.
 func (op *processor) NextResult() int64 { return op.NextDue(state.EventTime) }
 
@@ -320,6 +332,9 @@ func (op *processor) fireTimers(c *flow.Context, by state.Clock, now int64, limi
 			return limit <= 0 && err == nil, err
 		}
 		limit--
+		if op.user.Closes && by == state.EventTime && now == math.MaxInt64 {
+			op.lastAtEnd = max(op.lastAtEnd, a.At)
+		}
 		if err := op.fireTimer(c, by, a, now); err != nil || c.Err != nil {
 			return false, err
 		}
