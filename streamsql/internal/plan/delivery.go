@@ -1,0 +1,58 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/streamsql/internal/expr"
+)
+
+// arrange derives the key of a materialized view, and chooses its Delivery.
+func (v *View) arrange() error {
+	r := v.Relation
+	if keys := r.keys(); v.Key == nil && len(keys) > 0 {
+		v.Key = keys[0]
+	}
+	key := r.pick(v.Key)
+	v.Output = r.input(key, r.Columns)
+	// The columns are computed after the last store that retracts rows, so they can change.
+	v.Signature = "rows " + r.input(key, nil).Signature()
+	switch {
+	case r.AppendOnly():
+		v.Delivery = Appended
+	case v.Key != nil:
+		v.Delivery = deliveryOf(r.From, key)
+		if last := r.From.Info(); v.Delivery == ByWindow && last.Owner == &v.Owner {
+			last.Delivered = "; " + v.Signature
+		}
+	case v.Topic != "":
+		return v.At.Errorf("view %s updates its rows, so its topic needs a key; select the GROUP BY or primary key columns, "+
+			"or name the columns that identify a row: WITH (key = 'a, b')", v.Name)
+	}
+	return nil
+}
+
+func deliveryOf(n Node, key []*expr.Expr) Delivery {
+	var own [][]int // the keys whose rows change in one task, and in order
+	var closes bool
+	switch n := n.(type) {
+	case *Aggregate:
+		own, closes = n.keys, n.Windows != nil || n.Closing != nil
+		if n.Windows != nil && n.Windows.Session { // a session that grows is inserted and retracted separately
+			own = slices.DeleteFunc(slices.Clone(own), func(key []int) bool { return len(key) < len(n.group)+2 })
+		}
+	case *Top:
+		if partition, ok := n.partitionKey(); ok && n.isSingle() {
+			own, closes = [][]int{partition}, n.Closing != nil
+		}
+	}
+	given, _ := indexes(All(n).Columns, key)
+	for _, columns := range own {
+		switch {
+		case closes && slices.Equal(slices.Sorted(slices.Values(given)), slices.Sorted(slices.Values(columns))):
+			return ByWindow
+		case !closes && slices.Equal(given, columns) && len(columns) == len(n.Info().Inputs[0].Key):
+			return InPlace
+		}
+	}
+	return Counted
+}

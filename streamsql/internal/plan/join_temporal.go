@@ -1,0 +1,61 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/streamsql/internal/expr"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+// ForSystemTime makes j a temporal join, whose right side must be all of a Table. asOf is a column of the left side, or nil for
+// processing time. It must be called before On.
+func (j *Join) ForSystemTime(asOf *expr.Expr) {
+	if j.Method, j.asOf = AsOf, asOf; asOf == nil {
+		j.Method = Lookup
+	}
+}
+
+func (j *Join) isTemporal() bool { return j.Method == AsOf || j.Method == Lookup }
+
+func (j *Join) sealTemporal() error {
+	left, table := j.sides[Left], j.sides[Right].From.(*Table)
+	switch {
+	case !left.AppendOnly():
+		return j.At.Errorf("FOR SYSTEM_TIME needs append-only rows on its left, because a retraction could find another version; " +
+			"use a plain JOIN")
+	case table.AppendOnly:
+		return j.At.Errorf("FOR SYSTEM_TIME looks rows up by key; give table %s a PRIMARY KEY, or use a plain JOIN", table.Owner.Name)
+	case j.Method == Lookup && table.Topic == "":
+		return j.At.Errorf("AS OF proctime() reads a topic on every instance, and table %s has none; use a plain JOIN", table.Owner.Name)
+	case j.Method == AsOf && !table.watermarked:
+		return j.At.Errorf("table %s does not say from when a row is valid; give it a WATERMARK, or use AS OF proctime()", table.Owner.Name)
+	case j.Method == AsOf:
+		if c, ok := left.clock(left.inline(j.asOf)); !ok || c.min != 0 || c.max != 0 {
+			return j.At.Errorf("AS OF needs the event time of the left rows; use the WATERMARK column of their first table, or proctime()")
+		}
+	}
+	for _, column := range table.PrimaryKey {
+		var operands [2]*expr.Expr
+		if !slices.ContainsFunc(j.conditions, func(c *expr.Expr) (ok bool) {
+			operands, ok = j.equality(c)
+			return ok && unwidened(operands[Right]).Op == expr.OpColumn && unwidened(operands[Right]).Index == column
+		}) {
+			return j.At.Errorf("FOR SYSTEM_TIME looks rows up by their whole primary key; compare %s.%s with a value of its type in ON",
+				table.Owner.Name, table.Columns[column].Name)
+		}
+		j.key[Left], j.key[Right] = append(j.key[Left], operands[Left]), append(j.key[Right], unwidened(operands[Right]))
+	}
+	j.AppendOnly, j.watermarked = true, left.From.Info().watermarked
+	j.inheritClocks(Left, 0, 0)
+	return nil
+}
+
+// unwidened removes a cast that changes neither the number nor its text as a key.
+func unwidened(e *expr.Expr) *expr.Expr {
+	if e.Op == expr.OpCast && (e.Type == value.Type{Kind: value.BigInt} || e.Type == value.Type{Kind: value.Numeric}) {
+		if from := e.Args[0].Type.Kind; from == value.Int || from == value.BigInt {
+			return e.Args[0]
+		}
+	}
+	return e
+}

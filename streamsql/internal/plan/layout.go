@@ -1,0 +1,149 @@
+package plan
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/streamsql/internal/expr"
+)
+
+// An Input computes the rows and keys that an operator receives. Its expressions refer to the physical rows of From.
+type Input struct {
+	From         Node
+	Filters      []*expr.Expr
+	Key          []*expr.Expr
+	Columns      []*expr.Expr
+	SkipsNullKey bool // a row with a NULL in its key is left out
+}
+
+// Finish completes the plan, and removes the nodes that no materialized view depends on.
+func (j *Job) Finish() error {
+	for _, v := range j.Views {
+		if v.Materialized {
+			v.Relation.read(v.Relation.Columns)
+		}
+	}
+	unread := func(n Node) bool { return len(n.Info().readers) == 0 }
+	for _, n := range slices.Backward(j.Nodes) {
+		if unread(n) {
+			continue
+		}
+		for _, r := range n.Info().readers {
+			if err := CheckSize(slices.Concat(r.exprs, r.relation.Filters)...); err != nil {
+				return n.Info().At.Errorf("%v", err)
+			}
+		}
+		if err := n.demand(); err != nil {
+			return err
+		}
+	}
+	j.Nodes = slices.DeleteFunc(j.Nodes, unread)
+	named := map[string]int{}
+	for _, n := range j.Nodes {
+		c := n.Info()
+		c.Name, c.slots = c.Owner.Name+"-"+c.role, map[int]int{}
+		if named[c.Name]++; named[c.Name] > 1 {
+			c.Name = fmt.Sprintf("%s-%d", c.Name, named[c.Name])
+		}
+		n.arrange()
+	}
+	for _, v := range j.Views {
+		if !v.Materialized {
+			continue
+		}
+		if err := v.arrange(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read registers a reader of r.From.
+func (r *Relation) read(exprs []*expr.Expr) {
+	c := r.From.Info()
+	c.readers = append(c.readers, reader{r, exprs})
+}
+
+// needed returns the logical columns from first to before end that are read, also by more, relative to first.
+func (c *Common) needed(first, end int, more ...*expr.Expr) (columns []int) {
+	exprs := slices.Clone(more)
+	for _, r := range c.readers {
+		exprs = append(append(exprs, r.relation.Filters...), r.exprs...)
+	}
+	for _, i := range columnsOf(exprs...) {
+		if first <= i && i < end {
+			columns = append(columns, i-first)
+		}
+	}
+	return columns
+}
+
+// physical turns an expression over the logical columns of c into one over its physical rows.
+func (c *Common) physical(e *expr.Expr) *expr.Expr {
+	return mapColumns(e, func(column *expr.Expr) *expr.Expr { return expr.Column(c.slots[column.Index], column.Type) })
+}
+
+// input returns an Input with exactly the given columns.
+func (r Relation) input(key, columns []*expr.Expr) Input {
+	physical := r.From.Info().physical
+	return Input{From: r.From, Filters: each(r.Filters, physical), Key: each(key, physical), Columns: each(columns, physical)}
+}
+
+// canonicalInput returns an Input that has each distinct column once, ordered by its text. Stored rows therefore keep their layout when
+// a query lists its columns in another order.
+func (r Relation) canonicalInput(key, columns []*expr.Expr) Input {
+	in := r.input(key, columns)
+	byText := map[string]*expr.Expr{}
+	for _, e := range in.Columns {
+		byText[in.format(e)] = e
+	}
+	in.Columns = each(slices.Sorted(maps.Keys(byText)), func(text string) *expr.Expr { return byText[text] })
+	return in
+}
+
+// slot returns the position in the rows of in of an expression over the logical columns of in.From.
+func (in Input) slot(e *expr.Expr) int { return IndexOf(in.Columns, in.From.Info().physical(e)) }
+
+// format names the columns of a table instead of numbering them, so that an append-only table can gain, lose and reorder columns.
+func (in Input) format(e *expr.Expr) string {
+	if t, ok := in.From.(*Table); ok {
+		return e.Format(t.columnText)
+	}
+	return e.String()
+}
+
+// Signature says what the rows of in mean. It omits filters on append-only rows: changing one affects only later rows, whereas another
+// filter on updating rows would pass the retraction of a row that the old one had held back.
+func (in Input) Signature() string {
+	list := func(exprs []*expr.Expr) string { return strings.Join(each(exprs, in.format), ", ") }
+	from := in.From.Info()
+	source := from.Signature
+	if t, ok := in.From.(*Table); !ok || !t.AppendOnly {
+		// A digest keeps signatures short, and stands for everything upstream.
+		source = fmt.Sprintf("%s#%.8x", from.role, sha256.Sum256([]byte(source)))
+	}
+	text := fmt.Sprintf("(%s) by (%s) from %s", list(in.Columns), list(in.Key), source)
+	if len(in.Filters) > 0 && !from.AppendOnly {
+		text += " where " + strings.Join(slices.Sorted(slices.Values(each(in.Filters, in.format))), " and ")
+	}
+	return text
+}
+
+// arrange sets the slot of c, which may be nil, and returns the words that begin the signature of its node.
+func (c *Closing) arrange(in Input) string {
+	if c == nil {
+		return "unbounded"
+	}
+	c.Slot = in.slot(c.bound)
+	return fmt.Sprintf("%s until $%d%+dms:", emission(c.Final), c.Slot, c.AfterMs)
+}
+
+func emission(final bool) string {
+	if final {
+		return "final"
+	}
+	return "updating"
+}
