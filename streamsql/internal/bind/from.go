@@ -1,0 +1,135 @@
+package bind
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/weirstream/weir/streamsql/internal/expr"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+)
+
+// from binds a FROM list, as a cross join. Its joins are not yet sealed.
+func (s *scope) from(items []*ast.Node) (err error) {
+	all := items[0]
+	for _, item := range items[1:] {
+		all = &ast.Node{Node: &ast.Node_JoinExpr{JoinExpr: &ast.JoinExpr{Jointype: ast.JoinType_JOIN_INNER, Larg: all, Rarg: item}}}
+	}
+	s.source, err = s.fromItem(all)
+	return err
+}
+
+func (s *scope) fromItem(node *ast.Node) (item source, err error) {
+	var r *result
+	var name string
+	var alias *ast.Alias
+	switch n := node.Node.(type) {
+	case *ast.Node_JoinExpr:
+		item, err = s.join(n.JoinExpr)
+		return item, s.locate(n.JoinExpr.Rarg, err)
+	case *ast.Node_RangeVar:
+		name, alias = n.RangeVar.Relname, n.RangeVar.Alias
+		r, err = s.lookup(name)
+	case *ast.Node_RangeSubselect:
+		alias = n.RangeSubselect.Alias
+		r, err = s.subquery(n.RangeSubselect.Subquery)
+	default:
+		f := node.GetRangeFunction()
+		alias = f.Alias
+		r, name, err = s.windows(f.Functions[0].GetList().Items[0].GetFuncCall())
+	}
+	if err == nil {
+		item, err = aliased(r, name, alias)
+	}
+	return item, s.locate(node, err)
+}
+
+var joinKinds = map[ast.JoinType]plan.JoinKind{
+	ast.JoinType_JOIN_INNER: plan.InnerJoin, ast.JoinType_JOIN_LEFT: plan.LeftJoin,
+	ast.JoinType_JOIN_RIGHT: plan.LeftJoin, ast.JoinType_JOIN_FULL: plan.FullJoin,
+}
+
+func (s *scope) join(n *ast.JoinExpr) (source, error) {
+	sides, err := tryEach([]*ast.Node{n.Larg, n.Rarg}, s.fromItem)
+	if err != nil {
+		return source{}, err
+	}
+	for _, c := range sides[1].columns {
+		if c.table != "" && slices.ContainsFunc(sides[0].columns, func(other column) bool { return other.table == c.table }) {
+			return source{}, fmt.Errorf("%s appears twice in FROM; give one an alias", c.table)
+		}
+	}
+	first, second := &sides[0], &sides[1]
+	if n.Jointype == ast.JoinType_JOIN_RIGHT {
+		first, second = second, first
+	}
+	j := plan.NewJoin(s.positionOf(n.Rarg), s.owner, joinKinds[n.Jointype], first.relation, second.relation)
+	if err := s.systemTime(j, n, *first); err != nil {
+		return source{}, err
+	}
+	for i := range second.columns {
+		second.columns[i].index += len(first.relation.Columns)
+	}
+	joined := source{columns: slices.Concat(sides[0].columns, sides[1].columns)}
+	if joined.relation, err = s.add(j); err != nil {
+		return joined, err
+	}
+	if n.Quals == nil {
+		first.relation, second.relation = joined.relation, joined.relation
+		return s.using(j, joined, []source{*first, *second}, words(n.UsingClause))
+	}
+	on, err := s.over(joined).condition(onClause, n.Quals)
+	if err == nil {
+		j.On(on)
+	}
+	return joined, err
+}
+
+// using joins by equal column names, and puts one column for each pair first.
+func (s *scope) using(j *plan.Join, joined source, sides []source, names []string) (source, error) {
+	for i, name := range names {
+		pair, err := tryEach(sides, func(side source) (*expr.Expr, error) { return s.over(side).resolve([]string{name}) })
+		if err == nil {
+			pair, err = expr.Unify(pair...)
+		}
+		if err != nil {
+			return joined, err
+		}
+		equal, err := expr.Call("=", pair...)
+		merged := pair[0]
+		if err == nil && j.Kind == plan.FullJoin {
+			merged, err = expr.Call("coalesce", pair...)
+		}
+		if err != nil {
+			return joined, err
+		}
+		j.On(equal)
+		for k, c := range joined.columns {
+			joined.columns[k].merged = c.merged || c.name == name
+		}
+		joined.columns = slices.Insert(joined.columns, i, column{name: name, index: len(joined.relation.Columns)})
+		joined.relation.Columns = append(joined.relation.Columns, merged)
+	}
+	return joined, nil
+}
+
+// systemTime applies the FOR SYSTEM_TIME clause of a join's right table, if it has one.
+func (s *scope) systemTime(j *plan.Join, n *ast.JoinExpr, left source) (err error) {
+	table := n.Rarg.GetRangeVar()
+	name, ok := s.asOf[table.GetLocation()]
+	if !ok || table == nil || n.Jointype != ast.JoinType_JOIN_INNER && n.Jointype != ast.JoinType_JOIN_LEFT {
+		return nil
+	}
+	delete(s.asOf, table.Location)
+	if r, _ := s.lookup(table.Relname); r.table == nil {
+		return errors.New("FOR SYSTEM_TIME applies only to a table; join its table and add any condition to ON, or use a plain JOIN")
+	}
+	var at *expr.Expr
+	if name != nil {
+		at, err = s.over(left).resolve(name)
+	}
+	j.ForSystemTime(at)
+	return err
+}

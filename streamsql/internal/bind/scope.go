@@ -1,0 +1,139 @@
+package bind
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/weirstream/weir/streamsql/internal/expr"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+)
+
+// A scope binds the expressions of one query, over the columns of its relation. A subquery or a ranking function replaces that relation
+// by one with more columns at its end, so expressions that were bound earlier stay valid.
+type scope struct {
+	*binder
+	source
+	outer   *scope
+	with    map[string]*result
+	clause  clause    // the one being bound
+	grouped *grouping // set after GROUP BY, when names still refer to its input
+}
+
+// A source is a relation with the names that FROM gives to its columns, in the order of SELECT *.
+type source struct {
+	relation plan.Relation
+	columns  []column
+}
+
+type column struct {
+	table, name string
+	index       int  // in the relation
+	merged      bool // USING has replaced it, so it needs its table's name
+}
+
+// A clause says what an expression may contain.
+type clause struct {
+	name                 string
+	subqueries, rankings bool
+}
+
+var (
+	selectClause   = clause{name: "SELECT", subqueries: true, rankings: true}
+	whereClause    = clause{name: "WHERE", subqueries: true}
+	havingClause   = clause{name: "HAVING", subqueries: true}
+	onClause       = clause{name: "ON"}
+	groupClause    = clause{name: "GROUP BY"}
+	orderClause    = clause{name: "ORDER BY, PARTITION BY or DISTINCT ON"}
+	argumentClause = clause{name: "the argument of an aggregate or window"}
+	constantClause = clause{name: "a constant"}
+)
+
+// over returns a scope for expressions over a part of the FROM clause of s.
+func (s *scope) over(part source) *scope {
+	return &scope{binder: s.binder, source: part, outer: s.outer, with: s.with}
+}
+
+func (s source) reference(index int) *expr.Expr {
+	return expr.Column(index, s.relation.Columns[index].Type)
+}
+
+// references returns references to the first n columns of r.
+func references(r plan.Relation, n int) []*expr.Expr {
+	exprs := make([]*expr.Expr, n)
+	for i := range exprs {
+		exprs[i] = source{relation: r}.reference(i)
+	}
+	return exprs
+}
+
+// matching returns the columns that a name can mean. An empty last part stands for *.
+func (s source) matching(name []string) []column {
+	last := name[len(name)-1]
+	return slices.DeleteFunc(slices.Clone(s.columns), func(c column) bool {
+		return last != "" && c.name != last || len(name) == 1 && c.merged || len(name) == 2 && c.table != name[0] || len(name) > 2
+	})
+}
+
+func (s *scope) resolve(name []string) (*expr.Expr, error) {
+	found, text := s.matching(name), strings.Join(name, ".")
+	switch {
+	case name[len(name)-1] == "":
+		return nil, fmt.Errorf("%s* is not a value; list the columns", text)
+	case len(found) == 1:
+		return s.reference(found[0].index), nil
+	case len(found) > 1:
+		return nil, fmt.Errorf("column %s is ambiguous; put its table before it, or rename one with AS", text)
+	case s.clause == constantClause:
+		return nil, fmt.Errorf("column %s cannot be used here; use a constant", text)
+	}
+	for outer := s.outer; outer != nil; outer = outer.outer {
+		if len(outer.matching(name)) > 0 {
+			return nil, fmt.Errorf("%s belongs to an outer query, and correlated subqueries are not supported; "+
+				"group the subquery by the compared columns, and join it", text)
+		}
+	}
+	var known []string
+	for _, c := range s.columns {
+		known = append(known, strings.TrimPrefix(c.table+"."+c.name, "."))
+	}
+	return nil, fmt.Errorf("column %s does not exist; the columns are %s", text, listNames(known))
+}
+
+// lookup finds a WITH query, a table or a view.
+func (s *scope) lookup(name string) (*result, error) {
+	for in := s; in != nil; in = in.outer {
+		if r := in.with[name]; r != nil {
+			return r, nil
+		}
+	}
+	r := s.catalog[name]
+	if r == nil {
+		return nil, fmt.Errorf("%s is not defined above this statement; add it with CREATE TABLE or CREATE VIEW, or use one of [%s]",
+			name, listNames(slices.Sorted(maps.Keys(s.catalog))))
+	}
+	owner := r.relation.From.Info().Owner
+	if r.view != nil {
+		owner, r.view.IsRead = &r.view.Owner, true
+	}
+	if !s.hasPolicy {
+		s.owner.Policy, s.hasPolicy = owner.Policy, true
+	}
+	return r, nil
+}
+
+// aliased returns r as a FROM item.
+func aliased(r *result, table string, alias *ast.Alias) (source, error) {
+	if alias != nil {
+		table = alias.Aliasname
+	}
+	names, err := renamed(r.names, alias.GetColnames())
+	s := source{relation: r.relation}
+	for i, name := range names {
+		s.columns = append(s.columns, column{table: table, name: name, index: i})
+	}
+	return s, err
+}

@@ -1,0 +1,228 @@
+package bind
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/weirstream/weir/streamsql/internal/expr"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+// Subqueries in expressions become joins with a relation that has at most one match for each row.
+
+func isSubquery(n *ast.Node) bool { return n.GetSubLink() != nil }
+
+// filter applies WHERE or HAVING, which may be nil, and seals the joins. Conditions with subqueries come last, so that their joins
+// store fewer rows.
+func (s *scope) filter(c clause, condition *ast.Node) error {
+	s.clause = c
+	var later []*ast.Node
+	for _, n := range conjuncts(condition) {
+		if len(find(n.ProtoReflect(), isSubquery)) > 0 {
+			later = append(later, n)
+		} else if err := s.where(s.condition(c, n)); err != nil {
+			return err
+		}
+	}
+	for _, n := range later {
+		if err := s.filterBySubquery(n); err != nil {
+			return s.locate(n, err)
+		}
+	}
+	return s.relation.Seal()
+}
+
+func (s *scope) where(condition *expr.Expr, err error) error {
+	if err == nil {
+		s.relation = s.relation.Where(condition)
+	}
+	return err
+}
+
+func conjuncts(n *ast.Node) (all []*ast.Node) {
+	if n != nil && n.GetBoolExpr().GetBoolop() != ast.BoolExprType_AND_EXPR {
+		return []*ast.Node{n}
+	}
+	for _, arg := range n.GetBoolExpr().GetArgs() {
+		all = append(all, conjuncts(arg)...)
+	}
+	return all
+}
+
+func (s *scope) filterBySubquery(n *ast.Node) error {
+	link, negated := n.GetSubLink(), n.GetBoolExpr().GetBoolop() == ast.BoolExprType_NOT_EXPR
+	if negated {
+		link = n.GetBoolExpr().Args[0].GetSubLink()
+	}
+	if op := builtinName(link.GetOperName()); link.GetSubLinkType() == ast.SubLinkType_ANY_SUBLINK && (op == "" || op == "=") {
+		return s.in(link, negated)
+	}
+	comparison := n.GetAExpr()
+	op := builtinName(comparison.GetName())
+	if comparison.GetKind() != ast.A_Expr_Kind_AEXPR_OP || comparison.Lexpr == nil || !slices.Contains(comparisons, op) {
+		return s.where(s.condition(s.clause, n))
+	}
+	operands, err := tryEach([]*ast.Node{comparison.Lexpr, comparison.Rexpr}, func(n *ast.Node) (*expr.Expr, error) {
+		if isSubquery(n) {
+			return s.scalarSubquery(n.GetSubLink(), true)
+		}
+		return s.bindIn(s.clause, n)
+	})
+	if err != nil {
+		return err
+	}
+	return s.where(expr.Call(op, operands...))
+}
+
+var comparisons = []string{"=", "<>", "<", "<=", ">", ">="}
+
+// attach joins the relation of s with r, and returns the join and references to the columns of r.
+func (s *scope) attach(link *ast.SubLink, kind plan.JoinKind, r plan.Relation) (_ *plan.Join, _ []*expr.Expr, err error) {
+	if err := s.relation.Seal(); err != nil {
+		return nil, nil, err
+	}
+	j, width := plan.NewJoin(s.positionOf(link), s.owner, kind, s.relation, r), len(s.relation.Columns)
+	s.relation, err = s.add(j)
+	return j, s.relation.Columns[width:], err
+}
+
+func (s *scope) oneColumn(link *ast.SubLink) (plan.Relation, error) {
+	r, err := s.subquery(link.Subselect)
+	if err != nil {
+		return plan.Relation{}, err
+	}
+	if len(r.names) != 1 {
+		err = fmt.Errorf("this subquery has %d columns; select one, or join it in FROM", len(r.names))
+	}
+	return r.relation, err
+}
+
+// in filters by IN or NOT IN, through a join with the subquery's distinct values.
+func (s *scope) in(link *ast.SubLink, negated bool) error {
+	operand, err := s.bindIn(s.clause, link.Testexpr)
+	if err != nil {
+		return err
+	}
+	values, err := s.oneColumn(link)
+	if err != nil {
+		return err
+	}
+	// The values are converted before DISTINCT, since different ones can become equal.
+	pair, err := expr.Unify(operand, values.Columns[0])
+	kind := plan.InnerJoin
+	if err == nil && negated {
+		kind = plan.LeftJoin
+		pair, err = tryEach(pair, notNull)
+	}
+	if err != nil {
+		return err
+	}
+	values.Columns = pair[1:]
+	if values, err = s.distinct(s.positionOf(link), values); err != nil {
+		return err
+	}
+	j, found, err := s.attach(link, kind, values)
+	if err != nil {
+		return err
+	}
+	equal, err := expr.Call("=", pair[0], found[0])
+	if err != nil {
+		return err
+	}
+	if j.On(equal); negated {
+		return s.where(expr.Call("is null", found[0]))
+	}
+	return nil
+}
+
+// notNull makes a NULL operand of NOT IN a failure. Its effect in SQL depends on all keys at once, which a partitioned join cannot see.
+func notNull(e *expr.Expr) (*expr.Expr, error) {
+	f := &expr.Function{Name: "not in", Args: []value.Type{e.Type}, Result: e.Type, Eval: func(args []value.Value) (value.Value, error) {
+		if args[0].IsNull() {
+			return args[0], errors.New("NOT IN with a subquery cannot compare NULL; add IS NOT NULL to the query and to the subquery")
+		}
+		return args[0], nil
+	}}
+	return f.Call(e)
+}
+
+// scalarSubquery returns the value of a scalar subquery or of EXISTS. strict says that the caller will filter out the rows for which it
+// is NULL, and seal the join. An inner join then suffices, and takes the comparison as its condition.
+func (s *scope) scalarSubquery(link *ast.SubLink, strict bool) (_ *expr.Expr, err error) {
+	var r plan.Relation
+	switch {
+	case !s.clause.subqueries:
+		err = fmt.Errorf("%s cannot contain a subquery; join it in FROM", s.clause.name)
+	case link.SubLinkType == ast.SubLinkType_EXPR_SUBLINK:
+		r, err = s.oneColumn(link)
+	case link.SubLinkType == ast.SubLinkType_EXISTS_SUBLINK:
+		r, err = s.exists(link)
+	default:
+		err = errors.New("IN with a subquery must be a whole condition of WHERE or HAVING, and ANY, ALL and ARRAY are not supported; " +
+			"use a LEFT JOIN, or compare with min or max")
+	}
+	if err != nil {
+		return nil, err
+	}
+	r, otherwise, err := singleRow(r)
+	if err != nil {
+		return nil, err
+	}
+	if v, err := expr.Compile(otherwise)(nil); strict && err == nil && v.IsNull() {
+		_, columns, err := s.attach(link, plan.InnerJoin, r)
+		if err != nil {
+			return nil, err
+		}
+		return columns[0], nil
+	}
+	r.Columns = []*expr.Expr{trueConstant, r.Columns[0]}
+	_, columns, err := s.attach(link, plan.LeftJoin, r)
+	if err == nil {
+		err = s.relation.Seal()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return expr.Call("case", columns[0], columns[1], otherwise)
+}
+
+// exists returns count(*) > 0 of a subquery.
+func (s *scope) exists(link *ast.SubLink) (r plan.Relation, err error) {
+	rows, err := s.subquery(link.Subselect)
+	if err != nil {
+		return r, err
+	}
+	count, _ := expr.NewAggregate("count", trueConstant.Type)
+	calls := []plan.Call{{Aggregate: count, Arg: trueConstant}}
+	if r, err = s.add(plan.NewAggregate(s.positionOf(link), s.owner, rows.relation, nil, calls, false)); err == nil {
+		r.Columns[0], err = expr.Call(">", r.Columns[0], expr.Const(value.NewBigInt(0), bigintType))
+	}
+	return r, err
+}
+
+// singleRow checks that a subquery has at most one row. It returns a relation with its value, and the value while that has no row. An
+// aggregate emits nothing before its first input, but a count is 0 until then.
+func singleRow(r plan.Relation) (_ plan.Relation, otherwise *expr.Expr, err error) {
+	switch n := r.From.(type) {
+	case *plan.Top:
+		if n.LeavesOneRow(r.Filters) {
+			return r, expr.Const(value.Value{}, r.Columns[0].Type), nil
+		}
+	case *plan.Aggregate:
+		if empty, ok := n.EmptyRow(); ok {
+			e := r.Columns[0]
+			for _, filter := range slices.Backward(r.Filters) {
+				if e, err = expr.Call("case", filter, e, expr.Null()); err != nil {
+					return r, nil, err
+				}
+			}
+			r.Filters, r.Columns = nil, []*expr.Expr{e}
+			return r, plan.Relation{Columns: empty}.Select(r.Columns).Columns[0], nil
+		}
+	}
+	return r, nil, errors.New("this subquery could have several rows; select an aggregate without GROUP BY, or add ORDER BY and LIMIT 1")
+}
