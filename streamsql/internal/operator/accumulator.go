@@ -1,0 +1,116 @@
+package operator
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/weirstream/weir/aggregate"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+	"github.com/weirstream/weir/streamsql/internal/value"
+	"github.com/weirstream/weir/window"
+)
+
+// An Accumulator is the state of a group: its key values, the state of each aggregate function, and its number of rows. That number is
+// NULL for append-only input, so that a row which changes no result does not change the state either.
+type Accumulator value.Row
+
+// DeepCopy copies the slice; the values are immutable.
+func (a Accumulator) DeepCopy() Accumulator { return slices.Clone(a) }
+
+// MarshalJSON shows the state in queries and exports.
+func (a Accumulator) MarshalJSON() ([]byte, error) { return value.Row(a).MarshalJSON() }
+
+// An Aggregation updates and reads the accumulators of a [plan.Aggregate].
+type Aggregation struct {
+	node    *plan.Aggregate
+	offsets []int // of the state of each call, and of the number of rows
+}
+
+// NewAggregation returns the Aggregation of a node.
+func NewAggregation(node *plan.Aggregate) *Aggregation {
+	g := &Aggregation{node, []int{len(node.KeySlots)}}
+	for i, call := range node.Calls {
+		g.offsets = append(g.offsets, g.offsets[i]+call.Width)
+	}
+	return g
+}
+
+// start returns the empty accumulator for the group of a row.
+func (g *Aggregation) start(row value.Row) Accumulator {
+	a := make(Accumulator, g.offsets[len(g.node.Calls)]+1)
+	for i, slot := range g.node.KeySlots {
+		a[i] = row[slot]
+	}
+	return a
+}
+
+func (g *Aggregation) state(a Accumulator, call int) []value.Value {
+	return a[g.offsets[call]:g.offsets[call+1]]
+}
+
+// Summary returns the aggregate for append-only input without DISTINCT.
+func (g *Aggregation) Summary() aggregate.Aggregate[Change, Accumulator] {
+	calls := g.node.Calls
+	return aggregate.New(aggregate.Definition[Change, value.Row, Accumulator]{
+		Take: func(_ *Accumulator, c Change, _ int64) value.Row { return c.New },
+		Put: func(a *Accumulator, row value.Row) {
+			if len(*a) == 0 {
+				*a = g.start(row)
+			}
+			for i := range calls {
+				if v := row[calls[i].Slot]; !v.IsNull() {
+					calls[i].Add(g.state(*a, i), v)
+				}
+			}
+		},
+		Merge: func(into *Accumulator, other Accumulator) {
+			if len(*into) == 0 {
+				*into = other.DeepCopy()
+			} else if len(other) > 0 {
+				for i := range calls {
+					calls[i].Merge(g.state(*into, i), g.state(other, i))
+				}
+			}
+		},
+		Clone: Accumulator.DeepCopy,
+	})
+}
+
+// result returns the row of a group, or nil if there is no accumulator. span is its window, if the node has Windows.
+func (g *Aggregation) result(a Accumulator, span window.Span) (value.Row, error) {
+	if len(a) == 0 {
+		return nil, nil
+	}
+	n := g.node
+	width := len(n.KeySlots) + len(n.Calls)
+	if n.Windows != nil {
+		width += 2
+	}
+	row := append(make(value.Row, 0, width), a[:len(n.KeySlots)]...)
+	for i := range n.Calls {
+		v, err := n.Calls[i].Result(g.state(a, i))
+		if err != nil {
+			return nil, failure(n.Owner, err)
+		}
+		row = append(row, v)
+	}
+	if n.Windows == nil {
+		return row, nil
+	}
+	start, end := span.StartMs()-n.ShiftMs, span.EndMs()-n.ShiftMs
+	if n.Windows.Session { // the engine's session ends 1 ms after its last record, and SQL's one gap after it
+		end += n.Windows.Size - 1
+	}
+	return append(row, timestamp(n.TimeKind(), start), timestamp(n.TimeKind(), end)), nil
+}
+
+// Results turns a change of an accumulator into the change of its row, followed by its failure if there is one.
+func (g *Aggregation) Results(before, after Accumulator, span window.Span) iter.Seq[Change] {
+	old, _ := g.result(before, span)
+	row, err := g.result(after, span)
+	return func(yield func(Change) bool) {
+		if yield(Change{Old: old, New: row}) && err != nil {
+			yield(Change{Err: err})
+		}
+	}
+}

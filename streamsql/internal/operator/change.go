@@ -1,0 +1,66 @@
+// Package operator has the code that runs for each row of a SQL job.
+//
+// Every relation is a stream of [Change]s. Rows are identified by their values and counted. A row and its retraction have the same
+// values, and therefore the same keys at every step: they take one path through the job, and the retraction never overtakes the row.
+//
+// A row that cannot be computed is absent. Expressions are deterministic, so its retraction fails in the same way and is absent too.
+// Processors report such a failure as a Change of its own instead of failing the call, which would undo the retraction that came with it.
+package operator
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+// A Change retracts Old and inserts New. Either may be nil, whereas a row without columns is empty. Rows are immutable.
+//
+// An update is one Change for as long as both rows have the same key, so that no commit shows the row as missing.
+type Change struct {
+	Old, New value.Row
+
+	// These last only until the next operator, and are not stored.
+	Key  string
+	Side int   // of a join
+	Err  error // a row has failed; Old and New are nil
+}
+
+// DeepCopy tells the engine that a Change needs no copying.
+func (c Change) DeepCopy() Change { return c }
+
+// MarshalJSON shows a stored row in queries and exports.
+func (c Change) MarshalJSON() ([]byte, error) {
+	if c.Old == nil && c.New != nil {
+		return json.Marshal(c.New)
+	}
+	return json.Marshal(map[string]value.Row{"old": c.Old, "new": c.New})
+}
+
+// HasEffect reports whether the change leaves a relation different.
+func (c Change) HasEffect() bool {
+	return (c.Old == nil) != (c.New == nil) || !slices.EqualFunc(c.Old, c.New, value.Identical)
+}
+
+// Raise hands a failure to the error policy. It is a function for TryMap.
+func (c Change) Raise() (Change, error) { return c, c.Err }
+
+type (
+	context = stream.Context[Change]
+	record  = stream.Record[string, Change]
+)
+
+// emit emits the replacement of before by after, and then the failure of after, if any.
+func emit(ctx *context, before, after value.Row, err error) {
+	if c := (Change{Old: before, New: after}); c.HasEffect() {
+		ctx.Emit(c)
+	}
+	if err != nil {
+		ctx.Emit(Change{Err: err})
+	}
+}
+
+var errUnknownRow = errors.New("a row is retracted that this store has never received, so its results would be wrong; " +
+	"if a Go function has changed or is not deterministic, fix it and backfill the view")

@@ -1,0 +1,171 @@
+package operator
+
+import (
+	"encoding/binary"
+
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+	"github.com/weirstream/weir/streamsql/internal/value"
+	"github.com/weirstream/weir/window"
+)
+
+// Group is the processor for aggregates with retractions, with DISTINCT, or by a window that the engine's windows cannot express.
+//
+// Counts and sums subtract a retracted value. A DISTINCT aggregate must know whether a value is the first or last of its kind, and min
+// and max must find the next value when theirs is retracted. Each of those calls therefore has a sorted set of its values, with counts.
+type Group struct {
+	*Aggregation
+	closer
+	updating    bool // the input has retractions
+	accumulator *state.Value[Accumulator]
+	values      *state.Map[[]byte, entries] // by call ‖ sort key; the maximum of a max comes first
+}
+
+// NewGroup returns the constructor of a node's processor.
+func NewGroup(node *plan.Aggregate) func(*stream.Operator) *Group {
+	return func(op *stream.Operator) *Group {
+		op.ComputedOutput()
+		g := &Group{
+			Aggregation: NewAggregation(node), updating: !node.Inputs[0].From.Info().AppendOnly,
+			accumulator: op.Value[Accumulator]("accumulator"), values: op.Map[[]byte, entries]("values"),
+		}
+		g.closer = newCloser(op, node.Closing, g.close)
+		return g
+	}
+}
+
+// Process applies a change to its group.
+func (g *Group) Process(ctx *context, r record) error {
+	c := r.Value
+	a, exists := g.accumulator.Get()
+	if !g.admit(ctx, c.New, !exists) {
+		return nil
+	}
+	var before value.Row
+	switch {
+	case !exists && c.Old != nil:
+		return errUnknownRow
+	case !exists:
+		a = g.start(c.New)
+	case !g.isFinal():
+		before, _ = g.result(a, window.Span{})
+	}
+	for i := range g.node.Calls {
+		removed, added := valueAt(c.Old, g.node.Calls[i].Slot), valueAt(c.New, g.node.Calls[i].Slot)
+		if value.Identical(removed, added) {
+			continue
+		}
+		g.add(a, i, added) // first, so that a new extreme saves the search for the next value
+		if err := g.remove(a, i, removed); err != nil {
+			return err
+		}
+	}
+	// Without GROUP BY, there is a result even for no rows.
+	if g.updating && countRows(a, c) == 0 && len(g.node.KeySlots) > 0 {
+		a = nil
+		g.accumulator.Clear()
+	} else {
+		g.accumulator.Set(a)
+	}
+	if !g.isFinal() {
+		after, err := g.result(a, window.Span{})
+		emit(ctx, before, after, err)
+	}
+	return nil
+}
+
+func valueAt(row value.Row, slot int) value.Value {
+	if row == nil {
+		return value.Value{}
+	}
+	return row[slot]
+}
+
+// countRows updates and returns the number of rows in a group.
+func countRows(a Accumulator, c Change) (n int64) {
+	if stored := a[len(a)-1]; !stored.IsNull() {
+		n = stored.Int()
+	}
+	if c.Old != nil {
+		n--
+	}
+	if c.New != nil {
+		n++
+	}
+	a[len(a)-1] = value.NewBigInt(n)
+	return n
+}
+
+func (g *Group) hasSet(call *plan.Call) bool {
+	return call.Distinct || g.updating && call.Remove == nil
+}
+
+const callBytes = 2
+
+func (g *Group) setKey(call int, v value.Value) []byte {
+	prefix := binary.BigEndian.AppendUint16(make([]byte, 0, 16), uint16(call))
+	return value.AppendSortKey(prefix, v, g.node.Calls[call].Name == "max", false)
+}
+
+func (g *Group) add(a Accumulator, i int, v value.Value) {
+	call := &g.node.Calls[i]
+	if v.IsNull() {
+		return
+	}
+	if g.hasSet(call) {
+		key := g.setKey(i, v)
+		if stored, ok := g.values.Get(key); ok {
+			if e := stored.List[0]; g.updating {
+				g.values.Put(key, single(entry{Row: e.Row, Count: e.Count + 1}))
+			}
+			return
+		}
+		g.values.Put(key, single(entry{Row: value.Row{v}, Count: 1}))
+	}
+	call.Add(g.state(a, i), v)
+}
+
+func (g *Group) remove(a Accumulator, i int, v value.Value) error {
+	call, current := &g.node.Calls[i], g.state(a, i)
+	if v.IsNull() {
+		return nil
+	}
+	if !g.hasSet(call) {
+		call.Remove(current, v)
+		return nil
+	}
+	key := g.setKey(i, v)
+	stored, ok := g.values.Get(key)
+	if !ok {
+		return errUnknownRow
+	}
+	e := stored.List[0]
+	if e.Count--; e.Count > 0 {
+		g.values.Put(key, single(e))
+		return nil
+	}
+	g.values.Delete(key)
+	if call.Remove != nil {
+		call.Remove(current, e.Row[0]) // the value that was added: 1.0 and 1.00 are one element
+	} else if value.Compare(current[0], v) == 0 {
+		current[0] = value.Value{}
+		// Starting at the removed value skips the tombstones of all earlier extremes.
+		for _, next := range g.values.Range().Prefix(key[:callBytes]).After(key).All() {
+			current[0] = next.List[0].Row[0]
+			break
+		}
+	}
+	return nil
+}
+
+func (g *Group) close(ctx *context) {
+	if a, ok := g.accumulator.Get(); ok && g.isFinal() {
+		row, err := g.result(a, window.Span{})
+		emit(ctx, nil, row, err)
+	}
+	g.accumulator.Clear()
+	if g.node.HasDistinct() {
+		g.values.Clear()
+	}
+}

@@ -1,0 +1,120 @@
+package operator
+
+import (
+	"crypto/sha256"
+	"iter"
+	"slices"
+
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+// Limits of the rows that a multiset keeps in one value.
+const (
+	maxInlineRows  = 8
+	maxInlineBytes = 4 << 10
+)
+
+// A multiset holds the rows of the current key, with their counts.
+//
+// Most keys have few rows. Those are one value, which is read without an iterator, and leaves no tombstone when a row is replaced. Beyond
+// the limits, all rows move to a map, and the value only counts them until the last is gone.
+type multiset struct {
+	inline  *state.Value[entries]
+	spilled *state.Map[[]byte, entries] // by the digest of the row
+	scratch []byte
+}
+
+func newMultiset(op *stream.Operator, name string) *multiset {
+	return &multiset{inline: op.Value[entries](name), spilled: op.Map[[]byte, entries](name + "-spilled")}
+}
+
+func (m *multiset) digest(row value.Row) []byte {
+	m.scratch = value.AppendRow(m.scratch[:0], row)
+	sum := sha256.Sum256(m.scratch)
+	return sum[:20]
+}
+
+// all yields a snapshot of the entries.
+func (m *multiset) all() iter.Seq[entry] {
+	return func(yield func(entry) bool) {
+		head, _ := m.inline.Get()
+		for _, e := range head.List {
+			if !yield(e) {
+				return
+			}
+		}
+		if head.More == 0 {
+			return
+		}
+		for _, stored := range m.spilled.Range().All() {
+			if !yield(stored.List[0]) {
+				return
+			}
+		}
+	}
+}
+
+// add adds copies of a row, or removes them if count is negative, and sets its matches.
+func (m *multiset) add(row value.Row, count, matches int64) error {
+	head, _ := m.inline.Get()
+	e := entry{row, count, matches}
+	if head.More > 0 {
+		return m.addSpilled(head, e)
+	}
+	list := append(make([]entry, 0, len(head.List)+1), head.List...)
+	i := slices.IndexFunc(list, func(stored entry) bool { return slices.EqualFunc(stored.Row, row, value.Identical) })
+	switch {
+	case i < 0 && count <= 0:
+		return errUnknownRow
+	case i < 0:
+		if list = append(list, e); m.isTooLarge(list) {
+			for _, e := range list {
+				m.spilled.Put(m.digest(e.Row), single(e))
+			}
+			head.More, list = int64(len(list)), nil
+		}
+	case list[i].Count+count == 0:
+		list = slices.Delete(list, i, i+1)
+	default:
+		list[i].Count, list[i].Matches = list[i].Count+count, matches
+	}
+	store(m.inline, entries{list, head.More})
+	return nil
+}
+
+func (m *multiset) isTooLarge(list []entry) bool {
+	if len(list) == 1 {
+		return false
+	}
+	m.scratch, _ = entriesSerde{}.Append(m.scratch[:0], entries{List: list})
+	return len(list) > maxInlineRows || len(m.scratch) > maxInlineBytes
+}
+
+func (m *multiset) addSpilled(head entries, e entry) error {
+	key := m.digest(e.Row)
+	stored, ok := m.spilled.Get(key)
+	switch {
+	case !ok && e.Count <= 0:
+		return errUnknownRow
+	case !ok:
+		m.spilled.Put(key, single(e))
+		store(m.inline, entries{More: head.More + 1})
+	case stored.List[0].Count+e.Count == 0:
+		m.spilled.Delete(key)
+		store(m.inline, entries{More: head.More - 1})
+	default:
+		e.Count += stored.List[0].Count
+		m.spilled.Put(key, single(e))
+	}
+	return nil
+}
+
+func store(v *state.Value[entries], e entries) {
+	if len(e.List) == 0 && e.More == 0 {
+		v.Clear()
+	} else {
+		v.Set(e)
+	}
+}

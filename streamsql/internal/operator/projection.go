@@ -1,0 +1,135 @@
+package operator
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/weirstream/weir/streamsql/internal/expr"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+// A Projection evaluates a [plan.Input]. It is safe for concurrent use.
+type Projection struct {
+	filters      conditions
+	key, columns []expr.Eval
+	keepsRows    bool
+	skipsNullKey bool
+	owner        *plan.Owner
+}
+
+// NewProjection compiles in. If its Columns are nil, rows stay as they are.
+func NewProjection(in plan.Input, owner *plan.Owner) *Projection {
+	return &Projection{compile(in.Filters), compile(in.Key), compile(in.Columns), in.Columns == nil, in.SkipsNullKey, owner}
+}
+
+func compile(exprs []*expr.Expr) []expr.Eval {
+	evals := make([]expr.Eval, len(exprs))
+	for i, e := range exprs {
+		evals[i] = expr.Compile(e)
+	}
+	return evals
+}
+
+type conditions []expr.Eval
+
+func (all conditions) hold(row value.Row) (bool, error) {
+	for _, condition := range all {
+		if v, err := condition(row); err != nil || v.IsNull() || !v.Bool() {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+func appendValues(dst value.Row, evals []expr.Eval, row value.Row) (value.Row, error) {
+	for _, eval := range evals {
+		v, err := eval(row)
+		if err != nil {
+			return nil, err
+		}
+		dst = append(dst, v)
+	}
+	return dst, nil
+}
+
+// failure adds the view and its position to the error of a row.
+func failure(owner *plan.Owner, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &rowError{owner, err}
+}
+
+type rowError struct {
+	owner *plan.Owner
+	cause error
+}
+
+func (e *rowError) Error() string {
+	if e.owner.Policy != (plan.Policy{}) {
+		return e.owner.At.Errorf("view %s: %v", e.owner.Name, e.cause).Error()
+	}
+	return e.owner.At.Errorf("view %s: %v; to continue without this row, give the view the option dead_letters = 'topic' or on_error = 'skip'",
+		e.owner.Name, e.cause).Error()
+}
+
+func (e *rowError) Unwrap() error { return e.cause }
+
+// apply returns the projection of a row and its key. The row is nil if it is filtered out or fails.
+func (p *Projection) apply(row value.Row) (value.Row, string, error) {
+	if row == nil {
+		return nil, "", nil
+	}
+	if ok, err := p.filters.hold(row); !ok {
+		return nil, "", failure(p.owner, err)
+	}
+	text := "[]"
+	if len(p.key) > 0 {
+		key, err := appendValues(make(value.Row, 0, 4), p.key, row)
+		if err != nil || p.skipsNullKey && slices.ContainsFunc(key, value.Value.IsNull) {
+			return nil, "", failure(p.owner, err)
+		}
+		text = string(value.AppendKey(make([]byte, 0, 64), key))
+	}
+	if p.keepsRows {
+		return row, text, nil
+	}
+	out, err := appendValues(make(value.Row, 0, len(p.columns)), p.columns, row)
+	return out, text, failure(p.owner, err)
+}
+
+// Insertion projects a change of an append-only relation.
+func (p *Projection) Insertion(c Change) (Change, error) {
+	row, key, err := p.apply(c.New)
+	return Change{New: row, Key: key}, err
+}
+
+// Changes projects any change. An update that moves a row to another key becomes a retraction and an insertion.
+func (p *Projection) Changes(c Change) iter.Seq[Change] {
+	before, after := c.Old, c.New
+	return func(yield func(Change) bool) {
+		before, oldKey, _ := p.apply(before) // a failure was reported when the row was inserted
+		after, key, err := p.apply(after)
+		if before != nil && (after == nil || oldKey != key) {
+			if !yield(Change{Old: before, Key: oldKey}) {
+				return
+			}
+			before = nil
+		}
+		if out := (Change{Old: before, New: after, Key: key, Err: err}); err != nil || out.HasEffect() {
+			yield(out)
+		}
+	}
+}
+
+// Upserts projects only the new row of a change, for a table that has the old one. A result without a row deletes that. Unlike
+// Changes, it does not assume that the old row was projected by the same expressions.
+func (p *Projection) Upserts(c Change) iter.Seq[Change] {
+	after := c.New
+	return func(yield func(Change) bool) {
+		if row, _, err := p.apply(after); yield(Change{New: row}) && err != nil {
+			yield(Change{Err: err})
+		}
+	}
+}

@@ -1,0 +1,145 @@
+package operator
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+// UseSerdes registers the encodings of all stored types. They are permanent; docs/internals/sql.md describes them.
+func UseSerdes(top *stream.Topology) {
+	if s, _ := top.Serde[Change](); s == (changeSerde{}) { // the topology has another SQL file
+		return
+	}
+	top.Use[Change](changeSerde{})
+	top.Use[Accumulator](accumulatorSerde{})
+	top.Use[entries](entriesSerde{})
+	top.Use[JSON](JSONSerde{})
+}
+
+var errMalformed = errors.New("malformed SQL state")
+
+type changeSerde struct{}
+
+const (
+	hasOld = 1 << iota
+	hasNew
+)
+
+func (changeSerde) Describe() string { return "sql-change-1" }
+
+func (changeSerde) Append(dst []byte, c Change) ([]byte, error) {
+	flags := len(dst)
+	dst = append(dst, 0)
+	if c.Old != nil {
+		dst[flags] |= hasOld
+		dst = value.AppendRow(dst, c.Old)
+	}
+	if c.New != nil {
+		dst[flags] |= hasNew
+		dst = value.AppendRow(dst, c.New)
+	}
+	return dst, nil
+}
+
+func (changeSerde) Decode(src []byte) (c Change, err error) {
+	if len(src) == 0 || src[0] > hasOld|hasNew {
+		return c, errMalformed
+	}
+	rest := src[1:]
+	if src[0]&hasOld != 0 {
+		c.Old, rest, err = value.DecodeRow(rest)
+	}
+	if src[0]&hasNew != 0 && err == nil {
+		c.New, rest, err = value.DecodeRow(rest)
+	}
+	return c, atEnd(rest, err)
+}
+
+func atEnd(rest []byte, err error) error {
+	if err == nil && len(rest) > 0 {
+		return errMalformed
+	}
+	return err
+}
+
+type accumulatorSerde struct{}
+
+func (accumulatorSerde) Describe() string { return "sql-accumulator-1" }
+
+func (accumulatorSerde) Append(dst []byte, a Accumulator) ([]byte, error) {
+	return value.AppendRow(dst, value.Row(a)), nil
+}
+
+func (accumulatorSerde) Decode(src []byte) (Accumulator, error) {
+	row, rest, err := value.DecodeRow(src)
+	return Accumulator(row), atEnd(rest, err)
+}
+
+// An entry is a row with its number of copies.
+type entry struct {
+	Row     value.Row `json:"row"`
+	Count   int64     `json:"count"`
+	Matches int64     `json:"matches,omitempty"` // in an outer join, the rows of the other side that it matches
+}
+
+// entries is the value of most state variables. It is immutable once stored.
+type entries struct {
+	List []entry `json:"rows"`
+	More int64   `json:"more,omitempty"` // not zero if a map has further entries
+}
+
+// DeepCopy tells the engine that entries need no copying.
+func (e entries) DeepCopy() entries { return e }
+
+func single(e entry) entries { return entries{List: []entry{e}} }
+
+type entriesSerde struct{}
+
+func (entriesSerde) Describe() string { return "sql-rows-1" }
+
+func (entriesSerde) Append(dst []byte, all entries) ([]byte, error) {
+	dst = binary.AppendVarint(dst, all.More)
+	for _, e := range all.List {
+		dst = value.AppendRow(binary.AppendVarint(binary.AppendVarint(dst, e.Count), e.Matches), e.Row)
+	}
+	return dst, nil
+}
+
+func (entriesSerde) Decode(src []byte) (all entries, err error) {
+	number := func() int64 {
+		v, n := binary.Varint(src)
+		if n <= 0 {
+			err = errMalformed
+		}
+		src = src[max(n, 0):]
+		return v
+	}
+	for all.More = number(); len(src) > 0 && err == nil; {
+		if e := (entry{Count: number(), Matches: number()}); err == nil {
+			e.Row, src, err = value.DecodeRow(src)
+			all.List = append(all.List, e)
+		}
+	}
+	return all, err
+}
+
+// JSON is a row of a view as a JSON object.
+type JSON string
+
+// MarshalJSON returns j.
+func (j JSON) MarshalJSON() ([]byte, error) { return []byte(j), nil }
+
+// JSONSerde stores a JSON as it is.
+type JSONSerde struct{}
+
+// Describe names the format.
+func (JSONSerde) Describe() string { return "json" }
+
+// Append appends j.
+func (JSONSerde) Append(dst []byte, j JSON) ([]byte, error) { return append(dst, j...), nil }
+
+// Decode copies src.
+func (JSONSerde) Decode(src []byte) (JSON, error) { return JSON(src), nil }

@@ -1,0 +1,41 @@
+package operator
+
+import (
+	"encoding/hex"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/test/kit/fuzztest"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+var seven = value.Row{value.NewInt(7)}
+
+func checkFormat[T any](t *testing.T, s serde.Serde[T], v T, want string) {
+	data, err := s.Append(nil, v)
+	require.NoError(t, err)
+	require.Equal(t, want, hex.EncodeToString(data))
+	decoded, err := s.Decode(data)
+	require.NoError(t, err)
+	require.Equal(t, v, decoded)
+	_, err = s.Decode(append(data, 0))
+	require.Error(t, err)
+}
+
+func TestStoredFormats(t *testing.T) {
+	row := hex.EncodeToString(value.AppendRow(nil, seven))
+	checkFormat(t, changeSerde{}, Change{Old: seven}, "01"+row)
+	checkFormat(t, changeSerde{}, Change{Old: value.Row{}, New: seven}, "0300"+row)
+	checkFormat(t, accumulatorSerde{}, Accumulator(seven), row)
+	checkFormat(t, entriesSerde{}, entries{[]entry{{seven, 2, 3}}, 1}, "020406"+row)
+}
+
+func FuzzStateDecoders(f *testing.F) {
+	fuzztest.Decoder(f, func(_ *testing.T, data []byte) {
+		_, _ = changeSerde{}.Decode(data)
+		_, _ = accumulatorSerde{}.Decode(data)
+		_, _ = entriesSerde{}.Decode(data)
+	}, value.AppendRow([]byte{hasNew}, seven), value.AppendRow([]byte{0, 2, 0}, seven))
+}
