@@ -1,0 +1,57 @@
+package lower
+
+import (
+	"github.com/weirstream/weir/join"
+	"github.com/weirstream/weir/streamsql/internal/operator"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+)
+
+// join returns the changes of a join, with failures among them.
+func (j *Job) join(n *plan.Join) changes {
+	if n.Method == plan.Lookup {
+		return j.lookup(n)
+	}
+	left, right := j.keyed(n.Info(), n.Inputs[plan.Left], "left"), j.keyed(n.Info(), n.Inputs[plan.Right], "right")
+	if n.Method == plan.Retracting {
+		right = right.Map(func(c change) change {
+			c.Side = plan.Right
+			return c
+		})
+		return process(j, n.Info(), left.Merge(right), operator.NewJoin(n))
+	}
+	defer j.declareStore(n.Info(), n.Name, n.Signature)
+	m := operator.NewMatcher(n)
+	switch n.Method {
+	case plan.Forever:
+		return left.Join(n.Name, right, join.Forever(), m.Inner)
+	case plan.AsOf:
+		name, in := n.Name+"-versions", n.Inputs[plan.Right]
+		versions := right.DeleteWhen(isGone).Map(func(c change) change { return change{New: c.New} }).
+			ToVersionedTable(name, in.From.(*plan.Table).History)
+		j.declareStore(n.Info(), name, "unbounded versions of "+in.Signature())
+		j.top.Derived(name)
+		return left.LeftJoinAsOf(n.Name, versions, 0, m.Left)
+	}
+	bounds := join.Between(millis(max(-n.MinMs, 0)), millis(max(n.MaxMs, 0)))
+	switch n.Kind {
+	case plan.InnerJoin:
+		return left.Join(n.Name, right, bounds.KeepTime(join.Left), m.Inner)
+	case plan.LeftJoin:
+		return left.LeftJoinWhere(n.Name, right, bounds.KeepTime(join.Left), m.Matches, m.Left)
+	}
+	return left.OuterJoinWhere(n.Name, right, bounds, m.Matches, m.Full)
+}
+
+func (j *Job) lookup(n *plan.Join) changes {
+	in := n.Inputs[plan.Right]
+	table := j.global(in.From.(*plan.Table))
+	in.Key = nil
+	m, columns := operator.NewMatcher(n), operator.NewProjection(in, n.Owner)
+	return j.project(n.Info(), n.Inputs[plan.Left]).LeftJoinGlobal(table, keyOf, func(left change, row *change) change {
+		if row == nil {
+			return m.Left(left, nil)
+		}
+		right, _ := columns.Insertion(*row) // it only picks columns
+		return m.Inner(left, right)
+	})
+}

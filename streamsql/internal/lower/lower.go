@@ -1,0 +1,165 @@
+// Package lower adds the operators of a SQL plan to a topology, through Weir's public API.
+//
+// The inventory records the operators between two stores, so the chains that this package builds are as permanent as their names.
+package lower
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamsql/internal/operator"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+)
+
+type (
+	change  = operator.Change
+	changes = stream.Stream[string, change]
+	record  = stream.Record[string, change]
+)
+
+// An Input returns the rows that a Go program supplies for a table, as JSON, with a policy for those that fail.
+type Input func(stream.ErrorPolicy) stream.Stream[string, []byte]
+
+// A Job is a plan in a topology. A node is added when something first reads it, because Build rejects operators without a consumer.
+type Job struct {
+	top    *stream.Topology
+	inputs map[string]Input
+
+	streams map[plan.Node]changes
+	sources map[*plan.Table]changes
+	globals map[*plan.Table]stream.GlobalTable[string, change]
+	groups  map[*plan.Aggregate]stream.Table[string, operator.Accumulator]
+	windows map[*plan.Aggregate]stream.WindowedTable[string, operator.Accumulator]
+	tables  map[*plan.View]stream.Table[string, operator.JSON]
+
+	declarations []plan.Declaration
+	owners       map[string]bool // the names of tables and views
+	hasStores    map[*plan.Owner]bool
+}
+
+// Add adds a plan to a topology.
+func Add(top *stream.Topology, p *plan.Job, inputs map[string]Input) *Job {
+	j := &Job{top: top, inputs: inputs, declarations: p.Declarations, owners: map[string]bool{}, hasStores: map[*plan.Owner]bool{}}
+	defer top.Locate("")
+	operator.UseSerdes(top)
+	for _, n := range p.Nodes {
+		j.owners[n.Info().Owner.Name] = true
+	}
+	// Tasks are numbered in the order of declaration, which must not depend on the order of the statements.
+	for _, v := range slices.SortedFunc(slices.Values(p.Views), func(a, b *plan.View) int { return cmp.Compare(a.Name, b.Name) }) {
+		j.owners[v.Name] = true
+		j.deliver(v)
+	}
+	j.declareByStoreName()
+	return j
+}
+
+// memoized returns the value for a key, which it builds on first use.
+func memoized[K comparable, V any](m *map[K]V, key K, build func() V) V {
+	if *m == nil {
+		*m = map[K]V{}
+	}
+	if _, ok := (*m)[key]; !ok {
+		(*m)[key] = build()
+	}
+	return (*m)[key]
+}
+
+func (j *Job) locate(at plan.Position) {
+	j.top.Locate(fmt.Sprintf("%s:%d", filepath.Base(at.File), at.Line))
+}
+
+func policyOf(owner *plan.Owner) stream.ErrorPolicy {
+	switch {
+	case owner.Policy.DeadLetters != "":
+		return stream.DeadLetter(owner.Policy.DeadLetters)
+	case owner.Policy.Skip:
+		return stream.Skip()
+	}
+	return stream.Fail()
+}
+
+// changesOf returns the changes of a node's physical rows.
+func (j *Job) changesOf(node plan.Node) changes {
+	return memoized(&j.streams, node, func() (s changes) {
+		switch n := node.(type) {
+		case *plan.Table:
+			return j.table(n)
+		case *plan.Union:
+			return j.union(n)
+		case *plan.Window:
+			s = j.project(n.Info(), n.Inputs[0]).FlatMap(operator.Expand(n))
+		case *plan.Aggregate:
+			s = j.aggregate(n)
+		case *plan.Top:
+			s = process(j, n.Info(), j.keyed(n.Info(), n.Inputs[0], "input"), operator.NewTop(n))
+		case *plan.Join:
+			s = j.join(n)
+		}
+		return raise(node.Info().Owner, s)
+	})
+}
+
+// raise hands the failures among some changes to their owner's error policy.
+func raise(owner *plan.Owner, s changes) changes {
+	return s.OnError(policyOf(owner)).TryMap(change.Raise)
+}
+
+// project evaluates an input of n. The records keep their keys, and the new ones are in Change.Key.
+func (j *Job) project(n *plan.Common, in plan.Input) changes {
+	s, p := j.changesOf(in.From), operator.NewProjection(in, n.Owner)
+	j.locate(n.At)
+	if in.From.Info().AppendOnly {
+		return s.OnError(policyOf(n.Owner)).TryMap(p.Insertion).Filter(hasRow)
+	}
+	// From here on, skipping a change would lose a retraction.
+	return raise(n.Owner, s.FlatMap(p.Changes)).OnError(stream.Fail())
+}
+
+func hasRow(c change) bool  { return c.New != nil }
+func isGone(c change) bool  { return c.New == nil }
+func keyOf(c change) string { return c.Key }
+
+// keyed evaluates an input of n, and sends each change to the task of its key. Every input has its own topic, so the number of tasks
+// does not depend on a source, and a relation can meet an aggregate of itself.
+func (j *Job) keyed(n *plan.Common, in plan.Input, role string) changes {
+	return j.repartition(n, j.project(n, in).SelectKey(keyOf), in, role)
+}
+
+func (j *Job) repartition(n *plan.Common, s changes, in plan.Input, role string) changes {
+	name := n.Name + "-" + role
+	s = s.Repartition(name, stream.Partitions(n.Owner.Partitions))
+	j.declareName(n, name, in.Signature())
+	return s
+}
+
+// process adds the processor of n. It reports failed rows in its output, so a failed call means that its state is wrong.
+func process[P stream.Processor[string, change, change]](j *Job, n *plan.Common, s changes, declare func(*stream.Operator) P) changes {
+	s = s.OnError(stream.Fail()).Process(n.Name, declare)
+	j.declareStore(n, n.Name, n.Signature)
+	if slices.ContainsFunc(n.Inputs, func(in plan.Input) bool { return !in.From.Info().AppendOnly }) {
+		j.top.Derived(n.Name)
+	}
+	return s
+}
+
+// union repartitions every branch. Merging them directly would put their sources into one task, whose other views would then wait for
+// the watermarks of all.
+func (j *Job) union(n *plan.Union) changes {
+	var branches []changes
+	for i, in := range n.Inputs {
+		appendOnly := in.From.Info().AppendOnly
+		s := j.project(n.Info(), in).SelectKeyRecord(func(r record) string {
+			if r.Key == "" && appendOnly {
+				return strconv.Itoa(int(r.Origin.Partition))
+			}
+			return r.Key // a row and its retraction have the same one
+		})
+		branches = append(branches, j.repartition(n.Info(), s, in, "input-"+strconv.Itoa(i+1)))
+	}
+	return branches[0].Merge(branches[1:]...)
+}

@@ -1,0 +1,101 @@
+package lower
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+	"github.com/weirstream/weir/streamsql/internal/value"
+	"github.com/weirstream/weir/watermark"
+)
+
+// table returns the changes of a table.
+func (j *Job) table(t *plan.Table) changes {
+	s := j.source(t)
+	j.locate(t.At)
+	if t.AppendOnly {
+		return s.FilterRecord(func(r record) bool { return !r.Deleted })
+	}
+	rows := s.ToTable(t.Name)
+	j.declareStore(t.Info(), t.Name, t.Signature)
+	j.top.Derived(t.Name)
+	return stream.Changes(rows).Map(func(c stream.Change[change]) change { return change{Old: orZero(c.Old).New, New: orZero(c.New).New} })
+}
+
+func orZero[T any](p *T) (v T) {
+	if p != nil {
+		v = *p
+	}
+	return v
+}
+
+// source returns the records of a table, including tombstones.
+func (j *Job) source(t *plan.Table) changes {
+	return memoized(&j.sources, t, func() changes {
+		j.locate(t.At)
+		if t.Topic == "" {
+			return j.inputs[t.Owner.Name](policyOf(t.Owner)).TryMapRecord(inputDecoder(t))
+		}
+		topic, strategy := topicOf(t), watermark.Bounded(t.Delay)
+		if t.TimeColumn >= 0 {
+			topic = topic.Timestamps(func(c change) time.Time { return time.UnixMicro(c.New[t.TimeColumn].Micros()) })
+		}
+		if t.Idle > 0 {
+			strategy = strategy.Idle(t.Idle)
+		}
+		if t.MaxAhead > 0 {
+			strategy = strategy.MaxAhead(t.MaxAhead)
+		}
+		return j.top.Stream(topic, stream.Watermarks(strategy), stream.OnError(policyOf(t.Owner)))
+	})
+}
+
+func topicOf(t *plan.Table) stream.Topic[string, change] {
+	return stream.NewTopic(t.Topic, serde.String, newTableSerde(t))
+}
+
+// inputDecoder returns the function that makes a row of a Go value's JSON.
+func inputDecoder(t *plan.Table) func(stream.Record[string, []byte]) (change, error) {
+	rows := newTableSerde(t)
+	return func(r stream.Record[string, []byte]) (change, error) {
+		c, err := rows.Decode(r.Value)
+		if err == nil && t.TimeColumn >= 0 && plan.FloorDiv(c.New[t.TimeColumn].Micros(), 1000) != r.Time.UnixMilli() {
+			err = t.At.Errorf("the WATERMARK column of %s is %s, but the record's event time is %s; give the Go topic Timestamps that return it",
+				t.Owner.Name, c.New[t.TimeColumn], r.Time.Format(time.RFC3339Nano))
+		}
+		return c, err
+	}
+}
+
+// global returns a table that every instance has loaded completely before it processes a row.
+func (j *Job) global(t *plan.Table) stream.GlobalTable[string, change] {
+	return memoized(&j.globals, t, func() stream.GlobalTable[string, change] {
+		// Rows are looked up by their Kafka keys, so another key format would silently match nothing. A global table can neither check
+		// keys nor write dead letters, so a stream of the topic does both. It ends in Split, whose branches need no consumer.
+		s := j.source(t)
+		j.locate(t.At)
+		s.TryMapRecord(func(r record) (change, error) { return r.Value, checkKey(t, r) }).Split(hasRow)
+		policy := stream.Skip()
+		if t.Owner.Policy == (plan.Policy{}) {
+			policy = stream.Fail()
+		}
+		return j.top.GlobalTable(topicOf(t), stream.OnError(policy))
+	})
+}
+
+func checkKey(t *plan.Table, r record) error {
+	if r.Deleted {
+		return nil
+	}
+	var key value.Row
+	for _, column := range t.PrimaryKey {
+		key = append(key, r.Value.New[column])
+	}
+	if want := value.AppendKey(nil, key); r.Key != string(want) {
+		return fmt.Errorf("AS OF proctime() would look this row of %s up by the key %q, but it has the key %q; "+
+			"write the topic with such keys, or use a plain JOIN", t.Owner.Name, want, r.Key)
+	}
+	return nil
+}
