@@ -32,13 +32,16 @@ func buildCommand() *cobra.Command {
 static binary for each platform, the topology and its names, topics, supported settings, versions and checksums.
 
 PATH is the directory or import path of a Go package: either a main package that calls stream.Main, or a package
-with a function Topology() *stream.Topology.`,
+with a function Topology() *stream.Topology.
+
+PATH may also be a .sql file, which is packed with the program weir-sql and needs no Go. For another platform,
+put its weir-sql next to streamrun under a name such as weir-sql-linux-arm64.`,
 		Example: `  streamrun build ./jobs/clickstream
   streamrun build ./jobs/clickstream -o clickstream.job --platform linux/amd64,linux/arm64
   streamrun run clickstream.job --brokers localhost:9092 --state-dir ./state`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return errors.New("expected one argument: the directory or import path of a Go package")
+				return errors.New("expected one argument: a .sql file, or the directory or import path of a Go package")
 			}
 			return nil
 		},
@@ -76,6 +79,9 @@ with a function Topology() *stream.Topology.`,
 
 // buildPackage compiles a job for the chosen platforms and writes its .job package.
 func buildPackage(ctx context.Context, target, out string, chosen []string) (m *program.Manifest, file string, err error) {
+	if program.IsSQL(target) {
+		return program.PackSQL(ctx, target, out, chosen)
+	}
 	pkg, err := program.Find(ctx, target)
 	if err != nil {
 		return nil, "", err

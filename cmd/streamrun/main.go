@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/sagas"
 	"github.com/weirstream/weir/cmd/streamrun/internal/schema"
 	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/sys/version"
 )
 
@@ -62,11 +63,15 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	root.SetErr(errOut)
 	cmd, err := root.ExecuteContextC(ctx)
 	var exit command.Exit
+	var source program.SourceError
 	switch {
 	case err == nil:
 		return 0
 	case errors.As(err, &exit):
 		return int(exit)
+	case errors.As(err, &source): // as a compiler prints it, so that editors find the position
+		fmt.Fprintln(errOut, source)
+		return cli.ExitFailed
 	case cli.IsFailure(err):
 		fmt.Fprintf(errOut, "\nerror: %v\n%s", err, missingACLHint(cmd, err))
 		if errors.Is(err, errInconclusive) {

@@ -51,7 +51,7 @@ func choicesOf(flag string) []string {
 	return s.Choices
 }
 
-// completeJobs completes the given names, .job files and directories.
+// completeJobs completes the given names, .job and .sql files and directories.
 func completeJobs(names []string) cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, prefix string) (found []string, _ cobra.ShellCompDirective) {
 		if len(args) > 0 {
@@ -68,7 +68,7 @@ func completeJobs(names []string) cobra.CompletionFunc {
 			if info, err := os.Stat(f); err == nil && info.IsDir() {
 				found = append(found, f+string(filepath.Separator))
 				directive |= cobra.ShellCompDirectiveNoSpace
-			} else if strings.HasSuffix(f, program.Extension) {
+			} else if strings.HasSuffix(f, program.Extension) || program.IsSQL(f) {
 				found = append(found, f)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 // Diagnose runs the job binary to check its cluster. timeout limits each check. env and args hold the job's settings.
 func (p *Program) Diagnose(ctx context.Context, timeout time.Duration, env, args []string) (*describe.Diagnosis, error) {
 	limit := describeTimeout + time.Duration(len(describe.CheckNames))*timeout
-	job, err := runDescribe(ctx, limit, p.Path, p.Name, args, append(env, describe.Diagnose+"="+timeout.String())...)
+	job, err := p.describe(ctx, limit, args, append(env, describe.Diagnose+"="+timeout.String())...)
 	switch {
 	case err != nil:
 		return nil, err

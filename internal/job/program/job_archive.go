@@ -38,6 +38,7 @@ type Manifest struct {
 	Format   int          `json:"format"`
 	Job      describe.Job `json:"job"`
 	Binaries []Binary     `json:"binaries"`
+	SQL      *SQL         `json:"sql,omitempty"` // set if the binaries are weir-sql
 }
 
 // Binary describes the job's executable for one platform.
@@ -61,22 +62,27 @@ func (m *Manifest) Platforms() (list []string) {
 }
 
 // Write atomically creates a job package. binaries maps platforms to executable paths. The output is reproducible.
-func Write(file string, job describe.Job, binaries map[string]string) (m *Manifest, err error) {
-	m = &Manifest{Format: describe.Format, Job: job}
+func Write(file string, job describe.Job, binaries map[string]string) (*Manifest, error) {
+	m := &Manifest{Format: describe.Format, Job: job}
+	return m, m.create(file, binaries)
+}
+
+// create adds the binaries to the manifest, and writes the package.
+func (m *Manifest) create(file string, binaries map[string]string) (err error) {
 	for platform, name := range binaries {
 		goos, arch, _ := strings.Cut(platform, "/")
 		size, sum, err := digest(name)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		m.Binaries = append(m.Binaries, Binary{
-			OS: goos, Arch: arch, File: path.Join("bin", goos+"_"+arch, job.Topology.App), Bytes: size, SHA256: sum,
+			OS: goos, Arch: arch, File: path.Join("bin", goos+"_"+arch, m.Job.Topology.App), Bytes: size, SHA256: sum,
 		})
 	}
 	slices.SortFunc(m.Binaries, func(a, b Binary) int { return strings.Compare(a.Platform(), b.Platform()) })
 	f, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".new-")
 	if err != nil {
-		return nil, fmt.Errorf("cannot write the job package file: %w", err)
+		return fmt.Errorf("cannot write the job package file: %w", err)
 	}
 	defer func() {
 		if err != nil {
@@ -84,9 +90,9 @@ func Write(file string, job describe.Job, binaries map[string]string) (m *Manife
 		}
 	}()
 	if err := errors.Join(m.write(f, binaries), f.Chmod(0o644), f.Sync(), f.Close()); err != nil {
-		return nil, fmt.Errorf("cannot write the job package file: %w", err)
+		return fmt.Errorf("cannot write the job package file: %w", err)
 	}
-	return m, os.Rename(f.Name(), file)
+	return os.Rename(f.Name(), file)
 }
 
 func (m *Manifest) write(w io.Writer, binaries map[string]string) error {

@@ -30,10 +30,11 @@ type Program struct {
 	Job  *describe.Job
 
 	tempDir string // removed by Close
+	sql     *SQL   // nil unless the binary is weir-sql
 }
 
 // Open resolves target to a job binary and loads its description, passing args to the binary. target is a job package
-// (.job), an executable, or the directory or import path of a Go package to build. The caller must call Close.
+// (.job), a SQL file, an executable, or the directory or import path of a Go package to build. The caller must call Close.
 func Open(ctx context.Context, target string, args ...string) (*Program, error) {
 	p := &Program{Name: target}
 	err := p.open(ctx, target, args)
@@ -69,10 +70,17 @@ func (p *Program) open(ctx context.Context, target string, args []string) (err e
 		if p.Path, err = m.Extract(target, p.tempDir, runtime.GOOS, runtime.GOARCH); err != nil {
 			return err
 		}
+		if err := p.useSQL(m.SQL); err != nil {
+			return err
+		}
 		if len(args) > 0 || os.Getenv("WEIR_ID") != "" { // both can change the topology
-			p.Job, err = Describe(ctx, p.Path, target, args)
+			p.Job, err = p.describe(ctx, describeTimeout, args)
 		}
 		return err
+	case IsSQL(target):
+		if err := p.openSQL(target); err != nil {
+			return err
+		}
 	case serr == nil && info.Mode().IsRegular() && !strings.HasSuffix(target, ".go"):
 		if p.Path, err = filepath.Abs(target); err != nil {
 			return err
@@ -93,7 +101,7 @@ func (p *Program) open(ctx context.Context, target string, args []string) (err e
 			return err
 		}
 	}
-	p.Job, err = Describe(ctx, p.Path, target, args)
+	p.Job, err = p.describe(ctx, describeTimeout, args)
 	return err
 }
 
@@ -119,13 +127,13 @@ const describeTimeout = 20 * time.Second
 
 // Describe runs the job binary at path to obtain its description. name identifies the binary in errors.
 func Describe(ctx context.Context, path, name string, args []string) (*describe.Job, error) {
-	return runDescribe(ctx, describeTimeout, path, name, args)
+	return (&Program{Path: path, Name: name}).describe(ctx, describeTimeout, args)
 }
 
 // CheckSchemas runs the job binary to check its schemas against the schema registry. args are passed to the binary, for
 // example to set the registry URL.
 func (p *Program) CheckSchemas(ctx context.Context, args ...string) (*describe.Schemas, error) {
-	job, err := runDescribe(ctx, describeTimeout, p.Path, p.Name, args, describe.CheckSchemas+"=1")
+	job, err := p.describe(ctx, describeTimeout, args, describe.CheckSchemas+"=1")
 	switch {
 	case err != nil:
 		return nil, err
@@ -135,11 +143,11 @@ func (p *Program) CheckSchemas(ctx context.Context, args ...string) (*describe.S
 	return job.Schemas, nil
 }
 
-func runDescribe(ctx context.Context, timeout time.Duration, path, name string, args []string, env ...string) (*describe.Job, error) {
+func (p *Program) describe(ctx context.Context, timeout time.Duration, args []string, env ...string) (*describe.Job, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Env = append(append(os.Environ(), describe.Request+"="+strconv.Itoa(describe.Format)), env...)
+	name, cmd := p.Name, exec.CommandContext(ctx, p.Path, args...)
+	cmd.Env = append(p.Environ(describe.Request+"="+strconv.Itoa(describe.Format)), env...)
 	cmd.WaitDelay = time.Second
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
@@ -153,6 +161,8 @@ func runDescribe(ctx context.Context, timeout time.Duration, path, name string, 
 		return nil, fmt.Errorf("%s did not print its job description within %v; its main function must call stream.Main before "+
 			"any slow work",
 			name, timeout)
+	case err != nil && p.sql != nil && strings.HasPrefix(stderr, p.sql.Name+":"):
+		return nil, p.sourceError(stderr)
 	case err != nil:
 		return nil, fmt.Errorf("cannot get the job description from %s:\n%s", name, cmp.Or(stderr, err.Error()))
 	}

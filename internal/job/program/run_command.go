@@ -41,7 +41,7 @@ func (p *Program) Run(ctx context.Context, in Invocation) error {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, p.Path, in.Flags...)
-	cmd.Env = slices.Concat(os.Environ(), in.Env, []string{command.Variable + "=" + string(request)})
+	cmd.Env = append(p.Environ(in.Env...), command.Variable+"="+string(request))
 	cmd.Stdout, cmd.Stderr = in.Out, in.Err
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = interruptGrace

@@ -17,8 +17,8 @@ import (
 const AppHelp = "APP is the application name, which is also its consumer group ID.\n" + JobHelp
 
 // JobHelp is the help text for a JOB argument.
-const JobHelp = `JOB is a .job package from streamrun build, a job binary, or the directory or import path of a Go package:
-either a main package that calls stream.Main, or a package with a function Topology() *stream.Topology.`
+const JobHelp = `JOB is a .sql file, a .job package from streamrun build, a job binary, or the directory or import path of a Go
+package: either a main package that calls stream.Main, or a package with a function Topology() *stream.Topology.`
 
 // IsJob reports whether target refers to a job (a path, a .job package, an existing file or a directory with Go files)
 // rather than an application name.
@@ -41,7 +41,7 @@ func isPath(target string) bool {
 // OneApp validates the arguments of a command that takes one application name or job.
 func OneApp(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
-		return errors.New("missing argument: specify an application name, a .job package, a job binary or a Go package directory")
+		return errors.New("missing argument: specify an application name, a .sql file, a .job package, a job binary or a Go package directory")
 	}
 	return OneJob(cmd, args)
 }
@@ -55,7 +55,7 @@ func OneJob(cmd *cobra.Command, args []string) error {
 	}
 	switch {
 	case own == 0:
-		return errors.New("missing JOB argument: specify a .job package, a job binary or a Go package directory")
+		return errors.New("missing JOB argument: specify a .sql file, a .job package, a job binary or a Go package directory")
 	case own > 1:
 		return fmt.Errorf("expected one job, got %s; put the job's own flags after --", strings.Join(args[:own], " and "))
 	}

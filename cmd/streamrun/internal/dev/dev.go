@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/cmd/streamrun/internal/console"
 	"github.com/weirstream/weir/cmd/streamrun/internal/fileexport"
+	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/stream"
 )
@@ -70,7 +71,8 @@ Two built-in examples include their own data:
 
 --load topic=file loads a .csv, .jsonl, .msgpack or .txt file and converts it to the topic's encoding. Append
 '?key=column&time=column' to choose each record's key and timestamp. For CSV files without a header, name the
-columns with --columns (all files) or '?columns=' (one file).
+columns with --columns (all files) or '?columns=' (one file). For a SQL table, the key and timestamp default to
+its PRIMARY KEY and WATERMARK columns, and empty and NA cells are NULL.
 
 --save topic=file writes the committed records of a result topic to a .jsonl or .csv file when the job has stopped,
 one value per line. Append '?key=column&time=column' to add the key and timestamp, and '?latest' to keep only the
@@ -83,7 +85,8 @@ Kafka cluster instead of the embedded broker, and the TLS, SASL and other client
   streamrun dev --data full --state-dir ./demo  # keep state across restarts
   streamrun dev --brokers localhost:9092        # use an existing Kafka cluster
   streamrun dev ./jobs/clickstream --load 'clicks=clicks.jsonl?key=visitor&time=at'
-  streamrun dev wordcount --once --save 'counts=counts.csv?key=word&latest'`,
+  streamrun dev wordcount --once --save 'counts=counts.csv?key=word&latest'
+  streamrun dev report.sql --load flights=flights.csv --save 'delays=delays.jsonl?latest' --once`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil
@@ -100,7 +103,7 @@ Kafka cluster instead of the embedded broker, and the TLS, SASL and other client
 				name = args[0]
 			}
 			if name != "flights" && name != "wordcount" {
-				if !cli.IsJob(name) {
+				if !cli.IsJob(name) && !program.IsSQL(name) {
 					return fmt.Errorf("no example, package or directory named %q: specify flights, wordcount or the path of a job", name)
 				}
 				return runUserJob(cmd, name, args[1:], &o)

@@ -17,8 +17,9 @@ var tableTime = time.UnixMilli(0)
 // would hold back the watermark or expire the rows, so the user gets a warning.
 func (s *session) dateTables(top *describe.Topology, specs []fileimport.Spec) {
 	for i, spec := range specs {
+		topic, _ := top.Topic(spec.Topic)
 		switch isLookedUp, isTimeless := lookupsOf(top, spec.Topic); {
-		case spec.Time != "":
+		case spec.Time != "", topic.Takes != nil && topic.Takes.Columns != nil && topic.Takes.Columns.Time != "":
 		case isTimeless:
 			specs[i].DefaultTime = tableTime
 		case isLookedUp:

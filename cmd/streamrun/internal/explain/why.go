@@ -49,6 +49,7 @@ type Report struct {
 // Answer explains the results of one store, or of a sub-topology without stores.
 type Answer struct {
 	Store     string    `json:"store,omitempty"`
+	Where     string    `json:"where,omitempty"` // file:line of a store that is declared in SQL
 	Key       *string   `json:"key,omitempty"`
 	Task      string    `json:"task,omitempty"`
 	Cause     Cause     `json:"cause"` // of the first finding
@@ -75,7 +76,7 @@ func (s store) waitsForTime() bool {
 	case "join": // an inner stream-stream join emits each match at once
 		return s.Op != "join"
 	case "processor":
-		return !strings.Contains(s.Op, "join-foreign") && !strings.HasSuffix(s.Op, graph.RankedRowsSuffix)
+		return !strings.Contains(s.Op, "join-foreign") && !strings.HasSuffix(s.Op, graph.RankedRowsSuffix) && !timingOf(s.Operator).NoTimers
 	}
 	return s.Store.Window != ""
 }
@@ -183,6 +184,9 @@ func (tr *trace) finish(a Answer) Answer {
 
 func (s *Snapshot) explainStore(st store, q Question) (Answer, error) {
 	a, tasks := Answer{Store: st.Declared()}, s.tasks(st.sub)
+	if remedy.IsSQL(st.Where) {
+		a.Where = st.Where
+	}
 	if k := q.Key; k != nil {
 		if a.Key = &k.Text; k.Partition >= 0 && int(k.Partition) < len(tasks) {
 			tasks = tasks[k.Partition : k.Partition+1]

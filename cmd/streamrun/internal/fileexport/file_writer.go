@@ -152,7 +152,10 @@ func (f *File) startCSV(w io.Writer, table *csvTable, selected records) (func([]
 	})
 	if err == nil && len(table.names) == 0 { // a file without a header is not valid CSV to most readers
 		row, _ := f.addedColumns(&kgo.Record{})
-		err = table.see(append(row, column{name: valueColumn}))
+		for _, name := range f.declared {
+			row = append(row, column{name: name})
+		}
+		err = table.see(row)
 	}
 	if err == nil {
 		_, err = w.Write(table.appendHeader(nil))

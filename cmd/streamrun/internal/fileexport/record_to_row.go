@@ -34,10 +34,14 @@ type converter struct {
 	spec       Spec
 	key, value decoder
 	windowed   serde.Serde[window.Key[[]byte]] // nil unless keys have a window
+	declared   []string                        // the columns of a file without rows
 }
 
 func newConverter(spec Spec, topic describe.Topic) (c converter, err error) {
-	c.spec = spec
+	c.spec, c.declared = spec, []string{valueColumn}
+	if topic.Columns != nil {
+		c.declared = topic.Columns.Names()
+	}
 	if c.value, err = decoderOf(topic.Value); err != nil || spec.Key == "" {
 		return c, err
 	}

@@ -33,6 +33,7 @@ type file struct {
 	invalid      int      // records that the job cannot decode, which are loaded unchanged
 	firstInvalid error
 	count        int
+	nullText     occurrence // the first declared text column in which NA was read as NULL
 }
 
 // formats maps file extensions to formats.
@@ -75,7 +76,7 @@ func (f *file) open(r io.Reader) (rowReader, error) {
 	switch f.isCSV = format == "csv"; format {
 	case "json":
 		var scan *scanner
-		if f.topic.Value == "json" {
+		if f.topic.Value == "json" && f.declared() == nil {
 			scan = &scanner{spec: f.spec, shape: f.valueShape()}
 		}
 		return openJSON(text, scan, f.valueShape(), f.notify)
@@ -185,6 +186,9 @@ func (f *file) notes() (list []string) {
 	}
 	if missing := f.missing - f.invalid; f.spec.Key != "" && missing > 0 {
 		add("%d of %d records have no %s field and get a null key", missing, f.count, f.spec.Key)
+	}
+	if at := f.nullText; at.line > 0 {
+		add(`NA is loaded as NULL, as in text column %s on line %d; to keep it and empty text, name another marker: ?none=\N`, at.text, at.line)
 	}
 	if n := f.coercer.numbers; n.decimal == ',' && n.inferredFrom.line > 0 {
 		add("detected a decimal comma from %s on line %d; override with ?decimal=point", n.inferredFrom.text, n.inferredFrom.line)

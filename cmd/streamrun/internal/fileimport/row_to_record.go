@@ -42,6 +42,9 @@ func (f *file) record(r row) (*kgo.Record, error) {
 			return nil, columnError(f.spec.Time, err)
 		}
 	}
+	if f.declared() != nil && columns != nil {
+		return record, f.completeDeclared(record, r, columns)
+	}
 	if r.passThrough {
 		record.Value = r.raw
 		return record, nil

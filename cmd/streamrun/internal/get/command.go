@@ -103,7 +103,7 @@ func validateArgs(cmd *cobra.Command, args []string) error {
 	}
 	switch {
 	case own == 0:
-		return errors.New("missing argument: specify an application name, a .job package, a job binary or a Go package directory")
+		return errors.New("missing argument: specify an application name, a .sql file, a .job package, a job binary or a Go package directory")
 	case own > 3:
 		return fmt.Errorf("unexpected argument %q: quote keys that contain spaces, and put the job's own flags after --", args[3])
 	}

@@ -68,7 +68,7 @@ have --queries, it adds the key's rows, and tells a restoring task from a laggin
 func parseQuestion(args []string) (q Question, err error) {
 	switch {
 	case len(args) == 0:
-		return q, errors.New("missing JOB argument: specify a .job package, a job binary or a Go package directory")
+		return q, errors.New("missing JOB argument: specify a .sql file, a .job package, a job binary or a Go package directory")
 	case len(args) > 4:
 		return q, fmt.Errorf("unexpected argument %q: quote keys that contain spaces, and put the job's own flags after --", args[4])
 	case len(args) > 1 && args[1] == "":
@@ -92,14 +92,18 @@ func printReport(w io.Writer, r *explain.Report) error {
 	printedFor := map[explain.Finding]string{}
 	var current []string
 	for i, a := range r.Answers {
+		where := ""
+		if a.Where != "" {
+			where = " (" + cli.EscapeControls(a.Where) + ")"
+		}
 		if a.Cause == explain.Current && a.Store != "" && len(r.Answers) > 1 {
-			current = append(current, a.Store)
+			current = append(current, a.Store+where)
 			continue
 		}
 		if i > 0 {
 			b.WriteString("\n")
 		}
-		fmt.Fprintln(&b, cli.EscapeControls(a.Summary))
+		fmt.Fprintln(&b, cli.EscapeControls(a.Summary)+where)
 		for _, f := range a.Findings {
 			label := strings.ReplaceAll(string(f.Cause), "_", " ")
 			if first, seen := printedFor[f]; seen && f.Cause != explain.Current {

@@ -110,7 +110,7 @@ func (s *Supervisor) runProcess(ctx context.Context, i *Instance) (cause exitCau
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	cmd := exec.Command(s.Program.Path, i.Args...)
-	cmd.Env = append(os.Environ(), i.Env...)
+	cmd.Env = s.Program.Environ(i.Env...)
 	cmd.SysProcAttr = childProcAttr()
 	errOut := &lineWriter{w: s.ErrOut, prefix: s.label(i), hideStopped: s.Interactive}
 	cmd.Stdout, cmd.Stderr = &lineWriter{w: s.Out, prefix: s.label(i)}, errOut
