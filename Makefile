@@ -18,7 +18,7 @@ GO := $(AS_PACKAGED) $(FEW_COLLECTIONS) go
 
 # Inlining and debug information take a third of the time to compile generic code. Test binaries do without them, except in the engine,
 # whose tests count allocations. The analyzers get the same flags, because they compile the tests too.
-NOT_INLINED := internal/test stream streamtest event examples bridge postgres registry
+NOT_INLINED := internal/test stream streamtest event examples bridge postgres registry streamsql
 TEST_GOFLAGS := -trimpath $(NOT_INLINED:%='-gcflags=github.com/weirstream/weir/%/...=-l -dwarf=false')
 ANALYZE := CGO_ENABLED=0 GOFLAGS="$(TEST_GOFLAGS)" $(FEW_COLLECTIONS) go
 
@@ -66,17 +66,18 @@ check: ## check formatting, vet, staticcheck, and the style and layering rules
 	for module in $(MODULES); do (cd $$module && $(ANALYZE) run $(STATICCHECK) ./...) || exit; done
 	WEIR_TESTS=quick $(GO) test -count=1 ./internal/test/cmd/tidy
 
-module-versions: ## make bridge, postgres, registry and s3 require the root module at the current commit, and tidy their go.mod and go.sum
+module-versions: ## make bridge, postgres, registry, s3 and streamsql require the root module at the current commit, and tidy their go.mod and go.sum
 	@GOWORK=off $(GO) run ./internal/test/cmd/install update
 
 check-install: ## check that go get and go install work for the current commit, and that the required versions are commits of MAIN (main)
 	@GOWORK=off $(GO) run ./internal/test/cmd/install check -main '$(MAIN)'
 
-dist: ## build archives of streamrun and weir-relay for PLATFORMS (Linux and macOS, amd64 and arm64), and their checksums, in dist/
+dist: ## build archives of streamrun, weir-sql and weir-relay for PLATFORMS (Linux and macOS, amd64 and arm64), and their checksums, in dist/
 	rm -rf dist && mkdir dist
 	@for platform in $(PLATFORMS); do \
 	  name=weir-$${platform%/*}-$${platform#*/}; echo "building dist/$$name.tar.gz"; \
-	  GOOS=$${platform%/*} GOARCH=$${platform#*/} $(GO) build -ldflags='-s -w' -o dist/$$name/ ./cmd/streamrun ./postgres/cmd/weir-relay && \
+	  GOOS=$${platform%/*} GOARCH=$${platform#*/} $(GO) build -ldflags='-s -w' -o dist/$$name/ \
+	    ./cmd/streamrun ./streamsql/cmd/weir-sql ./postgres/cmd/weir-relay && \
 	  cp LICENSE dist/$$name/ && tar -czf dist/$$name.tar.gz -C dist $$name && rm -r dist/$$name || exit; done
 	cd dist && $(if $(shell command -v sha256sum),sha256sum,shasum -a 256) *.tar.gz > SHA256SUMS
 

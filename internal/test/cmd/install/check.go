@@ -16,7 +16,7 @@ import (
 )
 
 // commands lists the programs that users install.
-var commands = []string{rootModule + "/cmd/streamrun", rootModule + "/postgres/cmd/weir-relay"}
+var commands = []string{rootModule + "/cmd/streamrun", rootModule + "/postgres/cmd/weir-relay", rootModule + "/streamsql/cmd/weir-sql"}
 
 // check verifies that users could install the checkout's HEAD. It ignores uncommitted changes.
 func check(ctx context.Context, checkout, mainRevision string, out io.Writer) (err error) {

@@ -25,7 +25,7 @@ func newRepository(t *testing.T) repository {
 	t.Parallel()
 	r := repository{t, t.TempDir()}
 	r.git("init", "--quiet", "--initial-branch", "main")
-	r.write("go.work", "go 1.27.0\n\nuse (\n\t.\n\t./postgres\n)\n\n// why\nreplace "+rootModule+" v0.0.0 => ./\n")
+	r.write("go.work", "go 1.27.0\n\nuse (\n\t.\n\t./postgres\n\t./streamsql\n)\n\n// why\nreplace "+rootModule+" v0.0.0 => ./\n")
 	r.write("go.mod", "module "+rootModule+"\n\ngo 1.27.0\n")
 	r.write("stream/stream.go", "package stream\n\nconst Retries = 1\n")
 	r.write("cmd/streamrun/main.go", "package main\n\nfunc main() {}\n")
@@ -33,6 +33,9 @@ func newRepository(t *testing.T) repository {
 		"require "+rootModule+" v0.0.0\n\nreplace "+rootModule+" => ..\n")
 	r.write("postgres/postgres.go", "package postgres\n\nimport _ \""+rootModule+"/stream\"\n")
 	r.write("postgres/cmd/weir-relay/main.go", "package main\n\nimport _ \""+rootModule+"/postgres\"\n\nfunc main() {}\n")
+	r.write("streamsql/go.mod", "module "+rootModule+"/streamsql\n\ngo 1.27.0\n\nrequire "+rootModule+" v0.0.0\n")
+	r.write("streamsql/streamsql.go", "package streamsql\n\nimport _ \""+rootModule+"/stream\"\n")
+	r.write("streamsql/cmd/weir-sql/main.go", "package main\n\nimport _ \""+rootModule+"/streamsql\"\n\nfunc main() {}\n")
 	r.commit()
 	return r
 }

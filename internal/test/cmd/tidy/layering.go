@@ -22,6 +22,7 @@ var layers = map[string][]string{
 	"s3":         {"internal"},
 	"event":      {"serde", "window", "watermark", "state", "stream"},
 	"bridge":     {"serde", "stream", "event"},
+	"streamsql":  {"serde", "window", "watermark", "state", "join", "aggregate", "stream"},
 	"streamtest": {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream"},
 	"postgres":   {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream", "streamtest", "event"},
 	"cmd": {
@@ -49,7 +50,10 @@ func internalLayer(dir string) int {
 }
 
 // harnesses are the internal packages that run whole applications and may therefore import anything.
-var harnesses = []string{"internal/test", "postgres/internal/pgtest", "postgres/internal/test", "bridge/internal/test"}
+var harnesses = []string{
+	"internal/test", "postgres/internal/pgtest", "postgres/internal/test", "bridge/internal/test", "streamsql/internal/test",
+	"streamsql/benchmarks",
+}
 
 // testOnly are packages that only tests, harnesses and programs import.
 var testOnly = append([]string{"internal/dataflow/task/tasktest"}, harnesses...)

@@ -11,7 +11,7 @@ import (
 var rootEntries = []string{
 	".ci", ".gitignore", "CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "go.mod", "go.sum", "go.work",
 	"aggregate", "benchmarks", "bridge", "checkpoint", "cmd", "docs", "event", "examples", "internal", "join", "postgres", "registry", "s3",
-	"serde", "state", "stream", "streamtest", "watermark", "window",
+	"serde", "state", "stream", "streamsql", "streamtest", "watermark", "window",
 }
 
 // textRules apply to every line of every text file. The forbidden words are split so that this file passes.
