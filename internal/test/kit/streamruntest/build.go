@@ -42,6 +42,13 @@ var Build = sync.OnceValues(func() (string, error) {
 	})
 })
 
+// BuildSQL builds weir-sql next to streamrun, once for all tests, and returns its path.
+var BuildSQL = sync.OnceValues(func() (string, error) {
+	return buildOnce("weir-sql", func(path string) error {
+		return Command("go", "build", "-ldflags=-w", "-o", path, module+"/streamsql/cmd/weir-sql")
+	})
+})
+
 // Words builds the word count example as a job package, once for all tests, and returns its path.
 var Words = sync.OnceValues(func() (string, error) {
 	streamrun, err := Build()

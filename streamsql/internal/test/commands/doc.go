@@ -1,0 +1,2 @@
+// Package commands tests SQL jobs end to end, through streamrun and weir-sql.
+package commands

@@ -1,0 +1,135 @@
+package commands
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/streamruntest"
+)
+
+func TestJoinAndTopStayExactAfterKillAndRescale(t *testing.T) {
+	s := newShop(t)
+	edited, file := s.file(shopSQL), s.file(shopSQL)
+	s.change(500)
+	job := s.start(edited)
+	s.awaitViews(job)
+	require.NoError(t, os.WriteFile(edited, []byte("a restart must not read this"), 0o600))
+	pid, err := strconv.Atoi(job.AwaitOutput(t, &job.Err, `pid=(\d+)`))
+	require.NoError(t, err)
+	s.change(10_000)
+	job.AwaitCommitted(t, s.brokers, s.app, s.app+"-visits", 501) // the joins downstream are now at work
+	require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
+	s.change(100)
+	s.awaitViews(job)
+	s.checkInspection(file)
+	job.AwaitCommitted(t, s.brokers, s.app, s.app+"-orders", s.written["orders"])
+	job.AwaitCommitted(t, s.brokers, s.app, s.app+"-customers", s.written["customers"])
+	require.NoError(t, job.Stop(t, syscall.SIGTERM))
+
+	backups := t.TempDir()
+	s.run(0, "savepoint", "take", file, backups)
+	saved, err := filepath.Glob(backups + "/*")
+	require.NoError(t, err)
+	require.Len(t, saved, 1)
+	require.Contains(t, s.run(1, "restore", s.file(strings.Replace(shopSQL, "DESC", "ASC", 1)), saved[0]), "is now defined as")
+	grown, err := kadm.NewClient(kafkatest.NewClient(t, s.brokers)).UpdatePartitions(t.Context(), 3, s.app+"-orders", s.app+"-customers")
+	require.NoError(t, err)
+	require.NoError(t, grown.Error())
+	kafkatest.AwaitChangesApplied(t, s.brokers)
+	wider := s.file(strings.Replace(shopSQL, "'APP-best'", "'APP-best', partitions = 5", 1))
+	require.Contains(t, s.run(4, "plan", wider), "from 2 to 5 partitions")
+	s.run(0, "restore", wider, saved[0], "--execute")
+	job = s.start(wider)
+	for range 3 {
+		s.change(100)
+		s.awaitViews(job)
+	}
+}
+
+// checkInspection requires that the commands which look at a running job show its views and their lines.
+func (s *shop) checkInspection(file string) {
+	t := s.t
+	require.Regexp(t, `best-join +shop.sql:\d +unbounded `, run(t, 0, "describe", file))
+	require.Contains(t, s.run(0, "plan", file), "Verdict: rolling")
+	require.Regexp(t, `best-join does not wait for the watermark. \(shop.sql:\d\)`, s.run(0, "why", file, "best-join"))
+	require.Contains(t, s.run(0, "why", file, "traffic", "7"), "shop.sql:8")
+	require.Contains(t, s.run(0, "get", file, "traffic", "7"), fmt.Sprintf(`{"customer":7,"n":%d}`, s.visits[7]))
+
+	console := start(t, "console", file, "--brokers", s.brokers[0], "--addr", "127.0.0.1:0")
+	response, err := http.Get(console.AwaitOutput(t, &console.Out, `(http://[\d.:]+)\S*\n`) + "/api/job")
+	require.NoError(t, err)
+	defer response.Body.Close()
+	page, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	require.Regexp(t, `"name":"traffic"[^{}]*"where":"shop.sql:8"`, string(page))
+	require.NoError(t, console.Stop(t, syscall.SIGTERM))
+}
+
+var backfillCall = regexp.MustCompile(`CALL backfill\('[^']+', \d+\);`)
+
+// deployWithRemedy adds the calls that the refusal of a release prints, and puts it in the place of the running job.
+func (s *shop) deployWithRemedy(job *streamruntest.Process, text string) *streamruntest.Process {
+	refusal := s.run(1, "plan", s.file(text))
+	require.NotRegexp(s.t, `top\.[A-Z]|Topology\.`, refusal)
+	calls := slices.Compact(slices.Sorted(slices.Values(backfillCall.FindAllString(refusal, -1))))
+	file := s.file(text + strings.Join(calls, "\n"))
+	s.run(0, "deploy", file, s.t.TempDir())
+	require.NoError(s.t, job.Stop(s.t, syscall.SIGTERM))
+	return s.start(file)
+}
+
+// addedViews read a table of a compacted topic, a view that ends in a processor, and an aggregate of a stream.
+const addedViews = `
+CREATE MATERIALIZED VIEW spent WITH (topic = 'APP-spent') AS SELECT customer, sum(amount) AS n FROM orders GROUP BY customer;
+CREATE MATERIALIZED VIEW podium WITH (topic = 'APP-podium') AS SELECT region, sum(amount) AS n FROM best GROUP BY region;
+CREATE MATERIALIZED VIEW loyalty WITH (topic = 'APP-loyalty') AS SELECT t.n AS visits, count(*) AS n FROM traffic t GROUP BY t.n;
+`
+
+func TestPrintedRemediesBackfillNewAndChangedViews(t *testing.T) {
+	s := newShop(t)
+	s.createCompacted("spent", "podium", "loyalty", "doubled")
+	s.change(500)
+	job := s.start(s.file(shopSQL))
+	s.awaitViews(job)
+	check := func(topic string, factor int) {
+		for range 2 { // the second round retracts backfilled rows
+			spent, podium, loyalty := map[int]int{}, map[int]int{}, map[int]int{}
+			for _, o := range s.orders {
+				spent[o.customer] += factor * o.amount
+			}
+			for region, orders := range s.best() {
+				for _, o := range orders {
+					podium[region] += o.amount
+				}
+			}
+			for _, n := range s.visits {
+				loyalty[n]++
+			}
+			s.awaitViews(job)
+			s.await(job, topic, numberRows("customer", spent))
+			s.await(job, "podium", numberRows("region", podium))
+			s.await(job, "loyalty", numberRows("visits", loyalty))
+			s.change(100)
+		}
+	}
+	job = s.deployWithRemedy(job, shopSQL+addedViews)
+	check("spent", 1)
+
+	changed := shopSQL + strings.NewReplacer("customer, sum(amount)", "customer, sum(2 * amount)", "APP-spent", "APP-doubled").Replace(addedViews)
+	require.Regexp(t, `store spent-\w+ at shop.sql:10 is now defined as`, s.run(1, "run", s.file(changed), "--state-dir", t.TempDir()))
+	job = s.deployWithRemedy(job, changed)
+	check("doubled", 2)
+}
