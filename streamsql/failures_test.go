@@ -79,3 +79,9 @@ func TestLookupRejectsKeysThatItWouldMiss(t *testing.T) {
 	require.Equal(t, []string{`{"k":"a"}`}, j.appended())
 	require.ErrorContains(t, j.Fails(func() { j.put("items", `{"id":2}`, `{"id":2}`) }), `by the key "2"`)
 }
+
+func TestSubqueryDoesNotFailBeforeItsFirstInput(t *testing.T) {
+	j := start(t, topology(t, view+`SELECT id FROM items WHERE n >= (SELECT count(*) / count(DISTINCT k) FROM items)`))
+	j.put("items", "1", `{"id":1,"k":"a","n":1}`)
+	require.Equal(t, map[string]string{"1": `{"id":1}`}, j.latest())
+}

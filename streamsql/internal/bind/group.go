@@ -130,6 +130,17 @@ func (g *grouping) translate(e *expr.Expr) (_ *expr.Expr, err error) {
 	return e, err
 }
 
+// keyIfConstant replaces a selected constant by the key that equals it, so that the view has all its key columns. translate leaves
+// constants alone, because some functions require one.
+func (g *grouping) keyIfConstant(e *expr.Expr) *expr.Expr {
+	if constant, err := typed(e); err == nil && e.Op == expr.OpConst {
+		if i := plan.IndexOf(g.keys, constant); i >= 0 {
+			return expr.Column(i, constant.Type)
+		}
+	}
+	return e
+}
+
 // distinct returns the distinct rows of r.
 func (b *binder) distinct(at plan.Position, r plan.Relation) (plan.Relation, error) {
 	columns, err := comparableAll(r.Columns)

@@ -97,6 +97,9 @@ func (s *scope) selectList(q *ast.SelectStmt) ([]target, error) {
 		} else if s.grouped != nil {
 			t.expr, err = s.grouped.translate(t.expr)
 		}
+		if err == nil && s.grouped != nil {
+			t.expr = s.grouped.keyIfConstant(t.expr)
+		}
 		return t, err
 	})
 }

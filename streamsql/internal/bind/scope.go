@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -112,8 +113,8 @@ func (s *scope) lookup(name string) (*result, error) {
 	}
 	r := s.catalog[name]
 	if r == nil {
-		return nil, fmt.Errorf("%s is not defined above this statement; add it with CREATE TABLE or CREATE VIEW, or use one of [%s]",
-			name, listNames(slices.Sorted(maps.Keys(s.catalog))))
+		return nil, fmt.Errorf("%s is not defined above this statement; add it with CREATE TABLE or CREATE VIEW (defined so far: %s)",
+			name, cmp.Or(listNames(slices.Sorted(maps.Keys(s.catalog))), "nothing"))
 	}
 	owner := r.relation.From.Info().Owner
 	if r.view != nil {

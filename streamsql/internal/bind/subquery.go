@@ -172,7 +172,7 @@ func (s *scope) scalarSubquery(link *ast.SubLink, strict bool) (_ *expr.Expr, er
 	if err != nil {
 		return nil, err
 	}
-	if v, err := expr.Compile(otherwise)(nil); strict && err == nil && v.IsNull() {
+	if strict && otherwise.IsNull() {
 		_, columns, err := s.attach(link, plan.InnerJoin, r)
 		if err != nil {
 			return nil, err
@@ -187,7 +187,7 @@ func (s *scope) scalarSubquery(link *ast.SubLink, strict bool) (_ *expr.Expr, er
 	if err != nil {
 		return nil, err
 	}
-	return expr.Call("case", columns[0], columns[1], otherwise)
+	return expr.Call("case", columns[0], columns[1], expr.Const(otherwise, columns[1].Type))
 }
 
 // exists returns count(*) > 0 of a subquery.
@@ -206,23 +206,27 @@ func (s *scope) exists(link *ast.SubLink) (r plan.Relation, err error) {
 
 // singleRow checks that a subquery has at most one row. It returns a relation with its value, and the value while that has no row. An
 // aggregate emits nothing before its first input, but a count is 0 until then.
-func singleRow(r plan.Relation) (_ plan.Relation, otherwise *expr.Expr, err error) {
+func singleRow(r plan.Relation) (_ plan.Relation, otherwise value.Value, err error) {
 	switch n := r.From.(type) {
 	case *plan.Top:
 		if n.LeavesOneRow(r.Filters) {
-			return r, expr.Const(value.Value{}, r.Columns[0].Type), nil
+			return r, otherwise, nil
 		}
 	case *plan.Aggregate:
 		if empty, ok := n.EmptyRow(); ok {
 			e := r.Columns[0]
 			for _, filter := range slices.Backward(r.Filters) {
 				if e, err = expr.Call("case", filter, e, expr.Null()); err != nil {
-					return r, nil, err
+					return r, otherwise, err
 				}
 			}
 			r.Filters, r.Columns = nil, []*expr.Expr{e}
-			return r, plan.Relation{Columns: empty}.Select(r.Columns).Columns[0], nil
+			// A failure, as of count(a) / count(b), leaves NULL: outer rows often arrive before the first result.
+			if v, err := expr.Compile(e)(empty); err == nil {
+				otherwise = v
+			}
+			return r, otherwise, nil
 		}
 	}
-	return r, nil, errors.New("this subquery could have several rows; select an aggregate without GROUP BY, or add ORDER BY and LIMIT 1")
+	return r, otherwise, errors.New("this subquery could have several rows; select an aggregate without GROUP BY, or add ORDER BY and LIMIT 1")
 }

@@ -120,10 +120,10 @@ func (a *Aggregate) NeedsProcessor() bool {
 func (a *Aggregate) HasDistinct() bool { return hasDistinct(a.Calls) }
 
 // EmptyRow returns the logical row that an aggregate without GROUP BY has for no input, or false if it has GROUP BY.
-func (a *Aggregate) EmptyRow() ([]*expr.Expr, bool) {
-	return each(a.calls, func(c Call) *expr.Expr {
+func (a *Aggregate) EmptyRow() (value.Row, bool) {
+	return each(a.calls, func(c Call) value.Value {
 		result, _ := c.Result(make([]value.Value, c.Width)) // an empty state cannot overflow
-		return expr.Const(result, c.Type)
+		return result
 	}), a.width == 0
 }
 

@@ -163,6 +163,9 @@ func (r Relation) Seal() error {
 	return nil
 }
 
+// IsFinal reports whether the node waits for the watermark before it calls a row unmatched, instead of retracting that later.
+func (j *Join) IsFinal() bool { return j.Method == Interval }
+
 // inheritClocks copies the clocks of a side. A pair's event time is from earliest to latest ms after that of the side's row.
 func (j *Join) inheritClocks(side int, earliest, latest int64) {
 	for i, e := range j.sides[side].Columns {
