@@ -7,20 +7,34 @@ import (
 
 // A Person is a registered seller or bidder. All times in this package are Unix milliseconds.
 type Person struct {
-	ID, Time                 int64
-	Name, Email, City, State string
+	ID    int64  `json:"id"`
+	Time  int64  `json:"date_time"`
+	Name  string `json:"name"`
+	Email string `json:"email"`
+	City  string `json:"city"`
+	State string `json:"state"`
 }
 
 // An Auction is the Nexmark event that puts an item up for sale. Its Time and Expires fields are the start and end of bidding.
 type Auction struct {
-	ID, Seller, Category, Initial, Reserve, Time, Expires int64
-	Item, Description                                     string
+	ID          int64  `json:"id"`
+	Seller      int64  `json:"seller"`
+	Category    int64  `json:"category"`
+	Initial     int64  `json:"initial_bid"`
+	Reserve     int64  `json:"reserve"`
+	Time        int64  `json:"date_time"`
+	Expires     int64  `json:"expires"`
+	Item        string `json:"item"`
+	Description string `json:"description"`
 }
 
 // A Bid is the Nexmark event in which a person offers a price for an auctioned item.
 type Bid struct {
-	Auction, Bidder, Price, Time int64
-	Extra                        string
+	Auction int64  `json:"auction"`
+	Bidder  int64  `json:"bidder"`
+	Price   int64  `json:"price"`
+	Time    int64  `json:"date_time"`
+	Extra   string `json:"extra"`
 }
 
 // Records are encoded as 8-byte big-endian integers followed by strings with 2-byte length prefixes. This format is

@@ -9,7 +9,8 @@ import (
 // and the URL of the item's page.
 type Offer struct {
 	Bid
-	Channel, URL string
+	Channel string `json:"channel"`
+	URL     string `json:"url"`
 }
 
 // channels is the number of channels besides the popular ones, which carry half of the bids.

@@ -34,8 +34,8 @@ type Query struct {
 	topology
 }
 
-// topology adds a query to top. in maps an input name to its topic name.
-type topology func(top *stream.Topology, in func(string) string, out string)
+// topology adds a query to top.
+type topology func(top *stream.Topology, t *topics)
 
 // Queries lists all implemented queries.
 var Queries = []Query{
@@ -104,7 +104,19 @@ func Named(name string) (Query, bool) {
 // Topology builds the query as a Weir topology with the application name app. Its input topics are named prefix, a hyphen and the
 // input's name, as in "prefix-bids". It writes its results to the topic out.
 func (q Query) Topology(app, prefix, out string) *stream.Topology {
-	top := stream.New(app)
+	return q.build(stream.New(app), &topics{prefix: prefix, out: out})
+}
+
+// JSONTopology is like [Query.Topology], but all input and output values are JSON, and the input's keys are decimal text. State and
+// repartition topics keep the binary formats. toBinary converts an output value to the form that [Expected] has.
+func (q Query) JSONTopology(app, prefix, out string) (top *stream.Topology, toBinary func(value []byte) ([]byte, error)) {
+	top, t := stream.New(app), &topics{prefix: prefix, out: out, json: true}
+	top.Use(serde.Serde[int64](decimalSerde{}))
+	q.build(top, t)
+	return top, t.toBinary
+}
+
+func (q Query) build(top *stream.Topology, t *topics) *stream.Topology {
 	top.Use(serde.Serde[Bid](BidSerde{}))
 	top.Use(serde.Serde[Auction](AuctionSerde{}))
 	top.Use(serde.Serde[Person](PersonSerde{}))
@@ -118,59 +130,59 @@ func (q Query) Topology(app, prefix, out string) *stream.Topology {
 	top.Use(serde.Serde[Prices](PricesSerde{}))
 	top.Use(serde.Serde[InChannel](InChannelSerde{}))
 	top.Use(serde.Serde[Report](ReportSerde{}))
-	q.topology(top, func(name string) string { return prefix + "-" + name }, out)
+	q.topology(top, t)
 	return top
 }
 
-func bidsOf(top *stream.Topology, in func(string) string) stream.Stream[int64, Bid] {
-	return top.Stream(stream.NewTopic(in("bids"), serde.Int64, BidSerde{}))
+func bidsOf(top *stream.Topology, t *topics) stream.Stream[int64, Bid] {
+	return top.Stream(input(t, "bids", BidSerde{}))
 }
 
-func offersOf(top *stream.Topology, in func(string) string) stream.Stream[int64, Offer] {
-	return top.Stream(stream.NewTopic(in("offers"), serde.Int64, OfferSerde{}))
+func offersOf(top *stream.Topology, t *topics) stream.Stream[int64, Offer] {
+	return top.Stream(input(t, "offers", OfferSerde{}))
 }
 
-func auctionsOf(in func(string) string) stream.Topic[int64, Auction] {
-	return stream.NewTopic(in("auctions"), serde.Int64, AuctionSerde{})
+func auctionsOf(t *topics) stream.Topic[int64, Auction] {
+	return input(t, "auctions", AuctionSerde{})
 }
 
-func personsOf(in func(string) string) stream.Topic[int64, Person] {
-	return stream.NewTopic(in("persons"), serde.Int64, PersonSerde{})
+func personsOf(t *topics) stream.Topic[int64, Person] {
+	return input(t, "persons", PersonSerde{})
 }
 
-func q0(top *stream.Topology, in func(string) string, out string) {
-	bidsOf(top, in).To(stream.NewTopic(out, serde.Int64, BidSerde{}))
+func q0(top *stream.Topology, t *topics) {
+	bidsOf(top, t).To(output(t, serde.Int64, BidSerde{}))
 }
 
-func q1(top *stream.Topology, in func(string) string, out string) {
-	bidsOf(top, in).Map(inEuros).To(stream.NewTopic(out, serde.Int64, BidSerde{}))
+func q1(top *stream.Topology, t *topics) {
+	bidsOf(top, t).Map(inEuros).To(output(t, serde.Int64, BidSerde{}))
 }
 
 func inEuros(b Bid) Bid { b.Price = b.Price * euros / 1000; return b }
 
-func q2(top *stream.Topology, in func(string) string, out string) {
-	bidsOf(top, in).Filter(func(b Bid) bool { return b.Auction%every == 0 }).Map(priceOf).To(stream.NewTopic(out, serde.Int64, serde.Int64))
+func q2(top *stream.Topology, t *topics) {
+	bidsOf(top, t).Filter(func(b Bid) bool { return b.Auction%every == 0 }).Map(priceOf).To(output(t, serde.Int64, serde.Int64))
 }
 
 func priceOf(b Bid) int64 { return b.Price }
 
 // q3 outputs a row for each auction in one category whose seller lives in OR, ID or CA.
-func q3(top *stream.Topology, in func(string) string, out string) {
-	sellers := top.Table(personsOf(in)).
+func q3(top *stream.Topology, t *topics) {
+	sellers := top.Table(personsOf(t)).
 		Filter(func(p Person) bool { return p.State == "OR" || p.State == "ID" || p.State == "CA" })
-	top.Table(auctionsOf(in)).
+	top.Table(auctionsOf(t)).
 		Filter(func(a Auction) bool { return a.Category == FirstCategory }).
 		JoinForeign("sellers", sellers, func(a Auction) int64 { return a.Seller },
 			func(_ Auction, p Person) string { return p.Name + "," + p.City + "," + p.State }).
 		Updates().
-		To(stream.NewTopic(out, serde.Int64, serde.String))
+		To(output(t, serde.Int64, serde.String))
 }
 
 // q4 maintains the average winning bid per category. The winning bid is the highest one before the auction expires.
 // Pairs are (category, price) before the aggregation and (sum, count) after it.
-func q4(top *stream.Topology, in func(string) string, out string) {
-	bidsOf(top, in).
-		JoinTable(top.Table(auctionsOf(in)), inTime).
+func q4(top *stream.Topology, t *topics) {
+	bidsOf(top, t).
+		JoinTable(top.Table(auctionsOf(t)), inTime).
 		Filter(func(p Pair) bool { return p[1] >= 0 }).
 		GroupByKey().
 		Reduce("winning", higher).
@@ -180,7 +192,7 @@ func q4(top *stream.Topology, in func(string) string, out string) {
 			func(sum, p Pair) Pair { return Pair{sum[0] - p[1], sum[1] - 1} }).
 		Updates().
 		Map(func(p Pair) int64 { return p[0] / p[1] }).
-		To(stream.NewTopic(out, serde.Int64, serde.Int64))
+		To(output(t, serde.Int64, serde.Int64))
 }
 
 // inTime returns the (category, price) of a bid. The price is -1 if the auction had expired.
@@ -199,13 +211,13 @@ func higher(a, b Pair) Pair {
 }
 
 // q5 outputs the (auction, bid count) with the most bids per window. The older auction wins ties.
-func q5(top *stream.Topology, in func(string) string, out string) {
-	perWindow(bidsOf(top, in).
+func q5(top *stream.Topology, t *topics) {
+	perWindow(bidsOf(top, t).
 		GroupByKey().
 		Windowed(window.Hopping(Size, Advance).Grace(Grace)).
 		Count("bids").
 		Final().
-		MapRecord(func(r stream.Record[int64, int64]) Pair { return Pair{r.Key, r.Value} }), hotter, out)
+		MapRecord(func(r stream.Record[int64, int64]) Pair { return Pair{r.Key, r.Value} }), hotter, t)
 }
 
 func hotter(a, b Pair) Pair {
@@ -216,71 +228,71 @@ func hotter(a, b Pair) Pair {
 }
 
 // perWindow reduces per-key window results to one pair per window.
-func perWindow(of stream.Stream[int64, Pair], f func(a, b Pair) Pair, out string) {
+func perWindow(of stream.Stream[int64, Pair], f func(a, b Pair) Pair, t *topics) {
 	of.SelectKeyRecord(windowOf[int64, Pair]).
 		Repartition("by-window").
 		GroupByKey().
 		Reduce("best", f).
 		Updates().
-		To(stream.NewTopic(out, serde.Int64, PairSerde{}))
+		To(output(t, serde.Int64, PairSerde{}))
 }
 
 func windowOf[K, V any](r stream.Record[K, V]) int64 { return r.Window.StartMs() }
 
 // q7 outputs the (bidder, price) of the highest bid per window. The lower bidder ID wins ties.
-func q7(top *stream.Topology, in func(string) string, out string) {
-	perWindow(bidsOf(top, in).
+func q7(top *stream.Topology, t *topics) {
+	perWindow(bidsOf(top, t).
 		Map(func(b Bid) Pair { return Pair{b.Bidder, b.Price} }).
 		GroupByKey().
 		Windowed(window.Tumbling(Size).Grace(Grace)).
 		Reduce("highest", hotter).
-		Final(), hotter, out)
+		Final(), hotter, t)
 }
 
 // q8 uses an interval join, whereas the original uses tumbling windows.
-func q8(top *stream.Topology, in func(string) string, out string) {
-	auctions := top.Stream(auctionsOf(in)).
+func q8(top *stream.Topology, t *topics) {
+	auctions := top.Stream(auctionsOf(t)).
 		SelectKey(func(a Auction) int64 { return a.Seller }).
 		Repartition("by-seller")
-	top.Stream(personsOf(in)).
+	top.Stream(personsOf(t)).
 		Join("sells-soon", auctions, join.Within(Size).Grace(Grace), func(_ Person, a Auction) int64 { return a.ID }).
-		To(stream.NewTopic(out, serde.Int64, serde.Int64))
+		To(output(t, serde.Int64, serde.Int64))
 }
 
-func byBidder(top *stream.Topology, in func(string) string) stream.Stream[int64, Bid] {
-	return bidsOf(top, in).SelectKey(func(b Bid) int64 { return b.Bidder }).Repartition("by-bidder")
+func byBidder(top *stream.Topology, t *topics) stream.Stream[int64, Bid] {
+	return bidsOf(top, t).SelectKey(func(b Bid) int64 { return b.Bidder }).Repartition("by-bidder")
 }
 
-func q11(top *stream.Topology, in func(string) string, out string) {
-	byBidder(top, in).
+func q11(top *stream.Topology, t *topics) {
+	byBidder(top, t).
 		GroupByKey().
 		Sessions(window.Gap(Gap).Grace(Grace)).
 		Count("bids").
 		Final().
 		SelectKeyRecord(stream.WindowKey).
-		To(stream.NewTopic(out, serde.Windowed(serde.Int64), serde.Int64))
+		To(output(t, serde.Windowed(serde.Int64), serde.Int64))
 }
 
 // q12 uses event-time windows instead of the original's processing-time windows, so that its output can be verified.
-func q12(top *stream.Topology, in func(string) string, out string) {
-	byBidder(top, in).
+func q12(top *stream.Topology, t *topics) {
+	byBidder(top, t).
 		GroupByKey().
 		Windowed(window.Tumbling(Size).Grace(Grace)).
 		Count("bids").
 		Updates().
 		SelectKeyRecord(stream.WindowKey).
-		To(stream.NewTopic(out, serde.TimeWindowed(serde.Int64, Size), serde.Int64))
+		To(output(t, serde.TimeWindowed(serde.Int64, Size), serde.Int64))
 }
 
 // q15 computes distinct counts in two stages: one result per bidder or auction and day, then a sum per day.
-func q15(top *stream.Topology, in func(string) string, out string) {
+func q15(top *stream.Topology, t *topics) {
 	days := window.Tumbling(DayLong).Grace(Grace)
-	perBidder := byDay("bidders-by-day", byBidder(top, in).
+	perBidder := byDay("bidders-by-day", byBidder(top, t).
 		GroupByKey().
 		Windowed(days).
 		Aggregate("per-bidder", func() Day { return Day{Bidders: 1} }, countBid).
 		Final())
-	perAuction := byDay("auctions-by-day", bidsOf(top, in).
+	perAuction := byDay("auctions-by-day", bidsOf(top, t).
 		GroupByKey().
 		Windowed(days).
 		Count("per-auction").
@@ -290,7 +302,7 @@ func q15(top *stream.Topology, in func(string) string, out string) {
 		GroupByKey().
 		Reduce("days", Day.plus).
 		Updates().
-		To(stream.NewTopic(out, serde.Int64, DaySerde{}))
+		To(output(t, serde.Int64, DaySerde{}))
 }
 
 func byDay(name string, of stream.Stream[int64, Day]) stream.Stream[int64, Day] {

@@ -35,19 +35,19 @@ func (RowSerde) Decode(src []byte) (w Row, err error) {
 }
 
 // q13 joins bids with the side input. Texts[0] is the side input's value.
-func q13(top *stream.Topology, in func(string) string, out string) {
-	side := top.GlobalTable(stream.NewTopic(in("side"), serde.Int64, serde.String))
-	bidsOf(top, in).
-		JoinGlobal(side, func(b Bid) int64 { return b.Auction % SideRows }, func(b Bid, found string) Row {
-			return Row{Auction: b.Auction, Bidder: b.Bidder, Price: b.Price, Time: b.Time, Texts: [4]string{found}}
+func q13(top *stream.Topology, t *topics) {
+	side := top.GlobalTable(input(t, "side", sideSerde{}))
+	bidsOf(top, t).
+		JoinGlobal(side, func(b Bid) int64 { return b.Auction % SideRows }, func(b Bid, found Side) Row {
+			return Row{Auction: b.Auction, Bidder: b.Bidder, Price: b.Price, Time: b.Time, Texts: [4]string{found.Label}}
 		}).
-		To(stream.NewTopic(out, serde.Int64, RowSerde{}))
+		To(output(t, serde.Int64, RowSerde{}))
 }
 
 // q14 filters bids by price. Texts holds the time of day and Extra, and Count is the number of "c" characters in Extra.
-func q14(top *stream.Topology, in func(string) string, out string) {
+func q14(top *stream.Topology, t *topics) {
 	const least, most = 1_000_000 * 1000, 50_000_000 * 1000
-	bidsOf(top, in).
+	bidsOf(top, t).
 		Filter(func(b Bid) bool { return b.Price*euros > least && b.Price*euros < most }).
 		Map(func(b Bid) Row {
 			return Row{
@@ -55,7 +55,7 @@ func q14(top *stream.Topology, in func(string) string, out string) {
 				Count: int64(strings.Count(b.Extra, "c")), Texts: [4]string{timeOfDay(b.Time), b.Extra},
 			}
 		}).
-		To(stream.NewTopic(out, serde.Int64, RowSerde{}))
+		To(output(t, serde.Int64, RowSerde{}))
 }
 
 func timeOfDay(ms int64) string {
@@ -69,14 +69,14 @@ func timeOfDay(ms int64) string {
 }
 
 // q21 outputs each bid's channel and channel ID in Texts. It drops bids without a channel ID.
-func q21(top *stream.Topology, in func(string) string, out string) {
-	offersOf(top, in).
+func q21(top *stream.Topology, t *topics) {
+	offersOf(top, t).
 		Filter(func(o Offer) bool { _, ok := channelNumber(o); return ok }).
 		Map(func(o Offer) Row {
 			number, _ := channelNumber(o)
 			return Row{Auction: o.Auction, Bidder: o.Bidder, Price: o.Price, Texts: [4]string{o.Channel, number}}
 		}).
-		To(stream.NewTopic(out, serde.Int64, RowSerde{}))
+		To(output(t, serde.Int64, RowSerde{}))
 }
 
 // channelNumber returns the fixed ID of a popular channel, or the channel_id parameter of the URL.
@@ -100,8 +100,8 @@ func channelNumber(o Offer) (number string, ok bool) {
 }
 
 // q22 outputs each bid's channel and three URL directories in Texts.
-func q22(top *stream.Topology, in func(string) string, out string) {
-	offersOf(top, in).
+func q22(top *stream.Topology, t *topics) {
+	offersOf(top, t).
 		Map(func(o Offer) Row {
 			w := Row{Auction: o.Auction, Bidder: o.Bidder, Price: o.Price, Texts: [4]string{o.Channel}}
 			const host = 2 // index of the host in the split URL
@@ -114,5 +114,5 @@ func q22(top *stream.Topology, in func(string) string, out string) {
 			}
 			return w
 		}).
-		To(stream.NewTopic(out, serde.Int64, RowSerde{}))
+		To(output(t, serde.Int64, RowSerde{}))
 }

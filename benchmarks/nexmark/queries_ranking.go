@@ -15,9 +15,9 @@ const (
 )
 
 // q6 averages the winning bids (as in q4) of each seller's ten latest-closing auctions.
-func q6(top *stream.Topology, in func(string) string, out string) {
-	bidsOf(top, in).
-		JoinTable(top.Table(auctionsOf(in)), soldFor).
+func q6(top *stream.Topology, t *topics) {
+	bidsOf(top, t).
+		JoinTable(top.Table(auctionsOf(t)), soldFor).
 		Filter(func(s Sold) bool { return s.Price >= 0 }).
 		GroupByKey().
 		Reduce("winning", func(a, b Sold) Sold {
@@ -30,7 +30,7 @@ func q6(top *stream.Topology, in func(string) string, out string) {
 		Aggregate("last-sold", func() []Sold { return nil }, withSold, withoutSold).
 		Updates().
 		Map(averagePrice).
-		To(stream.NewTopic(out, serde.Int64, serde.Int64))
+		To(output(t, serde.Int64, serde.Int64))
 }
 
 // soldFor combines a bid with its auction. The price is -1 if the auction had expired.
@@ -66,9 +66,9 @@ func averagePrice(last []Sold) int64 {
 }
 
 // q9 outputs each auction with its winning bid. The earliest bid wins ties.
-func q9(top *stream.Topology, in func(string) string, out string) {
-	offersOf(top, in).
-		JoinTable(top.Table(auctionsOf(in)), saleOf).
+func q9(top *stream.Topology, t *topics) {
+	offersOf(top, t).
+		JoinTable(top.Table(auctionsOf(t)), saleOf).
 		Filter(func(s Sale) bool { return s.Offer.Time <= s.Auction.Expires }).
 		GroupByKey().
 		Reduce("winning", func(a, b Sale) Sale {
@@ -78,14 +78,14 @@ func q9(top *stream.Topology, in func(string) string, out string) {
 			return a
 		}).
 		Updates().
-		To(stream.NewTopic(out, serde.Int64, SaleSerde{}))
+		To(output(t, serde.Int64, SaleSerde{}))
 }
 
 func saleOf(o Offer, a Auction) Sale { return Sale{a, o} }
 
 // q18 keeps the latest bid per (bidder, auction). On equal timestamps, the later arrival wins.
-func q18(top *stream.Topology, in func(string) string, out string) {
-	offersOf(top, in).
+func q18(top *stream.Topology, t *topics) {
+	offersOf(top, t).
 		SelectKey(func(o Offer) Pair { return Pair{o.Bidder, o.Auction} }).
 		Repartition("by-bidder-and-auction").
 		GroupByKey().
@@ -96,21 +96,21 @@ func q18(top *stream.Topology, in func(string) string, out string) {
 			return a
 		}).
 		Updates().
-		To(stream.NewTopic(out, PairSerde{}, OfferSerde{}))
+		To(output(t, PairSerde{}, OfferSerde{}))
 }
 
 // q19 outputs one row per auction with its ranked top bids, whereas the original outputs one row per rank.
-func q19(top *stream.Topology, in func(string) string, out string) {
-	offersOf(top, in).
+func q19(top *stream.Topology, t *topics) {
+	offersOf(top, t).
 		GroupByKey().
 		Summarize("highest", aggregate.Top(topBids, func(o Offer) Offer { return o }, func(o Offer) int64 { return o.Price })).
 		Updates().
-		To(stream.NewTopic(out, serde.Int64, HighestSerde{}))
+		To(output(t, serde.Int64, HighestSerde{}))
 }
 
 // q20 uses a stream-table join instead of the original's two-sided join, because no bid precedes its auction.
-func q20(top *stream.Topology, in func(string) string, out string) {
-	offersOf(top, in).
-		JoinTable(top.Table(auctionsOf(in)).Filter(func(a Auction) bool { return a.Category == FirstCategory }), saleOf).
-		To(stream.NewTopic(out, serde.Int64, SaleSerde{}))
+func q20(top *stream.Topology, t *topics) {
+	offersOf(top, t).
+		JoinTable(top.Table(auctionsOf(t)).Filter(func(a Auction) bool { return a.Category == FirstCategory }), saleOf).
+		To(output(t, serde.Int64, SaleSerde{}))
 }

@@ -31,8 +31,8 @@ const (
 )
 
 // q17 drops a day's state when its window closes, whereas the original keeps it forever.
-func q17(top *stream.Topology, in func(string) string, out string) {
-	bidsOf(top, in).
+func q17(top *stream.Topology, t *topics) {
+	bidsOf(top, t).
 		GroupByKey().
 		Windowed(window.Tumbling(DayLong).Grace(Grace)).
 		Aggregate("prices", func() Prices { return Prices{} }, func(p Prices, b Bid) Prices {
@@ -48,7 +48,7 @@ func q17(top *stream.Topology, in func(string) string, out string) {
 		Updates().
 		Map(func(p Prices) Prices { p[average] = p[sum] / p[Bids]; return p }).
 		SelectKeyRecord(stream.WindowKey).
-		To(stream.NewTopic(out, serde.TimeWindowed(serde.Int64, DayLong), PricesSerde{}))
+		To(output(t, serde.TimeWindowed(serde.Int64, DayLong), PricesSerde{}))
 }
 
 // InChannel is the composite grouping key of Nexmark query 16. Channel is the site that referred a bid, such as
@@ -113,8 +113,8 @@ func (r Report) markDistinct(s Report, at int) Report {
 }
 
 // q16 computes distinct counts in two stages like q15, but per channel.
-func q16(top *stream.Topology, in func(string) string, out string) {
-	all := offersOf(top, in)
+func q16(top *stream.Topology, t *topics) {
+	all := offersOf(top, t)
 	bidders := dayByDay("bidder", all.SelectKey(func(o Offer) InChannel { return InChannel{o.Bidder, o.Channel} }),
 		func(r Report) Report { return r.markDistinct(r, priceCounters) })
 	auctions := dayByDay("auction", all.SelectKey(func(o Offer) InChannel { return InChannel{o.Auction, o.Channel} }),
@@ -123,7 +123,7 @@ func q16(top *stream.Topology, in func(string) string, out string) {
 		GroupByKey().
 		Reduce("reports", Report.plus).
 		Updates().
-		To(stream.NewTopic(out, InChannelSerde{}, ReportSerde{}))
+		To(output(t, InChannelSerde{}, ReportSerde{}))
 }
 
 // dayByDay counts bids per key and day, and re-keys each final result by channel and day.

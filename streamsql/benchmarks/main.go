@@ -1,0 +1,173 @@
+// Command benchmarks runs Nexmark in Weir's SQL, in its DSL and in Flink SQL on a real Kafka broker, and verifies all output.
+// It also checks that a join and a top N stay within MemoryLimit. benchmarks/README.md describes the method.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"maps"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/benchmarks/nexmark"
+	"github.com/weirstream/weir/internal/test/kit/measure"
+)
+
+const (
+	weirSQL  = "sql"
+	weirDSL  = "dsl"
+	flinkSQL = "flink"
+)
+
+type settings struct {
+	only, systems, profiles, flinkSettings          string
+	events, warmUp, reps, memoryMiB, smallMemoryMiB int
+	commitInterval, timeout                         time.Duration
+}
+
+type bench struct {
+	settings
+	addr, dir string
+	admin     *kadm.Client
+	flink     flinkJVM
+	runs      int
+	results   []result
+}
+
+func main() {
+	if text := os.Getenv(jobVariable); text != "" {
+		runAsJob(text)
+		return
+	}
+	s, err := parseFlags()
+	if err == nil {
+		err = (&bench{settings: s}).runAll()
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func parseFlags() (s settings, err error) {
+	var names []string
+	for _, q := range queries {
+		names = append(names, q.name)
+	}
+	names = append(names, slices.Sorted(maps.Keys(memoryCases))...)
+	// With the generator's hot persons, q23 writes over a hundred rows per bid.
+	usual := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "q23" })
+	flag.StringVar(&s.only, "only", strings.Join(usual, ","), "queries and memory cases")
+	flag.StringVar(&s.systems, "sys", "sql,dsl,flink", "systems")
+	flag.IntVar(&s.events, "n", 500_000, "measured events")
+	flag.IntVar(&s.warmUp, "warmup", 250_000, "events that each job processes before the measurement")
+	flag.IntVar(&s.reps, "reps", 1, "repetitions of each query")
+	flag.IntVar(&s.memoryMiB, "memory", 512, "Weir's MemoryLimit for the queries, in MiB")
+	flag.IntVar(&s.smallMemoryMiB, "small-memory", 128, "MemoryLimit of the memory cases, in MiB")
+	flag.DurationVar(&s.commitInterval, "commit-interval", time.Second, "Weir's commit interval and Flink's checkpoint interval")
+	flag.DurationVar(&s.timeout, "timeout", 10*time.Minute, "longest time for a backlog")
+	flag.StringVar(&s.flinkSettings, "flink-settings", "", "further settings, such as state.backend.type=hashmap, separated by spaces")
+	flag.StringVar(&s.profiles, "cpuprofile", "", "existing `directory` for CPU profiles of Weir's runs")
+	flag.Parse()
+	if flag.NArg() > 0 || min(s.events, s.warmUp) < 20_000 || s.reps < 1 {
+		return s, errors.New("-n and -warmup must be at least 20000, -reps at least 1, and there are no arguments besides flags")
+	}
+	return s, errors.Join(measure.Among("query", names, measure.List(s.only)...),
+		measure.Among("system", []string{weirSQL, weirDSL, flinkSQL}, measure.List(s.systems)...))
+}
+
+func (b *bench) runAll() (err error) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if b.dir, err = os.MkdirTemp("", "weir-sql-benchmark-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(b.dir)
+	cluster, _, err := measure.Cluster(1)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	b.addr = cluster.Nodes[0].Addr()
+	if b.admin, err = kadm.NewOptClient(kgo.SeedBrokers(b.addr), kgo.MetadataMinAge(10*time.Millisecond)); err != nil {
+		return err
+	}
+	defer b.admin.Close()
+	defer func() { b.flink.Kill() }()
+	for _, name := range measure.List(b.only) {
+		if ctx.Err() != nil {
+			break
+		}
+		if _, ok := memoryCases[name]; !ok {
+			err = errors.Join(err, b.measureQuery(ctx, named(name)))
+		} else if slices.Contains(measure.List(b.systems), weirSQL) {
+			err = errors.Join(err, b.measureMemory(ctx, name))
+		}
+	}
+	writeTable(os.Stderr, b.results)
+	return errors.Join(err, ctx.Err())
+}
+
+func (b *bench) newID(name string) string {
+	b.runs++
+	return fmt.Sprint(name, "-", b.runs)
+}
+
+func (b *bench) measureQuery(ctx context.Context, q query) error {
+	events := eventsFor(q, b.warmUp+b.events, time.Now())
+	input, err := generate(q, events)
+	if err != nil {
+		return err
+	}
+	dsl, hasDSL := nexmark.Named(q.name)
+	ofSQL := sync.OnceValue(func() *verifier { return sqlVerifier(q, events) })
+	for _, system := range measure.RunOrder(measure.List(b.systems), b.reps) {
+		if system == flinkSQL && !b.flink.alive() {
+			// A new JVM has the whole engine to compile, so its first run does not count.
+			if res, failure := b.runQuery(ctx, q, system, input, ofSQL()); failure != nil {
+				err = errors.Join(err, b.record(res, failure))
+				continue
+			}
+		}
+		if system != weirDSL {
+			err = errors.Join(err, b.record(b.runQuery(ctx, q, system, input, ofSQL())))
+		} else if hasDSL {
+			err = errors.Join(err, b.record(b.runQuery(ctx, q, system, input, dslVerifier(dsl, events))))
+		}
+	}
+	return err
+}
+
+func (b *bench) runQuery(ctx context.Context, q query, system string, input []event, v *verifier) (result, error) {
+	id, split := b.newID(q.name+"-"+system), len(input)*b.warmUp/(b.warmUp+b.events)
+	var topics []string
+	for _, t := range q.tables() {
+		topics = append(topics, t.topic)
+	}
+	start := func() (*job, error) {
+		// A global table must be complete before the job starts.
+		if err := b.send(ctx, id, slices.Values(input[:split]), atOnce); err != nil {
+			return nil, err
+		}
+		switch system {
+		case flinkSQL:
+			return b.startFlink(ctx, q, id)
+		case weirDSL:
+			return b.startWeir(q.name+" "+id, id, b.memoryMiB)
+		}
+		return b.startWeir(q.script(id), id, b.memoryMiB)
+	}
+	res := result{Query: q.name, System: system}
+	err := b.withRun(ctx, id, topics, start, func(r *run) error { return r.measure(ctx, input[split:], v, &res) })
+	return res, err
+}

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/weirstream/weir/internal/test/kit/proc"
+)
+
+const (
+	payloadBytes = 1000
+	// The row caches take less than half of MemoryLimit, so payloads of five times the limit are over ten times the cache.
+	statePerLimit = 5
+	topGroups     = 16
+	topRows       = 10
+	probeEvery    = 50
+	// allowance is the share of MemoryLimit that the peak may reach, as in the other benchmarks.
+	allowance = 1.1
+)
+
+// A memoryCase stores many rows, and then sends changes whose results need rows that have left the cache.
+type memoryCase struct {
+	script  string // with the run's ID as its argument
+	inputs  []string
+	upserts bool
+	// change returns the event that follows the load for a row, if any, and whether the row is in the final result.
+	change func(id int) (e *event, inResult bool)
+}
+
+var memoryCases = map[string]memoryCase{
+	"memory-join": {
+		script: `CREATE TABLE items (id bigint, payload text) WITH (topic = '%[1]s-items');
+			CREATE TABLE probes (id bigint) WITH (topic = '%[1]s-probes');
+			CREATE MATERIALIZED VIEW result WITH (topic = '%[1]s-out') AS SELECT id, payload FROM items JOIN probes USING (id);`,
+		inputs: []string{"items", "probes"},
+		change: func(id int) (*event, bool) {
+			if id%probeEvery != 0 {
+				return nil, false
+			}
+			return itemEvent("probes", id, fmt.Appendf(nil, `{"id":%d}`, id)), true
+		},
+	},
+	"memory-top": {
+		script: `CREATE TABLE items (id bigint PRIMARY KEY, shelf int, payload text) WITH (topic = '%[1]s-items');
+			CREATE MATERIALIZED VIEW result WITH (topic = '%[1]s-out') AS
+			SELECT * FROM (SELECT *, row_number() OVER (PARTITION BY shelf ORDER BY id) AS place FROM items) AS ranked
+			WHERE place <= ` + strconv.Itoa(topRows),
+		inputs:  []string{"items"},
+		upserts: true,
+		change: func(id int) (*event, bool) {
+			const deleted = 100 * topGroups
+			if id < deleted {
+				return itemEvent("items", id, nil), false
+			}
+			return nil, id < deleted+topRows*topGroups
+		},
+	},
+}
+
+func itemEvent(topic string, id int, value []byte) *event {
+	return &event{topic, []byte(strconv.Itoa(id)), value, time.Now().UnixMilli()}
+}
+
+// payload is random, so that compression does not shrink the state.
+func payload(id int) string {
+	random, raw := rand.NewPCG(uint64(id), 0), make([]byte, 0, payloadBytes)
+	for len(raw) < payloadBytes*3/4 {
+		raw = appendInt(raw, int64(random.Uint64()))
+	}
+	return base64.StdEncoding.EncodeToString(raw)[:payloadBytes]
+}
+
+type item struct {
+	ID      int
+	Payload string
+}
+
+func (b *bench) measureMemory(ctx context.Context, name string) error {
+	c, id := memoryCases[name], b.newID(name)
+	res := result{Query: name, System: weirSQL, Records: statePerLimit * b.smallMemoryMiB << 20 / payloadBytes, LimitMiB: b.smallMemoryMiB}
+	var changes []event
+	want := map[pair]int{}
+	for i := range res.Records {
+		e, inResult := c.change(i)
+		if e != nil {
+			changes = append(changes, *e)
+		}
+		if inResult {
+			want[pair{encode([]int64{int64(i)}), payload(i)}]++
+		}
+	}
+	v := verifier{want, c.upserts, convertItem, math.MaxInt64}
+	load := func(yield func(event) bool) {
+		for i := range res.Records {
+			if !yield(*itemEvent("items", i, fmt.Appendf(nil, `{"id":%d,"shelf":%d,"payload":"%s"}`, i, i%topGroups, payload(i)))) {
+				return
+			}
+		}
+	}
+	start := func() (*job, error) {
+		return b.startWeir(fmt.Sprintf("SET application_name = '%[1]s';\n"+c.script, id), id, b.smallMemoryMiB)
+	}
+	err := b.withRun(ctx, id, c.inputs, start, func(r *run) error {
+		for _, events := range []iter.Seq[event]{load, slices.Values(changes)} {
+			if err := errors.Join(b.send(ctx, id, events, atOnce), r.catchUp(ctx)); err != nil {
+				return err
+			}
+		}
+		r.stop = func() (err error) {
+			res.PeakMiB, err = proc.PeakMiB(r.Pid())
+			return errors.Join(err, r.Stop())
+		}
+		return r.finish(ctx, v.check)
+	})
+	if err == nil && float64(res.PeakMiB) > allowance*float64(res.LimitMiB) {
+		err = fmt.Errorf("the peak of %d MiB exceeds the limit of %d MiB", res.PeakMiB, res.LimitMiB)
+	}
+	return b.record(res, err)
+}
+
+func convertItem(_, value []byte) (pair, error) {
+	var row item
+	err := json.Unmarshal(value, &row)
+	return pair{encode([]int64{int64(row.ID)}), row.Payload}, err
+}

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime/pprof"
+	"strings"
+
+	"github.com/weirstream/weir/benchmarks/nexmark"
+	"github.com/weirstream/weir/internal/test/kit/measure"
+	"github.com/weirstream/weir/internal/test/kit/proc"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamsql"
+)
+
+// This program is also the Weir job, if the first variable is set.
+const (
+	jobVariable     = "SQL_BENCHMARK_JOB" // a SQL script, or the name of a DSL query and the run's ID
+	profileVariable = "SQL_BENCHMARK_PROFILE"
+)
+
+func runAsJob(text string) {
+	if path := os.Getenv(profileVariable); path != "" {
+		file, err := os.Create(path)
+		if err == nil {
+			err = pprof.StartCPUProfile(file)
+		}
+		if err != nil {
+			log.Fatal(err)
+		}
+		defer pprof.StopCPUProfile()
+	}
+	stream.Main(func() *stream.Topology {
+		name, id, _ := strings.Cut(text, " ")
+		if q, ok := nexmark.Named(name); ok {
+			top, _ := q.JSONTopology(id, id, id+"-out")
+			return top
+		}
+		top, err := streamsql.New("job.sql", text)
+		if err != nil {
+			log.Fatal(err)
+		}
+		return top
+	})
+}
+
+func (b *bench) startWeir(text, id string, limitMiB int) (*job, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.Command(self, "-brokers", b.addr, "-state-dir", filepath.Join(b.dir, id), "-workers", "1", "-log-level", "warn",
+		"-commit-interval", b.commitInterval.String(), "-compression", "none", "-memory-limit", fmt.Sprint(limitMiB, "MiB"))
+	cmd.Env = append(measure.JobEnv(), jobVariable+"="+text)
+	if b.profiles != "" {
+		cmd.Env = append(cmd.Env, profileVariable+"="+filepath.Join(b.profiles, id+".pprof"))
+	}
+	child, err := proc.Start(cmd)
+	return &job{child, child.Stop}, err
+}
