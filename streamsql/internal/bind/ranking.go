@@ -34,8 +34,19 @@ func (s *scope) ranking(n *ast.FuncCall) (*expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A computed partition becomes a column, so that it can be part of a key.
+	s.ranked, _ = deduplicated(append(references(s.relation, len(s.relation.Columns)), partition...))
+	s.relation = s.relation.Select(s.ranked)
 	s.relation, err = s.add(plan.NewTop(s.positionOf(n), s.owner, s.relation, partition, order, name == "rank", s.emitOnClose))
 	return s.reference(len(s.relation.Columns) - 1), err
+}
+
+// rankedColumn replaces an expression by the column of a ranking that has its value, if there is one.
+func (s *scope) rankedColumn(e *expr.Expr) *expr.Expr {
+	if i := plan.IndexOf(s.ranked, e); i >= 0 {
+		return s.reference(i)
+	}
+	return e
 }
 
 // orderKeys binds the expressions that partition rows, and those that sort them.
@@ -64,7 +75,7 @@ func orderKeys(partitionBy, orderBy []*ast.Node, bind func(*ast.Node) (*expr.Exp
 func (s *scope) distinctAndLimit(q *ast.SelectStmt, targets []target) (r plan.Relation, err error) {
 	var columns []*expr.Expr
 	for _, t := range targets {
-		columns = append(columns, t.expr)
+		columns = append(columns, s.rankedColumn(t.expr))
 	}
 	on, limited := q.DistinctClause, q.LimitCount != nil || q.LimitOffset != nil
 	distinct := len(on) == 1 && on[0].GetNode() == nil
@@ -118,7 +129,7 @@ func (s *scope) sortKey(n *ast.Node, targets []target) (*expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return typed(t.expr)
+	return typed(s.rankedColumn(t.expr))
 }
 
 func (s *scope) limit(q *ast.SelectStmt, r plan.Relation, order []plan.SortKey) (plan.Relation, error) {

@@ -20,8 +20,9 @@ type scope struct {
 	source
 	outer   *scope
 	with    map[string]*result
-	clause  clause    // the one being bound
-	grouped *grouping // set after GROUP BY, when names still refer to its input
+	clause  clause       // the one being bound
+	grouped *grouping    // set after GROUP BY, when names still refer to its input
+	ranked  []*expr.Expr // after a ranking function, the expressions of the relation's first columns
 }
 
 // A source is a relation with the names that FROM gives to its columns, in the order of SELECT *.
