@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/query"
@@ -61,6 +62,7 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 	}
 	plan.Dropped, plan.ResumeWatermarks = slices.Concat(plan.Dropped, cfg.DropState), maps.Clone(cfg.ResumeWatermarks)
 	cfg.applyDefaults()
+	cfg.Logger = remedy.Logger(plan.SQLLocation(), cfg.Logger)
 	cfg.Client = client.UsableOptions(cfg.Client, cfg.Logger)
 	queries, _ := cfg.queryAddress() // already validated by check
 	e := engine.New(engine.Config{

@@ -11,6 +11,7 @@ import (
 
 	"go.opentelemetry.io/otel"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/settings"
@@ -142,7 +143,7 @@ func (m *mainFlags) run(
 		defer stop()
 	}
 	if m.once {
-		return app.deployAndRun(ctx, v, stderr, app.RunUntilEnd)
+		return remedy.Error(app.plan.SQLLocation(), app.deployAndRun(ctx, v, stderr, app.RunUntilEnd))
 	}
 	if v.On("leave") {
 		app.Leave()
@@ -150,5 +151,5 @@ func (m *mainFlags) run(
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	defer onLeave(func() { app.Leave(); stop() })()
-	return app.deployAndRun(ctx, v, stderr, app.Run)
+	return remedy.Error(app.plan.SQLLocation(), app.deployAndRun(ctx, v, stderr, app.Run))
 }

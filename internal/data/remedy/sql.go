@@ -9,6 +9,8 @@ var (
 	sqlLocation = regexp.MustCompile(`(?i)\.sql(:\d+)*$`)
 	goCall      = regexp.MustCompile(`(declare )?(top\.)?\b(Backfill|Renamed|Dropped)\(("[^()]*)\)`)
 	goMigration = regexp.MustCompile(`to keep the data, declare Topology\.Migrate.*? with this one`)
+	goIdle      = regexp.MustCompile(`(watermark\.Strategy\.Idle, as in )?(stream\.Watermarks\()?watermark\.Bounded\([^()]*\)\.Idle\([^()]*\)+`)
+	goOnly      = regexp.MustCompile(` To let (it|event time) follow the clock.*AdvanceWhenIdle[^.]*\.`) // has no equivalent in SQL
 	goPhrases   = strings.NewReplacer(
 		"rename the operator and declare Topology.Dropped", renameView,
 		"rename the stateful operator and declare Topology.Dropped", renameView,
@@ -26,10 +28,21 @@ var (
 		"time for Since", "start time",
 		"Since times", "start times",
 		"a table of that topic, with GroupBy, Join or JoinForeign", "a table of that topic with a PRIMARY KEY",
+		"stream.OnError(stream.Skip())", skipOption,
+		"OnError(stream.Skip())", skipOption,
+		"or DeadLetter", "or dead_letters = 'topic'",
+		"stream.DeadLetter", "the option dead_letters",
+		"watermark.Strategy.MaxAhead", "the option max_ahead",
+		"MaxAhead on the source's watermark strategy", "the table option max_ahead",
+		"than MaxAhead", "than max_ahead",
+		"stream.Topic.Timestamps", "WATERMARK FOR",
+		"Topic.Timestamps", "WATERMARK FOR",
+		"the function passed to Timestamps", "the WATERMARK column",
 	)
 )
 
 const (
+	skipOption  = "the option on_error = 'skip'"
 	callRenamed = "CALL renamed('old-name', 'new-name');"
 	renameView  = "rename the view and add CALL dropped('store'); for each of its old stores"
 )
@@ -38,12 +51,13 @@ const (
 func IsSQL(where string) bool { return sqlLocation.MatchString(where) }
 
 // At returns a message in the language of the file at a location. Messages are written for Go; for a SQL file, the declarations that
-// they mention become CALL statements.
+// they mention become CALL statements and options.
 func At(where, text string) string {
 	if !IsSQL(where) {
 		return text
 	}
 	text = goMigration.ReplaceAllString(text, "to keep the state, revert the change")
+	text = goIdle.ReplaceAllString(goOnly.ReplaceAllString(text, ""), "the table option idle = '30 seconds'")
 	text = goCall.ReplaceAllStringFunc(text, func(call string) string {
 		m := goCall.FindStringSubmatch(call)
 		call = "CALL " + strings.ToLower(m[3]) + "(" + strings.ReplaceAll(m[4], `"`, "'") + ")"

@@ -65,6 +65,11 @@ func (p *Plan) BackfillRoots(store *Node, existing map[int]bool) (roots []*Node)
 		for _, view := range filter(s.Nodes(s.Filled), (*Node).IsView) {
 			declared = append(declared, filter(view.InputStores(), func(in *Node) bool { return !s.Filled[in.ID] && !s.Copied[in.ID] })...)
 		}
+		// A lookup does not follow its table, so a new as-of join would have the versions of the past, but none of its records.
+		declared = append(declared, filter(p.Nodes, func(n *Node) bool {
+			looksUpFilled := slices.ContainsFunc(n.Parents, func(up *Node) bool { return up.isVersioned() && s.Filled[up.ID] })
+			return n.Kind == Stateful && looksUpFilled && !existing[n.ID] && !s.Filled[n.ID]
+		})...)
 	}
 	covered := &Selection{Filled: map[int]bool{}, Existing: existing, receivers: s.receivers}
 	for _, n := range s.Nodes(s.Filled) {

@@ -17,14 +17,17 @@ func (g *Graph) CallSite() string {
 }
 
 // Advice is remedy.At for a message about no particular operator. It keeps the Go form unless the whole topology is in SQL.
-func (p *Plan) Advice(text string) string {
+func (p *Plan) Advice(text string) string { return remedy.At(p.SQLLocation(), text) }
+
+// SQLLocation returns the location of an operator if the whole topology is in SQL, or else "". p may be nil.
+func (p *Plan) SQLLocation() string {
 	if p != nil && p.Slice != nil {
 		p = p.Slice.Whole
 	}
 	if p == nil || len(p.Nodes) == 0 || slices.ContainsFunc(p.Nodes, func(n *Node) bool { return !remedy.IsSQL(n.Where) }) {
-		return text
+		return ""
 	}
-	return remedy.At(p.Nodes[0].Where, text)
+	return p.Nodes[0].Where
 }
 
 // joinLocated joins errors that start with their locations, each in the language of its file.
@@ -34,9 +37,7 @@ func joinLocated(errs []error) error {
 			continue
 		}
 		where, _, _ := strings.Cut(err.Error(), ": ")
-		if text := remedy.At(where, err.Error()); text != err.Error() {
-			errs[i] = errors.New(text)
-		}
+		errs[i] = remedy.Error(where, err)
 	}
 	return errors.Join(errs...)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
@@ -134,6 +135,18 @@ func (t *Topology) ServesEdits(topic string) bool {
 			return o.Topic == topic && (o.Op == "edits" || o.Op == "edit-conflicts")
 		})
 	})
+}
+
+// SQLLocation returns the location of an operator if the whole topology is in SQL, or else "". It is for remedy.At.
+func (t *Topology) SQLLocation() (where string) {
+	for _, s := range t.Subs {
+		for _, o := range s.Operators {
+			if where = o.Where; !remedy.IsSQL(where) {
+				return ""
+			}
+		}
+	}
+	return where
 }
 
 // database is the Kind of database sinks.

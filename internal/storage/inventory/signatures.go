@@ -47,6 +47,9 @@ func (c *comparer) compareSignature(change *Change, stored Topic) (refused bool)
 			"stop all instances of the previous version once it has drained the topic",
 			"declare Backfill for the stores that it feeds",
 		))
+	case n.Derived: // it could not start empty under another name
+		change.refuse(problem, change.subject(), stored.redefinition(n), "stored rows",
+			remedy.List("to keep the state, revert the change", "to read all input again, give the application another name"))
 	default:
 		change.refuse(problem, change.subject(), stored.redefinition(n), "stored rows",
 			remedy.List("to keep the state, revert the change", emptyRemedy))

@@ -129,8 +129,8 @@ func (k *Manager) warnUnused(ctx context.Context, inv *inventory.Inventory, unus
 		}
 	}
 	if len(changelogs) > 0 {
-		k.Log.Warn(k.Plan.Advice("changelog topics are no longer used; a renamed store starts empty unless Topology.Renamed declares it. Delete "+
-			"the topics if they are not needed"), "topics", changelogs)
+		k.Log.Warn("changelog topics are no longer used; a renamed store starts empty unless Topology.Renamed declares it. Delete "+
+			"the topics if they are not needed", "topics", changelogs)
 	}
 }
 

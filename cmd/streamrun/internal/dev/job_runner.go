@@ -118,6 +118,9 @@ func (s *session) watch(ctx context.Context, url string) (end func()) {
 		Name: s.job.name(), About: s.job.describe(), HasWindows: s.job.hasWindows(), State: filepath.Join(s.dir, "state"), Metrics: url,
 		Brokers: strings.Join(s.brokers, ","), IsEmbedded: len(s.o.brokers) == 0, Console: s.consoleURL,
 	}
+	if user, ok := s.job.(*userJob); ok {
+		job.SQLLocation = user.top.SQLLocation()
+	}
 	return live.Watch(ctx, url, job, s.o.plain, s.out, s.errOut)
 }
 

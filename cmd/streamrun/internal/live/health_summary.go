@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // health tracks a job's condition across metric samples. It is immutable: update returns a new value.
@@ -68,12 +70,13 @@ type Subject struct {
 	Metrics     string // URL
 	Console     string // URL
 	HasWindows  bool
+	SQLLocation string // see describe.Topology.SQLLocation
 }
 
 // problems returns the job's current problems, most severe first.
 func (h health) problems(s Subject, now time.Time) (list []problem) {
-	add := func(remedy, format string, args ...any) {
-		list = append(list, problem{fmt.Sprintf(format, args...), remedy})
+	add := func(advice, format string, args ...any) {
+		list = append(list, problem{fmt.Sprintf(format, args...), remedy.At(s.SQLLocation, advice)})
 	}
 	v := h.now
 	if !h.hasSample {

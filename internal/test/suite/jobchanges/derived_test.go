@@ -124,9 +124,10 @@ func TestSignedAndDerivedStoresDecideTheVerdict(t *testing.T) {
 			base(), base().with(behind).with(func(g generated) { g.Backfill("more", 1) }), nil, refused, "also add CALL backfill('sums', 1);",
 		},
 		"new versions": {base(), base().with(func(g generated) {
-			g.Stream(stock).ToVersionedTable("history", time.Hour)
+			history := g.Stream(stock).ToVersionedTable("history", time.Hour)
+			g.Stream(stock).JoinAsOf("joined", history, 0, func(a, _ int64) int64 { return a }).To(stockSums)
 			g.Derived("history")
-		}), nil, refused, "CALL backfill('history', 1);"},
+		}), nil, refused, "CALL backfill('history', 1); and CALL backfill('joined', 1);"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := c.is.compare(t, c.was, c.empty...)

@@ -27,7 +27,8 @@ func TestFlightsExampleMatchesTheBundledData(t *testing.T) {
 	root, err := filepath.Abs(repository)
 	require.NoError(t, err)
 	dir := t.TempDir()
-	run(t, 0, "dev", root+"/streamsql/examples/flights.sql", "--once", "--load", "flights="+root+"/examples/flights/data/flights-2013-01.csv.gz",
+	run(t, 0, "dev", root+"/streamsql/examples/flights.sql", "--once",
+		"--load", "flights="+root+"/examples/flights/data/flights-2013-01.csv.gz",
 		"--save", "delays="+dir+"/delays.jsonl?latest", "--save", "departures-per-hour="+dir+"/hours.csv",
 		"--save", "aircraft-sessions="+dir+"/sessions.csv")
 
@@ -92,12 +93,14 @@ func TestPackageRunsWithoutItsSourceAndLoadsKeysThatLookupsFind(t *testing.T) {
 	requireLines(t, dir+"/refunds.csv", "item,day")
 }
 
-func TestMistakesAreReportedBeforeTheJobStarts(t *testing.T) {
+func TestMistakesAreReportedInTermsOfSQL(t *testing.T) {
 	wrong := write(t, "wrong.sql", strings.Replace(pricing, "SELECT s.item", "SELECT s.iten", 1))
 	for _, command := range []string{"dev", "build", "describe"} {
 		require.Regexp(t, "^"+regexp.QuoteMeta(wrong)+":5:10: .*iten.*\n$", run(t, 1, command, wrong))
 		require.Contains(t, run(t, 1, command, "missing.sql"), "cannot read the SQL job")
 	}
+	stopped := run(t, 1, "dev", write(t, "pricing.sql", pricing), "--once", "--load", "sales="+write(t, "sales.jsonl", `{"day":true}`))
+	require.Contains(t, stopped, "on_error = 'skip' or dead_letters")
 	other := map[string]string{"linux": "darwin", "darwin": "linux"}[runtime.GOOS]
 	require.Contains(t, run(t, 1, "build", write(t, "pricing.sql", pricing), "--platform", other+"/arm64"),
 		"weir-sql-"+other+"-arm64 is neither next to streamrun nor on PATH")

@@ -128,7 +128,8 @@ func TestPrintedRemediesBackfillNewAndChangedViews(t *testing.T) {
 	job = s.deployWithRemedy(job, shopSQL+addedViews)
 	check("spent", 1)
 
-	changed := shopSQL + strings.NewReplacer("customer, sum(amount)", "customer, sum(2 * amount)", "APP-spent", "APP-doubled").Replace(addedViews)
+	double := strings.NewReplacer("customer, sum(amount)", "customer, sum(2 * amount)", "APP-spent", "APP-doubled")
+	changed := shopSQL + double.Replace(addedViews)
 	require.Regexp(t, `store spent-\w+ at shop.sql:10 is now defined as`, s.run(1, "run", s.file(changed), "--state-dir", t.TempDir()))
 	job = s.deployWithRemedy(job, changed)
 	check("doubled", 2)
