@@ -9,7 +9,7 @@ var (
 	sqlLocation = regexp.MustCompile(`(?i)\.sql(:\d+)*$`)
 	goCall      = regexp.MustCompile(`(declare )?(top\.)?\b(Backfill|Renamed|Dropped)\(("[^()]*)\)`)
 	goMigration = regexp.MustCompile(`to keep the data, declare Topology\.Migrate.*? with this one`)
-	goIdle      = regexp.MustCompile(`(watermark\.Strategy\.Idle, as in )?(stream\.Watermarks\()?watermark\.Bounded\([^()]*\)\.Idle\([^()]*\)+`)
+	goIdle      = regexp.MustCompile(`(\S+\.Idle, as in )?(stream\.Watermarks\()?watermark\.Bounded\([^()]*\)\.Idle\([^()]*\)+`)
 	goOnly      = regexp.MustCompile(` To let (it|event time) follow the clock.*AdvanceWhenIdle[^.]*\.`) // has no equivalent in SQL
 	goPhrases   = strings.NewReplacer(
 		"rename the operator and declare Topology.Dropped", renameView,

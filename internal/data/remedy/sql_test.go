@@ -12,11 +12,12 @@ import (
 func TestRemediesFollowTheLanguageOfTheLocation(t *testing.T) {
 	const idle = "stream.Watermarks(watermark.Bounded(5*time.Second).Idle(30*time.Second)"
 	for text, want := range map[string]string{
-		`declare top.Backfill("a", 2) and top.Dropped("b")`:                                               "add CALL backfill('a', 2); and CALL dropped('b');",
-		`Renamed("a", "b"): no such name`:                                                                 "CALL renamed('a', 'b'): no such name",
-		"with watermark.Strategy.Idle, as in " + idle + ")":                                               "with the table option idle = '30 seconds'",
+		`declare top.Backfill("a", 2) and top.Dropped("b")`: "add CALL backfill('a', 2); and CALL dropped('b');",
+		`Renamed("a", "b"): no such name`:                   "CALL renamed('a', 'b'): no such name",
+		"with watermark.Strategy.Idle, as in " + idle + ")": "with the table option idle = '30 seconds'",
+		"with stream.OnError(stream.Skip()) or DeadLetter":  "with the option on_error = 'skip' or dead_letters = 'topic'",
+
 		"Send. To let event time follow the clock when input stops, use " + idle + ".AdvanceWhenIdle()).": "Send.",
-		"with stream.OnError(stream.Skip()) or DeadLetter":                                                "with the option on_error = 'skip' or dead_letters = 'topic'",
 	} {
 		require.Equal(t, text, At("job.go:3", text))
 		require.Equal(t, want, At("job.sql:3", text))
