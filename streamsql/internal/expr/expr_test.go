@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -180,8 +181,13 @@ func TestCommonExpressionsDoNotAllocate(t *testing.T) {
 
 func FuzzPatterns(f *testing.F) {
 	f.Add(`(&|^)id=([^&[:space:]]{1,3})\d*`, "a&id=1")
+	f.Add(`(?:^|&)(.?)id=`, "xxxéid=&éid=")
+	f.Add(`(^.)id`, "abid")
 	f.Add(`FMDay "at" HH24%_\`, "2024-02-03")
 	f.Fuzz(func(t *testing.T, pattern, text string) {
+		if finder, err := compileCapturing(pattern, false); err == nil && utf8.ValidString(text) {
+			require.Equal(t, (&groupFinder{re: finder.re}).group(text, 1), finder.group(text, 1), "skipping changed the match")
+		}
 		for _, name := range []string{"~*", "~~*", "substring", "to_char", "like_escape"} {
 			if e, err := Call(name, Literal(text), Literal(pattern)); err == nil {
 				require.NotEmpty(t, e.String())

@@ -2,7 +2,6 @@ package expr
 
 import (
 	"errors"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -32,7 +31,7 @@ func (c catalog) addPatterns() {
 	c.addPrepared("regexp_match[]", kinds{text, text, text, value.Int}, text, prepareRegexpMatch)
 	c.addPrepared("substring", two, text, withConstant(1, "pattern", func(pattern string) (unaryFunc, error) {
 		re, err := compileCapturing(pattern, false)
-		return func(s value.Value) (value.Value, error) { return group(re, s.Text(), 1), nil }, err
+		return func(s value.Value) (value.Value, error) { return re.group(s.Text(), 1), nil }, err
 	}))
 	// Without this overload, untyped literals would be read as positions.
 	c.addPrepared("substring", kinds{text, text, text}, value.Unknown, func([]*Expr) (code, error) {
@@ -111,18 +110,6 @@ func prepareRegexpMatch(args []*Expr) (code, error) {
 		return nil, errors.New("only the flags i and c are supported")
 	}
 	re, err := compileCapturing(args[1].Value.Text(), strings.HasSuffix(flags, "i"))
-	run := binary(func(s, index value.Value) (value.Value, error) { return group(re, s.Text(), int(index.Int())), nil })
+	run := binary(func(s, index value.Value) (value.Value, error) { return re.group(s.Text(), int(index.Int())), nil })
 	return func(args []Eval) Eval { return run([]Eval{args[0], args[last]}) }, err
-}
-
-// group returns a group of the first match, or NULL. In a pattern without groups, the whole match is the first.
-func group(re *regexp.Regexp, s string, index int) value.Value {
-	if index < 1 || index > max(re.NumSubexp(), 1) {
-		return null
-	}
-	at := 2 * min(index, re.NumSubexp())
-	if bounds := re.FindStringSubmatchIndex(s); bounds != nil && bounds[at] >= 0 {
-		return value.NewText(s[bounds[at]:bounds[at+1]])
-	}
-	return null
 }

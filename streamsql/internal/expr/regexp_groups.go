@@ -2,7 +2,6 @@ package expr
 
 import (
 	"fmt"
-	"regexp"
 	"regexp/syntax"
 	"slices"
 	"unicode"
@@ -13,7 +12,7 @@ const maxAmbiguitySteps = 1 << 20
 
 // compileCapturing compiles a pattern whose groups are read. Go and PostgreSQL both find the leftmost longest match, but divide it among
 // the groups by different rules. These agree if only single characters repeat and nothing alternates, or if a text matches in only one way.
-func compileCapturing(pattern string, anyCase bool) (*regexp.Regexp, error) {
+func compileCapturing(pattern string, anyCase bool) (*groupFinder, error) {
 	re, err := compileRegexp(pattern, anyCase)
 	if err != nil {
 		return nil, err
@@ -23,7 +22,7 @@ func compileCapturing(pattern string, anyCase bool) (*regexp.Regexp, error) {
 		return nil, err
 	}
 	if !containsNode(tree, isChoice) {
-		return re, nil
+		return newGroupFinder(re, tree), nil
 	}
 	if containsNode(tree, repeatsGroup) {
 		return nil, fmt.Errorf("regular expression %q repeats a capturing group, which is not supported; write (?:...) for it", pattern)
@@ -37,7 +36,7 @@ func compileCapturing(pattern string, anyCase bool) (*regexp.Regexp, error) {
 			"make its parts exclusive, as with [^/]* in place of .*", pattern)
 	}
 	re.Longest()
-	return re, nil
+	return newGroupFinder(re, tree), nil
 }
 
 func containsNode(tree *syntax.Regexp, test func(*syntax.Regexp) bool) bool {
