@@ -1,6 +1,7 @@
 package streamsql_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -97,4 +98,30 @@ func TestFilterOfAnUpdatingWindowCannotChange(t *testing.T) {
 	j := start(t, topology(t, query))
 	j.event("events", 1, 1000)
 	require.ErrorContains(t, j.Fails(func() { j.Restore(topology(t, query+` HAVING count(*) > 5`)) }), "v-window")
+}
+
+func TestExchangingLookalikesIsRefused(t *testing.T) {
+	const counts = `CREATE VIEW pos AS SELECT k, count(*) FROM events WHERE n > 0 GROUP BY k;
+		CREATE VIEW neg AS SELECT k, count(*) FROM events WHERE n < 0 GROUP BY k;`
+	for _, c := range []struct{ query, a, b string }{
+		{`SELECT id, (SELECT count(*) FROM events WHERE %s) AS x, (SELECT count(*) FROM events WHERE %s) AS y FROM items`, "n > 0", "n < 0"},
+		{`SELECT k, a.count - b.count FROM %s a JOIN %s b USING (k)`, "pos", "neg"},
+		{`SELECT sum(count) FROM (SELECT count FROM %s UNION ALL SELECT -count FROM %s) u`, "pos", "neg"},
+		{`SELECT count(*) FROM events a LEFT JOIN items b ON %s AND %s`, "a.n <> b.n", "10 / (a.n - b.n) > 0"},
+	} {
+		j := start(t, topology(t, counts+view+fmt.Sprintf(c.query, c.a, c.b)))
+		j.event("events", 1, 1000)
+		require.ErrorContains(t, j.Fails(func() { j.Restore(topology(t, counts+view+fmt.Sprintf(c.query, c.b, c.a))) }), "is now defined as")
+	}
+}
+
+func TestLookupTableCanGainAColumn(t *testing.T) {
+	const query = `CREATE TABLE t (%s k text PRIMARY KEY, n int) WITH (topic = 't');` +
+		view + `SELECT sum(t.n) FROM events JOIN t FOR SYSTEM_TIME AS OF proctime() USING (k)`
+	j := start(t, topology(t, fmt.Sprintf(query, "")))
+	j.put("t", "a", `{"k":"a","n":2}`)
+	j.event("events", 1, 1000)
+	j.Restore(topology(t, fmt.Sprintf(query, "note text,")))
+	j.event("events", 1, 1000)
+	require.Equal(t, map[string]string{"[]": `{"sum":4}`}, j.latest())
 }

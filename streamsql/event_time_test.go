@@ -92,8 +92,8 @@ func TestAsOfJoinOrdersVersionsByTheirOwnTime(t *testing.T) {
 		j.event("events", 0, ms)
 	}
 	for _, n := range []int{1, 3, 2} {
-		j.event("prices", n, n*1000)
+		j.event("prices", n%2, n*1000) // the second repeats the value of the first
 	}
 	j.Finish()
-	require.Equal(t, []string{`{"n":null}`, `{"n":1}`, `{"n":2}`, `{"n":3}`}, j.appended())
+	require.Equal(t, []string{`{"n":null}`, `{"n":1}`, `{"n":0}`, `{"n":1}`}, j.appended())
 }

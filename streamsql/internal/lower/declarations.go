@@ -35,8 +35,7 @@ func (j *Job) renamesOf(name string) (chain []plan.Declaration) {
 }
 
 func (j *Job) declareStore(n *plan.Common, name, signature string) {
-	j.hasStores[n.Owner] = true
-	j.declareName(n, name, signature+n.Delivered)
+	j.declareName(n, name, signature+n.StoreSuffix)
 	j.declareBackfill(n.Owner, name)
 	j.locate(n.At)
 }

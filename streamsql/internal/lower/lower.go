@@ -38,12 +38,11 @@ type Job struct {
 
 	declarations []plan.Declaration
 	owners       map[string]bool // the names of tables and views
-	hasStores    map[*plan.Owner]bool
 }
 
 // Add adds a plan to a topology.
 func Add(top *stream.Topology, p *plan.Job, inputs map[string]Input) *Job {
-	j := &Job{top: top, inputs: inputs, declarations: p.Declarations, owners: map[string]bool{}, hasStores: map[*plan.Owner]bool{}}
+	j := &Job{top: top, inputs: inputs, declarations: p.Declarations, owners: map[string]bool{}}
 	defer top.Locate("")
 	operator.UseSerdes(top)
 	for _, n := range p.Nodes {

@@ -17,7 +17,7 @@ func (j *Job) deliver(v *plan.View) {
 		}
 	} else if v.Topic != "" {
 		j.records(v).To(stream.NewTopic(v.Topic, serde.String, newRowSerde(shapeOf(v))))
-		if !j.hasStores[&v.Owner] { // otherwise a new sink is filled with them
+		if !v.HasStores { // otherwise a new sink is filled with them
 			j.declareBackfill(&v.Owner, v.Topic)
 		}
 	}

@@ -22,7 +22,7 @@ func (v *View) arrange() error {
 	case v.Key != nil:
 		v.Delivery = deliveryOf(r.From, key)
 		if last := r.From.Info(); v.Delivery == ByWindow && last.Owner == &v.Owner {
-			last.Delivered = "; " + v.Signature
+			last.StoreSuffix += "; " + v.Signature // the view has no store to record its key and filters
 		}
 	case v.Topic != "":
 		return v.At.Errorf("view %s updates its rows, so its topic needs a key; select the GROUP BY or primary key columns, "+

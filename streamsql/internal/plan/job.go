@@ -7,7 +7,6 @@ package plan
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
@@ -54,7 +53,8 @@ type Owner struct {
 	Name       string
 	At         Position
 	Policy     Policy
-	Partitions int // of its repartition topics; 0 for the default
+	Partitions int  // of its repartition topics; 0 for the default
+	HasStores  bool // set by Job.Finish
 }
 
 // A View is a named query.
@@ -87,20 +87,3 @@ const (
 
 // HasTable reports whether the view's rows are kept in a table.
 func (v *View) HasTable() bool { return v.Delivery == InPlace || v.Delivery == Counted }
-
-// A Declaration is a CALL statement, which tells a deployment what to do with existing state.
-type Declaration struct {
-	At        Position
-	Procedure string // Backfill, Renamed or Dropped
-	Name      string // of a view or store
-	OldName   string
-	Revision  int
-	Since     time.Time
-}
-
-// The procedures of a Declaration.
-const (
-	Backfill = "backfill"
-	Renamed  = "renamed"
-	Dropped  = "dropped"
-)

@@ -171,7 +171,7 @@ func (j *Join) inheritClocks(side int, earliest, latest int64) {
 	for i, e := range j.sides[side].Columns {
 		if c, ok := j.sides[side].clock(e); ok {
 			if c.window != "" { // the sides of a self-join are in different windows
-				c.window = windowID(fmt.Sprint(c.window, side))
+				c.window = digest(fmt.Sprint(c.window, side))
 			}
 			c.min, c.max = c.min+earliest, c.max+latest
 			j.clocks[j.first(side)+i] = c
@@ -184,7 +184,12 @@ func (j *Join) neededOf(side int) []int {
 }
 
 func (j *Join) carried(side int) []*expr.Expr {
-	return append(j.sides[side].pick(j.neededOf(side)), j.sides[side].inlineAll(j.key[side])...)
+	r := j.sides[side]
+	exprs := append(r.pick(j.neededOf(side)), r.inlineAll(j.key[side])...)
+	if j.Method == AsOf { // without its time, a version that repeats the previous values would not count as a change
+		exprs = append(exprs, j.versionTime(side))
+	}
+	return exprs
 }
 
 func (j *Join) demand() error {
@@ -199,7 +204,7 @@ func (j *Join) arrange() {
 	for side, r := range j.sides {
 		key := r.inlineAll(j.key[side])
 		in := r.canonicalInput(key, j.carried(side))
-		in.SkipsNullKey = !j.Kind.Keeps(side)
+		in.SkipsNullKey, in.readsTopic = !j.Kind.Keeps(side), j.Method == Lookup && side == Right
 		for _, i := range j.neededOf(side) {
 			j.slots[j.first(side)+i] = offset + in.slot(r.Columns[i])
 		}
@@ -218,8 +223,11 @@ func (j *Join) arrange() {
 	method := string(j.Method)
 	if j.Method == Interval {
 		method += fmt.Sprintf("(%dms, %dms)", j.MinMs, j.MaxMs)
+	} else if j.Method == AsOf {
+		method += fmt.Sprintf("($%d, $%d)", j.Inputs[Left].slot(j.versionTime(Left)), j.Inputs[Right].slot(j.versionTime(Right)))
 	}
-	conditions := strings.Join(slices.Sorted(slices.Values(each(j.Conditions, (*expr.Expr).String))), " and ")
+	// The order of the conditions decides whether a pair fails, and so whether it counts as a match.
+	conditions := strings.Join(each(j.Conditions, (*expr.Expr).String), " and ")
 	j.Signature = fmt.Sprintf("%s %s join [%s] of %s; %s", method, j.Kind, conditions, j.Inputs[Left].Signature(), j.Inputs[Right].Signature())
 }
 

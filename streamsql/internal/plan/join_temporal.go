@@ -50,6 +50,15 @@ func (j *Join) sealTemporal() error {
 	return nil
 }
 
+// versionTime returns the time column of one side of an as-of join.
+func (j *Join) versionTime(side int) *expr.Expr {
+	r := j.sides[side]
+	if side == Left {
+		return r.inline(j.asOf)
+	}
+	return r.Columns[r.From.(*Table).TimeColumn]
+}
+
 // unwidened removes a cast that changes neither the number nor its text as a key.
 func unwidened(e *expr.Expr) *expr.Expr {
 	if e.Op == expr.OpCast && (e.Type == value.Type{Kind: value.BigInt} || e.Type == value.Type{Kind: value.Numeric}) {

@@ -1,11 +1,9 @@
 package plan
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/streamsql/internal/expr"
 )
@@ -17,6 +15,8 @@ type Input struct {
 	Key          []*expr.Expr
 	Columns      []*expr.Expr
 	SkipsNullKey bool // a row with a NULL in its key is left out
+
+	readsTopic bool // From is a table whose store is not used
 }
 
 // Finish completes the plan, and removes the nodes that no materialized view depends on.
@@ -49,7 +49,9 @@ func (j *Job) Finish() error {
 			c.Name = fmt.Sprintf("%s-%d", c.Name, named[c.Name])
 		}
 		n.arrange()
+		c.distinguishInputs()
 	}
+	distinguishTwins(j.Nodes)
 	for _, v := range j.Views {
 		if !v.Materialized {
 			continue
@@ -58,7 +60,7 @@ func (j *Job) Finish() error {
 			return err
 		}
 	}
-	return nil
+	return j.checkBackfills()
 }
 
 // read registers a reader of r.From.
@@ -106,44 +108,3 @@ func (r Relation) canonicalInput(key, columns []*expr.Expr) Input {
 
 // slot returns the position in the rows of in of an expression over the logical columns of in.From.
 func (in Input) slot(e *expr.Expr) int { return IndexOf(in.Columns, in.From.Info().physical(e)) }
-
-// format names the columns of a table instead of numbering them, so that an append-only table can gain, lose and reorder columns.
-func (in Input) format(e *expr.Expr) string {
-	if t, ok := in.From.(*Table); ok {
-		return e.Format(t.columnText)
-	}
-	return e.String()
-}
-
-// Signature says what the rows of in mean. It omits filters on append-only rows: changing one affects only later rows, whereas another
-// filter on updating rows would pass the retraction of a row that the old one had held back.
-func (in Input) Signature() string {
-	list := func(exprs []*expr.Expr) string { return strings.Join(each(exprs, in.format), ", ") }
-	from := in.From.Info()
-	source := from.Signature
-	if t, ok := in.From.(*Table); !ok || !t.AppendOnly {
-		// A digest keeps signatures short, and stands for everything upstream.
-		source = fmt.Sprintf("%s#%.8x", from.role, sha256.Sum256([]byte(source)))
-	}
-	text := fmt.Sprintf("(%s) by (%s) from %s", list(in.Columns), list(in.Key), source)
-	if len(in.Filters) > 0 && !from.AppendOnly {
-		text += " where " + strings.Join(slices.Sorted(slices.Values(each(in.Filters, in.format))), " and ")
-	}
-	return text
-}
-
-// arrange sets the slot of c, which may be nil, and returns the words that begin the signature of its node.
-func (c *Closing) arrange(in Input) string {
-	if c == nil {
-		return "unbounded"
-	}
-	c.Slot = in.slot(c.bound)
-	return fmt.Sprintf("%s until $%d%+dms:", emission(c.Final), c.Slot, c.AfterMs)
-}
-
-func emission(final bool) string {
-	if final {
-		return "final"
-	}
-	return "updating"
-}

@@ -36,14 +36,18 @@ func (t *Table) arrange() {
 	for i := range t.Columns {
 		t.slots[i], columns = i, append(columns, t.columnText(i))
 	}
-	t.Signature = "topic " + t.Topic
-	if t.Topic == "" {
-		t.Signature = "input " + t.Owner.Name
-	}
+	t.Signature = t.origin()
 	if !t.AppendOnly {
 		t.keys = [][]int{t.PrimaryKey}
 		t.Signature = fmt.Sprintf("unbounded table (%s) from %s", strings.Join(columns, ", "), t.Signature)
 	}
+}
+
+func (t *Table) origin() string {
+	if t.Topic == "" {
+		return "input " + t.Owner.Name
+	}
+	return "topic " + t.Topic
 }
 
 func (t *Table) columnText(i int) string {

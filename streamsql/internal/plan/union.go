@@ -41,7 +41,7 @@ func (u *Union) clockOf(column int) (all clock, ok bool) {
 		if all.window == "" || c.window == "" {
 			all.window = ""
 		} else {
-			all.window = windowID(fmt.Sprint(all.window, c.window, c.max-all.max))
+			all.window = digest(fmt.Sprint(all.window, c.window, c.max-all.max))
 		}
 		all.min, all.max, all.step = min(all.min, c.min), max(all.max, c.max), gcd(all.step, c.step)
 	}

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"crypto/sha256"
 	"fmt"
 
 	"github.com/weirstream/weir/streamsql/internal/expr"
@@ -62,7 +61,7 @@ func NewWindow(at Position, owner *Owner, in Relation, time *expr.Expr, windows 
 	// closes with its last minute.
 	w.shift = c.max - (gcd(step, c.step) - 1)
 	w.exact = w.shift <= c.min
-	id := windowID(fmt.Sprint(at))
+	id := digest(fmt.Sprint(at))
 	w.clocks[w.start()] = clock{c.min, w.shift + w.Size - 1, step, id}
 	w.clocks[w.start()+1] = clock{c.min - w.Size, w.shift - 1, step, id}
 	return w, nil
@@ -91,9 +90,6 @@ func (w *Window) arrange() {
 	w.Inputs, w.TimeSlot = []Input{in}, in.slot(w.time)
 	w.Signature = fmt.Sprintf("%s on $%d of %s", w.text(), w.TimeSlot, in.Signature())
 }
-
-// windowID returns a value for clock.window. Its length is fixed, however many IDs text combines.
-func windowID(text string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(text))) }
 
 func gcd(a, b int64) int64 {
 	for b != 0 {
