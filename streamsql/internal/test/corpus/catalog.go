@@ -139,8 +139,8 @@ func (c *catalog) materialize(v *relation, finish bool) bool {
 
 // columns returns the quoted column names of a relation, separated by commas.
 func (c *catalog) columns(name string) (string, error) {
-	rows, err := c.db.Query("SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute WHERE attnum > 0 AND attrelid = " +
-		pgoracle.Quote(name) + "::regclass")
+	rows, err := c.db.Query("SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute " +
+		"WHERE attnum > 0 AND attrelid = " + pgoracle.Quote(name) + "::regclass")
 	if err != nil {
 		return "", err
 	}

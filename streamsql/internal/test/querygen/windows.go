@@ -77,7 +77,8 @@ func (g *generator) assign(r relation, at column, w window) (input, []column) {
 		call = fmt.Sprintf("%s, INTERVAL '%d seconds')", call[:len(call)-1], w.offset)
 	}
 	plain := fmt.Sprintf(`(SELECT *, window_start + '%[4]d s' AS window_end FROM %[1]s LEFT JOIN
-		generate_series(date_bin('%[3]d s', %[2]s, '1970-01-01 00:00:%02[5]d'), %[2]s - INTERVAL '%[4]d s' + '1 us', '-%[3]d s') window_start ON true)`,
+		generate_series(date_bin('%[3]d s', %[2]s, '1970-01-01 00:00:%02[5]d'), %[2]s - INTERVAL '%[4]d s' + '1 us', '-%[3]d s')
+		window_start ON true)`,
 		r.name, at.sql, w.slide, w.size, w.offset)
 	in := input{from: dialects(call, plain) + " " + alias, scope: qualify(alias, r.columns), appendOnly: r.appendOnly}
 	return g.filtered(in), bounds(alias, at.kind)
