@@ -59,7 +59,7 @@ func TestPlansAreStable(t *testing.T) {
 		p, err := bind.File("job.sql", job, bind.Environment{})
 		require.NoError(t, err)
 		for _, n := range p.Nodes {
-			lines = append(lines, n.Info().Name+": "+n.Info().Signature)
+			lines = append(lines, n.Info().Name+": "+n.Info().StoreSignature())
 		}
 		v := p.Views[len(p.Views)-1]
 		return append(lines, fmt.Sprintf("%s, delivery %d: %s", v.Name, v.Delivery, v.Signature))

@@ -51,3 +51,15 @@ func TestManyRowsOfOneKeyEqualAModel(t *testing.T) {
 		}
 	}
 }
+
+func TestTiesAreNotStoredInOneRecord(t *testing.T) {
+	j := start(t, topology(t, view+`SELECT count(DISTINCT id) FROM (SELECT id FROM items ORDER BY n FETCH FIRST ROW WITH TIES) r`),
+		streamtest.MaxMessageBytes(1000))
+	for id := range 500 {
+		j.put("items", strconv.Itoa(id), fmt.Sprintf(`{"id":%d,"n":1}`, id))
+	}
+	j.put("items", "0", `{"id":0,"n":0}`)
+	require.Equal(t, map[string]string{"[]": `{"count":1}`}, j.latest())
+	j.put("items", "0", "")
+	require.Equal(t, map[string]string{"[]": `{"count":499}`}, j.latest())
+}

@@ -41,7 +41,7 @@ func results(n *plan.Aggregate, s stream.Stream[string, accumulator]) changes {
 func (j *Job) groupTable(n *plan.Aggregate) stream.Table[string, accumulator] {
 	defer j.locate(n.At)
 	return memoized(&j.groups, n, func() stream.Table[string, accumulator] {
-		defer j.declareStore(n.Info(), n.Name, n.Signature)
+		defer j.declareStore(n.Info(), n.Name, n.StoreSignature())
 		return j.keyed(n.Info(), n.Inputs[0], "input").GroupByKey().Summarize(n.Name, operator.NewAggregation(n).Summary())
 	})
 }
@@ -49,7 +49,7 @@ func (j *Job) groupTable(n *plan.Aggregate) stream.Table[string, accumulator] {
 func (j *Job) windowTable(n *plan.Aggregate) stream.WindowedTable[string, accumulator] {
 	defer j.locate(n.At)
 	return memoized(&j.windows, n, func() stream.WindowedTable[string, accumulator] {
-		defer j.declareStore(n.Info(), n.Name, n.Signature)
+		defer j.declareStore(n.Info(), n.Name, n.StoreSignature())
 		grouped, summary, w := j.keyed(n.Info(), n.Inputs[0], "input").GroupByKey(), operator.NewAggregation(n).Summary(), n.Windows
 		if w.Session {
 			return grouped.Sessions(window.Gap(millis(w.Size))).Summarize(n.Name, summary)

@@ -19,15 +19,15 @@ func (j *Job) join(n *plan.Join) changes {
 		})
 		return process(j, n.Info(), left.Merge(right), operator.NewJoin(n))
 	}
-	defer j.declareStore(n.Info(), n.Name, n.Signature)
+	defer j.declareStore(n.Info(), n.Name, n.StoreSignature())
 	m := operator.NewMatcher(n)
 	switch n.Method {
 	case plan.Forever:
 		return left.Join(n.Name, right, join.Forever(), m.Inner)
 	case plan.AsOf:
 		name, in := n.Name+"-versions", n.Inputs[plan.Right]
-		versions := right.DeleteWhen(isGone).Map(func(c change) change { return change{New: c.New} }).
-			ToVersionedTable(name, in.From.(*plan.Table).History)
+		history := in.From.(*plan.Table).History
+		versions := right.Process(n.Name+"-dates", operator.NewVersions(n, history)).ToVersionedTable(name, history)
 		j.declareStore(n.Info(), name, "unbounded versions of "+in.Signature())
 		j.top.Derived(name)
 		return left.LeftJoinAsOf(n.Name, versions, 0, m.Left)

@@ -1,6 +1,6 @@
 // Package lower adds the operators of a SQL plan to a topology, through Weir's public API.
 //
-// The inventory records the operators between two stores, so the chains that this package builds are as permanent as their names.
+// Deployed jobs depend on the stores and repartition topics that this package adds for a plan, and on their names.
 package lower
 
 import (
@@ -95,7 +95,11 @@ func (j *Job) changesOf(node plan.Node) changes {
 		case *plan.Aggregate:
 			s = j.aggregate(n)
 		case *plan.Top:
-			s = process(j, n.Info(), j.keyed(n.Info(), n.Inputs[0], "input"), operator.NewTop(n))
+			if s = j.keyed(n.Info(), n.Inputs[0], "input"); n.Ties {
+				s = process(j, n.Info(), s, operator.NewRank(n))
+			} else {
+				s = process(j, n.Info(), s, operator.NewTop(n))
+			}
 		case *plan.Join:
 			s = j.join(n)
 		}
@@ -123,9 +127,12 @@ func hasRow(c change) bool  { return c.New != nil }
 func isGone(c change) bool  { return c.New == nil }
 func keyOf(c change) string { return c.Key }
 
-// keyed evaluates an input of n, and sends each change to the task of its key. Every input has its own topic, so the number of tasks
-// does not depend on a source, and a relation can meet an aggregate of itself.
+// keyed evaluates an input of n, and sends each change to the task of its key. Every table and each side of a join goes through its
+// own topic, so the number of tasks does not depend on a source, and a relation can meet an aggregate of itself.
 func (j *Job) keyed(n *plan.Common, in plan.Input, role string) changes {
+	if len(n.Inputs) == 1 && in.HasKeyAlready(n.Owner) {
+		return j.project(n, in)
+	}
 	return j.repartition(n, j.project(n, in).SelectKey(keyOf), in, role)
 }
 
@@ -139,7 +146,7 @@ func (j *Job) repartition(n *plan.Common, s changes, in plan.Input, role string)
 // process adds the processor of n. It reports failed rows in its output, so a failed call means that its state is wrong.
 func process[P stream.Processor[string, change, change]](j *Job, n *plan.Common, s changes, declare func(*stream.Operator) P) changes {
 	s = s.OnError(stream.Fail()).Process(n.Name, declare)
-	j.declareStore(n, n.Name, n.Signature)
+	j.declareStore(n, n.Name, n.StoreSignature())
 	if slices.ContainsFunc(n.Inputs, func(in plan.Input) bool { return !in.From.Info().AppendOnly }) {
 		j.top.Derived(n.Name)
 	}

@@ -77,10 +77,7 @@ func (j *Job) Table(v *plan.View) stream.Table[string, operator.JSON] {
 		} else if v.Delivery == plan.InPlace {
 			s = j.changesOf(output.From)
 		} else {
-			// Whole rows are counted, so that a release can compute other columns from them.
-			whole := v.Output
-			whole.Columns, output.Filters = nil, nil
-			s = process(j, n, j.keyed(n, whole, "input"), operator.NewKeys)
+			s, output.Filters = j.rowsByKey(n, v), nil
 		}
 		j.locate(v.At)
 		table := raise(n.Owner, s.FlatMap(operator.NewProjection(output, n.Owner).Upserts)).DeleteWhen(isGone).Map(encoderOf(v)).ToTable(v.Name)
@@ -88,4 +85,14 @@ func (j *Job) Table(v *plan.View) stream.Table[string, operator.JSON] {
 		j.top.Derived(v.Name)
 		return table
 	})
+}
+
+// rowsByKey filters the rows of a view, and returns the current one of each key that changes, in the task of that key. Rows stay whole,
+// so that a release can compute other columns from them.
+func (j *Job) rowsByKey(n *plan.Common, v *plan.View) changes {
+	whole := v.Output
+	if whole.Columns = nil; v.Delivery == plan.Counted {
+		return process(j, n, j.keyed(n, whole, "input"), operator.NewKeys)
+	}
+	return j.repartition(n, j.project(n, whole).SelectKey(keyOf).Map(func(c change) change { return change{New: c.New} }), whole, "input")
 }

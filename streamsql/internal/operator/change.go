@@ -62,5 +62,23 @@ func emit(ctx *context, before, after value.Row, err error) {
 	}
 }
 
+// A pairing emits the results of one call. It holds back a retraction or an insertion, in case its counterpart follows.
+type pairing struct {
+	ctx           *context
+	before, after value.Row
+}
+
+func (p *pairing) add(before, after value.Row, err error) {
+	switch {
+	case after == nil && p.before == nil:
+		p.before, before = before, nil
+	case before == nil && p.after == nil:
+		p.after, after = after, nil
+	}
+	emit(p.ctx, before, after, err)
+}
+
+func (p *pairing) flush() { emit(p.ctx, p.before, p.after, nil) }
+
 var errUnknownRow = errors.New("a row is retracted that this store has never received, so its results would be wrong; " +
 	"if a Go function has changed or is not deterministic, fix it and backfill the view")

@@ -154,21 +154,3 @@ func (j *Join) Process(ctx *context, r record) error {
 	}
 	return j.rows[side].add(c.New, 1, newMatches)
 }
-
-// A pairing emits the results of one call. It holds back a retraction or an insertion, in case its counterpart follows.
-type pairing struct {
-	ctx           *context
-	before, after value.Row
-}
-
-func (p *pairing) add(before, after value.Row, err error) {
-	switch {
-	case after == nil && p.before == nil:
-		p.before, before = before, nil
-	case before == nil && p.after == nil:
-		p.after, after = after, nil
-	}
-	emit(p.ctx, before, after, err)
-}
-
-func (p *pairing) flush() { emit(p.ctx, p.before, p.after, nil) }

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"crypto/sha256"
 	"iter"
 	"slices"
 
@@ -22,7 +21,7 @@ const (
 // the limits, all rows move to a map, and the value only counts them until the last is gone.
 type multiset struct {
 	inline  *state.Value[entries]
-	spilled *state.Map[[]byte, entries] // by the digest of the row
+	spilled *state.Map[[]byte, entries] // by the identity of the row
 	scratch []byte
 }
 
@@ -30,10 +29,9 @@ func newMultiset(op *stream.Operator, name string) *multiset {
 	return &multiset{inline: op.Value[entries](name), spilled: op.Map[[]byte, entries](name + "-spilled")}
 }
 
-func (m *multiset) digest(row value.Row) []byte {
-	m.scratch = value.AppendRow(m.scratch[:0], row)
-	sum := sha256.Sum256(m.scratch)
-	return sum[:20]
+func (m *multiset) keyOf(row value.Row) []byte {
+	m.scratch = identity(m.scratch, row)
+	return slices.Clone(m.scratch)
 }
 
 // all yields a snapshot of the entries.
@@ -71,7 +69,7 @@ func (m *multiset) add(row value.Row, count, matches int64) error {
 	case i < 0:
 		if list = append(list, e); m.isTooLarge(list) {
 			for _, e := range list {
-				m.spilled.Put(m.digest(e.Row), single(e))
+				m.spilled.Put(m.keyOf(e.Row), single(e))
 			}
 			head.More, list = int64(len(list)), nil
 		}
@@ -93,7 +91,7 @@ func (m *multiset) isTooLarge(list []entry) bool {
 }
 
 func (m *multiset) addSpilled(head entries, e entry) error {
-	key := m.digest(e.Row)
+	key := m.keyOf(e.Row)
 	stored, ok := m.spilled.Get(key)
 	switch {
 	case !ok && e.Count <= 0:

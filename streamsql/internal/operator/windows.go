@@ -3,7 +3,6 @@ package operator
 import (
 	"fmt"
 	"iter"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/stream"
@@ -14,33 +13,51 @@ import (
 // Expand returns the function that repeats a row for each of its windows. A row whose time is NULL appears once, with NULL bounds.
 func Expand(w *plan.Window) func(Change) iter.Seq[Change] {
 	return func(c Change) iter.Seq[Change] {
-		before, _ := inWindows(w, c.Old)
-		after, err := inWindows(w, c.New)
-		changes := pairUp(before, after)
-		if err != nil {
-			changes = append(changes, Change{Err: failure(w.Owner, err)})
+		before, after := c.Old, c.New
+		return func(yield func(Change) bool) {
+			was, _ := windowsOf(w, before)
+			is, err := windowsOf(w, after)
+			for i := range max(was.count, is.count) {
+				if !yield(Change{Old: was.row(w, before, i), New: is.row(w, after, i)}) {
+					return
+				}
+			}
+			if err != nil {
+				yield(Change{Err: failure(w.Owner, err)})
+			}
 		}
-		return slices.Values(changes)
 	}
 }
 
-func inWindows(w *plan.Window, row value.Row) (rows []value.Row, err error) {
+// A windowRange is the windows of one row.
+type windowRange struct{ lastStart, count int64 }
+
+func windowsOf(w *plan.Window, row value.Row) (windowRange, error) {
 	if row == nil {
-		return nil, nil
+		return windowRange{}, nil
 	}
-	at := row[w.TimeSlot]
-	if at.IsNull() {
-		return []value.Row{slices.Concat(row, value.Row{at, at})}, nil
+	if row[w.TimeSlot].IsNull() {
+		return windowRange{count: 1}, nil
 	}
-	t, err := EventTime(at)
+	t, err := EventTime(row[w.TimeSlot])
 	if err != nil {
-		return nil, err
+		return windowRange{}, err
 	}
-	ms := t.UnixMilli()
-	for start := plan.FloorDiv(ms-w.Offset, w.Advance)*w.Advance + w.Offset; start > ms-w.Size; start -= w.Advance {
-		rows = append(rows, slices.Concat(row, value.Row{timestamp(at.Kind(), start), timestamp(at.Kind(), start+w.Size)}))
+	elapsed := plan.FloorMod(t.UnixMilli()-w.Offset, w.Advance)
+	return windowRange{t.UnixMilli() - elapsed, (w.Size-elapsed-1)/w.Advance + 1}, nil
+}
+
+// row appends the bounds of window i to a row, or returns nil if it has fewer windows.
+func (r windowRange) row(w *plan.Window, row value.Row, i int64) value.Row {
+	if i >= r.count {
+		return nil
 	}
-	return rows, nil
+	out := make(value.Row, len(row)+2)
+	if n, at := copy(out, row), row[w.TimeSlot]; !at.IsNull() {
+		start := r.lastStart - i*w.Advance
+		out[n], out[n+1] = timestamp(at.Kind(), start), timestamp(at.Kind(), start+w.Size)
+	}
+	return out
 }
 
 func timestamp(kind value.Kind, ms int64) value.Value { return value.NewTimestamp(kind, ms*1000) }
@@ -56,18 +73,6 @@ func EventTime(v value.Value) (time.Time, error) {
 		return time.Time{}, fmt.Errorf("time %s is outside the years 100 to 9899, which windows and watermarks support", v)
 	}
 	return time.UnixMicro(v.Micros()), nil
-}
-
-// pairUp combines retractions and insertions into as few changes as possible, in order.
-func pairUp(before, after []value.Row) []Change {
-	changes := make([]Change, max(len(before), len(after)))
-	for i, row := range before {
-		changes[i].Old = row
-	}
-	for i, row := range after {
-		changes[i].New = row
-	}
-	return changes
 }
 
 // A closer ends the keys of a processor when their window closes. Without a Closing it does nothing.

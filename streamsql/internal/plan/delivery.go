@@ -21,8 +21,8 @@ func (v *View) arrange() error {
 		v.Delivery = Appended
 	case v.Key != nil:
 		v.Delivery = deliveryOf(r.From, key)
-		if last := r.From.Info(); v.Delivery == ByWindow && last.Owner == &v.Owner {
-			last.StoreSuffix += "; " + v.Signature // the view has no store to record its key and filters
+		if last := r.From.Info(); v.Delivery == ByWindow {
+			last.storeOnly = append(last.storeOnly, v.Signature) // the view has no store to record its key and filters
 		}
 	case v.Topic != "":
 		return v.At.Errorf("view %s updates its rows, so its topic needs a key; select the GROUP BY or primary key columns, "+
@@ -41,17 +41,18 @@ func deliveryOf(n Node, key []*expr.Expr) Delivery {
 			own = slices.DeleteFunc(slices.Clone(own), func(key []int) bool { return len(key) < len(n.group)+2 })
 		}
 	case *Top:
-		if partition, ok := n.partitionKey(); ok && n.isSingle() {
-			own, closes = [][]int{partition}, n.Closing != nil
-		}
+		own, closes = n.placeKeys(), n.Closing != nil
 	}
 	given, _ := indexes(All(n).Columns, key)
 	for _, columns := range own {
 		switch {
-		case closes && slices.Equal(slices.Sorted(slices.Values(given)), slices.Sorted(slices.Values(columns))):
+		case !slices.Equal(slices.Sorted(slices.Values(given)), slices.Sorted(slices.Values(columns))):
+		case closes:
 			return ByWindow
-		case !closes && slices.Equal(given, columns) && len(columns) == len(n.Info().Inputs[0].Key):
+		case slices.Equal(given, columns) && len(columns) == len(n.Info().Inputs[0].Key):
 			return InPlace
+		default:
+			return Rekeyed
 		}
 	}
 	return Counted

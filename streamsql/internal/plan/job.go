@@ -83,7 +83,10 @@ const (
 	InPlace                     // its last operator has the view's key and one row per key, so the table is in the same task
 	ByWindow                    // likewise, but rows belong to windows that close, so a table would only accumulate them
 	Counted                     // its changes are repartitioned by key and counted, because they can arrive in either order
+	Rekeyed                     // its changes are repartitioned by key, and need no counting because one task makes all those of a key
 )
 
 // HasTable reports whether the view's rows are kept in a table.
-func (v *View) HasTable() bool { return v.Delivery == InPlace || v.Delivery == Counted }
+func (v *View) HasTable() bool {
+	return v.Delivery == InPlace || v.Delivery == Counted || v.Delivery == Rekeyed
+}

@@ -224,7 +224,7 @@ func (j *Join) arrange() {
 	if j.Method == Interval {
 		method += fmt.Sprintf("(%dms, %dms)", j.MinMs, j.MaxMs)
 	} else if j.Method == AsOf {
-		method += fmt.Sprintf("($%d, $%d)", j.Inputs[Left].slot(j.versionTime(Left)), j.Inputs[Right].slot(j.versionTime(Right)))
+		method += fmt.Sprintf("($%d, $%d)", j.TimeSlot(Left), j.TimeSlot(Right))
 	}
 	// The order of the conditions decides whether a pair fails, and so whether it counts as a match.
 	conditions := strings.Join(each(j.Conditions, (*expr.Expr).String), " and ")

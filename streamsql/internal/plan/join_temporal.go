@@ -59,6 +59,9 @@ func (j *Join) versionTime(side int) *expr.Expr {
 	return r.Columns[r.From.(*Table).TimeColumn]
 }
 
+// TimeSlot returns the position of the event time in the rows of one side of an as-of join.
+func (j *Join) TimeSlot(side int) int { return j.Inputs[side].slot(j.versionTime(side)) }
+
 // unwidened removes a cast that changes neither the number nor its text as a key.
 func unwidened(e *expr.Expr) *expr.Expr {
 	if e.Op == expr.OpCast && (e.Type == value.Type{Kind: value.BigInt} || e.Type == value.Type{Kind: value.Numeric}) {

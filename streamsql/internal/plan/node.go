@@ -22,13 +22,13 @@ type Common struct {
 	AppendOnly bool // no row is ever retracted
 
 	// Set by Job.Finish.
-	Name        string
-	Inputs      []Input
-	Signature   string // what the node's state means; it must stay the same in every version of Weir
-	StoreSuffix string // what only the signature of its own store has, and not those downstream
+	Name      string
+	Inputs    []Input
+	Signature string // what the node's state means; it must stay the same in every version of Weir
 
 	role        string
 	filters     string        // a digest of all filters upstream
+	storeOnly   []string      // what only the signature of its own store has, and not those downstream
 	types       []value.Type  // of the logical columns
 	watermarked bool          // all tables upstream have a watermark
 	clocks      map[int]clock // by logical column; only append-only nodes have any

@@ -53,6 +53,11 @@ func emission(final bool) string {
 	return "updating"
 }
 
+// StoreSignature returns the signature of the node's store.
+func (c *Common) StoreSignature() string {
+	return strings.Join(append([]string{c.Signature}, slices.Sorted(slices.Values(c.storeOnly))...), "; ")
+}
+
 func digest(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
 
 // Filters that signatures omit can be all that tells two relations apart. An edit could then exchange them unnoticed, by reordering
@@ -80,7 +85,7 @@ func distinguishTwins(nodes []Node) {
 		if slices.ContainsFunc(nodes, func(other Node) bool {
 			return other != n && other.Info().Owner == c.Owner && other.Info().Signature == c.Signature
 		}) {
-			c.StoreSuffix += "; filters#" + c.filters
+			c.storeOnly = append(c.storeOnly, "filters#"+c.filters)
 		}
 	}
 }

@@ -118,10 +118,17 @@ func (t *Top) carried() []*expr.Expr {
 	return append(exprs, t.partition...)
 }
 
-func (t *Top) isSingle() bool { return t.Limit == 1 && !t.Ties }
-
-// partitionKey returns the logical columns of PARTITION BY, if it has only columns.
-func (t *Top) partitionKey() ([]int, bool) { return indexes(t.in.Columns, t.partition) }
+// placeKeys returns the key that identifies a place in the result, if there is one.
+func (t *Top) placeKeys() [][]int {
+	switch partition, ok := indexes(t.in.Columns, t.partition); {
+	case !ok || t.Ties:
+		return nil
+	case t.Limit == 1:
+		return [][]int{partition}
+	default:
+		return [][]int{append(partition, t.rank())}
+	}
+}
 
 func (t *Top) arrange() {
 	in := t.in.canonicalInput(t.partition, t.carried())
@@ -129,12 +136,7 @@ func (t *Top) arrange() {
 		t.slots[i] = in.slot(t.in.Columns[i])
 	}
 	t.Inputs, t.Ranked, t.slots[t.rank()] = []Input{in}, len(t.needed(t.rank(), t.rank()+1)) > 0, len(in.Columns)
-	if partition, ok := t.partitionKey(); ok && t.isSingle() {
-		t.keys = [][]int{partition}
-	} else if ok && !t.Ties {
-		t.keys = [][]int{append(partition, t.rank())}
-	}
-	t.keys = append(t.keys, t.in.keys()...)
+	t.keys = append(t.placeKeys(), t.in.keys()...)
 
 	var words []string
 	add := func(word string, applies bool) {
