@@ -101,11 +101,11 @@ func TestAsOfJoinOrdersVersionsByTheirOwnTime(t *testing.T) {
 func TestAsOfJoinFindsARowThatWasLastChangedLongAgo(t *testing.T) {
 	j := start(t, topology(t, view+`SELECT r.n FROM events e JOIN rates FOR SYSTEM_TIME AS OF e.ts r USING (k)`))
 	j.put("rates", "b", `{"k":"b","n":0,"ts":"2024-01-01"}`)
-	for _, year := range []int{2020, 2021, 2019} {
+	for _, year := range []int{2020, 2021, 2018, 2019} {
 		j.put("rates", "a", fmt.Sprintf(`{"k":"a","n":%d,"ts":"%[1]d-01-01"}`, year))
 	}
 	j.put("events", "", `{"k":"a","ts":"2024-01-01"}`)
 	j.Finish()
 	require.Equal(t, []string{`{"n":2021}`}, j.appended())
-	require.EqualValues(t, 1, j.dropped("late"))
+	require.EqualValues(t, 2, j.dropped("late"))
 }

@@ -1,6 +1,7 @@
 package streamsql_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,6 +33,7 @@ func TestFailedRowIsAbsentUntilItChanges(t *testing.T) {
 			letters := j.ReceivedBytes("bad")
 			require.Len(t, letters, 1)
 			require.Empty(t, letters[0].Value, "a redrive would apply the change twice")
+			require.Contains(t, fmt.Sprintf("%s", letters[0].Headers), "the input row is [1,")
 		})
 	}
 }

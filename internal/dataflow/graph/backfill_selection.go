@@ -50,10 +50,11 @@ func (p *Plan) Select(declared []*Node, existing map[int]bool, sameTiming func(*
 }
 
 // needsEveryChange reports whether a consumer of Changes depends on the history of the table. A derived store depends only on its
-// present rows, unless it keeps versions.
+// present rows, unless it keeps versions or feeds a store that does.
 func (s *Selection) needsEveryChange(changes *Node) bool {
 	consumers := s.consumers(changes, func(n *Node) bool { return n.Kind != Stateful && !n.IsSink() && len(n.SharedStores) == 0 })
-	return slices.ContainsFunc(consumers, func(n *Node) bool { return !n.Derived || n.isVersioned() })
+	versioned := s.consumers(changes, func(n *Node) bool { return !n.isVersioned() })
+	return len(versioned) > 0 || slices.ContainsFunc(consumers, func(n *Node) bool { return !n.Derived })
 }
 
 // BackfillRoots returns the stores for which to declare a backfill so that it fills store, and every view on the way matches its inputs.

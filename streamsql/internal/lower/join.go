@@ -1,6 +1,8 @@
 package lower
 
 import (
+	"fmt"
+
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/streamsql/internal/operator"
 	"github.com/weirstream/weir/streamsql/internal/plan"
@@ -27,9 +29,11 @@ func (j *Job) join(n *plan.Join) changes {
 	case plan.AsOf:
 		name, in := n.Name+"-versions", n.Inputs[plan.Right]
 		history := in.From.(*plan.Table).History
-		versions := right.Process(n.Name+"-dates", operator.NewVersions(n, history)).ToVersionedTable(name, history)
-		j.declareStore(n.Info(), name, "unbounded versions of "+in.Signature())
-		j.top.Derived(name)
+		versions := right.Process(n.Name+"-dates", operator.NewVersions(history)).ToVersionedTable(name, history)
+		for _, store := range []string{n.Name + "-dates", name} {
+			j.declareStore(n.Info(), store, fmt.Sprintf("unbounded versions on $%d of %s", n.TimeSlot(plan.Right), in.Signature()))
+			j.top.Derived(store)
+		}
 		return left.LeftJoinAsOf(n.Name, versions, 0, m.Left)
 	}
 	bounds := join.Between(millis(max(-n.MinMs, 0)), millis(max(n.MaxMs, 0)))

@@ -90,7 +90,7 @@ func (g *Aggregation) result(a Accumulator, span window.Span) (value.Row, error)
 	for i := range n.Calls {
 		v, err := n.Calls[i].Result(g.state(a, i))
 		if err != nil {
-			return nil, failure(n.Owner, err)
+			return nil, failure(n.Owner, row, err)
 		}
 		row = append(row, v)
 	}

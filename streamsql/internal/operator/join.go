@@ -51,7 +51,7 @@ func (m *Matcher) match(side int, row, other value.Row) (pair value.Row, matches
 	}
 	pair = concat(side, row, other)
 	if ok, err := m.conditions.hold(pair); !ok {
-		return nil, err != nil, failure(m.node.Owner, err)
+		return nil, err != nil, failure(m.node.Owner, pair, err)
 	}
 	return pair, true, nil
 }

@@ -53,28 +53,20 @@ func appendValues(dst value.Row, evals []expr.Eval, row value.Row) (value.Row, e
 	return dst, nil
 }
 
-// failure adds the view and its position to the error of a row.
-func failure(owner *plan.Owner, err error) error {
-	if err == nil {
+// failure adds the view and its position to the error of a row. The dead letter of a computed row has no value, so its error shows the row.
+func failure(owner *plan.Owner, row value.Row, err error) error {
+	switch {
+	case err == nil:
 		return nil
+	case owner.Policy.DeadLetters != "":
+		text, _ := row.MarshalJSON()
+		return owner.At.Errorf("view %s: %v; the input row is %.1000s", owner.Name, err, text)
+	case owner.Policy.Skip:
+		return owner.At.Errorf("view %s: %v", owner.Name, err)
 	}
-	return &rowError{owner, err}
+	return owner.At.Errorf("view %s: %v; to continue without this row, give the view the option dead_letters = 'topic' or on_error = 'skip'",
+		owner.Name, err)
 }
-
-type rowError struct {
-	owner *plan.Owner
-	cause error
-}
-
-func (e *rowError) Error() string {
-	if e.owner.Policy != (plan.Policy{}) {
-		return e.owner.At.Errorf("view %s: %v", e.owner.Name, e.cause).Error()
-	}
-	return e.owner.At.Errorf("view %s: %v; to continue without this row, give the view the option dead_letters = 'topic' or on_error = 'skip'",
-		e.owner.Name, e.cause).Error()
-}
-
-func (e *rowError) Unwrap() error { return e.cause }
 
 // apply returns the projection of a row and its key. The row is nil if it is filtered out or fails.
 func (p *Projection) apply(row value.Row) (value.Row, string, error) {
@@ -82,13 +74,13 @@ func (p *Projection) apply(row value.Row) (value.Row, string, error) {
 		return nil, "", nil
 	}
 	if ok, err := p.filters.hold(row); !ok {
-		return nil, "", failure(p.owner, err)
+		return nil, "", failure(p.owner, row, err)
 	}
 	text := "[]"
 	if len(p.key) > 0 {
 		key, err := appendValues(make(value.Row, 0, 4), p.key, row)
 		if err != nil || p.skipsNullKey && slices.ContainsFunc(key, value.Value.IsNull) {
-			return nil, "", failure(p.owner, err)
+			return nil, "", failure(p.owner, row, err)
 		}
 		text = string(value.AppendKey(make([]byte, 0, 64), key))
 	}
@@ -96,7 +88,7 @@ func (p *Projection) apply(row value.Row) (value.Row, string, error) {
 		return row, text, nil
 	}
 	out, err := appendValues(make(value.Row, 0, len(p.columns)), p.columns, row)
-	return out, text, failure(p.owner, err)
+	return out, text, failure(p.owner, row, err)
 }
 
 // Insertion projects a change of an append-only relation.

@@ -3,36 +3,37 @@ package operator
 import (
 	"time"
 
+	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/streamsql/internal/plan"
-	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
-// Versions is the stateless processor that turns the changes of a table into the records of an as-of join's versioned table.
+// Versions is the processor that turns the changes of a table into the records of an as-of join's versioned table.
 //
 // That table drops records from before its history. But a snapshot lists rows in any order, and a row that was last changed years ago
-// is still current. Such a row is therefore dated to the start of the history, unless it is older than the row that it replaces.
+// is still current. Such a row is therefore dated to the start of the history, unless its key has had a newer one.
 type Versions struct {
-	timeSlot int
-	history  time.Duration
+	history time.Duration
+	newest  *state.Value[int64] // the latest event time of the key, in ms
 }
 
 // NewVersions returns the constructor of a join's processor.
-func NewVersions(node *plan.Join, history time.Duration) func(*stream.Operator) *Versions {
-	return func(*stream.Operator) *Versions { return &Versions{node.TimeSlot(plan.Right), history} }
+func NewVersions(history time.Duration) func(*stream.Operator) *Versions {
+	return func(op *stream.Operator) *Versions { return &Versions{history, op.Value[int64]("newest")} }
 }
 
 // Process emits the new row, or a tombstone.
 func (v *Versions) Process(ctx *context, r record) error {
-	c := r.Value
-	isNewest := c.Old == nil || c.New == nil || value.Compare(c.New[v.timeSlot], c.Old[v.timeSlot]) >= 0
-	if start := ctx.Closed().Add(-v.history); isNewest && r.Time.Before(start) {
-		ctx.SetTime(start)
+	if newest, ok := v.newest.Get(); !ok || r.Value.New == nil || r.Time.UnixMilli() >= newest {
+		v.newest.Set(r.Time.UnixMilli())
+		if start := ctx.Closed().Add(-v.history); r.Time.Before(start) {
+			ctx.SetTime(start)
+		}
 	}
-	if c.New == nil {
+	if r.Value.New == nil {
+		v.newest.Clear()
 		ctx.Delete()
 	} else {
-		ctx.Emit(Change{New: c.New})
+		ctx.Emit(Change{New: r.Value.New})
 	}
 	return nil
 }

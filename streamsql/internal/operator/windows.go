@@ -23,7 +23,7 @@ func Expand(w *plan.Window) func(Change) iter.Seq[Change] {
 				}
 			}
 			if err != nil {
-				yield(Change{Err: failure(w.Owner, err)})
+				yield(Change{Err: failure(w.Owner, after, err)})
 			}
 		}
 	}
