@@ -52,7 +52,7 @@ func (b *bench) withRun(ctx context.Context, id string, inputs []string, start f
 		err = do(r)
 	}
 	if err != nil {
-		r.Kill()
+		_ = r.Stop() // lets the job write its profile; the first error is the one to report
 		return fmt.Errorf("%w\n%s", err, r.Tail())
 	}
 	return nil
