@@ -60,6 +60,9 @@ func TestPlansAreStable(t *testing.T) {
 		require.NoError(t, err)
 		for _, n := range p.Nodes {
 			lines = append(lines, n.Info().Name+": "+n.Info().StoreSignature())
+			if in := n.Info().Inputs; len(in) == 1 && in[0].HasKeyAlready(n.Info().Owner) {
+				lines = append(lines, "(without a repartition)")
+			}
 		}
 		v := p.Views[len(p.Views)-1]
 		return append(lines, fmt.Sprintf("%s, delivery %d: %s", v.Name, v.Delivery, v.Signature))

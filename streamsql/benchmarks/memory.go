@@ -36,19 +36,27 @@ type memoryCase struct {
 	change func(id int) (e *event, inResult bool)
 }
 
-var memoryCases = map[string]memoryCase{
-	"memory-join": {
+// joinCase probes some of the stored rows. An inner join uses the engine's join store, and an outer one the retracting processor.
+func joinCase(join string, upserts bool) memoryCase {
+	return memoryCase{
 		script: `CREATE TABLE items (id bigint, payload text) WITH (topic = '%[1]s-items');
 			CREATE TABLE probes (id bigint) WITH (topic = '%[1]s-probes');
-			CREATE MATERIALIZED VIEW result WITH (topic = '%[1]s-out') AS SELECT id, payload FROM items JOIN probes USING (id);`,
-		inputs: []string{"items", "probes"},
+			CREATE MATERIALIZED VIEW result WITH (topic = '%[1]s-out', key = 'id') AS
+			SELECT id, payload FROM items ` + join + ` probes USING (id);`,
+		inputs:  []string{"items", "probes"},
+		upserts: upserts,
 		change: func(id int) (*event, bool) {
 			if id%probeEvery != 0 {
 				return nil, false
 			}
 			return itemEvent("probes", id, fmt.Appendf(nil, `{"id":%d}`, id)), true
 		},
-	},
+	}
+}
+
+var memoryCases = map[string]memoryCase{
+	"memory-join":       joinCase("JOIN", false),
+	"memory-outer-join": joinCase("RIGHT JOIN", true),
 	"memory-top": {
 		script: `CREATE TABLE items (id bigint PRIMARY KEY, shelf int, payload text) WITH (topic = '%[1]s-items');
 			CREATE MATERIALIZED VIEW result WITH (topic = '%[1]s-out') AS
