@@ -50,7 +50,12 @@ func For[T any]() Func[T] {
 		return f
 	}
 	if f, ok := r.method.(func(T) T); ok {
-		return func(v T) (T, int) { return f(v), unknownSize }
+		return func(v T) (T, int) {
+			if r.isSlice && *(*unsafe.Pointer)(unsafe.Pointer(&v)) == nil { // as in byMethod, the method never receives nil
+				return v, 0
+			}
+			return f(v), unknownSize
+		}
 	}
 	return func(v T) (T, int) {
 		// The pooled slot keeps v from escaping to the heap.
@@ -101,7 +106,8 @@ func copyBytes(b []byte) ([]byte, int) {
 type root struct {
 	plan     *plan // nil if there is nothing to copy
 	opaque   bool  // copies share parts that may be mutable
-	method   any   // the DeepCopy method of a struct type, as a function
+	method   any   // the DeepCopy method of a struct or slice type, as a function
+	isSlice  bool
 	sessions sync.Pool
 }
 
@@ -117,8 +123,8 @@ func rootOf(t reflect.Type) *root {
 	for _, f := range c.deferred {
 		f()
 	}
-	r.opaque = c.opaque
-	if m, ok := copyMethod(t); ok && t.Kind() == reflect.Struct {
+	r.opaque, r.isSlice = c.opaque, t.Kind() == reflect.Slice
+	if m, ok := copyMethod(t); ok && (t.Kind() == reflect.Struct || r.isSlice) {
 		r.method = m.Interface()
 	}
 	r.sessions.New = func() any { return &session{slot: reflect.New(t).UnsafePointer()} }

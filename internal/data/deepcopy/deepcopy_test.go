@@ -126,6 +126,19 @@ func TestHandlesKeepTheirIdentity(t *testing.T) {
 	require.True(t, *h == *copyOf(h))
 }
 
+// A path copies only its first element, and would panic if it were nil.
+type path []int
+
+func (p path) DeepCopy() path { return path{p[0]} }
+
+func TestSliceIsCopiedByItsMethod(t *testing.T) {
+	require.Equal(t, path{1}, copyOf(path{1, 2}))
+	require.Equal(t, []path{{1}, nil}, copyOf([]path{{1, 2}, nil}))
+	require.Nil(t, copyOf(path(nil)))
+	copyPath, original := For[path](), path{1}
+	require.Equal(t, 1.0, testing.AllocsPerRun(10, func() { copyPath(original) }))
+}
+
 func TestConcurrentContainersAndMessages(t *testing.T) {
 	type value struct {
 		*structpb.Value
