@@ -23,6 +23,8 @@ type Facts struct {
 
 	// Stateless says that a release without internal topics has run: the group has offsets, but the inventory has no entries.
 	Stateless bool
+	// StatelessInputs lists the topics of which that release has read records. They take the place of Inventory.Inputs.
+	StatelessInputs []string
 
 	Offsets []checkpoint.Offset // the group's committed offsets; nil if they were not read
 	Ends    map[string][]int64  // end offsets of changelogs, by partition; an absent changelog is taken to have been written

@@ -42,7 +42,7 @@ func (k *Manager) compareLayout(ctx context.Context, l *Layout, has *inventory.I
 	if err != nil {
 		return nil, err
 	}
-	facts.Stateless = k.wasStateless(ctx, l, has)
+	facts.Stateless, facts.StatelessInputs = k.wasStateless(ctx, l, has)
 	c := inventory.Compare(k.Plan, l.Tasks, has, facts)
 	l.Added = k.added(has)
 	err = CheckReplacedInputs(ctx, k.Client, k.Plan, l, false)
@@ -100,19 +100,27 @@ func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inv
 	return f, nil
 }
 
-// wasStateless determines inventory.Facts.Stateless. An error counts as no, because a new cluster has no group coordinator yet, and
-// the group rejects the topology in any case.
-func (k *Manager) wasStateless(ctx context.Context, l *Layout, has *inventory.Inventory) bool {
+// wasStateless determines inventory.Facts.Stateless and StatelessInputs. An error counts as no, because a new cluster has no group
+// coordinator yet, and the group rejects the topology in any case.
+func (k *Manager) wasStateless(ctx context.Context, l *Layout, has *inventory.Inventory) (_ bool, read []string) {
 	if len(has.Names()) > 0 || len(inventory.Of(k.Plan, l.Tasks)) == 0 && !k.Plan.HasBackfills() {
-		return false
+		return false, nil
 	}
 	for name := range k.topicIDs(l) {
 		if has == nil || !slices.Contains(has.Reserved, name) { // the inventory may be lost or inaccessible
-			return false
+			return false, nil
 		}
 	}
 	offsets, err := k.Admin.FetchOffsets(ctx, k.Plan.App)
-	return err == nil && len(offsets) > 0
+	if err != nil {
+		return false, nil
+	}
+	for _, o := range offsets.Sorted() {
+		if o.At > 0 {
+			read = append(read, o.Topic)
+		}
+	}
+	return len(offsets) > 0, slices.Compact(read)
 }
 
 // emptyUnrecorded tells which of the existing topics are empty and missing from the inventory. An administrator has created them for

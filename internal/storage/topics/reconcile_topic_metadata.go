@@ -53,7 +53,7 @@ func (k *Manager) compareAtStartup(
 		if facts, err = k.gatherFacts(ctx, l, has, false); err != nil {
 			return has, facts, nil, err
 		}
-		facts.Stateless = k.wasStateless(ctx, l, has)
+		facts.Stateless, facts.StatelessInputs = k.wasStateless(ctx, l, has)
 		if c = inventory.Compare(k.Plan, l.Tasks, has, facts); c.StartErr() == nil {
 			return has, facts, c, nil
 		}

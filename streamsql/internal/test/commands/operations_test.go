@@ -134,3 +134,28 @@ func TestPrintedRemediesBackfillNewAndChangedViews(t *testing.T) {
 	job = s.deployWithRemedy(job, changed)
 	check("doubled", 2)
 }
+
+// lookupSQL has no internal topics, and so no inventory. It reads customers without storing them in a task.
+const lookupSQL = `SET application_name = 'APP';
+CREATE TABLE customers (id int PRIMARY KEY, region int) WITH (topic = 'APP-customers');
+CREATE TABLE visits (customer int) WITH (topic = 'APP-visits');
+CREATE MATERIALIZED VIEW located AS SELECT region FROM visits JOIN customers FOR SYSTEM_TIME AS OF proctime() ON customer = id;
+CREATE MATERIALIZED VIEW seen WITH (topic = 'APP-traffic') AS SELECT * FROM located;
+`
+
+func TestFirstStoreOfATableThatWasReadIsRefused(t *testing.T) {
+	const added = `CREATE MATERIALIZED VIEW regions WITH (topic = 'APP-best') AS SELECT region, count(*) AS n FROM customers GROUP BY 1;`
+	s := newShop(t)
+	s.change(200)
+	s.run(0, "run", s.file(lookupSQL), "--state-dir", t.TempDir(), "--once")
+
+	refusal := s.run(1, "run", s.file(lookupSQL+added), "--state-dir", t.TempDir(), "--once")
+	require.Contains(t, refusal, "would lack the rows that the application has already read from topic "+s.app+"-customers")
+	require.Contains(t, refusal, "give the application another name")
+
+	sizes := map[int]int{}
+	for _, region := range s.regions {
+		sizes[region]++
+	}
+	s.await(s.start(s.file(strings.Replace(lookupSQL, "'APP'", "'APP-2'", 1)+added)), "best", numberRows("region", sizes))
+}
