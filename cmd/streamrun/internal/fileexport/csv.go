@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/weirstream/weir/internal/query/jsonview"
 )
@@ -67,11 +65,11 @@ func (t *csvTable) appendRow(line []byte, row []column) []byte {
 	return append(line, '\n')
 }
 
-// appendText appends a cell. Unlike encoding/csv, it also quotes the separators that a spreadsheet may assume instead of the comma, after
-// which a formula could start.
+// appendText appends a cell. Unlike encoding/csv, it also quotes an empty text, and the separators that a spreadsheet may assume instead
+// of the comma.
 func (t *csvTable) appendText(line []byte, text string) []byte {
-	if isFormula(text) {
-		text = "'" + text
+	if escaped := escapeFormulas(text); escaped != text {
+		text = escaped
 		t.escaped++
 	}
 	if text != "" && !strings.ContainsAny(text, ",;\t\"\r\n") && strings.TrimSpace(text) == text {
@@ -80,10 +78,29 @@ func (t *csvTable) appendText(line []byte, text string) []byte {
 	return append(append(append(line, '"'), strings.ReplaceAll(text, `"`, `""`)...), '"')
 }
 
-var negativeNumber = regexp.MustCompile(`^-\d+(\.\d+)?([eE][-+]?\d+)?$`)
+var (
+	negativeNumber = regexp.MustCompile(`^-\d+(\.\d+)?([eE][-+]?\d+)?$`)
+	// Some spreadsheets skip leading blanks, and accept the full-width forms of the signs.
+	formula = regexp.MustCompile(`^[\pZ\pC"]*[-+=@\x{ff1d}\x{ff0b}\x{ff0d}\x{ff20}]`)
+)
 
-// isFormula reports whether a spreadsheet may evaluate a cell. Some skip leading blanks and accept the full-width forms of the signs.
-func isFormula(text string) bool {
-	first, _ := utf8.DecodeRuneInString(strings.TrimLeftFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }))
-	return strings.ContainsRune("=+-@\uff1d\uff0b\uff0d\uff20", first) && !negativeNumber.MatchString(text)
+// escapeFormulas puts an apostrophe wherever a spreadsheet may begin a cell and evaluate it. That is not only at the start: one that
+// splits at semicolons or tabs sees no quoted cell after a comma, and so also begins a cell after those and after a line break.
+func escapeFormulas(text string) string {
+	if !strings.ContainsAny(text, "-+=@\uff1d\uff0b\uff0d\uff20") || negativeNumber.MatchString(text) {
+		return text
+	}
+	var out strings.Builder
+	for text != "" {
+		end := strings.IndexAny(text, ";\t\r\n") + 1
+		if end == 0 {
+			end = len(text)
+		}
+		if formula.MatchString(text[:end]) {
+			out.WriteByte('\'')
+		}
+		out.WriteString(text[:end])
+		text = text[end:]
+	}
+	return out.String()
 }

@@ -131,10 +131,19 @@ func TestAddedColumnNeverHidesAField(t *testing.T) {
 	require.ErrorContains(t, err, `column "n" would hold both "7" and the value's 1; choose another name`)
 }
 
+func TestDeclaredKeyColumnIsWrittenAsItsField(t *testing.T) {
+	topic := describe.Topic{Key: "string", Value: "json", Columns: &describe.Columns{Shape: &describe.Shape{}, Key: []string{"price"}}}
+	log := logOf(`\N={"n":1,"price":null}`, `1.5={"n":2,"price":1.50}`)
+	requireSaved(t, "price,n\n,1\n1.50,2\n", "f.csv?key=price", topic, log)
+	_, _, err := save(t, "f.csv?key=n", topic, log)
+	require.ErrorContains(t, err, "would hold both")
+}
+
 func TestTextStaysTextInSpreadsheets(t *testing.T) {
 	for text, want := range map[string]string{
-		"=1+1": "'=1+1", "+49 30": "'+49 30", "-2+3": "'-2+3", "@SUM(A1)": "'@SUM(A1)", " \t=1": "' \t=1", "\r=1": "'\r=1", "\uff1d1": "'\uff1d1",
-		`=HYPERLINK("x","y")`: `'=HYPERLINK("x","y")`, "-5.20": "-5.20", "a=1": "a=1", "a;=1": "a;=1", " a\n": " a\n", "null": "null",
+		"=1+1": "'=1+1", "+49 30": "'+49 30", "-2+3": "'-2+3", "@SUM(A1)": "'@SUM(A1)", " \t=1": " \t'=1", "\r=1": "\r'=1", "\uff1d1": "'\uff1d1",
+		`=HYPERLINK("x","y")`: `'=HYPERLINK("x","y")`, "-5.20": "-5.20", "a=1": "a=1", " a\n": " a\n", "null": "null",
+		"a;=1; -2\n\"@3;b": "a;'=1;' -2\n'\"@3;b", "a;b-c": "a;b-c",
 	} {
 		_, value := encoded(t, serde.JSON[map[string]any](), map[string]any{text: text})
 		got, summary, err := save(t, "f.csv?key=k", jsonTopic, []*kgo.Record{{Key: []byte(text), Value: value}})
@@ -144,7 +153,7 @@ func TestTextStaysTextInSpreadsheets(t *testing.T) {
 		require.Equal(t, [][]string{{"k", want}, {want, want}}, rows)
 		require.Equal(t, want != text, strings.Contains(summary.String(), "3 cells got a leading '"), summary)
 	}
-	requireSaved(t, "a,b,c,d\n-1e-7,\"x;=1\",\"\",\n", "f.csv", jsonTopic, logOf(`k={"a":-1e-7,"b":"x;=1","c":"","d":null}`))
+	requireSaved(t, "a,b,c,d\n-1e-7,\"x;'=1\",\"\",\n", "f.csv", jsonTopic, logOf(`k={"a":-1e-7,"b":"x;=1","c":"","d":null}`))
 }
 
 func TestLatestAcrossPartitions(t *testing.T) {

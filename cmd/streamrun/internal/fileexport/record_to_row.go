@@ -35,12 +35,13 @@ type converter struct {
 	key, value decoder
 	windowed   serde.Serde[window.Key[[]byte]] // nil unless keys have a window
 	declared   []string                        // the columns of a file without rows
+	keyIsField bool                            // the topic declares that the column of ?key= is its whole key
 }
 
 func newConverter(spec Spec, topic describe.Topic) (c converter, err error) {
 	c.spec, c.declared = spec, []string{valueColumn}
 	if topic.Columns != nil {
-		c.declared = topic.Columns.Names()
+		c.declared, c.keyIsField = topic.Columns.Names(), slices.Equal(topic.Columns.Key, []string{spec.Key})
 	}
 	if c.value, err = decoderOf(topic.Value); err != nil || spec.Key == "" {
 		return c, err
@@ -80,6 +81,8 @@ func (c converter) columns(r *kgo.Record) ([]column, error) {
 		switch {
 		case i < 0:
 			row = append(row, field)
+		case c.keyIsField && field.name == c.spec.Key: // the key has another form for NULL and for 1.50
+			row[i] = field
 		case isSame(row[i].value, field.value): // as after --load, which leaves the key and time columns in the value
 			row[i] = field
 		default:
