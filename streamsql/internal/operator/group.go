@@ -14,12 +14,13 @@ import (
 //
 // Counts and sums subtract a retracted value. A DISTINCT aggregate must know whether a value is the first or last of its kind, and min
 // and max must find the next value when theirs is retracted. Each of those calls therefore has a sorted set of its values, with counts.
+// Calls can share a set, so an element has one entry for each plan.Call.Member, up to the last whose count is not zero.
 type Group struct {
 	*Aggregation
 	closer
 	updating    bool // the input has retractions
 	accumulator *state.Value[Accumulator]
-	values      *state.Map[[]byte, entries] // by call ‖ sort key; the maximum of a max comes first
+	values      *state.Map[[]byte, entries] // by set ‖ sort key; the maximum of a max comes first
 }
 
 // NewGroup returns the constructor of a node's processor.
@@ -101,11 +102,34 @@ func (g *Group) hasSet(call *plan.Call) bool {
 	return call.Distinct || g.updating && call.Remove == nil
 }
 
-const callBytes = 2
+const setBytes = 2
 
-func (g *Group) setKey(call int, v value.Value) []byte {
-	prefix := binary.BigEndian.AppendUint16(make([]byte, 0, 16), uint16(call))
-	return value.AppendSortKey(prefix, v, g.node.Calls[call].Name == "max", false)
+func setKey(call *plan.Call, v value.Value) []byte {
+	prefix := binary.BigEndian.AppendUint16(make([]byte, 0, 16), uint16(call.Set))
+	return value.AppendSortKey(prefix, v, call.Name == "max", false)
+}
+
+// entryOf returns a call's entry in an element of its set.
+func entryOf(element entries, call *plan.Call) entry {
+	if call.Member >= len(element.List) {
+		return entry{}
+	}
+	return element.List[call.Member]
+}
+
+// setEntry stores an element with another entry for a call, or deletes it if no call has its value any more.
+func (g *Group) setEntry(key []byte, element entries, call *plan.Call, e entry) {
+	list := make([]entry, max(len(element.List), call.Member+1))
+	copy(list, element.List)
+	list[call.Member] = e
+	for len(list) > 0 && list[len(list)-1].Count == 0 {
+		list = list[:len(list)-1]
+	}
+	if len(list) == 0 {
+		g.values.Delete(key)
+	} else {
+		g.values.Put(key, entries{List: list})
+	}
 }
 
 func (g *Group) add(a Accumulator, i int, v value.Value) {
@@ -114,14 +138,18 @@ func (g *Group) add(a Accumulator, i int, v value.Value) {
 		return
 	}
 	if g.hasSet(call) {
-		key := g.setKey(i, v)
-		if stored, ok := g.values.Get(key); ok {
-			if e := stored.List[0]; g.updating {
-				g.values.Put(key, single(entry{Row: e.Row, Count: e.Count + 1}))
-			}
+		key := setKey(call, v)
+		element, _ := g.values.Get(key)
+		e := entryOf(element, call)
+		if e.Count == 0 && call.Name != "count" { // a count needs only the key
+			e.Row = value.Row{v}
+		}
+		if e.Count++; e.Count == 1 || g.updating {
+			g.setEntry(key, element, call, e)
+		}
+		if e.Count > 1 {
 			return
 		}
-		g.values.Put(key, single(entry{Row: value.Row{v}, Count: 1}))
 	}
 	call.Add(g.state(a, i), v)
 }
@@ -135,23 +163,22 @@ func (g *Group) remove(a Accumulator, i int, v value.Value) error {
 		call.Remove(current, v)
 		return nil
 	}
-	key := g.setKey(i, v)
-	stored, ok := g.values.Get(key)
-	if !ok {
+	key := setKey(call, v)
+	element, _ := g.values.Get(key)
+	e := entryOf(element, call)
+	if e.Count--; e.Count < 0 {
 		return errUnknownRow
 	}
-	e := stored.List[0]
-	if e.Count--; e.Count > 0 {
-		g.values.Put(key, single(e))
-		return nil
-	}
-	g.values.Delete(key)
-	if call.Remove != nil {
+	switch g.setEntry(key, element, call, e); {
+	case e.Count > 0:
+	case call.Name == "count":
+		call.Remove(current, v)
+	case call.Remove != nil:
 		call.Remove(current, e.Row[0]) // the value that was added: 1.0 and 1.00 are one element
-	} else if value.Compare(current[0], v) == 0 {
+	case value.Compare(current[0], v) == 0:
 		current[0] = value.Value{}
 		// Starting at the removed value skips the tombstones of all earlier extremes.
-		for _, next := range g.values.Range().Prefix(key[:callBytes]).After(key).All() {
+		for _, next := range g.values.Range().Prefix(key[:setBytes]).After(key).All() {
 			current[0] = next.List[0].Row[0]
 			break
 		}

@@ -16,6 +16,21 @@ type Call struct {
 	Distinct bool
 	Arg      *expr.Expr
 	Slot     int // of Arg in the input row
+
+	// Distinct counts that differ only in their FILTER share one set of values. Set is the index in Aggregate.Calls of the first call
+	// with this call's set, and Member is this call's position among them.
+	Set, Member int
+}
+
+// counted returns the expression whose distinct values a call counts, without its FILTER, or nil for any other call.
+func (c Call) counted() *expr.Expr {
+	switch e := c.Arg; {
+	case !c.Distinct || c.Name != "count":
+		return nil
+	case e.Op == "case" && len(e.Args) == 3 && e.Args[2].Op == expr.OpConst && e.Args[2].Value.IsNull():
+		return e.Args[1]
+	}
+	return c.Arg
 }
 
 // An Aggregate has one row per group. Its logical columns are the GROUP BY expressions and then the calls. Its physical rows have the
@@ -165,6 +180,7 @@ func (a *Aggregate) arrange() {
 			a.slots[a.width+i] = len(a.group) + n
 		}
 	}
+	a.assignSets(texts)
 	next := 0
 	for i := range a.width {
 		if bound, ok := a.bounds[i]; ok {
@@ -178,6 +194,23 @@ func (a *Aggregate) arrange() {
 		extent = fmt.Sprintf("%s %s on %s%+dms:", emission(a.Final), a.Windows.text(), in.format(in.From.Info().physical(a.time)), a.ShiftMs)
 	}
 	a.Signature = fmt.Sprintf("%s group [%s] of %s", extent, strings.Join(texts, ", "), in.Signature())
+}
+
+// assignSets sets Set and Member, and adds each shared set to the texts of the calls.
+func (a *Aggregate) assignSets(texts []string) {
+	latest := map[string]*Call{}
+	for i := range a.Calls {
+		c := &a.Calls[i]
+		if c.Set = i; c.counted() == nil {
+			continue
+		}
+		text := a.Inputs[0].format(a.in.From.Info().physical(c.counted()))
+		if before := latest[text]; before != nil {
+			c.Set, c.Member = before.Set, before.Member+1
+			texts[i] += fmt.Sprintf(" in set %d", c.Set)
+		}
+		latest[text] = c
+	}
 }
 
 // TimeKind returns the type of the bounds of Windows.

@@ -144,6 +144,13 @@ func (g *generator) groupBy(in input, keys []column, subqueries bool) relation {
 	for range 1 + g.IntN(3) {
 		outputs = append(outputs, g.aggregate(in))
 	}
+	if !in.noDistinct && g.sometimes("distinct counts that share a set", 8) {
+		call := "count(DISTINCT " + g.keys(in.scope, 1)[0].sql + ")"
+		for range 2 {
+			outputs = append(outputs, column{call + " FILTER (WHERE " + g.expression(boolean, in.scope, 1) + ")", bigint})
+		}
+		outputs = append(outputs, column{call, bigint})
+	}
 	if g.sometimes("expression over aggregates", 3) {
 		outputs = append(outputs, g.expressions(outputs, 1)...)
 	}
