@@ -87,3 +87,33 @@ func TestSubqueryDoesNotFailBeforeItsFirstInput(t *testing.T) {
 	j.put("items", "1", `{"id":1,"k":"a","n":1}`)
 	require.Equal(t, map[string]string{"1": `{"id":1}`}, j.latest())
 }
+
+func TestRowsFailWithTheirSubquery(t *testing.T) {
+	j := start(t, topology(t, `CREATE MATERIALIZED VIEW v WITH (topic = 'out', dead_letters = 'bad') AS
+		SELECT id, (SELECT coalesce(sum(n), 0)::int FROM rates) AS total FROM items`))
+	j.put("items", "1", `{"id":1}`)
+	require.Equal(t, map[string]string{"1": `{"id":1,"total":0}`}, j.latest())
+	j.put("rates", "a", `{"k":"a","n":2000000000,"ts":1}`)
+	j.put("rates", "b", `{"k":"b","n":2000000000,"ts":1}`)
+	require.Empty(t, j.latest())
+	require.Contains(t, fmt.Sprintf("%s", j.ReceivedBytes("bad")[0].Headers), "integer out of range")
+	j.put("rates", "a", "")
+	require.Equal(t, map[string]string{"1": `{"id":1,"total":2000000000}`}, j.latest())
+}
+
+func TestCaseGuardsAJoinKey(t *testing.T) {
+	j := start(t, topology(t, view+`SELECT a.id, b.n FROM items a LEFT JOIN items b ON CASE WHEN a.k ~ '^\d+$' THEN a.k::int END = b.id`))
+	j.put("items", "1", `{"id":1,"k":"2"}`)
+	j.put("items", "2", `{"id":2,"k":"abc","n":7}`)
+	require.Equal(t, map[string]string{"1": `{"id":1,"n":7}`, "2": `{"id":2,"n":null}`}, j.latest())
+}
+
+func TestReaderOfViewsWithDifferentPoliciesChoosesItsOwn(t *testing.T) {
+	const job = `CREATE VIEW parsed WITH (dead_letters = 'bad') AS SELECT k::int AS n FROM events;
+		CREATE MATERIALIZED VIEW v WITH (topic = 'out'%s) AS SELECT n FROM replies UNION ALL SELECT n FROM parsed`
+	_, err := streamsql.New("job.sql", tables+fmt.Sprintf(job, ""))
+	require.ErrorContains(t, err, "replies and parsed treat failed rows differently; give view v the option dead_letters")
+	j := start(t, topology(t, fmt.Sprintf(job, ", dead_letters = 'bad'")))
+	j.put("events", "", `{"k":"x","ts":1}`)
+	require.Equal(t, []string{`{"k":"x","ts":1}`}, j.Values(text("bad")))
+}

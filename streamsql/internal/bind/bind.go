@@ -57,7 +57,8 @@ type binder struct {
 type statement struct {
 	at          int32
 	owner       *plan.Owner
-	hasPolicy   bool // the owner's policy is decided
+	hasPolicy   bool   // the statement has an option for its error policy
+	policyFrom  string // otherwise the table or view whose policy it has taken
 	emitOnClose bool
 }
 
@@ -67,6 +68,16 @@ type result struct {
 	names    []string
 	table    *plan.Table
 	view     *plan.View
+
+	hasPolicy bool // of a view; see statement
+}
+
+// declaration returns the owner and the topic of a table or view.
+func (r *result) declaration() (_ *plan.Owner, topic string) {
+	if r.view != nil {
+		return &r.view.Owner, r.view.Topic
+	}
+	return r.table.Owner, r.table.Topic
 }
 
 func (b *binder) positionOf(m proto.Message) plan.Position {
@@ -144,6 +155,9 @@ func (b *binder) declare(call *ast.FuncCall) error {
 		d.Name, d.Revision = text(0), int(call.Args[1].GetAConst().GetIval().Ival)
 		if n == 3 {
 			since, err := value.Parse(value.Type{Kind: value.TimestampTZ}, text(2))
+			if year := time.UnixMicro(since.Micros()).Year(); err == nil && (year < 1 || year > 9999) {
+				err = errors.New("the time is outside the years 1 to 9999")
+			}
 			if err != nil {
 				return b.fail(call.Args[2], "%v; give the start as a string, such as '2026-03-01 00:00Z'", err)
 			}

@@ -2,6 +2,7 @@ package bind
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -158,11 +159,25 @@ func (b *binder) tableOptions(t *plan.Table, options []*ast.Node) error {
 }
 
 // claimTopic rejects a second use of a topic. Two views would overwrite each other's keys, and two tables would share one watermark.
+// Statements can share only their dead-letter topic: a table would read its own failures again, and a view would mix them with its rows.
 func (b *binder) claimTopic(topic string) error {
-	for name, r := range b.catalog {
-		if topic != "" && (r.table != nil && r.table.Topic == topic || r.view != nil && r.view.Topic == topic) {
+	deadLetters := b.owner.Policy.DeadLetters
+	mixed := func(topic, rowsOf, failuresOf string) error {
+		return b.owner.At.Errorf("topic %s would hold both the rows of %s and the dead letters of %s; choose another for dead_letters",
+			topic, rowsOf, failuresOf)
+	}
+	if topic != "" && topic == deadLetters {
+		return mixed(topic, b.owner.Name, b.owner.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(b.catalog)) {
+		switch other, otherTopic := b.catalog[name].declaration(); {
+		case topic != "" && topic == otherTopic:
 			return b.owner.At.Errorf("topic %s already belongs to %s; select from that, combine views with UNION ALL, or use another topic",
 				topic, name)
+		case topic != "" && topic == other.Policy.DeadLetters:
+			return mixed(topic, b.owner.Name, name)
+		case otherTopic != "" && otherTopic == deadLetters:
+			return mixed(otherTopic, name, b.owner.Name)
 		}
 	}
 	return nil

@@ -52,7 +52,7 @@ func (b *binder) createView(header *ast.IntoClause, query *ast.Node, materialize
 	}) {
 		return v.At.Errorf("view %s groups by no window that closes, and emits its rows at once; remove EMIT ON WINDOW CLOSE", v.Name)
 	}
-	v.Relation, r.view = r.relation, v
+	v.Relation, r.view, r.hasPolicy = r.relation, v, b.hasPolicy
 	b.catalog[v.Name], b.job.Views = r, append(b.job.Views, v)
 	return nil
 }

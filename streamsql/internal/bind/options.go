@@ -63,7 +63,7 @@ var topicName = regexp.MustCompile(`^[\w.-]{1,249}$`)
 
 func topicOption(topic *string) func(string) error {
 	return func(text string) error {
-		if *topic = text; !topicName.MatchString(text) {
+		if *topic = text; !topicName.MatchString(text) || text == "." || text == ".." {
 			return fmt.Errorf("%q is not a topic name; use up to 249 ASCII letters, digits, '.', '_' and '-'", text)
 		}
 		return nil

@@ -21,6 +21,7 @@ const (
 	maxPasses          = 256 // of the parser over one token
 	maxTreeDepth       = 400 // of the syntax tree, in which a + b + c has two levels
 	maxColumns         = 1600
+	maxNameBytes       = 63 // the parser would cut a longer name, which then matches no JSON field
 	maxNodes           = 500
 )
 
@@ -137,6 +138,9 @@ func (s *scanner) scan() error {
 				s.onClose[s.tokens[first].Start] = true
 				s.overwrite(i, 4, "")
 			}
+		}
+		if token.Token == ast.Token_IDENT && len(identifier(s.word(i))) > maxNameBytes {
+			return s.errorf(token.Start, "this name has more than %d bytes; shorten it, and the JSON field if it names one", maxNameBytes)
 		}
 		if passes[len(passes)-1] > maxPasses {
 			return s.errorf(token.Start, "too many substring calls or subqueries in several parentheses are nested; move some into a view")

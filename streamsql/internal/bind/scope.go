@@ -117,12 +117,17 @@ func (s *scope) lookup(name string) (*result, error) {
 		return nil, fmt.Errorf("%s is not defined above this statement; add it with CREATE TABLE or CREATE VIEW (defined so far: %s)",
 			name, cmp.Or(listNames(slices.Sorted(maps.Keys(s.catalog))), "nothing"))
 	}
-	owner := r.relation.From.Info().Owner
+	owner, _ := r.declaration()
 	if r.view != nil {
-		owner, r.view.IsRead = &r.view.Owner, true
+		r.view.IsRead = true
 	}
-	if !s.hasPolicy {
-		s.owner.Policy, s.hasPolicy = owner.Policy, true
+	switch {
+	case s.hasPolicy:
+	case s.policyFrom == "":
+		s.owner.Policy, s.policyFrom = owner.Policy, name
+	case r.hasPolicy && owner.Policy != s.owner.Policy: // a view's last expressions are evaluated by its readers, under their policy
+		return nil, fmt.Errorf("%s and %s treat failed rows differently; give view %s the option dead_letters or on_error",
+			s.policyFrom, name, s.owner.Name)
 	}
 	return r, nil
 }

@@ -179,7 +179,18 @@ func (s *scope) scalarSubquery(link *ast.SubLink, strict bool) (_ *expr.Expr, er
 		}
 		return columns[0], nil
 	}
-	r.Columns = []*expr.Expr{trueConstant, r.Columns[0]}
+	return s.attachValue(link, r, otherwise)
+}
+
+// attachValue joins every row of s with the one value of r, which is otherwise while r has no row.
+func (s *scope) attachValue(link *ast.SubLink, r plan.Relation, otherwise value.Value) (_ *expr.Expr, err error) {
+	e, failure := r.Columns[0], expr.Null()
+	r.Columns = []*expr.Expr{trueConstant, e}
+	if link.SubLinkType == ast.SubLinkType_EXPR_SUBLINK && e.Op != expr.OpColumn {
+		if r.Columns, failure, err = deferFailure(e, len(s.relation.Columns)); err != nil {
+			return nil, err
+		}
+	}
 	_, columns, err := s.attach(link, plan.LeftJoin, r)
 	if err == nil {
 		err = s.relation.Seal()
@@ -187,7 +198,30 @@ func (s *scope) scalarSubquery(link *ast.SubLink, strict bool) (_ *expr.Expr, er
 	if err != nil {
 		return nil, err
 	}
-	return expr.Call("case", columns[0], columns[1], expr.Const(otherwise, columns[1].Type))
+	failed, err := expr.Call("not", columns[0])
+	if err != nil {
+		return nil, err
+	}
+	return expr.Call("case", columns[0], columns[1], failed, failure, expr.Const(otherwise, columns[1].Type))
+}
+
+// deferFailure returns columns for the value e of a subquery that never fail, since an absent row would look like a subquery without
+// input. They are whether e succeeds, its value if so, and else the columns that it reads. The latter are NULL on success, so that only a
+// new value is a change. failure computes e from them, and so raises its error, in a row that has the columns from position first.
+func deferFailure(e *expr.Expr, first int) (columns []*expr.Expr, failure *expr.Expr, err error) {
+	succeeds := expr.Succeeds(e)
+	result, err := expr.Call("case", succeeds, e, expr.Null())
+	columns = []*expr.Expr{succeeds, result}
+	failure = e.Rewrite(func(part *expr.Expr) *expr.Expr {
+		if part.Op != expr.OpColumn || err != nil {
+			return nil
+		}
+		var operand *expr.Expr
+		operand, err = expr.Call("case", succeeds, expr.Null(), part)
+		columns = append(columns, operand)
+		return expr.Column(first+len(columns)-1, part.Type)
+	})
+	return columns, failure, err
 }
 
 // exists returns count(*) > 0 of a subquery.

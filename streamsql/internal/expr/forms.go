@@ -84,6 +84,16 @@ func buildIsNull(name string, args []*Expr) (*Expr, error) {
 	return predicate(name, is(null), args[0]), nil
 }
 
+// Succeeds returns the condition that e can be computed.
+func Succeeds(e *Expr) *Expr {
+	return predicate("$succeeds", func(args []Eval) Eval {
+		return func(row value.Row) (value.Value, error) {
+			_, err := args[0](row)
+			return value.NewBool(err == nil), nil
+		}
+	}, e)
+}
+
 func buildCase(name string, args []*Expr) (*Expr, error) {
 	last := len(args) - 1
 	if last%2 != 0 {
