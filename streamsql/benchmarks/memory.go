@@ -23,8 +23,6 @@ const (
 	topGroups     = 16
 	topRows       = 10
 	probeEvery    = 50
-	// allowance is the share of MemoryLimit that the peak may reach, as in the other benchmarks.
-	allowance = 1.1
 )
 
 // A memoryCase stores many rows, and then sends changes whose results need rows that have left the cache.
@@ -129,7 +127,7 @@ func (b *bench) measureMemory(ctx context.Context, name string) error {
 		}
 		return r.finish(ctx, v.check)
 	})
-	if err == nil && float64(res.PeakMiB) > allowance*float64(res.LimitMiB) {
+	if err == nil && int(res.PeakMiB) > res.LimitMiB {
 		err = fmt.Errorf("the peak of %d MiB exceeds the limit of %d MiB", res.PeakMiB, res.LimitMiB)
 	}
 	return b.record(res, err)
