@@ -133,14 +133,18 @@ func (c *comparer) compareDerivedTable(table *Change) {
 	case !c.isNew(table) && stored.Unused == nil:
 		return
 	}
+	fill := c.fillRemedy(table)
 	if c.facts.Stateless { // it had no table to rename
 		keep = "to read all input again, give the application another name"
+		if c.stored.Outline == nil {
+			fill += "; " + AdoptRemedy
+		}
 	}
 	read := slices.Concat(c.stored.Inputs, c.facts.StatelessInputs)
 	for _, source := range c.plan.Upstream(n) {
 		if source.Kind == graph.Source && !source.ServesEdits() && slices.Contains(read, source.Topic) {
 			table.refuseIncomplete("%s %s would lack the rows that the application has already read from topic %s%s",
-				table.subject(), cause, source.Topic, remedy.List(c.fillRemedy(table), keep))
+				table.subject(), cause, source.Topic, remedy.List(fill, keep))
 			return
 		}
 	}

@@ -42,7 +42,9 @@ func (k *Manager) compareLayout(ctx context.Context, l *Layout, has *inventory.I
 	if err != nil {
 		return nil, err
 	}
-	facts.Stateless, facts.StatelessInputs = k.wasStateless(ctx, l, has)
+	if err := k.gatherStateless(ctx, l, has, &facts); err != nil {
+		return nil, err
+	}
 	c := inventory.Compare(k.Plan, l.Tasks, has, facts)
 	l.Added = k.added(has)
 	err = CheckReplacedInputs(ctx, k.Client, k.Plan, l, false)
@@ -100,27 +102,32 @@ func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inv
 	return f, nil
 }
 
-// wasStateless determines inventory.Facts.Stateless and StatelessInputs. An error counts as no, because a new cluster has no group
-// coordinator yet, and the group rejects the topology in any case.
-func (k *Manager) wasStateless(ctx context.Context, l *Layout, has *inventory.Inventory) (_ bool, read []string) {
+// gatherStateless determines whether a release without internal topics has run, and which topics it has read. Only the group's offsets
+// show that. A failure to fetch them must not count as "never ran": the topology would record itself, and its tables would start empty.
+func (k *Manager) gatherStateless(ctx context.Context, l *Layout, has *inventory.Inventory, f *inventory.Facts) error {
 	if len(has.Names()) > 0 || len(inventory.Of(k.Plan, l.Tasks)) == 0 && !k.Plan.HasBackfills() {
-		return false, nil
+		return nil
 	}
 	for name := range k.topicIDs(l) {
 		if has == nil || !slices.Contains(has.Reserved, name) { // the inventory may be lost or inaccessible
-			return false, nil
+			return nil
 		}
 	}
-	offsets, err := k.Admin.FetchOffsets(ctx, k.Plan.App)
-	if err != nil {
-		return false, nil
+	var offsets kadm.OffsetResponses
+	err := client.Retry(ctx, k.Log, func() (err error) { // a new cluster has no group coordinator yet
+		offsets, err = k.Admin.FetchOffsets(ctx, k.Plan.App)
+		return errors.Join(err, offsets.Error())
+	})
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return fmt.Errorf("cannot fetch the committed offsets of consumer group %s: %w", k.Plan.App, err)
 	}
 	for _, o := range offsets.Sorted() {
 		if o.At > 0 {
-			read = append(read, o.Topic)
+			f.StatelessInputs = append(f.StatelessInputs, o.Topic)
 		}
 	}
-	return len(offsets) > 0, slices.Compact(read)
+	f.Stateless, f.StatelessInputs = len(offsets) > 0, slices.Compact(f.StatelessInputs)
+	return nil
 }
 
 // emptyUnrecorded tells which of the existing topics are empty and missing from the inventory. An administrator has created them for

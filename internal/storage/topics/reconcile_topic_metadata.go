@@ -53,7 +53,9 @@ func (k *Manager) compareAtStartup(
 		if facts, err = k.gatherFacts(ctx, l, has, false); err != nil {
 			return has, facts, nil, err
 		}
-		facts.Stateless, facts.StatelessInputs = k.wasStateless(ctx, l, has)
+		if err := k.gatherStateless(ctx, l, has, &facts); err != nil {
+			return has, facts, nil, err
+		}
 		if c = inventory.Compare(k.Plan, l.Tasks, has, facts); c.StartErr() == nil {
 			return has, facts, c, nil
 		}

@@ -143,19 +143,39 @@ CREATE MATERIALIZED VIEW located AS SELECT region FROM visits JOIN customers FOR
 CREATE MATERIALIZED VIEW seen WITH (topic = 'APP-traffic') AS SELECT * FROM located;
 `
 
+const regionsView = `CREATE MATERIALIZED VIEW regions WITH (topic = 'APP-best') AS SELECT region, count(*) AS n FROM customers GROUP BY 1;`
+
 func TestFirstStoreOfATableThatWasReadIsRefused(t *testing.T) {
-	const added = `CREATE MATERIALIZED VIEW regions WITH (topic = 'APP-best') AS SELECT region, count(*) AS n FROM customers GROUP BY 1;`
 	s := newShop(t)
 	s.change(200)
 	s.run(0, "run", s.file(lookupSQL), "--state-dir", t.TempDir(), "--once")
 
-	refusal := s.run(1, "run", s.file(lookupSQL+added), "--state-dir", t.TempDir(), "--once")
+	refusal := s.run(1, "run", s.file(lookupSQL+regionsView), "--state-dir", t.TempDir(), "--once")
 	require.Contains(t, refusal, "would lack the rows that the application has already read from topic "+s.app+"-customers")
 	require.Contains(t, refusal, "give the application another name")
 
+	s.await(s.start(s.file(strings.Replace(lookupSQL, "'APP'", "'APP-2'", 1)+regionsView)), "best", s.regionRows())
+}
+
+func TestFirstStoreOfATableThatWasReadIsBackfilled(t *testing.T) {
+	s := newShop(t)
+	s.change(200)
+	s.run(0, "run", s.file(lookupSQL), "--state-dir", t.TempDir(), "--once")
+	require.Contains(t, s.run(1, "plan", s.file(lookupSQL+regionsView)), "with this version of Weir and the setting deploy")
+
+	job := s.start(s.file(lookupSQL), "--deploy", t.TempDir())
+	job.AwaitOutput(t, &job.Err, `msg="(task started)"`)
+	job = s.deployWithRemedy(job, lookupSQL+regionsView)
+	for range 2 { // the second round retracts backfilled rows
+		s.await(job, "best", s.regionRows())
+		s.change(100)
+	}
+}
+
+func (s *shop) regionRows() map[string]string {
 	sizes := map[int]int{}
 	for _, region := range s.regions {
 		sizes[region]++
 	}
-	s.await(s.start(s.file(strings.Replace(lookupSQL, "'APP'", "'APP-2'", 1)+added)), "best", numberRows("region", sizes))
+	return numberRows("region", sizes)
 }

@@ -68,9 +68,9 @@ func (s *shop) run(status int, args ...string) string {
 	return run(s.t, status, append(args, "--brokers", s.brokers[0])...)
 }
 
-func (s *shop) start(job string) *streamruntest.Process {
-	return start(s.t, "run", job, "--brokers", s.brokers[0], "--state-dir", s.t.TempDir(), "--queries", kafkatest.ReservedAddress(s.t),
-		"--leave")
+func (s *shop) start(job string, more ...string) *streamruntest.Process {
+	args := []string{"run", job, "--brokers", s.brokers[0], "--state-dir", s.t.TempDir(), "--queries", kafkatest.ReservedAddress(s.t)}
+	return start(s.t, append(append(args, "--leave"), more...)...)
 }
 
 // change inserts, updates or deletes n rows, and adds n visits.
