@@ -101,5 +101,5 @@ func (q query) script(id string) string {
 	for _, t := range q.tables() {
 		script += fmt.Sprintf("CREATE TABLE %s (%s) WITH (topic = '%s-%s'%s);\n", t.name, t.columns, id, t.topic, t.options)
 	}
-	return script + fmt.Sprintf("CREATE MATERIALIZED VIEW result WITH (topic = '%s-out', partitions = %d) AS\n%s;\n", id, partitions, q.text())
+	return script + fmt.Sprintf("CREATE MATERIALIZED VIEW result WITH (topic = '%s-out') AS\n%s;\n", id, q.text())
 }

@@ -40,6 +40,10 @@ func (j *Job) Finish() error {
 			return err
 		}
 	}
+	repartitions := map[*Owner]bool{}
+	for _, n := range j.Nodes {
+		repartitions[n.Info().Owner] = repartitions[n.Info().Owner] || readsRepartition(n)
+	}
 	j.Nodes = slices.DeleteFunc(j.Nodes, unread)
 	named := map[string]int{}
 	for _, n := range j.Nodes {
@@ -53,11 +57,14 @@ func (j *Job) Finish() error {
 	}
 	distinguishTwins(j.Nodes)
 	for _, v := range j.Views {
-		if !v.Materialized {
-			continue
+		if v.Materialized {
+			if err := v.arrange(); err != nil {
+				return err
+			}
 		}
-		if err := v.arrange(); err != nil {
-			return err
+		if v.Partitions > 0 && !repartitions[&v.Owner] && v.Delivery != Counted && v.Delivery != Rekeyed {
+			return v.At.Errorf("view %s runs in the tasks of its input, so partitions would have no effect; remove the option, and "+
+				"give the input more partitions if you need more tasks", v.Name)
 		}
 	}
 	return j.checkBackfills()

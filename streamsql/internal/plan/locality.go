@@ -24,3 +24,14 @@ func (in Input) HasKeyAlready(owner *Owner) bool {
 	}
 	return false
 }
+
+// readsRepartition reports whether a node runs behind a repartition topic of its owner.
+func readsRepartition(node Node) bool {
+	switch n := node.(type) {
+	case *Table, *Window:
+		return false
+	case *Join:
+		return n.Method != Lookup
+	}
+	return true
+}

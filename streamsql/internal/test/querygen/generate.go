@@ -7,6 +7,7 @@ package querygen
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -179,6 +180,9 @@ func (g *generator) from(r relation) (string, scope) {
 	return item + " " + alias, qualify(alias, r.columns)
 }
 
+// needsOwnTasks matches queries that accept the partitions option, unless their join is a lookup.
+var needsOwnTasks = regexp.MustCompile(`\b(GROUP BY|JOIN|UNION|OVER|LIMIT)\b`)
+
 // observe adds a query whose result is r.
 func (g *generator) observe(r relation) {
 	options := "topic = 'result'"
@@ -190,7 +194,7 @@ func (g *generator) observe(r relation) {
 	default:
 		r.sql = fmt.Sprintf("SELECT %s, count(*) AS copies FROM (\n  %s\n  ) observed GROUP BY %[1]s", list(r.columns), r.sql)
 	}
-	if g.sometimes("partitions option", 5) {
+	if needsOwnTasks.MatchString(r.sql) && !strings.Contains(r.sql, "proctime") && g.sometimes("partitions option", 5) {
 		options += fmt.Sprint(", partitions = ", 1+g.IntN(4))
 	}
 	sql := "CREATE " + dialects("MATERIALIZED VIEW result WITH ("+options+")", "VIEW result")
