@@ -12,7 +12,7 @@ require (
 	github.com/stretchr/testify v1.12.1
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
-	github.com/weirstream/weir v0.0.0-20261230220020-52e08a0286c3
+	github.com/weirstream/weir v0.0.0-20261231002852-ab79d870d845
 )
 
 require (

@@ -10,7 +10,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.2
 	github.com/johannesboyne/gofakes3 v1.4.0
 	github.com/stretchr/testify v1.12.1
-	github.com/weirstream/weir v0.0.0-20261230220020-52e08a0286c3
+	github.com/weirstream/weir v0.0.0-20261231002852-ab79d870d845
 )
 
 require (
