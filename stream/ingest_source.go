@@ -26,8 +26,8 @@ type Source interface {
 	// Next blocks until messages are available or ctx is done, and returns them with the position after the last one. Each batch is one
 	// Kafka transaction, and should have at most 10,000 records and 8 MiB. For throughput, read ahead into a bounded buffer.
 	//
-	// Ingest uses the Topic, Key, Value, Headers and optional Timestamp of each record, and partitions by key. It does not modify the
-	// records, and needs them until Ack or Close. See [Rejected] for a message that cannot be converted.
+	// Ingest uses the Topic, Key, Value, Headers and optional Timestamp of each record, and partitions by key, except after
+	// [InPartition]. It does not modify the records, and needs them until Ack or Close. See [Rejected] for a message that cannot be converted.
 	//
 	// A position has at most 16 MiB. Above 64 KiB, Ingest does not write an unchanged end again, so put what changes most often first. An
 	// empty position leaves the last one unchanged, so a source that has none always returns nil. A batch without records commits only
@@ -67,6 +67,14 @@ func Rejected(r *kgo.Record, cause error) *kgo.Record {
 		cause = errors.New("no cause given")
 	}
 	ingest.MarkRejected(r, cause)
+	return r
+}
+
+// InPartition makes [Ingest] write r to the given partition, instead of the one of its key, and returns r. It is for a [Source] whose
+// input has count partitions, and that keeps the order of each. Ingest stops if r's topic has another number of partitions.
+// InPartition overwrites r.Partition and r.Context.
+func InPartition(r *kgo.Record, partition, count int32) *kgo.Record {
+	ingest.MarkPartition(r, partition, count)
 	return r
 }
 

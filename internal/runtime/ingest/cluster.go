@@ -18,9 +18,10 @@ type Cluster struct {
 	client *kgo.Client // for everything but transactions and fetching
 	admin  *kadm.Client
 
-	userLimit    func(topic string) int32 // the batch size limit in Config.Client, or noLimit
-	destinations sync.Map                 // *flow.Topic by name, for topics that exist; also read by producers
-	awaited      map[string]bool          // missing topics that were given time to appear
+	userLimit       func(topic string) int32 // the batch size limit in Config.Client, or noLimit
+	destinations    sync.Map                 // *flow.Topic by name, for topics that exist; also read by producers
+	partitionCounts map[string]int32         // by topic, for those whose records have chosen partitions
+	awaited         map[string]bool          // missing topics that were given time to appear
 }
 
 // Connect returns a Cluster once a broker responds. Its error explains missing TLS or SASL settings.
@@ -35,7 +36,7 @@ func Connect(ctx context.Context, cfg *Config, warn func(message string, args ..
 		cl.Close()
 		return nil, fmt.Errorf("cannot connect to brokers %v: %w", cfg.Brokers, err)
 	}
-	c := &Cluster{cfg: cfg, warn: warn, client: cl, admin: kadm.NewClient(cl), awaited: map[string]bool{}}
+	c := &Cluster{cfg: cfg, warn: warn, client: cl, admin: kadm.NewClient(cl), awaited: map[string]bool{}, partitionCounts: map[string]int32{}}
 	c.userLimit = cl.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)
 	return c, nil
 }

@@ -70,17 +70,6 @@ func (c *Cluster) StartProducer(ctx context.Context, id Identity) (p *Producer, 
 // Close closes the producer without ending its transaction.
 func (p *Producer) Close() { p.client.Close() }
 
-// partitioner hashes keys as the Java client does, but keeps positions in partition 0 however many partitions their topic has.
-type partitioner struct{ positionTopic string }
-
-// ForTopic implements kgo.Partitioner.
-func (p partitioner) ForTopic(topic string) kgo.TopicPartitioner {
-	if topic == p.positionTopic {
-		return kgo.ManualPartitioner().ForTopic(topic)
-	}
-	return kgo.StickyKeyPartitioner(nil).ForTopic(topic)
-}
-
 // init obtains a new producer epoch. The timeout is needed because franz-go would retry indefinitely.
 func (p *Producer) init(ctx context.Context) error {
 	cfg := p.kafka.cfg
@@ -133,7 +122,11 @@ func (p *Producer) Commit(ctx context.Context, b *Batch) error {
 
 // outgoing returns the part of a source's record that is written.
 func outgoing(r *kgo.Record) kgo.Record {
-	return kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
+	out := kgo.Record{Topic: r.Topic, Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
+	if _, marked := markedCount(r); marked {
+		out.Partition, out.Context = r.Partition, r.Context
+	}
+	return out
 }
 
 // applyPolicy sets the records of the transaction. copies[i] stands for b.Records[i], and the rest are the position.

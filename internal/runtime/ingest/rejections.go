@@ -140,6 +140,9 @@ func (p *Producer) findRejections(ctx context.Context, b *Batch) error {
 		case t == nil: // a missing ACL or a transient error, neither of which is the record's fault
 			return cfg.writeError(r, unusable[r.Topic])
 		default:
+			if err := p.kafka.checkPartition(ctx, r); err != nil {
+				return err
+			}
 			if rejection := checkLimits(t, r, now); rejection != nil {
 				b.Rejected[i], applied[t] = Rejection{rejection.Reason.String(), cfg.writeError(r, limitError{rejection})}, true
 			}
