@@ -24,6 +24,9 @@ const (
 	TombstoneHeader = "weir-tombstone" // "true" if the record value is null
 )
 
+// MessageIDHeader holds [Message.ID] where the other system has no place for it, or assigns a new ID to each copy of a message.
+const MessageIDHeader = "weir-message-id"
+
 // defaultEventID returns the event ID for headers that have none. That of a CloudEvent comes first, because readers prefer EventIDHeader
 // to it, and a publisher that sends the event again gives it another message ID.
 func defaultEventID(headers stream.Headers, messageID string) []byte {
