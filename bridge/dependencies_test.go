@@ -11,9 +11,13 @@ import (
 func TestProgramsCompileOnlyTheClientsThatTheyImport(t *testing.T) {
 	const root = "github.com/weirstream/weir"
 	clients := map[string]string{
-		root + "/bridge/nats": "github.com/nats-io/", root + "/bridge/rabbitmq": "github.com/rabbitmq/", root + "/bridge/sqs": "github.com/aws/",
+		root + "/bridge/nats": "github.com/nats-io/", root + "/bridge/rabbitmq": "github.com/rabbitmq/",
+		root + "/bridge/sqs": "aws-sdk-go-v2/service/sqs", root + "/bridge/sns": "aws-sdk-go-v2/service/sns",
+		root + "/bridge/eventbridge": "aws-sdk-go-v2/service/eventbridge",
 	}
-	imports := [][]string{{root + "/bridge", root + "/stream", root + "/streamtest", root + "/event/...", root + "/cmd/streamrun"}}
+	imports := [][]string{
+		{root + "/bridge", root + "/bridge/kafka", root + "/stream", root + "/streamtest", root + "/event/...", root + "/cmd/streamrun"},
+	}
 	for bridge := range clients {
 		imports = append(imports, []string{bridge})
 	}
@@ -26,6 +30,7 @@ func TestProgramsCompileOnlyTheClientsThatTheyImport(t *testing.T) {
 		for bridge, client := range clients {
 			require.Equal(t, packages[0] == bridge, strings.Contains(string(compiled), client), "whether %s compiles %s", packages, client)
 		}
+		require.Equal(t, strings.HasPrefix(clients[packages[0]], "aws"), strings.Contains(string(compiled), "github.com/aws/"), packages)
 		require.False(t, strings.Contains(string(compiled), "github.com/jackc/"), "%s compiles a PostgreSQL client", packages)
 	}
 }

@@ -1,8 +1,11 @@
 // Package bridge is the root of the module that connects Kafka to other message brokers. It has no API and no dependencies. Import
 // the package of the broker that you use; each compiles only that broker's client library:
 //
+//   - [github.com/weirstream/weir/bridge/eventbridge] for Amazon EventBridge, out of Kafka only
+//   - [github.com/weirstream/weir/bridge/kafka] for another Kafka cluster
 //   - [github.com/weirstream/weir/bridge/nats] for NATS JetStream
 //   - [github.com/weirstream/weir/bridge/rabbitmq] for RabbitMQ
+//   - [github.com/weirstream/weir/bridge/sns] for Amazon SNS, out of Kafka only
 //   - [github.com/weirstream/weir/bridge/sqs] for Amazon SQS
 //
 // In each package, From returns a source for stream.Ingest, which copies messages into Kafka. To returns a target for Stream.Into,
@@ -11,7 +14,8 @@
 //
 // # Mapping
 //
-// A record that leaves through a bridge and returns through the same one keeps its key, value, timestamp and headers, except that:
+// Packages eventbridge and kafka describe their own mappings. A record that leaves through another bridge and returns through the same
+// one keeps its key, value, timestamp and headers, except that:
 //
 //   - A missing or empty event-id is filled in with the message ID, and a null header value returns empty.
 //   - The order of different header names is lost. Of several headers with one name, RabbitMQ and SQS carry only the last.

@@ -4,7 +4,7 @@
 //	go run ./bridge/benchmarks [-only nats,rabbitmq] [-direction in] [-n 100000] [-rounds 3] > results.jsonl
 //
 // It prints one JSON object per bridge and direction to standard output, and a Markdown table to standard error. The exit status is 1
-// if a run fails or its output is incorrect. docs/integrations/bridges.md describes the method.
+// if a run fails or its output is incorrect. benchmarks/README.md describes the method.
 package main
 
 import (

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/bridge/internal/mapping"
-	"github.com/weirstream/weir/bridge/internal/test/sqstest"
+	"github.com/weirstream/weir/bridge/internal/test/awstest"
 	"github.com/weirstream/weir/bridge/sqs"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -29,28 +29,34 @@ const (
 // The emulator limits both sides, so the rates compare their requests and say nothing about AWS.
 func init() {
 	brokers["sqs"] = broker{messages: 2000, launch: func() (server, error) {
-		s, err := sqstest.Launch()
-		return &sqsServer{Server: s, stopPolls: func() {}}, err
+		return launchMoto(func(_ context.Context, _ *awstest.Server, _ string, q *sqsQueue) (queue, error) { return q, nil })
 	}}
 }
 
+// A motoTarget returns what is measured: the given queue, or something that delivers to it.
+type motoTarget func(ctx context.Context, moto *awstest.Server, name string, q *sqsQueue) (queue, error)
+
+func launchMoto(target motoTarget) (server, error) {
+	s, err := awstest.Launch()
+	return &sqsServer{Server: s, target: target, stopPolls: func() {}}, err
+}
+
 type sqsServer struct {
-	*sqstest.Server
+	*awstest.Server
+	target    motoTarget
 	stopPolls func() // of the last queue
 }
 
 // newQueue creates a standard queue.
 func (s *sqsServer) newQueue(ctx context.Context, name string) (queue, error) {
 	s.stopPolls()
-	q := &sqsQueue{client: s.Client()}
-	q.polls, s.stopPolls = context.WithCancel(context.Background())
-	attributes := map[string]string{"VisibilityTimeout": "600"}
-	out, err := q.client.CreateQueue(ctx, &awssqs.CreateQueueInput{QueueName: &name, Attributes: attributes})
+	created, err := s.NewQueue(ctx, "")
 	if err != nil {
 		return nil, err
 	}
-	q.url = out.QueueUrl
-	return q, nil
+	q := &sqsQueue{client: created.Client, url: &created.URL, arn: created.ARN}
+	q.polls, s.stopPolls = context.WithCancel(context.Background())
+	return s.target(ctx, s.Server, name, q)
 }
 
 func (s *sqsServer) close() {
@@ -61,6 +67,7 @@ func (s *sqsServer) close() {
 type sqsQueue struct {
 	client   *awssqs.Client
 	url      *string
+	arn      string
 	polls    context.Context
 	received chan types.Message // nil before the first call of receive
 	failed   chan error
@@ -72,8 +79,8 @@ func (q *sqsQueue) sink() stream.Database[string, []byte] {
 	return sqs.To(q.client, *q.url, serde.String, serde.Bytes)
 }
 
-// inBatches makes a request for every ten items, several at a time. request returns the failed entries.
-func inBatches[T any](items []T, request func([]T) ([]types.BatchResultErrorEntry, error)) error {
+// inBatches makes a request for every ten items, several at a time.
+func inBatches[T any](items []T, request func([]T) error) error {
 	batches := slices.Collect(slices.Chunk(items, sqsBatch))
 	errs, slots := make([]error, len(batches)), make(chan struct{}, sqsConcurrency)
 	var requests sync.WaitGroup
@@ -81,21 +88,25 @@ func inBatches[T any](items []T, request func([]T) ([]types.BatchResultErrorEntr
 		slots <- struct{}{}
 		requests.Go(func() {
 			defer func() { <-slots }()
-			failed, err := request(batch)
-			if errs[i] = err; len(failed) > 0 {
-				errs[i] = errors.New("an entry failed with the code " + *failed[0].Code)
-			}
+			errs[i] = request(batch)
 		})
 	}
 	requests.Wait()
 	return errors.Join(errs...)
 }
 
+func firstFailure(failed []types.BatchResultErrorEntry) error {
+	if len(failed) == 0 {
+		return nil
+	}
+	return errors.New("an entry failed with the code " + *failed[0].Code)
+}
+
 func (q *sqsQueue) send(ctx context.Context, records []*kgo.Record) error {
 	attribute := func(value []byte) types.MessageAttributeValue {
 		return types.MessageAttributeValue{DataType: new("String"), StringValue: new(string(value))}
 	}
-	return inBatches(records, func(batch []*kgo.Record) ([]types.BatchResultErrorEntry, error) {
+	return inBatches(records, func(batch []*kgo.Record) error {
 		in := &awssqs.SendMessageBatchInput{QueueUrl: q.url}
 		for i, r := range batch {
 			attributes := map[string]types.MessageAttributeValue{mapping.KeyHeader: attribute(r.Key)}
@@ -107,9 +118,9 @@ func (q *sqsQueue) send(ctx context.Context, records []*kgo.Record) error {
 		}
 		out, err := q.client.SendMessageBatch(ctx, in)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		return out.Failed, nil
+		return firstFailure(out.Failed)
 	})
 }
 
@@ -166,15 +177,15 @@ func (q *sqsQueue) receive(ctx context.Context) (records []*kgo.Record, ack func
 }
 
 func (q *sqsQueue) delete(ctx context.Context, messages []types.Message) error {
-	return inBatches(messages, func(batch []types.Message) ([]types.BatchResultErrorEntry, error) {
+	return inBatches(messages, func(batch []types.Message) error {
 		in := &awssqs.DeleteMessageBatchInput{QueueUrl: q.url}
 		for i, m := range batch {
 			in.Entries = append(in.Entries, types.DeleteMessageBatchRequestEntry{Id: new(strconv.Itoa(i)), ReceiptHandle: m.ReceiptHandle})
 		}
 		out, err := q.client.DeleteMessageBatch(ctx, in)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		return out.Failed, nil
+		return firstFailure(out.Failed)
 	})
 }

@@ -14,13 +14,13 @@ import (
 	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/bridge/internal/test/sqstest"
+	"github.com/weirstream/weir/bridge/internal/test/awstest"
 )
 
 const timeout = 3 * time.Minute
 
 func TestMain(m *testing.M) {
-	defer sqstest.CloseShared()
+	defer awstest.CloseShared()
 	m.Run()
 }
 
@@ -32,7 +32,7 @@ func bounded(t *testing.T) context.Context {
 
 // newQueue creates a queue on the emulator. suffix is "" or ".fifo".
 func newQueue(t *testing.T, suffix string, visibilitySeconds string) queue {
-	client := sqstest.Shared(t).Client()
+	client := awstest.Shared(t).Client()
 	attributes := map[string]string{"VisibilityTimeout": visibilitySeconds, "MaximumMessageSize": "262144"}
 	if suffix != "" {
 		attributes["FifoQueue"] = "true"
@@ -79,7 +79,7 @@ func mockQueue(t *testing.T, suffix string, respond func(request) object) queue 
 		server.CloseClientConnections()
 		server.Close()
 	})
-	return queue{sqstest.Client(server.Listener.Addr().String()), server.URL + "/123456789012/mock" + suffix}
+	return queue{awstest.Client(server.Listener.Addr().String()), server.URL + "/123456789012/mock" + suffix}
 }
 
 // results returns the response to a batch request. code gives each entry's error code: "" for success, "omit" to leave the entry out.

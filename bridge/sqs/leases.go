@@ -8,6 +8,8 @@ import (
 
 	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/weirstream/weir/bridge/internal/amazon"
 )
 
 // deleteAttempts is how often a deletion is sent while SQS reports a fault of its own for the entry. The SDK retries only whole requests.
@@ -48,11 +50,12 @@ func (r *receiver) leasesOlderThan(age time.Duration) (leases []*lease) {
 // setVisibility makes messages invisible for timeout from now on. The failure of one entry does not hold up the others.
 func (r *receiver) setVisibility(ctx context.Context, leases []*lease, timeout time.Duration) error {
 	var failed error // guarded by r.mu
-	err := inParallel(ctx, slices.Collect(slices.Chunk(leases, maxEntries)), func(ctx context.Context, batch []*lease) error {
+	batches := slices.Collect(slices.Chunk(leases, amazon.MaxEntries))
+	err := amazon.InParallel(ctx, batches, func(ctx context.Context, batch []*lease) error {
 		in, sent := &awssqs.ChangeMessageVisibilityBatchInput{QueueUrl: &r.url}, time.Now()
 		for i, l := range batch {
 			in.Entries = append(in.Entries, types.ChangeMessageVisibilityBatchRequestEntry{
-				Id: entryID(i), ReceiptHandle: l.handle, VisibilityTimeout: int32(timeout / time.Second),
+				Id: amazon.EntryID(i), ReceiptHandle: l.handle, VisibilityTimeout: int32(timeout / time.Second),
 			})
 		}
 		out, err := r.client.ChangeMessageVisibilityBatch(ctx, in)
@@ -79,8 +82,8 @@ func (r *receiver) setVisibility(ctx context.Context, leases []*lease, timeout t
 }
 
 // blamesHandle reports whether an entry failed because its receipt handle has expired, so that repeating the request cannot help.
-func blamesHandle(e *entryError) bool {
-	switch e.code {
+func blamesHandle(e *amazon.EntryError) bool {
+	switch e.Code {
 	case "ReceiptHandleIsInvalid", "InvalidParameterValue", "MessageNotInflight", "AWS.SimpleQueueService.MessageNotInflight":
 		return true
 	}
@@ -94,7 +97,8 @@ func (r *receiver) delete(ctx context.Context, leases []*lease) error {
 		l.committed = true
 	}
 	r.mu.Unlock()
-	err := inParallel(ctx, slices.Collect(slices.Chunk(leases, maxEntries)), func(ctx context.Context, batch []*lease) (err error) {
+	batches := slices.Collect(slices.Chunk(leases, amazon.MaxEntries))
+	err := amazon.InParallel(ctx, batches, func(ctx context.Context, batch []*lease) (err error) {
 		for attempt := 0; attempt < deleteAttempts && len(batch) > 0; attempt++ {
 			batch, err = r.deleteBatch(ctx, batch)
 		}
@@ -110,7 +114,7 @@ func (r *receiver) delete(ctx context.Context, leases []*lease) error {
 func (r *receiver) deleteBatch(ctx context.Context, batch []*lease) (again []*lease, _ error) {
 	in := &awssqs.DeleteMessageBatchInput{QueueUrl: &r.url, Entries: make([]types.DeleteMessageBatchRequestEntry, len(batch))}
 	for i, l := range batch {
-		in.Entries[i] = types.DeleteMessageBatchRequestEntry{Id: entryID(i), ReceiptHandle: l.handle}
+		in.Entries[i] = types.DeleteMessageBatchRequestEntry{Id: amazon.EntryID(i), ReceiptHandle: l.handle}
 	}
 	out, err := r.client.DeleteMessageBatch(ctx, in)
 	if err != nil {

@@ -9,6 +9,8 @@ import (
 
 	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+
+	"github.com/weirstream/weir/bridge/internal/amazon"
 )
 
 const (
@@ -63,7 +65,7 @@ func startReceiver(q queue, visibility time.Duration, log *slog.Logger) *receive
 			r.poll(ctx, longPollSeconds)
 		}
 	})
-	for range concurrency - 1 {
+	for range amazon.Concurrency - 1 {
 		r.running.Go(func() { r.pollDuringBacklogs(ctx) })
 	}
 	r.running.Go(func() { r.keepInvisible(ctx) })
@@ -96,17 +98,18 @@ func (r *receiver) awaitRoom(ctx context.Context) bool {
 
 // poll sends one request, and returns the number of messages that it has added.
 func (r *receiver) poll(ctx context.Context, waitSeconds int32) int {
-	ctx, cancel := context.WithTimeout(ctx, longPollSeconds*time.Second+requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, longPollSeconds*time.Second+amazon.RequestTimeout)
 	defer cancel()
 	out, err := r.client.ReceiveMessage(ctx, &awssqs.ReceiveMessageInput{
-		QueueUrl: &r.url, MaxNumberOfMessages: maxEntries, WaitTimeSeconds: waitSeconds, VisibilityTimeout: int32(r.visibility / time.Second),
+		QueueUrl: &r.url, MaxNumberOfMessages: amazon.MaxEntries, WaitTimeSeconds: waitSeconds,
+		VisibilityTimeout:     int32(r.visibility / time.Second),
 		MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: systemAttributes,
 	})
 	if err != nil {
 		r.add(nil, fmt.Errorf("cannot receive from SQS queue %s: %w", r.url, err))
 		return 0
 	}
-	if r.add(out.Messages, nil); len(out.Messages) == maxEntries {
+	if r.add(out.Messages, nil); len(out.Messages) == amazon.MaxEntries {
 		signal(r.backlog)
 	}
 	return len(out.Messages)
@@ -128,9 +131,9 @@ func (r *receiver) add(messages []types.Message, err error) {
 		r.err = err
 	}
 	for _, m := range messages {
-		l := &lease{handle: m.ReceiptHandle, size: len(text(m.Body)), renewed: time.Now()}
+		l := &lease{handle: m.ReceiptHandle, size: len(amazon.Text(m.Body)), renewed: time.Now()}
 		for name, a := range m.MessageAttributes {
-			l.size += len(name) + len(text(a.StringValue)) + len(a.BinaryValue)
+			l.size += len(name) + len(amazon.Text(a.StringValue)) + len(a.BinaryValue)
 		}
 		r.held[l], r.heldBytes, r.waiting = struct{}{}, r.heldBytes+l.size, append(r.waiting, waitingMessage{m, l})
 	}

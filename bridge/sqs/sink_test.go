@@ -3,7 +3,6 @@ package sqs
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -44,13 +43,13 @@ func TestRecordsSurviveARoundTrip(t *testing.T) {
 			want.Time, want.Headers = at, headers
 			m, err := encoder.Message(want, strconv.Itoa(i))
 			require.NoError(t, err)
-			_, err = (&sink{queue: q}).Send(bounded(t), 0, []mapping.Message{m})
+			_, err = newSink(q).Send(bounded(t), 0, []mapping.Message{m})
 			require.NoError(t, err)
 			got := next(t, s)[0]
 			require.Equal(t, []any{want.Key, want.Value, at}, []any{got.Key, got.Value, got.Timestamp})
 			require.Subset(t, got.Headers, headers)
 			if suffix == "" {
-				require.Equal(t, m.ID, string(stream.Headers(got.Headers).Get(messageIDAttribute)))
+				require.Equal(t, m.ID, string(stream.Headers(got.Headers).Get(mapping.MessageIDHeader)))
 			}
 			require.NoError(t, s.Ack(bounded(t)))
 		}
@@ -58,16 +57,16 @@ func TestRecordsSurviveARoundTrip(t *testing.T) {
 }
 
 func TestMessagesThatAWSWouldRejectAreNotSent(t *testing.T) {
-	s := &sink{queue: mockQueue(t, "", func(request) object {
+	s := newSink(mockQueue(t, "", func(request) object {
 		t.Error("a message was sent")
 		return nil
-	})}
+	}))
 	for _, c := range []struct {
 		text, body string
 		headers    []string
 	}{
 		{"empty", "", nil}, {"not UTF-8", "\xff", nil}, {"U+0000 at byte 1", "a\x00", nil}, {"U+FFFF", "\uffff", nil},
-		{"has 1025 bytes", strings.Repeat("x", 1025-len(messageIDAttribute+"String"+"1")), nil},
+		{"has 1025 bytes", strings.Repeat("x", 1025-len(mapping.MessageIDHeader+"String"+"1")), nil},
 		{"11 attributes", "x", strings.Split("abcdefghij", "")},
 		{"attribute name", "x", []string{"a b"}}, {"attribute name", "x", []string{"AWS.x"}}, {"attribute name", "x", []string{"a..b"}},
 		{"attribute name", "x", []string{""}}, {"attribute name", "x", []string{strings.Repeat("a", 257)}},
@@ -80,26 +79,17 @@ func TestMessagesThatAWSWouldRejectAreNotSent(t *testing.T) {
 }
 
 func TestHeadersSelectsAttributes(t *testing.T) {
-	s := &sink{}
-	Headers("traceparent")(&s.toSettings)
-	e, err := s.entry(mapping.Message{Body: []byte("x"), Headers: headersNamed("a b", "event-id", "traceparent", "weir-key")}, 0)
+	s := newSink(queue{}, Headers("traceparent"))
+	e, err := s.Service.Entry(mapping.Message{Body: []byte("x"), Headers: headersNamed("a b", "event-id", "traceparent", "weir-key")}, 0)
 	require.NoError(t, err)
-	require.Len(t, e.MessageAttributes, 4)
-	require.NotContains(t, e.MessageAttributes, "a b")
-}
-
-func TestGroupIDIsValidForEveryKey(t *testing.T) {
-	require.Equal(t, "order-1", groupID([]byte("order-1"), 3))
-	require.Equal(t, "weir-partition-3", groupID(nil, 3))
-	for _, key := range []string{"a b", "é", strings.Repeat("k", 129)} {
-		require.Regexp(t, "^weir-sha256-[0-9a-f]{64}$", groupID([]byte(key), 3))
-	}
+	require.Len(t, e.Content.Attributes, 4)
+	require.NotContains(t, e.Content.Attributes, "a b")
 }
 
 func TestEveryEntryOfAResponseIsChecked(t *testing.T) {
-	s := &sink{queue: mockQueue(t, "", func(r request) object {
+	s := newSink(mockQueue(t, "", func(r request) object {
 		return r.results(func(e requestEntry) string { return strings.TrimPrefix(e.MessageBody, "ok") })
-	})}
+	}))
 	for code, check := range map[string]func(*testing.T, error, string){
 		"InvalidMessageContents": servertest.RequirePermanent, "InternalError": servertest.RequireTransient,
 		"RequestThrottled": servertest.RequireTransient, "omit": servertest.RequireTransient,
@@ -111,7 +101,7 @@ func TestEveryEntryOfAResponseIsChecked(t *testing.T) {
 }
 
 func TestFailedRequestBlamesAMessageOnlyForItsContent(t *testing.T) {
-	s := &sink{queue: mockQueue(t, "", func(r request) object { return object{"__type": r.Entries[0].MessageBody} })}
+	s := newSink(mockQueue(t, "", func(r request) object { return object{"__type": r.Entries[0].MessageBody} }))
 	for code, check := range map[string]func(*testing.T, error, string){
 		"InvalidParameterValue": servertest.RequirePermanent, "AccessDenied": servertest.RequireTransient,
 		"QueueDoesNotExist": servertest.RequireTransient, "KmsDisabled": servertest.RequireTransient,
@@ -132,7 +122,7 @@ func TestFIFOGroupKeepsItsOrderWhenEntriesFail(t *testing.T) {
 		messages = append(messages, mapping.Message{ID: body, Key: []byte(key), Body: []byte(body)})
 		failOnce[body], want[key] = rng.IntN(5) == 0, append(want[key], body)
 	}
-	s := &sink{queue: mockQueue(t, ".fifo", func(r request) object {
+	s := newSink(mockQueue(t, ".fifo", func(r request) object {
 		mu.Lock()
 		defer mu.Unlock()
 		return r.results(func(e requestEntry) string {
@@ -143,7 +133,7 @@ func TestFIFOGroupKeepsItsOrderWhenEntriesFail(t *testing.T) {
 			got[e.MessageGroupID] = append(got[e.MessageGroupID], e.MessageBody)
 			return ""
 		})
-	})}
+	}))
 	for ctx := bounded(t); len(messages) > 0; {
 		accepted, _ := s.Send(ctx, 0, messages)
 		require.NoError(t, ctx.Err())
@@ -156,15 +146,6 @@ func TestFIFOGroupKeepsItsOrderWhenEntriesFail(t *testing.T) {
 		messages = rest
 	}
 	require.Equal(t, want, got)
-}
-
-func TestRequestsRespectTheLimitsOfSQS(t *testing.T) {
-	entries := slices.Concat(slices.Repeat([]entry{{size: 1}}, 12), []entry{{size: 1 << 20}, {size: 128 << 10}, {size: 128 << 10}, {size: 1}})
-	var lengths []int
-	for _, batch := range requests(entries) {
-		lengths = append(lengths, len(batch))
-	}
-	require.Equal(t, []int{10, 2, 1, 2, 1}, lengths)
 }
 
 func TestMissingQueueFailsTheCheck(t *testing.T) {

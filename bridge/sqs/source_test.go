@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/bridge/internal/amazon"
 	"github.com/weirstream/weir/bridge/internal/test/servertest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
@@ -168,7 +169,7 @@ func testLimit(t *testing.T, body string, limit int) {
 			return r.results(func(requestEntry) string { return "" })
 		}
 		var messages []object
-		for range maxEntries {
+		for range amazon.MaxEntries {
 			messages = append(messages, object{"ReceiptHandle": strconv.FormatInt(delivered.Add(1), 10), "Body": body})
 		}
 		return object{"Messages": messages}
@@ -179,7 +180,7 @@ func testLimit(t *testing.T, body string, limit int) {
 		}
 		return nil
 	})
-	most := limit + concurrency*maxEntries
+	most := limit + amazon.Concurrency*amazon.MaxEntries
 	for acked := 0; acked <= most; {
 		n := len(next(t, s))
 		require.LessOrEqual(t, int(delivered.Load())-acked, most)

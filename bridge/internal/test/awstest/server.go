@@ -1,6 +1,6 @@
-// Package sqstest runs moto, an emulator of SQS, for tests and benchmarks. It installs moto on first use; see install.sh and server.py.
-// Nothing here reads AWS credentials or configuration, or connects to anything but 127.0.0.1.
-package sqstest
+// Package awstest runs moto, an emulator of SQS, SNS and EventBridge, for tests and benchmarks. It installs moto on first use; see
+// install.sh and server.py. Nothing here reads AWS credentials or configuration, or connects to anything but 127.0.0.1.
+package awstest
 
 import (
 	"context"
@@ -75,19 +75,25 @@ func Launch() (*Server, error) {
 // Port returns the emulator's port.
 func (s *Server) Port() int { return s.port }
 
-// Client returns a client of the emulator.
-func (s *Server) Client() *sqs.Client { return Client(servertest.Address(s.port)) }
+// Address returns the emulator's address.
+func (s *Server) Address() string { return servertest.Address(s.port) }
 
-// Client returns a client of the emulator or mock at address, with dummy credentials. It ignores proxy settings.
-func Client(address string) *sqs.Client {
-	return sqs.New(sqs.Options{
+// Client returns an SQS client of the emulator.
+func (s *Server) Client() *sqs.Client { return Client(s.Address()) }
+
+// Config returns the settings for a client of the emulator or mock at address, with dummy credentials. It ignores proxy settings.
+func Config(address string) aws.Config {
+	return aws.Config{
 		Region: "us-east-1", BaseEndpoint: new("http://" + address),
 		HTTPClient: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 32}},
 		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
 			return aws.Credentials{AccessKeyID: "test", SecretAccessKey: "test"}, nil
 		}),
-	})
+	}
 }
+
+// Client returns an SQS client with [Config].
+func Client(address string) *sqs.Client { return sqs.NewFromConfig(Config(address)) }
 
 // Close kills the emulator.
 func (s *Server) Close() {

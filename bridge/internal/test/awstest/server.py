@@ -1,4 +1,4 @@
-"""Serves moto's SQS on 127.0.0.1, at the port given as the argument.
+"""Serves moto's SQS, SNS and EventBridge on 127.0.0.1, at the port given as the argument.
 
 Two faults of moto would break the order of FIFO queues, which AWS documents, so this wrapper corrects them:
 
@@ -12,6 +12,7 @@ It also removes work that makes moto too slow for backlogs; see speed_up.
 import functools
 import io
 import logging
+import re
 import select
 import sys
 import threading
@@ -23,7 +24,7 @@ from moto.sqs import models
 from werkzeug.serving import run_simple
 
 lock = threading.Condition()
-moto_app = create_backend_app("sqs")
+app_of = functools.cache(create_backend_app)
 moto_receive = models.SQSBackend.receive_message
 
 
@@ -45,8 +46,9 @@ def receive_message(self, queue_name, count, wait_seconds, *args):
 def app(environ, start_response):
     # A client that is suspended in the middle of a request must not hold the lock.
     environ["wsgi.input"] = io.BytesIO(environ["wsgi.input"].read(int(environ.get("CONTENT_LENGTH") or 0)))
+    service = re.search(r"/(sqs|sns|events)/aws4_request", environ["HTTP_AUTHORIZATION"])[1]
     with lock:
-        response = moto_app(environ, start_response)
+        response = app_of(service)(environ, start_response)
         lock.notify()
         return response
 
@@ -55,7 +57,7 @@ def speed_up():
     """moto computes all attributes of a queue, including its message counts, several times for each message."""
 
     def on_request(count):
-        return property(lambda queue: count.fget(queue) if request.headers["X-Amz-Target"].endswith("GetQueueAttributes") else 0)
+        return property(lambda queue: count.fget(queue) if request.headers.get("X-Amz-Target", "").endswith("GetQueueAttributes") else 0)
 
     for suffix in ("", "_delayed", "_not_visible"):
         name = "approximate_number_of_messages" + suffix
