@@ -180,8 +180,13 @@ func (g *generator) from(r relation) (string, scope) {
 	return item + " " + alias, qualify(alias, r.columns)
 }
 
-// needsOwnTasks matches queries that accept the partitions option, unless their join is a lookup.
-var needsOwnTasks = regexp.MustCompile(`\b(GROUP BY|JOIN|UNION|OVER|LIMIT)\b`)
+var repartitioning = regexp.MustCompile(`\b(GROUP BY|JOIN|UNION|OVER|LIMIT)\b`)
+
+// hasOwnTasks reports whether a query certainly accepts the partitions option. A lookup join does not repartition.
+func hasOwnTasks(sql string) bool {
+	weir, _ := split(sql)
+	return repartitioning.MatchString(weir) && !strings.Contains(weir, "proctime")
+}
 
 // observe adds a query whose result is r.
 func (g *generator) observe(r relation) {
@@ -194,7 +199,7 @@ func (g *generator) observe(r relation) {
 	default:
 		r.sql = fmt.Sprintf("SELECT %s, count(*) AS copies FROM (\n  %s\n  ) observed GROUP BY %[1]s", list(r.columns), r.sql)
 	}
-	if needsOwnTasks.MatchString(r.sql) && !strings.Contains(r.sql, "proctime") && g.sometimes("partitions option", 5) {
+	if hasOwnTasks(r.sql) && g.sometimes("partitions option", 5) {
 		options += fmt.Sprint(", partitions = ", 1+g.IntN(4))
 	}
 	sql := "CREATE " + dialects("MATERIALIZED VIEW result WITH ("+options+")", "VIEW result")
