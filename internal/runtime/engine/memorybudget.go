@@ -29,20 +29,20 @@ const minGCHeadroom = 56 << 20
 // much, or half of a smaller MemoryLimit, even if that takes from the reserve for off-heap memory.
 const minGoLimit = 52 << 20
 
-// binaryReserve covers the resident pages of the executable, about 36 MiB for a SQL job, and what the heap may grow beyond the Go memory
-// limit while a collection runs.
-const binaryReserve = 40 << 20
+// processReserve covers the resident pages of the executable, about 36 MiB for a SQL job, and the 5 MiB or so by which the heap can pass
+// the Go memory limit while a collection runs.
+const processReserve = 48 << 20
 
 // GoLimit returns the Go memory limit (see debug.SetMemoryLimit), in bytes, for a process that only runs an app with
 // the given MemoryLimit.
 func GoLimit(limit int64) int64 { return goLimit(limit, pebbleInHeap) }
 
-// goLimit reserves memory for the binary and, if Pebble allocates outside the Go heap, for Pebble and C allocator
-// overhead.
+// goLimit reserves memory for the binary and, if Pebble allocates outside the Go heap, for Pebble, whose share includes the C
+// allocator's overhead.
 func goLimit(limit int64, pebbleInHeap bool) int64 {
-	rest := limit - binaryReserve
+	rest := limit - processReserve
 	if !pebbleInHeap {
-		rest -= pebbleShare(limit) + 16<<20
+		rest -= pebbleShare(limit)
 	}
 	return max(rest, min(limit/2, minGoLimit))
 }

@@ -18,8 +18,8 @@ func TestDivideMemory(t *testing.T) {
 	}{
 		"Go's defaults":             {100, math.MaxInt64, 104, 104},
 		"more garbage":              {200, math.MaxInt64, 40, 32},
-		"stream.Main":               {200, limit*3/4 - 56<<20, 158, 94},
-		"without cgo":               {200, limit - 40<<20, 200, 202},
+		"stream.Main":               {200, limit*3/4 - 48<<20, 164, 100},
+		"without cgo":               {200, limit - 48<<20, 200, 196},
 		"only a memory limit":       {math.Inf(1), limit / 2, 104, 40},
 		"Go limit above the budget": {100, 8 * limit, 104, 104},
 		"no collection at all":      {math.Inf(1), math.MaxInt64, 32, 32},
@@ -33,8 +33,8 @@ func TestDivideMemory(t *testing.T) {
 
 // Live data plus GC headroom fits in the Go memory limit, and that limit plus off-heap memory fits in MemoryLimit.
 func TestGoLimit(t *testing.T) {
-	require.EqualValues(t, 304<<20, goLimit(480<<20, false))
-	require.EqualValues(t, 440<<20, goLimit(480<<20, true))
+	require.EqualValues(t, 312<<20, goLimit(480<<20, false))
+	require.EqualValues(t, 432<<20, goLimit(480<<20, true))
 	require.EqualValues(t, 52<<20, goLimit(128<<20, false), "the binary, Pebble and the C allocator take up to 70 MiB")
 	require.EqualValues(t, 32<<20, goLimit(64<<20, false))
 	for _, inHeap := range []bool{false, true} {
