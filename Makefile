@@ -139,6 +139,7 @@ bench: ## run all benchmarks, the realistic ones first (over an hour); prints JS
 	@cd postgres && go run ./benchmarks && go run ./benchmarks/cdc
 	@go run -C postgres/benchmarks/saga .
 	@go run ./bridge/benchmarks
+	@$(AS_PACKAGED) go run ./benchmarks/patterns
 
 nexmark: ## run the Nexmark queries on Weir and Kafka Streams, and verify the results; prints JSON lines
 	@$(AS_PACKAGED) go run ./benchmarks -nexmark $(ARGS)

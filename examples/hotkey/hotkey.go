@@ -1,0 +1,55 @@
+// Package hotkey sums payments per merchant and window when one merchant has most of them. docs/guides/hot-keys.md explains it.
+package hotkey
+
+import (
+	"time"
+
+	"github.com/weirstream/weir/aggregate"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+// A Payment is an amount that a merchant receives.
+type Payment struct {
+	Merchant string
+	Cents    int64
+}
+
+// A Total is a merchant's revenue in the window that ends at End.
+type Total struct {
+	End   time.Time
+	Cents int64
+}
+
+func total(r stream.Record[string, int64]) Total { return Total{r.Window.End(), r.Value} }
+
+// The topics of the example. Payments is keyed by payment ID, and Revenue by merchant.
+var (
+	Payments = stream.NewTopic("payments", serde.String, serde.JSON[Payment]())
+	Revenue  = stream.NewTopic("revenue", serde.String, serde.JSON[Total]())
+)
+
+// A Sum aggregates the payments of a window.
+type Sum = aggregate.Aggregate[Payment, int64]
+
+// Plain aggregates all payments of a merchant in one task.
+func Plain(payments stream.Stream[string, Payment], sum Sum, size, advance time.Duration) stream.Stream[string, Total] {
+	return payments.GroupBy("by-merchant", func(p Payment) string { return p.Merchant }).
+		Windowed(window.Hopping(size, advance)).Summarize("revenue", sum).Final().MapRecord(total)
+}
+
+type saltedKey struct {
+	Merchant string
+	Salt     int64
+}
+
+// Salted gives the results of [Plain], but spreads each merchant over up to 16 tasks.
+func Salted(payments stream.Stream[string, Payment], sum Sum, size, advance time.Duration) stream.Stream[string, Total] {
+	salt := func(r stream.Record[string, Payment]) saltedKey {
+		return saltedKey{r.Value.Merchant, r.Origin.Offset % 16}
+	}
+	unsalt := func(r stream.Record[saltedKey, int64]) string { return r.Key.Merchant }
+	partial := payments.GroupByRecord("salted", salt).Windowed(window.Hopping(size, advance)).Summarize("partial", sum).Final()
+	return partial.GroupByRecord("merged", unsalt).Windowed(window.Tumbling(advance)).Reduce("total", sum.Merge).Final().MapRecord(total)
+}
