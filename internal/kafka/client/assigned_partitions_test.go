@@ -58,7 +58,8 @@ func TestResumeOnBrokersWithoutOffsetForLeaderEpoch(t *testing.T) {
 		cluster.SleepControl(func() { <-resumed })
 		return nil, nil, false
 	})
-	c := connect(t, addrs, kadm.NewClient(kafkatest.NewClient(t, addrs)), func(map[string][]int32) {}, "in")
+	// InitProducerId shares a connection with OffsetFetch, and would wait behind it whenever the join is faster.
+	c := connectWith(t, addrs, kadm.NewClient(kafkatest.NewClient(t, addrs)), func(cfg *Config) { cfg.Transactional = false }, "in")
 	require.NoError(t, c.AwaitAssigned(t.Context(), map[string][]int32{"in": {0}}))
 	c.Resume(map[string]map[int32]kgo.EpochOffset{"in": {0: {Epoch: 0, Offset: 1}}})
 	close(resumed)
