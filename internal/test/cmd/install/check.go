@@ -71,12 +71,9 @@ func (h *localHost) findBranch(ctx context.Context, revision string) (string, er
 	return "", fmt.Errorf("this clone has no revision %s; name the main branch with make check-install MAIN=revision", revision)
 }
 
-// verifyModule checks what update maintains: the required version, the replace directives and go.sum.
+// verifyModule checks what update maintains: the required versions, the replace directives and go.sum.
 func (h *localHost) verifyModule(ctx context.Context, w *workspace, m nestedModule, mainRevision string) error {
-	if err := verifyReplacements(w, m); err != nil {
-		return err
-	}
-	if err := h.verifyRequiredVersion(ctx, w, m, mainRevision); err != nil {
+	if err := h.verifyRequirements(ctx, w, m, mainRevision); err != nil {
 		return err
 	}
 	if _, err := h.goIn(ctx, filepath.Join(w.dir, m.dir), "mod", "tidy", "-diff"); err != nil {
@@ -85,14 +82,14 @@ func (h *localHost) verifyModule(ctx context.Context, w *workspace, m nestedModu
 	return nil
 }
 
-// verifyReplacements checks that go.work replaces the required version of the root module, and that go.mod replaces nothing.
-func verifyReplacements(w *workspace, m nestedModule) error {
+// verifyReplacements checks that go.work replaces the required version of a module, and that go.mod replaces nothing.
+func verifyReplacements(w *workspace, m nestedModule, module string) error {
 	if len(m.file.Replace) > 0 {
 		return fmt.Errorf("%s/go.mod has a replace directive, which go install rejects", m.dir)
 	}
-	version := requiredVersion(m.file, rootModule)
-	if !slices.ContainsFunc(w.work.Replace, func(r *modfile.Replace) bool { return r.Old.Path == rootModule && r.Old.Version == version }) {
-		return fmt.Errorf("go.work does not replace %s %s, so builds in a checkout would download it", rootModule, version)
+	version := requiredVersion(m.file, module)
+	if !slices.ContainsFunc(w.work.Replace, func(r *modfile.Replace) bool { return r.Old.Path == module && r.Old.Version == version }) {
+		return fmt.Errorf("go.work does not replace %s %s, so builds in a checkout would download it", module, version)
 	}
 	return nil
 }

@@ -110,6 +110,21 @@ func TestCheckRejectsVersionThatIsTooOld(t *testing.T) {
 	require.NoError(t, r.check("main"))
 }
 
+func TestNestedModuleMayRequireAnother(t *testing.T) {
+	r := newRepository(t)
+	r.updateAndCommit()
+	r.write("go.work", r.git("show", "HEAD:go.work")+"\n\nuse ./postgres/extra\n")
+	r.write("postgres/extra/go.mod", "module "+rootModule+"/postgres/extra\n\ngo 1.27.0\n\nrequire "+rootModule+"/postgres v0.0.0\n")
+	r.write("postgres/extra/extra.go", "package extra\n\nimport _ \""+rootModule+"/postgres\"\n")
+	r.commit()
+	r.updateAndCommit()
+	r.write("postgres/added.go", "package postgres\n")
+	r.commit()
+	require.ErrorContains(t, r.check("main"), "which is too old: it lacks changes to postgres/added.go\n")
+	r.updateAndCommit()
+	require.NoError(t, r.check("main"))
+}
+
 func TestCheckRejectsVersionThatIsNotOnMain(t *testing.T) {
 	r := newRepository(t)
 	r.git("checkout", "--quiet", "-b", "feature")

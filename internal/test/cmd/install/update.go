@@ -12,7 +12,7 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// update makes the nested modules of a checkout require the root module at HEAD, and tidies their go.mod and go.sum files.
+// update makes the nested modules of a checkout require Weir's modules at HEAD, and tidies their go.mod and go.sum files.
 // It keeps the required versions if all are still current.
 func update(ctx context.Context, checkout string, out io.Writer) (err error) {
 	h, err := newLocalHost(ctx, checkout)
@@ -24,15 +24,9 @@ func update(ctx context.Context, checkout string, out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	isOutdated := func(m nestedModule) bool {
-		return verifyReplacements(w, m) != nil || h.verifyRequiredVersion(ctx, w, m, h.head) != nil
-	}
+	isOutdated := func(m nestedModule) bool { return h.verifyRequirements(ctx, w, m, h.head) != nil }
 	if slices.ContainsFunc(w.nested, isOutdated) {
-		version, err := h.goIn(ctx, h.temp, "list", "-m", "-f", "{{.Version}}", rootModule+"@"+h.head)
-		if err != nil {
-			return err
-		}
-		if err := w.requireRoot(version); err != nil {
+		if err := h.requireHead(ctx, w); err != nil {
 			return err
 		}
 	}
@@ -46,22 +40,36 @@ func update(ctx context.Context, checkout string, out io.Writer) (err error) {
 	return nil
 }
 
-// requireRoot rewrites go.work and the nested go.mod files for a version of the root module.
-func (w *workspace) requireRoot(version string) error {
+// requireHead rewrites go.work and the nested go.mod files for the versions of Weir's modules at HEAD.
+func (h *localHost) requireHead(ctx context.Context, w *workspace) (err error) {
 	var errs []error
+	versions := map[string]string{}
 	for _, m := range w.nested {
-		errs = append(errs, m.file.DropReplace(rootModule, ""), m.file.AddRequire(rootModule, version))
+		for _, module := range w.ownRequirements(m) {
+			if versions[module] == "" {
+				if versions[module], err = h.goIn(ctx, h.temp, "list", "-m", "-f", "{{.Version}}", module+"@"+h.head); err != nil {
+					return err
+				}
+				errs = append(errs, w.replace(module, versions[module]))
+			}
+			errs = append(errs, m.file.DropReplace(module, ""), m.file.AddRequire(module, versions[module]))
+		}
 		m.file.Cleanup()
 		errs = append(errs, os.WriteFile(filepath.Join(w.dir, m.dir, "go.mod"), modfile.Format(m.file.Syntax), 0o644))
 	}
+	w.work.Cleanup()
+	return errors.Join(append(errs, os.WriteFile(filepath.Join(w.dir, "go.work"), modfile.Format(w.work.Syntax), 0o644))...)
+}
+
+// replace makes go.work replace a version of one of Weir's modules with its directory.
+func (w *workspace) replace(module, version string) error {
 	// AddReplace without a version reuses the existing line, which keeps its comment.
-	errs = append(errs, w.work.AddReplace(rootModule, "", "./", ""))
+	err := w.work.AddReplace(module, "", "./"+dirOf(module), "")
 	for _, r := range w.work.Replace {
-		if r.Old.Path == rootModule {
+		if r.Old.Path == module {
 			r.Old.Version = version
 			r.Syntax.Token = slices.Insert(r.Syntax.Token, slices.Index(r.Syntax.Token, "=>"), version)
 		}
 	}
-	w.work.Cleanup()
-	return errors.Join(append(errs, os.WriteFile(filepath.Join(w.dir, "go.work"), modfile.Format(w.work.Syntax), 0o644))...)
+	return err
 }

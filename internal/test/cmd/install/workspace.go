@@ -5,6 +5,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/mod/modfile"
 )
@@ -56,6 +57,22 @@ func readModule(dir string) (*modfile.File, error) {
 		return nil, err
 	}
 	return modfile.Parse(name, text, nil)
+}
+
+// ownRequirements returns the paths of Weir's modules that m must require at a commit: the root module, and any nested one that it lists.
+func (w *workspace) ownRequirements(m nestedModule) []string {
+	modules := []string{rootModule}
+	for _, other := range w.nested {
+		if module := other.file.Module.Mod.Path; requiredVersion(m.file, module) != "" {
+			modules = append(modules, module)
+		}
+	}
+	return modules
+}
+
+// dirOf returns the directory of one of Weir's modules, or "" for the root module.
+func dirOf(module string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(module, rootModule), "/")
 }
 
 // requiredVersion returns the version of a module that file requires, or "".
