@@ -12,18 +12,21 @@ import (
 
 	"github.com/weirstream/weir/bridge/eventbridge"
 	"github.com/weirstream/weir/bridge/internal/test/awstest"
+	"github.com/weirstream/weir/bridge/internal/test/throughput"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
 
 func init() {
-	brokers["eventbridge"] = broker{messages: 2000, direction: outOfKafka, launch: func() (server, error) { return launchMoto(addRule) }}
+	brokers["eventbridge"] = throughput.Broker{Messages: 2000, Direction: throughput.OutOfKafka, Launch: func() (throughput.Server, error) {
+		return launchMoto(addRule)
+	}}
 }
 
 // An eventBus has one rule, whose queue receives all its events.
 type eventBus struct {
 	*sqsQueue
-	eventbridge.Bus
+	bus    eventbridge.Bus
 	client *awsevents.Client
 }
 
@@ -33,7 +36,7 @@ type eventDetail struct {
 	Value   []byte
 }
 
-func addRule(ctx context.Context, moto *awstest.Server, name string, q *sqsQueue) (queue, error) {
+func addRule(ctx context.Context, moto *awstest.Server, name string, q *sqsQueue) (throughput.Queue, error) {
 	client := awsevents.NewFromConfig(awstest.Config(moto.Address()))
 	_, busErr := client.CreateEventBus(ctx, &awsevents.CreateEventBusInput{Name: &name})
 	_, ruleErr := client.PutRule(ctx, &awsevents.PutRuleInput{Name: &name, EventBusName: &name, EventPattern: new(`{"source":["bench"]}`)})
@@ -42,11 +45,11 @@ func addRule(ctx context.Context, moto *awstest.Server, name string, q *sqsQueue
 	return eventBus{q, eventbridge.Bus{Name: name, Source: "bench", DetailType: "Message"}, client}, errors.Join(busErr, ruleErr, targetErr)
 }
 
-func (b eventBus) sink() stream.Database[string, []byte] {
-	return eventbridge.To(b.client, b.Bus, serde.String, serde.JSON[[]byte]())
+func (b eventBus) Sink() stream.Database[string, []byte] {
+	return eventbridge.To(b.client, b.bus, serde.String, serde.JSON[[]byte]())
 }
 
-func (b eventBus) send(ctx context.Context, records []*kgo.Record) error {
+func (b eventBus) Send(ctx context.Context, records []*kgo.Record) error {
 	return inBatches(records, func(batch []*kgo.Record) error {
 		in := &awsevents.PutEventsInput{}
 		for _, r := range batch {
@@ -58,8 +61,9 @@ func (b eventBus) send(ctx context.Context, records []*kgo.Record) error {
 			if err != nil {
 				return err
 			}
-			in.Entries = append(in.Entries,
-				types.PutEventsRequestEntry{EventBusName: &b.Name, Source: &b.Source, DetailType: &b.DetailType, Detail: new(string(text))})
+			in.Entries = append(in.Entries, types.PutEventsRequestEntry{
+				EventBusName: &b.bus.Name, Source: &b.bus.Source, DetailType: &b.bus.DetailType, Detail: new(string(text)),
+			})
 		}
 		out, err := b.client.PutEvents(ctx, in)
 		if err == nil && out.FailedEntryCount > 0 {
@@ -69,8 +73,8 @@ func (b eventBus) send(ctx context.Context, records []*kgo.Record) error {
 	})
 }
 
-func (b eventBus) receive(ctx context.Context) (records []*kgo.Record, ack func() error, err error) {
-	records, ack, err = b.sqsQueue.receive(ctx)
+func (b eventBus) Receive(ctx context.Context) (records []*kgo.Record, ack func() error, err error) {
+	records, ack, err = b.sqsQueue.Receive(ctx)
 	for _, r := range records {
 		var event struct{ Detail eventDetail }
 		err = errors.Join(err, json.Unmarshal(r.Value, &event))

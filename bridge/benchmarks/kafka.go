@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/bridge/internal/test/throughput"
 	"github.com/weirstream/weir/bridge/kafka"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -17,8 +18,8 @@ import (
 const kafkaBatch = 10_000
 
 func init() {
-	brokers["kafka"] = broker{messages: 500_000, launch: func() (server, error) {
-		addresses, stop, err := startKafka(false)
+	brokers["kafka"] = throughput.Broker{Messages: 500_000, Launch: func() (throughput.Server, error) {
+		addresses, stop, err := throughput.StartKafka(false)
 		return &otherKafka{addresses: addresses, stop: stop}, err
 	}}
 }
@@ -29,12 +30,12 @@ type otherKafka struct {
 	client    *kgo.Client // of the last topic
 }
 
-func (o *otherKafka) newQueue(ctx context.Context, name string) (_ queue, err error) {
+func (o *otherKafka) NewQueue(ctx context.Context, name string) (_ throughput.Queue, err error) {
 	o.closeClient()
 	o.client, err = kgo.NewClient(kgo.SeedBrokers(o.addresses...), kgo.DefaultProduceTopic(name), kgo.MetadataMinAge(100*time.Millisecond),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err == nil {
-		_, err = kadm.NewClient(o.client).CreateTopic(ctx, partitions, 1, nil, name)
+		_, err = kadm.NewClient(o.client).CreateTopic(ctx, throughput.Partitions, 1, nil, name)
 	}
 	return otherTopic{kafka.Cluster{Brokers: o.addresses}, name, o.client}, err
 }
@@ -45,7 +46,7 @@ func (o *otherKafka) closeClient() {
 	}
 }
 
-func (o *otherKafka) close() {
+func (o *otherKafka) Close() {
 	o.closeClient()
 	o.stop()
 }
@@ -56,18 +57,18 @@ type otherTopic struct {
 	client  *kgo.Client
 }
 
-func (o otherTopic) source(topic string) stream.Source { return kafka.From(o.cluster, o.name, topic) }
+func (o otherTopic) Source(topic string) stream.Source { return kafka.From(o.cluster, o.name, topic) }
 
-func (o otherTopic) sink() stream.Database[string, []byte] {
+func (o otherTopic) Sink() stream.Database[string, []byte] {
 	return kafka.To(o.cluster, o.name, serde.String, serde.Bytes)
 }
 
-// send relies on the topic having the same name in both clusters, as does receive.
-func (o otherTopic) send(ctx context.Context, records []*kgo.Record) error {
+// Send relies on the topic having the same name in both clusters, as does Receive.
+func (o otherTopic) Send(ctx context.Context, records []*kgo.Record) error {
 	return o.client.ProduceSync(ctx, records...).FirstErr()
 }
 
-func (o otherTopic) receive(ctx context.Context) (records []*kgo.Record, ack func() error, _ error) {
+func (o otherTopic) Receive(ctx context.Context) (records []*kgo.Record, ack func() error, _ error) {
 	if len(o.client.GetConsumeTopics()) == 0 {
 		o.client.AddConsumeTopics(o.name)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/bridge/internal/mapping"
 	"github.com/weirstream/weir/bridge/internal/test/natstest"
+	"github.com/weirstream/weir/bridge/internal/test/throughput"
 	"github.com/weirstream/weir/bridge/nats"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -21,12 +22,12 @@ import (
 
 func init() {
 	brokers["nats"] = natsBroker("", jetstream.StreamConfig{})
-	brokers["nats-work-queue"] = natsBroker(intoKafka, jetstream.StreamConfig{Retention: jetstream.WorkQueuePolicy})
-	brokers["nats-exactly-once"] = natsBroker(outOfKafka, jetstream.StreamConfig{AllowAtomicPublish: true})
+	brokers["nats-work-queue"] = natsBroker(throughput.IntoKafka, jetstream.StreamConfig{Retention: jetstream.WorkQueuePolicy})
+	brokers["nats-exactly-once"] = natsBroker(throughput.OutOfKafka, jetstream.StreamConfig{AllowAtomicPublish: true})
 }
 
-func natsBroker(direction string, cfg jetstream.StreamConfig) broker {
-	return broker{messages: 200_000, direction: direction, launch: func() (server, error) {
+func natsBroker(direction string, cfg jetstream.StreamConfig) throughput.Broker {
+	return throughput.Broker{Messages: 200_000, Direction: direction, Launch: func() (throughput.Server, error) {
 		s, err := natstest.Launch(natstest.Options{})
 		return &natsServer{Server: s, config: cfg}, err
 	}}
@@ -38,8 +39,8 @@ type natsServer struct {
 	last   *natsQueue
 }
 
-// newQueue first removes the previous stream, so that every run finds the server equally loaded.
-func (s *natsServer) newQueue(ctx context.Context, name string) (queue, error) {
+// NewQueue first removes the previous stream, so that every run finds the server equally loaded.
+func (s *natsServer) NewQueue(ctx context.Context, name string) (throughput.Queue, error) {
 	if s.last != nil {
 		if err := s.last.js.DeleteStream(ctx, s.last.config.Name); err != nil {
 			return nil, err
@@ -56,11 +57,11 @@ func (s *natsServer) newQueue(ctx context.Context, name string) (queue, error) {
 	return s.last, err
 }
 
-func (s *natsServer) close() {
+func (s *natsServer) Close() {
 	if s.last != nil {
 		s.last.js.Conn().Close()
 	}
-	s.Close()
+	s.Server.Close()
 }
 
 const (
@@ -75,9 +76,9 @@ type natsQueue struct {
 	received chan jetstream.Msg // nil before the first call of receive
 }
 
-func (q *natsQueue) source(topic string) stream.Source { return nats.From(q.js, q.config.Name, topic) }
+func (q *natsQueue) Source(topic string) stream.Source { return nats.From(q.js, q.config.Name, topic) }
 
-func (q *natsQueue) sink() stream.Database[string, []byte] {
+func (q *natsQueue) Sink() stream.Database[string, []byte] {
 	if q.config.AllowAtomicPublish {
 		return nats.To(q.js, natsSubject, serde.String, serde.Bytes, nats.ExactlyOnce("positions"))
 	}
@@ -92,7 +93,7 @@ func natsMessage(r *kgo.Record) *natsgo.Msg {
 	return m
 }
 
-func (q *natsQueue) send(ctx context.Context, records []*kgo.Record) error {
+func (q *natsQueue) Send(ctx context.Context, records []*kgo.Record) error {
 	if q.config.AllowAtomicPublish {
 		return q.sendBatches(ctx, records)
 	}
@@ -150,7 +151,7 @@ func (q *natsQueue) consume(ctx context.Context) error {
 	return err
 }
 
-func (q *natsQueue) receive(ctx context.Context) (records []*kgo.Record, ack func() error, _ error) {
+func (q *natsQueue) Receive(ctx context.Context) (records []*kgo.Record, ack func() error, _ error) {
 	if q.received == nil {
 		if err := q.consume(ctx); err != nil {
 			return nil, nil, fmt.Errorf("cannot consume the stream: %w", err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/bridge/internal/mapping"
 	"github.com/weirstream/weir/bridge/internal/test/rabbitmqtest"
+	"github.com/weirstream/weir/bridge/internal/test/throughput"
 	"github.com/weirstream/weir/bridge/rabbitmq"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -19,7 +20,7 @@ import (
 const rabbitPrefetch = 2000 // as in the bridge
 
 func init() {
-	brokers["rabbitmq"] = broker{messages: 50_000, launch: func() (server, error) {
+	brokers["rabbitmq"] = throughput.Broker{Messages: 50_000, Launch: func() (throughput.Server, error) {
 		s, err := rabbitmqtest.Launch()
 		return &rabbitServer{Server: s}, err
 	}}
@@ -30,8 +31,8 @@ type rabbitServer struct {
 	last *rabbitQueue
 }
 
-// newQueue declares a quorum queue. It first removes the previous one, so that every run finds the server equally loaded.
-func (s *rabbitServer) newQueue(_ context.Context, name string) (queue, error) {
+// NewQueue declares a quorum queue. It first removes the previous one, so that every run finds the server equally loaded.
+func (s *rabbitServer) NewQueue(_ context.Context, name string) (throughput.Queue, error) {
 	if s.last != nil {
 		_, err := s.last.channel.QueueDelete(s.last.name, false, false, false)
 		if err := errors.Join(err, s.last.conn.Close()); err != nil {
@@ -51,8 +52,6 @@ func (s *rabbitServer) newQueue(_ context.Context, name string) (queue, error) {
 	return q, errors.Join(err, q.channel.Confirm(false), q.channel.Qos(rabbitPrefetch, 0, false))
 }
 
-func (s *rabbitServer) close() { s.Close() }
-
 type rabbitQueue struct {
 	url, name string
 	conn      *amqp.Connection
@@ -62,16 +61,16 @@ type rabbitQueue struct {
 	received  chan amqp.Delivery // nil before the first call of receive
 }
 
-func (q *rabbitQueue) source(topic string) stream.Source {
+func (q *rabbitQueue) Source(topic string) stream.Source {
 	return rabbitmq.From(rabbitmq.URL(q.url), q.name, topic)
 }
 
-func (q *rabbitQueue) sink() stream.Database[string, []byte] {
+func (q *rabbitQueue) Sink() stream.Database[string, []byte] {
 	return rabbitmq.To(rabbitmq.URL(q.url), "", serde.String, serde.Bytes,
 		rabbitmq.RoutingKey(func([]byte, stream.Headers) string { return q.name }))
 }
 
-func (q *rabbitQueue) send(ctx context.Context, records []*kgo.Record) (err error) {
+func (q *rabbitQueue) Send(ctx context.Context, records []*kgo.Record) (err error) {
 	confirms := make([]*amqp.DeferredConfirmation, len(records))
 	for i, r := range records {
 		q.sent++
@@ -108,7 +107,7 @@ func (q *rabbitQueue) consume() error {
 	return nil
 }
 
-func (q *rabbitQueue) receive(ctx context.Context) (records []*kgo.Record, ack func() error, _ error) {
+func (q *rabbitQueue) Receive(ctx context.Context) (records []*kgo.Record, ack func() error, _ error) {
 	if q.received == nil {
 		if err := q.consume(); err != nil {
 			return nil, nil, err

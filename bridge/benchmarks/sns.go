@@ -11,13 +11,16 @@ import (
 
 	"github.com/weirstream/weir/bridge/internal/mapping"
 	"github.com/weirstream/weir/bridge/internal/test/awstest"
+	"github.com/weirstream/weir/bridge/internal/test/throughput"
 	"github.com/weirstream/weir/bridge/sns"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
 
 func init() {
-	brokers["sns"] = broker{messages: 2000, direction: outOfKafka, launch: func() (server, error) { return launchMoto(subscribe) }}
+	brokers["sns"] = throughput.Broker{Messages: 2000, Direction: throughput.OutOfKafka, Launch: func() (throughput.Server, error) {
+		return launchMoto(subscribe)
+	}}
 }
 
 // An snsTopic is a standard topic with one subscribed queue, from which its messages are verified.
@@ -27,7 +30,7 @@ type snsTopic struct {
 	arn    *string
 }
 
-func subscribe(ctx context.Context, moto *awstest.Server, name string, q *sqsQueue) (queue, error) {
+func subscribe(ctx context.Context, moto *awstest.Server, name string, q *sqsQueue) (throughput.Queue, error) {
 	client := awssns.NewFromConfig(awstest.Config(moto.Address()))
 	topic, err := client.CreateTopic(ctx, &awssns.CreateTopicInput{Name: &name})
 	if err != nil {
@@ -39,11 +42,11 @@ func subscribe(ctx context.Context, moto *awstest.Server, name string, q *sqsQue
 	return snsTopic{q, client, topic.TopicArn}, err
 }
 
-func (t snsTopic) sink() stream.Database[string, []byte] {
+func (t snsTopic) Sink() stream.Database[string, []byte] {
 	return sns.To(t.client, *t.arn, serde.String, serde.Bytes)
 }
 
-func (t snsTopic) send(ctx context.Context, records []*kgo.Record) error {
+func (t snsTopic) Send(ctx context.Context, records []*kgo.Record) error {
 	attribute := func(value []byte) types.MessageAttributeValue {
 		return types.MessageAttributeValue{DataType: new("String"), StringValue: new(string(value))}
 	}

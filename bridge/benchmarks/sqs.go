@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/bridge/internal/mapping"
 	"github.com/weirstream/weir/bridge/internal/test/awstest"
+	"github.com/weirstream/weir/bridge/internal/test/throughput"
 	"github.com/weirstream/weir/bridge/sqs"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -28,15 +29,17 @@ const (
 
 // The emulator limits both sides, so the rates compare their requests and say nothing about AWS.
 func init() {
-	brokers["sqs"] = broker{messages: 2000, launch: func() (server, error) {
-		return launchMoto(func(_ context.Context, _ *awstest.Server, _ string, q *sqsQueue) (queue, error) { return q, nil })
+	brokers["sqs"] = throughput.Broker{Messages: 2000, Launch: func() (throughput.Server, error) {
+		return launchMoto(func(_ context.Context, _ *awstest.Server, _ string, q *sqsQueue) (throughput.Queue, error) {
+			return q, nil
+		})
 	}}
 }
 
 // A motoTarget returns what is measured: the given queue, or something that delivers to it.
-type motoTarget func(ctx context.Context, moto *awstest.Server, name string, q *sqsQueue) (queue, error)
+type motoTarget func(ctx context.Context, moto *awstest.Server, name string, q *sqsQueue) (throughput.Queue, error)
 
-func launchMoto(target motoTarget) (server, error) {
+func launchMoto(target motoTarget) (throughput.Server, error) {
 	s, err := awstest.Launch()
 	return &sqsServer{Server: s, target: target, stopPolls: func() {}}, err
 }
@@ -47,10 +50,10 @@ type sqsServer struct {
 	stopPolls func() // of the last queue
 }
 
-// newQueue creates a standard queue.
-func (s *sqsServer) newQueue(ctx context.Context, name string) (queue, error) {
+// NewQueue creates a standard queue.
+func (s *sqsServer) NewQueue(ctx context.Context, name string) (throughput.Queue, error) {
 	s.stopPolls()
-	created, err := s.NewQueue(ctx, "")
+	created, err := s.Server.NewQueue(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -59,9 +62,9 @@ func (s *sqsServer) newQueue(ctx context.Context, name string) (queue, error) {
 	return s.target(ctx, s.Server, name, q)
 }
 
-func (s *sqsServer) close() {
+func (s *sqsServer) Close() {
 	s.stopPolls()
-	s.Close()
+	s.Server.Close()
 }
 
 type sqsQueue struct {
@@ -73,9 +76,9 @@ type sqsQueue struct {
 	failed   chan error
 }
 
-func (q *sqsQueue) source(topic string) stream.Source { return sqs.From(q.client, *q.url, topic) }
+func (q *sqsQueue) Source(topic string) stream.Source { return sqs.From(q.client, *q.url, topic) }
 
-func (q *sqsQueue) sink() stream.Database[string, []byte] {
+func (q *sqsQueue) Sink() stream.Database[string, []byte] {
 	return sqs.To(q.client, *q.url, serde.String, serde.Bytes)
 }
 
@@ -102,7 +105,7 @@ func firstFailure(failed []types.BatchResultErrorEntry) error {
 	return errors.New("an entry failed with the code " + *failed[0].Code)
 }
 
-func (q *sqsQueue) send(ctx context.Context, records []*kgo.Record) error {
+func (q *sqsQueue) Send(ctx context.Context, records []*kgo.Record) error {
 	attribute := func(value []byte) types.MessageAttributeValue {
 		return types.MessageAttributeValue{DataType: new("String"), StringValue: new(string(value))}
 	}
@@ -143,7 +146,7 @@ func (q *sqsQueue) poll() {
 	}
 }
 
-func (q *sqsQueue) receive(ctx context.Context) (records []*kgo.Record, ack func() error, _ error) {
+func (q *sqsQueue) Receive(ctx context.Context) (records []*kgo.Record, ack func() error, _ error) {
 	if q.received == nil {
 		q.received, q.failed = make(chan types.Message, sqsPrefetch), make(chan error, sqsConcurrency)
 		for range sqsConcurrency {

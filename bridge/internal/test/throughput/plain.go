@@ -1,4 +1,4 @@
-package main
+package throughput
 
 import (
 	"context"
@@ -17,7 +17,7 @@ func (r *run) plainIn(ctx context.Context) error {
 		return err
 	}
 	for r.start(); !r.isFinished() && ctx.Err() == nil; {
-		records, ack, err := r.queue.receive(ctx)
+		records, ack, err := r.queue.Receive(ctx)
 		if err != nil {
 			return err
 		} else if len(records) == 0 {
@@ -49,11 +49,11 @@ func (r *run) plainOut(ctx context.Context) error {
 	}
 	defer consumer.Close()
 	for !r.isFinished() {
-		fetches := consumer.PollRecords(ctx, batchSize)
+		fetches := consumer.PollRecords(ctx, BatchSize)
 		if err := fetches.Err(); err != nil {
 			return err
 		}
-		if err := r.queue.send(ctx, fetches.Records()); err != nil {
+		if err := r.queue.Send(ctx, fetches.Records()); err != nil {
 			return err
 		}
 		r.count(fetches.NumRecords())

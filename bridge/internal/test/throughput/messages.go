@@ -1,4 +1,4 @@
-package main
+package throughput
 
 import (
 	"bytes"
@@ -54,7 +54,7 @@ func (r *run) verifyTopic(ctx context.Context) (duplicates int, _ error) {
 
 func (r *run) verifyQueue(ctx context.Context) (duplicates int, _ error) {
 	return verify(r.messages, func() ([]*kgo.Record, error) {
-		records, ack, err := r.queue.receive(ctx)
+		records, ack, err := r.queue.Receive(ctx)
 		if err == nil && len(records) > 0 {
 			err = ack()
 		}

@@ -1,4 +1,4 @@
-package main
+package throughput
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"runtime"
+	"runtime/pprof"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,9 +21,10 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// The sizes of a run.
 const (
-	partitions = 4
-	batchSize  = 5000 // of the plain loop out of Kafka, as in Into
+	Partitions = 4    // of each topic
+	BatchSize  = 5000 // of the plain loop out of Kafka, as in Into
 	runTimeout = 10 * time.Minute
 )
 
@@ -37,20 +39,20 @@ type measurement struct {
 type run struct {
 	kafka    []string
 	topic    string
-	queue    queue
+	queue    Queue
 	messages int
 
 	begin     sync.Once
 	started   time.Time
 	startCPU  time.Duration
 	delivered atomic.Int64
-	reached   [partitions]atomic.Int64 // out of Kafka: the number of delivered records of each partition
+	reached   [Partitions]atomic.Int64 // out of Kafka: the number of delivered records of each partition
 	result    measurement              // set before finished is closed
 	finished  chan struct{}            // closed when all messages are delivered
 }
 
 // timeCopy runs the bridge or the plain loop once, and verifies its output.
-func timeCopy(ctx context.Context, kafka []string, s server, direction string, messages int, isWeir bool) (m measurement, err error) {
+func timeCopy(ctx context.Context, kafka []string, s Server, direction string, messages int, isWeir bool) (m measurement, err error) {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
 	r := &run{kafka: kafka, topic: "bench-" + strings.ToLower(rand.Text()[:10]), messages: messages, finished: make(chan struct{})}
@@ -59,27 +61,27 @@ func timeCopy(ctx context.Context, kafka []string, s server, direction string, m
 		return m, err
 	}
 	defer client.Close()
-	if _, err := kadm.NewClient(client).CreateTopic(ctx, partitions, 1, nil, r.topic); err != nil {
+	if _, err := kadm.NewClient(client).CreateTopic(ctx, Partitions, 1, nil, r.topic); err != nil {
 		return m, err
 	}
-	if r.queue, err = s.newQueue(ctx, r.topic); err != nil {
+	if r.queue, err = s.NewQueue(ctx, r.topic); err != nil {
 		return m, err
 	}
-	fill, plain, weir, verify := r.queue.send, r.plainIn, r.weirIn, r.verifyTopic
-	if direction == outOfKafka {
+	fill, plain, weir, verify := r.queue.Send, r.plainIn, r.weirIn, r.verifyTopic
+	if direction == OutOfKafka {
 		fill = func(ctx context.Context, records []*kgo.Record) error {
 			return client.ProduceSync(ctx, records...).FirstErr()
 		}
 		plain, weir, verify = r.plainOut, r.weirOut, r.verifyQueue
 	}
-	for first := 0; first < messages; first += batchSize {
-		if err := fill(ctx, generate(first, min(batchSize, messages-first))); err != nil {
+	for first := 0; first < messages; first += BatchSize {
+		if err := fill(ctx, generate(first, min(BatchSize, messages-first))); err != nil {
 			return m, err
 		}
 	}
 	runtime.GC()
 	if isWeir {
-		err = r.untilFinished(ctx, weir)
+		pprof.Do(ctx, pprof.Labels("side", "weir"), func(ctx context.Context) { err = r.untilFinished(ctx, weir) })
 	} else {
 		err = plain(ctx)
 	}
@@ -134,7 +136,7 @@ func (r *run) untilFinished(ctx context.Context, bridge func(context.Context, st
 }
 
 func (r *run) weirIn(ctx context.Context, cfg stream.Config) error {
-	return stream.Ingest(ctx, cfg, &countedSource{Source: r.queue.source(r.topic), run: r})
+	return stream.Ingest(ctx, cfg, &countedSource{Source: r.queue.Source(r.topic), run: r})
 }
 
 type countedSource struct {
@@ -161,7 +163,7 @@ func (s *countedSource) Ack(ctx context.Context) error {
 
 func (r *run) weirOut(ctx context.Context, cfg stream.Config) error {
 	top := stream.New(r.topic)
-	top.Stream(stream.NewTopic(r.topic, serde.String, serde.Bytes)).Into("target", countedTarget{r.queue.sink(), r})
+	top.Stream(stream.NewTopic(r.topic, serde.String, serde.Bytes)).Into("target", countedTarget{r.queue.Sink(), r})
 	cfg.Client = []kgo.Opt{kgo.WithHooks(r)}
 	app, err := top.Build(cfg)
 	if err != nil {
