@@ -44,12 +44,13 @@ type saltedKey struct {
 	Salt     int64
 }
 
-// Salted gives the results of [Plain], but spreads each merchant over up to 16 tasks.
+// Salted gives the results of [Plain], but spreads each merchant over up to 17 tasks.
 func Salted(payments stream.Stream[string, Payment], sum Sum, size, advance time.Duration) stream.Stream[string, Total] {
 	salt := func(r stream.Record[string, Payment]) saltedKey {
-		return saltedKey{r.Value.Merchant, r.Origin.Offset % 16}
+		return saltedKey{r.Value.Merchant, r.Origin.Offset % 17}
 	}
 	unsalt := func(r stream.Record[saltedKey, int64]) string { return r.Key.Merchant }
 	partial := payments.GroupByRecord("salted", salt).Windowed(window.Hopping(size, advance)).Summarize("partial", sum).Final()
-	return partial.GroupByRecord("merged", unsalt).Windowed(window.Tumbling(advance)).Reduce("total", sum.Merge).Final().MapRecord(total)
+	return partial.GroupByRecord("merged", unsalt).Windowed(window.Tumbling(time.Millisecond)).
+		Reduce("total", sum.Merge).Final().MapRecord(total)
 }

@@ -16,7 +16,7 @@ import (
 
 func TestSaltedResultsEqualPlainOnes(t *testing.T) {
 	sum, start := aggregate.Sum(func(p Payment) int64 { return p.Cents }), time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
-	for _, size := range []time.Duration{time.Minute, 3 * time.Minute} {
+	for _, size := range []time.Duration{time.Minute, 150 * time.Second} {
 		streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 			seed := rand.Uint64()
 			t.Log("seed", seed)
