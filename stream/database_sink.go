@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/nullkeys"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
@@ -111,35 +112,39 @@ func (h databaseAdapter[K, V]) claim(ctx context.Context, topic, id string, part
 	return &flow.Claim{Position: claim.Position, Apply: func(ctx context.Context, recs []*kgo.Record, position int64) error {
 		records := make([]Record[K, V], 0, len(recs))
 		offsets := make([]int64, 0, len(recs))
-		for _, rec := range recs {
-			r, err := h.decode(rec)
+		var keyless []int
+		for i, rec := range recs {
+			r, hasKey, err := h.decode(rec)
 			if err != nil {
 				where := flow.Context{Source: rec}
 				return &flow.RecordError{Operator: h.node.Name, Where: where.Where(), Err: err}
 			}
+			if !hasKey {
+				keyless = append(keyless, i)
+			}
 			records, offsets = append(records, r), append(offsets, rec.Offset)
 		}
-		return h.db.Apply(context.WithValue(ctx, logOffsetsKey{}, offsets), claim, records, position)
+		return h.db.Apply(context.WithValue(nullkeys.With(ctx, keyless), logOffsetsKey{}, offsets), claim, records, position)
 	}}, nil
 }
 
 // decode reconstructs the original record from a log entry.
-func (h databaseAdapter[K, V]) decode(rec *kgo.Record) (r Record[K, V], err error) {
+func (h databaseAdapter[K, V]) decode(rec *kgo.Record) (r Record[K, V], hasKey bool, err error) {
 	var c flow.Context
 	if err := c.ReadEntry(rec); err != nil {
-		return r, err
+		return r, false, err
 	}
 	var k K
 	var v V
 	if !c.NullKey {
 		if k, err = h.key.Decode(rec.Key); err != nil {
-			return r, fmt.Errorf("cannot decode the key: %w", err)
+			return r, false, fmt.Errorf("cannot decode the key: %w", err)
 		}
 	}
 	if !c.Deleted {
 		if v, err = h.value.Decode(rec.Value); err != nil {
-			return r, fmt.Errorf("cannot decode the value: %w", err)
+			return r, false, fmt.Errorf("cannot decode the value: %w", err)
 		}
 	}
-	return recordOf(&c, k, v), nil
+	return recordOf(&c, k, v), !c.NullKey, nil
 }

@@ -72,7 +72,7 @@ func Rejected(r *kgo.Record, cause error) *kgo.Record {
 
 // InPartition makes [Ingest] write r to the given partition, instead of the one of its key, and returns r. It is for a [Source] whose
 // input has count partitions, and that keeps the order of each. Ingest stops if r's topic has another number of partitions.
-// InPartition overwrites r.Partition and r.Context.
+// InPartition overwrites r.Partition and r.Context, unless r is [Rejected].
 func InPartition(r *kgo.Record, partition, count int32) *kgo.Record {
 	ingest.MarkPartition(r, partition, count)
 	return r

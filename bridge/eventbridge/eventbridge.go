@@ -51,7 +51,7 @@ type Bus struct {
 // EventBridge reports success for a bus that does not exist. The target therefore describes the bus at startup, and every ten seconds
 // while it sends. It cannot tell whether an event matches a rule.
 func To[K, V any](client *awsevents.Client, bus Bus, keys serde.Serde[K], values serde.Serde[V], opts ...ToOption) stream.Database[K, V] {
-	return outgoing.Database(newSink(client, bus, opts...), mapping.Encoder[K, V]{Keys: keys, Values: values})
+	return outgoing.Database(newSink(client, bus, opts...), mapping.Encoder[K, V]{Keys: keys, Values: values, KeepsNullKeys: true})
 }
 
 // A ToOption is an option for [To].

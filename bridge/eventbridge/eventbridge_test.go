@@ -149,7 +149,7 @@ func TestDetail(t *testing.T) {
 }
 
 // A mock responds as the emulator never does; like AWS, it accepts events for a bus that does not exist. The value of each event is the
-// outcome that it gets: "ok", "omit", "blank", an error code, or "all:" and the error code of the whole request.
+// outcome that it gets: "ok", "omit", "blank", "413", an error code, or "all:" and the error code of the whole request.
 type mock struct {
 	isDeleted atomic.Bool
 	events    atomic.Int64
@@ -178,6 +178,9 @@ func (m *mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		case isAll:
 			fail(code)
 			return
+		case code == "413":
+			w.WriteHeader(http.StatusRequestEntityTooLarge)
+			return
 		case code == "ok":
 			results = append(results, map[string]string{"EventId": "1"})
 		case code == "blank":
@@ -202,6 +205,8 @@ func TestOnlyErrorsOfContentBlameAnEvent(t *testing.T) {
 		check(t, err, code)
 		require.Equal(t, []bool{false, false}, accepted)
 	}
+	_, err := s.Send(t.Context(), 0, values(t, `"413"`))
+	servertest.RequirePermanent(t, err, "413")
 	for value, want := range map[string][]bool{`"omit"`: {false, false}, `"blank"`: {false, true}} {
 		accepted, err := s.Send(t.Context(), 0, values(t, value, `"ok"`))
 		servertest.RequireTransient(t, err, "MissingResult")

@@ -1,6 +1,8 @@
 package eventbridge_test
 
 import (
+	"time"
+
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awsevents "github.com/aws/aws-sdk-go-v2/service/eventbridge"
 
@@ -22,4 +24,13 @@ func ExampleTo() {
 		top.Stream(shipments, stream.OnError(stream.DeadLetter("shipments-dead"))).Into("bus", target)
 		return top
 	})
+}
+
+// Events that were read through SQS have no key, so they need one before they can be deduplicated.
+func Example_deduplicate() {
+	type Event struct{ Detail struct{ ID string } }
+	raw, unique := stream.NewTopic("events", serde.String, serde.JSON[Event]()), stream.NewTopic("unique", serde.String, serde.JSON[Event]())
+	top := stream.New("events")
+	id := func(e Event) string { return e.Detail.ID }
+	top.Stream(raw).SelectKey(id).Repartition("by-id").Deduplicate("seen", id, 24*time.Hour).To(unique)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -33,7 +34,8 @@ func (c Cluster) newClient(defaults []kgo.Opt, required ...kgo.Opt) (*kgo.Client
 		return nil, stream.Permanent(errors.New("Cluster.Brokers must not be empty, and Cluster.Client must not contain nil"))
 	}
 	common := []kgo.Opt{kgo.ClientID("weir-bridge"), kgo.MetadataMinAge(100 * time.Millisecond)}
-	cl, err := kgo.NewClient(slices.Concat(common, defaults, c.Client, required, []kgo.Opt{kgo.SeedBrokers(c.Brokers...)})...)
+	opts := slices.Concat(common, defaults, c.Client, required, []kgo.Opt{kgo.SeedBrokers(c.Brokers...)})
+	cl, err := client.NewConsumer(maxBatchBytes, opts...)
 	if err != nil {
 		return nil, stream.Permanent(fmt.Errorf("invalid option in Cluster.Client: %w", err))
 	}

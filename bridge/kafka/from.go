@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/internal/runtime/ingest"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -48,6 +49,8 @@ type fromSettings struct{ byKey, skipGaps bool }
 
 // ByKey partitions the records by key, as the Java client does, so the topics may differ in their number of partitions. The records of
 // one key keep their order if they come from one partition. Records without a key keep no order.
+//
+// In a backlog, one partition can be far ahead of another, so mixing them makes records late for a job that uses event time.
 func ByKey() FromOption { return func(s *fromSettings) { s.byKey = true } }
 
 // SkipGaps makes the source log a warning and continue when retention or an operator has deleted records that it has not read.
@@ -102,6 +105,9 @@ func (s *source) consume(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := s.refuseLoop(ctx, logs.id); err != nil {
+		return err
+	}
 	if err := s.read.resume(logs, s.skipGaps, stream.IngestLogger(ctx)); err != nil {
 		return err
 	}
@@ -119,6 +125,18 @@ func (s *source) consume(ctx context.Context) (err error) {
 	s.isStored, s.watched = false, time.Now()
 	s.committed.Store(&progress{s.client, s.read.clone()})
 	return nil
+}
+
+// refuseLoop returns a permanent error if the other topic, which has the given ID, is the destination itself.
+func (s *source) refuseLoop(ctx context.Context, id kadm.TopicID) error {
+	if s.topic != s.otherTopic || id == (kadm.TopicID{}) {
+		return nil
+	}
+	own, err := ingest.DestinationID(ctx, s.topic)
+	if own == id {
+		return stream.Permanent(errors.New("it is also the destination, so its records would be copied without end; correct Cluster.Brokers"))
+	}
+	return err
 }
 
 // validatesEpochs reports whether the brokers can detect truncation (KIP-320). If not, the client would never fetch from an offset

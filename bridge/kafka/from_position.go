@@ -27,6 +27,13 @@ type offset struct {
 	Epoch  int32 `json:"epoch"`  // the leader epoch of the record before it, or noEpoch
 }
 
+// UnmarshalJSON lets a position that an operator has written omit the epoch.
+func (o *offset) UnmarshalJSON(text []byte) error {
+	type fields offset
+	o.Epoch = noEpoch
+	return json.Unmarshal(text, (*fields)(o))
+}
+
 const (
 	noEpoch    = -1
 	startAgain = "to copy all records that the topic has now, use a new Config.ID"

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -199,4 +200,52 @@ func TestFromRejectsInvalidSettings(t *testing.T) {
 		other.Client = []kgo.Opt{opt}
 		servertest.RequirePermanent(t, open(kafka.From(other.Cluster, topic, topic), ""), "must not contain kgo."+name)
 	}
+}
+
+func TestFromRefusesToCopyATopicOntoItself(t *testing.T) {
+	t.Parallel()
+	own := newSite(t, 1, nil)
+	own.put(0, "a")
+	require.ErrorContains(t, own.ingest("copy", own).Wait(), "it is also the destination")
+	own.await("a")
+}
+
+// firstBatch opens a source, which stays open until the test ends.
+func firstBatch(t *testing.T, other *site, position []byte) (records []*kgo.Record) {
+	source := kafka.From(other.Cluster, topic, topic)
+	t.Cleanup(func() { source.Close() })
+	err := source.Open(t.Context(), position)
+	for err == nil && len(records) == 0 {
+		records, _, err = source.Next(t.Context())
+	}
+	require.NoError(t, err)
+	return records
+}
+
+func TestFromAcceptsAPositionWithoutEpochs(t *testing.T) {
+	t.Parallel()
+	other := newSite(t, 1, nil)
+	other.put(0, "a")
+	other.fake.ShufflePartitionLeaders()
+	other.connect()
+	other.put(0, "b", "c", "d")
+	require.Equal(t, "d", string(firstBatch(t, other, []byte(`{"topic":"orders","partitions":[{"offset":3}]}`))[0].Value))
+}
+
+type decompressedBytes struct{ atomic.Int64 }
+
+func (d *decompressedBytes) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
+	d.Add(int64(m.UncompressedBytes))
+}
+
+func TestFromLimitsDecompressedBytes(t *testing.T) {
+	t.Parallel()
+	other, read := newSite(t, 1, nil), new(decompressedBytes)
+	producer := kafkatest.NewClient(t, other.Brokers, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	for range 40 {
+		require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{Value: make([]byte, 900_000)}).FirstErr())
+	}
+	other.Client = []kgo.Opt{kgo.WithHooks(read)}
+	firstBatch(t, other, nil)
+	require.Less(t, read.Load(), int64(20<<20), "two responses of about 8 MiB")
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -15,30 +13,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// idleTimeout is the time after which an unused producer is closed, because nothing tells a target that its app has stopped.
-const idleTimeout = 30 * time.Second
-
 // To returns a target for [stream.Stream.Into] that writes committed records to otherTopic, in another cluster, at least once. It
 // partitions by key, as the Java client does, and writes the records without a key to the partition of their task, modulo the topic's
 // count. The first copies of a task's records keep their order in each partition.
 //
 // A record follows the stream's error policy if the topic rejects it for its size, its timestamp or a missing key.
 func To[K, V any](other Cluster, otherTopic string, keys serde.Serde[K], values serde.Serde[V]) stream.Database[K, V] {
-	return outgoing.Database(&sink{cluster: other, topic: otherTopic}, mapping.Encoder[K, V]{Keys: keys, Values: values})
+	return outgoing.Database(&sink{cluster: other, topic: otherTopic}, mapping.Encoder[K, V]{Keys: keys, Values: values, KeepsNullKeys: true})
 }
 
 // sink implements outgoing.Broker. Each call of Send has a producer to itself, so there are at most as many as the instance has tasks.
 type sink struct {
 	cluster Cluster
 	topic   string
-
-	mu   sync.Mutex
-	idle []idleProducer // most recently used last
-}
-
-type idleProducer struct {
-	*producer
-	closer *time.Timer
+	idle    outgoing.Idle[*producer]
 }
 
 func (s *sink) Check(ctx context.Context) error {
@@ -47,7 +35,7 @@ func (s *sink) Check(ctx context.Context) error {
 	p, err := s.take(ctx)
 	if err == nil {
 		_, err = describe(ctx, p.client, s.topic)
-		s.put(p)
+		s.idle.Put(p)
 	}
 	return s.describe(requireTopic(err))
 }
@@ -55,8 +43,8 @@ func (s *sink) Check(ctx context.Context) error {
 func (s *sink) Send(ctx context.Context, partition int32, messages []mapping.Message) ([]bool, error) {
 	records := make([]*kgo.Record, len(messages))
 	for i, m := range messages {
-		if m.Time.UnixMilli() < 0 {
-			return nil, s.describe(stream.Permanent(fmt.Errorf("the record's time is %s, but Kafka has no timestamps before 1970", m.Time)))
+		if !mapping.IsValidTimestamp(m.Time.UnixMilli()) {
+			return nil, s.describe(stream.Permanent(fmt.Errorf("the record's time is %s, but must be between 1970 and 2262", m.Time)))
 		}
 		records[i] = recordOf(m, s.topic, partition)
 	}
@@ -68,9 +56,9 @@ func (s *sink) Send(ctx context.Context, partition int32, messages []mapping.Mes
 	}
 	accepted := make([]bool, len(messages))
 	if err = p.send(ctx, records, accepted); err == nil || stream.IsPermanent(err) {
-		s.put(p)
+		s.idle.Put(p)
 	} else {
-		p.client.Close()
+		p.Close()
 	}
 	return accepted, s.describe(err)
 }
@@ -100,22 +88,10 @@ func recordOf(m mapping.Message, topic string, partition int32) *kgo.Record {
 
 // take returns an idle producer, or a new one.
 func (s *sink) take(ctx context.Context) (*producer, error) {
-	s.mu.Lock()
-	for len(s.idle) > 0 {
-		last := s.idle[len(s.idle)-1]
-		if s.idle = s.idle[:len(s.idle)-1]; last.closer.Stop() {
-			s.mu.Unlock()
-			return last.producer, nil
-		}
+	if p, ok := s.idle.Take(); ok {
+		return p, nil
 	}
-	s.mu.Unlock()
 	return newProducer(ctx, s.cluster, s.topic)
-}
-
-func (s *sink) put(p *producer) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.idle = append(s.idle, idleProducer{p, time.AfterFunc(idleTimeout, p.client.Close)})
 }
 
 func (s *sink) describe(err error) error {

@@ -56,6 +56,8 @@ func newProducer(ctx context.Context, c Cluster, topic string) (p *producer, err
 	return p, nil
 }
 
+func (p *producer) Close() { p.client.Close() }
+
 func byKeyOrTask(topic string) func(*kgo.Record, int) int {
 	byKey := kgo.StickyKeyPartitioner(nil).ForTopic(topic)
 	return func(r *kgo.Record, n int) int {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -121,4 +122,23 @@ func TestOtherClusterHasItsOwnTLSAndSASL(t *testing.T) {
 		return stream.Ingest(ctx, last.config("app"), kafka.From(as("bridge"), topic, topic))
 	})
 	last.await("ab")
+}
+
+func TestToKeepsNullKeysOfAnyTypeAndRejectsTimesThatOverflow(t *testing.T) {
+	t.Parallel()
+	other, own, zero := newSite(t, 1, nil), newSite(t, 1, nil), make([]byte, 8)
+	records := []*kgo.Record{kgo.StringRecord("2020"), {Key: zero, Value: []byte("2021")}, kgo.StringRecord("2600")}
+	require.NoError(t, own.client.ProduceSync(t.Context(), records...).FirstErr())
+	years := stream.NewTopic(topic, serde.Int64, serde.JSON[int]()).
+		Timestamps(func(year int) time.Time { return time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC) })
+	top := stream.New("export")
+	top.Stream(years).Into("other", kafka.To(other.Cluster, topic, serde.Int64, serde.JSON[int]()))
+	app, err := top.Build(own.config(""))
+	require.NoError(t, err)
+	require.ErrorContains(t, apptest.Start(t, app.Run).Wait(), "must be between 1970 and 2262")
+	keys := map[string][]byte{}
+	for _, r := range other.records()[0] {
+		keys[string(r.Value)] = r.Key
+	}
+	require.Equal(t, map[string][]byte{"2020": nil, "2021": zero}, keys)
 }

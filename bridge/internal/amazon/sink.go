@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -149,7 +150,9 @@ func (s *Sink[E]) sendBatch(ctx context.Context, batch []Entry[E], accepted []bo
 		contents[i] = e.Content
 	}
 	outcomes, err := s.Service.Send(ctx, contents)
-	if err != nil && slices.Contains(s.ContentCodes, ErrorCode(err)) {
+	var response interface{ HTTPStatusCode() int }
+	isTooLarge := errors.As(err, &response) && response.HTTPStatusCode() == http.StatusRequestEntityTooLarge // it has no error code
+	if isTooLarge || err != nil && slices.Contains(s.ContentCodes, ErrorCode(err)) {
 		return stream.Permanent(err)
 	}
 	for i, failure := range outcomes {

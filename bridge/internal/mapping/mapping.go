@@ -65,7 +65,7 @@ func (m Message) Record(topic string) *kgo.Record {
 	if !hasID && m.ID != "" {
 		r.Headers = append(r.Headers, stream.Header{Key: EventIDHeader, Value: defaultEventID(r.Headers, m.ID)})
 	}
-	if !isValidTimestamp(r.Timestamp.UnixMilli()) {
+	if !IsValidTimestamp(r.Timestamp.UnixMilli()) {
 		r.Timestamp = time.Time{} // the producer uses the current time
 	}
 	return r
@@ -83,7 +83,7 @@ func applyBridgeHeader(r *kgo.Record, h stream.Header) bool {
 		return true
 	case TimestampHeader:
 		ms, err := strconv.ParseInt(string(h.Value), 10, 64)
-		if err == nil && isValidTimestamp(ms) {
+		if err == nil && IsValidTimestamp(ms) {
 			r.Timestamp = time.UnixMilli(ms)
 			return true
 		}
@@ -96,8 +96,8 @@ func applyBridgeHeader(r *kgo.Record, h stream.Header) bool {
 	return false
 }
 
-// isValidTimestamp reports whether Kafka and the client, which computes in nanoseconds, can represent a time in milliseconds.
-func isValidTimestamp(ms int64) bool { return ms >= 0 && ms <= (1<<63-1)/int64(time.Millisecond) }
+// IsValidTimestamp reports whether Kafka and the client, which computes in nanoseconds, can represent a time in milliseconds.
+func IsValidTimestamp(ms int64) bool { return ms >= 0 && ms <= (1<<63-1)/int64(time.Millisecond) }
 
 // canonicalName returns the lowercase form of the headers that Weir reads. Publishers that use HTTP header types capitalize them.
 func canonicalName(name string) string {
@@ -113,6 +113,8 @@ func canonicalName(name string) string {
 type Encoder[K, V any] struct {
 	Keys   serde.Serde[K]
 	Values serde.Serde[V]
+
+	KeepsNullKeys bool // otherwise, a null key is sent as the zero value of K
 }
 
 // Check returns a permanent error if a serde is missing.
@@ -128,11 +130,17 @@ func (e Encoder[K, V]) Check() error {
 //
 // id must be the record's [stream.Log.MessageID]. The event ID cannot serve: all records derived from one event inherit it, so a
 // broker would discard them as duplicates.
-func (e Encoder[K, V]) Message(r stream.Record[K, V], id string) (m Message, err error) {
-	m = Message{ID: id, Time: r.Time, Headers: make([]stream.Header, 0, len(r.Headers)+3)}
-	if m.Key, err = e.Keys.Append(nil, r.Key); err != nil {
-		return m, encodingError("key", err)
+func (e Encoder[K, V]) Message(r stream.Record[K, V], id string) (Message, error) {
+	key, err := e.Keys.Append(nil, r.Key)
+	if err != nil {
+		return Message{}, encodingError("key", err)
 	}
+	return e.MessageWithKey(r, id, key)
+}
+
+// MessageWithKey is like Message, with an encoded key in place of r.Key.
+func (e Encoder[K, V]) MessageWithKey(r stream.Record[K, V], id string, key []byte) (m Message, err error) {
+	m = Message{ID: id, Key: key, Time: r.Time, Headers: make([]stream.Header, 0, len(r.Headers)+3)}
 	if !r.Deleted {
 		if m.Body, err = e.Values.Append(nil, r.Value); err != nil {
 			return m, encodingError("value", err)
@@ -149,7 +157,7 @@ func (e Encoder[K, V]) Message(r stream.Record[K, V], id string) (m Message, err
 	if len(m.Key) > 0 {
 		m.Headers = append(m.Headers, stream.Header{Key: KeyHeader, Value: m.Key})
 	}
-	if ms := r.Time.UnixMilli(); isValidTimestamp(ms) {
+	if ms := r.Time.UnixMilli(); IsValidTimestamp(ms) {
 		m.Headers = append(m.Headers, stream.Header{Key: TimestampHeader, Value: strconv.AppendInt(nil, ms, 10)})
 	}
 	if r.Deleted {

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"hash/maphash"
 	"maps"
+	"reflect"
+	"slices"
 	"sync"
 
 	"github.com/weirstream/weir/bridge/internal/mapping"
+	"github.com/weirstream/weir/internal/data/nullkeys"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -59,8 +62,10 @@ func (d *database[K, V]) Apply(ctx context.Context, claim stream.Claim, records 
 	known := d.take(claim.Log)
 	defer d.put(claim.Log, known)
 	messages, pending := make([]mapping.Message, 0, len(records)), make([]int64, 0, len(records))
+	keyless := nullkeys.Of(ctx)
 	for i, r := range records {
-		m, err := d.encoder.Message(r, claim.Log.MessageID(offsets[i]))
+		_, hadNoKey := slices.BinarySearch(keyless, i)
+		m, err := d.encode(r, claim.Log.MessageID(offsets[i]), hadNoKey)
 		if err != nil {
 			return err
 		}
@@ -80,6 +85,13 @@ func (d *database[K, V]) Apply(ctx context.Context, claim stream.Claim, records 
 	}
 	maps.DeleteFunc(known, func(offset int64, _ uint64) bool { return offset <= position })
 	return nil
+}
+
+func (d *database[K, V]) encode(r stream.Record[K, V], id string, hadNoKey bool) (mapping.Message, error) {
+	if hadNoKey && d.encoder.KeepsNullKeys && reflect.ValueOf(new(r.Key)).Elem().IsZero() { // a wrapper may have set a key
+		return d.encoder.MessageWithKey(r, id, nil)
+	}
+	return d.encoder.Message(r, id)
 }
 
 // take removes and returns the fingerprints of a log, so that the caller can use them without the lock.

@@ -44,6 +44,19 @@ func HostOf(ctx context.Context) Host {
 	return noHost{}
 }
 
+// DestinationID returns the ID of a topic in the cluster to which the caller of a source writes. It is zero if the brokers report none.
+func DestinationID(ctx context.Context, topic string) (id [16]byte, _ error) {
+	h, ok := HostOf(ctx).(sessionHost)
+	if !ok {
+		return id, nil
+	}
+	topics, err := h.kafka.admin.ListTopics(ctx, topic)
+	if err != nil {
+		return id, fmt.Errorf("look up the destination topic %s: %w%s", topic, err, h.kafka.cfg.remedy(err))
+	}
+	return topics[topic].ID, nil
+}
+
 type noHost struct{}
 
 func (noHost) UnusableTopics(context.Context, []Destination) map[string]error { return nil }

@@ -11,8 +11,11 @@ import (
 
 type partitionCountKey struct{}
 
-// MarkPartition notes in r that it belongs in the given partition of a topic with count partitions.
+// MarkPartition notes in r that it belongs in the given partition of a topic with count partitions, unless it is rejected.
 func MarkPartition(r *kgo.Record, partition, count int32) {
+	if markedCause(r) != nil {
+		return
+	}
 	r.Partition, r.Context = partition, context.WithValue(context.Background(), partitionCountKey{}, count)
 }
 

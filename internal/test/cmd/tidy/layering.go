@@ -37,8 +37,11 @@ var sharedInternals = map[string][]string{
 	"internal/data/callhooks": {"event"},
 	"internal/data/fields":    {"serde", "registry", "event"},
 	"internal/data/lenprefix": {"serde"},
+	"internal/data/nullkeys":  {"bridge"},
 	"internal/data/remedy":    {"serde", "registry", "event", "bridge"},
 	"internal/data/sagadef":   {"event"},
+	"internal/kafka/client":   {"bridge"},
+	"internal/runtime/ingest": {"bridge"},
 }
 
 // internalLayers lists the groups of internal/ from top to bottom. A group may import itself and the groups after it.

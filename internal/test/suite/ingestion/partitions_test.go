@@ -33,3 +33,10 @@ func TestChosenPartitionsNeedATopicWithTheirCount(t *testing.T) {
 	s.put(stream.InPartition(&kgo.Record{Topic: out}, 3, 3))
 	require.ErrorContains(t, start(t, cfg, &source{t: t, server: s}).run.Wait(), "the source chose partition 3 of 3")
 }
+
+func TestChoosingAPartitionKeepsARejection(t *testing.T) {
+	t.Parallel()
+	cfg, s := fake(t), &server{size: 4}
+	s.put(stream.InPartition(stream.Rejected(&kgo.Record{Topic: out}, strconv.ErrSyntax), 0, 1))
+	require.ErrorContains(t, start(t, cfg, &source{t: t, server: s}).run.Wait(), strconv.ErrSyntax.Error())
+}
