@@ -66,7 +66,7 @@ check: ## check formatting, vet, staticcheck, and the style and layering rules
 	for module in $(MODULES); do (cd $$module && $(ANALYZE) run $(STATICCHECK) ./...) || exit; done
 	WEIR_TESTS=quick $(GO) test -count=1 ./internal/test/cmd/tidy
 
-module-versions: ## make bridge, postgres, registry, s3 and streamsql require the root module at the current commit, and tidy their go.mod and go.sum
+module-versions: ## make the nested modules require Weir's other modules at the current commit, and tidy their go.mod and go.sum
 	@GOWORK=off $(GO) run ./internal/test/cmd/install update
 
 check-install: ## check that go get and go install work for the current commit, and that the required versions are commits of MAIN (main)
@@ -139,6 +139,7 @@ bench: ## run all benchmarks, the realistic ones first (over an hour); prints JS
 	@cd postgres && go run ./benchmarks && go run ./benchmarks/cdc
 	@go run -C postgres/benchmarks/saga .
 	@go run ./bridge/benchmarks
+	@go run ./bridge/pulsar/benchmarks
 	@$(AS_PACKAGED) go run ./benchmarks/patterns
 
 nexmark: ## run the Nexmark queries on Weir and Kafka Streams, and verify the results; prints JSON lines

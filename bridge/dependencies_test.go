@@ -1,6 +1,7 @@
 package bridge_test
 
 import (
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -13,7 +14,7 @@ func TestProgramsCompileOnlyTheClientsThatTheyImport(t *testing.T) {
 	clients := map[string]string{
 		root + "/bridge/nats": "github.com/nats-io/", root + "/bridge/rabbitmq": "github.com/rabbitmq/",
 		root + "/bridge/sqs": "aws-sdk-go-v2/service/sqs", root + "/bridge/sns": "aws-sdk-go-v2/service/sns",
-		root + "/bridge/eventbridge": "aws-sdk-go-v2/service/eventbridge",
+		root + "/bridge/eventbridge": "aws-sdk-go-v2/service/eventbridge", root + "/bridge/pulsar": "github.com/apache/pulsar-client-go",
 	}
 	imports := [][]string{
 		{root + "/bridge", root + "/bridge/kafka", root + "/stream", root + "/streamtest", root + "/event/...", root + "/cmd/streamrun"},
@@ -32,5 +33,13 @@ func TestProgramsCompileOnlyTheClientsThatTheyImport(t *testing.T) {
 		}
 		require.Equal(t, strings.HasPrefix(clients[packages[0]], "aws"), strings.Contains(string(compiled), "github.com/aws/"), packages)
 		require.False(t, strings.Contains(string(compiled), "github.com/jackc/"), "%s compiles a PostgreSQL client", packages)
+	}
+}
+
+func TestOnlyItsOwnModuleDownloadsThePulsarClient(t *testing.T) {
+	for _, name := range []string{"go.sum", "../go.sum"} {
+		sums, err := os.ReadFile(name)
+		require.NoError(t, err)
+		require.False(t, strings.Contains(string(sums), "pulsar"), name)
 	}
 }

@@ -8,6 +8,8 @@
 //   - [github.com/weirstream/weir/bridge/sns] for Amazon SNS, out of Kafka only
 //   - [github.com/weirstream/weir/bridge/sqs] for Amazon SQS
 //
+// The bridge to Apache Pulsar, github.com/weirstream/weir/bridge/pulsar, is a module of its own.
+//
 // In each package, From returns a source for stream.Ingest, which copies messages into Kafka. To returns a target for Stream.Into,
 // which sends committed records out of Kafka. docs/integrations/bridges.md states the delivery guarantee of each direction, and how keys,
 // headers, event IDs and timestamps are mapped.
@@ -18,9 +20,9 @@
 // one keeps its key, value, timestamp and headers, except that:
 //
 //   - A missing or empty event-id is filled in with the message ID, and a null header value returns empty.
-//   - The order of different header names is lost. Of several headers with one name, RabbitMQ and SQS carry only the last.
-//   - A null key is sent as the key type's zero value. An empty key returns as null from NATS, and as the routing key or message group
-//     from RabbitMQ and SQS.
+//   - The order of different header names is lost. Of several headers with one name, Pulsar, RabbitMQ and SQS carry only the last.
+//   - A null key is sent as the key type's zero value, except to Pulsar. An empty key returns as null from NATS and Pulsar, and as the
+//     routing key or message group from RabbitMQ and SQS.
 //
 // The header weir-tombstone is "true", and weir-timestamp is in Unix milliseconds. Without the latter, a record gets the broker's
 // timestamp, or else the current time. An empty body is an empty value, not a tombstone. The three weir- headers are removed on the way

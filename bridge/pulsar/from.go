@@ -1,0 +1,252 @@
+package pulsar
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/stream"
+)
+
+// From returns a source for [stream.Ingest] that copies pulsarTopic to the Kafka topic, exactly once. Records are partitioned by key, and
+// those of one key keep their order if they come from one partition; see [KeepPartitions].
+//
+// The source owns the subscription, and moves its cursor. At the first start, it creates the subscription at the oldest message, or
+// continues an existing one. Ingest stops with an error if messages may have been deleted before they were copied; see [SkipGaps].
+// An entry that the client cannot decode follows Config.OnError.
+func From(cluster Cluster, pulsarTopic, subscription, topic string, opts ...FromOption) stream.Source {
+	s := &source{cluster: cluster, pulsarTopic: pulsarTopic, subscription: subscription, topic: topic}
+	s.watchInterval = 5 * time.Second
+	for _, opt := range opts {
+		opt(&s.fromSettings)
+	}
+	return s
+}
+
+// FromOption is an option of [From].
+type FromOption func(*fromSettings)
+
+type fromSettings struct {
+	skipGaps, keepPartitions bool
+	watchInterval            time.Duration
+}
+
+// SkipGaps makes the source log a warning and continue when its subscription, or messages that it has not read, were deleted.
+func SkipGaps() FromOption { return func(s *fromSettings) { s.skipGaps = true } }
+
+// KeepPartitions gives each record the number of its Pulsar partition, so both topics need the same number of partitions. Use it if a job
+// reads the copy by event time: in a backlog, one partition can be far ahead of another, and mixing them makes records late.
+func KeepPartitions() FromOption { return func(s *fromSettings) { s.keepPartitions = true } }
+
+// subscriptionName matches the names that brokers store without encoding them.
+var subscriptionName = regexp.MustCompile(`^\w[\w.-]*$`)
+
+// A source implements stream.Source. Lag is the only method that another goroutine calls, and of the state it uses only committed.
+type source struct {
+	fromSettings
+	cluster                          Cluster
+	pulsarTopic, subscription, topic string
+
+	admin      adminTopic
+	partitions []partition
+	byName     map[string]*partition
+	receiver   *receiver
+	nextWatch  time.Time
+	isStored   bool                        // Next has returned a position since the partitions were opened
+	committed  atomic.Pointer[[]partition] // nil while the source is closed
+}
+
+// Open implements stream.Source.
+func (s *source) Open(ctx context.Context, stored []byte) (err error) {
+	if s.topic == "" || !subscriptionName.MatchString(s.subscription) {
+		return s.describe(stream.Permanent(fmt.Errorf("the Kafka topic must have a name, and that of the subscription, %q, must consist of "+
+			"letters, digits, '_', '.' and '-'", s.subscription)))
+	}
+	if s.admin, err = s.cluster.adminTopic(s.pulsarTopic); err != nil {
+		return s.describe(err)
+	}
+	known, err := decodePosition(stored, s.admin.name, s.subscription)
+	if err == nil {
+		err = s.openPartitions(ctx, known)
+	}
+	return s.describe(err)
+}
+
+// openPartitions starts a new receiver at a committed position.
+func (s *source) openPartitions(ctx context.Context, known []progress) error {
+	s.closeReceiver()
+	topics, err := s.admin.partitions(ctx)
+	if err != nil {
+		return err
+	}
+	if len(topics) < len(known) {
+		return stream.Permanent(fmt.Errorf("the topic was recreated: it has %d partitions, but the position has %d; %s",
+			len(topics), len(known), startAgain))
+	}
+	s.partitions, s.byName = make([]partition, len(topics)), map[string]*partition{}
+	for i, topic := range topics {
+		p := &s.partitions[i]
+		p.admin, p.subscription, s.byName[topic.name] = topic, s.subscription, p
+		if i < len(known) {
+			p.read = known[i]
+			err = p.describe(p.resume(ctx, s.skipGaps))
+		} else {
+			err = p.subscribe(ctx, len(known) == 0)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.receiver, err = newReceiver(ctx, s.cluster, s.admin.name, s.subscription)
+	s.isStored, s.nextWatch = false, time.Now().Add(s.watchInterval)
+	return err
+}
+
+// Next implements stream.Source. The first batch is only the position, so that a gap before the first message is detected too.
+func (s *source) Next(ctx context.Context) (records []*kgo.Record, _ []byte, err error) {
+	switch {
+	case !s.isStored:
+	case time.Now().Before(s.nextWatch):
+		records, err = s.receive(ctx)
+	default:
+		err = s.watch(ctx)
+	}
+	if err != nil {
+		return nil, nil, s.describe(err)
+	}
+	s.isStored = true
+	return records, s.position().encode(), nil
+}
+
+func (s *source) position() position {
+	at := position{s.admin.name, s.subscription, make([]progress, len(s.partitions))}
+	for i, p := range s.partitions {
+		at.Partitions[i] = p.read
+	}
+	return at
+}
+
+// receive waits for a batch until the next watch is due.
+func (s *source) receive(ctx context.Context) ([]*kgo.Record, error) {
+	deliveries, err := s.receiver.take(ctx, s.nextWatch)
+	if err != nil {
+		return nil, err
+	}
+	records, ledgers := make([]*kgo.Record, 0, len(deliveries)), map[*partition]*ledgerList{}
+	for _, d := range deliveries {
+		p := s.byName[d.partition]
+		if p == nil {
+			return nil, errors.New("the topic has gained partitions while the source was opening")
+		} else if !p.read.next().before(d.next) { // the pinned entry returns after a reset
+			continue
+		}
+		if p.read.next().before(d.id) { // a new ledger, hidden entries, chunks, or a gap
+			if ledgers[p] == nil {
+				ledgers[p], err = p.admin.readLedgers(ctx, s.subscription)
+			}
+			if err == nil {
+				err = p.checkCursor(ctx, ledgers[p], d.id)
+			}
+			if err != nil {
+				return nil, p.describe(err)
+			}
+		}
+		r, err := s.convert(ctx, p, d)
+		if err != nil {
+			return nil, p.describe(err)
+		}
+		records = append(records, r)
+		p.advance(d)
+	}
+	if len(ledgers) > 0 { // a cursor that was reset meanwhile proves nothing, and a reset disconnects the consumer
+		err = context.Cause(s.receiver.alive)
+	}
+	return records, err
+}
+
+func (s *source) convert(ctx context.Context, p *partition, d delivery) (*kgo.Record, error) {
+	if d.message != nil {
+		r := recordOf(d.message, d.id, s.topic)
+		if s.keepPartitions {
+			stream.InPartition(r, d.message.ID().PartitionIdx(), int32(len(s.partitions)))
+		}
+		return r, nil
+	}
+	cause := fmt.Errorf("the Pulsar client cannot decode entry %v of %s: %s", d.id, p.admin.name, d.reason)
+	entry, err := p.admin.readEntry(ctx, d.id)
+	if err != nil {
+		return nil, fmt.Errorf("%w, and reading its content failed: %w", cause, err)
+	}
+	return stream.Rejected(&kgo.Record{Topic: s.topic, Key: []byte(entry.key), Value: entry.payload}, cause), nil
+}
+
+func (s *source) watch(ctx context.Context) error {
+	topics, err := s.admin.partitions(ctx)
+	if err != nil {
+		return err
+	} else if len(topics) > len(s.partitions) {
+		return s.openPartitions(ctx, s.position().Partitions)
+	}
+	for i := range s.partitions {
+		if err := s.partitions[i].watch(ctx); err != nil {
+			return s.partitions[i].describe(err)
+		}
+	}
+	s.nextWatch = time.Now().Add(s.watchInterval)
+	return nil
+}
+
+// Ack implements stream.Source.
+func (s *source) Ack(context.Context) (err error) {
+	for i := range s.partitions {
+		if p := &s.partitions[i]; p.owed {
+			p.owed, err = false, errors.Join(err, s.receiver.acknowledge(i, p.ack))
+		}
+	}
+	s.committed.Store(new(slices.Clone(s.partitions)))
+	return s.describe(err)
+}
+
+// Close implements stream.Source.
+func (s *source) Close() error {
+	s.closeReceiver()
+	return nil
+}
+
+func (s *source) closeReceiver() {
+	if s.committed.Store(nil); s.receiver != nil {
+		s.receiver.close()
+	}
+	s.receiver = nil
+}
+
+// Lag implements stream.LagReporter. Like Pulsar's backlog, it counts a batch as one message. Only the active instance knows the lag.
+func (s *source) Lag(ctx context.Context) (stream.SourceLag, error) {
+	lag := stream.SourceLag{Messages: -1, Bytes: -1, RetainedBytes: -1, Oldest: -1}
+	committed := s.committed.Load()
+	if committed == nil {
+		return lag, nil
+	}
+	lag.Messages = 0
+	for _, p := range *committed {
+		l, err := p.admin.readLedgers(ctx, s.subscription)
+		if err != nil {
+			return lag, s.describe(err)
+		}
+		lag.Messages += l.entriesFrom(p.read.next())
+	}
+	return lag, nil
+}
+
+func (s *source) describe(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("cannot read Pulsar topic %s: %w", s.pulsarTopic, err)
+}

@@ -1,0 +1,171 @@
+package pulsar
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/stream"
+)
+
+// A partition tracks how far one partition of the topic has been read, and makes sure that no message before that was left out.
+//
+// Pulsar loses messages in two steps, and tells consumers of neither. First a TTL, a backlog quota or an operator moves the cursor past
+// them. Later the broker deletes the ledgers that every cursor has passed, oldest first. After the first step, resetting the cursor
+// recovers everything. So there are two rules:
+//
+//   - While the source runs, the cursor must not pass a message that was not read. Otherwise the source is opened again.
+//   - When the source opens, the ledger of its position must exist. Otherwise there is a gap.
+//
+// Nothing records how many entries a deleted ledger had, and a broker closes the open ledger whenever it unloads the topic. The second
+// rule would therefore fail for a source that has acknowledged everything. To prevent that, the last entry that was copied stays
+// unacknowledged, which pins its ledger. The pin is released once the ledger is closed and copied, or it would exceed a backlog quota's
+// time limit. A position without a pin is usually at the start of an empty ledger, which brokers delete routinely, so a missing ledger
+// is then a gap only if there is further evidence.
+type partition struct {
+	admin        adminTopic
+	subscription string
+
+	read progress  // after the last message that the source has returned
+	ack  messageID // the entry up to which to acknowledge when read is committed
+	owed bool      // ack has not been sent
+	seen progress  // read, at the previous watch
+}
+
+var errCursorMoved = errors.New("messages that were not copied have been acknowledged by a TTL, a backlog quota, an operator or another " +
+	"instance; the source will read them if they still exist")
+
+func (p *partition) describe(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s, at entry %v: %w", p.admin.name, p.read.next(), err)
+}
+
+// subscribe starts a partition that has no position. At the first start, an existing subscription continues where it is. An added
+// partition is read from its oldest message.
+func (p *partition) subscribe(ctx context.Context, isFirstStart bool) error {
+	if err := p.admin.createSubscription(ctx, p.subscription); err != nil {
+		return err
+	}
+	l, err := p.admin.readLedgers(ctx, p.subscription)
+	if err != nil {
+		return err
+	}
+	if isFirstStart {
+		p.read = progressAt(l.cursor, false)
+		return nil
+	}
+	p.read = progressAt(l.normalize(messageID{}), false)
+	return p.admin.resetCursor(ctx, p.subscription, p.read.next())
+}
+
+// resume checks p.read against the partition, and resets the cursor to it.
+func (p *partition) resume(ctx context.Context, skipGaps bool) error {
+	l, err := p.admin.readLedgers(ctx, p.subscription)
+	if err != nil {
+		return err
+	}
+	next := p.read.next()
+	if end := l.endOf(next); end.before(next) {
+		return stream.Permanent(fmt.Errorf("the partition has no entries from %v on, so it has lost messages that were already copied, or this "+
+			"is another cluster; %s", end, startAgain))
+	}
+	gap, err := p.findGap(ctx, l)
+	log := stream.IngestLogger(ctx).With("topic", p.admin.name, "position", next.String(), "next", l.normalize(next).String())
+	switch {
+	case err != nil:
+		return err
+	case gap != "" && !skipGaps:
+		return stream.Permanent(fmt.Errorf("%s, so messages may be lost; to continue at entry %v, use the option SkipGaps", gap, l.normalize(next)))
+	case gap != "":
+		log.Warn("messages may have been deleted from Pulsar before they were copied", "reason", gap)
+		if err := p.admin.createSubscription(ctx, p.subscription); err != nil {
+			return err
+		}
+	case !l.hasLedgerOf(next):
+		log.Warn("Pulsar has deleted the ledger of an idle partition; nothing is lost, unless messages arrived and expired while the " +
+			"source was stopped")
+	}
+	if !l.hasLedgerOf(next) {
+		p.read = progressAt(l.normalize(next), false)
+	}
+	return p.admin.resetCursor(ctx, p.subscription, p.read.firstKept())
+}
+
+// findGap returns the evidence that messages were deleted, or "".
+func (p *partition) findGap(ctx context.Context, l *ledgerList) (string, error) {
+	const deleted = "the ledger was deleted after a TTL, a backlog quota or an operator had acknowledged it"
+	switch {
+	case !l.isSubscribed:
+		return "subscription " + p.subscription + " is missing, because it has expired, or it or the topic was deleted", nil
+	case l.hasLedgerOf(p.read.next()):
+		return "", nil
+	case p.read.Pinned:
+		return deleted, nil
+	}
+	if reached, err := p.skipHidden(ctx, l, l.cursor); err != nil || !reached.before(l.cursor) {
+		return "", err
+	}
+	return deleted, nil
+}
+
+// skipHidden returns the first unread message that a consumer can receive, or limit if there is none before it. It makes one request
+// per entry. The broker acknowledges hidden entries by itself, which moves the cursor unless a pin precedes them.
+func (p *partition) skipHidden(ctx context.Context, l *ledgerList, limit messageID) (messageID, error) {
+	at := l.normalize(p.read.next())
+	for ; at.before(limit); at = l.normalize(at.plusEntries(1)) {
+		if entry, err := p.admin.readEntry(ctx, at); err != nil || !entry.isHidden {
+			return at, err
+		}
+	}
+	return at, nil
+}
+
+// checkCursor returns an error if the cursor has passed an unread message before limit. l must be newer than the delivery of limit.
+func (p *partition) checkCursor(ctx context.Context, l *ledgerList, limit messageID) error {
+	if !l.isSubscribed || !l.hasLedgerOf(p.read.next()) {
+		return errCursorMoved
+	}
+	if l.cursor.before(limit) {
+		limit = l.cursor
+	}
+	reached, err := p.skipHidden(ctx, l, limit)
+	if err == nil && reached.before(limit) {
+		return errCursorMoved
+	}
+	return err
+}
+
+// advance records that a delivery was read. The client acknowledges an entry that it drops, so that one is no pin.
+func (p *partition) advance(d delivery) {
+	p.read = progressAt(d.next, d.message != nil)
+	p.ack, p.owed = d.id.plusEntries(-1), true
+}
+
+// watch checks the cursor of a partition from which nothing was read since the last call, and releases its pin if possible.
+func (p *partition) watch(ctx context.Context) error {
+	if isIdle := p.read == p.seen; !isIdle {
+		p.seen = p.read
+		return nil
+	}
+	l, err := p.admin.readLedgers(ctx, p.subscription)
+	if err == nil {
+		err = p.checkCursor(ctx, l, l.cursor)
+	}
+	if err != nil {
+		return err
+	}
+	if !l.cursor.before(p.read.next()) { // the pin has expired, or there was none
+		p.read = progressAt(l.cursor, false)
+	}
+	end := l.endOf(p.read.next())
+	if nextLedger := l.normalize(end); nextLedger != end {
+		reached, err := p.skipHidden(ctx, l, nextLedger)
+		if err != nil || reached != nextLedger {
+			return err
+		}
+		p.read, p.ack, p.owed = progressAt(nextLedger, false), end.plusEntries(-1), true
+	}
+	return nil
+}
