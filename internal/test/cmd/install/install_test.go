@@ -2,10 +2,12 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,9 +42,13 @@ func newRepository(t *testing.T) repository {
 	return r
 }
 
+// clock gives each commit a later second, because pseudo-versions of one second are ordered by their hashes.
+var clock atomic.Int64
+
 func (r repository) git(args ...string) string {
 	r.Helper()
 	env := []string{"GIT_CONFIG_GLOBAL=" + os.DevNull, "GIT_AUTHOR_NAME=test", "GIT_COMMITTER_NAME=test", "EMAIL=test@example.com"}
+	env = append(env, fmt.Sprintf("GIT_COMMITTER_DATE=%d +0000", 1_700_000_000+clock.Add(1)))
 	out, err := command(r.Context(), r.dir, env, "git", args...)
 	require.NoError(r, err)
 	return out
