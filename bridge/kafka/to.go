@@ -41,12 +41,16 @@ func (s *sink) Check(ctx context.Context) error {
 }
 
 func (s *sink) Send(ctx context.Context, partition int32, messages []mapping.Message) ([]bool, error) {
-	records := make([]*kgo.Record, len(messages))
+	records, headerCount := make([]kgo.Record, len(messages)), 0
+	for _, m := range messages {
+		headerCount += len(m.Headers)
+	}
+	headers := make([]kgo.RecordHeader, headerCount) // the message ID takes the place of weir-timestamp
 	for i, m := range messages {
 		if !mapping.IsValidTimestamp(m.Time.UnixMilli()) {
 			return nil, s.describe(stream.Permanent(fmt.Errorf("the record's time is %s, but must be between 1970 and 2262", m.Time)))
 		}
-		records[i] = recordOf(m, s.topic, partition)
+		records[i], headers = recordOf(m, s.topic, partition, headers[:0:len(m.Headers)]), headers[len(m.Headers):]
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -63,16 +67,15 @@ func (s *sink) Send(ctx context.Context, partition int32, messages []mapping.Mes
 	return accepted, s.describe(err)
 }
 
-// recordOf moves the parts that other brokers need in headers back into the record.
-func recordOf(m mapping.Message, topic string, partition int32) *kgo.Record {
-	r := &kgo.Record{Topic: topic, Partition: partition, Value: m.Body, Timestamp: m.Time}
+// recordOf moves the parts that other brokers need in headers back into the record. It appends the others to headers.
+func recordOf(m mapping.Message, topic string, partition int32, headers []kgo.RecordHeader) kgo.Record {
+	r := kgo.Record{Topic: topic, Partition: partition, Value: m.Body, Timestamp: m.Time, Headers: headers}
 	if len(m.Key) > 0 {
 		r.Key = m.Key
 	}
 	if r.Value == nil {
 		r.Value = []byte{}
 	}
-	r.Headers = make([]kgo.RecordHeader, 0, len(m.Headers))
 	for _, h := range m.Headers {
 		switch h.Key {
 		case mapping.TombstoneHeader:

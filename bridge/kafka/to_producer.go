@@ -92,12 +92,12 @@ func (p *producer) readLimit(ctx context.Context) (int32, error) {
 
 // send writes records, and marks those that are acknowledged. A permanent error means that the topic rejects one of them. After any
 // other error, the producer must be closed.
-func (p *producer) send(ctx context.Context, records []*kgo.Record, accepted []bool) error {
+func (p *producer) send(ctx context.Context, records []kgo.Record, accepted []bool) error {
 	limit := int(p.client.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)(p.topic)) // the user's, if there is one
 	mayBeTooLarge := func(r *kgo.Record) bool { return sizeOf(r)+10*len(r.Headers)+framingBytes > limit }
 	for len(records) > 0 {
 		n := 1 // a run of records ends with the first that could fail on its own
-		for p.knowsTopic && n < len(records) && !mayBeTooLarge(records[n-1]) {
+		for p.knowsTopic && n < len(records) && !mayBeTooLarge(&records[n-1]) {
 			n++
 		}
 		if err := p.flush(ctx, records[:n], accepted[:n]); err != nil {
@@ -109,12 +109,12 @@ func (p *producer) send(ctx context.Context, records []*kgo.Record, accepted []b
 }
 
 // flush returns when all records have an outcome. It prefers an error that is not about a record's content.
-func (p *producer) flush(ctx context.Context, records []*kgo.Record, accepted []bool) (err error) {
+func (p *producer) flush(ctx context.Context, records []kgo.Record, accepted []bool) (err error) {
 	errs := make([]error, len(records))
 	var promises sync.WaitGroup
 	promises.Add(len(records))
-	for i, r := range records {
-		p.client.Produce(ctx, r, func(_ *kgo.Record, err error) {
+	for i := range records {
+		p.client.Produce(ctx, &records[i], func(_ *kgo.Record, err error) {
 			errs[i] = err
 			promises.Done()
 		})
