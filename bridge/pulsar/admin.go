@@ -50,14 +50,16 @@ func (c Cluster) adminTopic(name string) (_ adminTopic, err error) {
 		return adminTopic{}, stream.Permanent(errors.New("Cluster.AdminURL must be the web service URL, such as http://localhost:8080"))
 	}
 	if c.AdminTransport == nil {
-		c.AdminTransport, err = newAdminTransport(c.Client)
+		if c.AdminTransport, err = newAdminTransport(c.Client); err != nil {
+			return adminTopic{}, err
+		}
 	}
 	t := adminTopic{persistentScheme + name, strings.TrimSuffix(c.AdminURL, "/") + "/admin/v2/persistent",
 		&http.Client{Transport: c.AdminTransport, Timeout: requestTimeout}}
 	for _, part := range parts {
 		t.url += "/" + url.QueryEscape(part) // brokers decode a plus sign as a space
 	}
-	return t, err
+	return t, nil
 }
 
 // request returns a successful response with its body. Its errors are transient.
@@ -129,6 +131,14 @@ func (t adminTopic) createSubscription(ctx context.Context, name string) error {
 		return nil
 	}
 	return err
+}
+
+func (t adminTopic) hasConsumers(ctx context.Context, subscription string) (bool, error) {
+	var stats struct {
+		Subscriptions map[string]struct{ Consumers []struct{} }
+	}
+	err := t.get(ctx, "/stats?excludePublishers=true", &stats)
+	return len(stats.Subscriptions[subscription].Consumers) > 0, err
 }
 
 // resetCursor disconnects a subscription's consumers, and makes it deliver everything from an entry on, even if it was acknowledged.

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"strings"
 
+	pulsargo "github.com/apache/pulsar-client-go/pulsar"
 	"github.com/apache/pulsar-client-go/pulsar/log"
+	"google.golang.org/protobuf/proto"
 )
 
 // clientEvents receives the failures that the client reports only to its logger. The client's goroutine that reads the connection makes
@@ -13,6 +15,8 @@ type clientEvents struct {
 	dropped  func(partition string, entry messageID, reason string) // the consumer cannot decode an entry, and continues without it
 	tooLarge func()                                                 // the topic rejects a batch, for which the producer keeps waiting
 }
+
+const orphanedChunk = "it is a chunk of a message whose earlier chunks are missing"
 
 // A clientLog finds clientEvents in the client's log, and passes everything on.
 type clientLog struct {
@@ -31,12 +35,17 @@ func (l clientLog) SubLogger(fields log.Fields) log.Logger {
 
 func (l clientLog) WithFields(fields log.Fields) log.Entry {
 	type protocolID interface {
+		proto.Message
 		GetLedgerId() uint64
 		GetEntryId() uint64
 	}
 	if id, ok := fields["msgID"].(protocolID); ok && fields["validationError"] != nil {
 		entry := messageID{Ledger: int64(id.GetLedgerId()), Entry: int64(id.GetEntryId())}
 		l.events.dropped(l.topic, entry, fmt.Sprintf("it is encrypted, corrupt, or empty and without properties (%v)", fields["validationError"]))
+		// The client now acknowledges id, and has no option against that. Pulsar could then delete the entry before the error policy has
+		// handled it. So id is overwritten with one that precedes every cursor, which brokers ignore.
+		fields["msgID"] = entry
+		_ = proto.Unmarshal(pulsargo.EarliestMessageID().Serialize(), id) // cannot fail
 	}
 	return l.Logger.WithFields(fields)
 }
@@ -46,7 +55,7 @@ func (l clientLog) Warnf(format string, args ...any) {
 	if _, id, ok := strings.Cut(text, "Received unexpected chunk messageId ["); ok {
 		var entry messageID
 		if entry.UnmarshalText([]byte(id)) == nil {
-			l.events.dropped(l.topic, entry, "it is a chunk of a message whose earlier chunks are missing")
+			l.events.dropped(l.topic, entry, orphanedChunk)
 		}
 	} else if strings.HasPrefix(text, "Received send error") && strings.Contains(text, "Exceed maximum message size") {
 		l.events.tooLarge()

@@ -17,7 +17,7 @@
 // The default event ID consists of the partition's name, the ledger, the entry and the batch index.
 //
 // The source holds up to 8 MiB of messages besides the batch that is being committed, and a message that is larger on its own. The
-// client also holds up to 100 incomplete chunked messages per partition, for 10 minutes.
+// client also holds up to 100 incomplete chunked messages per partition, and a goroutine for each chunked message, for 2 minutes.
 //
 // # Out of Kafka
 //

@@ -22,7 +22,7 @@ import (
 // An entry that the client cannot decode follows Config.OnError.
 func From(cluster Cluster, pulsarTopic, subscription, topic string, opts ...FromOption) stream.Source {
 	s := &source{cluster: cluster, pulsarTopic: pulsarTopic, subscription: subscription, topic: topic}
-	s.watchInterval = 5 * time.Second
+	s.watchInterval, s.pinTime = 5*time.Second, time.Hour
 	for _, opt := range opts {
 		opt(&s.fromSettings)
 	}
@@ -34,7 +34,7 @@ type FromOption func(*fromSettings)
 
 type fromSettings struct {
 	skipGaps, keepPartitions bool
-	watchInterval            time.Duration
+	watchInterval, pinTime   time.Duration
 }
 
 // SkipGaps makes the source log a warning and continue when its subscription, or messages that it has not read, were deleted.
@@ -60,6 +60,10 @@ type source struct {
 	nextWatch  time.Time
 	isStored   bool                        // Next has returned a position since the partitions were opened
 	committed  atomic.Pointer[[]partition] // nil while the source is closed
+
+	// The chunks of a message can alternate with other messages, so a position can lie between them. The earlier chunks are acknowledged
+	// then, but their ledger is pinned. So the source opens once more, further back, before it rejects a chunk.
+	mustRewind, isRewound bool
 }
 
 // Open implements stream.Source.
@@ -68,8 +72,10 @@ func (s *source) Open(ctx context.Context, stored []byte) (err error) {
 		return s.describe(stream.Permanent(fmt.Errorf("the Kafka topic must have a name, and that of the subscription, %q, must consist of "+
 			"letters, digits, '_', '.' and '-'", s.subscription)))
 	}
-	if s.admin, err = s.cluster.adminTopic(s.pulsarTopic); err != nil {
-		return s.describe(err)
+	if s.admin.client == nil {
+		if s.admin, err = s.cluster.adminTopic(s.pulsarTopic); err != nil {
+			return s.describe(err)
+		}
 	}
 	known, err := decodePosition(stored, s.admin.name, s.subscription)
 	if err == nil {
@@ -95,7 +101,7 @@ func (s *source) openPartitions(ctx context.Context, known []progress) error {
 		p.admin, p.subscription, s.byName[topic.name] = topic, s.subscription, p
 		if i < len(known) {
 			p.read = known[i]
-			err = p.describe(p.resume(ctx, s.skipGaps))
+			err = p.describe(p.resume(ctx, s.skipGaps, s.mustRewind))
 		} else {
 			err = p.subscribe(ctx, len(known) == 0)
 		}
@@ -103,9 +109,12 @@ func (s *source) openPartitions(ctx context.Context, known []progress) error {
 			return err
 		}
 	}
-	s.receiver, err = newReceiver(ctx, s.cluster, s.admin.name, s.subscription)
+	if s.receiver, err = newReceiver(ctx, s.cluster, s.admin.name, s.subscription); err != nil {
+		return err
+	}
 	s.isStored, s.nextWatch = false, time.Now().Add(s.watchInterval)
-	return err
+	s.isRewound, s.mustRewind = s.mustRewind, false
+	return nil
 }
 
 // Next implements stream.Source. The first batch is only the position, so that a gap before the first message is detected too.
@@ -143,7 +152,7 @@ func (s *source) receive(ctx context.Context) ([]*kgo.Record, error) {
 		p := s.byName[d.partition]
 		if p == nil {
 			return nil, errors.New("the topic has gained partitions while the source was opening")
-		} else if !p.read.next().before(d.next) { // the pinned entry returns after a reset
+		} else if p.isRepeated(d) {
 			continue
 		}
 		if p.read.next().before(d.id) { // a new ledger, hidden entries, chunks, or a gap
@@ -178,6 +187,10 @@ func (s *source) convert(ctx context.Context, p *partition, d delivery) (*kgo.Re
 		}
 		return r, nil
 	}
+	if d.reason == orphanedChunk && !s.isRewound {
+		s.mustRewind = true
+		return nil, errors.New("a chunked message begins before the position; the source will read the earlier entries again")
+	}
 	cause := fmt.Errorf("the Pulsar client cannot decode entry %v of %s: %s", d.id, p.admin.name, d.reason)
 	entry, err := p.admin.readEntry(ctx, d.id)
 	if err != nil {
@@ -194,7 +207,7 @@ func (s *source) watch(ctx context.Context) error {
 		return s.openPartitions(ctx, s.position().Partitions)
 	}
 	for i := range s.partitions {
-		if err := s.partitions[i].watch(ctx); err != nil {
+		if err := s.partitions[i].watch(ctx, s.pinTime); err != nil {
 			return s.partitions[i].describe(err)
 		}
 	}
@@ -226,7 +239,8 @@ func (s *source) closeReceiver() {
 	s.receiver = nil
 }
 
-// Lag implements stream.LagReporter. Like Pulsar's backlog, it counts a batch as one message. Only the active instance knows the lag.
+// Lag implements stream.LagReporter. Like Pulsar's backlog, it counts entries: a batch is one, and so is a transaction marker.
+// Only the active instance knows the lag.
 func (s *source) Lag(ctx context.Context) (stream.SourceLag, error) {
 	lag := stream.SourceLag{Messages: -1, Bytes: -1, RetainedBytes: -1, Oldest: -1}
 	committed := s.committed.Load()

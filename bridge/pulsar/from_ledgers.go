@@ -34,6 +34,7 @@ func (id *messageID) UnmarshalText(text []byte) error {
 type ledgerList struct {
 	ledgers      []ledger // oldest first, never empty; only the last one can grow
 	isSubscribed bool
+	isCompacted  bool
 	cursor       messageID // the first entry that is not acknowledged
 }
 
@@ -46,6 +47,7 @@ func (t adminTopic) readLedgers(ctx context.Context, subscription string) (*ledg
 	var stats struct {
 		LastConfirmedEntry messageID
 		Ledgers            []ledger
+		CompactedLedger    ledger
 		Cursors            map[string]struct{ MarkDeletePosition messageID }
 	}
 	if err := t.get(ctx, "/internalStats", &stats); err != nil {
@@ -58,7 +60,7 @@ func (t adminTopic) readLedgers(ctx context.Context, subscription string) (*ledg
 		last.Entries = stats.LastConfirmedEntry.Entry + 1 // an open ledger is listed as empty
 	}
 	cursor, isSubscribed := stats.Cursors[subscription]
-	l := &ledgerList{ledgers: stats.Ledgers, isSubscribed: isSubscribed}
+	l := &ledgerList{ledgers: stats.Ledgers, isSubscribed: isSubscribed, isCompacted: stats.CompactedLedger.Entries > 0}
 	l.cursor = l.normalize(cursor.MarkDeletePosition.plusEntries(1))
 	return l, nil
 }

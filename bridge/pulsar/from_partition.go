@@ -1,9 +1,11 @@
 package pulsar
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/weirstream/weir/stream"
 )
@@ -19,17 +21,18 @@ import (
 //
 // Nothing records how many entries a deleted ledger had, and a broker closes the open ledger whenever it unloads the topic. The second
 // rule would therefore fail for a source that has acknowledged everything. To prevent that, the last entry that was copied stays
-// unacknowledged, which pins its ledger. The pin is released once the ledger is closed and copied, or it would exceed a backlog quota's
-// time limit. A position without a pin is usually at the start of an empty ledger, which brokers delete routinely, so a missing ledger
-// is then a gap only if there is further evidence.
+// unacknowledged, which pins its ledger. The pin is released once the ledger is closed and the partition has been idle for an hour, or it
+// would exceed any time limit of a backlog quota. A position without a pin is usually at the start of an empty ledger, which brokers
+// delete routinely, so a missing ledger is then a gap only if there is further evidence.
 type partition struct {
 	admin        adminTopic
 	subscription string
 
-	read progress  // after the last message that the source has returned
-	ack  messageID // the entry up to which to acknowledge when read is committed
-	owed bool      // ack has not been sent
-	seen progress  // read, at the previous watch
+	read   progress  // after the last message that the source has returned
+	ack    messageID // the entry up to which to acknowledge when read is committed
+	owed   bool      // ack has not been sent
+	seen   progress  // read, at the previous watch
+	seenAt time.Time // when seen last changed
 }
 
 var errCursorMoved = errors.New("messages that were not copied have been acknowledged by a TTL, a backlog quota, an operator or another " +
@@ -42,8 +45,8 @@ func (p *partition) describe(err error) error {
 	return fmt.Errorf("%s, at entry %v: %w", p.admin.name, p.read.next(), err)
 }
 
-// subscribe starts a partition that has no position. At the first start, an existing subscription continues where it is. An added
-// partition is read from its oldest message.
+// subscribe starts a partition that has no position. At the first start, an existing subscription continues at its oldest
+// unacknowledged entry. An added partition is read from its oldest message.
 func (p *partition) subscribe(ctx context.Context, isFirstStart bool) error {
 	if err := p.admin.createSubscription(ctx, p.subscription); err != nil {
 		return err
@@ -52,16 +55,21 @@ func (p *partition) subscribe(ctx context.Context, isFirstStart bool) error {
 	if err != nil {
 		return err
 	}
-	if isFirstStart {
+	if p.read = progressAt(l.normalize(messageID{}), false); isFirstStart {
+		if isBusy, err := p.admin.hasConsumers(ctx, p.subscription); isBusy || err != nil {
+			return cmp.Or(err, fmt.Errorf("subscription %s must have no other consumer; stop that, or use another name", p.subscription))
+		}
 		p.read = progressAt(l.cursor, false)
-		return nil
 	}
-	p.read = progressAt(l.normalize(messageID{}), false)
+	if l.isCompacted {
+		stream.IngestLogger(ctx).Warn("the Pulsar topic is compacted; messages that remain only in its compacted ledger are not copied",
+			"topic", p.admin.name)
+	}
 	return p.admin.resetCursor(ctx, p.subscription, p.read.next())
 }
 
-// resume checks p.read against the partition, and resets the cursor to it.
-func (p *partition) resume(ctx context.Context, skipGaps bool) error {
+// resume checks p.read against the partition, and resets the cursor to it. With rewind, it goes back to the previous ledger.
+func (p *partition) resume(ctx context.Context, skipGaps, rewind bool) error {
 	l, err := p.admin.readLedgers(ctx, p.subscription)
 	if err != nil {
 		return err
@@ -77,20 +85,25 @@ func (p *partition) resume(ctx context.Context, skipGaps bool) error {
 	case err != nil:
 		return err
 	case gap != "" && !skipGaps:
-		return stream.Permanent(fmt.Errorf("%s, so messages may be lost; to continue at entry %v, use the option SkipGaps", gap, l.normalize(next)))
+		return stream.Permanent(fmt.Errorf("%s, so messages may be lost; to continue at entry %v, use the option SkipGaps",
+			gap, l.normalize(next)))
 	case gap != "":
 		log.Warn("messages may have been deleted from Pulsar before they were copied", "reason", gap)
 		if err := p.admin.createSubscription(ctx, p.subscription); err != nil {
 			return err
 		}
 	case !l.hasLedgerOf(next):
-		log.Warn("Pulsar has deleted the ledger of an idle partition; nothing is lost, unless messages arrived and expired while the " +
-			"source was stopped")
+		log.Warn("Pulsar has deleted the ledger of an idle partition; if messages arrived while the source was stopped, and a TTL, a " +
+			"backlog quota or an operator acknowledged them, they are lost")
 	}
 	if !l.hasLedgerOf(next) {
 		p.read = progressAt(l.normalize(next), false)
 	}
-	return p.admin.resetCursor(ctx, p.subscription, p.read.firstKept())
+	from := p.read.firstKept()
+	if i, _ := l.find(from); rewind {
+		from = messageID{Ledger: l.ledgers[max(i-1, 0)].ID}
+	}
+	return p.admin.resetCursor(ctx, p.subscription, from)
 }
 
 // findGap returns the evidence that messages were deleted, or "".
@@ -137,16 +150,24 @@ func (p *partition) checkCursor(ctx context.Context, l *ledgerList, limit messag
 	return err
 }
 
-// advance records that a delivery was read. The client acknowledges an entry that it drops, so that one is no pin.
+// advance records that a delivery was read.
 func (p *partition) advance(d delivery) {
-	p.read = progressAt(d.next, d.message != nil)
+	p.read = progressAt(d.next, true)
 	p.ack, p.owed = d.id.plusEntries(-1), true
 }
 
+// isRepeated reports whether a delivery was read before a reset, and if so acknowledges it again.
+func (p *partition) isRepeated(d delivery) bool {
+	if d.id.before(p.read.firstKept()) {
+		p.ack, p.owed = d.id, true
+	}
+	return !p.read.next().before(d.next)
+}
+
 // watch checks the cursor of a partition from which nothing was read since the last call, and releases its pin if possible.
-func (p *partition) watch(ctx context.Context) error {
+func (p *partition) watch(ctx context.Context, pinTime time.Duration) error {
 	if isIdle := p.read == p.seen; !isIdle {
-		p.seen = p.read
+		p.seen, p.seenAt = p.read, time.Now()
 		return nil
 	}
 	l, err := p.admin.readLedgers(ctx, p.subscription)
@@ -160,7 +181,7 @@ func (p *partition) watch(ctx context.Context) error {
 		p.read = progressAt(l.cursor, false)
 	}
 	end := l.endOf(p.read.next())
-	if nextLedger := l.normalize(end); nextLedger != end {
+	if nextLedger := l.normalize(end); nextLedger != end && (!p.read.Pinned || time.Since(p.seenAt) >= pinTime) {
 		reached, err := p.skipHidden(ctx, l, nextLedger)
 		if err != nil || reached != nextLedger {
 			return err

@@ -56,7 +56,7 @@ func newReceiver(ctx context.Context, c Cluster, topic, subscription string) (_ 
 			Interceptors: pulsargo.ConsumerInterceptors{r}, ReceiverQueueSize: maxBatchMessages,
 			MessageChannel:       make(chan pulsargo.ConsumerMessage, 1000),
 			MaxReconnectToBroker: new(uint(0)), BackOffPolicyFunc: onDisconnect(r.fail),
-			AckGroupingOptions: &pulsargo.AckGroupingOptions{}, ExpireTimeOfIncompleteChunk: 10 * time.Minute,
+			AckGroupingOptions: &pulsargo.AckGroupingOptions{}, ExpireTimeOfIncompleteChunk: 2 * time.Minute,
 			// By default, the client would skip an encrypted message without saying which.
 			Decryption: &pulsargo.MessageDecryptionInfo{ConsumerCryptoFailureAction: crypto.ConsumerCryptoFailureActionDiscard},
 		})

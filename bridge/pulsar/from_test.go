@@ -38,7 +38,7 @@ func (d *driver) tryOpen(opts ...FromOption) error {
 		d.close()
 	}
 	d.source = From(d.cluster, d.name, subscription, "out", opts...).(*source)
-	d.source.watchInterval = timeout
+	d.source.watchInterval, d.source.pinTime = timeout, 0
 	d.t.Cleanup(d.source.closeReceiver)
 	err := d.source.Open(d.t.Context(), d.position)
 	if err == nil {
@@ -147,13 +147,14 @@ func TestFromContinuesASubscriptionOnlyWithoutOtherConsumers(t *testing.T) {
 	d := newDriver(t, 0)
 	d.put("ab")
 	d.expire()
-	d.put("c")
-	other, err := d.client.Subscribe(pulsargo.ConsumerOptions{Topic: d.name, SubscriptionName: subscription})
+	d.put("cde")
+	other, err := d.client.Subscribe(pulsargo.ConsumerOptions{Topic: d.name, SubscriptionName: subscription, AckWithResponse: true})
 	require.NoError(t, err)
+	require.NoError(t, other.AckID(pulsargo.NewMessageID(d.ledgers().cursor.Ledger, 3, -1, 0)))
 	servertest.RequireTransient(t, d.tryOpen(), "must have no other consumer")
 	other.Close()
 	d.open()
-	d.expect("c")
+	d.expect("cde")
 }
 
 func TestFromPinsItsLedgerUntilItIsClosed(t *testing.T) {
@@ -166,6 +167,10 @@ func TestFromPinsItsLedgerUntilItIsClosed(t *testing.T) {
 	d.rollOver()
 	require.Len(t, d.ledgers().ledgers, 2)
 	d.open()
+	d.source.pinTime = time.Hour
+	d.watch()
+	require.Contains(t, string(d.position), "pinned")
+	d.source.pinTime = 0
 	d.awaitOneLedger(d.watch)
 	d.close()
 	d.rollOver() // deletes the empty ledger of the position
@@ -277,6 +282,26 @@ func TestFromReadsAddedPartitions(t *testing.T) {
 	require.EqualValues(t, 1, added[0].Partition)
 }
 
+func TestFromGoesBackForTheEarlierChunksOfAMessage(t *testing.T) {
+	d := newDriver(t, 0)
+	d.put("a")
+	d.publish(pulsargo.ProducerOptions{DisableBatching: true, EnableChunking: true, ChunkMaxMessageSize: 3},
+		&pulsargo.ProducerMessage{Payload: []byte("onetwo")})
+	d.admin("POST", "/subscription/"+subscription+"/skip/2", "")
+	d.open()
+	between := d.position
+	_, err := d.step()
+	servertest.RequireTransient(t, err, "begins before the position")
+	require.NoError(t, d.source.Open(t.Context(), between))
+	require.Equal(t, "onetwo", valuesOf(d.read(1)))
+
+	require.NoError(t, d.source.Open(t.Context(), between))
+	d.source.isRewound = true // as if the first chunk were deleted
+	rejected := d.read(1)[0]
+	require.Equal(t, "two", string(rejected.Value))
+	require.Contains(t, fmt.Sprint(rejected.Context), "cause")
+}
+
 // mockCrypto marks messages as encrypted, and leaves their payload readable.
 type mockCrypto struct {
 	crypto.MessageCrypto
@@ -290,27 +315,25 @@ func (mockCrypto) Encrypt(_ []string, _ crypto.KeyReader, m crypto.MessageMetada
 
 func TestFromAppliesTheErrorPolicyToEntriesThatTheClientDrops(t *testing.T) {
 	d := newDriver(t, 0)
-	d.publish(pulsargo.ProducerOptions{DisableBatching: true, EnableChunking: true, ChunkMaxMessageSize: 3},
-		&pulsargo.ProducerMessage{Payload: []byte("onetwo")})
-	d.admin("POST", "/subscription/"+subscription+"/skip/1", "")
-	d.put("a")
 	d.publish(pulsargo.ProducerOptions{DisableBatching: true}, &pulsargo.ProducerMessage{Key: "empty", Payload: []byte{}})
 	encryption := &pulsargo.ProducerEncryptionInfo{Keys: []string{"name"}, KeyReader: mockCrypto{}, MessageCrypto: mockCrypto{}}
 	d.publish(pulsargo.ProducerOptions{DisableBatching: true, Encryption: encryption}, &pulsargo.ProducerMessage{Payload: []byte("secret")})
-	d.put("b")
 
 	brokers := kafkatest.Fake(t, kfake.SeedTopics(1, "out", "dead")).ListenAddrs()
 	cfg := stream.Config{Brokers: brokers, ID: "copy", Logger: new(apptest.Log).Logger()}
 	ingest := func(ctx context.Context) error {
 		return stream.Ingest(ctx, cfg, From(d.cluster, d.name, subscription, "out"))
 	}
-	require.ErrorContains(t, apptest.Start(t, ingest).Wait(), "earlier chunks are missing")
+	require.ErrorContains(t, apptest.Start(t, ingest).Wait(), "empty and without properties")
+	require.Zero(t, d.ledgers().cursor.Entry, "nothing may be acknowledged")
+	d.rollOver()
+	d.put("ab")
 	cfg.OnError = stream.DeadLetter("dead")
 	apptest.Start(t, ingest)
 	kafkatest.Eventually(t, timeout, func() error {
 		copies := kafkatest.ReadAll(t, brokers, "out", kgo.ReadCommitted())[0]
 		letters := kafkatest.ReadAll(t, brokers, "dead", kgo.ReadCommitted())[0]
-		if valuesOf(copies) != "ab" || valuesOf(letters) != "twosecret" || len(letters) != 3 || string(letters[1].Key) != "empty" {
+		if valuesOf(copies) != "ab" || valuesOf(letters) != "secret" || len(letters) != 2 || string(letters[0].Key) != "empty" {
 			return fmt.Errorf("copied %q, and %d dead letters have %q", valuesOf(copies), len(letters), valuesOf(letters))
 		}
 		return nil

@@ -31,7 +31,7 @@ const settings = `clusterName=standalone bindAddress=127.0.0.1 advertisedAddress
 	managedLedgerDefaultEnsembleSize=1 managedLedgerDefaultWriteQuorum=1 managedLedgerDefaultAckQuorum=1 managedLedgerCacheSizeMB=16
 	dbStorage_writeCacheMaxSizeMb=64 dbStorage_readAheadCacheMaxSizeMb=16 dbStorage_rocksDB_blockCacheSize=8388608 journalSyncData=false
 	diskUsageThreshold=0.99 diskUsageWarnThreshold=0.99 loadBalancerEnabled=false webSocketServiceEnabled=false
-	brokerDeleteInactiveTopicsEnabled=false transactionCoordinatorEnabled=true`
+	brokerDeleteInactiveTopicsEnabled=false transactionCoordinatorEnabled=true managedLedgerCursorPositionFlushSeconds=1`
 
 // A Server is a standalone broker with its bookie, on 127.0.0.1. Stop, Start and Close must not be called concurrently.
 type Server struct {
