@@ -6,9 +6,12 @@ toolchain go1.27.3
 
 require (
 	github.com/apache/pulsar-client-go v0.21.0
+	github.com/stretchr/testify v1.12.1
 	github.com/twmb/franz-go v1.22.4
-	github.com/weirstream/weir v0.0.0-20261231020548-a072f288fe50
-	github.com/weirstream/weir/bridge v0.0.0-20261231020548-a072f288fe50
+	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
+	github.com/weirstream/weir v0.0.0-20261231040008-fe8c90190e4d
+	github.com/weirstream/weir/bridge v0.0.0-20261231040008-fe8c90190e4d
+	google.golang.org/protobuf v1.36.12
 )
 
 require (
@@ -80,7 +83,6 @@ require (
 	golang.org/x/sync v0.25.0 // indirect
 	golang.org/x/sys v0.50.0 // indirect
 	golang.org/x/text v0.42.0 // indirect
-	google.golang.org/protobuf v1.36.12 // indirect
 	gopkg.in/inf.v0 v0.9.1 // indirect
 	gopkg.in/yaml.v3 v3.0.1 // indirect
 	k8s.io/apimachinery v0.32.3 // indirect
@@ -91,5 +93,3 @@ require (
 	sigs.k8s.io/structured-merge-diff/v4 v4.4.2 // indirect
 	sigs.k8s.io/yaml v1.4.0 // indirect
 )
-
-
