@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/savepoint"
+	"github.com/weirstream/weir/internal/test/kit/wait"
 )
 
 // A replay says which results a restored savepoint repeats.
@@ -61,8 +62,11 @@ func (s *Shop) Verify(ctx context.Context, running Release) error {
 	if running == Backfilled {
 		s.verified, err = s.input.sent, v.checkRegions(ctx)
 	}
-	return errors.Join(err, v.checkSpending(ctx), v.checkRefunds(ctx),
-		v.checkWindows(ctx, sales, salesWindow, s.input.sent), v.checkWindows(ctx, volumes, volumeWindow, s.verified))
+	// Watermark records have a minimum interval, so the one that closes the last windows can follow the offsets in a later commit.
+	windows := wait.For(ctx, s.Timeout, func() error {
+		return errors.Join(v.checkWindows(ctx, sales, salesWindow, s.input.sent), v.checkWindows(ctx, volumes, volumeWindow, s.verified))
+	})
+	return errors.Join(err, v.checkSpending(ctx), v.checkRefunds(ctx), windows)
 }
 
 func keyOf(r *kgo.Record) int64 { return int64(binary.BigEndian.Uint64(r.Key)) }
