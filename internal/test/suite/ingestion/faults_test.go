@@ -57,6 +57,7 @@ func TestCrashAndZombieAtEveryStep(t *testing.T) {
 					t.Run(fmt.Sprint(n), func(t *testing.T) { isLast = freezeAt(t, fake(t, opts...), n, isQueue) })
 				}
 				require.GreaterOrEqual(t, int(n), leastSteps)
+				t.Run("beyond the last", func(t *testing.T) { require.True(t, freezeAt(t, fake(t, opts...), 2*n, isQueue)) })
 			})
 		}
 	}
@@ -76,7 +77,14 @@ func freezeAt(t *testing.T, cfg stream.Config, n int32, isQueue bool) (hadFinish
 	}}
 	faulty := cfg
 	faulty.Client = []kgo.Opt{kgo.Dialer(proxy.Dial)}
-	zombie := start(t, faulty, &source{t: t, server: s, before: func(string) error { f.step(true); return nil }})
+	zombie := start(t, faulty, &source{t: t, server: s, before: func(string) error {
+		// A batch takes one Produce request or two, so this run can have fewer steps than the previous one. It then stops at its last.
+		if acked, _ := s.progress(); acked == 4 && f.left.Load() > 1 {
+			f.left.Store(1)
+		}
+		f.step(true)
+		return nil
+	}})
 	select {
 	case <-f.frozen:
 	case <-time.After(deadline):
