@@ -2,7 +2,7 @@
 // dependencies.
 //
 // [From] is a source for stream.Ingest, and copies exactly once. [To] is a target for Stream.Into, and sends at least once. Both use
-// the admin API besides the binary protocol, and neither creates a topic. Payloads are bytes: Pulsar's schemas are not used. The
+// the admin API besides the binary protocol, and both require an existing topic. Payloads are bytes: Pulsar's schemas are not used. The
 // documentation of package bridge describes the mapping of records.
 //
 // # Into Kafka

@@ -21,9 +21,9 @@ import (
 //
 // Nothing records how many entries a deleted ledger had, and a broker closes the open ledger whenever it unloads the topic. The second
 // rule would therefore fail for a source that has acknowledged everything. To prevent that, the last entry that was copied stays
-// unacknowledged, which pins its ledger. The pin is released once the ledger is closed and the partition has been idle for an hour, or it
-// would exceed any time limit of a backlog quota. A position without a pin is usually at the start of an empty ledger, which brokers
-// delete routinely, so a missing ledger is then a gap only if there is further evidence.
+// unacknowledged, which pins its ledger. The pin is released once the ledger is closed and the partition has been idle for an hour. A pin
+// that lasted forever would exceed the time limit of every backlog quota. A position without a pin is usually at the start of an empty
+// ledger, which brokers delete routinely, so a missing ledger is then a gap only if there is further evidence.
 type partition struct {
 	admin        adminTopic
 	subscription string
