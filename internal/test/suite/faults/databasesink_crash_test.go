@@ -58,7 +58,7 @@ func historyOf(db *rows) oracle.History {
 }
 
 // failRandomly makes random writes fail, either before they are applied or afterwards (a lost acknowledgement). It
-// returns a counter for each kind.
+// returns a counter for each kind. A run may have only a few writes, so both kinds occur at the first opportunity.
 func failRandomly(db *rows, seed uint64) (before, after *atomic.Int64) {
 	var mu sync.Mutex
 	rng := rand.New(rand.NewPCG(seed, 3))
@@ -66,7 +66,7 @@ func failRandomly(db *rows, seed uint64) (before, after *atomic.Int64) {
 		return func([]stream.Record[string, string]) error {
 			mu.Lock()
 			defer mu.Unlock()
-			if rng.IntN(5) > 0 {
+			if n.Load() > 0 && rng.IntN(5) > 0 {
 				return nil
 			}
 			n.Add(1)
@@ -113,8 +113,8 @@ func TestIntoKilledAnytime(t *testing.T) {
 			last := start(t, &instance{cfg: configOf(addrs), fs: fs, top: h.topology}, (*stream.App).RunUntilEnd)
 			require.NoError(t, last.wait())
 			h.check(t, records)
-			t.Log("failed before and after", before.Load(), after.Load())
-			require.Positive(t, before.Load()+after.Load())
+			require.Positive(t, before.Load(), "no write was rejected")
+			require.Positive(t, after.Load(), "no acknowledgement was lost")
 		})
 	}
 }
