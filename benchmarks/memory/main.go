@@ -25,9 +25,9 @@ import (
 )
 
 const (
-	defaultLimitMiB = 128
-	tolerance       = 1.1
-	partitions      = 4
+	defaultLimitMiB   = 128
+	tolerance         = 1.1
+	defaultPartitions = 4
 	// childVariable names the scenario whose job the process runs.
 	childVariable = "WEIR_MEMORY_SCENARIO"
 )
@@ -115,6 +115,7 @@ func (s scenario) load(ctx context.Context, broker string) error {
 		return err
 	}
 	defer cl.Close()
+	partitions := cmp.Or(s.partitions, defaultPartitions)
 	if _, err := kadm.NewClient(cl).CreateTopics(ctx, partitions, 1, nil, s.name+".left", s.name+".right", s.name+".out"); err != nil {
 		return err
 	}

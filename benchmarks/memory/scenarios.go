@@ -26,9 +26,10 @@ type scenario struct {
 	build            func(left, right func() input) stream.Stream[string, int64]
 
 	// Optional.
-	limitMiB int                                    // replaces defaultLimitMiB, and has no tolerance
-	topology func(name string) *stream.Topology     // replaces build
-	respond  func(*kgo.Record) (*kgo.Record, error) // see measureResponses
+	limitMiB   int                                    // replaces defaultLimitMiB, and has no tolerance
+	partitions int32                                  // replaces defaultPartitions
+	topology   func(name string) *stream.Topology     // replaces build
+	respond    func(*kgo.Record) (*kgo.Record, error) // see measureResponses
 }
 
 type input = stream.Stream[string, []byte]
@@ -39,6 +40,7 @@ var scenarios = []scenario{
 	{name: "small-maps", records: 160_000, outputs: 80_000, record: smallRecord, build: smallMaps},
 	{name: "join-distinct", records: 200_000, outputs: 100_000, record: joinRecord(200_000), build: pairs},
 	{name: "join-one-key", records: 200_000, outputs: 100_000, record: joinRecord(1), build: pairs},
+	{name: "join-backlog", records: 4_000_000, outputs: 20_000, record: backlogRecord, build: sampledPairs, partitions: 32, limitMiB: 128},
 	{name: "fan-out", records: 1, outputs: 40_000, record: smallRecord, build: copies},
 	openSagas("sagas-40k", 40_000, 512),
 	openSagas("sagas-250k", 250_000, 128),
@@ -77,6 +79,26 @@ func joinRecord(keys int) func(string, int) *kgo.Record {
 			Timestamp: start.Add(time.Duration(i/2) * 10 * time.Millisecond),
 		}
 	}
+}
+
+// backlogRecord returns small records for both sides. One pair in a hundred has longer values.
+func backlogRecord(name string, i int) *kgo.Record {
+	r := &kgo.Record{
+		Topic: name + []string{".left", ".right"}[i%2], Key: fmt.Append(nil, i/2), Value: []byte("v"),
+		Timestamp: start.Add(time.Duration(i/2) * time.Millisecond),
+	}
+	if i/2%100 == 0 {
+		r.Value = []byte("sampled")
+	}
+	return r
+}
+
+// sampledPairs has little state. Its memory goes to the records of tasks that wait for their other input.
+func sampledPairs(left, right func() input) stream.Stream[string, int64] {
+	sampled := func(side func() input) func() input {
+		return func() input { return side().Filter(func(b []byte) bool { return len(b) > 1 }) }
+	}
+	return pairs(sampled(left), sampled(right))
 }
 
 func length(b []byte) int64 { return int64(len(b)) }

@@ -109,6 +109,22 @@ func (in *Input) tombstoneTime() (ms int64, known bool) {
 	case in.fetched >= in.end || in.done:
 		return in.ms, true
 	default: // a full queue must move on, or nothing more would be fetched
-		return watermark.None, in.Paused
+		return watermark.None, !in.looksAhead()
 	}
+}
+
+// minLookahead is the length of a run of tombstones that is ordered exactly, however little memory the queues have.
+const minLookahead = 1000
+
+// LimitLookahead sets how many tombstones an input may queue while it looks for the next event time. Any before those go first.
+func (t *Task) LimitLookahead(records int) {
+	for _, in := range t.inputs {
+		in.maxAhead = max(records, minLookahead)
+	}
+}
+
+// looksAhead reports whether tombstoneTime has searched the whole queue in vain, and may queue more. Paused cannot decide that: the
+// worker also pauses short queues, and a paused queue may have been processed down to its last record.
+func (in *Input) looksAhead() bool {
+	return in.untimedTombstones && !in.ahead.found && in.ahead.offset == in.fetched-1 && (in.maxAhead == 0 || in.Queued() <= in.maxAhead)
 }

@@ -32,6 +32,7 @@ type Input struct {
 
 	untimedTombstones bool // see graph.Plan.HasUntimedTombstones
 	ahead             lookahead
+	maxAhead          int // see LimitLookahead; 0 for no limit
 
 	ms     int64 // event time of the next record
 	timed  bool  // ms is known
@@ -102,13 +103,20 @@ func (in *Input) Unfetched() int64 {
 	return in.end - in.fetched
 }
 
+// spareQueueSlots is the capacity that CopyQueued leaves to an empty queue.
+const spareQueueSlots = 8 << 10
+
 // CopyQueued replaces the queued records by copies. A fetched record keeps its whole fetch response in memory, and a copy does not.
+// It also shrinks the queues that were once much longer.
 func (t *Task) CopyQueued() {
 	for _, in := range t.inputs {
 		for i := len(in.queue) - 1; i >= in.head && in.queue[i].Offset >= in.copied; i-- {
 			in.queue[i] = copyRecord(in.queue[i])
 		}
 		in.copied = in.fetched
+		if cap(in.queue) > 4*in.Queued()+spareQueueSlots {
+			in.queue, in.head = append([]*kgo.Record(nil), in.queue[in.head:]...), 0
+		}
 	}
 }
 
@@ -123,9 +131,11 @@ func copyRecord(r *kgo.Record) *kgo.Record {
 }
 
 // UpdateBackpressure sets Paused when more than limit records are queued and clears it below half of limit. It reports
-// whether Paused changed.
+// whether Paused changed. Only a negative limit pauses an input that needs more records to order those it has.
 func (in *Input) UpdateBackpressure(limit int) bool {
-	if n := in.Queued(); in.Paused == (n > limit || in.Paused && n >= limit/2) {
+	n := in.Queued()
+	isFull := n > limit || in.Paused && n >= limit/2
+	if in.Paused == (limit < 0 || isFull && !in.looksAhead()) {
 		return false
 	}
 	in.Paused = !in.Paused

@@ -47,6 +47,7 @@ type Client struct {
 	beat   *heartbeats
 
 	throttles throttles
+	fetches   fetchBudget
 
 	parts *assignment
 
@@ -62,9 +63,12 @@ func New(cfg Config) (*Client, error) {
 	c.out.init(c)
 	var life context.Context
 	life, c.cancel = context.WithCancel(context.Background())
-	protocol := []kgo.Opt{kgo.MaxVersions(cfg.Brokers.workerVersions(c.protocol)), kgo.WithHooks(&c.requests, &c.throttles)}
+	protocol := []kgo.Opt{kgo.MaxVersions(cfg.Brokers.workerVersions(c.protocol)), kgo.WithHooks(&c.requests, &c.throttles, &c.fetches)}
+	if len(optionsNamed(cfg.Common, "FetchMaxBytes", "FetchMaxPartitionBytes")) == 0 {
+		c.fetches.bytes = cfg.BufferBytes / 2
+	}
 	var err error
-	c.kgo, err = NewConsumer(cfg.BufferBytes/decodeOverhead, slices.Concat(c.options(life), cfg.Last, protocol)...)
+	c.kgo, err = newConsumer(cfg.BufferBytes/decodeOverhead, &c.fetches, slices.Concat(c.options(life), cfg.Last, protocol))
 	return c, err
 }
 

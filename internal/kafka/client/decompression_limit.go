@@ -18,6 +18,11 @@ const ReaderBytes = 8 << 20
 // NewConsumer returns a client whose fetch responses decompress to about the given number of bytes at most, or to one batch if that is
 // larger. Kafka's fetch limits apply to compressed bytes, and franz-go decompresses a whole response at once.
 func NewConsumer(decompressedBytes int64, opts ...kgo.Opt) (*kgo.Client, error) {
+	return newConsumer(decompressedBytes, nil, opts)
+}
+
+// newConsumer is like NewConsumer. A budget, unless nil, can lower the fetch sizes further.
+func newConsumer(decompressedBytes int64, fetches *fetchBudget, opts []kgo.Opt) (*kgo.Client, error) {
 	// franz-go builds its decompressor from the options, and exposes it only through a client.
 	probe, err := inspect(optionsNamed(opts, "WithDecompressor", "MaxDecompressBatchBytes")...)
 	if err != nil {
@@ -26,6 +31,7 @@ func NewConsumer(decompressedBytes int64, opts ...kgo.Opt) (*kgo.Client, error) 
 	defer probe.Close()
 	l := &decompressionLimit{
 		inner: probe.OptValue(kgo.WithDecompressor).(kgo.Decompressor), budget: decompressedBytes, responses: map[int32]*responseSize{},
+		fetches: fetches,
 	}
 	return kgo.NewClient(append(slices.Clip(opts), kgo.WithDecompressor(l), kgo.WithHooks(l))...)
 }
@@ -33,19 +39,25 @@ func NewConsumer(decompressedBytes int64, opts ...kgo.Opt) (*kgo.Client, error) 
 // decompressionLimit stops decoding a response that exceeds its budget; franz-go then fetches the rest again. To make that rare, it
 // also lowers the fetch size to what recent responses allowed. It is safe for concurrent use.
 type decompressionLimit struct {
-	inner  kgo.Decompressor
-	budget int64
+	inner   kgo.Decompressor
+	budget  int64
+	fetches *fetchBudget // nil except for a worker
 
 	// reject makes the next Decompress fail. Decompress is not told which response a batch belongs to, but OnFetchBatchRead is, and
 	// runs after every batch. If a concurrent response takes the rejection, it only fetches some batches again.
 	reject atomic.Bool
 
 	mu                     sync.Mutex
-	resize                 func(maxBytes, maxPartitionBytes int32)
+	resize                 resizeFunc
 	maxBytes, maxPartBytes int32                   // as configured
 	fetchBytes             int32                   // current limit
 	responses              map[int32]*responseSize // the latest of each broker
 }
+
+// A resizeFunc sets the limits of the next fetch requests.
+type resizeFunc func(maxBytes, maxPartitionBytes int32)
+
+const batchHeaderBytes = 61
 
 type responseSize struct{ wire, decompressed int64 }
 
@@ -69,6 +81,10 @@ func (l *decompressionLimit) OnNewClient(cl *kgo.Client) {
 	defer l.mu.Unlock()
 	l.maxBytes, l.maxPartBytes = cl.OptValue(kgo.FetchMaxBytes).(int32), cl.OptValue(kgo.FetchMaxPartitionBytes).(int32)
 	l.fetchBytes, l.resize = l.maxBytes, cl.UpdateFetchMaxBytes
+	if l.fetches != nil {
+		l.resize = l.fetches.attach(l.resize)
+		l.resize(l.maxBytes, l.maxPartBytes)
+	}
 }
 
 // OnBrokerRead implements kgo.HookBrokerRead. It starts the count for a new response.
@@ -88,7 +104,6 @@ func (l *decompressionLimit) OnBrokerRead(broker kgo.BrokerMetadata, key int16, 
 
 // OnFetchBatchRead implements kgo.HookFetchBatchRead.
 func (l *decompressionLimit) OnFetchBatchRead(broker kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
-	const batchHeaderBytes = 61
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r, target := l.response(broker), l.budget*3/4

@@ -128,7 +128,7 @@ func (o *output) send(t *flow.Topic, partition int32, key, value []byte, ms int6
 	if o.err.Load() != nil {
 		return // the transaction will be aborted
 	}
-	if !o.records.full && o.size+o.sent*recordOverhead > o.c.cfg.BufferBytes/2 {
+	if !o.records.full && o.size+o.sent*RecordOverhead > o.c.cfg.BufferBytes/2 {
 		o.stopRetaining()
 	}
 	tr := o.tracker(t, partition)
@@ -141,8 +141,8 @@ func (o *output) send(t *flow.Topic, partition int32, key, value []byte, ms int6
 	o.produce(r, tr.promise)
 }
 
-// recordOverhead is the memory of a produced record without its key and value.
-const recordOverhead = int64(unsafe.Sizeof(kgo.Record{}))
+// RecordOverhead is the memory of a record without its key and value.
+const RecordOverhead = int64(unsafe.Sizeof(kgo.Record{}))
 
 // stopRetaining makes the rest of the interval's records collectable once they are acknowledged. The worker usually commits before
 // that is needed, but it cannot commit between the results of one input record, such as the matches of a hot join key.
@@ -237,9 +237,9 @@ func (c *Client) Buffered() int64 { return c.out.size }
 // Unacknowledged returns the approximate memory of the records that the brokers have not acknowledged yet.
 func (c *Client) Unacknowledged() int64 {
 	if len(c.out.hold.records) > 0 {
-		return c.out.size + c.out.sent*recordOverhead
+		return c.out.size + c.out.sent*RecordOverhead
 	}
-	return c.kgo.BufferedProduceBytes() + c.kgo.BufferedProduceRecords()*recordOverhead
+	return c.kgo.BufferedProduceBytes() + c.kgo.BufferedProduceRecords()*RecordOverhead
 }
 
 // Sent returns the number of records produced in this commit interval.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -62,5 +63,19 @@ func warnOfLogAppendTime(cfg *Config, catalog *client.Catalog) {
 				"from values with stream.Topic.Timestamps",
 				"topic", name, "message_timestamp_type", "LogAppendTime")
 		}
+	}
+}
+
+// warnOfManyWorkers warns if the smallest buffers of the workers that can get a task would take more than half of MemoryLimit. tasks has
+// the count of each sub-topology.
+func warnOfManyWorkers(cfg *Config, tasks []int32) {
+	var total int64
+	for _, n := range tasks {
+		total += int64(n)
+	}
+	const perWorker = 2 * minWorkerBuffer
+	if busy, fit := min(int64(cfg.Workers), total), max(cfg.MemoryLimit/perWorker, 1); busy > fit {
+		cfg.Log.Warn(fmt.Sprintf("the workers' buffers can exceed the memory limit on a backlog; set workers to at most %d, "+
+			"or memory-limit to at least %dMiB", fit, busy*perWorker>>20), "workers", cfg.Workers, "memory_limit", cfg.MemoryLimit)
 	}
 }

@@ -51,3 +51,16 @@ func TestShortDeduplicationWindowWarning(t *testing.T) {
 	require.Contains(t, logged, "operator=seen within=1h0m0s topic=orders retention=1h0m1s\n")
 	require.Contains(t, logged, `operator=seen within=1h0m0s topic=orders-dead retention=unlimited`)
 }
+
+func TestManyWorkersWarning(t *testing.T) {
+	warning := func(workers int, limitMiB int64, tasks ...int32) string {
+		var text bytes.Buffer
+		warnOfManyWorkers(&Config{Workers: workers, MemoryLimit: limitMiB << 20, Log: slog.New(slog.NewTextHandler(&text, nil))}, tasks)
+		return text.String()
+	}
+	require.Contains(t, warning(64, 128, 16, 16), "workers to at most 8, or memory-limit to at least 512MiB")
+	require.Empty(t, warning(8, 128, 16, 16))
+	require.Empty(t, warning(64, 512, 16, 16))
+	require.Empty(t, warning(64, 128, 8), "the other workers are idle")
+	require.Empty(t, warning(1, 1, 8))
+}

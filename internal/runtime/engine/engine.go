@@ -286,6 +286,7 @@ func (e *Engine) runWorkers(runCtx context.Context, end func(string, int32) int6
 	standbys := e.newStandbys()
 	databases := e.newDatabases()
 	control := e.newInventoryWatch()
+	warnOfManyWorkers(e.cfg, e.layout.Tasks)
 	e.workers.start(e.cfg.Workers, func(i int) *worker.Worker {
 		cfg := e.workerConfig(i, end)
 		cfg.KeepMembership, cfg.Control = stay, control

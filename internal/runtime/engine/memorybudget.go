@@ -17,6 +17,9 @@ type budget struct {
 	maxLive int64
 }
 
+// minWorkerBuffer is the least that a worker gets of budget.buffers. Its produce buffer must hold the largest record.
+const minWorkerBuffer = 8 << 20
+
 // heapOverhead estimates the live heap outside caches and buffers: Pebble batches and bookkeeping, and Kafka clients.
 // Without this reserve the garbage collector would run continuously.
 const heapOverhead = 24 << 20

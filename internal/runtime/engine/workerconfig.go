@@ -36,7 +36,7 @@ func (e *Engine) workerConfig(i int, end func(string, int32) int64) worker.Confi
 		// Only the first worker reports the instance's local state.
 		balance.Warm = func() []assignor.WarmTask { return e.local.warmTasks(e.layout, e.catalog) }
 	}
-	name := workerName(c.Instance, i)
+	name, buffer := workerName(c.Instance, i), max(e.memory.buffers/workers, minWorkerBuffer)
 	w := worker.Config{
 		Plan: c.Plan, Layout: e.layout, DB: e.local.db, Catalog: e.catalog,
 		Admin: e.admin, AdminClient: e.client, OpenSlots: e.openSlots, Balance: balance,
@@ -44,10 +44,11 @@ func (e *Engine) workerConfig(i int, end func(string, int32) int64) worker.Confi
 		Client: client.Config{
 			Common: e.clientOptions(), Last: c.Replaced.Client, Group: c.Plan.App, Instance: name, Topics: read, Catalog: e.catalog,
 			Transactional: c.ExactlyOnce, SessionTimeout: c.SessionTimeout, TransactionTimeout: c.TransactionTimeout,
-			FetchMaxBytes: c.FetchMaxBytes, BufferBytes: max(e.memory.buffers/workers, 8<<20), Brokers: e.brokers,
+			FetchMaxBytes: c.FetchMaxBytes, BufferBytes: buffer, Brokers: e.brokers,
 		},
 		CommitInterval: c.CommitInterval, CheckpointAge: c.CheckpointAge,
 		CacheBytes:  cmp.Or(c.Replaced.CacheBytes, (e.memory.caches-e.globalBytes())/workers),
+		QueueBytes:  cmp.Or(c.Replaced.QueueBytes, buffer/2), // the client's responses have the other half
 		MaxLiveHeap: e.memory.maxLive,
 		Globals:     e.globalsByNode(),
 		Hook:        c.Replaced.Hook, PurgeEvery: c.Replaced.PurgeEvery,

@@ -59,6 +59,7 @@ type Replacements struct {
 	Deploy func(point string) error
 
 	CacheBytes       int64         // store cache size per worker
+	QueueBytes       int64         // budget for queued records per worker
 	BulkFrom         int64         // minimum changelog size, in records, for a bulk restore
 	PurgeEvery       time.Duration // interval between purges of internal topics
 	WatchEvery       time.Duration // interval between checks for deleted or changed topics

@@ -11,19 +11,15 @@ import (
 
 // throttle applies backpressure by pausing and resuming partitions. Without it, a task that waits for one input would
 // buffer the others without limit, and a task whose sink database is down would keep growing the sink's changelog.
-// Once the queues together hold twice as many records as fit in memory, each is limited to its share.
 func (w *Worker) throttle() {
 	var stop, resume map[string][]int32
-	total := w.maxQueued()
-	each, queued := w.queueCapacity(), 0
+	ofReady, ofWaiting := w.rationQueues()
 	for _, t := range w.tasks.running {
-		queued += t.Queued()
-	}
-	if queued > 2*total {
-		each = min(each, max(total/len(w.tasks.byInput), minQueued))
-	}
-	for _, t := range w.tasks.running {
-		maxQueued := each
+		t.LimitLookahead(ofReady)
+		maxQueued := ofReady
+		if ofWaiting < ofReady && isWaiting(t) {
+			maxQueued = ofWaiting
+		}
 		if w.cfg.Databases != nil && w.cfg.Databases.Backlogged(t.ID) {
 			maxQueued = -1
 		}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func atMs(ms int) time.Time { return time.Unix(1000, 0).Add(time.Duration(ms) * time.Millisecond) }
@@ -72,18 +71,4 @@ func TestBatcherWakesEarlierAsCatchingUpTakesLonger(t *testing.T) {
 		b.caughtUp(atMs(20))
 	}
 	require.InDelta(t, 70*time.Millisecond, b.sleepTime(atMs(0), atMs(100)), float64(time.Millisecond))
-}
-
-func TestQueueLimitFollowsTheRecordSize(t *testing.T) {
-	var q queueLimits
-	small := []*kgo.Record{{Value: make([]byte, 99)}}
-	q.observe(small)
-	require.Equal(t, 40_000, q.records(4e6))
-	q.observe([]*kgo.Record{{Value: make([]byte, 900_000)}})
-	require.Equal(t, 4, q.records(4e6))
-	require.Equal(t, minQueued, q.records(1000))
-	for range 1000 {
-		q.observe(small)
-	}
-	require.Equal(t, 40_000, q.records(4e6))
 }

@@ -27,6 +27,7 @@ func (w *Worker) poll(ctx context.Context) error {
 	if err := w.fetchErrors(fetches); err != nil {
 		return err
 	}
+	w.releaseResponses()
 	got := false
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		in := input{p.Topic, p.Partition}
@@ -54,21 +55,6 @@ func (w *Worker) poll(ctx context.Context) error {
 		t.Tick(now, false, w.requestEndOffset)
 	}
 	return nil
-}
-
-// maxQueued returns how many fetched records fit in memory.
-func (w *Worker) maxQueued() int { return w.txn.queues.records(w.cfg.Client.BufferBytes / 2) }
-
-// queueCapacity returns up to how many records a poll fills the queues of the ready tasks.
-//
-// The client sends the next fetch to a broker only when the last response has been polled completely, so the queues are all that the
-// worker can process meanwhile. With distant brokers, pollRecords would run out before the response arrives.
-func (w *Worker) queueCapacity() int {
-	capacity := min(w.maxQueued(), pollRecords)
-	if w.txn.backlog.isDistant() {
-		return max(capacity, w.txn.queues.decodedRecords(w.cfg.Client.BufferBytes/4))
-	}
-	return capacity
 }
 
 // fetch takes records from the client.
@@ -117,6 +103,9 @@ func (w *Worker) pollTimeout() time.Duration {
 // pollClient is the only caller of the client's Poll, so that it sees every pause between polls, and where each poll stops.
 func (w *Worker) pollClient(ctx context.Context, limit int) kgo.Fetches {
 	w.beforePoll()
+	if limit != noLimit {
+		limit = w.pollLimit(limit)
+	}
 	fetches := w.session.client.Poll(ctx, limit)
 	w.txn.turn.observe(fetches, limit, w.queueCapacity())
 	w.afterPoll(fetches, limit)

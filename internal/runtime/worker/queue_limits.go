@@ -4,11 +4,29 @@ import (
 	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/kafka/client"
 )
 
-// queueLimits converts the memory for fetched records into record counts. It belongs to the worker goroutine.
+// queueLimits bounds the memory of the records that tasks have queued. Their budget is Config.QueueBytes.
+//
+// Ready tasks need only a limit on each poll, queueCapacity, because the worker empties their queues. A task that waits, as a join does for
+// its other input, keeps its records, and the worker must go on polling to end that wait. On a backlog, nearly every task of a join waits.
+// So once waiting tasks hold half of the budget, the queues are rationed. A share is the budget divided by the number of inputs.
+//
+//  1. A poll takes at most one share.
+//  2. An input of a waiting task pauses above one share, and so stops below two. An empty input never pauses, so every wait ends.
+//  3. The client fetches two shares per partition, because a pause discards what it has buffered.
+//
+// A ready task can fill one queue while it reads another. So above twice the budget, rule 2 applies to all tasks.
+//
+// It belongs to the worker goroutine.
 type queueLimits struct {
-	recordBytes int64 // the largest mean record size of recent fetches
+	recordBytes int64 // the largest mean size of key, value and headers in recent fetches
+	waiting     int   // records of the tasks that are not ready, as of the last poll
+	isRationed  bool
+	round       int64 // the client's DecodedBytes divided by the budget, as of the last poll
 }
 
 // minQueued lets an input be resumed when its queue is empty, however large its records are.
@@ -23,16 +41,86 @@ func (q *queueLimits) observe(records []*kgo.Record) {
 	for _, r := range records {
 		bytes += len(r.Key) + len(r.Value)
 		for _, h := range r.Headers {
-			bytes += len(h.Key) + len(h.Value)
+			bytes += int(unsafe.Sizeof(h)) + len(h.Key) + len(h.Value)
 		}
 	}
 	q.recordBytes = max(int64(bytes/len(records)), q.recordBytes-q.recordBytes/64)
 }
 
 // records returns how many records fit in the given number of bytes.
-func (q *queueLimits) records(bytes int64) int { return int(max(bytes/(q.recordBytes+1), minQueued)) }
+func (q *queueLimits) records(bytes int64) int {
+	return int(max(bytes/(q.recordBytes+client.RecordOverhead), minQueued))
+}
 
-// decodedRecords is like records, but also counts the struct of each record, which is most of the memory of a small one.
-func (q *queueLimits) decodedRecords(bytes int64) int {
-	return int(bytes / (q.recordBytes + int64(unsafe.Sizeof(kgo.Record{}))))
+// minShareBytes keeps a worker with very many inputs from fetching a whole batch for every few records.
+const minShareBytes = 64 << 10
+
+// shareBytes returns one input's share of the budget.
+func (w *Worker) shareBytes() int64 {
+	return max(w.cfg.QueueBytes/int64(max(len(w.tasks.byInput), 1)), min(minShareBytes, w.cfg.QueueBytes/2))
+}
+
+// queueCapacity returns up to how many records a poll fills the queues of the ready tasks.
+//
+// The client sends the next fetch to a broker only when the last response has been polled completely, so the queues are all that the
+// worker can process meanwhile. With distant brokers, pollRecords would run out before the response arrives.
+func (w *Worker) queueCapacity() int {
+	capacity := min(w.txn.queues.records(w.cfg.QueueBytes), pollRecords)
+	if w.txn.backlog.isDistant() {
+		return max(capacity, w.txn.queues.records(w.cfg.QueueBytes/2))
+	}
+	return capacity
+}
+
+// pollLimit lowers the limit of a poll, whose records may all be for waiting tasks, to what those may still queue.
+func (w *Worker) pollLimit(limit int) int {
+	q := &w.txn.queues
+	share := q.records(w.shareBytes())
+	if q.isRationed {
+		return min(limit, share)
+	}
+	return min(limit, max(q.records(w.cfg.QueueBytes)-q.waiting, share))
+}
+
+// rationQueues starts or ends rationing, and returns the queue lengths above which the inputs of ready and of waiting tasks pause.
+func (w *Worker) rationQueues() (ready, waiting int) {
+	q, queued := &w.txn.queues, 0
+	q.waiting = 0
+	for _, t := range w.tasks.running {
+		if queued += t.Queued(); isWaiting(t) {
+			q.waiting += t.Queued()
+		}
+	}
+	budget := q.records(w.cfg.QueueBytes)
+	isOverfull := queued > 2*budget
+	// Rationing keeps the queues short, so it must end at a much lower level than it starts.
+	q.isRationed = isOverfull || q.waiting > budget/2 || q.isRationed && q.waiting > budget/8
+	if ready = w.queueCapacity(); !q.isRationed {
+		w.session.client.LimitPartitionFetches(0)
+		return ready, ready
+	}
+	w.session.client.LimitPartitionFetches(2 * w.shareBytes())
+	if waiting = min(ready, q.records(w.shareBytes())); isOverfull {
+		return waiting, waiting
+	}
+	return ready, waiting
+}
+
+// isWaiting reports whether a task has records that it cannot process now.
+func isWaiting(t *task.Task) bool { return t.Queued() > 0 && (!t.Ready() || t.AwaitsEndOffsets()) }
+
+// releaseResponses copies queued records whenever the client has fetched as much as the budget. A single fetched record keeps its whole
+// response in memory, so even short queues could keep one response each. A ready task with one input is about to empty its queue, or else
+// loses its turn; see fetchTurn.
+func (w *Worker) releaseResponses() {
+	round := w.session.client.DecodedBytes() / w.cfg.QueueBytes
+	if round == w.txn.queues.round {
+		return
+	}
+	w.txn.queues.round = round
+	for _, t := range w.tasks.running {
+		if len(t.InputList()) > 1 || !t.Ready() {
+			t.CopyQueued()
+		}
+	}
 }

@@ -51,6 +51,7 @@ type Config struct {
 	CommitInterval time.Duration
 	CheckpointAge  time.Duration
 	CacheBytes     int64 // total store cache budget of the worker's tasks
+	QueueBytes     int64 // budget for the records that they have queued; see queueLimits
 	MaxLiveHeap    int64 // live heap of the process above which the caches shrink; 0 for no limit
 	PurgeEvery     time.Duration
 	StallWarnAfter time.Duration

@@ -25,6 +25,7 @@ type Conditions struct {
 	Skipped       bool          // undecodable records lie between the records
 	Distant       bool          // there are three brokers at different distances
 	Kafka3        bool          // the brokers offer only the original transaction protocol
+	ShortQueues   bool          // the queues hold only a few records, so inputs pause often
 	Crash         bool          // the job crashes and restarts
 	Workers       int           // 0 is the same as 1
 	Commits       time.Duration // the commit interval; 0 is the default

@@ -53,6 +53,7 @@ var conditions = map[string]func(c Case) bool{
 	"skipped":         func(c Case) bool { return c.Skipped },
 	"distant brokers": func(c Case) bool { return c.Distant },
 	"Kafka 3":         func(c Case) bool { return c.Kafka3 },
+	"short queues":    func(c Case) bool { return c.ShortQueues },
 	"crash":           func(c Case) bool { return c.Crash },
 	"two workers":     func(c Case) bool { return c.Workers > 1 },
 	"commits at 2 ms": func(c Case) bool { return c.Commits.Milliseconds() == 2 },

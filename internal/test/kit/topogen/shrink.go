@@ -71,7 +71,7 @@ func (c Case) simplifications() (changes []func(*Case)) {
 		func(s *Case) { s.Partitions = 1 }, func(s *Case) { s.Live = false }, func(s *Case) { s.Transactional = false },
 		func(s *Case) { s.Aborted = false }, func(s *Case) { s.Compacted = false }, func(s *Case) { s.Skipped = false },
 		func(s *Case) { s.Distant = false }, func(s *Case) { s.Crash = false }, func(s *Case) { s.Workers = 0 },
-		func(s *Case) { s.Commits = 0 }, func(s *Case) { s.Kafka3 = false })
+		func(s *Case) { s.Commits = 0 }, func(s *Case) { s.Kafka3 = false }, func(s *Case) { s.ShortQueues = false })
 }
 
 // remove deletes a node. Its consumers read the node instead, which precedes it.

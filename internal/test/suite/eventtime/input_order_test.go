@@ -84,3 +84,26 @@ func TestRunOfTombstonesDoesNotHoldBackTable(t *testing.T) {
 		})
 	}
 }
+
+// The table is far ahead, so its input pauses. Its queue then often ends with a tombstone, which must still wait for its time.
+func TestDeleteInAPausedInputDoesNotOvertakeEarlierLookups(t *testing.T) {
+	const rounds, deletes = 1000, 96
+	simulate(t, 1, func(t *testing.T, w *world) {
+		var table, lookups []*kgo.Record
+		var want []string
+		for i := range rounds {
+			want = append(want, "row@"+strconv.Itoa(3*i))
+			table = append(table, record(right, "k", want[i], second(3*i)))
+			lookups = append(lookups, record(left, "k", "order", second(3*i+1)))
+			for range deletes {
+				table = append(table, record(right, "k", "", second(3*i+2)))
+			}
+		}
+		w.write(table...)
+		w.write(lookups...)
+		top := stream.New("job")
+		top.Stream(left).LeftJoinTable(top.Table(right.Timestamps(timeInValue)), row).To(out)
+		w.runToEnd(top)
+		require.Equal(t, want, w.output(time.Second))
+	})
+}

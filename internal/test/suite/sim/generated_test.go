@@ -257,7 +257,11 @@ func (r *caseRun) launch(a topogen.App, disk *vfs.MemFS, run func(*stream.App, c
 		CommitInterval: r.Commits, Logger: r.log.Logger().With("app", a.Name),
 	}
 	i := &instance{disk: disk, link: link, ended: make(chan struct{}), unsynced: 50, seed: r.Seed}
-	return i, i.start(a.Topology(), cfg, hooks.Replacements{}, run)
+	var replaced hooks.Replacements
+	if r.ShortQueues {
+		replaced.QueueBytes = 1 << 10
+	}
+	return i, i.start(a.Topology(), cfg, replaced, run)
 }
 
 // resume starts the job unless it is running, and waits until it is ready.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/proc"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -54,14 +55,6 @@ func TestEarlyCommitsDoNotPileUpRequestsForALeaderlessInput(t *testing.T) {
 	})
 }
 
-// liveHeap returns the size of the reachable objects.
-func liveHeap() int64 {
-	var stats runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&stats)
-	return int64(stats.HeapAlloc)
-}
-
 // The job reads 100 MB per second and writes almost nothing. A result's headers point into the batch that its input came in.
 func TestBacklogIntervalDoesNotRetainItsInput(t *testing.T) {
 	tier.Integration(t, "keeps 350 MB in the embedded broker")
@@ -78,7 +71,7 @@ func TestBacklogIntervalDoesNotRetainItsInput(t *testing.T) {
 			top := stream.New("sizes")
 			sizes := top.Stream(orders).Map(func(document string) string {
 				if _ = sleep.For(w.t.Context(), ms); processed.Add(1)%100 == 0 {
-					peak.Store(max(peak.Load(), liveHeap()))
+					peak.Store(max(peak.Load(), proc.LiveHeap()))
 				}
 				return strconv.Itoa(len(document))
 			})
@@ -86,7 +79,7 @@ func TestBacklogIntervalDoesNotRetainItsInput(t *testing.T) {
 				sizes = sizes.Repartition("sizes")
 			}
 			sizes.To(out)
-			before := liveHeap()
+			before := proc.LiveHeap()
 			w.start(top, stream.ExactlyOnce, &requests{})
 			w.sleep(3 * records * ms)
 			require.Less(w.t, peak.Load()-before, int64(limit))
