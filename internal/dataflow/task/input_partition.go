@@ -198,6 +198,11 @@ func (in *Input) unpop(r *kgo.Record) {
 	in.next, in.epoch = in.before.next, in.before.epoch
 }
 
+// NeedsRecords reports whether the input has nothing that its task could process before the next fetch.
+func (in *Input) NeedsRecords() bool {
+	return in.Queued() == 0 || in.looksAhead() && in.Unfetched() > 0
+}
+
 // awaitsFetch reports whether the queue is empty although the partition has more records.
 func (in *Input) awaitsFetch() bool { return in.Queued() == 0 && in.Unfetched() > 0 }
 

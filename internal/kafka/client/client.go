@@ -61,12 +61,10 @@ func New(cfg Config) (*Client, error) {
 	c := &Client{cfg: cfg, beat: &heartbeats{maxGap: cfg.SessionTimeout / 2}, parts: newAssignment()}
 	c.protocol = cfg.Brokers.TxnProtocol()
 	c.out.init(c)
+	c.fetches.init(&c.cfg)
 	var life context.Context
 	life, c.cancel = context.WithCancel(context.Background())
-	protocol := []kgo.Opt{kgo.MaxVersions(cfg.Brokers.workerVersions(c.protocol)), kgo.WithHooks(&c.requests, &c.throttles, &c.fetches)}
-	if len(optionsNamed(cfg.Common, "FetchMaxBytes", "FetchMaxPartitionBytes")) == 0 {
-		c.fetches.bytes = cfg.BufferBytes / 2
-	}
+	protocol := []kgo.Opt{kgo.MaxVersions(cfg.Brokers.workerVersions(c.protocol)), kgo.WithHooks(&c.requests, &c.throttles)}
 	var err error
 	c.kgo, err = newConsumer(cfg.BufferBytes/decodeOverhead, &c.fetches, slices.Concat(c.options(life), cfg.Last, protocol))
 	return c, err

@@ -12,7 +12,8 @@ import (
 //
 // It is safe for concurrent use.
 type fetchBudget struct {
-	bytes int64 // for all responses; 0 if the user has chosen the fetch sizes
+	bytes     int64 // for all responses; 0 if the user has chosen the fetch sizes
+	omissions *fetchOmissions
 
 	mu        sync.Mutex
 	resize    resizeFunc
@@ -22,7 +23,7 @@ type fetchBudget struct {
 	decoded   int64                               // memory of all batches so far
 	sample    struct{ wire, decoded, largestBatch int64 }
 
-	// The largest values of recent samples; 0 before the first is complete.
+	// The largest values of recent samples; 0 before the first batch.
 	expansion  float64 // decoded bytes per byte on the wire
 	batchBytes int64
 }
@@ -33,6 +34,22 @@ const (
 	// firstFetchBytes limits the responses until the expansion is known.
 	firstFetchBytes = 512 << 10
 )
+
+func (b *fetchBudget) init(cfg *Config) {
+	b.omissions = newFetchOmissions(cfg.Catalog.largestBatch(cfg.Topics))
+	if len(optionsNamed(cfg.Common, "FetchMaxBytes", "FetchMaxPartitionBytes")) == 0 {
+		b.bytes = max(cfg.BufferBytes/2, decodeOverhead*int64(cfg.FetchMaxBytes))
+	}
+}
+
+// partitionFetchBytes returns FetchMaxBytes, or the size of the largest batch if that is only a little more, as it is by default.
+// Otherwise any response could lack a partition; see fetchOmissions.
+func partitionFetchBytes(cfg *Config) int32 {
+	if batch := cfg.Catalog.largestBatch(cfg.Topics); batch-cfg.FetchMaxBytes <= cfg.FetchMaxBytes/16 {
+		return max(batch, cfg.FetchMaxBytes)
+	}
+	return cfg.FetchMaxBytes
+}
 
 // DecodedBytes returns the memory that all fetch responses so far have taken, including the records that a pause has discarded.
 func (c *Client) DecodedBytes() int64 {
@@ -45,8 +62,10 @@ func (c *Client) DecodedBytes() int64 {
 func (c *Client) LimitPartitionFetches(bytes int64) {
 	c.fetches.mu.Lock()
 	defer c.fetches.mu.Unlock()
-	c.fetches.partition = bytes
-	c.fetches.apply()
+	if c.fetches.partition != bytes {
+		c.fetches.partition = bytes
+		c.fetches.apply()
+	}
 }
 
 // attach takes over the fetch sizes of a new client, and returns a replacement for its UpdateFetchMaxBytes.
@@ -73,7 +92,7 @@ func (b *fetchBudget) OnFetchBatchRead(broker kgo.BrokerMetadata, _ string, _ in
 	b.decoded += decoded
 	s := &b.sample
 	s.wire, s.decoded, s.largestBatch = s.wire+wire, s.decoded+decoded, max(s.largestBatch, wire)
-	if s.decoded < sampleBytes || b.bytes == 0 {
+	if s.decoded < sampleBytes && b.expansion > 0 || b.bytes == 0 {
 		return
 	}
 	// Topics with different records alternate, so an old maximum halves only while the client reads eight times its budget.
@@ -98,7 +117,8 @@ func (b *fetchBudget) apply() {
 			partition = min(partition, max(onWire(b.partition), b.batchBytes+b.batchBytes/8))
 		}
 	}
-	b.resize(int32(response), int32(min(partition, response)))
+	b.omissions.limit(int32(response), int32(partition))
+	b.resize(int32(response), int32(partition))
 }
 
 var _ kgo.HookFetchBatchRead = (*fetchBudget)(nil)

@@ -239,3 +239,20 @@ func (c *Catalog) MaxBytes(topic string) int32 {
 	c.limit(&unknown)
 	return unknown.MaxBytes
 }
+
+// DefaultMaxMessageBytes is Kafka's default for max.message.bytes, assumed if the broker does not report its own.
+const DefaultMaxMessageBytes = 1_048_588
+
+// largestBatch returns the largest max.message.bytes of the topics. Unlike MaxBytes, it ignores the limits of this client's producer.
+func (c *Catalog) largestBatch(topics []string) (bytes int32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, name := range topics {
+		n, err := strconv.ParseInt(c.configs[name].values["max.message.bytes"], 10, 32)
+		if err != nil {
+			n = DefaultMaxMessageBytes
+		}
+		bytes = max(bytes, int32(n))
+	}
+	return bytes
+}

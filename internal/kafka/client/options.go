@@ -18,7 +18,7 @@ func (c *Client) options(life context.Context) []kgo.Opt {
 	// Defaults come before the user's options. Only options that the user cannot set may follow them.
 	opts := append([]kgo.Opt{
 		kgo.WithContext(life), kgo.RetryBackoffFn(backoff), kgo.RequestRetries(retries), kgo.ConcurrentTransactionsBackoff(addBackoff),
-		kgo.FetchMaxPartitionBytes(cfg.FetchMaxBytes),
+		kgo.FetchMaxPartitionBytes(partitionFetchBytes(cfg)),
 		kgo.FetchMaxBytes(int32(min(max(cfg.BufferBytes/decodeOverhead, int64(cfg.FetchMaxBytes)), 50<<20))),
 		kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(5 * time.Millisecond),
@@ -38,7 +38,7 @@ func (c *Client) options(life context.Context) []kgo.Opt {
 		kgo.OnPartitionsAssigned(c.assigned), kgo.OnPartitionsLost(c.lost),
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, parts map[string][]int32) { c.parts.remove(parts) }),
 		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { cfg.Blocked() }),
-		kgo.WithHooks(c.beat), Pools(cfg.BufferBytes/2),
+		kgo.WithHooks(c.beat, &c.fetches, c.fetches.omissions), Pools(cfg.BufferBytes/2),
 	)
 	if cfg.Transactional {
 		opts = append(opts, kgo.TransactionalID(txn.ID(cfg.Group, cfg.Instance)), kgo.TransactionTimeout(cfg.TransactionTimeout))

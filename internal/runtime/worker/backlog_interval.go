@@ -69,6 +69,6 @@ func (w *Worker) backlogDeadline() time.Time {
 // awaitsBacklog reports whether a task has processed records in this interval, and is about to receive more. Lag alone does not show that:
 // an input that is paused, has no leader or ends in an open transaction keeps its lag for any time, and must not delay other tasks.
 func (m *taskManager) awaitsBacklog() bool {
-	awaited := func(in *task.Input) bool { return in.Unfetched() > 0 && in.Queued() == 0 && !in.Paused }
+	awaited := func(in *task.Input) bool { return in.Unfetched() > 0 && in.NeedsRecords() && !in.Paused }
 	return slices.ContainsFunc(m.running, func(t *task.Task) bool { return t.Read() > 0 && slices.ContainsFunc(t.InputList(), awaited) })
 }

@@ -81,7 +81,7 @@ func (w *Worker) restartFetches() error {
 		switch in := w.tasks.input(p); {
 		case in == nil || in.Paused:
 			delete(w.txn.unpaused, p)
-		case in.Queued() == 0 && time.Since(since) >= max(tick, w.txn.lastCommitTook) && w.txn.leaders.isValidated(cl, p):
+		case in.NeedsRecords() && time.Since(since) >= max(tick, w.txn.lastCommitTook) && w.txn.leaders.isValidated(cl, p):
 			cl.Resume(map[string]map[int32]kgo.EpochOffset{in.Topic: {in.Partition: in.FetchPosition()}})
 			if !w.txn.leaders.isValidated(cl, p) {
 				return &rebuildError{fmt.Errorf("topic %s, partition %d: the leader changed during a seek", in.Topic, in.Partition)}

@@ -22,7 +22,7 @@ import (
 //
 //   - The task was not running. Its end offsets are listed before its stores are restored, which can take minutes.
 //   - An input is paused, or not yet part of a fetch request again, or a seek has discarded the fetches.
-//   - A poll or a response has reached its limit, perhaps before the partition of an input.
+//   - A poll or a response has reached its limit, perhaps before the partition of an input, or had no room for a large batch.
 //   - The worker has not polled for a while, and the client sends no fetch to a broker while it buffers a response. With one broker this
 //     is harmless: each response describes all inputs at the same moment, however old it is.
 //
@@ -127,7 +127,7 @@ func (w *Worker) beforePoll() {
 	}
 }
 
-// afterPoll notices a partial poll. It must be called before the tasks receive the records.
+// afterPoll notices a partial poll or response. It must be called before the tasks receive the records.
 func (w *Worker) afterPoll(fetches kgo.Fetches, limit int) {
 	o := &w.txn.outdated
 	o.polled, o.chosen, o.partial = time.Now(), w.txn.batcher.enabled, limit != noLimit && fetches.NumRecords() >= limit
@@ -136,7 +136,7 @@ func (w *Worker) afterPoll(fetches kgo.Fetches, limit int) {
 			o.partial = true
 		}
 	})
-	if o.partial {
+	if w.session.client.MayHaveOmitted() || o.partial {
 		o.gap(w.tasks.running...)
 	}
 }

@@ -13,18 +13,21 @@ import (
 //
 // Ready tasks need only a limit on each poll, queueCapacity, because the worker empties their queues. A task that waits, as a join does for
 // its other input, keeps its records, and the worker must go on polling to end that wait. On a backlog, nearly every task of a join waits.
-// So once waiting tasks hold half of the budget, the queues are rationed. A share is the budget divided by the number of inputs.
+// So once waiting tasks hold half of the budget, the queues are rationed. A share is the budget divided by the number of inputs that
+// have records to process, so that one stalled task does not slow a busy partition among idle ones.
 //
 //  1. A poll takes at most one share.
 //  2. An input of a waiting task pauses above one share, and so stops below two. An empty input never pauses, so every wait ends.
 //  3. The client fetches two shares per partition, because a pause discards what it has buffered.
 //
-// A ready task can fill one queue while it reads another. So above twice the budget, rule 2 applies to all tasks.
+// A ready task can fill one queue while it reads another, and shares shrink when more inputs get records. So above twice the budget, rule 2
+// applies to all tasks, and all inputs count.
 //
 // It belongs to the worker goroutine.
 type queueLimits struct {
 	recordBytes int64 // the largest mean size of key, value and headers in recent fetches
 	waiting     int   // records of the tasks that are not ready, as of the last poll
+	sharing     int   // the number of shares
 	isRationed  bool
 	round       int64 // the client's DecodedBytes divided by the budget, as of the last poll
 }
@@ -57,7 +60,7 @@ const minShareBytes = 64 << 10
 
 // shareBytes returns one input's share of the budget.
 func (w *Worker) shareBytes() int64 {
-	return max(w.cfg.QueueBytes/int64(max(len(w.tasks.byInput), 1)), min(minShareBytes, w.cfg.QueueBytes/2))
+	return max(w.cfg.QueueBytes/int64(max(w.txn.queues.sharing, 1)), min(minShareBytes, w.cfg.QueueBytes/2))
 }
 
 // queueCapacity returns up to how many records a poll fills the queues of the ready tasks.
@@ -75,24 +78,31 @@ func (w *Worker) queueCapacity() int {
 // pollLimit lowers the limit of a poll, whose records may all be for waiting tasks, to what those may still queue.
 func (w *Worker) pollLimit(limit int) int {
 	q := &w.txn.queues
-	share := q.records(w.shareBytes())
 	if q.isRationed {
-		return min(limit, share)
+		return min(limit, q.records(w.shareBytes()))
 	}
-	return min(limit, max(q.records(w.cfg.QueueBytes)-q.waiting, share))
+	return min(limit, max(q.records(w.cfg.QueueBytes)-q.waiting, minQueued))
 }
 
 // rationQueues starts or ends rationing, and returns the queue lengths above which the inputs of ready and of waiting tasks pause.
 func (w *Worker) rationQueues() (ready, waiting int) {
 	q, queued := &w.txn.queues, 0
-	q.waiting = 0
+	q.waiting, q.sharing = 0, 0
 	for _, t := range w.tasks.running {
 		if queued += t.Queued(); isWaiting(t) {
 			q.waiting += t.Queued()
 		}
+		for _, in := range t.InputList() {
+			if in.Queued() > 0 || in.Unfetched() > 0 {
+				q.sharing++
+			}
+		}
 	}
 	budget := q.records(w.cfg.QueueBytes)
 	isOverfull := queued > 2*budget
+	if isOverfull {
+		q.sharing = len(w.tasks.byInput)
+	}
 	// Rationing keeps the queues short, so it must end at a much lower level than it starts.
 	q.isRationed = isOverfull || q.waiting > budget/2 || q.isRationed && q.waiting > budget/8
 	if ready = w.queueCapacity(); !q.isRationed {

@@ -95,7 +95,7 @@ func (k *Manager) validateRequired(ctx context.Context, w topicSpec) (required m
 	if n, perr := strconv.ParseInt(limit.MaybeValue(), 10, 32); perr == nil {
 		return required, n, err
 	}
-	return required, kafkaMaxBytes, err
+	return required, client.DefaultMaxMessageBytes, err
 }
 
 // acceptedConfigs adds to the required configs each preference that passes a dry run.
@@ -150,7 +150,7 @@ func (k *Manager) creationProblem(w topicSpec, err error) Problem {
 		fix = remedy.Choice("check "+overridesSetting, "have an administrator create it with: ")
 	}
 	if !client.IsConfigRejected(err) {
-		configs = withBest(configs, w.preferences(configs, kafkaMaxBytes))
+		configs = withBest(configs, w.preferences(configs, client.DefaultMaxMessageBytes))
 	}
 	return Problem{Topic: w.name, Kind: Creation, Text: fmt.Sprintf("cannot create internal topic %s: %v", w.name, err),
 		Fix: fix + w.createCommand(replication, configs)}

@@ -6,12 +6,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-const (
-	// kafkaMaxBytes is Kafka's default for max.message.bytes, assumed if the broker does not report its own.
-	kafkaMaxBytes = 1_048_588
-	// recordOverhead is room for what an internal record adds to a source record: row metadata, headers and a new key.
-	recordOverhead = 16 << 10
-)
+// recordOverhead is room for what an internal record adds to a source record: row metadata, headers and a new key.
+const recordOverhead = 16 << 10
 
 // sourceMaxBytes returns the largest max.message.bytes of the source topics and global tables upstream of n.
 func (k *Manager) sourceMaxBytes(n *graph.Node) (most int64) {

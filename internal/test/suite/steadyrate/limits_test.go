@@ -128,3 +128,33 @@ func TestLatencyIsLowWhileTheBudgetLasts(t *testing.T) {
 		})
 	}
 }
+
+// The stalled task holds enough records for the queues to be rationed. All partitions but two are idle.
+func TestStalledTaskDoesNotSlowABacklogAmongIdlePartitions(t *testing.T) {
+	const records = 100_000
+	var took []time.Duration
+	for _, stalled := range []int{0, 60_000} {
+		simulateTopics(t, layout{distances: [3]time.Duration{20 * ms, 20 * ms, 20 * ms}}, 32, nil, func(w *world) {
+			var processed atomic.Int64
+			top := stream.New("backlog")
+			top.Stream(orders).Filter(func(string) bool { return processed.Add(1) == 0 }).To(out)
+			top.Stream(stream.NewTopic[string, string]("prices", serde.String, unavailable{serde.String})).To(out)
+			w.config = func(cfg *stream.Config) { cfg.MemoryLimit = 128 << 20 }
+			w.start(top, stream.ExactlyOnce, &requests{})
+			cl, value := w.client(kgo.ProducerBatchCompression(), kgo.ProducerBatchMaxBytes(16<<10)), make([]byte, 100)
+			write := func(topic string, n int) {
+				for range n {
+					cl.Produce(w.t.Context(), &kgo.Record{Topic: topic, Key: []byte("k"), Value: value}, nil)
+				}
+				require.NoError(w.t, cl.Flush(w.t.Context()))
+			}
+			write("prices", stalled)
+			w.sleep(credit)
+			began := time.Now()
+			write("orders", records)
+			require.Eventually(w.t, func() bool { return processed.Load() == records }, time.Minute, ms)
+			took = append(took, time.Since(began))
+		})
+	}
+	require.Less(t, took[1], 2*took[0])
+}
