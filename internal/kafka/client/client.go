@@ -155,6 +155,7 @@ func (c *Client) Resume(at map[string]map[int32]kgo.EpochOffset) {
 			final[topic][p] = o
 		}
 	}
+	c.fetches.omissions.newSessions()
 	c.kgo.SetOffsets(provisional)
 	c.kgo.ResumeFetchPartitions(parts)
 	c.kgo.SetOffsets(final)

@@ -20,12 +20,12 @@ import (
 type fetchOmissions struct {
 	possible atomic.Bool // since the last call of MayHaveOmitted
 
-	mu           sync.Mutex
-	largestBatch int32
-	response     int32                  // the current limit
-	lowest       int32                  // of all limits per response so far
-	partition    int32                  // the lowest limit so far, because a fetch session keeps that of an idle partition
-	brokers      map[int32]responseRoom // by node ID
+	mu                  sync.Mutex
+	largestBatch        int32
+	response, partition int32                  // the current limits
+	lowestResponse      int32                  // so far
+	lowestPartition     int32                  // in the current fetch sessions, which keep the limit of an idle partition
+	brokers             map[int32]responseRoom // by node ID
 }
 
 type responseRoom struct {
@@ -34,18 +34,36 @@ type responseRoom struct {
 }
 
 func newFetchOmissions(largestBatch int32) *fetchOmissions {
-	return &fetchOmissions{largestBatch: largestBatch, lowest: math.MaxInt32, partition: math.MaxInt32, brokers: map[int32]responseRoom{}}
+	return &fetchOmissions{
+		largestBatch: largestBatch, lowestResponse: math.MaxInt32, lowestPartition: math.MaxInt32, brokers: map[int32]responseRoom{},
+	}
 }
 
 // MayHaveOmitted reports whether a response since the last call may lack a partition that has records. A response is reported before its
 // records can be polled.
 func (c *Client) MayHaveOmitted() bool { return c.fetches.omissions.possible.Swap(false) }
 
+// HasOutdatedFetchLimits reports whether responses may lack partitions because of a limit that has been lifted. Resume ends that.
+func (c *Client) HasOutdatedFetchLimits() bool {
+	o := c.fetches.omissions
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.lowestPartition < o.largestBatch && o.partition >= o.largestBatch
+}
+
+// newSessions must be followed by a seek, before the next poll. That discards all responses, and starts new fetch sessions.
+func (o *fetchOmissions) newSessions() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.lowestPartition = o.partition
+}
+
 // limit must be called before requests use new limits.
 func (o *fetchOmissions) limit(response, partition int32) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.response, o.lowest, o.partition = response, min(o.lowest, response), min(o.partition, partition)
+	o.response, o.lowestResponse = response, min(o.lowestResponse, response)
+	o.partition, o.lowestPartition = partition, min(o.lowestPartition, partition)
 	for id, room := range o.brokers {
 		o.brokers[id] = responseRoom{left: room.left, next: min(room.next, response)}
 	}
@@ -58,7 +76,7 @@ func (o *fetchOmissions) OnBrokerRead(broker kgo.BrokerMetadata, key int16, byte
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	limit := o.lowest
+	limit := o.lowestResponse
 	if room, known := o.brokers[broker.NodeID]; known {
 		limit = room.next
 	}
@@ -70,7 +88,7 @@ func (o *fetchOmissions) OnFetchBatchRead(broker kgo.BrokerMetadata, _ string, _
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.largestBatch = max(o.largestBatch, int32(m.CompressedBytes+batchHeaderBytes)) // a topic's limit can change
-	if min(o.partition, o.brokers[broker.NodeID].left) < o.largestBatch {
+	if min(o.lowestPartition, o.brokers[broker.NodeID].left) < o.largestBatch {
 		o.possible.Store(true)
 	}
 }

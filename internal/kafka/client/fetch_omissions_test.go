@@ -28,4 +28,6 @@ func TestResponseIsCompleteOnlyWithRoomForTheLargestBatch(t *testing.T) {
 	o.limit(5000, 1000)
 	require.True(t, mayOmit(100))
 	require.True(t, mayOmit(100), "an idle partition keeps the lower limit")
+	o.newSessions()
+	require.False(t, mayOmit(100))
 }

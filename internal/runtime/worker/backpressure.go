@@ -82,13 +82,34 @@ func (w *Worker) restartFetches() error {
 		case in == nil || in.Paused:
 			delete(w.txn.unpaused, p)
 		case in.NeedsRecords() && time.Since(since) >= max(tick, w.txn.lastCommitTook) && w.txn.leaders.isValidated(cl, p):
-			cl.Resume(map[string]map[int32]kgo.EpochOffset{in.Topic: {in.Partition: in.FetchPosition()}})
-			if !w.txn.leaders.isValidated(cl, p) {
-				return &rebuildError{fmt.Errorf("topic %s, partition %d: the leader changed during a seek", in.Topic, in.Partition)}
-			}
-			clear(w.txn.unpaused)
-			w.txn.outdated.gap(w.tasks.running...)
+			return w.seekInPlace(in)
 		}
 	}
+	return nil
+}
+
+// renewFetchSessions replaces the fetch sessions once a backlog with rationed queues has ended. They may still have its small limits, and
+// so cost a listing of end offsets for each response.
+func (w *Worker) renewFetchSessions() error {
+	if !w.session.client.HasOutdatedFetchLimits() || w.tasks.hasLag() {
+		return nil
+	}
+	for p := range w.tasks.byInput {
+		if in := w.tasks.input(p); !in.Paused && w.txn.leaders.isValidated(w.session.client, p) {
+			return w.seekInPlace(in)
+		}
+	}
+	return nil
+}
+
+// seekInPlace replaces all fetch requests and sessions. The leader of the input must be validated.
+func (w *Worker) seekInPlace(in *task.Input) error {
+	cl := w.session.client
+	cl.Resume(map[string]map[int32]kgo.EpochOffset{in.Topic: {in.Partition: in.FetchPosition()}})
+	if !w.txn.leaders.isValidated(cl, input{in.Topic, in.Partition}) {
+		return &rebuildError{fmt.Errorf("topic %s, partition %d: the leader changed during a seek", in.Topic, in.Partition)}
+	}
+	clear(w.txn.unpaused)
+	w.txn.outdated.gap(w.tasks.running...)
 	return nil
 }

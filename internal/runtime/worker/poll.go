@@ -23,6 +23,9 @@ const (
 
 // poll passes fetched records to the tasks. It blocks only if no task has pending work.
 func (w *Worker) poll(ctx context.Context) error {
+	if err := w.renewFetchSessions(); err != nil {
+		return err
+	}
 	fetches := w.fetch(ctx)
 	if err := w.fetchErrors(fetches); err != nil {
 		return err
