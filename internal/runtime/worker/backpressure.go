@@ -88,21 +88,34 @@ func (w *Worker) restartFetches() error {
 	return nil
 }
 
+// minSessionAge keeps bursts of input from replacing the fetch sessions, and so their connections, again and again.
+const minSessionAge = 30 * time.Second
+
 // renewFetchSessions replaces the fetch sessions once a backlog with rationed queues has ended. They may still have its small limits, and
 // so cost a listing of end offsets for each response.
 func (w *Worker) renewFetchSessions() error {
-	if !w.session.client.HasOutdatedFetchLimits() || w.tasks.hasLag() {
+	if !w.session.client.HasOutdatedFetchLimits() || time.Since(w.txn.renewed) < minSessionAge {
 		return nil
 	}
+	var validated *task.Input
 	for p := range w.tasks.byInput {
-		if in := w.tasks.input(p); !in.Paused && w.txn.leaders.isValidated(w.session.client, p) {
-			return w.seekInPlace(in)
+		switch in := w.tasks.input(p); {
+		case in.Paused:
+		case in.Unfetched() > 0:
+			return nil
+		case w.txn.leaders.isValidated(w.session.client, p):
+			validated = in
 		}
 	}
-	return nil
+	if validated == nil {
+		return nil
+	}
+	w.txn.renewed = time.Now()
+	return w.seekInPlace(validated)
 }
 
-// seekInPlace replaces all fetch requests and sessions. The leader of the input must be validated.
+// seekInPlace replaces all fetch requests and sessions. The leader of the input must be validated, and a poll must have blocked
+// rebalances.
 func (w *Worker) seekInPlace(in *task.Input) error {
 	cl := w.session.client
 	cl.Resume(map[string]map[int32]kgo.EpochOffset{in.Topic: {in.Partition: in.FetchPosition()}})

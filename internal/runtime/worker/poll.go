@@ -23,9 +23,6 @@ const (
 
 // poll passes fetched records to the tasks. It blocks only if no task has pending work.
 func (w *Worker) poll(ctx context.Context) error {
-	if err := w.renewFetchSessions(); err != nil {
-		return err
-	}
 	fetches := w.fetch(ctx)
 	if err := w.fetchErrors(fetches); err != nil {
 		return err
@@ -51,6 +48,9 @@ func (w *Worker) poll(ctx context.Context) error {
 	}
 	w.throttle()
 	if err := w.restartFetches(); err != nil {
+		return err
+	}
+	if err := w.renewFetchSessions(); err != nil {
 		return err
 	}
 	now := time.Now().UnixMilli()

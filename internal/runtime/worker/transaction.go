@@ -28,6 +28,7 @@ type transaction struct {
 	unpaused unpausedInputs
 	leaders  validatedLeaders
 	queues   queueLimits
+	renewed  time.Time // see renewFetchSessions
 	turn     fetchTurn
 
 	endsEarly      bool  // the commit in progress is an early one
