@@ -10,7 +10,7 @@ require (
 	github.com/stretchr/testify v1.12.1
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
-	github.com/weirstream/weir v0.0.0-20261231073758-dd6ea97b315d
+	github.com/weirstream/weir v0.0.0-20261231075137-40983fcaca83
 	google.golang.org/protobuf v1.36.12
 )
 
