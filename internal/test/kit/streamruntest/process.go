@@ -3,6 +3,7 @@ package streamruntest
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"regexp"
@@ -49,8 +50,25 @@ func Launch(t *testing.T, cmd *exec.Cmd) *Process {
 			t.Logf("%v\nstandard output:\n%s\nstandard error:\n%s", p.Cmd, p.Out.String(), p.Err.String())
 		}
 	})
+	inherited := awaitDescendants(t)
+	defer inherited.Close()
+	cmd.ExtraFiles = append(cmd.ExtraFiles, inherited)
 	p.child = proc.StartInTest(t, cmd)
 	return p
+}
+
+// awaitDescendants returns a pipe for a child to inherit, and makes the test's cleanup wait until no process has it open. The instances of
+// a killed supervisor shut down by themselves, and would still write to their state directories while the test removes them.
+func awaitDescendants(t *testing.T) *os.File {
+	r, w, err := os.Pipe()
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		defer r.Close()
+		require.NoError(t, r.SetReadDeadline(time.Now().Add(Timeout)))
+		_, err := io.Copy(io.Discard, r)
+		require.NoError(t, err, "a descendant of the process is still running")
+	})
+	return w
 }
 
 // Wait waits for the process to exit and returns its status.
