@@ -52,7 +52,7 @@ func (p *phase) sentAfter(n int32) time.Duration {
 	return time.Duration(int64(n-p.first)*int64(time.Second/sendEvery)/int64(p.rate)) * sendEvery
 }
 
-// An input is all phases of a workload.
+// An input is all phases of one application.
 type input struct {
 	source
 	phases []*phase
@@ -64,18 +64,28 @@ type input struct {
 	outputs   int
 }
 
-// newInput generates the input of a workload. Event time is simulated, and ends before the current time.
-func newInput(w workload, s settings) *input {
+// newInputs generates the input of each application of a workload.
+func newInputs(w workload, s settings) (inputs []*input) {
+	for _, loads := range s.loadsByApplication(w) {
+		inputs = append(inputs, newInput(w, s, loads))
+	}
+	return inputs
+}
+
+// newInput generates the input of one application. Event time is simulated, and ends before the current time.
+func newInput(w workload, s settings, loads []string) *input {
 	span := time.Duration(s.inputRecords(w)) * time.Second / eventRate
 	in := &input{source: w.source(), generator: newGenerator(), batcher: newBatcher()}
 	in.eventTime = time.Now().Add(-span - windowSize).Truncate(windowSize)
 	if slices.Contains(w.topics, customersTopic) {
 		in.addTable()
 	}
-	in.addSteady(jitLoad, eventRate, int(s.jitRecords()))
-	in.addBacklog(warmUpLoad, s.warmUp)
-	for _, load := range s.loads {
+	for _, load := range loads {
 		switch load {
+		case jitLoad:
+			in.addSteady(load, eventRate, int(s.jitRecords()))
+		case warmUpLoad:
+			in.addBacklog(load, s.warmUp)
 		case backlogLoad:
 			in.addBacklog(load, s.records)
 		case idleLoad:

@@ -24,7 +24,7 @@ func TestOrdersHaveTheDocumentedSizeAndSkew(t *testing.T) {
 
 func TestLatencyCountsFromTheRequestThatHeldTheRecord(t *testing.T) {
 	for _, rate := range []string{"30", "500", "1234"} {
-		in := newInput(workloads[0], settings{warmUp: 7, loads: []string{rate}, settle: time.Second, steady: time.Second})
+		in := newInput(workloads[0], settings{warmUp: 7, settle: time.Second, steady: time.Second}, []string{warmUpLoad, rate})
 		p, start := in.phases[len(in.phases)-1], time.Now()
 		now := start.Add(time.Hour)
 		reader := &outputReader{}

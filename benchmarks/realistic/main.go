@@ -75,8 +75,9 @@ type bench struct {
 	brokers *brokers
 	cluster cluster
 	admin   *kadm.Client
-	runs    int
-	results []result
+
+	applications int // started so far
+	results      []result
 }
 
 func (b *bench) stateDir() string { return filepath.Join(b.dir, "state") }
@@ -137,10 +138,10 @@ func (b *bench) measureAll(ctx context.Context) (failed error) {
 		if !slices.Contains(b.workloads, w.name) {
 			continue
 		}
-		in := newInput(w, b.settings)
+		inputs := newInputs(w, b.settings)
 		for _, system := range measure.RunOrder(b.systems, b.reps) {
 			start := time.Now()
-			results, err := b.measure(ctx, system, w, in)
+			results, err := b.measure(ctx, system, w, inputs)
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}

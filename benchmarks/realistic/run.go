@@ -6,58 +6,69 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
+	"strings"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/internal/test/kit/measure"
 	"github.com/weirstream/weir/internal/test/kit/proc"
+	"github.com/weirstream/weir/internal/test/kit/wait"
 )
 
-const (
-	stallTimeout = 90 * time.Second // how long a run waits for output, or for the brokers, before it fails
-	maxDrain     = time.Second      // a system that needs longer for the rest of a steady load has not kept up
-)
+// stallTimeout is how long a run waits for output, or for the brokers, before it fails.
+const stallTimeout = 90 * time.Second
 
-// A run is one process, which goes through all loads of a workload.
+// A run takes one system through all loads of a workload. Each input goes to a new application, with its own topics and state. A Go job
+// has a process per application, but Kafka Streams keeps its JVM, and so its compiled code.
 type run struct {
 	*bench
-	id       string
 	system   string
 	workload workload
 	child    *proc.Child
 	control  io.Writer // the standard input of the process
-	sender   *sender
-	reader   *outputReader
+
+	// Of the current application:
+	id     string
+	sender *sender
+	reader *outputReader
 }
 
 // measure performs a run. If it fails, none of its results count.
-func (b *bench) measure(ctx context.Context, system string, w workload, in *input) (results []result, err error) {
-	b.runs++
-	r := &run{bench: b, id: fmt.Sprintf("run%04d", b.runs), system: system, workload: w}
-	defer func() { err = errors.Join(err, r.clean()) }()
+func (b *bench) measure(ctx context.Context, system string, w workload, inputs []*input) (results []result, err error) {
+	r := &run{bench: b, system: system, workload: w}
+	for _, in := range inputs {
+		measured, err := r.application(ctx, in)
+		if err != nil {
+			r.child.Kill()
+			return nil, errors.Join(err, r.clean())
+		}
+		if err := r.clean(); err != nil {
+			r.child.Kill()
+			return nil, err
+		}
+		results = append(results, measured...)
+	}
+	return results, r.child.Stop()
+}
+
+// application runs a new application on an input, and verifies all its output.
+func (r *run) application(ctx context.Context, in *input) (results []result, err error) {
 	if err := r.start(ctx, in); err != nil {
 		return nil, err
 	}
 	running, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	go func() {
-		<-r.child.Running.Done()
-		cancel(errors.New("the benchmark subprocess exited early"))
-	}()
+	defer context.AfterFunc(r.child.Running, func() { cancel(errors.New("the benchmark subprocess exited early")) })()
 	for _, p := range in.phases {
 		res, err := r.load(running, p)
 		if err != nil {
-			r.child.Kill()
 			return nil, fmt.Errorf("load %s: %w; the subprocess's output:\n%s", p.load, err, r.child.Tail())
 		}
-		if slices.Contains(b.loads, p.load) {
+		if slices.Contains(r.loads, p.load) {
 			results = append(results, res)
 		}
 	}
-	if err := r.child.Stop(); err != nil {
+	if err := r.stop(running); err != nil {
 		return nil, err
 	}
 	if err := r.sender.client.ProduceSync(ctx, r.sender.everyPartition(endKey, outputTopic)...).FirstErr(); err != nil {
@@ -67,6 +78,8 @@ func (b *bench) measure(ctx context.Context, system string, w workload, in *inpu
 }
 
 func (r *run) start(ctx context.Context, in *input) (err error) {
+	r.applications++
+	r.id = fmt.Sprintf("run%04d", r.applications)
 	for _, topic := range append([]string{outputTopic}, r.workload.topics...) {
 		if err := measure.CreateTopic(ctx, r.admin, r.id+"."+topic, partitions); err != nil {
 			return err
@@ -76,6 +89,10 @@ func (r *run) start(ctx context.Context, in *input) (err error) {
 		return err
 	}
 	if r.reader, err = newOutputReader(r.cluster.addr, r.id+"."+outputTopic, in.verifier(), r.cluster.counted); err != nil {
+		return err
+	}
+	if onJVM(r.system) && r.child != nil {
+		_, err = fmt.Fprintln(r.control, r.id)
 		return err
 	}
 	cmd, err := r.command(r.system, r.workload, r.id)
@@ -89,7 +106,23 @@ func (r *run) start(ctx context.Context, in *input) (err error) {
 	return err
 }
 
-// clean deletes the run's topics and state, so that they do not affect the next run.
+// stop returns when the application can write no more output or state.
+func (r *run) stop(ctx context.Context) error {
+	if !onJVM(r.system) {
+		return r.child.Stop()
+	}
+	if _, err := fmt.Fprintln(r.control); err != nil {
+		return err
+	}
+	return wait.For(ctx, stallTimeout, func() error {
+		if output := r.child.Tail(); !strings.Contains(output, "stopped "+r.id) {
+			return fmt.Errorf("application %s did not stop; the subprocess's output:\n%s", r.id, output)
+		}
+		return nil
+	})
+}
+
+// clean deletes the application's topics and state, so that they do not affect the next one.
 func (r *run) clean() error {
 	if r.sender != nil {
 		r.sender.close()
@@ -97,131 +130,6 @@ func (r *run) clean() error {
 	if r.reader != nil {
 		r.reader.close()
 	}
+	r.sender, r.reader = nil, nil
 	return errors.Join(measure.DeleteTopics(r.admin, r.id), os.RemoveAll(r.stateDir()))
-}
-
-// load sends a phase, and waits until its output has been verified.
-func (r *run) load(ctx context.Context, p *phase) (result, error) {
-	switch {
-	case p.load == jitLoad:
-		return result{}, r.warmUpCommits(ctx, p)
-	case p.rate > 0:
-		return r.steadyLoad(ctx, p)
-	case p.load == idleLoad:
-		if err := sleepUntil(ctx, time.Now().Add(r.settleTime(r.workload))); err != nil {
-			return result{}, err
-		}
-		return r.metered(p, func() error { return sleepUntil(ctx, time.Now().Add(r.idle)) })
-	}
-	return r.backlog(ctx, p)
-}
-
-// warmUpCommits makes the JVM compile the code that runs once per commit, which takes thousands of calls. Kafka Streams starts with a
-// commit interval of 1 ms, and restarts within its JVM with the real settings after this phase. The Go jobs get the same input at once.
-func (r *run) warmUpCommits(ctx context.Context, p *phase) error {
-	if err := r.sender.findLeaders(ctx); err != nil {
-		return err
-	}
-	start := time.Now()
-	if !onJVM(r.system) {
-		start = start.Add(-r.jitWarmUp)
-	}
-	r.reader.begin(p, start, r.jitWarmUp)
-	res, err := r.metered(p, func() error { return r.sender.pace(ctx, p, start) })
-	if err != nil {
-		return err
-	}
-	if _, err := r.reader.awaitPhase(ctx); err != nil || !onJVM(r.system) {
-		return err
-	}
-	fmt.Fprintf(os.Stderr, "%s warmed up with %d commits and %.0f s of compilation\n", r.system, res.Commits, res.CompilerSeconds)
-	_, err = fmt.Fprintln(r.control)
-	return err
-}
-
-// backlog measures a phase that becomes visible at once. Its CPU time includes the writes to disk that follow the last result, which
-// thus cannot fall into the next load.
-func (r *run) backlog(ctx context.Context, p *phase) (result, error) {
-	r.reader.begin(p, time.Time{}, 0)
-	if err := r.sender.hold(ctx, p); err != nil {
-		return result{}, err
-	}
-	measure.FlushPageCache()
-	var writes time.Duration
-	if (r.workload.writesState || p.load == tableLoad) && r.system != floor {
-		writes = r.writeDelay
-	}
-	res, err := r.metered(p, func() (err error) {
-		if err := r.sender.release(ctx); err != nil {
-			return err
-		}
-		if p.load == tableLoad {
-			err = r.awaitTable(ctx)
-		} else {
-			_, err = r.reader.awaitPhase(ctx)
-		}
-		if err != nil {
-			return err
-		}
-		return sleepUntil(ctx, time.Now().Add(writes))
-	})
-	res.Seconds -= writes.Seconds()
-	return res, err
-}
-
-// awaitTable waits until the job has committed all customers, so that every order finds its row.
-func (r *run) awaitTable(ctx context.Context) error {
-	for deadline := time.Now().Add(stallTimeout); time.Now().Before(deadline); {
-		if err := sleepUntil(ctx, time.Now().Add(r.commitInterval)); err != nil {
-			return err
-		}
-		topic := r.id + "." + customersTopic
-		committed, fetchErr := r.admin.FetchOffsets(ctx, r.id) // fails until the group exists
-		ends, listErr := r.admin.ListEndOffsets(ctx, topic)
-		loaded := errors.Join(fetchErr, listErr, ends.Error()) == nil
-		ends.Each(func(end kadm.ListedOffset) {
-			loaded = loaded && committed[topic][end.Partition].At >= end.Offset-1 // the last offset is a transaction marker
-		})
-		if loaded {
-			return nil
-		}
-	}
-	return fmt.Errorf("the job did not load its table within %v", stallTimeout)
-}
-
-// steadyLoad measures a steady phase after it has settled.
-func (r *run) steadyLoad(ctx context.Context, p *phase) (result, error) {
-	measure.FlushPageCache()
-	start, sent := time.Now(), make(chan error, 1)
-	r.reader.begin(p, start, r.settleTime(r.workload))
-	go func() { sent <- r.sender.pace(ctx, p, start) }()
-	if err := sleepUntil(ctx, start.Add(r.settleTime(r.workload))); err != nil {
-		return result{}, err
-	}
-	end := start.Add(r.settleTime(r.workload) + r.steady)
-	res, err := r.metered(p, func() error { return errors.Join(<-sent, sleepUntil(ctx, end)) })
-	if err != nil {
-		return res, err
-	}
-	latencies, err := r.reader.awaitPhase(ctx)
-	if len(latencies) > 0 {
-		slices.Sort(latencies)
-		res.P50Ms, res.P99Ms = measure.Quantile(latencies, 0.5).Seconds()*1e3, measure.Quantile(latencies, 0.99).Seconds()*1e3
-	}
-	res.SendDelayMs = r.sender.longestDelay.Seconds() * 1e3
-	res.Behind = time.Since(end) > maxDrain+r.commitInterval
-	return res, err
-}
-
-// profile makes a Go job end its CPU profile and, unless load is empty, start one for that load.
-func (r *run) profile(load string) error {
-	if r.profileDir == "" || onJVM(r.system) {
-		return nil
-	}
-	path := ""
-	if slices.Contains(r.loads, load) {
-		path = filepath.Join(r.profileDir, fmt.Sprintf("%s-%s-%s.pprof", r.system, r.workload.name, load))
-	}
-	_, err := fmt.Fprintln(r.control, path)
-	return err
 }

@@ -18,7 +18,7 @@ import (
 )
 
 func TestGoJobsProduceTheExpectedOutput(t *testing.T) {
-	tier.Integration(t, "builds the jobs and runs twelve processes")
+	tier.Integration(t, "builds the jobs and runs twenty processes")
 	args := strings.Fields("-jit-warmup 100ms -warmup 500 -n 500 -loads backlog,500 -settle 0s -write-delay 0s -steady 100ms")
 	s, err := parseSettings(flag.NewFlagSet("", flag.ContinueOnError), args)
 	require.NoError(t, err)
@@ -31,9 +31,9 @@ func TestGoJobsProduceTheExpectedOutput(t *testing.T) {
 			addrs := kafkatest.Fake(t).ListenAddrs()
 			b := &bench{settings: s, dir: t.TempDir(), job: job, admin: kadm.NewClient(kafkatest.NewClient(t, addrs))}
 			b.cluster = cluster{addrs[0], []int{os.Getpid()}, func() (map[string]int64, error) { return nil, nil }, kgo.WithHooks()}
-			in := newInput(w, s)
+			inputs := newInputs(w, s)
 			for _, system := range []string{weir, floor} {
-				results, err := b.measure(t.Context(), system, w, in)
+				results, err := b.measure(t.Context(), system, w, inputs)
 				require.NoError(t, err, system)
 				require.Len(t, results, 2)
 				require.Equal(t, 500, results[0].Records)

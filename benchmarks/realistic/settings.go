@@ -20,9 +20,9 @@ type settings struct {
 	workloads, systems, loads []string
 	reps, nodes               int
 
-	warmUp, records                    int
-	settle, steady, idle, brokerWarmUp time.Duration
-	writeDelay, jitWarmUp              time.Duration
+	warmUp, records                        int
+	settle, steady, idle, brokerWarmUp     time.Duration
+	writeDelay, compactionCycle, jitWarmUp time.Duration
 
 	memoryMiB                   int64
 	commitInterval              time.Duration
@@ -43,11 +43,13 @@ func parseSettings(flags *flag.FlagSet, args []string) (s settings, err error) {
 	merge := flags.String("merge", "", "comma-separated `files` with earlier output, for the tables and the chart; later results win")
 	flags.IntVar(&s.reps, "reps", 1, "number of repetitions of each run")
 	flags.IntVar(&s.nodes, "nodes", 1, "number of brokers, from 1 to 9; topics have one replica per broker, up to 3")
-	flags.IntVar(&s.warmUp, "warmup", 400_000, "records in the backlog that warms up each process")
+	flags.IntVar(&s.warmUp, "warmup", 400_000, "records in the backlog that warms up each application")
 	flags.IntVar(&s.records, "n", 400_000, "records in the measured backlog")
 	flags.DurationVar(&s.settle, "settle", time.Second, "unmeasured time at the start of each steady rate and of idling")
 	flags.DurationVar(&s.steady, "steady", 5*time.Second, "measured time at each steady rate")
 	flags.DurationVar(&s.writeDelay, "write-delay", 10*time.Second, "time within which a job writes changed state to disk")
+	flags.DurationVar(&s.compactionCycle, "compaction-cycle", time.Minute,
+		fmt.Sprintf("shortest measured time of a job that writes state, from %d records per second", compactionRate))
 	flags.DurationVar(&s.idle, "idle", 2*time.Second, "measured time without input")
 	flags.DurationVar(&s.brokerWarmUp, "broker-warmup", 15*time.Second, "time for which the broker is warmed up")
 	flags.DurationVar(&s.jitWarmUp, "jit-warmup", time.Minute, "time for which Kafka Streams first commits as often as it can")
@@ -105,8 +107,8 @@ func (s settings) checkSizes() error {
 		return fmt.Errorf("-reps, -warmup, -n and -memory must be positive, -loads must not be empty, "+
 			"and -steady, -idle and -commit-interval must be at least %v", sendEvery)
 	}
-	if min(s.settle, s.writeDelay, s.jitWarmUp) < 0 {
-		return errors.New("-settle, -write-delay and -jit-warmup must not be negative")
+	if min(s.settle, s.writeDelay, s.compactionCycle, s.jitWarmUp) < 0 {
+		return errors.New("-settle, -write-delay, -compaction-cycle and -jit-warmup must not be negative")
 	}
 	for _, load := range s.loads {
 		rate, err := strconv.Atoi(load)
@@ -121,29 +123,4 @@ func (s settings) checkSizes() error {
 		return fmt.Errorf("the loads add up to %.0f records, and the limit is %d; shorten them", records, maxRecords)
 	}
 	return nil
-}
-
-// settleTime returns the unmeasured time at the start of a steady load. If the job writes state, the measurement begins when it has
-// written the rows of the previous load, and writes those of this one as fast as they arrive.
-func (s settings) settleTime(w workload) time.Duration {
-	if w.writesState {
-		return max(s.settle, s.writeDelay)
-	}
-	return s.settle
-}
-
-func (s settings) steadyRecords(w workload, rate int) float64 {
-	return float64(rate) * (s.settleTime(w) + s.steady).Seconds()
-}
-
-func (s settings) jitRecords() float64 { return eventRate * s.jitWarmUp.Seconds() }
-
-// inputRecords returns an upper bound for the records of all loads.
-func (s settings) inputRecords(w workload) float64 {
-	records := s.jitRecords() + float64(s.warmUp) + float64(s.records)
-	for _, load := range s.loads {
-		rate, _ := strconv.Atoi(load) // 0 unless the load is steady
-		records += s.steadyRecords(w, rate)
-	}
-	return records
 }

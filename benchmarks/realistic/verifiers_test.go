@@ -75,7 +75,7 @@ func TestVerifiersRejectWrongMissingAndDuplicateOutput(t *testing.T) {
 	for _, w := range workloads[:4] {
 		t.Run(w.name, func(t *testing.T) {
 			addrs := kafkatest.Fake(t, kfake.NumBrokers(3)).ListenAddrs()
-			in := newInput(w, settings{warmUp: 1000})
+			in := newInput(w, settings{warmUp: 1000}, []string{warmUpLoad})
 			s, err := newSender(addrs[0], "test", w.topics)
 			require.NoError(t, err)
 			defer s.close()

@@ -1,6 +1,8 @@
 package weir;
 
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.io.StringReader;
 import java.time.Duration;
 import java.util.List;
@@ -31,7 +33,12 @@ import weir.Model.PaidOrder;
 import weir.Model.Payment;
 import weir.Model.Revenue;
 
-/** Runs one realistic workload on Kafka Streams until SIGTERM. Arguments: the workload, then settings as key=value. */
+/**
+ * Runs one realistic workload on Kafka Streams. Arguments: the workload, then settings as key=value.
+ *
+ * <p>It starts with as many commits as possible, to warm up the JVM. Each line on standard input stops the current application and, unless
+ * it is empty, is the ID of the next one, which has the given settings.
+ */
 public final class Orders {
     private static final Serde<String> STRING = Serdes.String();
     private static final Duration WINDOW = Duration.ofMinutes(1);
@@ -48,20 +55,26 @@ public final class Orders {
     public static void main(String[] args) throws IOException {
         Properties settings = new Properties();
         settings.load(new StringReader(String.join("\n", List.of(args).subList(1, args.length))));
-        warmUp(args[0], settings);
-        KafkaStreams streams = start(args[0], settings);
-        Runtime.getRuntime().addShutdownHook(new Thread(() -> streams.close(Duration.ofSeconds(30))));
+        KafkaStreams streams = start(args[0], withFrequentCommits(settings));
+        BufferedReader control = new BufferedReader(new InputStreamReader(System.in));
+        for (String id; (id = control.readLine()) != null; ) {
+            streams.close(CloseOptions.groupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP));
+            if (id.isEmpty()) {
+                System.err.println("stopped " + settings.getProperty(StreamsConfig.APPLICATION_ID_CONFIG));
+            } else {
+                settings.put(StreamsConfig.APPLICATION_ID_CONFIG, id);
+                streams = start(args[0], settings);
+            }
+        }
+        streams.close();
     }
 
-    /** Runs the job with as many commits as possible, until a byte arrives on standard input. */
-    private static void warmUp(String workload, Properties settings) throws IOException {
+    private static Properties withFrequentCommits(Properties settings) {
         Properties frequentCommits = new Properties();
         frequentCommits.putAll(settings);
         frequentCommits.put("commit.interval.ms", "1");
         frequentCommits.put("consumer.fetch.min.bytes", "1");
-        KafkaStreams streams = start(workload, frequentCommits);
-        System.in.read();
-        streams.close(CloseOptions.groupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP));
+        return frequentCommits;
     }
 
     private static KafkaStreams start(String workload, Properties settings) {
