@@ -7,7 +7,7 @@ toolchain go1.27.3
 require (
 	github.com/apache/pulsar-client-go v0.21.0
 	github.com/stretchr/testify v1.12.1
-	github.com/twmb/franz-go v1.22.4
+	github.com/twmb/franz-go v1.22.5
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
 	github.com/weirstream/weir v0.0.0-20261231075137-40983fcaca83
 	github.com/weirstream/weir/bridge v0.0.0-20261231075137-40983fcaca83

@@ -5,7 +5,7 @@ go 1.27.0
 require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/jackc/pgx/v5 v5.13.0
-	github.com/twmb/franz-go v1.22.4
+	github.com/twmb/franz-go v1.22.5
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/weirstream/weir v0.0.0-20261226013938-bb1251d69c08
 	github.com/weirstream/weir/postgres v0.0.0
