@@ -19,7 +19,8 @@ GO := $(AS_PACKAGED) $(FEW_COLLECTIONS) go
 # Inlining and debug information take a third of the time to compile generic code. Test binaries do without them, except in the engine,
 # whose tests count allocations. The analyzers get the same flags, because they compile the tests too.
 NOT_INLINED := internal/test stream streamtest event examples bridge postgres registry streamsql
-TEST_GOFLAGS := -trimpath $(NOT_INLINED:%='-gcflags=github.com/weirstream/weir/%/...=-l -dwarf=false')
+TEST_GCFLAGS := $(NOT_INLINED:%='-gcflags=github.com/weirstream/weir/%/...=-l -dwarf=false')
+TEST_GOFLAGS := -trimpath $(TEST_GCFLAGS)
 ANALYZE := CGO_ENABLED=0 GOFLAGS="$(TEST_GOFLAGS)" $(FEW_COLLECTIONS) go
 
 MODULES = $(sort $(dir $(shell find . -name go.mod -not -path '*/testdata/*' -not -path './.*')))
@@ -29,7 +30,7 @@ RUNNER := .build/runner
 kafka_missing = $(shell for p in bash flock $${JAVA_HOME:+$$JAVA_HOME/bin/}java mvn; do command -v $$p >/dev/null || echo $$p; done)
 kafka_notice = $(if $(kafka_missing),@echo "NOTE: tests against a real Kafka broker are SKIPPED: $(kafka_missing) not found (Java 17+ and Maven)." >&2)
 
-.PHONY: help demo test test-integration $(RUNNER) check module-versions check-install dist fuzz mutate chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
+.PHONY: help demo test test-all test-integration $(RUNNER) check module-versions check-install dist fuzz mutate chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -45,13 +46,21 @@ demo: ## run the flights example on an embedded broker (ARGS are passed to strea
 	  n=$$((n + 1)); [ $$((n % 50)) -gt 0 ] || echo "  $$n of up to $$((all)) packages"; done >&2
 	@$(AS_PACKAGED) go run ./cmd/streamrun dev $(ARGS)
 
+# The root module's packages that have tests, without the harnesses.
+OWN_PACKAGES = $$(go list -find -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | \
+  grep -Ev '/weir/(internal/test|benchmarks)(/|$$)')
+
+test: ## run the root module's quick tests; needs only Go (ARGS="state stream" selects directories, TESTFLAGS are passed to go test)
+	@# make check runs vet. -toolexec gives the GC settings to the compiler and the linker, but not to the tests.
+	@$(AS_PACKAGED) go test -vet=off -toolexec 'env $(FEW_COLLECTIONS)' $(TEST_GCFLAGS) $(TESTFLAGS) $(or $(ARGS:%=./%),$(OWN_PACKAGES))
+
 $(RUNNER):
 	$(GO) build -o $@ ./internal/test/cmd/runner
 
 # go env GOROOT puts the selected toolchain first, as go test does for the programs that tests build.
 RUN_TESTS = PATH="$$(go env GOROOT)/bin:$$PATH" $(AS_PACKAGED) $(RUNNER) -goflags "$(TEST_GOFLAGS)"
 
-test: $(RUNNER) ## run the quick tests of all modules; needs only Go (ARGS="state stream" selects directories)
+test-all: $(RUNNER) ## run the other quick tests: the nested modules and internal/test; needs only Go (ARGS as for test)
 	@$(RUN_TESTS) $(ARGS)
 
 test-integration: $(RUNNER) ## run the tests that need Kafka, PostgreSQL or the race detector, and the slow ones (ARGS as for test)
@@ -65,6 +74,7 @@ check: ## check formatting, vet, staticcheck, and the style and layering rules
 	for module in $(MODULES); do (cd $$module && $(ANALYZE) vet ./...) || exit; done
 	for module in $(MODULES); do (cd $$module && $(ANALYZE) run $(STATICCHECK) ./...) || exit; done
 	WEIR_TESTS=quick $(GO) test -count=1 ./internal/test/cmd/tidy
+	WEIR_TESTS=integration $(GO) test -count=1 ./internal/test/cmd/tidy/static
 
 module-versions: ## make the nested modules require Weir's other modules at the current commit, and tidy their go.mod and go.sum
 	@GOWORK=off $(GO) run ./internal/test/cmd/install update
@@ -81,7 +91,7 @@ dist: ## build archives of streamrun, weir-sql and weir-relay for PLATFORMS (Lin
 	  cp LICENSE dist/$$name/ && tar -czf dist/$$name.tar.gz -C dist $$name && rm -r dist/$$name || exit; done
 	cd dist && $(if $(shell command -v sha256sum),sha256sum,shasum -a 256) *.tar.gz > SHA256SUMS
 
-fuzz: ## fuzz every decoder for FUZZ_TIME (10s) each (ARGS="state registry" selects directories); make test runs only the seeds
+fuzz: ## fuzz every decoder for FUZZ_TIME (10s) each (ARGS="state registry" selects directories); the tests run only the seeds
 	@grep -rHo --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' $(or $(ARGS),*) | sed 's/:func / /' | while read -r file target; do \
 	  echo "$$file: $$target"; \
 	  $(AS_PACKAGED) go -C "$$(dirname $$file)" test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZ_TIME) \
@@ -92,6 +102,9 @@ mutate: ## mutation testing: check that the tests detect MUTANTS (200) small cha
 
 chaos-jobs: ## inject faults into four jobs on CHAOS_NODES (3) real brokers for CHAOS_SECONDS (300), and verify every result (ARGS="-kafka 3.9.2")
 	@$(AS_PACKAGED) go run ./internal/test/cmd/chaos -job views,smoke,relational,wallets -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS) $(ARGS)
+
+# Without a tier, go test would skip the tests that need a server.
+chaos fuzz: export WEIR_TESTS := integration
 
 chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the exhaustive tests: CHAOS_CASES (20000) random cases and the full fault matrix (takes hours)
 	$(MAKE) chaos-jobs ARGS='-kafka 3.9.2'

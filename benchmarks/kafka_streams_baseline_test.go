@@ -8,7 +8,13 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 func TestKafkaStreamsSideCompiles(t *testing.T) {
 	kafkatest.Require(t, java.Missing())

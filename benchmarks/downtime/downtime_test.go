@@ -9,9 +9,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/test/kit/childapp"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/streamtest"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 func TestLongestGap(t *testing.T) {
 	at := func(seconds ...int) (list []time.Time) {

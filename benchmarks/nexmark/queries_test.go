@@ -17,6 +17,11 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
+
 // written returns a function that reads a query's output as serialized key-value pairs.
 func written[K, V any](keys serde.Serde[K], values serde.Serde[V]) func(*testing.T, *streamtest.Driver) [][2][]byte {
 	return func(t *testing.T, d *streamtest.Driver) (pairs [][2][]byte) {

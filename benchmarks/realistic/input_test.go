@@ -7,7 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 func TestOrdersHaveTheDocumentedSizeAndSkew(t *testing.T) {
 	const n = 20_000

@@ -9,7 +9,13 @@ import (
 	"github.com/weirstream/weir/bridge/internal/test/servertest"
 	"github.com/weirstream/weir/bridge/internal/test/throughput"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 func TestBenchmarkRunsBothDirections(t *testing.T) {
 	kafkatest.Require(t, servertest.Missing("bash", "flock", "go"))

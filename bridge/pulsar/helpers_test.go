@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/bridge/internal/test/pulsartest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 const (
@@ -25,6 +26,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
 	code := m.Run()
 	pulsartest.CloseShared()
 	os.Exit(code)

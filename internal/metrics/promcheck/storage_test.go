@@ -2,6 +2,8 @@
 package promcheck
 
 import (
+	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +16,15 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunks"
 	"github.com/prometheus/prometheus/util/annotations"
 )
+
+// TestMain stands in for tier.IntegrationPackage, which this module cannot import.
+func TestMain(m *testing.M) {
+	if tier := os.Getenv("WEIR_TESTS"); tier == "" || tier == "quick" {
+		fmt.Println("this package runs with WEIR_TESTS=integration\ntesting: warning: no tests to run")
+		return
+	}
+	m.Run()
+}
 
 // A point is a sample of a gauge or a counter.
 type point struct {

@@ -5,7 +5,14 @@ import (
 	"context"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 func TestLedgerRejectsWrongOutcomes(t *testing.T) {
 	for name, c := range map[string]struct {

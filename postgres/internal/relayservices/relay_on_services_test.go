@@ -16,10 +16,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/test/kit/services"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/postgres/outbox"
 	"github.com/weirstream/weir/stream"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 // The relay creates its progress topic, is stopped with a backlog and restarted. Every event must be published once and in order,
 // with only the ACLs that the manual requires.

@@ -6,7 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 func TestVerifyCountsDuplicatesAndRejectsChangedMessages(t *testing.T) {
 	records := []*kgo.Record{numbered(0), numbered(0), numbered(1)}

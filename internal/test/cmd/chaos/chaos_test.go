@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/childapp"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 // The harness starts instances by re-executing the test binary.
@@ -21,6 +22,7 @@ func TestMain(m *testing.M) {
 	if childapp.IsChild() {
 		os.Exit(childapp.Run(prepare))
 	}
+	tier.IntegrationPackage()
 	os.Exit(m.Run())
 }
 

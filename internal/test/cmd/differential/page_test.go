@@ -12,7 +12,13 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 const page = "../../../../docs/guides/from-kafka-streams.md"
 

@@ -15,6 +15,11 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
+
 // A repository is a small git repository with the layout of Weir's.
 type repository struct {
 	*testing.T

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -105,7 +106,7 @@ func (d *driver) runTest(ctx context.Context, t test, mistake string, flags ...s
 		c.Args = append(c.Args, fmt.Sprint("-sim.seed=", d.firstSeed), fmt.Sprint("-sim.seeds=", d.seeds), "-sim.shrink=false")
 	}
 	// A program that the test builds needs the overlay too.
-	c.Env = append(os.Environ(), mistakeEnv+"="+mistake, tier.Env+"="+d.tier,
+	c.Env = append(os.Environ(), mistakeEnv+"="+mistake, tier.Env+"="+cmp.Or(d.tier, "integration"),
 		fmt.Sprintf("GOFLAGS=%s '-overlay=%s'", os.Getenv("GOFLAGS"), d.overlay))
 	out, err := c.CombinedOutput()
 	return string(out), err

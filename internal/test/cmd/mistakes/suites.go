@@ -19,7 +19,7 @@ type suite struct {
 	detection *regexp.Regexp
 	// seeded is set for the simulator's tests. They take a range of seeds, and would need all of them to pass without a mistake.
 	seeded bool
-	tier   string // see package tier
+	tier   string // see package tier; "integration" if empty
 }
 
 // A test is a package's directory, and a pattern for -test.run.

@@ -14,6 +14,11 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
+
 // The tiny module: lib is tested by itself and by user.
 var tiny = map[string]string{
 	"go.mod": "module tiny\n\ngo 1.24\n",

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"time"
+
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 // A suite is a set of tests: the directory of a package, and flags of its tests.
@@ -49,7 +51,7 @@ func (s suite) run(ctx context.Context, root, binary string, id int, limit time.
 	args := append([]string{"-c", limits, fmt.Sprintf("%.0f", limit.Seconds()), binary, "-test.failfast", "-test.timeout=10m"}, s.flags...)
 	c := exec.CommandContext(ctx, "sh", args...)
 	c.Dir = dir
-	c.Env = append(os.Environ(), fmt.Sprintf("%s=%d", mutantEnv, id))
+	c.Env = append(os.Environ(), fmt.Sprintf("%s=%d", mutantEnv, id), tier.Env+"=integration")
 	var out bytes.Buffer
 	c.Stdout, c.Stderr = &out, &out
 	err = c.Run()

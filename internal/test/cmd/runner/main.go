@@ -1,8 +1,12 @@
-// Runner runs one tier of the tests of all modules, without caching results. Package tier describes the tiers.
+// Runner runs the tests that make test does not, without caching results. Package tier describes the tiers.
 //
 // Usage, from the repository root:
 //
 //	runner [-integration] [-list] [-p N] [-goflags FLAGS] [directory ...]
+//	make test TESTFLAGS=-json | runner -audit [-list]
+//
+// By default it runs the quick tests of the nested modules and of internal/test. With -audit it runs nothing, and checks the results
+// of all other quick tests.
 //
 // The runner finds integration tests in the source, so no list of names or paths needs maintenance. It fails if a test does not
 // report a result, or if the quick tier skips a test that the integration tier would not run. With CI=true it also fails if the
@@ -32,6 +36,7 @@ import (
 
 type runner struct {
 	integration, list bool
+	audits            bool
 	parallel          int
 	timeout           time.Duration
 	goflags           string
@@ -41,6 +46,7 @@ type runner struct {
 func main() {
 	var r runner
 	flag.BoolVar(&r.integration, "integration", false, "run the integration tier instead of the quick tier")
+	flag.BoolVar(&r.audits, "audit", false, "check the JSON output of make test on standard input")
 	flag.BoolVar(&r.list, "list", false, "list the tests instead of running them")
 	flag.IntVar(&r.parallel, "p", runtime.GOMAXPROCS(0)+3, "most packages to run at once; fewer start while the cores are busy")
 	flag.DurationVar(&r.timeout, "timeout", 30*time.Minute, "time limit for each package")
@@ -62,6 +68,7 @@ func (r *runner) run(ctx context.Context, dirs []string) error {
 	}
 	name := "quick"
 	jobs, integration := s.plan()
+	jobs = slices.DeleteFunc(jobs, func(j *job) bool { return j.pkg.inMakeTest() != r.audits })
 	if r.integration {
 		name, jobs = "integration", integration
 	}
@@ -75,6 +82,9 @@ func (r *runner) run(ctx context.Context, dirs []string) error {
 			}
 		}
 		return nil
+	}
+	if r.audits {
+		return r.audit(jobs, os.Stdin, os.Stdout)
 	}
 	binaries, err := os.MkdirTemp("", "weir-binaries-")
 	if err != nil {
@@ -99,7 +109,7 @@ func selectJobs(jobs []*job, dirs []string) ([]*job, error) {
 	for i, dir := range dirs {
 		dirs[i] = filepath.Clean(dir)
 		if !slices.ContainsFunc(jobs, func(j *job) bool { return j.pkg.dir == dirs[i] }) {
-			return nil, fmt.Errorf("directory %s has no tests in this tier; -list shows those that do", dir)
+			return nil, fmt.Errorf("directory %s has no tests for this target; -list shows those that do", dir)
 		}
 	}
 	return slices.DeleteFunc(jobs, func(j *job) bool { return len(dirs) > 0 && !slices.Contains(dirs, j.pkg.dir) }), nil
@@ -165,7 +175,7 @@ func (r *runner) runJob(ctx context.Context, j *job) error {
 	raw, err := cmd.CombinedOutput()
 	output, log := string(raw), j.binary+".log"
 	results := parseResults(output)
-	err = cmp.Or(err, r.verify(j, results), os.WriteFile(log, []byte(readable(output)), 0o644))
+	err = cmp.Or(err, r.verify(j, results), verifyOptIn(ctx, j), os.WriteFile(log, []byte(readable(output)), 0o644))
 	switch {
 	case err != nil:
 		fmt.Print(results.excerpt(j, output), statusLine("FAIL", j.String(), cmd, started))
@@ -190,4 +200,19 @@ func (r *runner) verify(j *job, results results) error {
 		return fmt.Errorf("%v skipped, which CI=true does not allow", skipped)
 	}
 	return nil
+}
+
+// verifyOptIn returns an error if a plain go test would run the tests of an integration package.
+func verifyOptIn(ctx context.Context, j *job) error {
+	if !j.pkg.integration {
+		return nil
+	}
+	cmd := exec.CommandContext(ctx, j.binary, "-test.list=.")
+	cmd.Dir = j.pkg.dir
+	cmd.Env = append(cmd.Environ(), tier.Env+"=")
+	listed, err := cmd.Output()
+	if slices.Contains(strings.Fields(string(listed)), j.tests[0]) {
+		return fmt.Errorf("a plain go test ignores %s: call tier.IntegrationPackage in TestMain", integrationDirective)
+	}
+	return err
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -76,12 +77,12 @@ func TestScanRejectsIneffectiveMarkers(t *testing.T) {
 func TestRunFailsUnlessEveryTestPasses(t *testing.T) {
 	const header = `package a; import "testing"; `
 	repository(t, map[string]string{
-		"passes/a/a_test.go": header + `func TestA(t *testing.T) { t.Log("--- SKIP: TestB") }`,
-		"fails/a/a_test.go":  header + `func TestA(t *testing.T) { t.Fail() }`,
-		"skips/a_test.go":    header + `func TestA(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Skip() }) }`,
-		"omits/a_test.go":    header + `func TestA(t *testing.T) {}; func TestMain(*testing.M) {}`,
-		"broken/go.mod":      "module broken",
-		"broken/a_test.go":   header + `func TestA(t *testing.T) { undefined() }`,
+		"internal/test/passes/a/a_test.go": header + `func TestA(t *testing.T) { t.Log("--- SKIP: TestB") }`,
+		"internal/test/fails/a/a_test.go":  header + `func TestA(t *testing.T) { t.Fail() }`,
+		"internal/test/skips/a_test.go":    header + `func TestA(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Skip() }) }`,
+		"internal/test/omits/a_test.go":    header + `func TestA(t *testing.T) {}; func TestMain(*testing.M) {}`,
+		"broken/go.mod":                    "module broken",
+		"broken/a_test.go":                 header + `func TestA(t *testing.T) { undefined() }`,
 	})
 	err := new(runner).run(t.Context(), nil)
 	require.ErrorContains(t, err, "fails/a: exit status 1")
@@ -110,4 +111,34 @@ func TestIntegrationSkipFailsOnlyInCI(t *testing.T) {
 	require.NoError(t, r.verify(j, skipped))
 	t.Setenv("CI", "true")
 	require.ErrorContains(t, r.verify(j, skipped), "CI=true")
+}
+
+func TestIntegrationPackageMustSkipWithoutOptIn(t *testing.T) {
+	const text = "//weir:integration\n" + `package a; import ("os"; "testing"); var tier = os.Getenv("WEIR_TESTS"); func TestA(*testing.T) {}`
+	repository(t, map[string]string{
+		"forgets/a_test.go": text,
+		"skips/a_test.go":   text + `; func TestMain(m *testing.M) { if tier != "" { m.Run() } }`,
+	})
+	err := (&runner{integration: true}).run(t.Context(), nil)
+	require.ErrorContains(t, err, "forgets: a plain go test ignores //weir:integration")
+	require.NotContains(t, err.Error(), "skips")
+}
+
+func TestAuditRequiresEveryTestToPass(t *testing.T) {
+	jobs := []*job{{pkg: &pkg{dir: "a", importPath: "a"}, tests: []string{"TestA", "TestB"}, maySkip: []string{"TestB"}}}
+	var out strings.Builder
+	audit := func(events ...string) error {
+		out.Reset()
+		in := "a message of make\n"
+		for _, e := range events {
+			action, test, _ := strings.Cut(e, " ")
+			in += fmt.Sprintf(`{"Action":%q,"Package":"a","Test":%q,"Output":%[2]q}`+"\n", action, test)
+		}
+		return new(runner).audit(jobs, strings.NewReader(in), &out)
+	}
+	require.NoError(t, audit("pass TestA", "skip TestB", "pass"))
+	require.ErrorContains(t, audit(), "a: [TestA TestB] reported no result")
+	require.ErrorContains(t, audit("skip TestA/sub", "pass TestA", "skip TestB", "pass"), "[TestA/sub] skipped")
+	require.EqualError(t, audit("output TestA", "fail TestA", "output TestB", "pass TestB", "fail"), "a failed")
+	require.Equal(t, "a message of make\nTestA", out.String(), "only the failed test's output is printed")
 }

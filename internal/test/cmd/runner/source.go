@@ -41,6 +41,12 @@ type pkg struct {
 	testBytes   int  // size of the test sources, as an estimate of running time
 }
 
+// inMakeTest reports whether make test must run the package's quick tests. The audit fails if the Makefile leaves one out.
+func (p *pkg) inMakeTest() bool {
+	isHarness := strings.HasPrefix(p.dir+"/", "internal/test/") || strings.HasPrefix(p.dir+"/", "benchmarks/")
+	return p.module == "." && !isHarness
+}
+
 // source is the parsed repository.
 type source struct {
 	packages  []*pkg

@@ -9,7 +9,7 @@ import (
 
 // rootEntries are the files and directories that the root of the module may hold: it is the first thing a user sees.
 var rootEntries = []string{
-	".ci", ".gitignore", "CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "go.mod", "go.sum", "go.work",
+	".ci", ".github", ".gitignore", "CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "SECURITY.md", "go.mod", "go.sum", "go.work",
 	"aggregate", "benchmarks", "bridge", "checkpoint", "cmd", "docs", "event", "examples", "internal", "join", "postgres", "registry", "s3",
 	"serde", "state", "stream", "streamsql", "streamtest", "watermark", "window",
 }

@@ -79,7 +79,7 @@ const sharedEnv = "WEIR_TEST_KAFKA"
 // Env returns the environment entry that makes [Shared] return this broker in a child process.
 func (b *Broker) Env() string { return sharedEnv + "=" + b.addr + " " + b.home }
 
-// Shared returns the broker that all packages share in make test-integration. In a plain go test it starts one that dies with
+// Shared returns the broker that all packages share in make test-integration. Under go test it starts one that dies with
 // the process. Tests must use topic, group and transaction names that are unique in the repository, and must not stop, kill,
 // pause or close the broker.
 func Shared(t testing.TB) *Broker {

@@ -12,7 +12,13 @@ import (
 
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/internal/storage/topics"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 // The examples must be valid settings. Nothing connects to their hosts or runs their commands.
 func TestConnectionExamplesAreValidSettings(t *testing.T) {

@@ -3,8 +3,8 @@
 // The profiles follow the vendors' documentation and were not compared with the services. Where the documentation is silent, they
 // assume the stricter behavior. They imitate topic rules, request versions and size limits, but not authentication or replication.
 //
-//	go test ./internal/test/kit/services                      # the profiles of one broker version
-//	WEIR_TESTS=thorough go test ./internal/test/kit/services  # all profiles
+//	WEIR_TESTS=integration go test ./internal/test/kit/services  # the profiles of one broker version
+//	WEIR_TESTS=thorough go test ./internal/test/kit/services     # all profiles
 package services
 
 import (

@@ -1,13 +1,15 @@
-// Package tier assigns tests to the quick tier (make test) or the integration tier (make test-integration).
+// Package tier assigns tests to the quick tier, which needs only Go, or to the integration tier.
 //
-// A test is in the quick tier unless it calls [Integration], directly or through a helper such as kafkatest.Start.
-// A plain go test has no tiers and runs every test. The directive
+// A plain go test runs the quick tier. With WEIR_TESTS=integration, it runs both.
+//
+// A test is in the quick tier unless it calls [Integration], directly or through a helper such as kafkatest.Start. The directive
 //
 //	//weir:integration
 //
-// before the package clause of a test file moves the whole package, so that the quick tier does not even build it.
+// before the package clause of a test file moves the whole package, so that make test-all does not even build it. The go command
+// ignores directives, so the package's TestMain must call [IntegrationPackage]. The test runner checks that it does.
 //
-// The integration tier also runs tests under the race detector. The directive
+// make test-integration also runs tests under the race detector. The directive
 //
 //	//weir:race
 //
@@ -16,14 +18,15 @@
 package tier
 
 import (
+	"fmt"
 	"os"
 	"runtime/debug"
 	"testing"
 )
 
-// Environment variables that the test runner sets.
+// Environment variables that tests read.
 const (
-	// Env is "quick" or "integration". make chaos sets it to "thorough".
+	// Env is "quick" (the default), "integration", or "thorough", which is the integration tier without sampling.
 	Env = "WEIR_TESTS"
 	// BinariesEnv names a directory for programs that the tests of several packages build.
 	BinariesEnv = "WEIR_TEST_BINARIES"
@@ -34,7 +37,19 @@ const (
 func Integration(t testing.TB, reason string) {
 	t.Helper()
 	if isQuick() {
-		t.Skip("runs in make test-integration: " + reason)
+		t.Skip("runs with " + Env + "=integration: " + reason)
+	}
+}
+
+// IntegrationPackage ends the test binary in the quick tier. TestMain calls it before m.Run.
+//
+// It exits instead of skipping each test, because go test does not see which variables TestMain reads. It would cache the result of an
+// empty m.Run, and repeat it for the integration tier.
+func IntegrationPackage() {
+	if isQuick() {
+		fmt.Fprintln(os.Stderr, "this package runs with "+Env+"=integration")
+		fmt.Fprintln(os.Stderr, "testing: warning: no tests to run") // go test repeats this warning in the package's summary
+		os.Exit(0)
 	}
 }
 
@@ -46,7 +61,18 @@ func Size(quick, full int) int {
 	return full
 }
 
-func isQuick() bool { return os.Getenv(Env) == "quick" }
+// isQuick ends the test binary on an unknown tier, because a misspelled one would skip tests silently.
+func isQuick() bool {
+	switch name := os.Getenv(Env); name {
+	case "", "quick":
+		return true
+	case "integration", "thorough":
+	default:
+		fmt.Fprintf(os.Stderr, "invalid %s=%s: must be quick, integration or thorough\n", Env, name)
+		os.Exit(2)
+	}
+	return false
+}
 
 // CollectRarely makes a test binary trade memory for time. Generated cases have tiny heaps, and would spend a fifth of their time in the
 // garbage collector.

@@ -18,6 +18,11 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
+
 const reason = "compiles the CloudEvents SDK and Sarama"
 
 var full = event.Meta{

@@ -8,5 +8,6 @@ import (
 
 func TestMain(m *testing.M) {
 	tier.CollectRarely()
+	tier.IntegrationPackage()
 	m.Run()
 }

@@ -17,10 +17,16 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/proc"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 const (
 	partitions = 3

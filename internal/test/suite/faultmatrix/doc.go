@@ -8,6 +8,6 @@
 //
 //	WEIR_TESTS=thorough go test ./internal/test/suite/faultmatrix -run Embedded           # all cells, in simulated time
 //	WEIR_TESTS=thorough go test ./internal/test/suite/faultmatrix -run Kafka -timeout 4h  # all cells, on three real brokers of each version
-//	go test ./internal/test/suite/faultmatrix -run Embedded/commit-OffsetCommit-late      # cells by name
+//	WEIR_TESTS=integration go test ./internal/test/suite/faultmatrix -run Embedded/commit-OffsetCommit-late  # cells by name
 //	go run ./internal/test/cmd/mistakes -matrix                                      # bugs that the matrix must find
 package faultmatrix

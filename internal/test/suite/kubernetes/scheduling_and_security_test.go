@@ -2,7 +2,9 @@
 package kubernetes
 
 import (
+	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"testing"
 
@@ -11,6 +13,15 @@ import (
 	security "k8s.io/pod-security-admission/api"
 	admission "k8s.io/pod-security-admission/policy"
 )
+
+// TestMain stands in for tier.IntegrationPackage, which this module cannot import.
+func TestMain(m *testing.M) {
+	if tier := os.Getenv("WEIR_TESTS"); tier == "" || tier == "quick" {
+		fmt.Println("this package runs with WEIR_TESTS=integration\ntesting: warning: no tests to run")
+		return
+	}
+	m.Run()
+}
 
 // TestPodMeetsRestrictedSecurityStandard runs the checks of the API server's Pod Security admission controller.
 func TestPodMeetsRestrictedSecurityStandard(t *testing.T) {

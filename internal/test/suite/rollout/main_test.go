@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/shop"
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 const (
@@ -25,6 +26,7 @@ const (
 
 func TestMain(m *testing.M) {
 	shop.RunIfJob()
+	tier.IntegrationPackage()
 	streamruntest.Main(m)
 }
 

@@ -138,7 +138,7 @@ func continueSagas(t *testing.T, file, from string) {
 
 // TestWriteSagaFixture leaves the situations behind with the job and the savepoint command of a release:
 //
-//	go test ./internal/test/suite/upgrade -run TestWriteSagaFixture -write-sagas -release 5542c78c
+//	WEIR_TESTS=integration go test ./internal/test/suite/upgrade -run TestWriteSagaFixture -write-sagas -release 5542c78c
 func TestWriteSagaFixture(t *testing.T) {
 	if !*writeSagas {
 		return

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/proc"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/postgres/cdc"
 	"github.com/weirstream/weir/stream"
 )
@@ -36,6 +37,7 @@ type job struct {
 func TestMain(m *testing.M) {
 	var j job
 	if json.Unmarshal([]byte(os.Getenv(jobEnv)), &j) != nil {
+		tier.IntegrationPackage()
 		os.Exit(m.Run())
 	}
 	go func() { // the parent holds standard input open

@@ -21,9 +21,15 @@ import (
 
 	"github.com/weirstream/weir/event/saga"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/postgres/eventstore"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 var embedded = flag.Bool("embedded", false, "use the embedded broker instead of Kafka")
 

@@ -28,6 +28,7 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/postgres"
 	"github.com/weirstream/weir/postgres/eventstore"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
@@ -36,6 +37,11 @@ import (
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 const (
 	timeout = 3 * time.Minute

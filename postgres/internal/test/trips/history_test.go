@@ -16,8 +16,14 @@ import (
 	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/event/saga"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/wait"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 var (
 	embedded = flag.Bool("embedded", false, "use the embedded broker instead of Kafka")

@@ -10,9 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
-func TestMain(m *testing.M) { streamruntest.Main(m) }
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	streamruntest.Main(m)
+}
 
 // start runs streamrun with nothing on PATH, and so without Go.
 func start(t *testing.T, args ...string) *streamruntest.Process {

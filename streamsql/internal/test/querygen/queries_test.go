@@ -17,6 +17,11 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
+
 var (
 	queries     = flag.Int("queries", 150, "number of generated queries")
 	firstSeed   = flag.Int("seed", 1, "seed of the first query")

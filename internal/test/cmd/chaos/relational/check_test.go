@@ -9,8 +9,14 @@ import (
 
 	"github.com/weirstream/weir/internal/test/cmd/chaos/job"
 	"github.com/weirstream/weir/internal/test/cmd/chaos/jobtest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 // write folds an input, and writes both tables as they are every now and then.
 func write(t *testing.T, records int) (*oracle, jobtest.Written) {

@@ -12,9 +12,15 @@ import (
 
 	"github.com/weirstream/weir/internal/test/cmd/chaos/job"
 	"github.com/weirstream/weir/internal/test/cmd/chaos/jobtest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/window"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 // input is a whole input of the job.
 func input(t *testing.T, records int) (all []*kgo.Record) {

@@ -10,9 +10,15 @@ import (
 
 	"github.com/weirstream/weir/internal/test/cmd/chaos/job"
 	"github.com/weirstream/weir/internal/test/cmd/chaos/jobtest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/window"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 // written is an input, what its oracle says, and output topics as a faultless run would write them.
 type written struct {

@@ -10,7 +10,13 @@ import (
 
 	"github.com/weirstream/weir/internal/test/cmd/chaos/job"
 	"github.com/weirstream/weir/internal/test/cmd/chaos/jobtest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
+
+func TestMain(m *testing.M) {
+	tier.IntegrationPackage()
+	m.Run()
+}
 
 func TestTopologyAgreesWithOracle(t *testing.T) {
 	d, o := jobtest.Play(t, Job, 2_500)

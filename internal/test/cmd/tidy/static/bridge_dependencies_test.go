@@ -1,4 +1,4 @@
-package bridge_test
+package static
 
 import (
 	"os"
@@ -37,8 +37,8 @@ func TestProgramsCompileOnlyTheClientsThatTheyImport(t *testing.T) {
 }
 
 func TestOnlyItsOwnModuleDownloadsThePulsarClient(t *testing.T) {
-	for _, name := range []string{"go.sum", "../go.sum"} {
-		sums, err := os.ReadFile(name)
+	for _, name := range []string{"go.sum", "bridge/go.sum"} {
+		sums, err := os.ReadFile("../../../../../" + name)
 		require.NoError(t, err)
 		require.False(t, strings.Contains(string(sums), "pulsar"), name)
 	}

@@ -1,24 +1,18 @@
-package topogen
+package static
 
 import (
 	"go/ast"
-	"go/build"
-	"go/importer"
-	"go/parser"
-	"go/token"
 	"go/types"
-	"io"
 	"maps"
-	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/tools/go/packages"
 )
 
-// notGenerated gives the reason for each operator of the DSL that no case uses.
+// notGenerated gives the reason for each operator of the DSL that no case of package topogen uses.
 var notGenerated = map[string]string{
 	"Stream.Into":            "it ends a stream like To, and the fault tests cover the writer that follows its log",
 	"Table.Editable":         "edits arrive from a command, at no defined place in the input",
@@ -55,29 +49,12 @@ func nameOf(f *types.Func) string {
 	return receiver + "." + f.Name()
 }
 
-// typeCheck returns package stream, and the identifiers that this package uses.
+// typeCheck returns package stream, and the identifiers that package topogen uses. It reads the source, which is faster than compiling it.
 func typeCheck(t *testing.T) (dsl *types.Package, uses map[*ast.Ident]types.Object) {
-	listed, err := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", ".").Output()
+	loaded, err := packages.Load(&packages.Config{Mode: packages.LoadAllSyntax}, "github.com/weirstream/weir/internal/test/kit/topogen")
 	require.NoError(t, err)
-	exports := map[string]string{}
-	for line := range strings.Lines(string(listed)) {
-		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
-		exports[path] = file
-	}
-	this, err := build.ImportDir(".", 0)
-	require.NoError(t, err)
-	positions, files := token.NewFileSet(), make([]*ast.File, len(this.GoFiles))
-	for i, name := range this.GoFiles {
-		files[i], err = parser.ParseFile(positions, name, nil, 0)
-		require.NoError(t, err)
-	}
-	imports := importer.ForCompiler(positions, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
-	uses = map[*ast.Ident]types.Object{}
-	_, err = (&types.Config{Importer: imports}).Check("topogen", positions, files, &types.Info{Uses: uses})
-	require.NoError(t, err)
-	dsl, err = imports.Import("github.com/weirstream/weir/stream")
-	require.NoError(t, err)
-	return dsl, uses
+	require.Zero(t, packages.PrintErrors(loaded))
+	return loaded[0].Imports["github.com/weirstream/weir/stream"].Types, loaded[0].TypesInfo.Uses
 }
 
 func TestEveryOperatorIsGeneratedOrExcluded(t *testing.T) {
