@@ -8,9 +8,11 @@ CHAOS_NODES ?= 3
 CHAOS_CASES ?= 20000
 MUTANTS ?= 200
 FUZZ_TIME ?= 10s
-MAIN ?= main
+# The last commit of make release, which a clone without tags has too, or else the last untagged release.
+LAST_RELEASE ?= $(or $(shell git log -1 --format=%h --grep='^release: v[0-9]'),c6150998)
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
+ACTIONLINT := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
 # The compiler and the analyzers are faster when they rarely collect garbage.
 FEW_COLLECTIONS := GOGC=400 GOMEMLIMIT=3GiB
@@ -30,7 +32,7 @@ RUNNER := .build/runner
 kafka_missing = $(shell for p in bash flock $${JAVA_HOME:+$$JAVA_HOME/bin/}java mvn; do command -v $$p >/dev/null || echo $$p; done)
 kafka_notice = $(if $(kafka_missing),@echo "NOTE: tests against a real Kafka broker are SKIPPED: $(kafka_missing) not found (Java 17+ and Maven)." >&2)
 
-.PHONY: help demo test test-all test-integration $(RUNNER) check module-versions check-install dist fuzz mutate chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
+.PHONY: help demo test test-all test-integration $(RUNNER) check check-api tidy-modules check-install release dist fuzz mutate chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -68,19 +70,26 @@ test-integration: $(RUNNER) ## run the tests that need Kafka, PostgreSQL or the 
 	@KAFKA_JVM_OPTS="-XX:TieredStopAtLevel=1 $$KAFKA_JVM_OPTS" KAFKA_START_TIMEOUT=180 $(RUN_TESTS) -integration $(ARGS)
 	$(kafka_notice)
 
-check: ## check formatting, vet, staticcheck, and the style and layering rules
+check: ## check formatting, vet, staticcheck, the workflow, and the style and layering rules
 	@unformatted=$$("$$(go env GOROOT)/bin/gofmt" -l .) && \
 	  if [ -n "$$unformatted" ]; then echo "not formatted (run go fmt ./...):"; echo "$$unformatted"; exit 1; fi
 	for module in $(MODULES); do (cd $$module && $(ANALYZE) vet ./...) || exit; done
 	for module in $(MODULES); do (cd $$module && $(ANALYZE) run $(STATICCHECK) ./...) || exit; done
+	$(GO) run $(ACTIONLINT) .github/workflows/*.yml
 	WEIR_TESTS=quick $(GO) test -count=1 ./internal/test/cmd/tidy
 	WEIR_TESTS=integration $(GO) test -count=1 ./internal/test/cmd/tidy/static
 
-module-versions: ## make the nested modules require Weir's other modules at the current commit, and tidy their go.mod and go.sum
-	@GOWORK=off $(GO) run ./internal/test/cmd/install update
+check-api: ## check with apidiff that the API of all published modules is compatible with LAST_RELEASE
+	@$(GO) run -C internal/test/cmd/apicheck . '$(CURDIR)' '$(LAST_RELEASE)'
 
-check-install: ## check that go get and go install work for the current commit, and that the required versions are commits of MAIN (main)
-	@GOWORK=off $(GO) run ./internal/test/cmd/install check -main '$(MAIN)'
+tidy-modules: ## tidy go.mod and go.sum of the published nested modules against the working tree
+	@GOWORK=off $(GO) run ./internal/test/cmd/install tidy
+
+check-install: ## release the current commit in a temporary copy, and check that go get and go install work
+	@GOWORK=off $(GO) run ./internal/test/cmd/install check
+
+release: check-api ## commit and tag VERSION (such as v0.1.0) of all modules on main; pushes nothing
+	@GOWORK=off $(GO) run ./internal/test/cmd/install release '$(VERSION)'
 
 dist: ## build archives of streamrun, weir-sql and weir-relay for PLATFORMS (Linux and macOS, amd64 and arm64), and their checksums, in dist/
 	rm -rf dist && mkdir dist

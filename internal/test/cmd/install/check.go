@@ -18,42 +18,45 @@ import (
 // commands lists the programs that users install.
 var commands = []string{rootModule + "/cmd/streamrun", rootModule + "/postgres/cmd/weir-relay", rootModule + "/streamsql/cmd/weir-sql"}
 
-// check verifies that users could install the checkout's HEAD. It ignores uncommitted changes.
-func check(ctx context.Context, checkout, mainRevision string, out io.Writer) (err error) {
+// trialVersion is the version under which check releases a commit in the temporary copy.
+const trialVersion = "v0.999.0"
+
+// check verifies that users could install a release of the checkout's HEAD. It ignores uncommitted changes.
+func check(ctx context.Context, checkout string, out io.Writer) (err error) {
 	h, err := newLocalHost(ctx, checkout)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, h.close()) }()
-	// Dependencies are verified against the committed go.sum files, and the checksum database may be unreachable.
-	h.env = append(h.env, "GOSUMDB=off")
-	if mainRevision, err = h.findBranch(ctx, mainRevision); err != nil {
-		return err
-	}
 	w, err := readWorkspace(h.clone())
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "checking commit %.12s, without uncommitted changes\n", h.head)
-	var outdated, diverged []error
-	for _, m := range w.nested {
-		outdated = append(outdated, h.verifyModule(ctx, w, m, mainRevision))
-		diverged = append(diverged, verifySharedDependencies(w, m))
+	return h.rehearse(ctx, w, trialVersion, out)
+}
+
+// rehearse releases a version in the temporary copy, and installs it from there.
+func (h *localHost) rehearse(ctx context.Context, w *workspace, version string, out io.Writer) error {
+	// Dependencies are verified against the committed go.sum files, and the checksum database may be unreachable.
+	h.env = append(h.env, "GOSUMDB=off")
+	if err := h.verifyModules(ctx, w); err != nil {
+		return err
 	}
-	if err := errors.Join(outdated...); err != nil {
-		diverged = append(diverged, fmt.Errorf("%w\nRun make module-versions, and commit the result", err))
-	}
-	if err := errors.Join(diverged...); err != nil {
+	if err := h.publish(ctx, w, version); err != nil {
 		return err
 	}
 	for _, m := range w.nested {
+		if _, err := h.goIn(ctx, filepath.Join(w.dir, m.dir), "mod", "tidy", "-diff"); err != nil {
+			return fmt.Errorf("go.sum of %s does not match the tagged modules: %w", m.dir, err)
+		}
 		if err := h.get(ctx, m.file.Module.Mod.Path); err != nil {
 			return err
 		}
 		fmt.Fprintf(out, "ok  go get %s\n", m.file.Module.Mod.Path)
 	}
 	for _, pkg := range commands {
-		if err := h.install(ctx, pkg); err != nil {
+		if err := h.install(ctx, pkg, version); err != nil {
 			return err
 		}
 		fmt.Fprintf(out, "ok  go install %s@latest\n", pkg)
@@ -61,35 +64,36 @@ func check(ctx context.Context, checkout, mainRevision string, out io.Writer) (e
 	return nil
 }
 
-// findBranch returns revision, or its remote-tracking branch in a clone that has no such local branch.
-func (h *localHost) findBranch(ctx context.Context, revision string) (string, error) {
-	for _, name := range []string{revision, "origin/" + revision} {
-		if _, err := h.git(ctx, "rev-parse", "--verify", "--end-of-options", name+"^{commit}"); err == nil {
-			return name, nil
+// verifyModules checks the committed module files, so that a release changes nothing but the versions of Weir's modules.
+func (h *localHost) verifyModules(ctx context.Context, w *workspace) error {
+	var errs []error
+	for _, m := range w.nested {
+		errs = append(errs, verifySharedDependencies(w, m))
+		for _, module := range w.ownRequirements(m) {
+			errs = append(errs, verifyReplacements(w, m, module))
 		}
 	}
-	return "", fmt.Errorf("this clone has no revision %s; name the main branch with make check-install MAIN=revision", revision)
-}
-
-// verifyModule checks what update maintains: the required versions, the replace directives and go.sum.
-func (h *localHost) verifyModule(ctx context.Context, w *workspace, m nestedModule, mainRevision string) error {
-	if err := h.verifyRequirements(ctx, w, m, mainRevision); err != nil {
+	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	if _, err := h.goIn(ctx, filepath.Join(w.dir, m.dir), "mod", "tidy", "-diff"); err != nil {
-		return fmt.Errorf("go.mod or go.sum of %s is out of date: %w", m.dir, err)
+	if err := h.tidyWorkspace(ctx, w); err != nil {
+		return err
 	}
-	return nil
+	changes, err := command(ctx, w.dir, h.env, "git", "diff", "--unified=0")
+	if changes != "" {
+		return fmt.Errorf("module files are out of date; run make tidy-modules, and commit the result:\n%s", changes)
+	}
+	return err
 }
 
 // verifyReplacements checks that go.work replaces the required version of a module, and that go.mod replaces nothing.
 func verifyReplacements(w *workspace, m nestedModule, module string) error {
 	if len(m.file.Replace) > 0 {
-		return fmt.Errorf("%s/go.mod has a replace directive, which go install rejects", m.dir)
+		return fmt.Errorf("%s/go.mod has a replace directive, which go install rejects; move it to go.work", m.dir)
 	}
 	version := requiredVersion(m.file, module)
 	if !slices.ContainsFunc(w.work.Replace, func(r *modfile.Replace) bool { return r.Old.Path == module && r.Old.Version == version }) {
-		return fmt.Errorf("go.work does not replace %s %s, so builds in a checkout would download it", module, version)
+		return fmt.Errorf("go.work does not replace %s %s, so builds in a checkout would download it; add the directive", module, version)
 	}
 	return nil
 }
@@ -124,8 +128,8 @@ func (h *localHost) get(ctx context.Context, module string) error {
 	return nil
 }
 
-// install installs a command with go install, and checks that it was built from HEAD, unless @latest selects a tag.
-func (h *localHost) install(ctx context.Context, pkg string) error {
+// install installs a command with go install, and checks that it was built with that version of the root module.
+func (h *localHost) install(ctx context.Context, pkg, version string) error {
 	if _, err := h.goIn(ctx, h.temp, "install", "-ldflags=-s -w", pkg+"@latest"); err != nil {
 		return err
 	}
@@ -134,8 +138,8 @@ func (h *localHost) install(ctx context.Context, pkg string) error {
 	if err != nil {
 		return err
 	}
-	if tag, _ := h.git(ctx, "describe", "--tags", "--abbrev=0"); tag == "" && !strings.Contains(info, h.head[:12]) {
-		return fmt.Errorf("go install %s@latest did not build commit %.12s:\n%s", pkg, h.head, info)
+	if !strings.Contains(info, rootModule+"\t"+version+"\t") {
+		return fmt.Errorf("go install %s@latest did not use %s %s:\n%s", pkg, rootModule, version, info)
 	}
 	return nil
 }

@@ -2,12 +2,10 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,18 +24,19 @@ type repository struct {
 	dir string
 }
 
-// newRepository returns a repository whose nested module has a replace directive, and is therefore not installable.
+// newRepository returns a repository without a release.
 func newRepository(t *testing.T) repository {
-	tier.Integration(t, "runs git and the go command many times")
 	t.Parallel()
 	r := repository{t, t.TempDir()}
 	r.git("init", "--quiet", "--initial-branch", "main")
+	r.git("config", "user.name", "test")
+	r.git("config", "user.email", "test@example.com")
+	r.git("config", "tag.gpgSign", "false")
 	r.write("go.work", "go 1.27.0\n\nuse (\n\t.\n\t./postgres\n\t./streamsql\n)\n\n// why\nreplace "+rootModule+" v0.0.0 => ./\n")
 	r.write("go.mod", "module "+rootModule+"\n\ngo 1.27.0\n")
 	r.write("stream/stream.go", "package stream\n\nconst Retries = 1\n")
 	r.write("cmd/streamrun/main.go", "package main\n\nfunc main() {}\n")
-	r.write("postgres/go.mod", "module "+rootModule+"/postgres\n\ngo 1.27.0\n\n"+
-		"require "+rootModule+" v0.0.0\n\nreplace "+rootModule+" => ..\n")
+	r.write("postgres/go.mod", "module "+rootModule+"/postgres\n\ngo 1.27.0\n\nrequire "+rootModule+" v0.0.0\n")
 	r.write("postgres/postgres.go", "package postgres\n\nimport _ \""+rootModule+"/stream\"\n")
 	r.write("postgres/cmd/weir-relay/main.go", "package main\n\nimport _ \""+rootModule+"/postgres\"\n\nfunc main() {}\n")
 	r.write("streamsql/go.mod", "module "+rootModule+"/streamsql\n\ngo 1.27.0\n\nrequire "+rootModule+" v0.0.0\n")
@@ -47,13 +46,9 @@ func newRepository(t *testing.T) repository {
 	return r
 }
 
-// clock gives each commit a later second, because pseudo-versions of one second are ordered by their hashes.
-var clock atomic.Int64
-
 func (r repository) git(args ...string) string {
 	r.Helper()
-	env := []string{"GIT_CONFIG_GLOBAL=" + os.DevNull, "GIT_AUTHOR_NAME=test", "GIT_COMMITTER_NAME=test", "EMAIL=test@example.com"}
-	env = append(env, fmt.Sprintf("GIT_COMMITTER_DATE=%d +0000", 1_700_000_000+clock.Add(1)))
+	env := []string{"GIT_CONFIG_GLOBAL=" + os.DevNull}
 	out, err := command(r.Context(), r.dir, env, "git", args...)
 	require.NoError(r, err)
 	return out
@@ -72,33 +67,31 @@ func (r repository) commit() {
 	r.git("commit", "--quiet", "--allow-empty", "--message", "change")
 }
 
-func (r repository) updateAndCommit() {
-	r.Helper()
-	require.NoError(r, update(r.Context(), r.dir, io.Discard))
-	r.commit()
+func (r repository) release(version string) error {
+	return release(r.Context(), r.dir, version, io.Discard)
 }
 
-func (r repository) check(mainRevision string) error {
-	return check(r.Context(), r.dir, mainRevision, io.Discard)
-}
+func (r repository) check() error { return check(r.Context(), r.dir, io.Discard) }
 
-func TestUpdateMakesModulesInstallable(t *testing.T) {
+func TestReleaseMakesModulesInstallable(t *testing.T) {
 	r := newRepository(t)
-	require.ErrorContains(t, r.check("main"), "postgres/go.mod has a replace directive")
-	required := r.git("rev-parse", "--short=12", "HEAD")
-	r.updateAndCommit()
-	require.Regexp(t, `// why\nreplace \S+ v0.0.0-\d+-`+required+` => \./$`, r.git("show", "HEAD:go.work"))
+	const required = "v0.77.1"
+	require.NoError(t, r.release(required))
+	require.Equal(t, "postgres/v0.77.1\nstreamsql/v0.77.1\nv0.77.1", r.git("tag", "--points-at", "main"))
+	require.Equal(t, "test release: v0.77.1\ntest change", r.git("log", "--format=%an %s"))
+	require.Regexp(t, `// why\nreplace \S+ v0.77.1 => \./$`, r.git("show", "HEAD:go.work"))
 	require.Contains(t, r.git("show", "HEAD:postgres/go.sum"), required)
 
-	require.NoError(t, update(t.Context(), r.dir, io.Discard))
-	require.Empty(t, r.git("status", "--porcelain"), "a second update must change nothing")
+	require.NoError(t, tidy(t.Context(), r.dir))
+	require.Empty(t, r.git("status", "--porcelain"), "a release must be tidy")
 
-	// A fresh clone with a detached HEAD and no local branch, as CI systems create.
+	// A fresh clone with a detached HEAD, no local branch and no tags, as CI systems create.
 	clone := repository{t, t.TempDir()}
-	clone.git("clone", "--quiet", r.dir, ".")
+	clone.git("clone", "--quiet", "--no-tags", r.dir, ".")
 	clone.git("checkout", "--quiet", "--detach")
 	clone.git("branch", "--delete", "main")
-	require.NoError(t, clone.check("main"))
+	require.NoError(t, clone.check())
+	require.ErrorContains(t, clone.release("v0.77.0"), "not later than release v0.77.1")
 	_, err := command(t.Context(), clone.dir, []string{"GOPROXY=off", "GOWORK="}, "go", "-C", "postgres", "list", "-m", "all")
 	require.NoError(t, err, "the workspace must not need the published version")
 
@@ -109,61 +102,76 @@ func TestUpdateMakesModulesInstallable(t *testing.T) {
 	require.Empty(t, stored, "the shared module cache must not be written")
 }
 
-func TestCheckRejectsVersionThatIsTooOld(t *testing.T) {
+func TestCheckInstallsUnreleasedCommit(t *testing.T) {
 	r := newRepository(t)
-	r.updateAndCommit()
-	r.write("stream/stream_test.go", "package stream\n")
-	r.write("cmd/streamrun/main.go", "package main\n\nfunc main() { println() }\n")
-	r.write("stream/stream.go", "package stream\n\nconst Retries = 2\n") // the old version still compiles
+	require.NoError(t, r.release("v0.1.0"))
+	r.write("added/added.go", "package added\n\nconst New = 1\n")
+	r.write("postgres/added.go", "package postgres\n\nimport \""+rootModule+"/added\"\n\nconst New = added.New\n")
 	r.commit()
-	require.ErrorContains(t, r.check("main"), "which is too old: it lacks changes to stream/stream.go\n")
-	r.updateAndCommit()
-	require.NoError(t, r.check("main"))
+	before := r.git("show-ref")
+	require.NoError(t, r.check())
+	require.Equal(t, before, r.git("show-ref"))
+
+	r.write("added/added.go", "package added\n")
+	r.commit()
+	before = r.git("show-ref")
+	require.ErrorContains(t, r.release("v0.2.0"), "undefined: added.New")
+	require.Equal(t, before, r.git("show-ref"), "a failed release must leave no commit or tag")
+	require.Empty(t, r.git("status", "--porcelain"))
 }
 
 func TestNestedModuleMayRequireAnother(t *testing.T) {
 	r := newRepository(t)
-	r.updateAndCommit()
-	r.write("go.work", r.git("show", "HEAD:go.work")+"\n\nuse ./postgres/extra\n")
+	work := strings.Replace(r.git("show", "HEAD:go.work"), "./postgres", "./postgres/extra\n\t./postgres", 1)
+	r.write("go.work", work+"\n\nreplace "+rootModule+"/postgres v0.0.0 => ./postgres\n")
 	r.write("postgres/extra/go.mod", "module "+rootModule+"/postgres/extra\n\ngo 1.27.0\n\nrequire "+rootModule+"/postgres v0.0.0\n")
 	r.write("postgres/extra/extra.go", "package extra\n\nimport _ \""+rootModule+"/postgres\"\n")
+	require.NoError(t, tidy(t.Context(), r.dir))
 	r.commit()
-	r.updateAndCommit()
-	r.write("postgres/added.go", "package postgres\n")
-	r.commit()
-	require.ErrorContains(t, r.check("main"), "which is too old: it lacks changes to postgres/added.go\n")
-	r.updateAndCommit()
-	require.NoError(t, r.check("main"))
+	require.NoError(t, r.release("v0.1.0"))
+	require.NoError(t, r.release("v0.2.0"))
+	sums := r.git("show", "postgres/extra/v0.2.0:postgres/extra/go.sum")
+	require.Contains(t, sums, rootModule+"/postgres v0.2.0 ")
+	require.NotContains(t, sums, "v0.1.0")
 }
 
-func TestCheckRejectsVersionThatIsNotOnMain(t *testing.T) {
+func TestReleaseRejectsVersionThatIsInvalidOrTooOld(t *testing.T) {
 	r := newRepository(t)
-	r.git("checkout", "--quiet", "-b", "feature")
-	r.write("README.md", "text\n")
-	r.commit()
-	r.updateAndCommit()
-	require.ErrorContains(t, r.check("main"), "which is not a commit of main")
-	require.NoError(t, r.check("HEAD"), "a fast-forward would make it one")
+	for _, version := range []string{"", "1.0.0", "v1.2", "v2.0.0", "v1.0.0+build"} {
+		require.ErrorContains(t, r.release(version), "invalid version")
+	}
+	r.git("tag", "postgres/v0.3.0")
+	require.ErrorContains(t, r.release("v0.3.0"), "not later than release postgres/v0.3.0")
+}
 
-	r.git("checkout", "--quiet", "main")
-	r.git("merge", "--quiet", "--squash", "feature")
+func TestReleaseRejectsCodeThatIsNotOnMain(t *testing.T) {
+	r := newRepository(t)
+	r.git("switch", "--quiet", "--create", "feature")
+	require.ErrorContains(t, r.release("v0.1.0"), "run git switch main")
+	r.git("switch", "--quiet", "main")
+	r.write("README.md", "text\n")
+	require.ErrorContains(t, r.release("v0.1.0"), "commit or remove them:\n?? README.md")
 	r.commit()
-	require.ErrorContains(t, r.check("main"), "which is not a commit of main")
+	require.NoError(t, r.release("v0.1.0"))
 }
 
 func TestCheckRejectsInconsistentModuleFiles(t *testing.T) {
 	r := newRepository(t)
-	r.updateAndCommit()
-	r.write("postgres/go.sum", "")
+	r.write("postgres/go.sum", "example.com/unused v1.0.0 h1:"+strings.Repeat("A", 43)+"=\n")
 	r.commit()
-	require.ErrorContains(t, r.check("main"), "go.mod or go.sum of postgres is out of date")
+	require.ErrorContains(t, r.check(), "run make tidy-modules")
+	require.NoError(t, tidy(t.Context(), r.dir))
+	r.commit()
+	require.NoError(t, r.check())
 
+	r.write("streamsql/go.mod", r.git("show", "HEAD:streamsql/go.mod")+"\nreplace "+rootModule+" => ..\n")
 	work, _, _ := strings.Cut(r.git("show", "HEAD:go.work"), "// why")
 	r.write("go.work", work)
 	r.write("go.mod", r.git("show", "HEAD:go.mod")+"\nrequire example.com/shared v1.0.0\n")
 	r.write("postgres/go.mod", r.git("show", "HEAD:postgres/go.mod")+"\nrequire example.com/shared v1.1.0\n")
 	r.commit()
-	err := r.check("main")
+	err := r.check()
+	require.ErrorContains(t, err, "streamsql/go.mod has a replace directive")
 	require.ErrorContains(t, err, "go.work does not replace")
 	require.ErrorContains(t, err, "requires example.com/shared@v1.1.0, but the root module requires v1.0.0")
 }

@@ -31,7 +31,7 @@ func newLocalHost(ctx context.Context, checkout string) (_ *localHost, err error
 		return nil, err
 	}
 	if shallow, _ := h.git(ctx, "rev-parse", "--is-shallow-repository"); shallow == "true" {
-		return nil, errors.New("this clone is shallow, and module versions refer to earlier commits; run git fetch --unshallow")
+		return nil, errors.New("this clone is shallow, so git cannot copy it; run git fetch --unshallow")
 	}
 	if h.temp, err = os.MkdirTemp("", "weir-install-"); err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (h *localHost) clone() string { return filepath.Join(h.temp, "repository") 
 func (h *localHost) copyRepository(ctx context.Context) error {
 	for _, args := range [][]string{
 		{"init", "--quiet", h.clone()},
-		{"-C", h.clone(), "fetch", "--quiet", h.checkout, "HEAD:refs/remotes/checkout/head"}, // with its tags, which determine versions
+		{"-C", h.clone(), "fetch", "--quiet", "--no-tags", h.checkout, "HEAD:refs/remotes/checkout/head"},
 		{"-C", h.clone(), "checkout", "--quiet", "-B", "main", h.head},
 	} {
 		if _, err := h.git(ctx, args...); err != nil {
@@ -89,6 +89,15 @@ func (h *localHost) configureGo(ctx context.Context) error {
 		"GIT_CONFIG_KEY_0=url.file://" + filepath.ToSlash(h.clone()) + ".insteadOf", "GIT_CONFIG_VALUE_0=https://" + rootModule,
 	}
 	return nil
+}
+
+// forgetDownloads removes Weir's modules from the temporary module cache, so that the go command reads tags that have moved.
+func (h *localHost) forgetDownloads() error {
+	var errs []error
+	for _, dir := range []string{"cache/vcs", "cache/download/" + rootModule, path.Dir(rootModule)} {
+		errs = append(errs, os.RemoveAll(filepath.Join(h.temp, "modules", dir)))
+	}
+	return errors.Join(errs...)
 }
 
 // bin returns the directory in which go install puts commands.

@@ -2,21 +2,21 @@
 //
 // Usage, from the repository root:
 //
-//	install update
-//	install check [-main revision]
+//	install release VERSION
+//	install check
+//	install tidy
 //
 // The nested modules in go.work must require a published version of the root module: go get ignores their replace
-// directives, and go install rejects them. update sets that version to the current commit. check installs the current
-// commit as a user would.
+// directives, and go install rejects them. release sets that version and tags all modules with it. check makes a trial
+// release of the current commit, and installs it as a user would. tidy stands in for go mod tidy in the nested modules.
 //
-// Both resolve Weir's modules from a temporary copy of this repository, into a temporary module cache. They never contact
+// All resolve Weir's modules from a temporary copy of this repository, into a temporary module cache. They never contact
 // the repository's host.
 package main
 
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/signal"
@@ -37,16 +37,13 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) error {
-	if len(args) == 1 && args[0] == "update" {
-		return update(ctx, ".", os.Stdout)
+	switch {
+	case len(args) == 2 && args[0] == "release":
+		return release(ctx, ".", args[1], os.Stdout)
+	case len(args) == 1 && args[0] == "check":
+		return check(ctx, ".", os.Stdout)
+	case len(args) == 1 && args[0] == "tidy":
+		return tidy(ctx, ".")
 	}
-	if len(args) == 0 || args[0] != "check" {
-		return errors.New("usage: install update | install check [-main revision]")
-	}
-	flags := flag.NewFlagSet("check", flag.ContinueOnError)
-	mainRevision := flags.String("main", "main", "the `revision` that is or will become the main branch")
-	if err := flags.Parse(args[1:]); err != nil {
-		return err
-	}
-	return check(ctx, ".", *mainRevision, os.Stdout)
+	return errors.New("usage: install release VERSION | install check | install tidy")
 }

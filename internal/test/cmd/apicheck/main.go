@@ -1,0 +1,112 @@
+// Apicheck fails if the working tree changes the API of a published module incompatibly.
+//
+// Usage:
+//
+//	apicheck CHECKOUT RELEASE
+//
+// RELEASE is a git revision. The rules are those of golang.org/x/exp/apidiff. Its own command compiles both versions, which takes
+// minutes; this one only type-checks them.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/exp/apidiff"
+	"golang.org/x/tools/go/packages"
+)
+
+const rootModule = "github.com/weirstream/weir"
+
+// unpromised names the directories whose packages are not part of the API.
+var unpromised = []string{"internal", "examples", "benchmarks"}
+
+func main() {
+	if len(os.Args) != 3 {
+		fmt.Fprintln(os.Stderr, "usage: apicheck CHECKOUT RELEASE")
+		os.Exit(2)
+	}
+	if err := check(os.Args[1], os.Args[2]); err != nil {
+		fmt.Fprintf(os.Stderr, "FAIL\n%v\n", err)
+		os.Exit(1)
+	}
+}
+
+func check(checkout, release string) error {
+	released, err := os.MkdirTemp("", "weir-release-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(released)
+	archive := filepath.Join(released, "release.tar")
+	if out, err := exec.Command("git", "-C", checkout, "archive", "--output", archive, release).CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot read release %s; in a shallow clone, run git fetch --unshallow: %w\n%s", release, err, out)
+	}
+	if out, err := exec.Command("tar", "-xf", archive, "-C", released).CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot unpack release %s: %w\n%s", release, err, out)
+	}
+	if err := compare(released, checkout); err != nil {
+		return fmt.Errorf("comparison with release %s: %w", release, err)
+	}
+	return nil
+}
+
+// compare returns the incompatible changes between the workspaces in two directories as an error.
+func compare(released, current string) error {
+	before, err := loadAPI(released)
+	if err != nil {
+		return err
+	}
+	after, err := loadAPI(current)
+	if err != nil {
+		return err
+	}
+	var broken []string
+	for _, change := range apidiff.ModuleChanges(before, after).Changes {
+		if !change.Compatible {
+			broken = append(broken, change.Message)
+		}
+	}
+	if len(broken) > 0 {
+		return fmt.Errorf("incompatible changes; keep the released declarations, and add new ones beside them:\n%s", strings.Join(broken, "\n"))
+	}
+	fmt.Printf("ok  the API of %d released packages is compatible\n", len(before.Packages))
+	return nil
+}
+
+// loadAPI type-checks the public packages of all modules of the workspace in dir.
+func loadAPI(dir string) (*apidiff.Module, error) {
+	cfg := &packages.Config{Dir: dir, Mode: packages.NeedName, Env: append(os.Environ(), "GOWORK=")}
+	all, err := packages.Load(cfg, "work")
+	if err != nil {
+		return nil, err
+	}
+	var public []string
+	for _, p := range all {
+		isUnpromised := slices.ContainsFunc(unpromised, func(name string) bool { return strings.Contains(p.PkgPath+"/", "/"+name+"/") })
+		if p.Name != "main" && !isUnpromised {
+			public = append(public, p.PkgPath)
+		}
+	}
+	if len(public) == 0 {
+		return nil, fmt.Errorf("%s has no public packages; name the root of a checkout", dir)
+	}
+	cfg.Mode |= packages.NeedTypes | packages.NeedImports | packages.NeedDeps | packages.NeedSyntax
+	loaded, err := packages.Load(cfg, public...)
+	if err != nil {
+		return nil, err
+	}
+	if packages.PrintErrors(loaded) > 0 {
+		return nil, errors.New("the packages do not compile")
+	}
+	api := &apidiff.Module{Path: rootModule}
+	for _, p := range loaded {
+		api.Packages = append(api.Packages, p.Types)
+	}
+	return api, nil
+}
