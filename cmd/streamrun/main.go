@@ -43,7 +43,7 @@ func rootCommand() *cobra.Command {
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.AddCommand(
-		dev.Command(), buildCommand(), runCommand(), describeCommand(), doctorCommand(),
+		initCommand(), dev.Command(), buildCommand(), runCommand(), describeCommand(), doctorCommand(),
 		statusCommand(), lagCommand(), tasksCommand(), topicsCommand(), get.Command(), deadletters.Command(), schema.Command(),
 		sagas.Command(),
 		monitor.WhyCommand(), monitor.TopCommand(), console.Command(),

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/internal/job/describe"
 )
 
 const regenerateReference = "go test ./cmd/streamrun -run TestCLIReferenceIsCurrent -rewrite"
@@ -39,7 +39,8 @@ func cliReference() string {
 	b.WriteString("`streamrun` develops, builds, runs and operates Weir jobs. Every command accepts `--help`.\n" +
 		"`streamrun completion bash` (or `zsh`, `fish`, `powershell`) prints a shell completion script.\n")
 	fmt.Fprintf(&b, "The exit code is 0 on success, %d for a runtime failure and %d for an invalid command line.\n"+
-		"`doctor` also uses %d.\n", cli.ExitFailed, cli.ExitUsage, exitInconclusive)
+		"`doctor` and `savepoint verify` also use %d, `plan` uses 3, 4 and 5 for its verdicts, and a refused deployment exits with %d:\n"+
+		"see [exit codes](../operations/deployment.md#exit-codes).\n", cli.ExitFailed, cli.ExitUsage, exitInconclusive, describe.ExitConfig)
 	b.WriteString("\n| Command | Description |\n|---|---|\n")
 	for _, c := range commands {
 		if !c.Parent().HasParent() {
@@ -47,9 +48,8 @@ func cliReference() string {
 		}
 	}
 	fmt.Fprintf(&b, "\n## Arguments\n\n%s\n", markdownText(cli.AppHelp))
-	describedAt := map[string]*cobra.Command{}
 	for _, c := range commands {
-		writeCommand(&b, c, describedAt)
+		writeCommand(&b, c)
 	}
 	fmt.Fprintf(&b, "\n## Shared settings\n\n%s\n`streamrun help settings` prints this list.\n", cli.SettingsHelp)
 	for _, g := range cli.SettingsGroups() {
@@ -69,9 +69,8 @@ func descendants(c *cobra.Command) (list []*cobra.Command) {
 	return list
 }
 
-// writeCommand writes the section for c, without the argument help and shared settings that the page lists once. describedAt
-// holds the first command with each flag row.
-func writeCommand(b *strings.Builder, c *cobra.Command, describedAt map[string]*cobra.Command) {
+// writeCommand writes the section for c, without the argument help and shared settings that the page lists once.
+func writeCommand(b *strings.Builder, c *cobra.Command) {
 	fmt.Fprintf(b, "\n## %s\n", c.CommandPath())
 	if c.Runnable() {
 		fmt.Fprintf(b, "\n```text\n%s\n```\n", c.UseLine())
@@ -81,20 +80,7 @@ func writeCommand(b *strings.Builder, c *cobra.Command, describedAt map[string]*
 	if c.Example != "" {
 		fmt.Fprintf(b, "\n```sh%s\n```\n", strings.ReplaceAll("\n"+c.Example, "\n  ", "\n"))
 	}
-	rows := flagRows(c.CommandPath(), cli.OwnFlags(c))
-	writeFlagTable(b, slices.DeleteFunc(slices.Clone(rows), func(row string) bool { return describedAt[row] != nil }))
-	var earlier []string
-	for _, row := range rows {
-		if first := describedAt[row]; first == nil {
-			describedAt[row] = c
-		} else {
-			name := regexp.MustCompile(`--[\w-]+`).FindString(row)
-			earlier = append(earlier, fmt.Sprintf("[`%s`](#%s)", name, strings.ReplaceAll(first.CommandPath(), " ", "-")))
-		}
-	}
-	if len(earlier) > 0 {
-		fmt.Fprintf(b, "\nFlags described above: %s.\n", strings.Join(earlier, ", "))
-	}
+	writeFlagTable(b, flagRows(c.CommandPath(), cli.OwnFlags(c)))
 	if accepted := cli.AcceptedSettings(c); accepted != "" {
 		fmt.Fprintf(b, "\n[Also accepts](#shared-settings) %s.\n", accepted)
 	}
