@@ -175,7 +175,7 @@ func (p *Program) describe(ctx context.Context, timeout time.Duration, args []st
 }
 
 var errNewer = errors.New("the job was built with a newer Weir than this streamrun; upgrade streamrun, for example with " +
-	"go install " + Module + "/cmd/streamrun@latest")
+	"go install ./cmd/streamrun in a current clone of Weir")
 
 func checkFormat(name string, format int) error {
 	if format > describe.Format {

@@ -101,7 +101,7 @@ func (p *Program) sourceError(stderr string) error {
 func findSQLCommand(platform string) (string, error) {
 	name, advice := sqlCommand, remedy.List(
 		"copy it there from the release archive",
-		"run go install "+Module+"/streamsql/cmd/weir-sql@latest",
+		"run go install ./streamsql/cmd/weir-sql in a clone of Weir",
 	)
 	if platform != hostPlatform {
 		name += "-" + strings.ReplaceAll(platform, "/", "-")

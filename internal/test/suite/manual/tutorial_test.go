@@ -3,17 +3,13 @@ package manual
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/internal/test/kit/proc"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
@@ -59,86 +55,34 @@ func TestTutorialBuildsShop(t *testing.T) {
 	}
 }
 
-// A reader runs the tutorial's commands in a module of its own.
-type reader struct {
-	t         *testing.T
-	dir       string
-	env       []string
-	queryAddr string
-	last      string // the command that a block of output belongs to
-}
-
-func newReader(t *testing.T) *reader {
-	repository, err := filepath.Abs(root)
-	require.NoError(t, err)
-	bin := t.TempDir()
-	out, err := exec.Command("go", "build", "-o", bin, root+"/cmd/streamrun").CombinedOutput()
-	require.NoError(t, err, "%s", out)
-
-	// A workspace stands in for "go get", so that the job uses this working tree.
-	r := &reader{t: t, dir: t.TempDir(), queryAddr: kafkatest.ReservedAddress(t)}
-	r.env = append(os.Environ(), "PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"), "GOWORK=")
-	for _, command := range []string{"go mod init shop", fmt.Sprintf("go work init . %q", repository)} {
-		out, err := r.command(command).CombinedOutput()
-		require.NoError(t, err, "%s", out)
-	}
-	return r
-}
-
-func (r *reader) command(line string) *exec.Cmd {
-	cmd := exec.Command("sh", "-c", "exec "+strings.ReplaceAll(line, "localhost:8090", r.queryAddr))
-	cmd.Dir, cmd.Env = r.dir, r.env
-	return cmd
-}
-
-// start runs a job until the end of the test, and then stops it as Ctrl-C does.
-func (r *reader) start(line string) {
-	cmd := r.command(line)
-	cmd.Stdout, cmd.Stderr = r.t.Output(), r.t.Output()
-	job := proc.StartInTest(r.t, cmd)
-	r.t.Cleanup(func() {
-		_ = job.Signal(os.Interrupt) // if the job has exited, Wait reports why
-		require.NoError(r.t, job.Wait())
-	})
-}
-
-// expect runs the last command, and returns an error unless its output has every line of want.
-func (r *reader) expect(want string) error {
-	out, err := r.command(r.last).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("%s: %w\n%s", r.last, err, out)
-	}
-	for line := range strings.Lines(want) {
-		if !strings.Contains("\n"+string(out), "\n"+line) {
-			return fmt.Errorf("%s does not print %q:\n%s", r.last, line, out)
-		}
-	}
-	return nil
-}
-
-func TestTutorialStepsPrintWhatThePageShows(t *testing.T) {
+func TestTutorialWorksAsWritten(t *testing.T) {
 	tier.Integration(t, "builds streamrun and five versions of a job")
-	r, outputs := newReader(t), 0
+	r := newReader(t)
 	followTutorial(t, func(files map[string]string, language, block string) {
-		for name, text := range files {
-			require.NoError(t, os.WriteFile(filepath.Join(r.dir, name), []byte(text), 0o600))
-		}
-		if language == "text" {
-			outputs++
-			if strings.HasPrefix(r.last, "streamrun get") { // the job is still being built or started
-				kafkatest.Eventually(t, 5*time.Minute, func() error { return r.expect(block) })
-			} else {
-				require.NoError(t, r.expect(block))
-			}
-			return
-		}
-		r.last = strings.TrimSpace(block)
-		switch {
-		case strings.HasPrefix(r.last, "go "):
-			require.NoError(t, r.expect(""))
-		case strings.HasPrefix(r.last, "streamrun dev") && !strings.Contains(r.last, "--once"):
-			r.start(r.last)
-		}
+		r.save(files)
+		r.follow(language, block)
 	})
-	require.Equal(t, 5, outputs)
+	require.Equal(t, 5, r.outputs)
+}
+
+func TestReadmeWorksAsWritten(t *testing.T) {
+	tier.Integration(t, "builds streamrun and a job, and runs the demo")
+	r, previous := newReader(t), ""
+	for _, block := range fencedBlock.FindAllStringSubmatch(readFiles(t, ".md")["README.md"], -1) {
+		language := block[1]
+		isExample := language == "go" || language == "text" && previous == "go" // package wordcount checks it and its output
+		if !isExample {
+			r.follow(language, block[2])
+		}
+		previous = language
+	}
+	require.Equal(t, 1, r.outputs)
+}
+
+// The tests above follow only fenced blocks, so they would miss a command in an indented one.
+func TestOnlyTheStepWithDockerIsNotFollowed(t *testing.T) {
+	pages := readFiles(t, ".md")
+	steps, _, _ := strings.Cut(pages[tutorial], "\n## Run it on Kafka\n")
+	prose := fencedBlock.ReplaceAllString(pages["README.md"]+steps, "")
+	require.Empty(t, regexp.MustCompile(`(?m)^ {4}.*`).FindAllString(prose, -1), "put these commands in a block of sh")
 }
