@@ -5,11 +5,10 @@
 //	apicheck CHECKOUT RELEASE
 //
 // RELEASE is a git revision. The rules are those of golang.org/x/exp/apidiff. Its own command compiles both versions, which takes
-// minutes; this one only type-checks them.
+// minutes, and cannot compare generic methods. This one type-checks only declarations.
 package main
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -97,15 +96,21 @@ func loadAPI(dir string) (*apidiff.Module, error) {
 		return nil, fmt.Errorf("%s has no public packages; name the root of a checkout", dir)
 	}
 	cfg.Mode |= packages.NeedTypes | packages.NeedImports | packages.NeedDeps | packages.NeedSyntax
+	cfg.ParseFile = parseDeclarations
 	loaded, err := packages.Load(cfg, public...)
 	if err != nil {
 		return nil, err
 	}
-	if packages.PrintErrors(loaded) > 0 {
-		return nil, errors.New("the packages do not compile")
+	for p := range packages.Postorder(loaded) {
+		for _, e := range p.Errors {
+			if !strings.HasSuffix(e.Msg, "and not used") { // an import that only a function body uses
+				return nil, e
+			}
+		}
 	}
 	api := &apidiff.Module{Path: rootModule}
 	for _, p := range loaded {
+		declareGenericMethods(p.Types)
 		api.Packages = append(api.Packages, p.Types)
 	}
 	return api, nil

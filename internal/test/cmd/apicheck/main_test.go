@@ -16,7 +16,7 @@ func workspace(t *testing.T, changed map[string]string) string {
 	files := map[string]string{
 		"go.work":          "go 1.27.0\nuse .\nuse ./s3\n",
 		"go.mod":           "module " + rootModule + "\ngo 1.27.0\n",
-		"stream/stream.go": streamType + "func (Stream[V]) Map[W any](func(V) W) {}",
+		"stream/stream.go": streamType + "func (Stream[V]) Map[W any](func(V) W) (s Stream[W]) { return }",
 		"internal/a/a.go":  "package a; func Hidden() {}",
 		"s3/go.mod":        "module " + rootModule + "/s3\ngo 1.27.0\n",
 		"s3/s3.go":         "package s3; func Open() {}",
@@ -36,7 +36,7 @@ func TestCompareRejectsIncompatibleChanges(t *testing.T) {
 		"s3.Open: removed": {"s3/s3.go": "package s3"},
 		"weir/s3: removed": {"go.work": "go 1.27.0\nuse .\n"},
 		"Map: removed":     {"stream/stream.go": streamType},
-		"Map: changed":     {"stream/stream.go": streamType + "func (Stream[V]) Map[W any](func(W) V) {}"},
+		"Map: changed":     {"stream/stream.go": streamType + "func (Stream[V]) Map[W any](func(W) V) (s Stream[W]) { return }"},
 	} {
 		require.ErrorContains(t, compare(workspace(t, nil), workspace(t, changed)), want)
 	}
