@@ -19,12 +19,13 @@ import (
 
 	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/event/saga"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
 
 var (
-	historyCases = flag.Int("histories", 100, "number of cases of TestGeneratedHistories")
+	historyCases = flag.Int("histories", 0, "number of cases of TestGeneratedHistories; the default depends on the tier")
 	historySeed  = flag.Int("histories.seed", 1, "the first seed of TestGeneratedHistories")
 )
 
@@ -405,7 +406,7 @@ func (h *history) checkOutcome() {
 
 // Every saga ends with all steps done or all undone, if necessary after an operator has done what its reason says.
 func TestGeneratedHistories(t *testing.T) {
-	cases, seen := *historyCases, map[string]int{}
+	cases, seen := cmp.Or(*historyCases, tier.Size(24, 100)), map[string]int{}
 	for seed := *historySeed; seed < *historySeed+cases && !t.Failed(); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			h := &history{

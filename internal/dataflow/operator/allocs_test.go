@@ -30,7 +30,7 @@ func TestAllocations(t *testing.T) {
 			c.ctx.Carried = math.MinInt64
 			work := g.open(t, c, recs)
 			work() // warm up: create the rows
-			Within(t, work, len(recs), g.allocs)
+			requireAllocations(t, work, len(recs), g.allocs)
 			require.NoError(t, c.ctx.Err)
 		})
 	}
@@ -56,7 +56,7 @@ func BenchmarkGated(b *testing.B) {
 	}
 }
 
-// Within fails the test if work, which processes n records, exceeds the given allocations per record.
-func Within(t *testing.T, work func(), n int, most float64) {
+// requireAllocations fails the test if work, which processes n records, exceeds the given allocations per record.
+func requireAllocations(t *testing.T, work func(), n int, most float64) {
 	require.LessOrEqual(t, testing.AllocsPerRun(3, work)/float64(n), most+0.1, "allocations per record")
 }

@@ -31,6 +31,7 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -251,6 +252,7 @@ func TestConsoleListsFirstStuckSagas(t *testing.T) {
 }
 
 func TestConsoleShowsStuckSagaAsTextInChromium(t *testing.T) {
+	tier.Integration(t, "needs Chromium")
 	chromium, err := exec.LookPath("chromium")
 	if err != nil {
 		kafkatest.Require(t, "chromium is not installed")

@@ -2,8 +2,11 @@
 package streamruntest
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -38,14 +41,14 @@ const module = "github.com/weirstream/weir"
 // Build builds streamrun, once for all tests, and returns its path.
 var Build = sync.OnceValues(func() (string, error) {
 	return buildOnce("streamrun", func(path string) error {
-		return Command("go", "build", "-ldflags=-w", "-o", path, module+"/cmd/streamrun")
+		return buildProgram(path, module+"/cmd/streamrun")
 	})
 })
 
 // BuildSQL builds weir-sql next to streamrun, once for all tests, and returns its path.
 var BuildSQL = sync.OnceValues(func() (string, error) {
 	return buildOnce("weir-sql", func(path string) error {
-		return Command("go", "build", "-ldflags=-w", "-o", path, module+"/streamsql/cmd/weir-sql")
+		return buildProgram(path, module+"/streamsql/cmd/weir-sql")
 	})
 })
 
@@ -59,6 +62,24 @@ var Words = sync.OnceValues(func() (string, error) {
 		return Command(streamrun, "build", module+"/examples/wordcount", "-o", path)
 	})
 })
+
+// buildProgram builds a package. It also reads the directories of its sources: go test does not see what a child process reads, and
+// would reuse a cached result after they have changed.
+func buildProgram(path, pkg string) error {
+	if err := Command("go", "build", "-ldflags=-w", "-o", path, pkg); err != nil {
+		return err
+	}
+	dirs, err := exec.Command("go", "list", "-deps", "-f", "{{if and .Module .Module.Main}}{{.Dir}}{{end}}", pkg).Output()
+	if err != nil {
+		return fmt.Errorf("list the sources of %s: %w", pkg, err)
+	}
+	for dir := range strings.Lines(string(dirs)) {
+		if _, err := os.ReadDir(strings.TrimSuffix(dir, "\n")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // buildOnce builds a file unless the tests of another package have built it during this run.
 func buildOnce(name string, build func(path string) error) (string, error) {

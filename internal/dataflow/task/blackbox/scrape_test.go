@@ -1,4 +1,4 @@
-package metrics_test
+package task_test
 
 import (
 	"fmt"

@@ -1,6 +1,6 @@
 //go:build !race
 
-package operator_test
+package task_test
 
 import (
 	"fmt"
@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/internal/dataflow/task/tasktest"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/serde"
@@ -62,5 +61,5 @@ func TestStepAllocations(t *testing.T) {
 	recs := stepRecords(20_000)
 	work := steps(t, recs)
 	work()
-	operator.Within(t, work, len(recs), 2)
+	require.LessOrEqual(t, testing.AllocsPerRun(3, work)/float64(len(recs)), 2.1, "allocations per record")
 }

@@ -1,4 +1,4 @@
-package wordcount_test
+package examples_test
 
 import (
 	"testing"

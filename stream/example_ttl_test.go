@@ -1,4 +1,4 @@
-package state_test
+package stream_test
 
 import (
 	"fmt"
@@ -12,7 +12,7 @@ import (
 )
 
 // A count expires an hour after its key's last record, in event time, and then starts again.
-func ExampleTTL() {
+func Example_stateTTL() {
 	logins := stream.NewTopic("logins", serde.String, serde.Int64)
 	counts := stream.NewTopic("counts", serde.String, serde.Int64)
 	top := stream.New("logins")

@@ -1,6 +1,6 @@
 //go:build !race
 
-package clickstream_test
+package examples_test
 
 import (
 	"testing"

@@ -1,6 +1,6 @@
 //go:build !race
 
-package orders_test
+package examples_test
 
 import (
 	"bufio"
@@ -17,9 +17,9 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-var nine = time.Date(2026, 5, 1, 9, 0, 0, 0, time.UTC)
+var opening = time.Date(2026, 5, 1, 9, 0, 0, 0, time.UTC)
 
-func at(minutes int) time.Time { return nine.Add(time.Duration(minutes) * time.Minute) }
+func at(minutes int) time.Time { return opening.Add(time.Duration(minutes) * time.Minute) }
 
 var (
 	ann = orders.Customer{ID: "c1", Name: "Ann"}
@@ -102,12 +102,12 @@ func TestSamples(t *testing.T) {
 }
 
 func send[V any](t *testing.T, d *streamtest.Driver, topic stream.Topic[string, V], key func(V) string) {
-	f, err := os.Open("data/" + topic.Name + ".jsonl")
+	f, err := os.Open("orders/data/" + topic.Name + ".jsonl")
 	require.NoError(t, err)
 	defer f.Close()
 	for s := bufio.NewScanner(f); s.Scan(); {
 		var v V
 		require.NoError(t, json.Unmarshal(s.Bytes(), &v))
-		d.Send(topic, key(v), v, nine)
+		d.Send(topic, key(v), v, opening)
 	}
 }

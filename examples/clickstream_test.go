@@ -1,4 +1,4 @@
-package clickstream_test
+package examples_test
 
 import (
 	"fmt"

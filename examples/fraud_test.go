@@ -1,4 +1,4 @@
-package fraud_test
+package examples_test
 
 import (
 	"testing"
