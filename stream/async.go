@@ -48,9 +48,8 @@ func mapAsync[K, V, U any](
 	s handle[K, V], n int, user any, call func(ctx context.Context, c *flow.Context, k K, v V) (U, error),
 ) handle[K, U] {
 	top := s.top
-	node := top.graph.Add(graph.Stateless, "map-async", "", s.at.node)
+	node := top.graph.Add(graph.Stateless, graph.OpMapAsync, "", s.at.node)
 	requireFuncs(top, node, user)
-	node.Buffers = true
 	node.Use() // no sink is required, since the call may exist only for its side effects
 	node.Check = func(*graph.Node) error {
 		key, err := serdeOf[K](top)

@@ -346,6 +346,11 @@ var invalidTopologies = []struct {
 		rows := top.Table(fromStreams.PlacedBy(stream.Murmur2))
 		rows.Join(stream.ByWindow(perSecond(top, "counts", 0)), plus).Updates().To(perWindow) // windowed partitioner mismatch
 	}, "join-tables join-tables-5: inputs are not co-partitioned: by-window-4 (build_test.go:"},
+	{"cogroup with a windowed partitioner mismatch", func(top *stream.Topology) {
+		whole := top.Stream(fromStreams.PlacedBy(stream.Murmur2)).GroupByKey()
+		both := stream.ByWindow(perSecond(top, "counts", 0)).Updates().GroupByKey().Cogroup(plus).With(whole, plus)
+		both.Aggregate("sums", func() int64 { return 0 }).Updates().To(perWindow) // cogroup with a windowed partitioner mismatch
+	}, "cogroup cogroup-6: inputs are not co-partitioned"},
 	{"windowed sink without InnerKey", func(top *stream.Topology) {
 		to := perWindow.PlacedBy(stream.Murmur2)
 		stream.ByWindow(perSecond(top, "counts", 0)).Updates().To(to) // windowed sink without InnerKey

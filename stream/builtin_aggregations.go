@@ -17,7 +17,7 @@ var errNoInverse = errors.New("this aggregate function cannot be used on a table
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (g Grouped[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) Table[K, A] {
-	t := aggregateByKey(g.from, "aggregate", name, foldOf(a, nil), opts)
+	t := aggregateByKey(g.from, graph.OpAggregate, name, foldOf(a, nil), opts)
 	checkAggregate(g.from.top, t.out.node, a)
 	return t
 }
@@ -27,7 +27,7 @@ func (g Grouped[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A]
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (w Windowed[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
-	t := aggregateWindows(w, "aggregate", name, foldOf(a, a.Merge), operator.Sliced[K, V, A], opts)
+	t := aggregateWindows(w, graph.OpAggregate, name, foldOf(a, a.Merge), operator.Sliced[K, V, A], opts)
 	checkAggregate(w.h.top, t.out.node, a)
 	return t
 }
@@ -36,7 +36,7 @@ func (w Windowed[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sessions[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
-	t := aggregateSessions(s, "aggregate", name, foldOf(a, a.Join), opts)
+	t := aggregateSessions(s, graph.OpAggregate, name, foldOf(a, a.Join), opts)
 	checkAggregate(s.h.top, t.out.node, a)
 	return t
 }
@@ -46,7 +46,7 @@ func (s Sessions[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sliding[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
-	t := aggregatePartials(s.partialWindows, "aggregate", name, foldOf(a, a.Merge), operator.Sliding[K, V, A], opts)
+	t := aggregatePartials(s.partialWindows, graph.OpAggregate, name, foldOf(a, a.Merge), operator.Sliding[K, V, A], opts)
 	checkAggregate(s.h.top, t.out.node, a)
 	return t
 }
@@ -55,7 +55,7 @@ func (s Sliding[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A]
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (w Cumulative[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
-	t := aggregatePartials(w.partialWindows, "aggregate", name, foldOf(a, a.Merge), operator.Cumulative[K, V, A], opts)
+	t := aggregatePartials(w.partialWindows, graph.OpAggregate, name, foldOf(a, a.Merge), operator.Cumulative[K, V, A], opts)
 	checkAggregate(w.h.top, t.out.node, a)
 	return t
 }
@@ -75,7 +75,7 @@ func (f Forever[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A]
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (g GroupedTable[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) Table[K, A] {
-	t := aggregateTable(g, "aggregate-table", name, operator.Regrouping[V, A]{Update: a.Update}, opts)
+	t := aggregateTable(g, graph.OpAggregateTable, name, operator.Regrouping[V, A]{Update: a.Update}, opts)
 	checkAggregate(g.from.top, t.out.node, a)
 	if a.Err() == nil && !a.Inverse() {
 		g.from.top.graph.Fail(t.out.node, errNoInverse)

@@ -73,7 +73,7 @@ func (c Cogrouped[K, A]) With[V any](g Grouped[K, V], add func(A, V) A) Cogroupe
 // name.
 func (c Cogrouped[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts ...state.Option) Table[K, A] {
 	h := mergeInputs(c, false)
-	t := aggregateByKey(h, "aggregate", name, cogroupFold(zero, nil), opts)
+	t := aggregateByKey(h, graph.OpAggregate, name, cogroupFold(zero, nil), opts)
 	requireFuncs(c.top, t.out.node, zero)
 	return t
 }
@@ -129,7 +129,7 @@ func mergeInputs[K, A any](c Cogrouped[K, A], storeValues bool) handle[K, operat
 		}
 		ins, parents = append(ins, in), append(parents, in.node)
 	}
-	n := c.top.graph.Add(graph.Stateless, "cogroup", "", parents...)
+	n := c.top.graph.Add(graph.Stateless, graph.OpCogroup, "", parents...)
 	n.Unused = "the cogroup is never aggregated: add Aggregate"
 	if foreign {
 		c.top.graph.Fail(n, errOtherTopology)

@@ -38,7 +38,7 @@ func (c CogroupedSliding[K, A]) Aggregate[_ OnDemand](name string, zero func() A
 func (c CogroupedSliding[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregatePartials(c.s.partialWindows, "aggregate", name, cogroupFold(zero, merge),
+	t := aggregatePartials(c.s.partialWindows, graph.OpAggregate, name, cogroupFold(zero, merge),
 		operator.Sliding[K, operator.Contribution[A], A], opts)
 	requireFuncs(c.s.h.top, t.out.node, zero, merge)
 	return t
@@ -79,7 +79,7 @@ func (c CogroupedCumulative[K, A]) Aggregate[_ OnDemand](name string, zero func(
 func (c CogroupedCumulative[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregatePartials(c.w.partialWindows, "aggregate", name, cogroupFold(zero, merge),
+	t := aggregatePartials(c.w.partialWindows, graph.OpAggregate, name, cogroupFold(zero, merge),
 		operator.Cumulative[K, operator.Contribution[A], A], opts)
 	requireFuncs(c.w.h.top, t.out.node, zero, merge)
 	return t

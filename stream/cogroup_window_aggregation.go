@@ -2,6 +2,7 @@ package stream
 
 import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/state"
 )
@@ -15,7 +16,7 @@ type CogroupedWindows[K, A any] struct {
 
 // Aggregate folds the values of each key and window, starting from zero(), in the state store called name.
 func (c CogroupedWindows[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts ...state.Option) WindowedTable[K, A] {
-	t := aggregateWindows(c.w, "aggregate", name, cogroupFold(zero, nil), nil, opts)
+	t := aggregateWindows(c.w, graph.OpAggregate, name, cogroupFold(zero, nil), nil, opts)
 	requireFuncs(c.w.h.top, t.out.node, zero)
 	return t
 }
@@ -31,7 +32,7 @@ func (c CogroupedWindows[K, A]) Aggregate[_ OnDemand](name string, zero func() A
 func (c CogroupedWindows[K, A]) AggregateMerged[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregateWindows(c.w, "aggregate", name, cogroupFold(zero, merge), operator.Sliced[K, operator.Contribution[A], A], opts)
+	t := aggregateWindows(c.w, graph.OpAggregate, name, cogroupFold(zero, merge), operator.Sliced[K, operator.Contribution[A], A], opts)
 	requireFuncs(c.w.h.top, t.out.node, zero, merge)
 	return t
 }
@@ -56,7 +57,7 @@ type CogroupedSessions[K, A any] struct {
 func (c CogroupedSessions[K, A]) Aggregate[_ OnDemand](
 	name string, zero func() A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregateSessions(c.s, "aggregate", name, cogroupFold(zero, merge), opts)
+	t := aggregateSessions(c.s, graph.OpAggregate, name, cogroupFold(zero, merge), opts)
 	requireFuncs(c.s.h.top, t.out.node, zero, merge)
 	return t
 }
@@ -75,7 +76,7 @@ func lateOf[K, V, A any](c Cogrouped[K, A], late Stream[K, operator.Contribution
 			input = i
 		}
 	}
-	h := addStateless(late.h, "late-of", nil, func(_ int32, _ *flow.Policy, next flow.Push[K, V]) flow.Push[K, operator.Contribution[A]] {
+	h := addStateless(late.h, graph.OpLateOf, nil, func(_ int32, _ *flow.Policy, next flow.Push[K, V]) flow.Push[K, operator.Contribution[A]] {
 		return operator.Contributed[K, V, A](input, next)
 	})
 	if input < 0 {

@@ -30,7 +30,7 @@ import (
 // [PositionInKafka].
 func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...IntoOption) {
 	top := s.h.top
-	n := top.graph.Add(graph.Database, "into", name, s.h.at.node)
+	n := top.graph.Add(graph.Database, graph.OpInto, name, s.h.at.node)
 	if name == "" {
 		top.graph.Fail(n, graph.ValidName(name))
 	}

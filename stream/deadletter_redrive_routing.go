@@ -16,7 +16,7 @@ func gated[K, V any](from *outlet[K, V], n *graph.Node, push flow.Push[K, V]) fl
 	if n.Rejoins() {
 		push = operator.Via(slices.Index(n.Parents, from.node), push)
 	}
-	if len(from.next) > 1 || from.node.Kind == graph.Output || from.node.Op == "process" || from.node.Forks() || n.Forks() {
+	if len(from.next) > 1 || from.node.Kind == graph.Output || from.node.IsProcessor() || from.node.Forks() || n.Forks() {
 		return operator.Gate(from.node.ID, n.ID, push)
 	}
 	return push

@@ -44,7 +44,7 @@ func deduplicate[K, V any, ID comparable](
 	s Stream[K, V], name string, id operator.Extractor[K, V, ID], userFunc any, d time.Duration, opts []state.Option,
 ) Stream[K, V] {
 	top := s.h.top
-	n := top.addStateful(typeOf[K](), typeOf[operator.Seen](), "deduplicate", name, keyValueKind, "",
+	n := top.addStateful(typeOf[K](), typeOf[operator.Seen](), graph.OpDeduplicate, name, keyValueKind, "",
 		graph.DeduplicationKeys, s.h.at.node, opts)
 	n.Rows.ID, n.Rows.Values = top.keyRows(typeOf[ID](), "id"), nil
 	requireFuncs(top, n, userFunc)
@@ -118,10 +118,10 @@ func latestVersion[K, V any](
 	s Stream[K, V], name string, version operator.Extractor[K, V, int64], userFunc any, opts []state.Option,
 ) (newer, stale Stream[K, V]) {
 	top := s.h.top
-	n := top.addStateful(typeOf[K](), typeOf[int64](), "latest-version", name, keyValueKind, "", graph.PlainKeys, s.h.at.node, opts)
+	n := top.addStateful(typeOf[K](), typeOf[int64](), graph.OpLatestVersion, name, keyValueKind, "", graph.PlainKeys, s.h.at.node, opts)
 	requireFuncs(top, n, userFunc)
-	fresh := &outlet[K, V]{node: top.graph.Add(graph.Output, "newer", "", n)}
-	old := &outlet[K, V]{node: top.graph.Add(graph.Output, "stale", "", n)}
+	fresh := &outlet[K, V]{node: top.graph.Add(graph.Output, graph.OpNewer, "", n)}
+	old := &outlet[K, V]{node: top.graph.Add(graph.Output, graph.OpStale, "", n)}
 	fresh.node.Use() // either output may be left unused
 	old.node.Use()
 	attach(s.h.at, n, func(t *flow.Env) (flow.Push[K, V], error) {

@@ -19,7 +19,7 @@ import (
 // All drops are counted in metrics.
 func (s Stream[K, V]) Newest[_ OnDemand](name string, keep time.Duration) Stream[K, V] {
 	top := s.h.top
-	n := top.addStateful(typeOf[K](), typeOf[int64](), "newest", name, keyValueKind, "", graph.PlainKeys, s.h.at.node, nil)
+	n := top.addStateful(typeOf[K](), typeOf[int64](), graph.OpNewest, name, keyValueKind, "", graph.PlainKeys, s.h.at.node, nil)
 	if keep < time.Millisecond || keep%time.Millisecond != 0 {
 		top.graph.Fail(n, fmt.Errorf("invalid timestamp retention %v: must be a positive whole number of milliseconds", keep))
 	}

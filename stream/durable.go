@@ -73,7 +73,7 @@ func (s Stream[K, V]) MapDurable[U any](name string, n int, f func(ctx context.C
 
 // addDurable adds the node of MapDurable, with the checks that do not depend on its types.
 func addDurable(top *Topology, parent *graph.Node, name string, calls int, key, value *graph.RowType) *graph.Node {
-	n := top.graph.Add(graph.Stateful, graph.MapDurable, name, parent)
+	n := top.graph.Add(graph.Stateful, graph.OpMapDurable, name, parent)
 	if name == "" {
 		top.graph.Fail(n, graph.ValidName(name))
 	}

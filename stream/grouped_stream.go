@@ -40,13 +40,13 @@ func (s Stream[K, V]) GroupByRecord[K2 any](name string, key func(Record[K, V]) 
 // Count counts the records of each key in the state store called name. Records with a null key or value are dropped and
 // reported in metrics.
 func (g Grouped[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Table[K, int64] {
-	return aggregateByKey(g.from, "count", name, countOf[V](), opts)
+	return aggregateByKey(g.from, graph.OpCount, name, countOf[V](), opts)
 }
 
 // Reduce combines the values of each key with f, which receives the current aggregate and the new value. It returns a
 // table of the results, kept in the state store called name.
 func (g Grouped[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) Table[K, V] {
-	t := aggregateByKey(g.from, "reduce", name, reduceOf(f), opts)
+	t := aggregateByKey(g.from, graph.OpReduce, name, reduceOf(f), opts)
 	requireFuncs(g.from.top, t.out.node, f)
 	return t
 }
@@ -54,7 +54,7 @@ func (g Grouped[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...s
 // Aggregate folds the values of each key with add, starting from zero(), in the state store called name. add may modify
 // and return its first argument.
 func (g Grouped[K, V]) Aggregate[A any](name string, zero func() A, add func(A, V) A, opts ...state.Option) Table[K, A] {
-	t := aggregateByKey(g.from, "aggregate", name, aggregateOf(zero, add, nil), opts)
+	t := aggregateByKey(g.from, graph.OpAggregate, name, aggregateOf(zero, add, nil), opts)
 	requireFuncs(g.from.top, t.out.node, zero, add)
 	return t
 }
@@ -127,7 +127,7 @@ var errWindowTTL = errors.New("window and session stores do not support a TTL: t
 // addStateful adds a node with a state store called name. kind, describe and opts go into the store descriptor.
 // keys is the format of its row keys, by which savepoints move the rows.
 func (top *Topology) addStateful(
-	keyType, valueType *goType, op, name, kind, describe string, keys graph.RowKeys, parent *graph.Node, opts []state.Option,
+	keyType, valueType *goType, op *graph.Operation, name, kind, describe string, keys graph.RowKeys, parent *graph.Node, opts []state.Option,
 ) *graph.Node {
 	n := top.graph.Add(graph.Stateful, op, name, parent)
 	top.declareRows(n, keys, top.keyRows(keyType, ""), top.valueRows(valueType, ""))
@@ -166,7 +166,9 @@ func operatorSpec[K, V, A any](top *Topology, t *flow.Env, n *graph.Node, fold o
 	}, errors.Join(kerr, verr)
 }
 
-func aggregateByKey[K, V, A any](h handle[K, V], op, name string, fold operator.Fold[V, A], opts []state.Option) Table[K, A] {
+func aggregateByKey[K, V, A any](
+	h handle[K, V], op *graph.Operation, name string, fold operator.Fold[V, A], opts []state.Option,
+) Table[K, A] {
 	top := h.top
 	n := top.addStateful(typeOf[K](), typeOf[A](), op, name, keyValueKind, "", graph.PlainKeys, h.at.node, opts)
 	n.Row = reflect.TypeFor[A]()

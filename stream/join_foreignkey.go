@@ -38,7 +38,7 @@ type ForeignKey[V, K2 any] interface {
 func (t Table[K, V]) JoinForeign[K2, V2, R any, F ForeignKey[V, K2]](name string, other Table[K2, V2], fk F, f func(V, V2) R) Table[K, R] {
 	pair := func(l operator.KeyedEntry[K, V], r V2) R { return f(l.Value, r) }
 	joiner := operator.Joiner[operator.KeyedEntry[K, V], V2, R]{Pair: pair}
-	return joinForeign(t, other, "join-foreign", name, fk, f, foreignKeyOfValue[K, V, K2](fk), joiner)
+	return joinForeign(t, other, graph.OpJoinForeign, name, fk, f, foreignKeyOfValue[K, V, K2](fk), joiner)
 }
 
 // LeftJoinForeign is a left foreign-key join: it joins each row of t with the row of other whose key fk returns. f
@@ -50,7 +50,7 @@ func (t Table[K, V]) LeftJoinForeign[K2, V2, R any, F ForeignKey[V, K2]](
 	name string, other Table[K2, V2], fk F, f func(V, *V2) R,
 ) Table[K, R] {
 	pair := func(l operator.KeyedEntry[K, V], r *V2) R { return f(l.Value, r) }
-	return joinForeign(t, other, "left-join-foreign", name, fk, f, foreignKeyOfValue[K, V, K2](fk), leftJoiner(pair))
+	return joinForeign(t, other, graph.OpLeftJoinForeign, name, fk, f, foreignKeyOfValue[K, V, K2](fk), leftJoiner(pair))
 }
 
 // foreignKeyFunc converts either form of ForeignKey to the two-result form.
@@ -81,12 +81,12 @@ type foreignJoin[K, V, K2, V2, O any] struct {
 }
 
 func joinForeign[K, V, K2, V2, O any](
-	left Table[K, V], right Table[K2, V2], op, name string, fk, user any,
+	left Table[K, V], right Table[K2, V2], ops graph.ForeignJoinOps, name string, fk, user any,
 	foreignKey func(operator.KeyedEntry[K, V]) (K2, bool), joiner operator.Joiner[operator.KeyedEntry[K, V], V2, O],
 ) Table[K, O] {
 	top := left.h.top
 	j := &foreignJoin[K, V, K2, V2, O]{top: top, name: name, left: left, right: right, foreignKey: foreignKey, joiner: joiner}
-	j.sent = top.addStateful(typeOf[K](), typeOf[int64](), op, name+"-sent", keyValueKind, "", graph.SentKeys, left.out.node, nil)
+	j.sent = top.addStateful(typeOf[K](), typeOf[int64](), ops.Sent, name+"-sent", keyValueKind, "", graph.SentKeys, left.out.node, nil)
 	requireFuncs(top, j.sent, fk, user)
 	if name == "" {
 		top.graph.Fail(j.sent, graph.ValidName(name))
@@ -108,7 +108,7 @@ func joinForeign[K, V, K2, V2, O any](
 	in := subscriptions.at.node
 	copartitionWith(in, right.out.node)
 	copartitionWith(in.Twin, right.out.node)
-	j.subscribers = top.addStateful(typeOf[K2](), typeOf[V](), op+"-subscribers", name+"-subscribers", state.Processing, "",
+	j.subscribers = top.addStateful(typeOf[K2](), typeOf[V](), ops.Subscribers, name+"-subscribers", state.Processing, "",
 		graph.ProcessorKeys, in, nil)
 	addParent(j.subscribers, right.out.node)
 	answers := &outlet[K, operator.Report[O]]{node: j.subscribers}
@@ -119,9 +119,9 @@ func joinForeign[K, V, K2, V2, O any](
 	responses := repartitionAs(handle[K, operator.Report[O]]{top: top, at: answers}, name+"-answers", nil,
 		graph.ReportWrapper, typeOf[O](), j.reportSerde)
 	setPartitioner(responses.at.node, leftUpdates.at.node.Partitioner)
-	j.seen = top.addStateful(typeOf[K](), typeOf[int64](), op+"-seen", name+"-seen", keyValueKind, "",
+	j.seen = top.addStateful(typeOf[K](), typeOf[int64](), ops.Seen, name+"-seen", keyValueKind, "",
 		graph.SeenKeys, leftUpdates.at.node, nil)
-	j.result = top.addStateful(typeOf[K](), typeOf[O](), op+"-result", name, keyValueKind, "", graph.PlainKeys, j.seen, nil)
+	j.result = top.addStateful(typeOf[K](), typeOf[O](), ops.Result, name, keyValueKind, "", graph.PlainKeys, j.seen, nil)
 	addParent(j.result, responses.at.node)
 	j.result.Unused = "the table is never used: add Updates and To to write it to a topic"
 	j.result.QueryValue = operator.ResultIn

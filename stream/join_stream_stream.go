@@ -125,7 +125,7 @@ func joinStreams[K, L, R, O any](
 
 // joinNode adds the node of a stream-stream join and sets the fields that do not depend on the record types.
 func joinNode(top *Topology, left, right *graph.Node, name string, kind join.Kind, w join.Window) *graph.Node {
-	op := map[join.Kind]string{join.Inner: "join", join.LeftOuter: "left-join", join.FullOuter: "outer-join"}[kind]
+	op := map[join.Kind]*graph.Operation{join.Inner: graph.OpJoin, join.LeftOuter: graph.OpLeftJoin, join.FullOuter: graph.OpOuterJoin}[kind]
 	n := top.graph.Add(graph.Stateful, op, name, left, right)
 	err := w.Validate()
 	if name == "" {

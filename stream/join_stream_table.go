@@ -24,19 +24,19 @@ import (
 // time if it feeds a window, as-of join or other time-based store in the same task. To keep its concurrency, put it
 // upstream of a Repartition that precedes the first join.
 func (s Stream[K, V]) JoinTable[V2, R any](t Table[K, V2], f func(V, V2) R) Stream[K, R] {
-	return lookup(s.h, t, "join-table", f, f, nil)
+	return lookup(s.h, t, graph.OpJoinTable, f, f, nil)
 }
 
 // LeftJoinTable is a left stream-table join. It looks up the key of each record in the current contents of t, and emits
 // the result of f for the record's value and the row. f receives nil if there is no row. The stream and the table must
 // be co-partitioned; see [Stream.JoinTable].
 func (s Stream[K, V]) LeftJoinTable[V2, R any](t Table[K, V2], f func(V, *V2) R) Stream[K, R] {
-	return lookup(s.h, t, "left-join-table", f,
+	return lookup(s.h, t, graph.OpLeftJoinTable, f,
 		func(v V, row V2) R { return f(v, &row) }, func(v V) R { return f(v, nil) })
 }
 
 func lookup[K, V, V2, R any](
-	s handle[K, V], t Table[K, V2], op string, user any, pair func(V, V2) R, unmatched func(V) R,
+	s handle[K, V], t Table[K, V2], op *graph.Operation, user any, pair func(V, V2) R, unmatched func(V) R,
 ) Stream[K, R] {
 	top := s.top
 	parents := []*graph.Node{s.at.node}
@@ -44,7 +44,7 @@ func lookup[K, V, V2, R any](
 		parents = append(parents, t.out.node)
 	}
 	n := top.graph.Add(graph.Stateless, op, "", parents...)
-	n.LooksUp, n.LookupTable = true, t.out.node
+	n.LookupTable = t.out.node
 	requireFuncs(top, n, user)
 	if t.h.top != top {
 		top.graph.Fail(n, errOtherTopology)

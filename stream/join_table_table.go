@@ -19,13 +19,13 @@ var errSharedRows = errors.New("both sides of the join derive from the same tabl
 // The watermark is the minimum of both inputs. A row with a TTL stays joined until that watermark reaches its expiry, so
 // a retraction always matches the earlier result. In a left or outer join, an unmatched row keeps its own headers.
 func (t Table[K, V]) Join[V2, R any](other Table[K, V2], f func(V, V2) R) Table[K, R] {
-	return joinTables(t, other, graph.InnerTableJoin, f, operator.Joiner[V, V2, R]{Pair: f})
+	return joinTables(t, other, graph.OpJoinTables, f, operator.Joiner[V, V2, R]{Pair: f})
 }
 
 // LeftJoin is a left join of two tables on their primary key: the result has a row for every key of t. f computes it
 // from both values, and receives nil if other lacks the key. The tables must be co-partitioned; see [Table.Join].
 func (t Table[K, V]) LeftJoin[V2, R any](other Table[K, V2], f func(V, *V2) R) Table[K, R] {
-	return joinTables(t, other, graph.LeftTableJoin, f, operator.Joiner[V, V2, R]{
+	return joinTables(t, other, graph.OpLeftJoinTables, f, operator.Joiner[V, V2, R]{
 		Pair: func(l V, r V2) R { return f(l, &r) },
 		Left: func(l V) R { return f(l, nil) },
 	})
@@ -35,7 +35,7 @@ func (t Table[K, V]) LeftJoin[V2, R any](other Table[K, V2], f func(V, *V2) R) T
 // table. f computes it from both values, and receives nil for a missing side. The tables must be co-partitioned; see
 // [Table.Join].
 func (t Table[K, V]) OuterJoin[V2, R any](other Table[K, V2], f func(*V, *V2) R) Table[K, R] {
-	return joinTables(t, other, "outer-join-tables", f, operator.Joiner[V, V2, R]{
+	return joinTables(t, other, graph.OpOuterJoinTables, f, operator.Joiner[V, V2, R]{
 		Pair:  func(l V, r V2) R { return f(&l, &r) },
 		Left:  func(l V) R { return f(&l, nil) },
 		Right: func(r V2) R { return f(nil, &r) },
@@ -43,7 +43,7 @@ func (t Table[K, V]) OuterJoin[V2, R any](other Table[K, V2], f func(*V, *V2) R)
 }
 
 func joinTables[K, L, R, O any](
-	left Table[K, L], right Table[K, R], op string, user any, f operator.Joiner[L, R, O],
+	left Table[K, L], right Table[K, R], op *graph.Operation, user any, f operator.Joiner[L, R, O],
 ) Table[K, O] {
 	top := left.h.top
 	parents := []*graph.Node{left.out.node}
@@ -51,7 +51,6 @@ func joinTables[K, L, R, O any](
 		parents = append(parents, right.out.node)
 	}
 	n := top.graph.Add(graph.Stateless, op, "", parents...)
-	n.LooksUp = true
 	requireFuncs(top, n, user)
 	// If one change reached both sides, the first would look up a row whose change the join has yet to receive.
 	shared := func(l *graph.Node) bool {

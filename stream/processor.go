@@ -71,7 +71,7 @@ type processorTypes struct {
 func (top *Topology) addProcessor(
 	parent *graph.Node, name string, types processorTypes, user any, declare func(*Operator) any,
 ) *graph.Node {
-	n := top.graph.Add(graph.Stateful, "process", name, parent)
+	n := top.graph.Add(graph.Stateful, graph.OpProcess, name, parent)
 	if name == "" {
 		top.graph.Fail(n, graph.ValidName(name))
 	}

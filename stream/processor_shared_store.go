@@ -26,7 +26,7 @@ const sharedEntries = "entries"
 // SharedMap declares a state store called name, which processors access with [Operator.Shared]. Those processors run in
 // the same tasks, so their input topics must be co-partitioned; Run checks this.
 func (top *Topology) SharedMap[K, V any](name string, opts ...state.Option) SharedMap[K, V] {
-	n := top.graph.Add(graph.Stateful, graph.SharedStore, name)
+	n := top.graph.Add(graph.Stateful, graph.OpSharedStore, name)
 	if name == "" {
 		top.graph.Fail(n, graph.ValidName(name))
 	}

@@ -23,7 +23,7 @@ func (s Stream[K, V]) Side[V2 any](t Tag[V2]) Stream[K, V2] {
 	top := s.h.top
 	sides, _ := top.sides[s.h.at.node].(*sideOutlets[K])
 	if sides == nil {
-		n := top.graph.Add(graph.Output, "side", "", s.h.at.node)
+		n := top.graph.Add(graph.Output, graph.OpSide, "", s.h.at.node)
 		top.graph.Fail(n, errNoProcessor)
 		return Stream[K, V2]{handle[K, V2]{top: top, at: &outlet[K, V2]{node: n}}}
 	}
@@ -32,11 +32,11 @@ func (s Stream[K, V]) Side[V2 any](t Tag[V2]) Stream[K, V2] {
 		if out, same := old.(*side[K, V2]); same {
 			return Stream[K, V2]{handle[K, V2]{top: top, at: out.outlet}}
 		}
-		n := top.graph.Add(graph.Output, "side", "", s.h.at.node)
+		n := top.graph.Add(graph.Output, graph.OpSide, "", s.h.at.node)
 		top.graph.Fail(n, errors.New("side output "+t.name+" is already declared with a different type"))
 		return Stream[K, V2]{handle[K, V2]{top: top, at: &outlet[K, V2]{node: n}}}
 	}
-	out := &outlet[K, V2]{node: top.graph.Add(graph.Output, "side", "", s.h.at.node)}
+	out := &outlet[K, V2]{node: top.graph.Add(graph.Output, graph.OpSide, "", s.h.at.node)}
 	sides.outlets[t.name] = &side[K, V2]{out}
 	return Stream[K, V2]{handle[K, V2]{top: top, at: out}}
 }

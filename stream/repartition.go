@@ -77,11 +77,11 @@ func (r *repartitionTopic) add(parent *graph.Node, name string, opts []TopicOpti
 		opt(&r.topicSettings)
 	}
 	top := r.top
-	out := top.graph.Add(graph.RepartitionSink, "repartition", name, parent)
+	out := top.graph.Add(graph.RepartitionSink, graph.OpRepartition, name, parent)
 	if name == "" {
 		top.graph.Fail(out, graph.ValidName(name))
 	}
-	in := top.graph.Add(graph.RepartitionSource, "repartition-source", name)
+	in := top.graph.Add(graph.RepartitionSource, graph.OpRepartitionSource, name)
 	out.Topic, out.Partitions, out.Twin = name, int32(r.partitions), in
 	in.Topic, in.Partitions, in.Twin = name, int32(r.partitions), out
 	in.Policy, in.Windowed = out.Policy, out.Windowed

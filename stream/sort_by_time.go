@@ -26,11 +26,11 @@ var errWindowsSorted = errors.New("windowed results would lose their window whil
 func (s Stream[K, V]) SortByTime[_ OnDemand](name string, grace time.Duration) (sorted, late Stream[K, V]) {
 	top := s.h.top
 	n := top.addSorter(typeOf[K](), typeOf[V](), name, grace, s.h.at.node)
-	inOrder := &outlet[K, V]{node: top.graph.Add(graph.Output, "sorted", "", n), borrowed: func() deepcopy.Func[V] {
+	inOrder := &outlet[K, V]{node: top.graph.Add(graph.Output, graph.OpSorted, "", n), borrowed: func() deepcopy.Func[V] {
 		return rowCopier[V](top, n)
 	}}
 	inOrder.node.Delay = n.Grace
-	behind := &outlet[K, V]{node: top.graph.Add(graph.Output, "late", "", n)}
+	behind := &outlet[K, V]{node: top.graph.Add(graph.Output, graph.OpLate, "", n)}
 	behind.node.Use()
 	attach(s.h.at, n, func(t *flow.Env) (flow.Push[K, V], error) {
 		key, kerr := serdeOf[K](top)
@@ -50,7 +50,7 @@ func (s Stream[K, V]) SortByTime[_ OnDemand](name string, grace time.Duration) (
 
 // addSorter adds the node of SortByTime. Its store has the format of a join buffer with one side.
 func (top *Topology) addSorter(key, value *goType, name string, grace time.Duration, parent *graph.Node) *graph.Node {
-	n := top.addStateful(key, value, "sort-by-time", name, state.JoinKind, "by time", graph.JoinKeys, parent, nil)
+	n := top.addStateful(key, value, graph.OpSortByTime, name, state.JoinKind, "by time", graph.JoinKeys, parent, nil)
 	if grace < 0 || grace%time.Millisecond != 0 {
 		top.graph.Fail(n, fmt.Errorf("invalid grace period %v: must be zero or a positive whole number of milliseconds", grace))
 	}

@@ -41,7 +41,7 @@ func (top *Topology) declareStream(t *untypedTopic, key *goType, opts []SourceOp
 	reader := &graph.Reader{}
 	if earlier := top.streams[t.name]; len(earlier) == 0 {
 		d = declare(t, sourceSettings{}, opts)
-		n := top.graph.Add(graph.Source, "source", t.name)
+		n := top.graph.Add(graph.Source, graph.OpSource, t.name)
 		n.Topic, n.Partitioner, n.CustomPartitioner = t.name, t.partitioner.flow(), t.custom
 		n.InnerKey, n.Key, n.Value = n.Partitioner.IsInner(), serde.Describe(t.key), serde.Describe(t.value)
 		d.node, n.Reader = n, reader

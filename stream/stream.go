@@ -22,7 +22,7 @@ type Stream[K, V any] struct{ h handle[K, V] }
 
 // Filter keeps the records for which keep returns true.
 func (s Stream[K, V]) Filter[_ OnDemand](keep func(V) bool) Stream[K, V] {
-	return Stream[K, V]{addStateless(s.h, "filter", keep, func(n int32, p *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] {
+	return Stream[K, V]{addStateless(s.h, graph.OpFilter, keep, func(n int32, p *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] {
 		return operator.FilterValue(n, p, keep, next)
 	})}
 }
@@ -31,14 +31,14 @@ func (s Stream[K, V]) Filter[_ OnDemand](keep func(V) bool) Stream[K, V] {
 // timestamp and headers. It is also called for tombstones, with Record.Deleted set.
 func (s Stream[K, V]) FilterRecord[_ OnDemand](keep func(Record[K, V]) bool) Stream[K, V] {
 	f := func(c *flow.Context, k K, v V) bool { return keep(recordOf(c, k, v)) }
-	return Stream[K, V]{addStateless(s.h, "filter", keep, func(n int32, p *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] {
+	return Stream[K, V]{addStateless(s.h, graph.OpFilter, keep, func(n int32, p *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] {
 		return operator.Filter(n, p, true, f, next)
 	}).markWindowSeen()}
 }
 
 // Map replaces each value with the result of f. The key is unchanged.
 func (s Stream[K, V]) Map[U any](f func(V) U) Stream[K, U] {
-	return Stream[K, U]{addStateless(s.h, "map", f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
+	return Stream[K, U]{addStateless(s.h, graph.OpMap, f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
 		return operator.MapValue(n, p, f, next)
 	})}
 }
@@ -47,7 +47,7 @@ func (s Stream[K, V]) Map[U any](f func(V) U) Stream[K, U] {
 // and headers. Tombstones are forwarded without calling f.
 func (s Stream[K, V]) MapRecord[U any](f func(Record[K, V]) U) Stream[K, U] {
 	g := func(c *flow.Context, k K, v V) U { return f(recordOf(c, k, v)) }
-	return Stream[K, U]{addStateless(s.h, "map", f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
+	return Stream[K, U]{addStateless(s.h, graph.OpMap, f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
 		return operator.Map(n, p, g, next)
 	}).markWindowSeen()}
 }
@@ -56,7 +56,7 @@ func (s Stream[K, V]) MapRecord[U any](f func(Record[K, V]) U) Stream[K, U] {
 // the stream's error policy; see [Stream.OnError].
 func (s Stream[K, V]) TryMap[U any](f func(V) (U, error)) Stream[K, U] {
 	g := func(_ *flow.Context, _ K, v V) (U, error) { return f(v) }
-	return Stream[K, U]{addStateless(s.h, "try-map", f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
+	return Stream[K, U]{addStateless(s.h, graph.OpTryMap, f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
 		return operator.TryMap(n, p, g, next)
 	})}
 }
@@ -66,7 +66,7 @@ func (s Stream[K, V]) TryMap[U any](f func(V) (U, error)) Stream[K, U] {
 // forwarded without calling f.
 func (s Stream[K, V]) TryMapRecord[U any](f func(Record[K, V]) (U, error)) Stream[K, U] {
 	g := func(c *flow.Context, k K, v V) (U, error) { return f(recordOf(c, k, v)) }
-	return Stream[K, U]{addStateless(s.h, "try-map", f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
+	return Stream[K, U]{addStateless(s.h, graph.OpTryMap, f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
 		return operator.TryMap(n, p, g, next)
 	}).markWindowSeen()}
 }
@@ -75,7 +75,7 @@ func (s Stream[K, V]) TryMapRecord[U any](f func(Record[K, V]) (U, error)) Strea
 // its first value is emitted.
 func (s Stream[K, V]) FlatMap[U any](f func(V) iter.Seq[U]) Stream[K, U] {
 	g := func(_ *flow.Context, _ K, v V) iter.Seq[U] { return f(v) }
-	return Stream[K, U]{addStateless(s.h, "flat-map", f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
+	return Stream[K, U]{addStateless(s.h, graph.OpFlatMap, f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
 		return operator.FlatMap(n, p, false, g, next)
 	})}
 }
@@ -84,21 +84,21 @@ func (s Stream[K, V]) FlatMap[U any](f func(V) iter.Seq[U]) Stream[K, U] {
 // whole [Record], including its key, timestamp and headers. It is also called for tombstones, with Record.Deleted set.
 func (s Stream[K, V]) FlatMapRecord[U any](f func(Record[K, V]) iter.Seq[U]) Stream[K, U] {
 	g := func(c *flow.Context, k K, v V) iter.Seq[U] { return f(recordOf(c, k, v)) }
-	return Stream[K, U]{addStateless(s.h, "flat-map", f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
+	return Stream[K, U]{addStateless(s.h, graph.OpFlatMap, f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
 		return operator.FlatMap(n, p, true, g, next)
 	}).markWindowSeen()}
 }
 
 // OfType keeps the values whose dynamic type is U. Tombstones are forwarded.
 func (s Stream[K, V]) OfType[U any]() Stream[K, U] {
-	return Stream[K, U]{addStateless(s.h, "of-type", nil, func(_ int32, _ *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
+	return Stream[K, U]{addStateless(s.h, graph.OpOfType, nil, func(_ int32, _ *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
 		return operator.OfType[K, V](next)
 	})}
 }
 
 // DeleteWhen replaces a record with a tombstone if the predicate returns true for its value.
 func (s Stream[K, V]) DeleteWhen[_ OnDemand](gone func(V) bool) Stream[K, V] {
-	return Stream[K, V]{addStateless(s.h, "delete-when", gone, func(n int32, p *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] {
+	return Stream[K, V]{addStateless(s.h, graph.OpDeleteWhen, gone, func(n int32, p *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] {
 		return operator.DeleteWhen(n, p, gone, next)
 	})}
 }
@@ -119,7 +119,7 @@ func (s Stream[K, V]) SelectKeyRecord[K2 any](key func(Record[K, V]) K2) Stream[
 
 func selectKey[K, V, K2 any](s handle[K, V], user any, tombstones bool, f func(*flow.Context, K, V) K2) handle[K2, V] {
 	var h handle[K2, V]
-	h = addStateless(s, "select-key", user, func(n int32, p *flow.Policy, next flow.Push[K2, V]) flow.Push[K, V] {
+	h = addStateless(s, graph.OpSelectKey, user, func(n int32, p *flow.Policy, next flow.Push[K2, V]) flow.Push[K, V] {
 		return operator.SelectKey(n, p, tombstones, f, detachKeys(h.at, next))
 	})
 	h.at.node.KeyChanged = true
@@ -130,7 +130,7 @@ func selectKey[K, V, K2 any](s handle[K, V], user any, tombstones bool, f func(*
 // SetHeaders replaces the headers of each record with the result of f.
 func (s Stream[K, V]) SetHeaders[_ OnDemand](f func(Record[K, V]) Headers) Stream[K, V] {
 	g := func(c *flow.Context, k K, v V) []kgo.RecordHeader { return f(recordOf(c, k, v)) }
-	return Stream[K, V]{addStateless(s.h, "set-headers", f, func(n int32, p *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] {
+	return Stream[K, V]{addStateless(s.h, graph.OpSetHeaders, f, func(n int32, p *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] {
 		return operator.SetHeaders(n, p, g, next)
 	})}
 }
@@ -139,7 +139,7 @@ func (s Stream[K, V]) SetHeaders[_ OnDemand](f func(Record[K, V]) Headers) Strea
 // transaction.
 func (s Stream[K, V]) Peek[_ OnDemand](f func(Record[K, V])) Stream[K, V] {
 	g := func(c *flow.Context, k K, v V) { f(recordOf(c, k, v)) }
-	return Stream[K, V]{addStateless(s.h, "peek", f, func(n int32, p *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] {
+	return Stream[K, V]{addStateless(s.h, graph.OpPeek, f, func(n int32, p *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] {
 		return operator.Peek(n, p, g, next)
 	})}
 }
@@ -153,7 +153,7 @@ func (s Stream[K, V]) Merge[_ OnDemand](others ...Stream[K, V]) Stream[K, V] {
 			ins, parents = append(ins, o), append(parents, o.h.at.node)
 		}
 	}
-	n := s.h.top.graph.Add(graph.Stateless, "merge", "", parents...)
+	n := s.h.top.graph.Add(graph.Stateless, graph.OpMerge, "", parents...)
 	if len(parents) <= len(others) {
 		s.h.top.graph.Fail(n, errOtherTopology)
 	}
@@ -172,10 +172,10 @@ func (s Stream[K, V]) Merge[_ OnDemand](others ...Stream[K, V]) Stream[K, V] {
 // both.
 func (s Stream[K, V]) Split[_ OnDemand](take func(V) bool) (taken, rest Stream[K, V]) {
 	g := s.h.top.graph
-	n := g.Add(graph.Stateless, "split", "", s.h.at.node)
+	n := g.Add(graph.Stateless, graph.OpSplit, "", s.h.at.node)
 	requireFuncs(s.h.top, n, take)
-	yes := &outlet[K, V]{node: g.Add(graph.Output, "taken", "", n)}
-	no := &outlet[K, V]{node: g.Add(graph.Output, "rest", "", n)}
+	yes := &outlet[K, V]{node: g.Add(graph.Output, graph.OpTaken, "", n)}
+	no := &outlet[K, V]{node: g.Add(graph.Output, graph.OpRest, "", n)}
 	yes.node.Use() // either branch may be left unused
 	no.node.Use()
 	attach(s.h.at, n, func(t *flow.Env) (flow.Push[K, V], error) {
@@ -191,7 +191,7 @@ func (s Stream[K, V]) Split[_ OnDemand](take func(V) bool) (taken, rest Stream[K
 
 // OnError sets the error policy of all downstream operators and sinks.
 func (s Stream[K, V]) OnError[_ OnDemand](p ErrorPolicy) Stream[K, V] {
-	h := addStateless(s.h, "on-error", nil, func(_ int32, _ *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] { return next })
+	h := addStateless(s.h, graph.OpOnError, nil, func(_ int32, _ *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] { return next })
 	h.at.node.Policy = &p.p
 	return Stream[K, V]{h}
 }

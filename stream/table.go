@@ -67,7 +67,9 @@ func (o *tableOutlets[K, V]) build(t *flow.Env) (flow.Push[K, V], flow.Push[K, o
 }
 
 // stream returns the stream of the outlet *at, creating the outlet on first use.
-func (o *tableOutlets[K, V]) stream(top *Topology, at **outlet[K, V], op string, windowed, fromUpdates bool, delay int64) Stream[K, V] {
+func (o *tableOutlets[K, V]) stream(
+	top *Topology, at **outlet[K, V], op *graph.Operation, windowed, fromUpdates bool, delay int64,
+) Stream[K, V] {
 	if *at == nil {
 		n := top.graph.Add(graph.Output, op, "", o.node)
 		n.Windowed, n.WindowLost, n.FromUpdates, n.Delay = windowed, windowed, fromUpdates, delay
@@ -88,7 +90,7 @@ func (o *tableOutlets[K, V]) stream(top *Topology, at **outlet[K, V], op string,
 func (top *Topology) Table[K, V any](t Topic[K, V], opts ...SourceOption) Table[K, V] {
 	old, ok := top.tables[t.Name].(*tableOutlets[K, V])
 	if !ok {
-		table := toTable(top.Stream(t, opts...).h, graph.TopicTable, t.Name, nil)
+		table := toTable(top.Stream(t, opts...).h, graph.OpTable, t.Name, nil)
 		top.tables[t.Name] = table.out
 		d := declare(t.untyped(), top.streams[t.Name][0].settings, opts)
 		d.node, top.tableDecls[table.out.node] = table.out.node, d
@@ -101,10 +103,10 @@ func (top *Topology) Table[K, V any](t Topic[K, V], opts ...SourceOption) Table[
 
 // ToTable materializes the latest value of each key in the state store called name. Tombstones delete rows.
 func (s Stream[K, V]) ToTable[_ OnDemand](name string, opts ...state.Option) Table[K, V] {
-	return toTable(s.h, graph.StreamTable, name, opts)
+	return toTable(s.h, graph.OpToTable, name, opts)
 }
 
-func toTable[K, V any](s handle[K, V], op, name string, opts []state.Option) Table[K, V] {
+func toTable[K, V any](s handle[K, V], op *graph.Operation, name string, opts []state.Option) Table[K, V] {
 	top := s.top
 	n := top.addStateful(typeOf[K](), typeOf[V](), op, name, keyValueKind, "", graph.PlainKeys, s.at.node, opts)
 	out := storedOutlets[K, V](top, n)
@@ -138,11 +140,11 @@ func (t Table[K, V]) Updates[_ OnDemand](opts ...UpdateOption) Stream[K, V] {
 
 func (t Table[K, V]) updates() Stream[K, V] {
 	if t.out.isStored() || t.out.updates != nil {
-		return t.out.stream(t.h.top, &t.out.updates, "updates", false, true, 0)
+		return t.out.stream(t.h.top, &t.out.updates, graph.OpUpdates, false, true, 0)
 	}
 	top := t.h.top
-	n := top.graph.Add(graph.Stateless, "updates", "", t.out.node)
-	s := (&tableOutlets[K, V]{node: n}).stream(top, &t.out.updates, "updates", false, true, 0)
+	n := top.graph.Add(graph.Stateless, graph.OpUpdates, "", t.out.node)
+	s := (&tableOutlets[K, V]{node: n}).stream(top, &t.out.updates, graph.OpUpdates, false, true, 0)
 	attach(t.out.subscribe(), n, func(task *flow.Env) (flow.Push[K, operator.Change[V]], error) {
 		next, err := s.h.at.build(task)
 		if err != nil {

@@ -22,7 +22,7 @@ type Change[V any] struct {
 // Changes is a function because Go does not allow a method of Table[K, V] to return a Stream[K, Change[V]].
 func Changes[K, V any](t Table[K, V]) Stream[K, Change[V]] {
 	top := t.h.top
-	n := top.graph.Add(graph.Stateless, graph.TableChanges, "", t.out.node)
+	n := top.graph.Add(graph.Stateless, graph.OpChanges, "", t.out.node)
 	n.Windowed, n.WindowLost = false, false
 	out := &outlet[K, Change[V]]{node: n}
 	attach(t.out.subscribe(), n, func(task *flow.Env) (flow.Push[K, operator.Change[V]], error) {

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
-	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -27,11 +26,8 @@ func (t Table[K, V]) Editable[_ OnDemand]() Table[K, V] {
 	return t
 }
 
-// editableOps are the operations whose rows depend only on their input stream.
-var editableOps = []string{graph.TopicTable, graph.StreamTable, "count", "reduce", "aggregate"}
-
 func (top *Topology) makeEditable(table *graph.Node, stored bool, e *graph.Editor) {
-	if !stored || !slices.Contains(editableOps, table.Op) || table.Store.Kind != keyValueKind {
+	if !stored || !table.CanBeEdited() {
 		top.graph.Errorf("Editable does not apply to %s %s (%s), whose rows are windowed, versioned or derived from other tables; "+
 			"call it on a table from Table or ToTable, or on a Count, Reduce or Aggregate of a stream", table.Op, table.Name, table.Where)
 		return

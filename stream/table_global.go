@@ -50,7 +50,7 @@ func (top *Topology) GlobalTable[K, V any](t Topic[K, V], opts ...SourceOption) 
 	}
 	d := declare(t.untyped(), sourceSettings{}, opts)
 	o := d.settings
-	n := top.graph.Add(graph.Global, "global-table", t.Name)
+	n := top.graph.Add(graph.Global, graph.OpGlobalTable, t.Name)
 	n.Topic, n.Partitioner, n.Policy = t.Name, t.Partitioner.flow(), o.policy
 	n.Key, n.Value = serde.Describe(t.Key), serde.Describe(t.Value)
 	n.Unused = "the global table is never used" + remedy.List(
@@ -105,7 +105,7 @@ func checkGlobal[K, V any](t Topic[K, V], o sourceSettings, n *graph.Node) error
 //
 // Results keep the key, timestamp, headers and window of the record. Tombstones are dropped and counted in metrics.
 func (s Stream[K, V]) JoinGlobal[K2, V2, R any, F ForeignKey[V, K2]](g GlobalTable[K2, V2], key F, f func(V, V2) R) Stream[K, R] {
-	return Stream[K, R]{joinGlobal(s.h, asValue, g, "join-global", any(key), f, operator.Joiner[V, V2, R]{Pair: f})}
+	return Stream[K, R]{joinGlobal(s.h, asValue, g, graph.OpJoinGlobal, any(key), f, operator.Joiner[V, V2, R]{Pair: f})}
 }
 
 // JoinGlobalRecord is an inner join of the stream with the global table g, which is replicated on every instance. For
@@ -115,7 +115,7 @@ func (s Stream[K, V]) JoinGlobalRecord[K2, V2, R any, F ForeignKey[Record[K, V],
 	g GlobalTable[K2, V2], key F, f func(Record[K, V], V2) R,
 ) Stream[K, R] {
 	joiner := operator.Joiner[Record[K, V], V2, R]{Pair: f}
-	return Stream[K, R]{joinGlobal(s.h, asRecord, g, "join-global", any(key), f, joiner).markWindowSeen()}
+	return Stream[K, R]{joinGlobal(s.h, asRecord, g, graph.OpJoinGlobal, any(key), f, joiner).markWindowSeen()}
 }
 
 // LeftJoinGlobal is a left join of the stream with the global table g, which is replicated on every instance. For each
@@ -124,7 +124,7 @@ func (s Stream[K, V]) JoinGlobalRecord[K2, V2, R any, F ForeignKey[Record[K, V],
 func (s Stream[K, V]) LeftJoinGlobal[K2, V2, R any, F ForeignKey[V, K2]](
 	g GlobalTable[K2, V2], key F, f func(V, *V2) R,
 ) Stream[K, R] {
-	return Stream[K, R]{joinGlobal(s.h, asValue, g, "left-join-global", any(key), f, leftJoiner(f))}
+	return Stream[K, R]{joinGlobal(s.h, asValue, g, graph.OpLeftJoinGlobal, any(key), f, leftJoiner(f))}
 }
 
 // LeftJoinGlobalRecord is a left join of the stream with the global table g, which is replicated on every instance. For
@@ -133,7 +133,7 @@ func (s Stream[K, V]) LeftJoinGlobal[K2, V2, R any, F ForeignKey[V, K2]](
 func (s Stream[K, V]) LeftJoinGlobalRecord[K2, V2, R any, F ForeignKey[Record[K, V], K2]](
 	g GlobalTable[K2, V2], key F, f func(Record[K, V], *V2) R,
 ) Stream[K, R] {
-	return Stream[K, R]{joinGlobal(s.h, asRecord, g, "left-join-global", any(key), f, leftJoiner(f)).markWindowSeen()}
+	return Stream[K, R]{joinGlobal(s.h, asRecord, g, graph.OpLeftJoinGlobal, any(key), f, leftJoiner(f)).markWindowSeen()}
 }
 
 // leftJoiner returns a Joiner that calls f with nil if the right side has no match.
@@ -155,7 +155,7 @@ func asRecord[K, V any](next flow.Push[K, Record[K, V]]) flow.Push[K, V] {
 // joinGlobal adds a global table join. adapt (asValue or asRecord) converts the input to the type L that user functions
 // receive.
 func joinGlobal[K, V, L, K2, V2, R any](
-	s handle[K, V], adapt func(flow.Push[K, L]) flow.Push[K, V], g GlobalTable[K2, V2], op string, key, user any,
+	s handle[K, V], adapt func(flow.Push[K, L]) flow.Push[K, V], g GlobalTable[K2, V2], op *graph.Operation, key, user any,
 	joiner operator.Joiner[L, V2, R],
 ) handle[K, R] {
 	top := s.top

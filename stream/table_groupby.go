@@ -64,7 +64,7 @@ func regroup[K, V, K2 any](
 	t Table[K, V], name string, user any, key func(operator.KeyedEntry[K, V]) K2, opts []TopicOption,
 ) GroupedTable[K2, V] {
 	top := t.h.top
-	n := top.graph.Add(graph.Stateless, "regroup", "", t.out.node)
+	n := top.graph.Add(graph.Stateless, graph.OpRegroup, "", t.out.node)
 	requireFuncs(top, n, user)
 	out := &outlet[K2, operator.Change[V]]{node: n}
 	attach(t.out.subscribe(), n, func(task *flow.Env) (flow.Push[K, operator.Change[V]], error) {
@@ -86,7 +86,7 @@ func regroup[K, V, K2 any](
 // Count returns a table with the number of rows for each grouping key. The counts are kept in the state store called
 // name, which opts configure.
 func (g GroupedTable[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Table[K, int64] {
-	return aggregateTable(g, "count-table", name, operator.Regrouping[V, int64]{
+	return aggregateTable(g, graph.OpCountTable, name, operator.Regrouping[V, int64]{
 		Zero:   func() int64 { return 0 },
 		Add:    func(n int64, _ V) int64 { return n + 1 },
 		Remove: func(n int64, _ V) int64 { return n - 1 },
@@ -98,7 +98,7 @@ func (g GroupedTable[K, V]) Count[_ OnDemand](name string, opts ...state.Option)
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (g GroupedTable[K, V]) Reduce[_ OnDemand](name string, add, remove func(V, V) V, opts ...state.Option) Table[K, V] {
-	t := aggregateTable(g, "reduce-table", name, operator.Regrouping[V, V]{
+	t := aggregateTable(g, graph.OpReduceTable, name, operator.Regrouping[V, V]{
 		First: func(v V) V { return v }, Add: add, Remove: remove,
 	}, opts)
 	requireFuncs(g.from.top, t.out.node, add, remove)
@@ -113,13 +113,13 @@ func (g GroupedTable[K, V]) Reduce[_ OnDemand](name string, add, remove func(V, 
 func (g GroupedTable[K, V]) Aggregate[A any](
 	name string, zero func() A, add, remove func(A, V) A, opts ...state.Option,
 ) Table[K, A] {
-	t := aggregateTable(g, "aggregate-table", name, operator.Regrouping[V, A]{Zero: unshared(zero), Add: add, Remove: remove}, opts)
+	t := aggregateTable(g, graph.OpAggregateTable, name, operator.Regrouping[V, A]{Zero: unshared(zero), Add: add, Remove: remove}, opts)
 	requireFuncs(g.from.top, t.out.node, zero, add, remove)
 	return t
 }
 
 func aggregateTable[K, V, A any](
-	g GroupedTable[K, V], op, name string, r operator.Regrouping[V, A], opts []state.Option,
+	g GroupedTable[K, V], op *graph.Operation, name string, r operator.Regrouping[V, A], opts []state.Option,
 ) Table[K, A] {
 	top := g.from.top
 	n := top.addStateful(typeOf[K](), typeOf[A](), op, name, keyValueKind, "", graph.PlainKeys, g.from.at.node, opts)

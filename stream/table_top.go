@@ -30,26 +30,26 @@ const maxTop = 10_000
 func Top[K, V any, S, ID cmp.Ordered](
 	g GroupedTable[K, V], name string, n int, score func(V) S, id func(V) ID, opts ...state.Option,
 ) Table[K, []V] {
-	return rankTable(g, "top", name, n, score, id, opts)
+	return rankTable(g, graph.OpTop, name, n, score, id, opts)
 }
 
 // Bottom is like [Top], but returns the n rows with the lowest scores, lowest first. With n = 1, that is the minimum.
 func Bottom[K, V any, S, ID cmp.Ordered](
 	g GroupedTable[K, V], name string, n int, score func(V) S, id func(V) ID, opts ...state.Option,
 ) Table[K, []V] {
-	return rankTable(g, "bottom", name, n, score, id, opts)
+	return rankTable(g, graph.OpBottom, name, n, score, id, opts)
 }
 
 func rankTable[K, V any, S, ID cmp.Ordered](
-	g GroupedTable[K, V], op, name string, count int, score func(V) S, id func(V) ID, opts []state.Option,
+	g GroupedTable[K, V], ops graph.RankingOps, name string, count int, score func(V) S, id func(V) ID, opts []state.Option,
 ) Table[K, []V] {
-	top, descending := g.from.top, op == "top"
-	rows := top.addStateful(typeOf[K](), typeOf[V](), op+graph.RankedRowsSuffix, name+graph.RankedRowsSuffix, state.Processing, "",
+	top, descending := g.from.top, ops.Descending
+	rows := top.addStateful(typeOf[K](), typeOf[V](), ops.Rows, name+graph.RankedRowsSuffix, state.Processing, "",
 		graph.ProcessorKeys, g.from.at.node, nil)
 	ranked := &outlet[K, []V]{node: rows}
-	t := toTable(handle[K, []V]{top: top, at: ranked}, op, name, opts)
+	t := toTable(handle[K, []V]{top: top, at: ranked}, ops.Result, name, opts)
 	result := t.out.node
-	declareRanking(rows, result, fmt.Sprintf("%s %d by %s score and %s ID", op, count, keyorder.Class[S](), keyorder.Class[ID]()))
+	declareRanking(rows, result, fmt.Sprintf("%s %d by %s score and %s ID", ops.Result, count, keyorder.Class[S](), keyorder.Class[ID]()))
 	requireFuncs(top, result, score, id)
 	if count < 1 || count > maxTop {
 		top.graph.Fail(result, fmt.Errorf("invalid number of rows %d: must be between 1 and %d", count, maxTop))

@@ -37,7 +37,7 @@ func rowRecord[K, V any](r operator.KeyedEntry[K, V]) Record[K, V] {
 
 func filterTable[K, V any](t Table[K, V], user any, keep func(operator.KeyedEntry[K, V]) bool) Table[K, V] {
 	view := t.out.view
-	return derivedTable(t, "filter-table", user,
+	return derivedTable(t, graph.OpFilterTable, user,
 		func(n *graph.Node, next flow.Push[K, operator.Change[V]]) flow.Push[K, operator.Change[V]] {
 			return operator.FilterChanges(int32(n.ID), n.Policy, keep, next)
 		},
@@ -59,7 +59,7 @@ func (t Table[K, V]) MapRecord[U any](f func(Record[K, V]) U) Table[K, U] {
 
 func mapTable[K, V, U any](t Table[K, V], user any, f func(operator.KeyedEntry[K, V]) U) Table[K, U] {
 	view := t.out.view
-	return derivedTable(t, "map-table", user,
+	return derivedTable(t, graph.OpMapTable, user,
 		func(n *graph.Node, next flow.Push[K, operator.Change[U]]) flow.Push[K, operator.Change[V]] {
 			return operator.MapChanges(int32(n.ID), n.Policy, f, next)
 		},
@@ -71,7 +71,7 @@ func mapTable[K, V, U any](t Table[K, V], user any, f func(operator.KeyedEntry[K
 // derivedTable adds a table without a store that is computed from t by the user function f. It subscribes to the
 // changes of t only if its own changes have a subscriber.
 func derivedTable[K, V, U any](
-	t Table[K, V], op string, f any,
+	t Table[K, V], op *graph.Operation, f any,
 	changes func(n *graph.Node, next flow.Push[K, operator.Change[U]]) flow.Push[K, operator.Change[V]],
 	view func(n *graph.Node, task *flow.Env, s operator.Visibility) operator.View[K, U],
 ) Table[K, U] {

@@ -33,7 +33,7 @@ type VersionedTable[K, V any] struct {
 // is removed from the store and the changelog.
 func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.Duration) VersionedTable[K, V] {
 	top := s.h.top
-	n := top.addStateful(typeOf[K](), typeOf[V](), "to-versioned-table", name, state.Versions, "", graph.PlainKeys, s.h.at.node, nil)
+	n := top.addStateful(typeOf[K](), typeOf[V](), graph.OpToVersionedTable, name, state.Versions, "", graph.PlainKeys, s.h.at.node, nil)
 	n.Rows.Wrapper = graph.HistoryWrapper
 	if retention < time.Millisecond || retention%time.Millisecond != 0 {
 		top.graph.Fail(n, fmt.Errorf("invalid history retention %v: must be a positive whole number of milliseconds", retention))
@@ -97,9 +97,9 @@ func (s Stream[K, V]) LeftJoinAsOf[V2, R any](name string, t VersionedTable[K, V
 func joinAsOf[K, V, V2, O any](
 	s handle[K, V], table VersionedTable[K, V2], name string, grace time.Duration, inner bool, user any, f func(V, *V2) O,
 ) Stream[K, O] {
-	top, op := s.top, "left-join-as-of"
+	top, op := s.top, graph.OpLeftJoinAsOf
 	if inner {
-		op = "join-as-of"
+		op = graph.OpJoinAsOf
 	}
 	n := top.addStateful(typeOf[K](), typeOf[V](), op, name, state.JoinKind, "as-of", graph.JoinKeys, s.at.node, nil)
 	n.Rows.Wait = state.Wait{Grace: grace.Milliseconds()}

@@ -53,7 +53,7 @@ func (top *Topology) StreamPattern[K, V any](p TopicPattern[K, V], opts ...Sourc
 	for _, opt := range opts {
 		opt(&o)
 	}
-	n := top.graph.Add(graph.Source, "pattern", p.text)
+	n := top.graph.Add(graph.Source, graph.OpPattern, p.text)
 	n.Partitioner, n.Policy = p.template.Partitioner.flow(), o.policy
 	n.InnerKey = n.Partitioner.IsInner()
 	n.Key, n.Value = serde.Describe(p.template.Key), serde.Describe(p.template.Value)

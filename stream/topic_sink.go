@@ -24,7 +24,7 @@ func (s Stream[K, V]) To[_ OnDemand](t Topic[K, V]) {
 }
 
 func (top *Topology) addSink(parent *graph.Node, t *untypedTopic) *graph.Node {
-	n := top.graph.Add(graph.Sink, "sink", t.name, parent)
+	n := top.graph.Add(graph.Sink, graph.OpSink, t.name, parent)
 	n.Topic, n.Partitioner, n.CustomPartitioner = t.name, t.partitioner.flow(), t.custom
 	n.Key, n.Value = serde.Describe(t.key), serde.Describe(t.value)
 	top.sinkValues[t.name] = t.value
@@ -62,7 +62,7 @@ func openSink[K, V any](task *flow.Env, n *graph.Node, t Topic[K, V]) (flow.Push
 // Route writes each record to a topic chosen at run time: the given function receives the record and returns its
 // destination. The topics must exist; a record for a missing topic is handled by the stream's error policy.
 func (s Stream[K, V]) Route[_ OnDemand](to func(Record[K, V]) Topic[K, V]) {
-	n := s.h.top.graph.Add(graph.Sink, "route", "", s.h.at.node)
+	n := s.h.top.graph.Add(graph.Sink, graph.OpRoute, "", s.h.at.node)
 	n.WindowLost = false
 	requireFuncs(s.h.top, n, to)
 	attach(s.h.at, n, func(task *flow.Env) (flow.Push[K, V], error) {

@@ -93,7 +93,7 @@ func attachInput[K, V, Op any](
 // addStateless adds a stateless node downstream of s. f is the user function, which is checked for nil. make creates
 // the operator, given its downstream.
 func addStateless[K, V, K2, V2 any](
-	s handle[K, V], op string, f any, make func(n int32, p *flow.Policy, next flow.Push[K2, V2]) flow.Push[K, V],
+	s handle[K, V], op *graph.Operation, f any, make func(n int32, p *flow.Policy, next flow.Push[K2, V2]) flow.Push[K, V],
 ) handle[K2, V2] {
 	n := s.top.graph.Add(graph.Stateless, op, "", s.at.node)
 	requireFuncs(s.top, n, f)

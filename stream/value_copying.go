@@ -36,15 +36,7 @@ func detachKeys[K, V any](o *outlet[K, V], next flow.Push[K, V]) flow.Push[K, V]
 }
 
 // readsOnly reports whether an operator neither retains values nor passes them to a user function.
-func readsOnly(n *graph.Node) bool {
-	switch n.Op {
-	case "sink", "repartition":
-		return n.CustomPartitioner == nil
-	case "into", "count", "count-table":
-		return true
-	}
-	return false
-}
+func readsOnly(n *graph.Node) bool { return n.Properties().Values != graph.Keeps }
 
 // rowCopier copies the values that the table of a node emits.
 func rowCopier[V any](top *Topology, table *graph.Node) deepcopy.Func[V] {

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -28,7 +29,7 @@ func newCumulative[K, V any](h handle[K, V], w window.Growing) Cumulative[K, V] 
 
 // Count counts the records of each key and window in the state store called name.
 func (w Cumulative[K, V]) Count[_ OnDemand](name string, opts ...state.Option) WindowedTable[K, int64] {
-	return aggregatePartials(w.partialWindows, "count", name, countOf[V](), operator.Cumulative[K, V, int64], opts)
+	return aggregatePartials(w.partialWindows, graph.OpCount, name, countOf[V](), operator.Cumulative[K, V, int64], opts)
 }
 
 // Reduce combines the values of each key and cumulative window with f. f must be associative, because it also merges
@@ -36,7 +37,7 @@ func (w Cumulative[K, V]) Count[_ OnDemand](name string, opts ...state.Option) W
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (w Cumulative[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
-	t := aggregatePartials(w.partialWindows, "reduce", name, reduceOf(f), operator.Cumulative[K, V, V], opts)
+	t := aggregatePartials(w.partialWindows, graph.OpReduce, name, reduceOf(f), operator.Cumulative[K, V, V], opts)
 	requireFuncs(w.h.top, t.out.node, f)
 	return t
 }
@@ -66,7 +67,7 @@ func (w Cumulative[K, V]) Aggregate[A any](name string, zero func() A, add func(
 func (w Cumulative[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregatePartials(w.partialWindows, "aggregate", name, aggregateOf(zero, add, merge), operator.Cumulative[K, V, A], opts)
+	t := aggregatePartials(w.partialWindows, graph.OpAggregate, name, aggregateOf(zero, add, merge), operator.Cumulative[K, V, A], opts)
 	requireFuncs(w.h.top, t.out.node, zero, add, merge)
 	return t
 }

@@ -27,14 +27,14 @@ type lateOutlet[K, V any] struct {
 
 // Count counts the records of each key and window in the state store called name.
 func (w Windowed[K, V]) Count[_ OnDemand](name string, opts ...state.Option) WindowedTable[K, int64] {
-	return aggregateWindows(w, "count", name, countOf[V](), operator.Sliced[K, V, int64], opts)
+	return aggregateWindows(w, graph.OpCount, name, countOf[V](), operator.Sliced[K, V, int64], opts)
 }
 
 // Reduce combines the values of each key and window. f receives the current aggregate and the new value.
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (w Windowed[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
-	t := aggregateWindows(w, "reduce", name, reduceOf(f), nil, opts)
+	t := aggregateWindows(w, graph.OpReduce, name, reduceOf(f), nil, opts)
 	requireFuncs(w.h.top, t.out.node, f)
 	return t
 }
@@ -42,7 +42,7 @@ func (w Windowed[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...
 // Aggregate folds the values of each key and window with add, starting from zero(), in the state store called name. add
 // may modify and return its first argument.
 func (w Windowed[K, V]) Aggregate[A any](name string, zero func() A, add func(A, V) A, opts ...state.Option) WindowedTable[K, A] {
-	t := aggregateWindows(w, "aggregate", name, aggregateOf(zero, add, nil), nil, opts)
+	t := aggregateWindows(w, graph.OpAggregate, name, aggregateOf(zero, add, nil), nil, opts)
 	requireFuncs(w.h.top, t.out.node, zero, add)
 	return t
 }
@@ -59,7 +59,7 @@ func (w Windowed[K, V]) Aggregate[A any](name string, zero func() A, add func(A,
 func (w Windowed[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregateWindows(w, "aggregate", name, aggregateOf(zero, add, merge), operator.Sliced[K, V, A], opts)
+	t := aggregateWindows(w, graph.OpAggregate, name, aggregateOf(zero, add, merge), operator.Sliced[K, V, A], opts)
 	requireFuncs(w.h.top, t.out.node, zero, add, merge)
 	return t
 }
@@ -79,7 +79,7 @@ type windowDefinition[W any] interface {
 // addWindowStateful is addStateful for a windowed aggregation. The store descriptor omits the grace period, so that
 // changing it keeps the store compatible.
 func addWindowStateful[K, A any, W windowDefinition[W]](
-	top *Topology, w W, op, name, kind string, parent *graph.Node, opts []state.Option,
+	top *Topology, w W, op *graph.Operation, name, kind string, parent *graph.Node, opts []state.Option,
 ) *graph.Node {
 	n := top.addStateful(typeOf[K](), typeOf[A](), op, name, kind, w.Grace(0).String(), windowKeysOf(w), parent, opts)
 	declareWindows(n, w)
@@ -96,7 +96,7 @@ type opener[K, V, A any] func(*flow.Env, operator.Spec[K, V, A], window.Fixed) (
 // aggregateWindows adds an aggregation over fixed windows. sliced creates the slice-based operator. It is nil for
 // aggregates that cannot be merged, which avoids compiling that operator for them.
 func aggregateWindows[K, V, A any](
-	w Windowed[K, V], op, name string, fold operator.Fold[V, A], sliced opener[K, V, A], opts []state.Option,
+	w Windowed[K, V], op *graph.Operation, name string, fold operator.Fold[V, A], sliced opener[K, V, A], opts []state.Option,
 ) WindowedTable[K, A] {
 	n := addWindowStateful[K, A](w.h.top, w.w, op, name, "window", w.h.at.node, opts)
 	n.Layout = state.RowsByWindow(w.w)
@@ -164,7 +164,7 @@ func windowedTable[K, V, A any](
 // lateStream returns the stream of late records, creating it on first use.
 func lateStream[K, V any](h handle[K, V], late *lateOutlet[K, V]) Stream[K, V] {
 	if late.out == nil {
-		n := h.top.graph.Add(graph.Output, "late", "", h.at.node)
+		n := h.top.graph.Add(graph.Output, graph.OpLate, "", h.at.node)
 		late.out = &outlet[K, V]{node: n, borrowed: operator.ArgumentCopier[V]} // a count does not own its input
 		n.Check = func(n *graph.Node) error {
 			if n.LateOf = late.node; late.node == nil {
@@ -188,12 +188,12 @@ type WindowedTable[K, V any] struct {
 // window closes at watermark >= end + grace, and a session at watermark > last record + gap + grace. Record.Time is the
 // last millisecond of the window, or the timestamp of the session's last record.
 func (t WindowedTable[K, V]) Final[_ OnDemand]() Stream[K, V] {
-	return t.out.stream(t.h.top, &t.out.final, "final", true, false, t.delay)
+	return t.out.stream(t.h.top, &t.out.final, graph.OpFinal, true, false, t.delay)
 }
 
 // Updates emits intermediate results: at each commit, the latest aggregate of each changed key and window. When the
 // bounds of a session change, a tombstone is emitted for its old window. Record.Time is the timestamp of the latest
 // record in the window.
 func (t WindowedTable[K, V]) Updates[_ OnDemand]() Stream[K, V] {
-	return t.out.stream(t.h.top, &t.out.updates, "updates", true, true, 0)
+	return t.out.stream(t.h.top, &t.out.updates, graph.OpUpdates, true, true, 0)
 }

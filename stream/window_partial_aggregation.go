@@ -23,7 +23,7 @@ type partialWindows[K, V any, W windowDefinition[W]] struct {
 
 // aggregatePartials adds an aggregation over sliding or cumulative windows.
 func aggregatePartials[K, V, A any, W windowDefinition[W]](
-	p partialWindows[K, V, W], op, name string, fold operator.Fold[V, A],
+	p partialWindows[K, V, W], op *graph.Operation, name string, fold operator.Fold[V, A],
 	open func(*flow.Env, operator.Spec[K, V, A], W) (flow.Push[K, V], error), opts []state.Option,
 ) WindowedTable[K, A] {
 	n := addWindowStateful[K, A](p.h.top, p.w, op, name, p.kind, p.h.at.node, opts)
@@ -42,7 +42,7 @@ func aggregateStoredValues[K, V, A any, W windowDefinition[W]](
 	p partialWindows[K, V, W], name string, fold operator.Fold[V, A], value func() (serde.Serde[V], error),
 	open valuesOpener[K, V, A, W], describe func(serde.Serde[V]) string, opts []state.Option,
 ) WindowedTable[K, A] {
-	t := aggregatePartials(p, "aggregate", name, fold, func(t *flow.Env, s operator.Spec[K, V, A], w W) (flow.Push[K, V], error) {
+	t := aggregatePartials(p, graph.OpAggregate, name, fold, func(t *flow.Env, s operator.Spec[K, V, A], w W) (flow.Push[K, V], error) {
 		value, err := value()
 		if err != nil {
 			return nil, err

@@ -51,7 +51,7 @@ func ByWindow[K, V any](t WindowedTable[K, V], opts ...RowsOption) Table[window.
 		rows = keepRows(t, rows, o)
 		retention += o.keep.Milliseconds()
 	}
-	n := top.graph.Add(graph.Stateless, "by-window", "", rows.node)
+	n := top.graph.Add(graph.Stateless, graph.OpByWindow, "", rows.node)
 	n.InnerKey = true
 	n.Rows.WindowSuffix = func() int {
 		key, _ := serdeOf[window.Key[K]](top) // already validated for the store
@@ -100,7 +100,7 @@ func KeepRows(name string, d time.Duration) RowsOption { return RowsOption{name,
 func keepRows[K, V any](t WindowedTable[K, V], from *tableOutlets[K, V], o RowsOption) *tableOutlets[K, V] {
 	top := t.h.top
 	whole, longer := t.windows.grace(0), t.windows.grace(o.keep)
-	n := top.addStateful(typeOf[K](), typeOf[V](), graph.KeepRows, o.name, from.node.Store.Kind, whole.String(),
+	n := top.addStateful(typeOf[K](), typeOf[V](), graph.OpKeepRows, o.name, from.node.Store.Kind, whole.String(),
 		from.node.Rows.Keys, from.node, nil)
 	if longer.session != nil {
 		declareWindows(n, *longer.session)

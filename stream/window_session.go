@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -21,7 +22,7 @@ var errLateWithoutAggregation = errors.New("cannot read late records from window
 
 // Count counts the records of each session in the state store called name.
 func (s Sessions[K, V]) Count[_ OnDemand](name string, opts ...state.Option) WindowedTable[K, int64] {
-	return aggregateSessions(s, "count", name, countOf[V](), opts)
+	return aggregateSessions(s, graph.OpCount, name, countOf[V](), opts)
 }
 
 // Reduce combines the values of each session with f. When a record bridges sessions, their aggregates are combined in
@@ -29,7 +30,7 @@ func (s Sessions[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Win
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sessions[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
-	t := aggregateSessions(s, "reduce", name, reduceOf(f), opts)
+	t := aggregateSessions(s, graph.OpReduce, name, reduceOf(f), opts)
 	requireFuncs(s.h.top, t.out.node, f)
 	return t
 }
@@ -41,7 +42,7 @@ func (s Sessions[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...
 func (s Sessions[K, V]) Aggregate[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregateSessions(s, "aggregate", name, aggregateOf(zero, add, merge), opts)
+	t := aggregateSessions(s, graph.OpAggregate, name, aggregateOf(zero, add, merge), opts)
 	requireFuncs(s.h.top, t.out.node, zero, add, merge)
 	return t
 }
@@ -49,7 +50,9 @@ func (s Sessions[K, V]) Aggregate[A any](
 // Late returns the records that arrived after their session had closed, keyed by the grouping key.
 func (s Sessions[K, V]) Late[_ OnDemand]() Stream[K, V] { return lateStream(s.h, s.late) }
 
-func aggregateSessions[K, V, A any](s Sessions[K, V], op, name string, fold operator.Fold[V, A], opts []state.Option) WindowedTable[K, A] {
+func aggregateSessions[K, V, A any](
+	s Sessions[K, V], op *graph.Operation, name string, fold operator.Fold[V, A], opts []state.Option,
+) WindowedTable[K, A] {
 	n := addWindowStateful[K, A](s.h.top, s.w, op, name, "session", s.h.at.node, opts)
 	n.Layout = state.RowsBySession(s.w)
 	delay := s.w.GapMs() + s.w.GraceMs()

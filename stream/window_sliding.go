@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -23,7 +24,7 @@ func newSliding[K, V any](h handle[K, V], w window.Slide) Sliding[K, V] {
 
 // Count counts the records of each key and window in the state store called name.
 func (s Sliding[K, V]) Count[_ OnDemand](name string, opts ...state.Option) WindowedTable[K, int64] {
-	return aggregatePartials(s.partialWindows, "count", name, countOf[V](), operator.Sliding[K, V, int64], opts)
+	return aggregatePartials(s.partialWindows, graph.OpCount, name, countOf[V](), operator.Sliding[K, V, int64], opts)
 }
 
 // Reduce combines the values of each key and window in event-time order. f must be associative, because it also
@@ -31,7 +32,7 @@ func (s Sliding[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Wind
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sliding[K, V]) Reduce[_ OnDemand](name string, f func(V, V) V, opts ...state.Option) WindowedTable[K, V] {
-	t := aggregatePartials(s.partialWindows, "reduce", name, reduceOf(f), operator.Sliding[K, V, V], opts)
+	t := aggregatePartials(s.partialWindows, graph.OpReduce, name, reduceOf(f), operator.Sliding[K, V, V], opts)
 	requireFuncs(s.h.top, t.out.node, f)
 	return t
 }
@@ -60,7 +61,7 @@ func (s Sliding[K, V]) Aggregate[A any](name string, zero func() A, add func(A, 
 func (s Sliding[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregatePartials(s.partialWindows, "aggregate", name, aggregateOf(zero, add, merge), operator.Sliding[K, V, A], opts)
+	t := aggregatePartials(s.partialWindows, graph.OpAggregate, name, aggregateOf(zero, add, merge), operator.Sliding[K, V, A], opts)
 	requireFuncs(s.h.top, t.out.node, zero, add, merge)
 	return t
 }

@@ -21,7 +21,7 @@ type FailureSite struct {
 	Feeds    []string `json:"feeds,omitempty"`  // the nearest named operators and sinks, at or downstream of the operator
 	Index    int      `json:"index,omitempty"`  // of the operator among those with the same Op and Feeds
 	Count    int      `json:"count,omitempty"`  // of such operators
-	Guards   []string `json:"guards,omitempty"` // the Deduplicate and LatestVersion operators that the record passed
+	Guards   []string `json:"guards,omitempty"` // the guards, such as Deduplicate, that the record passed
 	Forks    int      `json:"forks,omitempty"`  // upstream operators that can emit several records for one source record
 	Part     uint64   `json:"part,omitempty"`   // Context.Part of the record that failed
 	Via      uint64   `json:"via,omitempty"`    // Context.Via of that record

@@ -1,9 +1,5 @@
 package graph
 
-// MapDurable is the Op of an operator that stores its records until their calls return. It does not count as buffering,
-// because nothing waits for its results.
-const MapDurable = "map-durable"
-
 // keepOrder prevents other records from overtaking those buffered in the asynchronous operator h. Sources and stores
 // that share an order-sensitive downstream node with h must flush h first. If h's own input can reach its downstream
 // nodes by another path, h must run synchronously.
@@ -51,5 +47,5 @@ func (s *Sub) Reached(from *Node, end func(*Node) bool) map[int]*Node {
 // isOrderSensitive reports whether n depends on the relative order of records from different inputs. Plain sinks do
 // not, since Kafka guarantees no order across partitions.
 func (n *Node) isOrderSensitive() bool {
-	return n.Kind == Stateful || n.Kind == RepartitionSink || n.Kind == Database || n.Buffers || n.LooksUp
+	return n.Kind == Stateful || n.Kind == RepartitionSink || n.Kind == Database || n.Buffers() || n.LooksUp()
 }

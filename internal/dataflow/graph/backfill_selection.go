@@ -39,7 +39,7 @@ func (p *Plan) Select(declared []*Node, existing map[int]bool, sameTiming func(*
 		for _, n := range runs {
 			if n.LookupTable != nil {
 				tables = append(tables, n.LookupTable)
-			} else if n.Op == TableChanges && s.needsEveryChange(n) {
+			} else if n.emitsEachChange() && s.needsEveryChange(n) {
 				tables = append(tables, n.Parents[0])
 			}
 		}
@@ -102,12 +102,12 @@ func (p *Plan) FoldsUpdates(store *Node) bool {
 		if n.Kind == Stateful {
 			return nil
 		}
-		if n.Op == TableChanges { // it passes on every update that its table has received
+		if n.emitsEachChange() { // it passes on every update that its table has received
 			return p.Upstream(n)
 		}
 		return p.suppliers(n)
 	})
-	return store.Op != StreamTable && slices.ContainsFunc(upstream, func(n *Node) bool { return n.FromUpdates })
+	return !store.keepsLatest() && slices.ContainsFunc(upstream, func(n *Node) bool { return n.FromUpdates })
 }
 
 func (s *Selection) isCopied(n *Node) bool {
@@ -128,7 +128,7 @@ func (p *Plan) suppliers(n *Node) []*Node {
 	switch {
 	case n.Kind == RepartitionSource:
 		return []*Node{n.Twin}
-	case n.Op == SharedStore:
+	case n.IsSharedStore():
 		return filter(p.Nodes, func(user *Node) bool { return slices.Contains(user.SharedStores, n) })
 	case n.LateOf != nil:
 		return append(list, p.Nodes[n.LateOf.ID])
@@ -184,17 +184,19 @@ func (s *Selection) Replaces(n *Node) bool {
 
 // NeedsOnlyLatest reports whether the side run needs no more of a source than the last record of each key.
 func (s *Selection) NeedsOnlyLatest(source *Node) bool {
-	keepsKeys := func(n *Node) bool { return slices.Contains([]string{"source", "pattern", "on-error", "map"}, n.Op) }
+	keepsKeys := func(n *Node) bool {
+		p := n.Properties()
+		oneEach := p.Output == Itself || p.Output == OneEach
+		return oneEach && p.Input != LateRecords && !n.merges() && !n.IsSink()
+	}
 	return !s.needsPast[source.ID] && !slices.ContainsFunc(s.consumers(source, keepsKeys), func(n *Node) bool { return !n.keepsLatest() })
 }
-
-func (n *Node) keepsLatest() bool { return n.Op == TopicTable || n.Op == StreamTable }
 
 // StartOf returns the time from which the side run reads a source, or zero for its first record. Since does not apply to the input of a
 // table or a lookup, which would lack its older rows.
 func (s *Selection) StartOf(source *Node) time.Time {
-	stores := s.consumers(source, func(n *Node) bool { return n.Kind != Stateful || n.Op == "newest" || n.Op == "sort-by-time" })
-	feedsTable := s.needsPast[source.ID] || slices.ContainsFunc(stores, func(n *Node) bool { return n.keepsLatest() || n.isVersioned() })
+	stores := s.consumers(source, (*Node).PassesRecords)
+	feedsTable := s.needsPast[source.ID] || slices.ContainsFunc(stores, (*Node).materializesInput)
 	if !feedsTable && s.Since.After(source.Reader.From) {
 		return s.Since
 	}

@@ -62,7 +62,7 @@ func (s *Selection) sliceNode(n *Node, layout *Layout) *Node {
 	// The result of a foreign-key join opens the store of sequence numbers too, which stays empty if the result is copied.
 	opensWithCopy := n.Rows.Keys == SeenKeys && s.Copied[n.Rows.ForeignJoin.Result]
 	if !s.Runs[n.ID] && !opensWithCopy {
-		return &Node{ID: n.ID, Kind: Omitted, Name: n.Name}
+		return &Node{ID: n.ID, Kind: Omitted, Op: opOmitted, Name: n.Name}
 	}
 	c := *n
 	c.Backfill, c.Editor, c.Migrations, c.Matched = Backfill{}, nil, nil, false
@@ -109,7 +109,7 @@ func (p *Plan) addSlicedSub(of *Sub) {
 func (p *Plan) addCopySource(table *Node, reader *Reader) {
 	whole, s := p.Slice.Whole, p.SubOf(table)
 	topic := whole.ChangelogTopic(table)
-	source := &Node{ID: len(p.Nodes), Kind: Source, Op: "copy", Name: topic, Topic: topic, Reader: reader, LookupOnly: true}
+	source := &Node{ID: len(p.Nodes), Kind: Source, Op: opCopy, Name: topic, Topic: topic, Reader: reader, LookupOnly: true}
 	source.Policy = &flow.Policy{}
 	for _, in := range closure([]*Node{table}, func(n *Node) []*Node { return n.Parents }) {
 		if in.Reader != nil && !in.ServesEdits() {

@@ -4,15 +4,14 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
 )
 
 // Forks reports whether a node can emit several records for one source record.
 func (n *Node) Forks() bool { return n.emitsMany() || n.Rejoins() }
 
-// Rejoins reports whether a node is a Merge that one record can reach through several inputs.
+// Rejoins reports whether a node is a Merge or cogroup that one record can reach through several inputs.
 func (n *Node) Rejoins() bool {
-	if n.Op != "merge" {
+	if !n.merges() {
 		return false
 	}
 	for up, paths := range n.upstreamPaths() {
@@ -22,8 +21,6 @@ func (n *Node) Rejoins() bool {
 	}
 	return false
 }
-
-func (n *Node) isEitherOr() bool { return n.Op == "split" || n.Op == "latest-version" }
 
 // A flowGraph holds the nodes that the records of one topic can reach within a task, and the edges that they take.
 type flowGraph struct {
@@ -66,9 +63,9 @@ func (g flowGraph) upstream(targets ...*Node) []*Node {
 func (n *Node) stableName() string {
 	switch {
 	case n.Named:
-		return n.Op + " " + n.Name
+		return n.Op.Name + " " + n.Name
 	case n.Kind == Sink:
-		return n.Op
+		return n.Op.Name
 	}
 	return ""
 }
@@ -87,16 +84,16 @@ func (g flowGraph) feeds(n *Node) (names []string) {
 }
 
 func (g flowGraph) candidates(site flow.FailureSite) []*Node {
-	return filter(g.nodes, func(n *Node) bool { return n.Op == site.Op && slices.Equal(g.feeds(n), site.Feeds) })
+	return filter(g.nodes, func(n *Node) bool { return n.Op.Name == site.Op && slices.Equal(g.feeds(n), site.Feeds) })
 }
 
 // guards returns the names of the guards that must let a record pass again for it to reach targets. A guard upstream of
 // a windowed aggregate that already includes the record is not among them.
 func (g flowGraph) guards(targets ...*Node) (names []string) {
 	upstream := g.upstream(targets...)
-	isLate := func(n *Node) bool { return n.Op == "late" && slices.Contains(upstream, n) }
+	isLate := func(n *Node) bool { return n.Properties().Input == LateRecords && slices.Contains(upstream, n) }
 	aggregates := filter(upstream, func(n *Node) bool {
-		return n.isTable() && !n.replaysRows() && !slices.ContainsFunc(g.children[n], isLate)
+		return n.isTable() && !n.isPlainTable() && !slices.ContainsFunc(g.children[n], isLate)
 	})
 	closed := idSet(closure(aggregates, g.parentsOf))
 	for _, n := range upstream {
@@ -109,10 +106,10 @@ func (g flowGraph) guards(targets ...*Node) (names []string) {
 
 // guardName names the guard whose accepted records leave through n, if there is one.
 func (n *Node) guardName() []string {
-	switch n.Op {
-	case "deduplicate":
+	switch {
+	case n.isGuard() && !n.isEitherOr():
 		return []string{n.Name}
-	case "newer":
+	case n.Properties().Input == Accepted:
 		return []string{n.Parents[0].Name}
 	}
 	return nil
@@ -127,7 +124,7 @@ func (p *Plan) FailureSite(topic string, node int) flow.FailureSite {
 }
 
 func (g flowGraph) siteOf(app string, n *Node) flow.FailureSite {
-	site := flow.FailureSite{App: app, Operator: n.Name, Op: n.Op, Feeds: g.feeds(n)}
+	site := flow.FailureSite{App: app, Operator: n.Name, Op: n.Op.Name, Feeds: g.feeds(n)}
 	candidates := g.candidates(site)
 	site.Index, site.Count = slices.Index(candidates, n), len(candidates)
 	return site
@@ -162,7 +159,7 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite) *flow.Route {
 	}
 	r.Guards = idSet(filter(g.nodes, func(n *Node) bool {
 		// If nothing is known about the failure, a duplicate is better than a lost record.
-		return n.isStatefulFilter() && (slices.Contains(guards, n.Name) || r.Unresolved && site.Op == "")
+		return n.isGuard() && (slices.Contains(guards, n.Name) || r.Unresolved && site.Op == "")
 	}))
 	if r.Unresolved {
 		r.Path, r.Open = idSet(g.nodes), idSet(g.nodes)
@@ -190,23 +187,15 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite) *flow.Route {
 	return r
 }
 
-// replaysRows reports whether a node is a table that can emit its current row instead of applying a record again.
-func (n *Node) replaysRows() bool { return n.isTable() && n.Store.Kind == "key-value" }
-
 // combinesRecords reports whether a node's output for a record may depend on the records that it has stored.
 func (n *Node) combinesRecords() bool {
-	return n.Kind == Stateful && !n.isStatefulFilter() && n.Op != MapDurable
+	return n.Kind == Stateful && !n.isGuard() && !n.MakesCalls()
 }
 
-func (n *Node) delays() bool { return n.Buffers || n.Op == MapDurable }
-
-func (n *Node) isStreamJoin() bool {
-	return n.Store != nil && n.Store.Kind == state.JoinKind && len(n.Parents) == 2 && !slices.ContainsFunc(n.Parents, (*Node).isVersioned)
-}
-
-// selectApplied finds the stateful operators that processed the record before it failed.
+// selectApplied finds the stateful operators that processed the record before it failed. A plain table emits its current
+// row instead of applying the record again.
 func (g flowGraph) selectApplied(r *flow.Route, upstream, targets []*Node) {
-	r.Applied = idSet(filter(upstream, func(n *Node) bool { return n.replaysRows() || n.Rows.Ranking != nil }))
+	r.Applied = idSet(filter(upstream, func(n *Node) bool { return n.isPlainTable() || n.Rows.Ranking != nil }))
 	// A target other than the failed operator is downstream of the failure, and has not seen the record.
 	failed := filter(targets, func(n *Node) bool {
 		return n.isStreamJoin() && n.Name == r.Site.Operator && (r.Site.Pair != 0 || r.Site.Op == "")
@@ -235,7 +224,7 @@ func (g flowGraph) selectPart(r *flow.Route, upstream, targets []*Node) {
 	}
 	undecided := closure(forks, g.parentsOf)
 	r.Exact = idSet(filter(slices.Concat(upstream, targets), func(n *Node) bool { return !slices.Contains(undecided, n) }))
-	if !slices.ContainsFunc(undecided, func(n *Node) bool { return n.Rejoins() || n.delays() && n.ID > forks[0].ID }) {
+	if !slices.ContainsFunc(undecided, func(n *Node) bool { return n.Rejoins() || n.MakesCalls() && n.ID > forks[0].ID }) {
 		r.Fork = forks[0].ID
 	}
 }

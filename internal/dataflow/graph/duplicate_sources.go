@@ -6,7 +6,7 @@ import "fmt"
 // same tasks, and the generated names of other nodes do not shift.
 func (g *Graph) Redeclare(source *Node, r *Reader) *Node {
 	earlier := filter(g.Nodes, func(n *Node) bool { return n.Redeclared != nil && n.Parents[0] == source })
-	n := g.Add(Stateless, "source", "", source)
+	n := g.Add(Stateless, OpSource, "", source)
 	n.Name, n.Named, n.Topic, n.Redeclared = fmt.Sprintf("%s#%d", source.Topic, len(earlier)+2), true, source.Topic, r
 	n.Use()
 	g.redeclared++

@@ -324,7 +324,7 @@ func (p *Plan) split() {
 		}
 	}
 	for _, n := range p.Nodes {
-		if n.Buffers {
+		if n.Buffers() {
 			p.subs[n.ID].keepOrder(n)
 		}
 	}
@@ -375,7 +375,7 @@ func (s *Sub) inherit(n *Node) {
 		if parent.FromUpdates {
 			s.flushBefore(n.ID, parent.Parents[0].ID)
 		}
-		if parent.Buffers {
+		if parent.Buffers() {
 			s.flushBefore(n.ID, parent.ID)
 		}
 	}

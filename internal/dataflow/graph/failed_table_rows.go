@@ -31,7 +31,7 @@ func (p *Plan) MarkedNode(table string, site flow.FailureSite) int {
 	}
 	// The operator may have gained or lost a consumer.
 	similar := filter(g.nodes, func(n *Node) bool {
-		return n.Op == site.Op && slices.ContainsFunc(g.feeds(n), func(name string) bool { return slices.Contains(site.Feeds, name) })
+		return n.Op.Name == site.Op && slices.ContainsFunc(g.feeds(n), func(name string) bool { return slices.Contains(site.Feeds, name) })
 	})
 	if len(similar) == 1 && site.Count == 1 {
 		return similar[0].ID

@@ -65,7 +65,7 @@ type Node struct {
 	// Identity.
 	ID    int
 	Kind  Kind
-	Op    string // operation, such as "map" or "count"
+	Op    *Operation
 	Name  string // assigned by the user, or generated from Op and ID; after Build, the first name of a renamed operator
 	Named bool   // the user assigned Name
 	Where string // file:line of the DSL call
@@ -75,7 +75,7 @@ type Node struct {
 	// Edges.
 	Parents      []*Node
 	LookupTable  *Node   // the parent that serves only lookups and sends no records
-	SharedStores []*Node // stores used in addition to the node's own; see SharedStore
+	SharedStores []*Node // stores used in addition to the node's own; see IsSharedStore
 	Globals      []*Node // global tables used for lookups
 	Twin         *Node   // the other end of a repartition topic
 	LateOf       *Node   // the aggregation that emits an Output of late records; only its ID is valid in a derived plan
@@ -83,9 +83,7 @@ type Node struct {
 	// Operator behavior.
 	Attr              // attributes of the output stream
 	Delay       int64 // lag of the output watermark behind the input watermark, in ms
-	Buffers     bool  // may delay records, at most until the next commit
 	AnyKey      bool  // a processor that may emit keys that belong to other partitions
-	LooksUp     bool  // performs lookups in upstream tables
 	FromUpdates bool  // an Output that emits changed rows at each commit
 
 	// Topic, for sources, sinks and both ends of a repartition topic.
@@ -175,7 +173,7 @@ type Reader struct {
 
 // Add adds an operator downstream of parents and returns it. A non-empty name must be unique; an empty one is
 // generated.
-func (g *Graph) Add(kind Kind, op, name string, parents ...*Node) *Node {
+func (g *Graph) Add(kind Kind, op *Operation, name string, parents ...*Node) *Node {
 	n := &Node{ID: len(g.Nodes), Kind: kind, Op: op, Name: name, Where: g.CallSite(), Parents: parents}
 	if len(parents) > 0 {
 		n.Attr = parents[0].Attr

@@ -2,7 +2,6 @@ package graph
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
@@ -45,7 +44,7 @@ func (p *Plan) rootName(root *Node) string {
 // isRoot reports whether n emits records with a stable identity: a topic offset, or the key and window of a final
 // result.
 func (n *Node) isRoot() bool {
-	return n.Kind == Source || n.Kind == RepartitionSource || n.Op == "final"
+	return n.Kind == Source || n.Kind == RepartitionSource || n.Properties().Output == Finals
 }
 
 // upstreamPaths returns the nodes upstream of n, back to the roots, each with the number of its outgoing edges that
@@ -55,7 +54,7 @@ func (n *Node) upstreamPaths() map[*Node]int {
 	var visit func(n *Node)
 	visit = func(n *Node) {
 		parents := n.Parents
-		if n.Op == "late" {
+		if n.Properties().Input == LateRecords {
 			parents = parents[:1] // late records bypass the window store
 		}
 		for _, parent := range parents {
@@ -78,10 +77,10 @@ func (p *Plan) noIdempotencyReason(upstream map[*Node]int) string {
 		where := fmt.Sprintf("%s %s at %s", n.Op, n.Name, n.Where)
 		switch paths := upstream[n]; {
 		case paths == 0:
-		case paths > 1 && n.Op != "split" && n.Op != "latest-version": // these send each record down one branch
+		case paths > 1 && !n.isEitherOr():
 			return "one record can reach this operator by several paths from " + where
-		case n.isRoot(), n.Op == MapDurable, n.Kind != Stateful && !n.emitsMany():
-		case n.Kind == Stateful && (!n.isStatefulFilter() || len(n.roots()) > 1):
+		case n.isRoot(), n.MakesCalls(), n.Kind != Stateful && !n.emitsMany():
+		case n.Kind == Stateful && (!n.isGuard() || len(n.roots()) > 1):
 			return "the output of " + where + " depends on other records, which may differ on reprocessing"
 		case n.emitsMany() && n.dependsOnLookups():
 			return "the output of " + where + " depends on tables, which may differ on reprocessing"
@@ -90,20 +89,10 @@ func (p *Plan) noIdempotencyReason(upstream map[*Node]int) string {
 	return ""
 }
 
-// isStatefulFilter reports whether n uses its store only to forward or drop records.
-func (n *Node) isStatefulFilter() bool {
-	return slices.Contains([]string{"deduplicate", "latest-version", "newest"}, n.Op)
-}
-
-// emitsMany reports whether n is stateless and may emit several records per input.
-func (n *Node) emitsMany() bool {
-	return n.Kind == Stateless && (n.Op == "flat-map" || n.Op == "process")
-}
-
 // dependsOnLookups reports whether an operator upstream of n performs table lookups.
 func (n *Node) dependsOnLookups() bool {
 	for up := range n.upstreamPaths() {
-		if !up.isRoot() && (up.LooksUp || len(up.Globals) > 0) {
+		if !up.isRoot() && (up.LooksUp() || len(up.Globals) > 0) {
 			return true
 		}
 	}

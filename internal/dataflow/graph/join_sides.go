@@ -3,21 +3,19 @@ package graph
 import (
 	"slices"
 	"strings"
-
-	"github.com/weirstream/weir/state"
 )
 
 // JoinSides names the nearest sources, repartition topics and stores upstream of the left and the right input of a stream-stream join.
 // It returns nil for other nodes.
 func (n *Node) JoinSides() (sides []string) {
-	if n.Store == nil || n.Store.Kind != state.JoinKind || len(n.Parents) != 2 {
+	if n.Properties().State != Buffer || len(n.Parents) != 2 {
 		return nil
 	}
 	for _, parent := range n.Parents {
 		var names []string
 		closure([]*Node{parent}, func(up *Node) []*Node {
 			switch {
-			case up.Kind == Stateful, up.Kind == RepartitionSource, up.Op == "pattern": // the topics of a pattern come and go
+			case up.Kind == Stateful, up.Kind == RepartitionSource, up.Properties().Input == TopicPattern: // the topics of a pattern come and go
 				names = append(names, up.Name)
 			case up.Kind == Source:
 				names = append(names, up.Topic)

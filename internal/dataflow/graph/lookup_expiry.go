@@ -19,7 +19,7 @@ func (n *Node) expiringTables() []*Node {
 		}
 		return derived.Parents
 	})
-	return filter(stores, func(s *Node) bool { return s.Store != nil && (s.Store.TTL > 0 || s.Store.Window != "") })
+	return filter(stores, (*Node).ClosesByTime)
 }
 
 // delayExpiry makes each expiring table wait for the streams that look it up, and passes its longer delay on to the nodes that
@@ -69,7 +69,7 @@ func (s *Sub) WaitsFor(from *Node) map[int]bool { return idSet(s.waiting([]*Node
 // uses event time.
 func (s *Sub) WaitsForUpdates(table *Node) map[int]bool {
 	nodes := s.waiting(filter(s.children[table.ID], func(n *Node) bool { return n.FromUpdates }))
-	if !slices.ContainsFunc(nodes, func(n *Node) bool { return n.usesEventTime() || n.Store != nil && n.Store.TTL > 0 }) {
+	if !slices.ContainsFunc(nodes, func(n *Node) bool { return !n.ignoresWatermark() }) {
 		return nil
 	}
 	return idSet(nodes)

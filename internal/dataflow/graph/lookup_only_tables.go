@@ -1,9 +1,6 @@
 package graph
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // markLookupOnly marks the sources that only feed lookup tables. They are excluded from the task's watermark, because
 // they send no records that a window or timer would have to wait for. A source whose updates reach an event-time
@@ -70,16 +67,4 @@ func (p *Plan) components(s *Sub) map[*Node]int {
 		visit(source, i)
 	}
 	return component
-}
-
-// usesEventTime reports whether an operator's handling of a record depends on the watermark. Plain tables do not: row
-// expiry is evaluated at the event time of each lookup.
-func (n *Node) usesEventTime() bool {
-	switch n.Op {
-	case TopicTable, StreamTable, "count-table", "reduce-table", "aggregate-table":
-		return false
-	case "count", "reduce", "aggregate":
-		return n.Store != nil && (n.Store.Window != "" || n.Store.TTL > 0)
-	}
-	return n.Kind == Stateful && n.Rows.Ranking == nil && !strings.Contains(n.Op, "join-foreign")
 }

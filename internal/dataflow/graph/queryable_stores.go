@@ -20,7 +20,7 @@ func (p *Plan) Stores(tasks func(*Sub) int32) (stores []query.Store) {
 			place, suffixLen := sub.partitionerOf(n)
 			s.PartitionOf = func(key []byte) (int32, error) { return place(key[:max(0, len(key)-suffixLen)], s.Partitions) }
 			s.PartitionIsHint = !sub.placesOwnKeys()
-			if n.Store.Kind == state.Versions {
+			if n.isVersioned() {
 				s.HistoryRetention = n.Store.TTL
 			}
 			stores = append(stores, s)
@@ -63,7 +63,7 @@ func (n *Node) queryKinds() (kinds []query.Kind, unsupported string) {
 			"final results as a table", n.Name)
 	case n.Store.Kind == "window", n.Store.Kind == "session":
 		return []query.Kind{query.Windows, query.All}, ""
-	case n.Store.Kind == state.Versions:
+	case n.isVersioned():
 		return []query.Kind{query.Get, query.Versions, query.Range}, ""
 	}
 	return []query.Kind{query.Get, query.Range}, ""

@@ -110,7 +110,7 @@ func (g *Graph) Drop(name string, fields []string) {
 // partSuffixes returns what is appended to the name of an operator to name its other stores and its repartition topics.
 func (n *Node) partSuffixes() []string {
 	switch {
-	case strings.Contains(n.Op, "join-foreign"):
+	case n.Kind == Stateful && n.Rows.ForeignJoin != nil:
 		return []string{"-sent", "-right", "-subscribers", "-left", "-answers", "-seen"}
 	case n.Rows.Ranking != nil && n.Rows.Ranking.Result == n.ID:
 		return []string{RankedRowsSuffix}

@@ -7,9 +7,6 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 )
 
-// SharedStore is the Op of a store that processors share: it has no parents.
-const SharedStore = "store"
-
 var errSharedStoreUnused = errors.New("no processor uses this shared store" + remedy.List(
 	"add it to Operator.Shared of a processor",
 	"remove it",
@@ -19,7 +16,7 @@ var errSharedStoreUnused = errors.New("no processor uses this shared store" + re
 func (g *Graph) unusedSharedStores() (list []*Node) {
 	for _, n := range g.Nodes {
 		uses := func(other *Node) bool { return slices.Contains(other.SharedStores, n) }
-		if n.Op == SharedStore && !slices.ContainsFunc(g.Nodes, uses) {
+		if n.IsSharedStore() && !slices.ContainsFunc(g.Nodes, uses) {
 			list = append(list, n)
 		}
 	}

@@ -36,7 +36,7 @@ func (g *Graph) resolveAnnotations() (errs []error) {
 		errs = append(errs, fmt.Errorf("%s: Signature(%q): the topology has no state store or repartition topic with this name", a.where, a.name))
 	}
 	for _, a := range g.derived {
-		if n := g.names[a.name]; n != nil && n.Kind == Stateful && (n.Op == "process" || n.keepsLatest() || n.isVersioned()) {
+		if n := g.names[a.name]; n != nil && n.Kind == Stateful && (n.IsProcessor() || n.materializesInput()) {
 			n.Derived = true
 			continue
 		}
@@ -50,7 +50,7 @@ func (g *Graph) resolveAnnotations() (errs []error) {
 func (p *Plan) CheckAtLeastOnce() error {
 	var errs []error
 	for _, n := range p.Nodes {
-		if n.Derived && n.Op == "process" {
+		if n.Derived && n.IsProcessor() {
 			errs = append(errs, fmt.Errorf("%s: %s %s: its state must see every change of its input exactly once, but the guarantee is "+
 				"at_least_once; use exactly_once, which is the default", n.Where, n.Op, n.Declared()))
 		}

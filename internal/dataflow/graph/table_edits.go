@@ -8,11 +8,6 @@ import (
 // An editable table has one more source, which reads the edits, and a sink for the edits that it rejects. The engine creates both
 // topics. The source has as many partitions as the table has tasks, and never counts for event time.
 
-const (
-	editsOp     = "edits"
-	conflictsOp = "edit-conflicts"
-)
-
 // An Editor lets tools write the values of an editable table.
 type Editor struct {
 	Value      reflect.Type                      // nil if its JSON form does not follow from its fields
@@ -21,16 +16,13 @@ type Editor struct {
 
 // AddEdits makes a table editable, and returns its new source and sink. The generated names of other nodes do not shift.
 func (g *Graph) AddEdits(table *Node, e *Editor) (source, conflicts *Node) {
-	source = g.Add(Source, editsOp, "")
+	source = g.Add(Source, opEdits, "")
 	source.InnerKey = table.Parents[0].InnerKey
-	conflicts = g.Add(Sink, conflictsOp, "", source)
+	conflicts = g.Add(Sink, opConflicts, "", source)
 	table.Parents, table.Editor = append(table.Parents, source), e
 	g.redeclared += 2
 	return source, conflicts
 }
-
-// ServesEdits reports whether n is the source or the sink of an editable table.
-func (n *Node) ServesEdits() bool { return n.Op == editsOp || n.Op == conflictsOp }
 
 // EditsTopic returns the name of the topic from which an editable table reads its edits.
 func (p *Plan) EditsTopic(table *Node) string { return p.App + "-" + table.Name + "-edits" }

@@ -3,8 +3,6 @@ package graph
 import (
 	"cmp"
 	"slices"
-
-	"github.com/weirstream/weir/state"
 )
 
 // closure returns start and all nodes that next leads to from there, in the order of their IDs.
@@ -35,11 +33,4 @@ func idSet(nodes []*Node) map[int]bool {
 // recordParents returns the parents that send records to n, without the tables that n only looks up.
 func (n *Node) recordParents() []*Node {
 	return filter(n.Parents, func(parent *Node) bool { return parent != n.LookupTable && !parent.isVersioned() })
-}
-
-func (n *Node) isVersioned() bool { return n.Store != nil && n.Store.Kind == state.Versions }
-
-// isTable reports whether a node stores the rows of a table, windowed or not.
-func (n *Node) isTable() bool {
-	return n.Codec != nil && n.Store != nil && n.Store.Kind != state.Processing
 }

@@ -5,17 +5,6 @@ import (
 	"strings"
 )
 
-// Operations that the planner and the inventory tell apart. The inventory stores the operations of stores and of derived tables, so
-// none of them may be renamed.
-const (
-	TopicTable     = "table"    // Topology.Table
-	StreamTable    = "to-table" // Stream.ToTable
-	KeepRows       = "keep-rows"
-	InnerTableJoin = "join-tables"
-	LeftTableJoin  = "left-join-tables"
-	TableChanges   = "changes" // stream.Changes
-)
-
 // IsView reports whether n is a store that is maintained from the changes of tables: an aggregate of a table, or a part of a ranking or
 // foreign-key join. A change retracts the row's previous value, so a view is right only if it has received every change of its inputs.
 // A store that is declared as derived is a view too, unless it is a table of topics.
@@ -28,7 +17,7 @@ func (n *Node) IsView() bool {
 
 // IsTopicTable reports whether n is a table that must hold all rows of its source topics.
 func (n *Node) IsTopicTable() bool {
-	return n.Op == TopicTable || n.Derived && n.Op != "process" && len(n.InputStores()) == 0
+	return n.MirrorsTopic() || n.Derived && !n.IsProcessor() && len(n.InputStores()) == 0
 }
 
 // FiresResults reports whether the frontier of a store says which results it has emitted. That of a view does so only if it has timers.
@@ -50,7 +39,7 @@ func (n *Node) Lineage() string {
 		slices.Sort(inputs)
 		return "[" + strings.Join(inputs, ", ") + "]"
 	}
-	if n.Op == "pattern" { // its sources come and go
+	if n.Properties().Input == TopicPattern { // its sources come and go
 		return ""
 	}
 	for _, parent := range n.Parents {
@@ -60,7 +49,7 @@ func (n *Node) Lineage() string {
 		case RepartitionSource:
 			inputs = append(inputs, parent.Name+"("+parent.Twin.Lineage()+")")
 		default:
-			inputs = append(inputs, parent.Op+"("+parent.Lineage()+")")
+			inputs = append(inputs, parent.Op.Name+"("+parent.Lineage()+")")
 		}
 	}
 	return strings.Join(inputs, ", ")
@@ -74,7 +63,7 @@ func (n *Node) FollowsChangesOf(table *Node) bool {
 		}
 		return up.recordParents()
 	}
-	changes := filter(closure([]*Node{n}, immediate), func(up *Node) bool { return up.Op == TableChanges })
+	changes := filter(closure([]*Node{n}, immediate), (*Node).emitsEachChange)
 	return slices.Contains(closure(changes, immediate), table)
 }
 
@@ -105,7 +94,7 @@ func (n *Node) upstreamToStores() []*Node {
 // of them have rows or unprocessed records. Rows that only wait for a match are not missed, because the match will look them up.
 func (n *Node) MissedInputs(holdsData func(*Node) bool) []*Node {
 	inputs := n.inputs()
-	if n.Op == LeftTableJoin || n.Rows.Wrapper == SubscriberWrapper {
+	if n.Properties().Input == LeftTable {
 		inputs = inputs[:1]
 	}
 	var missed []*Node
@@ -114,13 +103,13 @@ func (n *Node) MissedInputs(holdsData func(*Node) bool) []*Node {
 		if in.Kind == Stateful && holdsData(in) {
 			found = append(found, in)
 		}
-		if in.Kind != Stateful || in.Op == KeepRows { // KeepRows forwards the retractions of its input, also for rows that it lacks
+		if in.Kind != Stateful || in.ForwardsChanges() {
 			found = append(found, in.MissedInputs(holdsData)...)
 		}
 		if in.Kind == RepartitionSource && holdsData(in.Twin) {
 			found = append(found, in.Twin)
 		}
-		if len(found) == 0 && n.Op == InnerTableJoin {
+		if len(found) == 0 && n.Properties().Input == BothTables {
 			return nil
 		}
 		missed = append(missed, filter(found, func(up *Node) bool { return !slices.Contains(missed, up) })...)

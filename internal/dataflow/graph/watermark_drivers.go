@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/state"
 )
 
@@ -51,13 +50,6 @@ func (p *Plan) Timing(n *Node) string {
 	slices.Sort(facts)
 	return fmt.Sprintf("%.4x", sha256.Sum256(fmt.Append(nil, slices.Compact(facts))))
 }
-
-// ClosesRows reports whether n is a store whose rows the watermark closes, without tombstones.
-func (n *Node) ClosesRows() bool {
-	return n.Store != nil && n.Store.Window != "" && n.Store.Window != foreverWindow
-}
-
-var foreverWindow = join.Forever().String()
 
 // HasFrontier reports whether a task commits how far the node has fired. That includes processors: the output of their timers must
 // not fall behind windows that are closed downstream.

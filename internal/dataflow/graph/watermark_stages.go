@@ -1,9 +1,6 @@
 package graph
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // A stream that joins a table, is repartitioned and joins the table again returns to the sub-topology that holds the table.
 // With one watermark per task, event time would wait for itself. Such a sub-topology is therefore divided into stages: a
@@ -67,9 +64,9 @@ func (p *Plan) adjustToStages(s *Sub, n *Node) {
 	})
 	feedsTime := slices.ContainsFunc(receivers, func(to *Node) bool { return to != n && to.usesEventTime() })
 	switch {
-	case n.isTable() && n.Store.Window == "" && !feedsTime:
+	case n.isTable() && !n.ClosesRows() && !feedsTime:
 		p.deferExpiry(s, n, receivers)
-	case n.Buffers && s.Stages[n.ID] < s.LastStage && feedsTime:
+	case n.Buffers() && s.Stages[n.ID] < s.LastStage && feedsTime:
 		// Only the watermark of the last stage can queue up behind pending calls.
 		s.Synchronous[n.ID] = true
 	}
@@ -112,7 +109,7 @@ func (p *Plan) feedsItself(sink *Node) bool {
 	next := map[*Node][]*Node{}
 	for _, n := range p.Nodes {
 		parents := n.recordParents()
-		if strings.HasSuffix(n.Op, "join-foreign-subscribers") {
+		if n.Rows.Wrapper == SubscriberWrapper {
 			parents = parents[:1] // the second is the right table
 		}
 		for _, parent := range slices.Concat(parents, n.SharedStores) {

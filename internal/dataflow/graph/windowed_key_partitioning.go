@@ -11,7 +11,7 @@ var errNoMatch = errors.New("no topic matches the store's source pattern yet")
 
 // checkInnerKey returns an error if one input of n partitions windowed keys with their window and another without it.
 func (n *Node) checkInnerKey() error {
-	if n.Kind != Stateful && !n.LooksUp && n.Op != "merge" {
+	if n.Kind != Stateful && !n.LooksUp() && !n.merges() {
 		return nil
 	}
 	for _, p := range n.Parents {

@@ -20,7 +20,7 @@ func (t *Task) linkHolders(byNode map[int]*op) {
 			continue
 		}
 		t.buffering = append(t.buffering, o)
-		reached := t.sub.Reached(o.node, func(n *graph.Node) bool { return n.Buffers && n != o.node })
+		reached := t.sub.Reached(o.node, func(n *graph.Node) bool { return n.Buffers() && n != o.node })
 		for _, below := range t.ops {
 			if below != o && reached[below.node.ID] != nil {
 				o.downstream = append(o.downstream, below)

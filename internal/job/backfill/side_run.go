@@ -51,7 +51,7 @@ func keyOf(p *graph.Plan, c *inventory.Comparison) string {
 	identity, entries := []any{s.Since.UnixMilli()}, inventory.Of(p, make([]int32, len(p.Subs)))
 	for _, n := range s.Nodes(s.Runs) {
 		if n.Named {
-			identity = append(identity, n.Op, n.Name, n.Backfill.Revision, s.Filled[n.ID], s.Copied[n.ID], s.Retimed[n.ID],
+			identity = append(identity, n.Op.Name, n.Name, n.Backfill.Revision, s.Filled[n.ID], s.Copied[n.ID], s.Retimed[n.ID],
 				entries[p.ChangelogTopic(n)], n.Types, c.Next.Topics[p.ChangelogTopic(n)].Partitions)
 		}
 		if n.Kind == graph.RepartitionSink && !s.Existing[n.ID] { // its partition count may follow that of a source

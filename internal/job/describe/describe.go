@@ -55,6 +55,8 @@ type Operator struct {
 	Timing *Timing `json:"timing,omitempty"`
 	// Signature says how the data of a store or repartition topic is computed, if the topology declares that.
 	Signature string `json:"signature,omitempty"`
+	// Stated is zero in the description of an older job binary; use Properties.
+	Stated graph.Properties `json:"properties,omitzero"`
 }
 
 // Declared returns the operator's name in the source code, which users see. Stored data keeps Name.
@@ -132,7 +134,7 @@ func (t *Topology) With(roles ...string) (names []string) {
 func (t *Topology) ServesEdits(topic string) bool {
 	return slices.ContainsFunc(t.Subs, func(s Sub) bool {
 		return slices.ContainsFunc(s.Operators, func(o Operator) bool {
-			return o.Topic == topic && (o.Op == "edits" || o.Op == "edit-conflicts")
+			return o.Topic == topic && o.Properties().Input == graph.TableEdits
 		})
 	})
 }
@@ -171,7 +173,7 @@ var kinds = map[graph.Kind]string{
 	graph.Database: database,
 }
 
-// Of returns the description of a plan. No method of Topology may mention a graph type: every package that uses
+// Of returns the description of a plan. No method of Topology may mention a plan or a node: every package that uses
 // Topology would then recompile the generic code reachable from plans, including Pebble's.
 func Of(p *graph.Plan, guarantee string) *Topology {
 	t := &Topology{Format: Format, App: p.App, Guarantee: guarantee, Fingerprint: p.Fingerprint()}
@@ -195,8 +197,8 @@ func Of(p *graph.Plan, guarantee string) *Topology {
 // operator describes a node and adds its topics to t.
 func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	o := Operator{
-		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
-		LooksUp: n.LooksUp, Timing: timing(p, n), Saga: sagaOf(n.Saga), Signature: n.Signature,
+		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op.Name, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
+		LooksUp: n.LooksUp(), Timing: timing(p, n), Saga: sagaOf(n.Saga), Signature: n.Signature, Stated: n.Properties(),
 	}
 	if n.Declared() != n.Name {
 		o.Renamed = n.Declared()

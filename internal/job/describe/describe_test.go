@@ -30,44 +30,44 @@ func shop(t *testing.T) *graph.Plan {
 	g := graph.New("shop")
 	letters := &flow.Policy{Action: flow.DeadLetter, Topic: "orders-dead", Retry: 3, Wait: time.Second}
 	source := func(name string) *graph.Node {
-		n := g.Add(graph.Source, "source", name)
+		n := g.Add(graph.Source, graph.OpSource, name)
 		n.Topic, n.Key, n.Value = name, "string", "json"
 		n.Reader = &graph.Reader{Strategy: watermark.Bounded(10 * time.Second).Idle(time.Minute)}
 		return n
 	}
 	orders, web := source("orders"), source("web-orders")
 	orders.Policy = letters
-	merged := g.Add(graph.Stateless, "merge", "", orders, web)
-	key := g.Add(graph.Stateless, "select-key", "", merged)
-	to := g.Add(graph.RepartitionSink, "repartition", "by-customer", key)
-	from := g.Add(graph.RepartitionSource, "repartition-source", "by-customer")
+	merged := g.Add(graph.Stateless, graph.OpMerge, "", orders, web)
+	key := g.Add(graph.Stateless, graph.OpSelectKey, "", merged)
+	to := g.Add(graph.RepartitionSink, graph.OpRepartition, "by-customer", key)
+	from := g.Add(graph.RepartitionSource, graph.OpRepartitionSource, "by-customer")
 	to.Topic, to.Twin, from.Topic, from.Twin = "by-customer", from, "by-customer", to
 	to.Partitions, from.Partitions = 12, 12
 	for _, n := range []*graph.Node{to, from} {
 		n.Key, n.Value = "string", "msgpack-map"
 	}
-	store := func(op, name, kind, window string, ttl int64) *graph.Node {
+	store := func(op *graph.Operation, name, kind, window string, ttl int64) *graph.Node {
 		n := g.Add(graph.Stateful, op, name, from)
 		n.Window = window
 		n.Store = &state.Descriptor{Name: name, Kind: kind, Window: window, Key: "string", Value: "int64", TTL: ttl}
 		return n
 	}
 	sink := func(parent *graph.Node, topic string) {
-		n := g.Add(graph.Sink, "sink", topic, parent)
+		n := g.Add(graph.Sink, graph.OpSink, topic, parent)
 		n.Topic, n.Key, n.Value = topic, "string", "int64"
 	}
-	count := store("count", "orders-per-hour", "window", `tumbling 1h0m0s grace 5m0s "in" <UTC>`, 0)
-	sink(g.Add(graph.Output, "final", "", count), "hours")
-	sink(g.Add(graph.Output, "late", "", from, count), "late-orders")
-	total := store("aggregate", "totals", "key-value", "", 3_600_000)
-	sink(g.Add(graph.Output, "updates", "", total), "totals")
-	prices := g.Add(graph.Global, "global-table", "prices")
+	count := store(graph.OpCount, "orders-per-hour", "window", `tumbling 1h0m0s grace 5m0s "in" <UTC>`, 0)
+	sink(g.Add(graph.Output, graph.OpFinal, "", count), "hours")
+	sink(g.Add(graph.Output, graph.OpLate, "", from, count), "late-orders")
+	total := store(graph.OpAggregate, "totals", "key-value", "", 3_600_000)
+	sink(g.Add(graph.Output, graph.OpUpdates, "", total), "totals")
+	prices := g.Add(graph.Global, graph.OpGlobalTable, "prices")
 	prices.Topic, prices.Key, prices.Value, prices.Policy = "prices", "string", "json", &flow.Policy{Action: flow.Skip}
-	joined := g.Add(graph.Stateless, "join-global", "", from)
+	joined := g.Add(graph.Stateless, graph.OpJoinGlobal, "", from)
 	joined.Globals = []*graph.Node{prices}
 	prices.Use()
-	g.Add(graph.Sink, "route", "", joined)
-	rows := g.Add(graph.Database, "into", "rows", joined)
+	g.Add(graph.Sink, graph.OpRoute, "", joined)
+	rows := g.Add(graph.Database, graph.OpInto, "rows", joined)
 	rows.Key, rows.Value, rows.Policy = "string", "json", letters
 	p, err := g.Build("shop", &flow.Policy{})
 	require.NoError(t, err)

@@ -1,13 +1,6 @@
 package describe
 
-import (
-	"slices"
-	"time"
-
-	"github.com/weirstream/weir/internal/data/sagadef"
-	"github.com/weirstream/weir/state"
-	"github.com/weirstream/weir/watermark"
-)
+import "github.com/weirstream/weir/internal/data/sagadef"
 
 // Saga describes the saga that a processor coordinates.
 type Saga struct {
@@ -50,28 +43,3 @@ func (t *Topology) Sagas() []Saga {
 	}
 	return inferred
 }
-
-// inferReplyTopic recognizes the operators that Saga.Run adds in a version without declarations: a processor whose second merged input is
-// a topic that one of its own side outputs writes, and that is read with fixed options. It returns "" if o is no such processor.
-func inferReplyTopic(all []Operator, o Operator) string {
-	parent := func(o Operator, n int, op string) Operator {
-		for _, p := range all {
-			if n < len(o.Parents) && p.ID == o.Parents[n] && p.Op == op {
-				return p
-			}
-		}
-		return Operator{ID: -1}
-	}
-	source := parent(parent(parent(o, 0, "merge"), 1, "map"), 0, "source")
-	writesTopic := func(sink Operator) bool {
-		return sink.Op == "sink" && sink.Topic == source.Topic && parent(parent(sink, 0, "side"), 0, "process").ID == o.ID
-	}
-	if o.Store == nil || o.Store.Kind != state.Processing || source.Errors != "skip" || source.Watermarks != inferredWatermarks ||
-		!slices.ContainsFunc(all, writesTopic) {
-		return ""
-	}
-	return source.Topic
-}
-
-// inferredWatermarks describes the watermark strategy of the reply topic in those versions.
-var inferredWatermarks = watermark.Bounded(0).Idle(5 * time.Second).String()

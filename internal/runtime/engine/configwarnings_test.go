@@ -18,14 +18,14 @@ import (
 func deduplicationPlan(t *testing.T) *graph.Plan {
 	t.Helper()
 	g := graph.New("app")
-	source := g.Add(graph.Source, "source", "orders")
+	source := g.Add(graph.Source, graph.OpSource, "orders")
 	source.Topic, source.Policy = "orders", &flow.Policy{Action: flow.DeadLetter, Topic: "orders-dead"}
-	in := g.Add(graph.RepartitionSink, "repartition", "by-customer", source)
-	out := g.Add(graph.RepartitionSource, "repartition-source", "by-customer")
+	in := g.Add(graph.RepartitionSink, graph.OpRepartition, "by-customer", source)
+	out := g.Add(graph.RepartitionSource, graph.OpRepartitionSource, "by-customer")
 	in.Topic, in.Twin, out.Topic, out.Twin = "by-customer", out, "by-customer", in
-	seen := g.Add(graph.Stateful, "deduplicate", "seen", out)
+	seen := g.Add(graph.Stateful, graph.OpDeduplicate, "seen", out)
 	seen.Store, seen.Horizon = &state.Descriptor{Name: "seen"}, time.Hour.Milliseconds()
-	g.Add(graph.Sink, "sink", "once", seen).Topic = "once"
+	g.Add(graph.Sink, graph.OpSink, "once", seen).Topic = "once"
 	p, err := g.Build("app", &flow.Policy{})
 	require.NoError(t, err)
 	return p

@@ -50,7 +50,7 @@ const (
 // Under at-least-once, output is visible without a commit. A bounded run needs throughput only. A commit waits for the calls of MapAsync,
 // which would then no longer overlap. An interval that the bucket cannot hold was chosen to get few, large commits.
 func newEarlyCommits(cfg *Config, now time.Time) earlyCommits {
-	async := slices.ContainsFunc(cfg.Plan.Nodes, func(n *graph.Node) bool { return n.Buffers })
+	async := slices.ContainsFunc(cfg.Plan.Nodes, (*graph.Node).Buffers)
 	return earlyCommits{
 		allowed:   cfg.Client.Transactional && cfg.Bounded == nil && !async && cfg.CommitInterval < maxCommitCredit,
 		nextToken: now.Add(cfg.CommitInterval),

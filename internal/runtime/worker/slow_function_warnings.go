@@ -73,9 +73,9 @@ func (p *pace) logSlowFunctions(now time.Time) {
 func speedupHint(n *graph.Node) string {
 	const more = "add partitions and Workers to increase parallelism"
 	switch {
-	case n.Buffers:
+	case n.Buffers():
 		return "allow more concurrent calls; calls for the same key run sequentially"
-	case n.Kind == graph.Stateless && !n.LooksUp:
+	case n.Kind == graph.Stateless && !n.LooksUp():
 		return "if the function blocks on I/O, use MapAsync to run calls concurrently; " + more
 	}
 	return "if the function blocks on I/O, move the I/O to a MapAsync upstream or downstream, which runs calls concurrently; " + more

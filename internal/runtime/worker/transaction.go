@@ -50,7 +50,7 @@ func (tx *transaction) reset() {
 // allowsBatching reports whether records may wait until shortly before the commit. Under at-least-once, output is visible at once, and
 // asynchronous calls need the whole interval. Global tables are updated meanwhile, so a lookup would see later rows.
 func allowsBatching(cfg *Config) bool {
-	async := slices.ContainsFunc(cfg.Plan.Nodes, func(n *graph.Node) bool { return n.Buffers || n.Op == graph.MapDurable })
+	async := slices.ContainsFunc(cfg.Plan.Nodes, (*graph.Node).MakesCalls)
 	return cfg.Client.Transactional && cfg.Bounded == nil && !async && len(cfg.Plan.Globals) == 0
 }
 

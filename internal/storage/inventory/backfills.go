@@ -150,7 +150,7 @@ func (c *comparer) checkBackfill() {
 // replayObstacle says why an operator would not give its earlier results again, or returns "".
 func replayObstacle(n *graph.Node) string {
 	switch {
-	case n.Buffers || n.Op == graph.MapDurable:
+	case n.MakesCalls():
 		return "makes external calls"
 	case n.HasWallClockTimers():
 		return "has wall-clock timers"
@@ -180,7 +180,7 @@ func (c *comparer) checkContinuity(change *Change) {
 		c.refuseBackfill("%s is an input of the backfill, and is also migrated; "+separately, change.subject())
 	case s.Retimed[n.ID] && n.FiresResults():
 		c.refuseBackfill("%s has another grace period, or its watermark follows other inputs, bounds or delays, so its sinks would lose or "+
-			"repeat results; "+separately, change.subject())
+			"repeat results; "+separately+" (a new version of Weir can be such a change)", change.subject())
 	}
 }
 
@@ -224,7 +224,7 @@ func (c *comparer) checkViewInputs(view, of *graph.Node) {
 		case !s.Filled[in.ID] && !s.Copied[in.ID]:
 			c.refuseBackfill("%s must match the rows of %s, which the backfill has to compute again because they are windowed, looked up "+
 				"or read by Changes; to fill both, also %s", subjectOf(view), subjectOf(in), c.backfillRemedy(in))
-		case in.Op == graph.KeepRows: // it forwards the retractions of its input
+		case in.ForwardsChanges():
 			c.checkViewInputs(view, in)
 		}
 	}
@@ -246,7 +246,7 @@ func (c *comparer) describeBackfill() {
 		case n.Kind == graph.Stateless || n.Kind == graph.Stateful:
 			functions = append(functions, n.Where)
 		}
-		if n.Op == "pattern" && n.Kind == graph.Stateless {
+		if n.Properties().Input == graph.TopicPattern && n.Kind == graph.Stateless {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("the backfill lacks the records of any deleted topic that has matched %q", n.Name))
 		}
 		if n.LookupTable != nil && slices.ContainsFunc(c.plan.Upstream(n), isOutOfOrder) {

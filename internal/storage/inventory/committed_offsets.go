@@ -13,16 +13,6 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// EmitsOnWatermark reports whether a store emits results as the watermark advances, and relies on offset metadata to emit them once.
-func EmitsOnWatermark(n *graph.Node) bool {
-	for _, p := range n.Store.Pieces {
-		if p.Kind == "timer" || p.Kind == "schedule" {
-			return true
-		}
-	}
-	return n.ClosesRows()
-}
-
 // compareOffsets checks that the committed offsets tell each task which windows it has closed.
 func (c *comparer) compareOffsets(p *graph.Plan, tasks []int32) {
 	if c.facts.Offsets == nil {
@@ -66,7 +56,7 @@ func (c *comparer) knowsWatermark(p *graph.Plan, s *graph.Sub, task string, offs
 	partition := int(offsets[0].Partition)
 	i := slices.IndexFunc(s.Stores, func(n *graph.Node) bool {
 		ends, known := c.facts.Ends[p.ChangelogTopic(n)]
-		return EmitsOnWatermark(n) && (!known || partition < len(ends) && ends[partition] > 0)
+		return n.ResumesFromWatermark() && (!known || partition < len(ends) && ends[partition] > 0)
 	})
 	if i < 0 {
 		return true

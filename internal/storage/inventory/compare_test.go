@@ -38,14 +38,14 @@ type version struct {
 
 func (v version) plan(t *testing.T) *graph.Plan {
 	g := graph.New("app")
-	source := g.Add(graph.Source, "source", "in")
+	source := g.Add(graph.Source, graph.OpSource, "in")
 	source.Topic, source.Reader = "in", &graph.Reader{}
 	if v.stores == nil {
 		v.stores = []string{"balances"}
 	}
 	var n *graph.Node
 	for _, name := range v.stores {
-		n = g.Add(graph.Stateful, "aggregate", name, source)
+		n = g.Add(graph.Stateful, graph.OpAggregate, name, source)
 		n.Store = &state.Descriptor{Name: name, Kind: "window", Window: "1h", Key: "msgpack-map", Value: "msgpack-map"}
 		n.Types = []graph.StoredType{{Shape: shapeOf[cents]()}, {Key: true, Shape: shapeOf[cents]()}}
 		n.Use()

@@ -42,7 +42,7 @@ func (c *comparer) compareValues(change *Change, t, stored Topic) {
 		was := stored.Shapes[part]
 		is, declared := t.Shapes[part]
 		switch _, isVariable := stored.Pieces[part]; {
-		case !declared && isVariable && change.Node != nil && change.Node.Op == "process":
+		case !declared && isVariable && change.Node != nil && change.Node.IsProcessor():
 			if c.dropped(change, part) {
 				change.note("drops state variable %s", part)
 				break
@@ -99,7 +99,7 @@ func (c *comparer) judgeField(change *Change, d shape.Difference) {
 func effectOfNewField(n *graph.Node) string {
 	switch {
 	case n == nil:
-	case n.Op == graph.TopicTable:
+	case n.MirrorsTopic():
 		return "stays zero in each existing row until its key gets another record; if the topic already has the field"
 	case n.Rows.Wrapper == graph.GroupWrapper:
 		return "lacks the rows that are already in its group, but subtracts them when they change; unless they contribute nothing to it"

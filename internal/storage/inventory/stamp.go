@@ -13,7 +13,7 @@ import (
 //
 // Versions of Weir that do not know stamps erase them. An entry without one is stamped by the next topology that starts.
 type Stamp struct {
-	Op      string   `json:"op"`                // see graph.Node.Op
+	Op      string   `json:"op"`                // see graph.Operation
 	Lineage string   `json:"lineage,omitempty"` // of a view; see graph.Node.Lineage
 	Order   string   `json:"order,omitempty"`   // of a ranking; see graph.Ranking
 	Sides   []string `json:"sides,omitempty"`   // of a stream-stream join; see graph.Node.JoinSides
@@ -21,9 +21,9 @@ type Stamp struct {
 }
 
 func stampOf(n *graph.Node) *Stamp {
-	s := &Stamp{Op: n.Op, Sides: n.JoinSides()}
-	if n.Op == graph.TopicTable { // a table keeps its rows when it is rewritten with ToTable, to get a TTL for example
-		s.Op = graph.StreamTable
+	s := &Stamp{Op: n.Op.Name, Sides: n.JoinSides()}
+	if n.MirrorsTopic() { // a table keeps its rows when it is rewritten with ToTable, to get a TTL for example
+		s.Op = graph.OpToTable.Name
 	}
 	if n.IsView() {
 		s.Lineage = n.Lineage()

@@ -21,7 +21,7 @@ func withoutStamps(inv *Inventory) *Inventory {
 
 func withTimers(names ...string) version {
 	return version{change: func(_ *graph.Graph, n *graph.Node) {
-		n.Op, n.Store.Pieces = "process", map[string]state.Piece{}
+		n.Op, n.Store.Pieces = graph.OpProcess, map[string]state.Piece{}
 		for _, name := range names {
 			n.Store.Pieces[name] = state.Piece{Kind: "timer"}
 		}
@@ -29,7 +29,7 @@ func withTimers(names ...string) version {
 }
 
 func TestOperationIsAdoptedAndThenChecked(t *testing.T) {
-	counting := func(_ *graph.Graph, n *graph.Node) { n.Op = "count" }
+	counting := func(_ *graph.Graph, n *graph.Node) { n.Op = graph.OpCount }
 	adopted := version{}.compare(t, withoutStamps(version{}.deploy(t)), Facts{})
 	require.Equal(t, Rolling, adopted.Verdict)
 

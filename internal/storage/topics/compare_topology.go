@@ -163,7 +163,7 @@ func (k *Manager) gatherOffsets(ctx context.Context, l *Layout, f *inventory.Fac
 	for _, s := range k.Plan.Subs {
 		written := false
 		for _, n := range s.Stores {
-			if topic := k.Plan.ChangelogTopic(n); inventory.EmitsOnWatermark(n) {
+			if topic := k.Plan.ChangelogTopic(n); n.ResumesFromWatermark() {
 				ends, err := k.endOffsets(ctx, topic)
 				if err != nil {
 					return err

@@ -70,15 +70,9 @@ type store struct {
 	sub describe.Sub
 }
 
-// waitsForTime reports whether the watermark triggers results of the store.
+// waitsForTime reports whether the watermark triggers results of the store, or closes its windows.
 func (s store) waitsForTime() bool {
-	switch s.Store.Kind {
-	case "join": // an inner stream-stream join emits each match at once
-		return s.Op != "join"
-	case "processor":
-		return !strings.Contains(s.Op, "join-foreign") && !strings.HasSuffix(s.Op, graph.RankedRowsSuffix) && !timingOf(s.Operator).NoTimers
-	}
-	return s.Store.Window != ""
+	return s.Properties().Watermark == graph.Fires || s.Store.Window != ""
 }
 
 func (s *Snapshot) stores() (list []store) {
@@ -203,7 +197,7 @@ func (s *Snapshot) explainStore(st store, q Question) (Answer, error) {
 	}
 	if !st.waitsForTime() {
 		if q.Time != nil {
-			return a, fmt.Errorf("store %s has no windows or timers, so TIME does not apply", st.Declared())
+			return a, fmt.Errorf("store %s has no windows or event-time timers, so TIME does not apply", st.Declared())
 		}
 		a.Summary = fmt.Sprintf("%s does not wait for the watermark.", st.Declared())
 		return s.explainRecords(tasks, a, q.Key), nil

@@ -204,8 +204,8 @@ func TestFingerprint(t *testing.T) {
 func TestBuildAgain(t *testing.T) {
 	g := graph.New("app")
 	own := &flow.Policy{Action: flow.DeadLetter}
-	source := g.Add(graph.Source, "source", "a")
-	sink := g.Add(graph.Sink, "sink", "out", source)
+	source := g.Add(graph.Source, graph.OpSource, "a")
+	sink := g.Add(graph.Sink, graph.OpSink, "out", source)
 	sink.Policy = own
 	for _, p := range []*flow.Policy{{Action: flow.Stop}, {Action: flow.Skip}} {
 		_, err := g.Build("app", p)

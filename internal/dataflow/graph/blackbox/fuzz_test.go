@@ -13,9 +13,9 @@ import (
 
 // Whatever its route header declares, a redriven record can enter the topology.
 func FuzzRedriveRoute(f *testing.F) {
-	source := &graph.Node{Kind: graph.Source, Op: "source", Topic: "in"}
-	mapper := &graph.Node{ID: 1, Kind: graph.Stateless, Op: "map", Name: "map-1", Parents: []*graph.Node{source}}
-	sink := &graph.Node{ID: 2, Kind: graph.Sink, Op: "sink", Parents: []*graph.Node{mapper}}
+	source := &graph.Node{Kind: graph.Source, Op: graph.OpSource, Topic: "in"}
+	mapper := &graph.Node{ID: 1, Kind: graph.Stateless, Op: graph.OpMap, Name: "map-1", Parents: []*graph.Node{source}}
+	sink := &graph.Node{ID: 2, Kind: graph.Sink, Op: graph.OpSink, Parents: []*graph.Node{mapper}}
 	plan := &graph.Plan{App: "app", Nodes: []*graph.Node{source, mapper, sink}}
 	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
 		var site flow.FailureSite

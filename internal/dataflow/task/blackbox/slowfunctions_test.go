@@ -171,7 +171,7 @@ func slowOperators(t *testing.T, j *slowJob) (ops []string) {
 		}
 	}
 	for _, slow := range watch.Slow(slowFor / 2) { // the first value of a key is not given to Reduce
-		ops = append(ops, f.plan.Nodes[slow.Node].Op)
+		ops = append(ops, f.plan.Nodes[slow.Node].Op.Name)
 	}
 	return ops
 }

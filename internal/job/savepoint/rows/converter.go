@@ -215,7 +215,7 @@ func (r *Restore) droppedVariables(n *graph.Node, saved inventory.Topic) map[str
 			return slices.ContainsFunc(VariableSeparators, func(separator string) bool {
 				store, ok := strings.CutSuffix(entry, separator+variable)
 				return ok && n.HasName(store)
-			}) || n.Op == graph.SharedStore && n.HasName(entry)
+			}) || n.IsSharedStore() && n.HasName(entry)
 		}
 		dropped[variable] = slices.ContainsFunc(r.Drop, names) || !declared && slices.ContainsFunc(r.Plan.Dropped, names)
 	}

@@ -44,14 +44,7 @@ func isSplit(s *graph.Sub, from, to int32) bool {
 
 // ClosesByTime reports whether a sub-topology has windows, join buffers, timers or expiring rows.
 func ClosesByTime(s *graph.Sub) bool {
-	return slices.ContainsFunc(s.Stores, func(n *graph.Node) bool {
-		for _, p := range n.Store.Pieces {
-			if p.TTL > 0 || p.Kind == "timer" || p.Kind == "schedule" {
-				return true
-			}
-		}
-		return n.ClosesRows() || n.Store.TTL > 0
-	})
+	return slices.ContainsFunc(s.Stores, (*graph.Node).ClosesByTime)
 }
 
 // Rescale returns the offset metadata of each partition of a source or repartition source after its count has changed. saved is

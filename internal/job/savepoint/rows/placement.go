@@ -68,7 +68,7 @@ func (c *Converter) placeRow(k rowKey, rec Record) (targets, error) {
 		return only(rec.Partition), nil
 	}
 	name, drop := c.node.Declared(), c.node.Declared()
-	if c.node.Op != graph.SharedStore {
+	if !c.node.IsSharedStore() {
 		name, drop = name+"."+k.variable, drop+":"+k.variable
 	}
 	return targets{}, fmt.Errorf("the entries of %s belong to a task, not to a key, so they cannot move from %d to %d "+

@@ -46,7 +46,7 @@ func (c *Checker) storesWithRows(source *graph.Node) (stores []store) {
 		}
 		s := store{Change: change, files: m.FilesOf(change.Stored)}
 		s.inFlight = slices.ContainsFunc(plan.Upstream(change.Node), func(n *graph.Node) bool {
-			return n.Kind == graph.RepartitionSource && !m.Drained || n.Op == graph.MapDurable
+			return n.Kind == graph.RepartitionSource && !m.Drained || n.Properties().Calls == graph.DurableCalls
 		})
 		if s.inFlight || slices.ContainsFunc(s.files, func(f savepoint.File) bool { return f.Records > 0 }) {
 			stores = append(stores, s)

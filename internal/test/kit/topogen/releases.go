@@ -67,7 +67,7 @@ func (c Case) Releases() (releases []App) {
 			release = final
 		}
 		for _, store := range release.stores() {
-			isChecked := store.IsView() || store.Op == graph.TopicTable || deployed[store.Name] && nodeOf(store.Name) == defective.visibleIn
+			isChecked := store.IsView() || store.MirrorsTopic() || deployed[store.Name] && nodeOf(store.Name) == defective.visibleIn
 			atRandom := defective.addedTo == nil && rng.IntN(8) == 0
 			if !isChecked && (!deployed[store.Name] || isLast && affected[nodeOf(store.Name)]) || atRandom {
 				backfills[store.Name] += revisionStep

@@ -183,6 +183,25 @@ func rejecting(bad int64) func(int64) (int64, error) {
 	}
 }
 
+func TestRedrivenRecordReachesOnlyTheCogroupInputThatFailed(t *testing.T) {
+	withFee := func(addFee func(sum, n int64) int64) release {
+		return func(top *stream.Topology) {
+			payments := top.Stream(topic("in"), stream.OnError(stream.DeadLetter("failed")))
+			fees := payments.Map(func(n int64) int64 { return n / 100 })
+			payments.GroupByKey().Cogroup(add).With(fees.GroupByKey(), addFee).
+				Aggregate("charged", func() int64 { return 0 }).Updates().To(topic("out"))
+		}
+	}
+	simulate(t, func(t *testing.T, w *world) {
+		w.start(withFee(func(int64, int64) int64 { panic("no fee schedule") }))
+		w.send("in", 0, "ann=100")
+		w.hasRows("out", "ann=100")
+		w.start(withFee(add))
+		w.redrive(nil)
+		w.hasRows("out", "ann=101")
+	})
+}
+
 // The source holds each redriven record twice: once as it failed, and once as it was redriven.
 func TestRedrivenRecordsCountOnce(t *testing.T) {
 	checked := func(bad int64) release {
