@@ -16,6 +16,7 @@ import (
 
 // A packaged job processes a file with --once, then resumes without reloading it and stops on SIGINT.
 func TestDevRunsAJobFromFiles(t *testing.T) {
+	tier.Integration(t, "builds a job")
 	job, err := streamruntest.Words()
 	require.NoError(t, err)
 	dir := t.TempDir()
@@ -39,6 +40,7 @@ func TestDevRunsAJobFromFiles(t *testing.T) {
 }
 
 func TestDevRejectsInvalidLoad(t *testing.T) {
+	tier.Integration(t, "builds a job")
 	job, err := streamruntest.Words()
 	require.NoError(t, err)
 	for args, wantText := range map[string]string{
@@ -90,6 +92,7 @@ func TestDevLoadsAnUndatedTableBeforeOlderRecords(t *testing.T) {
 
 // The files hold the results of all runs with one --state-dir, whether the last one ends with --once or with SIGINT.
 func TestDevSavesResults(t *testing.T) {
+	tier.Integration(t, "builds a job")
 	job, err := streamruntest.Words()
 	require.NoError(t, err)
 	dir := t.TempDir()
@@ -116,6 +119,7 @@ func TestDevSavesResults(t *testing.T) {
 }
 
 func TestDevRejectsInvalidSaveBeforeItRuns(t *testing.T) {
+	tier.Integration(t, "builds a job")
 	job, err := streamruntest.Words()
 	require.NoError(t, err)
 	dir := t.TempDir()
