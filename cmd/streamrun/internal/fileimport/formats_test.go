@@ -184,7 +184,7 @@ func TestTimes(t *testing.T) {
 		{"1766311200.25", "", want.Add(time.Second / 4)},
 		{"1766311200", "&unit=ms", time.UnixMilli(1766311200).UTC()},
 		{"20251221", "", want.Add(-10 * time.Hour)},
-		{"20251399", "", time.Unix(20251399, 0).UTC()},
+		{"20251399", "&unit=s", time.Unix(20251399, 0).UTC()},
 		{"20251221100000", "", want},
 		{"2025-12-21 10:00", "", want},
 		{"2025-12-21 10:00", "&zone=America/New_York", want.Add(5 * time.Hour)},

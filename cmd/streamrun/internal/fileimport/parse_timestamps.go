@@ -15,8 +15,9 @@ import (
 type timeParser struct {
 	unit         time.Duration // unit of numeric timestamps; 0 until inferred
 	unitFrom     occurrence
-	explicitUnit bool // the unit was set with ?unit=
-	notDates     bool // 20251221 is not a date, because the column also has values like 20251399
+	explicitUnit bool          // the unit is not inferred
+	misread      *misreadTimes // nil if the unit was set with ?unit=
+	notDates     bool          // 20251221 is not a date, because the column also has values like 20251399
 	dates        occurrence
 	order        string // dmy or mdy, for 01/02/2025
 	orderBy      occurrence
@@ -26,7 +27,11 @@ type timeParser struct {
 }
 
 func newTimeParser(s Spec) *timeParser {
-	return &timeParser{unit: s.Unit, explicitUnit: s.Unit != 0, order: s.Dates, zone: s.Zone}
+	c := &timeParser{unit: s.Unit, explicitUnit: s.Unit != 0, order: s.Dates, zone: s.Zone}
+	if s.Unit == 0 {
+		c.misread = &misreadTimes{}
+	}
+	return c
 }
 
 func (c *timeParser) parse(text string, line int) (time.Time, error) {
@@ -48,9 +53,8 @@ func (c *timeParser) parse(text string, line int) (time.Time, error) {
 
 // number parses a date without separators or a Unix timestamp.
 func (c *timeParser) number(at occurrence) (time.Time, error) {
-	if form := compactLayouts[len(at.text)]; form != "" && !c.explicitUnit && !c.notDates {
-		t, err := time.ParseInLocation(form, at.text, c.zone)
-		if err == nil && t.Year() >= 1900 && t.Year() < 2200 {
+	if !c.explicitUnit && !c.notDates {
+		if t, ok := compactDate(at.text, c.zone); ok {
 			c.dates = first(c.dates, at)
 			return t, nil
 		}
@@ -79,7 +83,22 @@ func (c *timeParser) number(at occurrence) (time.Time, error) {
 	if !seconds.IsInt64() || seconds.Int64() > maxUnixSeconds || seconds.Int64() < -maxUnixSeconds {
 		return time.Time{}, invalidTimeError(at.text)
 	}
-	return time.Unix(seconds.Int64(), rest.Int64()), nil
+	t := time.Unix(seconds.Int64(), rest.Int64())
+	if c.misread != nil {
+		number, _ := strconv.ParseFloat(at.text, 64)
+		c.misread.observe(at, number, t)
+	}
+	return t, nil
+}
+
+// compactDate parses a date without separators.
+func compactDate(text string, zone *time.Location) (time.Time, bool) {
+	layout := compactLayouts[len(text)]
+	if layout == "" {
+		return time.Time{}, false
+	}
+	t, err := time.ParseInLocation(layout, text, zone)
+	return t, err == nil && t.Year() >= 1900 && t.Year() < 2200
 }
 
 // maxUnixSeconds is the largest accepted timestamp. Many tools cannot handle later ones.
@@ -138,10 +157,13 @@ func (c *timeParser) slashed(at occurrence, m []string) (time.Time, error) {
 	return c.text(fmt.Sprintf("%s-%02d-%02d%s", m[3], a, b, m[4]))
 }
 
-// checkUnambiguous returns an error if the day/month order is still unknown after the whole column was read.
-func (c *timeParser) checkUnambiguous() error {
+// checkUnambiguous returns an error if the day/month order or the meaning of a number is still unknown after the whole column was read.
+func (c *timeParser) checkUnambiguous(column string) error {
 	if c.order == "" && c.ambiguous.line > 0 {
 		return fmt.Errorf("line %d: ambiguous day/month order in %q: set ?dates=dmy or ?dates=mdy", c.ambiguous.line, c.ambiguous.text)
+	}
+	if c.misread != nil {
+		return c.misread.check(column)
 	}
 	return nil
 }
@@ -181,6 +203,9 @@ func (c *timeParser) text(text string) (time.Time, error) {
 func invalidTimeError(text string) error {
 	if text == "" {
 		return errors.New("missing timestamp")
+	}
+	if n, err := strconv.ParseFloat(strings.Replace(text, ",", ".", 1), 64); err == nil && isSerialDate(n) {
+		return fmt.Errorf("%q is not a valid timestamp, but looks like a spreadsheet's serial number: %s", text, serialDateRemedy)
 	}
 	return fmt.Errorf("%q is not a valid timestamp", text)
 }

@@ -124,5 +124,5 @@ func (f *file) time(v any) (time.Time, error) {
 	case nil:
 		return time.Time{}, invalidTimeError("")
 	}
-	return f.coercer.timeParser("?time").parse(formatValue(v), f.coercer.line)
+	return f.coercer.timeParser(recordTime).parse(formatValue(v), f.coercer.line)
 }

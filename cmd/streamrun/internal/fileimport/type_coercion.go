@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -228,6 +229,9 @@ func (f *coercer) number(v json.Number, s *describe.Shape, name string) (any, er
 	return nil, typeMismatchError(v, s)
 }
 
+// recordTime names the parser of the record timestamps, whose column may also be read as a field.
+const recordTime = "?time"
+
 // timeParser returns the parser for the named column, creating it if needed.
 func (f *coercer) timeParser(name string) *timeParser {
 	c := f.timeParsers[name]
@@ -251,8 +255,12 @@ func (f *coercer) checkUnambiguous() error {
 	if err := f.numbers.checkUnambiguous(); err != nil {
 		return err
 	}
-	for _, c := range f.timeParsers {
-		if err := c.checkUnambiguous(); err != nil {
+	for _, name := range slices.Sorted(maps.Keys(f.timeParsers)) {
+		column := name
+		if name == recordTime {
+			column = f.spec.Time
+		}
+		if err := f.timeParsers[name].checkUnambiguous(column); err != nil {
 			return err
 		}
 	}
