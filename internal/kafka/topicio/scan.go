@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 )
 
 // StallTimeout is how long a read may make no progress. An open transaction holds back a consumer, so it is longer than the default
@@ -33,7 +32,7 @@ func NewConsumer(opts ...kgo.Opt) (*kgo.Client, error) { return newConsumer(kgo.
 
 func newConsumer(isolation kgo.IsolationLevel, opts []kgo.Opt) (*kgo.Client, error) {
 	// The last record of a range is often a transaction marker, without which the end of the range would go unnoticed.
-	return client.NewConsumer(client.ReaderBytes, append(slices.Clip(opts), fetchwakeup.Opt(),
+	return client.NewConsumer(client.ReaderBytes, append(slices.Clip(opts),
 		kgo.FetchIsolationLevel(isolation), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"github.com/weirstream/weir/internal/job/savepoint/tombstones"
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/metrics"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -149,7 +148,7 @@ func (e *Engine) clientOptions() []kgo.Opt {
 	return append([]kgo.Opt{
 		kgo.SeedBrokers(e.cfg.Brokers...), kgo.ClientID("weir-" + e.cfg.Plan.App), kgo.MetadataMinAge(metadataMinAge),
 		kgo.WithLogger(clientLogger{e.cfg.Log, &e.health.connecting}), kgo.DisableClientMetrics(), // client telemetry would delay Close
-		fetchwakeup.Opt(), kgo.ProducerBatchCompression(), // none; some services reject franz-go's default, Snappy
+		kgo.ProducerBatchCompression(), // none; some services reject franz-go's default, Snappy
 	}, append(e.cfg.Client, e.cfg.Replaced.Client...)...)
 }
 

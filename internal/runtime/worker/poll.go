@@ -175,6 +175,8 @@ func (w *Worker) fetchErrors(fetches kgo.Fetches) (fatal error) {
 			fatal = &fencedError{err}
 		case errors.Is(err, kerr.OffsetOutOfRange):
 			fatal = w.handleOutOfRange(topic, partition, err)
+		case client.IsMetadataFailure(topic, partition, err):
+			w.cfg.Log.Warn("cannot refresh the cluster metadata; retrying; if this persists, check the TLS and SASL settings", "error", err)
 		case client.Permanent(err):
 			fatal = w.fatalFetchError(topic, partition, err)
 		case errors.As(err, &lost):

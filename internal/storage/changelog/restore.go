@@ -254,17 +254,19 @@ func (r *Restorer) logProgress(jobs []*job) {
 // missed, so the next Restore starts from scratch.
 var ErrStartAdvanced = errors.New("the changelog's log start offset advanced past the read position during state restoration")
 
-// fetchError returns the first fetch error other than a context error.
+// fetchError returns the first fetch error that ends a restore.
 func fetchError(fetches kgo.Fetches) (err error) {
 	fetches.EachError(func(topic string, partition int32, e error) { err = cmp.Or(err, partitionError(topic, partition, e)) })
 	return err
 }
 
-// partitionError classifies and wraps a fetch error. It returns nil for context errors.
+// partitionError classifies and wraps a fetch error. It returns nil for context errors and failed metadata refreshes.
 func partitionError(topic string, partition int32, err error) error {
 	var lost *kgo.ErrDataLoss
 	switch {
 	case err == nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled):
+		return nil
+	case client.IsMetadataFailure(topic, partition, err):
 		return nil
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		err = fmt.Errorf("%w: %w", ErrStartAdvanced, err)

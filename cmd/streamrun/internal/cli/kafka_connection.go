@@ -17,7 +17,6 @@ import (
 	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 )
 
 // A Connection holds a command's Kafka clients and identifies the application that the command operates on.
@@ -80,7 +79,7 @@ func ClientOptions(v settings.Values) ([]kgo.Opt, error) {
 	own, err := v.Client()
 	return append([]kgo.Opt{
 		kgo.SeedBrokers(v.List("brokers")...), kgo.ClientID("streamrun"), kgo.MetadataMinAge(100 * time.Millisecond),
-		kgo.DisableClientMetrics(), kgo.RecordPartitioner(kgo.ManualPartitioner()), fetchwakeup.Opt(),
+		kgo.DisableClientMetrics(), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 	}, own...), err
 }
 

@@ -8,8 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 )
 
 // A viewer consumes the job's committed output from the earliest offset and displays it, in its own goroutine.
@@ -29,7 +27,7 @@ type viewer struct {
 func newViewer(brokers []string, j job, opts ...kgo.Opt) (*viewer, error) {
 	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(brokers...), kgo.ConsumeTopics(j.topics()[1:]...), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ClientID("streamrun-viewer"), fetchwakeup.Opt(),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ClientID("streamrun-viewer"),
 	}, opts...)...)
 	if err != nil {
 		return nil, fmt.Errorf("--brokers: %w", err)

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/weirstream/weir/internal/kafka/fetchwakeup"
 	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -132,7 +131,7 @@ func (r *run) highWatermarks(topic string) map[int32]int64 {
 // read returns the committed values of a topic by key. It fails if a transaction stays open.
 func (r *run) read(topic string) map[string][]string {
 	reader, err := r.newClient(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.KeepControlRecords(), fetchwakeup.Opt())
+		kgo.KeepControlRecords())
 	r.must(err)
 	defer reader.Close()
 	ctx, cancel := context.WithTimeout(r.ctx, stepTimeout)
