@@ -96,7 +96,7 @@ func applyBridgeHeader(r *kgo.Record, h stream.Header) bool {
 	return false
 }
 
-// IsValidTimestamp reports whether Kafka and the client, which computes in nanoseconds, can represent a time in milliseconds.
+// IsValidTimestamp reports whether Kafka, and clients that compute in nanoseconds, can represent a time in milliseconds.
 func IsValidTimestamp(ms int64) bool { return ms >= 0 && ms <= (1<<63-1)/int64(time.Millisecond) }
 
 // canonicalName returns the lowercase form of the headers that Weir reads. Publishers that use HTTP header types capitalize them.

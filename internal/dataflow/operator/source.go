@@ -92,7 +92,7 @@ func (s *Source[K, V]) peekTime(rec *kgo.Record) (ms int64) {
 // kafkaTime returns a record's Kafka timestamp, or None if it is missing or out of range.
 func kafkaTime(rec *kgo.Record) int64 {
 	ms := rec.Timestamp.UnixMilli()
-	if ms > endOfYear9999 || ms == noTimestamp && rec.Timestamp.Equal(time.UnixMilli(noTimestamp)) {
+	if isOutOfRange(ms) || ms == noTimestamp && rec.Timestamp.Equal(time.UnixMilli(noTimestamp)) {
 		return watermark.None
 	}
 	return ms

@@ -1,10 +1,8 @@
 package operator
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,6 +15,7 @@ import (
 const (
 	noTimestamp   = -1              // Kafka's marker for a missing timestamp
 	year2000      = 946_684_800_000 // earlier timestamps predate Kafka
+	startOfYear0  = -62_167_219_200_000
 	endOfYear9999 = 253_402_300_799_999
 	dayAhead      = flow.FarAhead
 )
@@ -36,17 +35,14 @@ func (t *timestampChecker) check(c *flow.Context, rec *kgo.Record, ms int64) (fl
 	var reason flow.Reason
 	var err error
 	switch {
-	case ms == math.MaxInt64 || ms == math.MinInt64:
-		return flow.Future, errors.New("event time is out of range")
 	case ms == noTimestamp && rec.Timestamp.Equal(time.UnixMilli(noTimestamp)):
-		reason, err = flow.NoTime, fmt.Errorf("the record has no timestamp; set one in the producers of topic %s, extract event "+
-			"time from values (Topic.Timestamps), or handle such records with stream.OnError(stream.Skip()) or "+
-			"DeadLetter", rec.Topic)
-	case ms > endOfYear9999:
-		reason, err = flow.Future, fmt.Errorf("timestamp %d is not a valid time in milliseconds%s; write milliseconds in the "+
-			"producers of topic %s, extract event time from values (Topic.Timestamps), or handle such records with "+
-			"stream.OnError(stream.Skip()) or DeadLetter",
-			ms, unitText(ms, c.Env.Now(), " but looks like "), rec.Topic)
+		reason, err = flow.NoTime, fmt.Errorf("the record has no timestamp; set one %s", timestampRemedies(rec))
+	case isOutOfRange(ms):
+		reason, err = flow.Future, fmt.Errorf("timestamp %d is not a valid time in milliseconds%s; write milliseconds %s",
+			ms, unitText(ms, c.Env.Now(), " but looks like "), timestampRemedies(rec))
+		if ms < 0 {
+			reason = flow.Past
+		}
 	case t.logged:
 		return 0, nil
 	}
@@ -56,6 +52,18 @@ func (t *timestampChecker) check(c *flow.Context, rec *kgo.Record, ms int64) (fl
 		t.maxPlausible = now + dayAhead
 	}
 	return reason, err
+}
+
+func isOutOfRange(ms int64) bool { return ms < startOfYear0 || ms > endOfYear9999 }
+
+// timestampRemedies completes the advice for a record with an invalid timestamp. A tombstone has no value to take its time from.
+func timestampRemedies(rec *kgo.Record) string {
+	detail := "extract event time from values (Topic.Timestamps)"
+	if rec.Value == nil {
+		detail = "also for tombstones"
+	}
+	return fmt.Sprintf("in the producers of topic %s, %s, or handle such records with stream.OnError(stream.Skip()) or DeadLetter",
+		rec.Topic, detail)
 }
 
 // logOnce logs the first suspicious timestamp of the partition.
@@ -73,6 +81,8 @@ func (t *timestampChecker) logOnce(c *flow.Context, rec *kgo.Record, ms, now int
 		case unit != "":
 			message = "a record's timestamp is not in milliseconds"
 			attrs = append(attrs, "looks like", unit)
+		case isOutOfRange(ms):
+			message = "a record's timestamp is out of range"
 		case ms < year2000: // common in historical data and tests
 			level, message = slog.LevelInfo, "a record's timestamp is before the year 2000"
 		default:

@@ -6,6 +6,7 @@
 package dlq
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
@@ -83,6 +84,20 @@ type Origin struct {
 	Partition int32
 	Offset    int64
 	Time      time.Time
+}
+
+// MarshalJSON implements json.Marshaler. RFC 3339 cannot express an out-of-range timestamp, which may be why the record failed. Time is
+// then null, and Timestamp has the number.
+func (o Origin) MarshalJSON() ([]byte, error) {
+	type fields Origin
+	if year := o.Time.Year(); 0 <= year && year <= 9999 {
+		return json.Marshal(fields(o))
+	}
+	return json.Marshal(struct {
+		fields
+		Time      *time.Time
+		Timestamp int64
+	}{fields: fields(o), Timestamp: o.Time.UnixMilli()})
 }
 
 // String formats the origin for messages. It accepts a nil receiver.
