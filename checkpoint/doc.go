@@ -5,7 +5,8 @@
 //
 //  1. The tasks flush their dirty rows as changelog records and table updates.
 //  2. Watermark records are written after the data.
-//  3. The producer is flushed. Any error aborts the transaction.
+//  3. The producer is flushed. Any error aborts the transaction. Without transactions, changelog records are sent
+//     only now, after the output is acknowledged.
 //  4. The processed offsets are added to the transaction, with the tasks' watermarks as metadata. The group
 //     generation fences zombies.
 //  5. The transaction is committed.

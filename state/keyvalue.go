@@ -108,6 +108,7 @@ func (s *keyValue) Upsert(key []byte) (*rowBase, bool, error) {
 		s.insert(r)
 		return r, false, nil
 	}
+	s.beforeChange(r)
 	existed := !r.Deleted
 	r.Deleted = false
 	return r, existed, nil
@@ -132,9 +133,21 @@ func (s *keyValue) Delete(key []byte) (*rowBase, error) {
 }
 
 func (s *keyValue) Remove(r *rowBase) {
+	s.beforeChange(r)
 	s.rowType.clearValue(r)
 	r.Deleted = true
 	s.Touch(r)
+}
+
+func (s *keyValue) TakeUpdate(key string) (*rowBase, error) {
+	r := s.rows[key] // a dirty row is always cached
+	if r == nil || !r.status.has(dirty) {
+		return nil, nil
+	}
+	if _, emit, err := s.shouldEmit(r); !emit {
+		return nil, err
+	}
+	return r, nil
 }
 
 func (s *keyValue) find(key []byte) (*rowBase, error) {

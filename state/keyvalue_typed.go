@@ -97,3 +97,13 @@ func (s *KeyValue[V]) TellChanges() { s.wb.emitOnChange = true }
 func (s *KeyValue[V]) TellChangesOf(part func(value []byte) []byte) {
 	s.wb.emitOnChange, s.wb.comparedPart = true, part
 }
+
+// TellRevertedChanges makes emit-on-change also emit a row that has changed and changed back since the last Flush. Without
+// transactions, an attempt that failed may have emitted the value in between. Call it before using the store.
+func (s *KeyValue[V]) TellRevertedChanges() { s.wb.emitReverted = true }
+
+// TakeUpdate returns the row of key if the next Flush would pass it to its callback, and otherwise nil. The row's value then counts as
+// emitted. It requires emit-on-change.
+func (s *KeyValue[V]) TakeUpdate(key string) (*Row[V], error) {
+	return typedResult[V](s.kv.TakeUpdate(key))
+}

@@ -29,6 +29,7 @@ type writeback struct {
 	sizes        sizeEstimator
 	sliced       bool                // rows are window slices
 	emitOnChange bool                // Flush visits only rows whose value changed
+	emitReverted bool                // also rows that changed and changed back
 	comparedPart func([]byte) []byte // part of the value that emitOnChange compares; nil means all
 
 	dirty      []*rowBase

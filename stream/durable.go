@@ -35,8 +35,8 @@ import (
 //
 // At the limit of pending records, event-time windows and timers that are already due still add their output, and the
 // task logs a warning every minute once the oldest record is 10 seconds old. A savepoint includes the pending records
-// without waiting for them, and they move with their key in a rescale. Under [AtLeastOnce], a record is deleted one
-// commit after its result, so a crash can repeat a result but not lose it.
+// without waiting for them, and they move with their key in a rescale. Under [AtLeastOnce], a crash can repeat
+// a result but not lose it.
 func (s Stream[K, V]) MapDurable[U any](name string, n int, f func(ctx context.Context, r Record[K, V]) (U, error)) Stream[K, U] {
 	top := s.h.top
 	node := addDurable(top, s.h.at.node, name, n, top.keyRows(typeOf[K](), ""), top.valueRows(typeOf[V](), operator.PendingVariable))

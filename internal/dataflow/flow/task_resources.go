@@ -62,6 +62,9 @@ type Env struct {
 	// IdempotencyScheme returns how a node derives idempotency keys.
 	IdempotencyScheme func(node int) *IdempotencyScheme
 
+	// BeforeExpiry must be called before an expired row of a table is deleted or replaced. It emits the pending updates of the key.
+	BeforeExpiry func(c *Context, table int, key string) error
+
 	Observer Observer // nil unless the task is measuring its activity
 
 	Watch   *Stopwatch    // times user functions; nil unless the task is slow
@@ -90,6 +93,7 @@ func NewEnv(sub, partition int32, out Output, names []string, open OpenStore) *E
 		onDeadline: func(int, int64) {}, onWallDeadline: func(int64) {}, onPass: func(int, int64) {},
 		Life: context.Background(), Log: slog.Default(), Async: func() Executor { return &Inline{} },
 		Launch: func(call func()) { call() }, Random: rand.Uint64,
+		BeforeExpiry: func(*Context, int, string) error { return nil },
 	}
 }
 
@@ -209,6 +213,12 @@ type Clocked interface {
 	WallDeadline() int64
 	// FireWall is like Fire, for wall-clock time.
 	FireWall(c *Context, now int64, limit int) (more bool, err error)
+}
+
+// An UpdateBuffer is a stateful operator whose Flush emits only the latest change of each row.
+type UpdateBuffer interface {
+	// EmitUpdate emits the pending update of one encoded key now, if there is one.
+	EmitUpdate(c *Context, key string, watermark int64) error
 }
 
 // A VariableStore is a stateful operator whose store contains named state variables.

@@ -44,6 +44,9 @@ func (op *aggregate[K, V, A]) provide[_ onDemand](t *flow.Env) {
 	}
 	if op.Updates != nil {
 		op.store.TellChanges()
+		if t.AtLeastOnce {
+			op.store.TellRevertedChanges()
+		}
 	}
 }
 
@@ -66,6 +69,15 @@ func (op *aggregate[K, V, A]) isLive[_ onDemand](c *flow.Context, r *state.Row[A
 	return existed && !op.store.IsExpired(r, op.expiryWatermark(c))
 }
 
+// upsert returns the row that the current record will change. That row may have expired for the record before Fire has deleted it.
+func (op *aggregate[K, V, A]) upsert[_ onDemand](c *flow.Context, key []byte) (r *state.Row[A], existed bool, err error) {
+	r, existed, err = op.store.Upsert(key)
+	if existed && op.Descriptor.TTL > 0 && !op.isLive(c, r, existed) {
+		err = op.beforeExpiry(c, r)
+	}
+	return r, existed, err
+}
+
 func (op *aggregate[K, V, A]) push(c *flow.Context, k K, v V) {
 	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
@@ -75,7 +87,7 @@ func (op *aggregate[K, V, A]) push(c *flow.Context, k K, v V) {
 		op.replay(c, k, key)
 		return
 	}
-	r, existed, err := op.store.Upsert(key)
+	r, existed, err := op.upsert(c, key)
 	if err != nil {
 		c.Fail(err)
 		return
@@ -105,6 +117,18 @@ func (op *aggregate[K, V, A]) push(c *flow.Context, k K, v V) {
 func (op *aggregate[K, V, A]) Flush(c *flow.Context, commit, watermark int64) error {
 	op.guard.Reset()
 	return op.store.Flush(commit, func(r *state.Row[A]) error { return op.update(c, r, watermark) })
+}
+
+// EmitUpdate implements flow.UpdateBuffer.
+func (op *aggregate[K, V, A]) EmitUpdate(c *flow.Context, key string, watermark int64) error {
+	if op.Updates == nil {
+		return nil
+	}
+	r, err := op.store.TakeUpdate(key)
+	if r == nil {
+		return err
+	}
+	return op.update(c, r, watermark)
 }
 
 func (op *base[K, V, A]) update[_ onDemand](c *flow.Context, r *state.Row[A], watermark int64) error {

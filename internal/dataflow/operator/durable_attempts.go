@@ -18,7 +18,7 @@ const (
 
 // Ready implements flow.Durable.
 func (op *durable) Ready() bool {
-	return op.set.completed.any.Load() || len(op.returned) > 0 || len(op.obsolete) > 0 ||
+	return op.set.completed.any.Load() || len(op.returned) > 0 ||
 		op.set.running < op.calls && (len(op.runnable) > 0 || len(op.byDue) > 0 && op.byDue.lowest() <= op.task.Now())
 }
 
@@ -27,12 +27,6 @@ func (op *durable) NextRetry() int64 { return op.byDue.lowest() }
 
 // Step implements flow.Durable.
 func (op *durable) Step(c *flow.Context, limit int) (changed bool, err error) {
-	for _, a := range op.obsolete {
-		if err := op.deleteRow(a); err != nil {
-			return false, err
-		}
-	}
-	changed, op.obsolete = len(op.obsolete) > 0, nil
 	for _, a := range op.set.completed.take(limit) {
 		op.set.running--
 		if a.returned = true; a.pending != nil && a.pending.first {

@@ -49,10 +49,8 @@ type durable struct {
 	life     context.Context // of the calls
 	returned []*attempt      // outcomes to handle; each record is the first of its key
 
-	added    awaitingCommit[*pendingRecord]
-	settled  awaitingCommit[*attempt] // the outcome has changed or deleted the row
-	finished awaitingCommit[*attempt] // see finish
-	obsolete []*attempt               // the result is committed, and the row can be deleted
+	added   awaitingCommit[*pendingRecord]
+	settled awaitingCommit[*attempt] // the outcome has changed or deleted the row
 
 	logAt int64 // wall-clock time before which failures are not logged
 }
@@ -235,8 +233,7 @@ func (op *durable) schedule(p *pendingRecord) {
 	}
 }
 
-// finish removes a record whose outcome has been emitted. Without transactions, the row's tombstone could reach Kafka
-// although the result does not, so the row is deleted only after the commit.
+// finish removes a record whose outcome has been emitted.
 func (op *durable) finish(a *attempt) error {
 	p := a.pending
 	op.byLimit.remove(&p.limit)
@@ -247,14 +244,6 @@ func (op *durable) finish(a *attempt) error {
 		p.next.first = true
 		op.schedule(p.next)
 	}
-	if op.task.AtLeastOnce {
-		op.finished.items = append(op.finished.items, a)
-		return nil
-	}
-	return op.deleteRow(a)
-}
-
-func (op *durable) deleteRow(a *attempt) error {
 	op.settled.items = append(op.settled.items, a)
 	_, err := op.store.Delete(flow.View(a.pending.rowKey))
 	return err
@@ -267,7 +256,6 @@ func (op *durable) Node() int { return int(op.node) }
 func (op *durable) Flush(_ *flow.Context, commit, _ int64) error {
 	op.added.flush()
 	op.settled.flush()
-	op.finished.flush()
 	return op.store.Flush(commit, nil)
 }
 
@@ -276,11 +264,10 @@ func (op *durable) Committed(commit int64, pos state.Position) {
 	op.store.Committed(commit, pos)
 	op.added.commit(op.markCommitted)
 	op.settled.commit(op.set.release)
-	op.finished.commit(func(a *attempt) { op.obsolete = append(op.obsolete, a) })
 }
 
 // Pending implements flow.Durable.
-func (op *durable) Pending() int { return len(op.byLimit) + len(op.finished.items) + len(op.obsolete) }
+func (op *durable) Pending() int { return len(op.byLimit) }
 
 // Full implements flow.Durable.
 func (op *durable) Full() bool { return len(op.byLimit) >= max(MaxPending, queuedPerCall*op.calls) }

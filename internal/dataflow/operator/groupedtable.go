@@ -102,7 +102,7 @@ func (op *groupedTable[K, V, A]) push(c *flow.Context, k K, ch Change[V]) {
 		c.Headers, headers = headers, c.Headers
 		defer func() { c.Headers = headers }()
 	}
-	r, existed, err := op.store.Upsert(key)
+	r, existed, err := op.upsert(c, key)
 	if err != nil {
 		c.Fail(err)
 		return

@@ -35,6 +35,14 @@ func (e *expiring[A]) touch[_ onDemand](c *flow.Context, r *state.Row[A]) {
 	}
 }
 
+// beforeExpiry emits the updates that would be lost when the expired row r is deleted or replaced.
+func (e *expiring[A]) beforeExpiry[_ onDemand](c *flow.Context, r *state.Row[A]) error {
+	if !e.emitsDeletes {
+		return nil
+	}
+	return c.Env.BeforeExpiry(c, int(e.node), r.Key())
+}
+
 // Deadline implements flow.Stateful.
 func (e *expiring[A]) Deadline() int64 {
 	if e.ended {
@@ -61,6 +69,9 @@ func (e *expiring[A]) Fire(c *flow.Context, watermark int64, limit int) (bool, e
 		if r == nil || err != nil || limit <= 0 {
 			e.reportedDeadline = e.store.NextDue(state.Expiry)
 			return r != nil, err
+		}
+		if err := e.beforeExpiry(c, r); err != nil {
+			return false, err
 		}
 		old := entryOf(r)
 		r.Time, r.Headers = at, nil // for the tombstone

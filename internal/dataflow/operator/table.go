@@ -30,7 +30,7 @@ func (op *table[K, V]) put(c *flow.Context, k K, v V) {
 		op.remove(c, k, key)
 		return
 	}
-	r, existed, err := op.store.Upsert(key)
+	r, existed, err := op.upsert(c, key)
 	if err != nil {
 		c.Fail(err)
 		return
@@ -48,8 +48,12 @@ func (op *table[K, V]) put(c *flow.Context, k K, v V) {
 
 func (op *table[K, V]) remove(c *flow.Context, k K, key []byte) {
 	r, err := op.store.Get(key)
+	if r != nil && !op.isLive(c, r, true) {
+		err = op.beforeExpiry(c, r)
+	}
 	if err != nil {
 		c.Fail(err)
+		return
 	}
 	if r == nil {
 		return // a tombstone for a key that has no row

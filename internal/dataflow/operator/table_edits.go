@@ -181,7 +181,7 @@ func (op *aggregate[K, V, A]) replaceRow(c *flow.Context, key []byte, value *[]b
 			return fmt.Errorf("cannot decode the value: %w", err)
 		}
 	}
-	r, existed, err := op.store.Upsert(key)
+	r, existed, err := op.upsert(c, key)
 	if err != nil {
 		c.Fail(err)
 		return nil

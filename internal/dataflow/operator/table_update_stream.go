@@ -33,6 +33,10 @@ type updated[K, V any] struct {
 	old    Entry[V]
 	latest Entry[V]
 	time   int64 // of the latest change, ms
+
+	emitted bool // latest was emitted before the flush
+	// Without transactions, a failed attempt may have emitted a value in between, so a row that has changed back is emitted too.
+	changedBetween bool
 }
 
 // Updates creates a task's operator that converts table changes to an update stream.
@@ -41,7 +45,7 @@ func Updates[K, V any](t *flow.Env, s UpdatesSpec[K, V]) flow.Push[K, Change[V]]
 		values: valueComparer[V]{serde: s.Value}, rows: map[string]int{},
 		base: base[K, V, V]{Spec: Spec[K, V, V]{Node: s.Node, Policy: s.Policy, Key: s.Key, Updates: s.Next}},
 	}
-	t.Register(&updateBuffer{noStore{node: int(s.Node)}, op.flush, op.rows})
+	t.Register(&updateBuffer{noStore{node: int(s.Node)}, op.flush, op.emitUpdate, op.rows})
 	return op.push
 }
 
@@ -52,25 +56,23 @@ func (op *updates[K, V]) push(c *flow.Context, k K, ch Change[V]) {
 	}
 	ch.New.Headers = op.base.intern(ch.New.Headers)
 	if i, ok := op.rows[string(key)]; ok {
-		op.dirty[i].latest, op.dirty[i].time = ch.New, c.Time
+		u := &op.dirty[i]
+		if u.emitted {
+			u.old, u.emitted = ch.Old, false
+		} else if c.Env.AtLeastOnce && !u.changedBetween {
+			same, _ := op.values.unchanged(&u.old, &u.latest) // a value that cannot be encoded counts as a change
+			u.changedBetween = !same
+		}
+		u.latest, u.time = ch.New, c.Time
 		return
 	}
 	op.rows[string(key)] = len(op.dirty)
-	op.dirty = append(op.dirty, updated[K, V]{string(key), k, ch.Old, ch.New, c.Time})
+	op.dirty = append(op.dirty, updated[K, V]{key: string(key), k: k, old: ch.Old, latest: ch.New, time: c.Time})
 }
 
 func (op *updates[K, V]) flush(c *flow.Context, watermark int64) error {
 	for i := range op.dirty {
-		u := &op.dirty[i]
-		if same, err := op.values.unchanged(&u.old, &u.latest); err != nil || same {
-			if err != nil {
-				return fmt.Errorf("operator %s: cannot encode the value of key %q: %w", c.Env.Names[op.base.Spec.Node], u.key, err)
-			}
-			continue
-		}
-		r := &state.Row[V]{Value: u.latest.Value, Headers: u.latest.Headers}
-		ms := u.latest.notBefore(u.time)
-		if err := op.base.emit(c, op.base.Updates, u.key, r, ms, min(watermark, ms), window.Span{}, !u.latest.Present); err != nil {
+		if err := op.emit(c, &op.dirty[i], watermark); err != nil {
 			return err
 		}
 	}
@@ -80,16 +82,48 @@ func (op *updates[K, V]) flush(c *flow.Context, watermark int64) error {
 	return nil
 }
 
+func (op *updates[K, V]) emitUpdate(c *flow.Context, key string, watermark int64) error {
+	i, ok := op.rows[key]
+	if !ok {
+		return nil
+	}
+	return op.emit(c, &op.dirty[i], watermark)
+}
+
+// emit forwards the latest value of a row, unless that is already downstream.
+func (op *updates[K, V]) emit(c *flow.Context, u *updated[K, V], watermark int64) error {
+	if u.emitted {
+		return nil
+	}
+	same, err := op.values.unchanged(&u.old, &u.latest)
+	if err != nil {
+		return fmt.Errorf("operator %s: cannot encode the value of key %q: %w", c.Env.Names[op.base.Spec.Node], u.key, err)
+	}
+	if same && !u.changedBetween {
+		return nil
+	}
+	u.emitted, u.changedBetween = true, false
+	r := &state.Row[V]{Value: u.latest.Value, Headers: u.latest.Headers}
+	ms := u.latest.notBefore(u.time)
+	return op.base.emit(c, op.base.Updates, u.key, r, ms, min(watermark, ms), window.Span{}, !u.latest.Present)
+}
+
 // updateBuffer is the flow.Stateful of an updates operator. It is a separate type, so that the methods of noStore are not compiled for
 // each record type.
 type updateBuffer struct {
 	noStore
-	flush func(c *flow.Context, watermark int64) error
-	rows  map[string]int
+	flush      func(c *flow.Context, watermark int64) error
+	emitUpdate func(c *flow.Context, key string, watermark int64) error
+	rows       map[string]int
 }
 
 // Flush implements flow.Stateful.
 func (b *updateBuffer) Flush(c *flow.Context, _, watermark int64) error { return b.flush(c, watermark) }
+
+// EmitUpdate implements flow.UpdateBuffer.
+func (b *updateBuffer) EmitUpdate(c *flow.Context, key string, watermark int64) error {
+	return b.emitUpdate(c, key, watermark)
+}
 
 // Dirty implements flow.Stateful.
 func (b *updateBuffer) Dirty() int { return len(b.rows) }

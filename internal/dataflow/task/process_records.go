@@ -45,6 +45,11 @@ func (t *Task) Step(limit int) (more bool, err error) {
 		}
 	}
 	for ; limit > 0; limit-- {
+		if slices.ContainsFunc(t.chainedUpdates, (*op).hasUnflushed) {
+			if err := t.flushEarly(t.chainedUpdates); err != nil {
+				return false, err
+			}
+		}
 		if t.Due() {
 			return true, t.fire()
 		}
@@ -187,7 +192,7 @@ func (t *Task) fire() error {
 			continue
 		}
 		if slices.ContainsFunc(o.flushFirst, (*op).hasUnflushed) {
-			return t.flushBefore(o) // and start again, because that may make an earlier operator due, or lower a limit
+			return t.flushEarly(o.flushFirst) // and start again, because that may make an earlier operator due, or lower a limit
 		}
 		t.mustCommit = true
 		if more, err := t.fireResult(o.Fire(&t.ctx, at, t.closeStep())); more || err != nil {
@@ -205,9 +210,9 @@ func (t *Task) fire() error {
 	return nil
 }
 
-// flushBefore flushes the operators that hold records for o.
-func (t *Task) flushBefore(o *op) error {
-	for _, up := range o.flushFirst {
+// flushEarly flushes operators before the commit.
+func (t *Task) flushEarly(ops []*op) error {
+	for _, up := range ops {
 		if _, err := t.fireResult(false, up.Flush(&t.ctx, t.interval, up.watermark())); err != nil {
 			return err
 		}

@@ -55,7 +55,7 @@ type Config struct {
 	Random func() uint64
 	// Calls lets MapDurable calls outlive the task. It is optional.
 	Calls *flow.CallScope
-	// AtLeastOnce is set if Out does not use transactions.
+	// AtLeastOnce is set if Out does not use transactions. A commit must then call SendChangelogs.
 	AtLeastOnce bool
 	// ExactBackoff disables jitter, so that tests can predict the simulated clock.
 	ExactBackoff bool
@@ -93,6 +93,9 @@ type Task struct {
 	inputs    []*Input
 	ops       []*op
 	buffering []*op // the subset of ops that buffer records
+
+	changelogLevels [][]*changelog // by the number of stores upstream; nil with transactions
+	chainedUpdates  []*op          // flushed after every record; nil with transactions
 
 	durables []flow.Durable
 	limits   []*watermarkLimit
@@ -270,6 +273,9 @@ func (t *Task) openStore(node int, _ state.Descriptor) (*state.Partition, state.
 		return nil, nil, state.Progress{}, err
 	}
 	log := &changelog{part: part, topic: topic, partition: t.ID.Partition, out: t.cfg.Out, clock: t.flow.Now}
+	if t.cfg.AtLeastOnce {
+		log.buffer = &changelogBuffer{}
+	}
 	resumed := resumeFrontier(t.cfg.Committed, n, flow.Behind(t.stageOf(node).fired, t.sub.Delays[node]))
 	t.skipPartialWindows(n, &resumed)
 	t.ops = append(t.ops, &op{node: n, delay: t.sub.Delays[node], log: log, resumed: resumed})
@@ -301,6 +307,11 @@ func (t *Task) linkOps() {
 	t.linkHolders(byNode)
 	t.linkLimits()
 	t.linkClockDriven(byNode)
+	t.linkExpiringTables()
+	if t.cfg.AtLeastOnce {
+		t.orderChangelogs()
+		t.linkChainedUpdates(byNode)
+	}
 }
 
 // inFiringOrder sorts the operators so that each follows those that must fire before it, and otherwise keeps their order.
@@ -361,18 +372,28 @@ type changelog struct {
 	partition int32
 	out       Output
 	clock     func() int64
-	now       int64 // latest reading of clock
+	now       int64            // latest reading of clock
+	buffer    *changelogBuffer // nil with transactions
 }
 
-// Append implements state.Changelog. Restoration reads event time from the row, never from the Kafka timestamp, so the
-// timestamp can be clamped to the topic's limits.
+// Append implements state.Changelog.
 func (l *changelog) Append(key string, value []byte, ms int64) {
+	if l.buffer != nil {
+		l.buffer.add(key, value, ms)
+		return
+	}
+	l.send(flow.View(key), value, ms)
+}
+
+// send produces a record. Restoration reads event time from the row, never from the Kafka timestamp, so the
+// timestamp can be clamped to the topic's limits.
+func (l *changelog) send(key, value []byte, ms int64) {
 	ms = max(ms, 0)
 	if l.topic.Timed && (l.topic.Behind < math.MaxInt64 || ms-l.now > l.topic.Ahead/2) { // an old reading is safe for Ahead
 		l.now = l.clock()
 		ms = l.topic.Clamp(ms, l.now)
 	}
-	l.out.Send(l.topic, l.partition, flow.View(key), value, ms, nil)
+	l.out.Send(l.topic, l.partition, key, value, ms, nil)
 }
 
 // ahead returns w + delay, saturating: the task watermark at which an operator's input reaches w.

@@ -97,7 +97,7 @@ func (t *Task) endCatchUp() error {
 		if !hasWallTimers(o.node) {
 			continue
 		}
-		if err := t.flushBefore(o); err != nil {
+		if err := t.flushEarly(o.flushFirst); err != nil {
 			return err
 		}
 	}

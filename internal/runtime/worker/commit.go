@@ -38,7 +38,7 @@ func (w *Worker) commitDue() bool {
 // commitTime returns when the current interval ends, unless something forces a commit before.
 func (w *Worker) commitTime() time.Time {
 	at := w.txn.due()
-	if w.session.client.Buffered() > w.maxOutputBytes() {
+	if w.session.client.Buffered()+bufferedChangelogBytes(w.tasks.running) > w.maxOutputBytes() {
 		at = w.txn.began
 	}
 	if early := w.txn.earliestCommit(); early.Before(at) && w.mayCommitEarly() {

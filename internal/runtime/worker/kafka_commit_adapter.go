@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
@@ -16,6 +17,7 @@ import (
 // flushing calls user functions and may be slow.
 type commitLog struct {
 	client.Fence
+	tasks        []*task.Task
 	timeout      time.Duration
 	flushed      time.Time // when the tasks finished flushing
 	acknowledged time.Time // when the brokers had all records
@@ -36,9 +38,36 @@ func (l *commitLog) Flush(ctx context.Context) error {
 	if err := l.Fence.Flush(ctx); err != nil {
 		return err
 	}
+	if err := l.writeChangelogs(ctx); err != nil {
+		return err
+	}
 	err := l.sourcesUnchanged()
 	l.acknowledged = time.Now()
 	return err
+}
+
+// writeChangelogs writes the changelog records that tasks without transactions have buffered, in the order that loses no result; see
+// task.Task.SendChangelogs. All output must be acknowledged.
+func (l *commitLog) writeChangelogs(ctx context.Context) error {
+	for bufferedChangelogBytes(l.tasks) > 0 {
+		if err := l.retryDuringRebalance(ctx, l.Stale); err != nil { // the previous write may have outlasted the session
+			return err
+		}
+		for _, t := range l.tasks {
+			t.SendChangelogs()
+		}
+		if err := l.Fence.Flush(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func bufferedChangelogBytes(tasks []*task.Task) (n int64) {
+	for _, t := range tasks {
+		n += t.BufferedChangelogBytes()
+	}
+	return n
 }
 
 // CommitOffsets implements checkpoint.Log. It retries during a rebalance, when the coordinator may briefly reject
@@ -56,7 +85,7 @@ func (l *commitLog) End(ctx context.Context) error {
 	return l.Fence.End(ctx)
 }
 
-// checkOwnership returns nil if the worker still owns its tasks and may write their changelogs.
+// checkOwnership returns nil if the worker still owns its tasks and may flush them.
 func (l *commitLog) checkOwnership(ctx context.Context) error {
 	if !l.Transactional() { // flushed results could not be aborted
 		if err := l.sourcesUnchanged(); err != nil {

@@ -131,6 +131,7 @@ func (tx *transaction) continuousInterval() time.Duration {
 func (tx *transaction) newLog(ctx context.Context, running []*task.Task, grants []assignor.Grant) *commitLog {
 	return &commitLog{
 		Fence:            client.Fence{Client: tx.session.client, Grants: grants},
+		tasks:            running,
 		timeout:          tx.cfg.Client.TransactionTimeout,
 		sourcesUnchanged: tx.checkGrowth(ctx, running),
 	}

@@ -34,6 +34,8 @@ type fixture struct {
 	now        int64
 	db         *state.DB
 	sent       []*kgo.Record
+
+	atLeastOnce bool
 }
 
 func newFixture(t *testing.T, top *stream.Topology, partitions int32) *fixture {
@@ -58,7 +60,7 @@ func (f *fixture) open(sub, partition int32, committed ...checkpoint.Offset) *ta
 	}
 	tk, err := task.New(task.Config{
 		ID: id, Plan: f.plan, Out: f, Now: func() int64 { return f.now }, Sleep: func(int64) error { return nil },
-		Upstream: partitions, Partitions: partitions, Committed: committed,
+		Upstream: partitions, Partitions: partitions, Committed: committed, AtLeastOnce: f.atLeastOnce,
 		Lease: func(n *graph.Node) (*state.Partition, error) { return f.db.Lease(*n.Store, partition) },
 	})
 	f.t.Cleanup(tk.Close)

@@ -238,5 +238,5 @@ func (b *builder) windowOutput(n node) records {
 			return batch.WindowKey(r.Key, r.Window.StartMs(), r.Window.EndMs())
 		}).Repartition(n.name + "-updates")
 	}
-	return t.Final().MapRecord(func(r record) int64 { return batch.InWindow(r.Value, r.Window.StartMs(), r.Window.EndMs()) })
+	return t.Final().MapRecord(func(r record) int64 { return b.InWindow(r.Value, r.Window.StartMs(), r.Window.EndMs()) })
 }

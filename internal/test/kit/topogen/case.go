@@ -35,7 +35,11 @@ type Conditions struct {
 // GoString formats the case as a Go expression, without its zero fields.
 func (c Case) GoString() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "{\n\tJob: batch.Job{\n\t\tPartitions: %d, Ending: %q,\n\t\tNodes: []batch.Node{\n", c.Partitions, c.Ending)
+	fmt.Fprintf(&b, "{\n\tJob: batch.Job{\n\t\tPartitions: %d, Ending: %q,", c.Partitions, c.Ending)
+	if c.AtLeastOnce {
+		b.WriteString(" AtLeastOnce: true,")
+	}
+	b.WriteString("\n\t\tNodes: []batch.Node{\n")
 	for i, n := range c.Nodes {
 		fmt.Fprintf(&b, "\t\t\t{%s}, // %d\n", fields(n), i)
 	}

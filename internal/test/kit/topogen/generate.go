@@ -26,13 +26,34 @@ type generator struct {
 
 // Generate returns the case of a seed. It contains the pair of operators number seed modulo the number of [Pairs], unless no
 // attempt gave that pair a defined result.
-func Generate(seed uint64) Case {
-	rng, pairs := rand.New(rand.NewPCG(seed, 0)), Pairs()
+func Generate(seed uint64) Case { return generate(seed, Pairs(), (*generator).chooseConditions) }
+
+var dropRepetitions = []batch.Op{batch.Deduplicate, batch.LatestVersion, batch.Newest, batch.Table, batch.ToTable}
+
+// GenerateAtLeastOnce is like Generate, for jobs without transactions in which a lost record can be told from a repeated one.
+func GenerateAtLeastOnce(seed uint64) Case {
+	pairs := slices.DeleteFunc(slices.Clone(Pairs()), func(p Pair) bool { return !batch.DefinedAtLeastOnce(p.From, p.To) })
+	if batch.Mix(int64(seed), 0)%2 == 0 { // these pairs are few, but the likeliest to lose a record
+		pairs = slices.DeleteFunc(pairs, func(p Pair) bool { return !slices.Contains(dropRepetitions, p.From) })
+	}
+	return generate(seed, pairs, func(g *generator, seed uint64) {
+		g.chooseConditions(seed)
+		g.AtLeastOnce, g.Crash = true, true
+		// The input arrives in parts, between runs. An idle timeout would make the later ones late, and a topic is compacted only once.
+		g.Live, g.Compacted = false, false
+		if g.GoesIdle() {
+			g.Ending = batch.Heartbeat
+		}
+	})
+}
+
+func generate(seed uint64, pairs []Pair, chooseConditions func(g *generator, seed uint64)) Case {
+	rng := rand.New(rand.NewPCG(seed, 0))
 	pair := pairs[seed%uint64(len(pairs))]
 	for attempt := 0; ; attempt++ {
 		// With fewer records per key, fewer results depend on order or on commit timing.
 		g := &generator{rng: rng, records: max(2, 24-attempt), keys: pick[int64](rng, 1, 2, 3, 6, 6+int64(min(attempt, 18)))}
-		g.chooseConditions(seed)
+		chooseConditions(g, seed)
 		if attempt%2000 == 1999 {
 			pair = pairs[rng.IntN(len(pairs))]
 		}

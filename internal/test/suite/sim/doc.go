@@ -6,7 +6,8 @@
 //	go test ./internal/test/suite/sim -run TestSeeds -sim.seeds 20000 -timeout 0
 //	go test ./internal/test/suite/sim -run TestSeeds -sim.seed 17 -sim.log -v
 //
-// TestGenerated does the same for the topologies of package topogen, under that package's conditions.
+// TestGenerated does the same for the topologies of package topogen, under that package's conditions. TestGeneratedAtLeastOnce
+// runs them without transactions, and checks for lost results.
 //
 // The command in ./mistakes measures which injected bugs the simulation detects.
 package sim

@@ -256,6 +256,10 @@ func (r *caseRun) launch(a topogen.App, disk *vfs.MemFS, run func(*stream.App, c
 		Brokers: r.broker.ListenAddrs(), Instance: "p0", StateDir: a.Name, Workers: max(r.Workers, 1), MemoryLimit: 16 << 20,
 		CommitInterval: r.Commits, Logger: r.log.Logger().With("app", a.Name),
 	}
+	if r.AtLeastOnce {
+		cfg.Guarantee = stream.AtLeastOnce
+		link.failedDial = time.Second
+	}
 	i := &instance{disk: disk, link: link, ended: make(chan struct{}), unsynced: 50, seed: r.Seed}
 	var replaced hooks.Replacements
 	if r.ShortQueues {
@@ -345,7 +349,7 @@ func (o *outputReader) check(patience time.Duration) error {
 			errs = append(errs, fmt.Errorf("node %d, after %v: %w", node, patience, err))
 		}
 	}
-	if strings.Contains(o.r.log.String(), "level=ERROR") && !o.r.Crash {
+	if strings.Contains(o.r.log.String(), "level=ERROR") && !o.r.Crash && !o.r.AtLeastOnce {
 		errs = append(errs, errors.New("the job logged an error"))
 	}
 	return errors.Join(errs...)

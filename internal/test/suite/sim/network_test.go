@@ -23,6 +23,9 @@ type link struct {
 	net *kfake.VirtualNetwork
 	// distances replaces the random latencies by a fixed one for each broker address, in both directions. It may be nil.
 	distances map[string]time.Duration
+	// failedDial is how long a dial takes to fail. Without transactions, franz-go requests a producer ID again without a backoff, which
+	// would stop simulated time after a crash.
+	failedDial time.Duration
 
 	mu      sync.Mutex // guards the fields below; never held while blocking
 	rng     *rand.Rand // generates delays
@@ -132,6 +135,7 @@ func (l *link) delay(address string) time.Duration {
 // dial is the link's kgo.Dialer.
 func (l *link) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if err := l.waitUnblocked(ctx.Done()); err != nil {
+		wait(l.failedDial)
 		return nil, err
 	}
 	under, err := l.net.DialContext(ctx, network, address)

@@ -12,6 +12,8 @@ type Job struct {
 	Records    []Input
 	Partitions int // of every topic
 	Ending     Ending
+
+	AtLeastOnce bool // the job may process input again; its sinks are checked only for lost results
 }
 
 // A Node is one operator of the DSL, together with the calls that belong to it, such as the Repartition after a SelectKey.

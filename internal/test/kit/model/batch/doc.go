@@ -8,7 +8,8 @@
 //     that depends on the order of a key's records needs them in one lane.
 //   - Lookups. A record sees a defined row if both came straight from their topics, which a task merges by event time, or if
 //     the table was complete before the stream began.
-//   - Table updates. Of several updates of a row only the last is defined, and not its timestamp.
+//   - Table updates. Of several updates of a row only the last is defined, and not its timestamp. So is the last before the row
+//     expires.
 //   - Carried watermarks. That of a table update is known only within bounds. An operator is evaluated at both, and must
 //     give the same result.
 //   - Idleness. If a run ends by going idle, each watermark is known within bounds, and a result between them is optional.

@@ -58,6 +58,8 @@ type flow struct {
 	loose   bool  // only the last record of each key is defined, without its time
 	ttl     int64 // of a table's rows; 0 if there is none
 
+	expiring []Record // of an update stream: the values that must be emitted although it is loose, because only expiry ends them
+
 	async bool // it has passed MapAsync
 	early bool // all of it is processed before the sources that are not early receive records
 	later bool // none of it is
@@ -70,7 +72,7 @@ type flow struct {
 
 // with returns a flow with the timing of f and other records.
 func (f flow) with(records []record) flow {
-	f.records, f.ttl = records, 0
+	f.records, f.ttl, f.expiring = records, 0, nil
 	return f
 }
 

@@ -50,8 +50,5 @@ func Key(i int64) string { return string(rune('a' + i)) }
 // KeyOf returns one of n keys for a value.
 func KeyOf(v, n int64) string { return Key(Mix(v, 7) % n) }
 
-// InWindow puts a window into the value of its final result.
-func InWindow(v, start, end int64) int64 { return Mix(Mix(v, start), end) }
-
 // WindowKey puts a window into the key of its update.
 func WindowKey(key string, start, end int64) string { return fmt.Sprintf("%s[%d,%d)", key, start, end) }

@@ -54,7 +54,7 @@ func Interpret(job *Job) (result Result, err error) {
 		if job.Nodes[i].Op.Output() == KindTable {
 			f = it.updates(f)
 		}
-		result.Sinks[i] = sinkOf(f)
+		result.Sinks[i] = job.sinkOf(i, f)
 	}
 	if result.Late = it.late; it.vagueAt {
 		result.Late = -1

@@ -8,23 +8,35 @@ import (
 
 // A Sink is the expected content of an output topic.
 type Sink struct {
-	records []record
-	loose   bool
+	records  []record
+	loose    bool
+	expiring []Record
+
+	atLeastOnce bool
+	repetition  repetition
 }
 
-func sinkOf(f flow) Sink { return Sink{f.written().records, f.loose} }
+func (j *Job) sinkOf(node int, f flow) Sink {
+	s := Sink{records: f.written().records, loose: f.loose, expiring: f.expiring, atLeastOnce: j.AtLeastOnce}
+	if j.AtLeastOnce {
+		s.repetition = j.repetitionOf(node)
+		require(s.repetition != arbitrary, "a repeated record changes a result in any direction")
+	}
+	return s
+}
 
 // Check compares the committed records of the topic, in offset order, with the expected ones.
 func (s Sink) Check(got []Record) error {
+	for _, want := range s.expiring {
+		if !slices.ContainsFunc(got, func(r Record) bool { return r.Key == want.Key && r.Value == want.Value && !r.Deleted }) {
+			return fmt.Errorf("%v was not emitted before it expired: got %v", want, got)
+		}
+	}
+	if s.atLeastOnce {
+		return s.checkNothingLost(got)
+	}
 	if s.loose {
-		var all []Record
-		for _, r := range s.records {
-			all = append(all, r.Record)
-		}
-		if want, have := latest(all), latest(got); !maps.Equal(want, have) {
-			return fmt.Errorf("the last updates are %v, want %v", have, want)
-		}
-		return nil
+		return s.checkLatest(got)
 	}
 	extra := slices.Clone(got)
 	var missing []Record
@@ -55,6 +67,21 @@ func (s Sink) checkOrder(got []Record) error {
 		}
 	}
 	return nil
+}
+
+func (s Sink) checkLatest(got []Record) error {
+	if want, have := s.latest(), latest(got); !maps.Equal(want, have) {
+		return fmt.Errorf("the last updates are %v, want %v", have, want)
+	}
+	return nil
+}
+
+func (s Sink) latest() map[string]int64 {
+	var all []Record
+	for _, r := range s.records {
+		all = append(all, r.Record)
+	}
+	return latest(all)
 }
 
 func latest(records []Record) map[string]int64 {

@@ -172,6 +172,7 @@ func (it *interpreter) updates(table flow) flow {
 	out := table.with(it.rows(table))
 	out.loose = table.loose || len(out.records) != len(table.records)
 	out.early = out.early && table.ttl == 0
+	out.expiring = expiringValues(table)
 	for i := range out.records {
 		r := &out.records[i]
 		r.carried, r.vague = max(r.carried, r.Time), true
@@ -179,8 +180,28 @@ func (it *interpreter) updates(table flow) flow {
 	return out.perKey()
 }
 
+// expiringValues returns the changes of a table that no other change replaces within its TTL.
+func expiringValues(table flow) (list []Record) {
+	if table.ttl == 0 || table.loose {
+		return nil
+	}
+	for _, changes := range byKey(table.records) {
+		for k, r := range changes {
+			isLast := k == len(changes)-1
+			expires := isLast || !changes[k+1].vague && r.Time+table.ttl <= changes[k+1].carried
+			if expires && !r.Deleted {
+				list = append(list, r.Record)
+			}
+		}
+	}
+	return list
+}
+
 func (it *interpreter) updateStream(n Node, table flow) flow {
 	out := it.updates(table)
+	if n.Op == Every { // it emits only the latest change of an interval
+		out.expiring = nil
+	}
 	if n.Op == Every && out.loose {
 		require(it.Ending == Heartbeat || it.Ending == Bounded, "an update may wait for the watermark")
 		out.early = false

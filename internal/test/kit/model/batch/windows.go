@@ -51,7 +51,7 @@ func (it *interpreter) window(node int, n Node, in flow) flow {
 	}
 	var out []record
 	for _, final := range outcome.Finals {
-		value := InWindow(total(n.Counts(), final, records), final.Start, final.End)
+		value := it.InWindow(total(n.Counts(), final, records), final.Start, final.End)
 		r := record{Record: Record{Key: final.Key, Value: value, Time: final.End - 1}, carried: final.End - 1, lane: laneOf(node, final.Key)}
 		out = it.closed(out, r, in, w.Deadline(final))
 	}
