@@ -26,6 +26,20 @@ func (p *Plan) drivingWriters(n *Node) (sinks []*Node) {
 	return sinks
 }
 
+// IdleTimeout returns the idle timeout of a source in ms, or 0 if it has none. That of a repartition source is the longest among the
+// sources from which its watermark is derived.
+func (p *Plan) IdleTimeout(input *Node) (ms int64) {
+	if input.Kind != RepartitionSource {
+		return input.Reader.Strategy.IdleMs()
+	}
+	for _, n := range p.drivers(p.Writer(input)) {
+		if n.Kind == Source && !n.LookupOnly {
+			ms = max(ms, n.Reader.Strategy.IdleMs())
+		}
+	}
+	return ms
+}
+
 // WatermarkRank orders the inputs of a plan so that each has a higher rank than those from which its watermark is derived.
 func (p *Plan) WatermarkRank(input *Node) int {
 	if input.Kind != RepartitionSource {

@@ -32,6 +32,7 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 		in.received = false
 		t.updateIdle(i)
 	}
+	t.expireRenewals()
 	t.advanceWhileIdle(nowMs)
 	t.followEarlierStages()
 	t.updateFired()

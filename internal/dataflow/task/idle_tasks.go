@@ -12,7 +12,16 @@ func (t *Task) Idle() bool { return t.idle(&t.stage) }
 
 // idle reports whether all inputs for which a stage waits are idle.
 func (t *Task) idle(s *stage) bool {
-	return !slices.ContainsFunc(t.inputs, func(in *Input) bool { return !in.Idle() && !t.isLookupOnly(in) && in.stage <= s.number })
+	return !slices.ContainsFunc(t.inputs, func(in *Input) bool { return !in.Idle() && t.drives(in, s) })
+}
+
+// expireRenewals stops waiting for the idle inputs whose renewed timeout has passed.
+func (t *Task) expireRenewals() {
+	for _, s := range t.stages {
+		if s.renewal.inProgress() {
+			t.applyRenewal(s)
+		}
+	}
 }
 
 // advanceWhileIdle advances event time with the wall clock while all inputs are idle, if all their strategies enable

@@ -30,6 +30,8 @@ type Input struct {
 	up         *writers             // repartition topics only: watermarks reported by upstream tasks
 	idle       *watermark.Idleness
 
+	idleTimeout int64 // see graph.Plan.IdleTimeout
+
 	untimedTombstones bool // see graph.Plan.HasUntimedTombstones
 	ahead             lookahead
 	maxAhead          int // see LimitLookahead; 0 for no limit
@@ -216,7 +218,7 @@ func (in *Input) applyWatermarkRecord(r *kgo.Record) error {
 		ps = slices.DeleteFunc(ps, func(p watermark.Progress) bool { return p.Watermark == watermark.Infinite })
 	}
 	if err == nil {
-		err = in.up.apply(ps)
+		err = in.up.apply(ps, r.Timestamp.UnixMilli())
 	}
 	if err != nil {
 		return fmt.Errorf("%s, partition %d, offset %d: invalid watermark record (expecting %d upstream tasks): %w",

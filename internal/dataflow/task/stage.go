@@ -17,6 +17,8 @@ type stage struct {
 	deadline int64            // the watermark at which something is due
 	floor    int64            // see updateStageFloors
 
+	renewal idleRenewal // of the inputs that drive the watermark
+
 	firedAtCommit int64
 	clockDriven   []*op // the operators of earlier stages that the wall clock can make send records here
 }
@@ -39,9 +41,10 @@ func (t *Task) openStages() {
 			}
 		}
 		s.number, s.merge, s.fired = number, watermark.NewMerge(len(t.inputs), at), committedFired(t.cfg.Committed, t.sub, number, fired)
-		s.floor = NoLimit.Floor
+		s.floor, s.renewal = NoLimit.Floor, newIdleRenewal(len(t.inputs))
 		for i, in := range t.inputs {
-			if in.stage > number { // not even the end of a bounded run waits for it
+			s.renewal.set(i, !t.drives(in, s), watermark.None) // no renewal: each input begins with a timeout of its own
+			if in.stage > number {                             // not even the end of a bounded run waits for it
 				s.merge.SetAside(i)
 				s.merge.Set(i, watermark.Infinite)
 			}
@@ -92,7 +95,32 @@ func (t *Task) updateIdle(i int) {
 		return
 	}
 	for _, s := range t.stages[in.stage:] {
-		s.merge.SetIdle(i, in.Idle() && (s.number == in.stage || !slices.ContainsFunc(s.clockDriven, (*op).awaitsClock)))
+		idle := in.Idle() && (s.number == in.stage || !slices.ContainsFunc(s.clockDriven, (*op).awaitsClock))
+		switch {
+		case !t.drives(in, s):
+			s.merge.SetIdle(i, idle)
+		case s.renewal.set(i, idle, t.clock):
+			t.applyRenewal(s)
+		default:
+			s.merge.SetIdle(i, s.renewal.ignores(i, in.idleTimeout, t.clock))
+		}
+	}
+}
+
+// drives reports whether a stage takes its watermark from an input.
+func (t *Task) drives(in *Input, s *stage) bool { return in.stage <= s.number && !t.isLookupOnly(in) }
+
+// applyRenewal tells the watermark of a stage which inputs to ignore now, and ends the renewal once it covers none.
+func (t *Task) applyRenewal(s *stage) {
+	coversAny := false
+	for i, in := range t.inputs {
+		if t.drives(in, s) {
+			s.merge.SetIdle(i, s.renewal.ignores(i, in.idleTimeout, t.clock))
+			coversAny = coversAny || s.renewal.covers(in.idleTimeout, t.clock)
+		}
+	}
+	if !coversAny {
+		s.renewal.end()
 	}
 }
 

@@ -161,7 +161,7 @@ func Inputs(p *graph.Plan, id ID, partitions func(topic string) int32) []*Input 
 		if topic := p.TopicOf(n); id.Partition < partitions(topic) {
 			in := newInput(n, topic, id.Partition)
 			in.stage, in.loops = p.Subs[id.Sub].Stages[n.ID], n.Loops
-			in.untimedTombstones = p.HasUntimedTombstones(n)
+			in.untimedTombstones, in.idleTimeout = p.HasUntimedTombstones(n), p.IdleTimeout(n)
 			list = append(list, in)
 		}
 	}

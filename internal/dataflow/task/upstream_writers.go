@@ -1,6 +1,7 @@
 package task
 
 import (
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -17,6 +18,13 @@ type writers struct {
 	// one is then never behind for lack of input, only because it has yet to read what the others have, and the results
 	// that it will emit on the way must not be late.
 	slowest *watermark.Upstreams
+
+	// A task that opens cannot know whether a renewal was in progress, so its first watermark record begins one.
+	renewal idleRenewal
+	timeout int64 // see graph.Plan.IdleTimeout
+	// clock is the timestamp of the last watermark record, or watermark.None. On the reader's own clock, a renewal could end while the
+	// reports of the other writers are still unread. The writer that woke sends a record when the time is up.
+	clock int64
 }
 
 // newWriters returns the writers of the topic that source reads. floor is the reader's committed watermark.
@@ -24,6 +32,7 @@ func (t *Task) newWriters(source *graph.Node, floor int64) *writers {
 	plan := t.cfg.Plan
 	sub, tasks := plan.Writer(source), t.cfg.Upstream(plan.TopicOf(source))
 	w := &writers{tasks: tasks, vary: plan.ReadsPattern(sub), all: watermark.NewUpstreams(int(tasks), floor)}
+	w.renewal, w.timeout, w.clock = newIdleRenewal(int(tasks)), plan.IdleTimeout(source), watermark.None
 	differs := func(n *graph.Node) bool {
 		return !n.LookupOnly && (n.Kind != graph.RepartitionSource || t.cfg.Partitions(plan.TopicOf(n)) != tasks)
 	}
@@ -44,7 +53,13 @@ func (w *writers) idle() bool { return w.all.Idle() }
 
 // apply applies the entries of one watermark record. They describe one instant, so all tasks that are active again rejoin
 // the minimum before any watermark moves.
-func (w *writers) apply(entries []watermark.Progress) error {
+func (w *writers) apply(entries []watermark.Progress, writtenAt int64) error {
+	if w.clock == watermark.None {
+		for task := range int(w.tasks) {
+			w.renewal.set(task, false, writtenAt)
+		}
+	}
+	w.clock = writtenAt
 	for _, p := range entries {
 		if p.Watermark = watermark.None; !p.Idle {
 			if err := w.applyEntry(p); err != nil {
@@ -57,7 +72,24 @@ func (w *writers) apply(entries []watermark.Progress) error {
 			return err
 		}
 	}
+	if w.renewal.inProgress() && !w.renewal.covers(w.timeout, w.clock) {
+		w.renewal.end()
+		w.applyRenewal()
+	}
 	return nil
+}
+
+// applyRenewal tells the watermark which writers to ignore now.
+func (w *writers) applyRenewal() {
+	for task := range w.tasks {
+		p := watermark.Progress{Task: task, Tasks: w.tasks, Watermark: watermark.None, Idle: w.ignores(task)}
+		_ = w.all.Hear(p) // it fails only for an invalid task number
+	}
+}
+
+// ignores does not look at the clock, so that a renewal ends for all writers at once, after those of a record have rejoined.
+func (w *writers) ignores(task int32) bool {
+	return w.renewal.ignores(int(task), math.MaxInt64, w.clock)
 }
 
 func (w *writers) applyEntry(p watermark.Progress) error {
@@ -66,6 +98,12 @@ func (w *writers) applyEntry(p watermark.Progress) error {
 			return nil
 		}
 		p.Tasks = w.tasks
+	}
+	if p.Task < w.tasks { // otherwise Hear fails
+		if w.renewal.set(int(p.Task), p.Idle, w.clock) {
+			w.applyRenewal()
+		}
+		p.Idle = w.ignores(p.Task)
 	}
 	if err := w.all.Hear(p); err != nil || w.slowest == nil {
 		return err

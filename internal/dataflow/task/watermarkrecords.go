@@ -18,6 +18,8 @@ type WatermarkWriter struct {
 	upstream    func(topic string) int32
 	minInterval int64
 	lastSent    map[string]*sentWatermarks // by topic
+
+	idleTimeouts map[string]int64 // by topic
 }
 
 // sentWatermarks is the content of the last watermark record sent to a topic.
@@ -25,6 +27,8 @@ type sentWatermarks struct {
 	at     int64 // wall-clock time in ms
 	tasks  []watermark.Progress
 	behind []byte // see writersCatchingUp
+	// renewalEnd is when readers need another record, because the idleRenewal that these tasks may have begun ends only with one.
+	renewalEnd int64
 }
 
 // Intervals between watermark records, in wall-clock ms.
@@ -36,10 +40,17 @@ const (
 // NewWatermarkWriter returns a writer that sends changes at most once per minInterval ms. upstream returns the number
 // of tasks that write a repartition topic.
 func NewWatermarkWriter(p *graph.Plan, upstream func(topic string) int32, minInterval int64) *WatermarkWriter {
-	return &WatermarkWriter{plan: p, upstream: upstream, minInterval: minInterval, lastSent: map[string]*sentWatermarks{}}
+	c := &WatermarkWriter{plan: p, upstream: upstream, minInterval: minInterval}
+	c.lastSent, c.idleTimeouts = map[string]*sentWatermarks{}, map[string]int64{}
+	for _, sub := range p.Subs {
+		for _, n := range sub.Repartitions {
+			c.idleTimeouts[p.RepartitionTopic(n)] = p.IdleTimeout(n.Twin)
+		}
+	}
+	return c
 }
 
-// Due reports whether Write would send a record: a task is new, a watermark or idle flag has changed, or
+// Due reports whether Write would send a record: a task is new, a watermark or idle flag has changed, an idleRenewal has ended, or
 // MaxWatermarkInterval has elapsed.
 func (c *WatermarkWriter) Due(tasks []*Task, nowMs int64) bool {
 	due := false
@@ -70,9 +81,21 @@ func (c *WatermarkWriter) Write(tasks []*Task, nowMs int64, out Output) error {
 		for _, t := range writers {
 			t.MarkWatermarkSent()
 		}
-		c.lastSent[name] = &sentWatermarks{nowMs, ps, behind}
+		c.lastSent[name] = &sentWatermarks{nowMs, ps, behind, c.renewalEnd(name, ps, nowMs)}
 	})
 	return failed
+}
+
+// renewalEnd returns sentWatermarks.renewalEnd for a record that is sent now. A time that has passed means none.
+func (c *WatermarkWriter) renewalEnd(topic string, ps []watermark.Progress, nowMs int64) int64 {
+	isActive := func(p watermark.Progress) bool { return !p.Idle }
+	switch last := c.lastSent[topic]; {
+	case !slices.ContainsFunc(ps, isActive):
+		return nowMs
+	case last != nil && slices.ContainsFunc(last.tasks, isActive):
+		return last.renewalEnd
+	}
+	return ahead(nowMs, c.idleTimeouts[topic])
 }
 
 // SendAgain makes a watermark record due for each topic that the tasks write.
@@ -117,7 +140,8 @@ func (c *WatermarkWriter) due(topic string, ps []watermark.Progress, behind []by
 	if last == nil || nowMs < last.at || nowMs-last.at >= MaxWatermarkInterval {
 		return true
 	}
-	changed := !slices.Equal(last.behind, behind)
+	renewalEnded := last.at < last.renewalEnd && last.renewalEnd <= nowMs
+	changed := renewalEnded || !slices.Equal(last.behind, behind)
 	for _, p := range ps {
 		i := slices.IndexFunc(last.tasks, func(q watermark.Progress) bool { return q.Task == p.Task })
 		if i < 0 {

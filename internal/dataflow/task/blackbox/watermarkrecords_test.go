@@ -90,6 +90,11 @@ func TestWatermarkRecords(t *testing.T) {
 		write(againTopic), "a new task is reported immediately")
 	f.takeWatermarks("app-results-repartition")
 
+	f.now += 999 - task.MinWatermarkInterval
+	require.Nil(t, write(againTopic))
+	f.now++
+	require.Len(t, write(againTopic), 2, "an idle timeout has passed since the first report")
+
 	f.now += task.MaxWatermarkInterval - 1
 	require.Nil(t, write(againTopic))
 	f.now++

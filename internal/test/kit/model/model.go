@@ -82,6 +82,7 @@ type run struct {
 	watermarks     []int64 // of partitions
 	idleSince      []int64 // wall-clock time
 	idle           []bool
+	renewedUntil   int64 // wall-clock time before which idle partitions count, unless all are idle
 	found          []bool
 	reached        []int64 // operator watermark by partition; all equal if Regrouped
 	slidingRecords []slidingRecord
@@ -115,6 +116,9 @@ func Run(s Setup, events []Event, end bool) Outcome {
 func (r *run) step(e Event) {
 	switch e.Kind {
 	case Record:
+		if r.allIdle() {
+			r.renewedUntil = r.now + r.Idle
+		}
 		r.found[e.Partition] = true
 		switch {
 		case r.Gap > 0:
@@ -145,6 +149,15 @@ func (r *run) step(e Event) {
 	r.advanceWatermarks()
 }
 
+func (r *run) allIdle() bool {
+	for i, idle := range r.idle {
+		if r.found[i] && !idle {
+			return false
+		}
+	}
+	return true
+}
+
 // advanceWatermarks derives the operator watermarks from the partition watermarks.
 func (r *run) advanceWatermarks() {
 	if !r.Regrouped {
@@ -155,7 +168,7 @@ func (r *run) advanceWatermarks() {
 	for i, w := range r.watermarks {
 		switch {
 		case !r.found[i]:
-		case r.idle[i]:
+		case r.idle[i] && (r.now >= r.renewedUntil || r.allIdle()):
 			idle = append(idle, w)
 		default:
 			active = append(active, w)
