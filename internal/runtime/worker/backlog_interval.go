@@ -60,7 +60,7 @@ func (w *Worker) backlogDeadline() time.Time {
 	if length == 0 || w.session.client.Unacknowledged() > w.maxOutputBytes() {
 		return time.Time{}
 	}
-	if ready, _ := w.pendingWork(); !ready && !w.tasks.awaitsBacklog() {
+	if ready, _ := w.tasks.pendingWork(); !ready && !w.tasks.awaitsBacklog() {
 		return time.Time{}
 	}
 	return w.txn.began.Add(min(length, w.cfg.CheckpointAge/4)) // write-behind runs only between intervals

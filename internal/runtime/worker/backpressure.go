@@ -11,16 +11,16 @@ import (
 
 // throttle applies backpressure by pausing and resuming partitions. Without it, a task that waits for one input would
 // buffer the others without limit, and a task whose sink database is down would keep growing the sink's changelog.
-func (w *Worker) throttle() {
+func (f *fetcher) throttle() {
 	var stop, resume map[string][]int32
-	ofReady, ofWaiting := w.rationQueues()
-	for _, t := range w.tasks.running {
+	ofReady, ofWaiting := f.rationQueues()
+	for _, t := range f.tasks.running {
 		t.LimitLookahead(ofReady)
 		maxQueued := ofReady
 		if ofWaiting < ofReady && isWaiting(t) {
 			maxQueued = ofWaiting
 		}
-		if w.cfg.Databases != nil && w.cfg.Databases.Backlogged(t.ID) {
+		if f.cfg.Databases != nil && f.cfg.Databases.Backlogged(t.ID) {
 			maxQueued = -1
 		}
 		for _, in := range t.InputList() {
@@ -30,7 +30,7 @@ func (w *Worker) throttle() {
 			list := &resume
 			if in.Paused {
 				list = &stop
-				w.txn.outdated.gap(t)
+				f.outdated.gap(t)
 			}
 			if *list == nil {
 				*list = map[string][]int32{}
@@ -39,10 +39,10 @@ func (w *Worker) throttle() {
 		}
 	}
 	if stop != nil {
-		w.session.client.Pause(stop)
+		f.session.client.Pause(stop)
 	}
 	if resume != nil {
-		w.unpause(resume)
+		f.unpause(resume)
 	}
 }
 
@@ -58,31 +58,31 @@ func (u unpausedInputs) isLeftOut(in *task.Input) bool {
 	return unpaused || in.Paused
 }
 
-func (w *Worker) unpause(partitions map[string][]int32) {
-	w.session.client.Unpause(partitions)
+func (f *fetcher) unpause(partitions map[string][]int32) {
+	f.session.client.Unpause(partitions)
 	for topic, numbers := range partitions {
 		for _, number := range numbers {
-			w.txn.unpaused[input{topic, number}] = time.Now()
+			f.unpaused[input{topic, number}] = time.Now()
 		}
 	}
 }
 
 // restartFetches replaces all fetch requests if an unpaused input has run empty. That discards buffered responses and closes connections,
 // so it waits until the worker has nothing else to do, and a response is overdue: a commit takes several round trips.
-func (w *Worker) restartFetches() error {
-	if len(w.txn.unpaused) == 0 {
+func (f *fetcher) restartFetches() error {
+	if len(f.unpaused) == 0 {
 		return nil
 	}
-	if ready, _ := w.pendingWork(); ready || w.txn.turn.head != (input{}) {
+	if ready, _ := f.tasks.pendingWork(); ready || f.turn.head != (input{}) {
 		return nil
 	}
-	cl := w.session.client
-	for p, since := range w.txn.unpaused {
-		switch in := w.tasks.input(p); {
+	cl := f.session.client
+	for p, since := range f.unpaused {
+		switch in := f.tasks.input(p); {
 		case in == nil || in.Paused:
-			delete(w.txn.unpaused, p)
-		case in.NeedsRecords() && time.Since(since) >= max(tick, w.txn.lastCommitTook) && w.txn.leaders.isValidated(cl, p):
-			return w.seekInPlace(in)
+			delete(f.unpaused, p)
+		case in.NeedsRecords() && time.Since(since) >= max(tick, f.txn.lastCommitTook) && f.leaders.isValidated(cl, p):
+			return f.seekInPlace(in)
 		}
 	}
 	return nil
@@ -93,36 +93,36 @@ const minSessionAge = 30 * time.Second
 
 // renewFetchSessions replaces the fetch sessions once a backlog with rationed queues has ended. They may still have its small limits, and
 // so cost a listing of end offsets for each response.
-func (w *Worker) renewFetchSessions() error {
-	if !w.session.client.HasOutdatedFetchLimits() || time.Since(w.txn.renewed) < minSessionAge {
+func (f *fetcher) renewFetchSessions() error {
+	if !f.session.client.HasOutdatedFetchLimits() || time.Since(f.renewed) < minSessionAge {
 		return nil
 	}
 	var validated *task.Input
-	for p := range w.tasks.byInput {
-		switch in := w.tasks.input(p); {
+	for p := range f.tasks.byInput {
+		switch in := f.tasks.input(p); {
 		case in.Paused:
 		case in.Unfetched() > 0:
 			return nil
-		case w.txn.leaders.isValidated(w.session.client, p):
+		case f.leaders.isValidated(f.session.client, p):
 			validated = in
 		}
 	}
 	if validated == nil {
 		return nil
 	}
-	w.txn.renewed = time.Now()
-	return w.seekInPlace(validated)
+	f.renewed = time.Now()
+	return f.seekInPlace(validated)
 }
 
 // seekInPlace replaces all fetch requests and sessions. The leader of the input must be validated, and a poll must have blocked
 // rebalances.
-func (w *Worker) seekInPlace(in *task.Input) error {
-	cl := w.session.client
+func (f *fetcher) seekInPlace(in *task.Input) error {
+	cl := f.session.client
 	cl.Resume(map[string]map[int32]kgo.EpochOffset{in.Topic: {in.Partition: in.FetchPosition()}})
-	if !w.txn.leaders.isValidated(cl, input{in.Topic, in.Partition}) {
+	if !f.leaders.isValidated(cl, input{in.Topic, in.Partition}) {
 		return &rebuildError{fmt.Errorf("topic %s, partition %d: the leader changed during a seek", in.Topic, in.Partition)}
 	}
-	clear(w.txn.unpaused)
-	w.txn.outdated.gap(w.tasks.running...)
+	clear(f.unpaused)
+	f.outdated.gap(f.tasks.running...)
 	return nil
 }

@@ -18,6 +18,32 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
+// markActive starts the commit timer, unless it is already running.
+func (w *Worker) markActive() {
+	tx, batcher := w.txn, &w.fetcher.batcher
+	if !tx.began.IsZero() {
+		return
+	}
+	tx.began = time.Now()
+	batching := batcher.enabled && tx.began.Sub(tx.lastCommitEnd) < w.cfg.CommitInterval
+	tx.early.beginInterval(tx.began, batching)
+	if tx.early.granted {
+		batcher.enabled = false
+		w.session.client.SetSendMode(client.SendForEarlyCommit)
+	}
+}
+
+// endInterval prepares the next interval, after a successful commit that started at began.
+func (w *Worker) endInterval(began time.Time) {
+	w.txn.began = time.Time{}
+	w.fetcher.endInterval(began)
+	mode := client.SendAtOnce
+	if w.fetcher.batcher.enabled {
+		mode = client.SendBatched
+	}
+	w.session.client.SetSendMode(mode)
+}
+
 // commitDue reports whether the worker should commit now.
 func (w *Worker) commitDue() bool {
 	if w.session.client.Err() != nil {
@@ -26,7 +52,7 @@ func (w *Worker) commitDue() bool {
 	if w.txn.isClean(w.tasks.running) {
 		return w.txn.controls.Due(w.tasks.running, time.Now().UnixMilli())
 	}
-	w.txn.markActive()
+	w.markActive()
 	if w.tasks.anyFinishing() || w.pace.overran || w.pace.intervalFull() {
 		return true
 	}
@@ -37,7 +63,7 @@ func (w *Worker) commitDue() bool {
 
 // commitTime returns when the current interval ends, unless something forces a commit before.
 func (w *Worker) commitTime() time.Time {
-	at := w.txn.due()
+	at := w.fetcher.intervalEnd()
 	if w.session.client.Buffered()+bufferedChangelogBytes(w.tasks.running) > w.maxOutputBytes() {
 		at = w.txn.began
 	}
@@ -131,7 +157,7 @@ func (w *Worker) commit(ctx context.Context) error {
 		w.pace.growInterval()
 	}
 	w.session.client.Hold(w.pace.bufferOutput)
-	w.txn.endInterval(began)
+	w.endInterval(began)
 	return nil
 }
 
@@ -151,7 +177,7 @@ func (w *Worker) stepUntilCommittable() error {
 // transaction and reopens the tasks.
 func (w *Worker) commitOrAbort(ctx context.Context) error {
 	began := time.Now()
-	w.txn.endsEarly = began.Before(w.txn.due()) && w.mayCommitEarly()
+	w.txn.endsEarly = began.Before(w.fetcher.intervalEnd()) && w.mayCommitEarly()
 	err := w.commit(w.session.ctx) // not ctx: interrupting a commit would leave its outcome unknown
 	var failed *checkpoint.NotCommittedError
 	switch {
@@ -241,5 +267,6 @@ func (w *Worker) limitsChanged(ctx context.Context, cause error) bool {
 func (w *Worker) resetInterval() {
 	w.pace.endInterval(false)
 	w.txn.reset()
+	w.fetcher.reset()
 	w.session.client.Hold(w.pace.bufferOutput)
 }

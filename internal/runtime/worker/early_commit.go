@@ -85,7 +85,7 @@ func (e *earlyCommits) measure(now time.Time) {
 //   - No wall-clock timer is due soon. It would fire before a record that arrived during the commit and cancels it.
 //   - No task waits for outdatedInputs. Each commit would make it wait again.
 func (w *Worker) mayCommitEarly() bool {
-	if !w.txn.early.granted || w.session.client.Sent() == 0 && w.tasks.dirtyRows() == 0 || w.txn.outdated.isListing() {
+	if !w.txn.early.granted || w.session.client.Sent() == 0 && w.tasks.dirtyRows() == 0 || w.fetcher.outdated.isListing() {
 		return false
 	}
 	soon := time.Now().Add(max(minTimerDistance, 2*w.txn.lastCommitTook)).UnixMilli()

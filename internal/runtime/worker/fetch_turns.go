@@ -52,31 +52,31 @@ func (t *fetchTurn) observe(fetches kgo.Fetches, limit, capacity int) {
 }
 
 // pollInTurn refills the queues of a worker that still has work, without waiting. queued is the number of records of the ready tasks.
-func (w *Worker) pollInTurn(queued int) kgo.Fetches {
-	capacity := w.queueCapacity()
+func (f *fetcher) pollInTurn(queued int) kgo.Fetches {
+	capacity := f.queueCapacity()
 	room := capacity - queued
-	switch head := w.tasks.input(w.txn.turn.head); {
-	case head == nil || head.Paused || len(w.tasks.running) == 1:
-	case time.Since(w.txn.turn.began) >= maxTurn && head.Unfetched() > 0:
-		resume := w.endTurn(head)
+	switch head := f.tasks.input(f.turn.head); {
+	case head == nil || head.Paused || len(f.tasks.running) == 1:
+	case time.Since(f.turn.began) >= maxTurn && head.Unfetched() > 0:
+		resume := f.endTurn(head)
 		defer resume()
 	default:
-		share := capacity / len(w.tasks.byInput)
+		share := capacity / len(f.tasks.byInput)
 		room = max(room, int(min(int64(share-head.Queued()), head.Unfetched()))) // any more would go to the next partition
 	}
 	//lint:ignore SA1012 nil means: do not wait
-	return w.pollClient(nil, max(room, 1))
+	return f.pollClient(nil, max(room, 1))
 }
 
 // endTurn pauses a partition, so that the next poll discards what the client has buffered for it.
-func (w *Worker) endTurn(head *task.Input) (resume func()) {
-	w.txn.turn = fetchTurn{}
-	for _, t := range w.tasks.running { // otherwise each queue could keep a different response in memory
+func (f *fetcher) endTurn(head *task.Input) (resume func()) {
+	f.turn = fetchTurn{}
+	for _, t := range f.tasks.running { // otherwise each queue could keep a different response in memory
 		t.CopyQueued()
 	}
 	partition := map[string][]int32{head.Topic: {head.Partition}}
-	w.session.client.Pause(partition)
-	return func() { w.unpause(partition) }
+	f.session.client.Pause(partition)
+	return func() { f.unpause(partition) }
 }
 
 // input returns the input that reads a partition, or nil if no running task does.

@@ -91,23 +91,23 @@ func (o *outdatedInputs) isListing() bool {
 }
 
 // noticePollGap checks the time since the last poll. It must be called before a task learns of an end offset.
-func (w *Worker) noticePollGap() {
-	o := &w.txn.outdated
-	if since := time.Since(o.polled); (since > maxPollGap || o.chosen && since > maxChosenPollGap) && !w.session.client.HasOneBroker() {
-		o.gap(w.tasks.running...)
+func (f *fetcher) noticePollGap() {
+	o := &f.outdated
+	if since := time.Since(o.polled); (since > maxPollGap || o.chosen && since > maxChosenPollGap) && !f.session.client.HasOneBroker() {
+		o.gap(f.tasks.running...)
 	}
 }
 
 // beforePoll starts the listings that are needed. It asks each leader separately, so that an unavailable broker blocks only its own tasks.
-func (w *Worker) beforePoll() {
-	w.noticePollGap()
-	o, byLeader := &w.txn.outdated, map[int32]map[client.TopicPartition]*listing{}
+func (f *fetcher) beforePoll() {
+	f.noticePollGap()
+	o, byLeader := &f.outdated, map[int32]map[client.TopicPartition]*listing{}
 	for t, l := range o.tasks {
-		if !w.tasks.isRunning(t) {
+		if !f.tasks.isRunning(t) {
 			delete(o.tasks, t)
 			continue
 		}
-		gapEnded := !o.partial && !slices.ContainsFunc(t.InputList(), w.txn.unpaused.isLeftOut)
+		gapEnded := !o.partial && !slices.ContainsFunc(t.InputList(), f.unpaused.isLeftOut)
 		if l != nil || !gapEnded && !t.HasRestrictedRecords() {
 			continue
 		}
@@ -115,7 +115,7 @@ func (w *Worker) beforePoll() {
 		o.tasks[t] = l
 		for _, in := range t.InputList() {
 			p := client.TopicPartition{Topic: in.Topic, Partition: in.Partition}
-			leader := w.session.client.Leader(p)
+			leader := f.session.client.Leader(p)
 			if byLeader[leader] == nil {
 				byLeader[leader] = map[client.TopicPartition]*listing{}
 			}
@@ -123,37 +123,37 @@ func (w *Worker) beforePoll() {
 		}
 	}
 	for leader, listings := range byLeader {
-		go w.listStableOffsets(w.session.ctx, leader, listings)
+		go f.listStableOffsets(f.session.ctx, leader, listings)
 	}
 }
 
 // afterPoll notices a partial poll or response. It must be called before the tasks receive the records.
-func (w *Worker) afterPoll(fetches kgo.Fetches, limit int) {
-	o := &w.txn.outdated
-	o.polled, o.chosen, o.partial = time.Now(), w.txn.batcher.enabled, limit != noLimit && fetches.NumRecords() >= limit
+func (f *fetcher) afterPoll(fetches kgo.Fetches, limit int) {
+	o := &f.outdated
+	o.polled, o.chosen, o.partial = time.Now(), f.batcher.enabled, limit != noLimit && fetches.NumRecords() >= limit
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if n := len(p.Records); n > 0 && p.Records[n-1].Offset+1 < p.LastStableOffset {
 			o.partial = true
 		}
 	})
-	if w.session.client.MayHaveOmitted() || o.partial {
-		o.gap(w.tasks.running...)
+	if f.session.client.MayHaveOmitted() || o.partial {
+		o.gap(f.tasks.running...)
 	}
 }
 
 // listStableOffsets sends the partitions' offsets to the worker goroutine. It retries until it has all of them or the session ends.
-func (w *Worker) listStableOffsets(ctx context.Context, leader int32, listings map[client.TopicPartition]*listing) {
+func (f *fetcher) listStableOffsets(ctx context.Context, leader int32, listings map[client.TopicPartition]*listing) {
 	for backoff := time.Duration(0); ; leader, backoff = -1, listOffsetsBackoff { // the leader may have moved
 		var listed []stableOffset
-		for p, offset := range client.LastStableOffsets(ctx, w.cfg.AdminClient, leader, slices.Collect(maps.Keys(listings))) {
+		for p, offset := range client.LastStableOffsets(ctx, f.cfg.AdminClient, leader, slices.Collect(maps.Keys(listings))) {
 			if l := listings[p]; l != nil {
 				listed = append(listed, stableOffset{l, p.Topic, offset})
 				delete(listings, p)
 			}
 		}
 		select {
-		case w.stableOffsets <- listed:
-			w.waker.wake()
+		case f.stableOffsets <- listed:
+			f.waker.wake()
 		case <-ctx.Done():
 		}
 		if len(listings) == 0 || sleep.For(ctx, backoff) != nil {
@@ -163,20 +163,20 @@ func (w *Worker) listStableOffsets(ctx context.Context, leader int32, listings m
 }
 
 // applyStableOffsets passes offsets to their tasks, unless those have been closed.
-func (w *Worker) applyStableOffsets(listed []stableOffset) {
+func (f *fetcher) applyStableOffsets(listed []stableOffset) {
 	for _, r := range listed {
 		l, t := r.listing, r.listing.task
-		if !w.tasks.isRunning(t) {
+		if !f.tasks.isRunning(t) {
 			continue
 		}
 		t.Add(r.topic, nil, r.offset)
 		switch l.missing--; {
 		case l.missing > 0:
 		case l.final:
-			delete(w.txn.outdated.tasks, t)
+			delete(f.outdated.tasks, t)
 			t.RestrictOrder(nil)
 		default:
-			w.txn.outdated.tasks[t] = nil
+			f.outdated.tasks[t] = nil
 			t.RestrictOrder(l.known)
 		}
 	}

@@ -23,34 +23,16 @@ const (
 
 // poll passes fetched records to the tasks. It blocks only if no task has pending work.
 func (w *Worker) poll(ctx context.Context) error {
-	fetches := w.fetch(ctx)
+	fetches := w.fetcher.fetch(ctx)
 	if err := w.fetchErrors(fetches); err != nil {
 		return err
 	}
-	w.releaseResponses()
-	got := false
-	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		in := input{p.Topic, p.Partition}
-		if t := w.tasks.byInput[in]; t != nil {
-			w.txn.queues.observe(p.Records)
-			t.Add(p.Topic, p.Records, p.LastStableOffset)
-			if len(p.Records) > 0 {
-				got = true
-				delete(w.txn.unpaused, in)
-				w.txn.leaders.delivered(w.session.client, in)
-			}
-		}
-	})
-	if got {
+	if w.fetcher.deliver(fetches) {
 		if err := w.cfg.Hook.Reach(checkpoint.AfterPoll); err != nil {
 			return err
 		}
 	}
-	w.throttle()
-	if err := w.restartFetches(); err != nil {
-		return err
-	}
-	if err := w.renewFetchSessions(); err != nil {
+	if err := w.fetcher.adjust(); err != nil {
 		return err
 	}
 	now := time.Now().UnixMilli()
@@ -58,38 +40,6 @@ func (w *Worker) poll(ctx context.Context) error {
 		t.Tick(now, false, w.requestEndOffset)
 	}
 	return nil
-}
-
-// fetch takes records from the client.
-func (w *Worker) fetch(ctx context.Context) kgo.Fetches {
-	b := &w.txn.batcher
-	if b.isCollecting() {
-		return w.collect(ctx)
-	}
-	ready, queued := w.pendingWork()
-	mayBatch := !ready && b.allowed && !w.txn.began.IsZero() && !w.tasks.hasLag() && !w.txn.outdated.isListing()
-	if mayBatch {
-		b.caughtUp(time.Now())
-		mayBatch = w.tasks.toleratesDelay(time.Now())
-	}
-	if d := b.sleepTime(time.Now(), w.txn.due()); mayBatch && d > 0 {
-		b.phase = sleeping // the interval has begun, so rebalances are blocked without polling
-		if !w.waker.sleep(ctx, d) {
-			return nil
-		}
-	}
-	switch {
-	case b.phase == sleeping:
-		b.wake(time.Now())
-		return w.collect(ctx)
-	case ready:
-		return w.pollInTurn(queued)
-	}
-	fetches := w.awaitFetch(ctx, w.pollTimeout(), w.queueCapacity())
-	if mayBatch && fetches.NumRecords() > 0 {
-		b.smallFetches++
-	}
-	return fetches
 }
 
 // pollTimeout returns how long a poll may block without delaying the next commit, or rows that are due for Pebble.
@@ -101,38 +51,6 @@ func (w *Worker) pollTimeout() time.Duration {
 		return time.Millisecond
 	}
 	return tick
-}
-
-// pollClient is the only caller of the client's Poll, so that it sees every pause between polls, and where each poll stops.
-func (w *Worker) pollClient(ctx context.Context, limit int) kgo.Fetches {
-	w.beforePoll()
-	if limit != noLimit {
-		limit = w.pollLimit(limit)
-	}
-	fetches := w.session.client.Poll(ctx, limit)
-	w.txn.turn.observe(fetches, limit, w.queueCapacity())
-	w.afterPoll(fetches, limit)
-	return fetches
-}
-
-func (w *Worker) awaitFetch(ctx context.Context, timeout time.Duration, limit int) kgo.Fetches {
-	ctx, cancel := w.waker.withTimeout(ctx, timeout)
-	defer cancel()
-	return w.pollClient(ctx, limit)
-}
-
-// collect polls in the collect phase of the fetchBatcher. It takes whole responses, which the client holds in memory anyway, because a
-// part of one may contain a task's stream without its table.
-func (w *Worker) collect(ctx context.Context) (fetches kgo.Fetches) {
-	b := &w.txn.batcher
-	if b.phase == draining {
-		//lint:ignore SA1012 nil means: do not wait
-		fetches = w.pollClient(nil, noLimit)
-	} else {
-		fetches = w.awaitFetch(ctx, min(max(time.Until(b.deadline), time.Microsecond), w.pollTimeout()), noLimit)
-	}
-	b.collected(time.Now(), w.session.client.RespondingBrokers(fetches))
-	return fetches
 }
 
 // hasLag reports whether any input is known to have unprocessed records.
@@ -148,8 +66,8 @@ func (m *taskManager) hasLag() bool {
 }
 
 // pendingWork reports whether any task is ready to run, and how many records are queued for the ready tasks.
-func (w *Worker) pendingWork() (ready bool, queued int) {
-	for _, t := range w.tasks.running {
+func (m *taskManager) pendingWork() (ready bool, queued int) {
+	for _, t := range m.running {
 		if !t.Ready() || t.AwaitsEndOffsets() {
 			continue
 		}
@@ -207,7 +125,7 @@ func (w *Worker) handleOutOfRange(topic string, partition int32, err error) erro
 
 // work steps the ready tasks in round-robin order until none has work left, a commit is due, or one tick has elapsed.
 func (w *Worker) work(ctx context.Context) error {
-	if w.txn.batcher.isCollecting() {
+	if w.fetcher.batcher.isCollecting() {
 		return nil
 	}
 	until := time.Now().Add(tick)
@@ -219,7 +137,8 @@ func (w *Worker) work(ctx context.Context) error {
 			if !waits && !t.Ready() {
 				continue
 			}
-			if w.txn.markActive(); waits {
+			w.markActive()
+			if waits {
 				continue
 			}
 			before := t.Read()
@@ -278,16 +197,16 @@ func (w *Worker) receive(ctx context.Context) error {
 				return err
 			}
 			if len(w.tasks.running) > before { // which has also replaced the fetch requests of the others
-				w.txn.outdated.gap(w.tasks.running...)
+				w.fetcher.outdated.gap(w.tasks.running...)
 			}
 		case a := <-w.endOffsets:
-			w.noticePollGap()
+			w.fetcher.noticePollGap()
 			if t := w.tasks.byInput[input{a.topic, a.partition}]; t != nil {
 				t.ReportEndOffset(a.topic, a.sentAt, a.end)
 			}
-		case r := <-w.stableOffsets:
-			w.noticePollGap()
-			w.applyStableOffsets(r)
+		case r := <-w.fetcher.stableOffsets:
+			w.fetcher.noticePollGap()
+			w.fetcher.applyStableOffsets(r)
 		default:
 			return nil
 		}

@@ -59,36 +59,36 @@ func (q *queueLimits) records(bytes int64) int {
 const minShareBytes = 64 << 10
 
 // shareBytes returns one input's share of the budget.
-func (w *Worker) shareBytes() int64 {
-	return max(w.cfg.QueueBytes/int64(max(w.txn.queues.sharing, 1)), min(minShareBytes, w.cfg.QueueBytes/2))
+func (f *fetcher) shareBytes() int64 {
+	return max(f.cfg.QueueBytes/int64(max(f.queues.sharing, 1)), min(minShareBytes, f.cfg.QueueBytes/2))
 }
 
 // queueCapacity returns up to how many records a poll fills the queues of the ready tasks.
 //
 // The client sends the next fetch to a broker only when the last response has been polled completely, so the queues are all that the
 // worker can process meanwhile. With distant brokers, pollRecords would run out before the response arrives.
-func (w *Worker) queueCapacity() int {
-	capacity := min(w.txn.queues.records(w.cfg.QueueBytes), pollRecords)
-	if w.txn.backlog.isDistant() {
-		return max(capacity, w.txn.queues.records(w.cfg.QueueBytes/2))
+func (f *fetcher) queueCapacity() int {
+	capacity := min(f.queues.records(f.cfg.QueueBytes), pollRecords)
+	if f.txn.backlog.isDistant() {
+		return max(capacity, f.queues.records(f.cfg.QueueBytes/2))
 	}
 	return capacity
 }
 
 // pollLimit lowers the limit of a poll, whose records may all be for waiting tasks, to what those may still queue.
-func (w *Worker) pollLimit(limit int) int {
-	q := &w.txn.queues
+func (f *fetcher) pollLimit(limit int) int {
+	q := &f.queues
 	if q.isRationed {
-		return min(limit, q.records(w.shareBytes()))
+		return min(limit, q.records(f.shareBytes()))
 	}
-	return min(limit, max(q.records(w.cfg.QueueBytes)-q.waiting, minQueued))
+	return min(limit, max(q.records(f.cfg.QueueBytes)-q.waiting, minQueued))
 }
 
 // rationQueues starts or ends rationing, and returns the queue lengths above which the inputs of ready and of waiting tasks pause.
-func (w *Worker) rationQueues() (ready, waiting int) {
-	q, queued := &w.txn.queues, 0
+func (f *fetcher) rationQueues() (ready, waiting int) {
+	q, queued := &f.queues, 0
 	q.waiting, q.sharing = 0, 0
-	for _, t := range w.tasks.running {
+	for _, t := range f.tasks.running {
 		if queued += t.Queued(); isWaiting(t) {
 			q.waiting += t.Queued()
 		}
@@ -98,19 +98,19 @@ func (w *Worker) rationQueues() (ready, waiting int) {
 			}
 		}
 	}
-	budget := q.records(w.cfg.QueueBytes)
+	budget := q.records(f.cfg.QueueBytes)
 	isOverfull := queued > 2*budget
 	if isOverfull {
-		q.sharing = len(w.tasks.byInput)
+		q.sharing = len(f.tasks.byInput)
 	}
 	// Rationing keeps the queues short, so it must end at a much lower level than it starts.
 	q.isRationed = isOverfull || q.waiting > budget/2 || q.isRationed && q.waiting > budget/8
-	if ready = w.queueCapacity(); !q.isRationed {
-		w.session.client.LimitPartitionFetches(0)
+	if ready = f.queueCapacity(); !q.isRationed {
+		f.session.client.LimitPartitionFetches(0)
 		return ready, ready
 	}
-	w.session.client.LimitPartitionFetches(2 * w.shareBytes())
-	if waiting = min(ready, q.records(w.shareBytes())); isOverfull {
+	f.session.client.LimitPartitionFetches(2 * f.shareBytes())
+	if waiting = min(ready, q.records(f.shareBytes())); isOverfull {
 		return waiting, waiting
 	}
 	return ready, waiting
@@ -122,13 +122,13 @@ func isWaiting(t *task.Task) bool { return t.Queued() > 0 && (!t.Ready() || t.Aw
 // releaseResponses copies queued records whenever the client has fetched as much as the budget. A single fetched record keeps its whole
 // response in memory, so even short queues could keep one response each. A ready task with one input is about to empty its queue, or else
 // loses its turn; see fetchTurn.
-func (w *Worker) releaseResponses() {
-	round := w.session.client.DecodedBytes() / w.cfg.QueueBytes
-	if round == w.txn.queues.round {
+func (f *fetcher) releaseResponses() {
+	round := f.session.client.DecodedBytes() / f.cfg.QueueBytes
+	if round == f.queues.round {
 		return
 	}
-	w.txn.queues.round = round
-	for _, t := range w.tasks.running {
+	f.queues.round = round
+	for _, t := range f.tasks.running {
 		if len(t.InputList()) > 1 || !t.Ready() {
 			t.CopyQueued()
 		}

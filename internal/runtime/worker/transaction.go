@@ -2,10 +2,8 @@ package worker
 
 import (
 	"context"
-	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -21,15 +19,8 @@ type transaction struct {
 	began    time.Time             // when the current interval did its first work; zero if it has done none
 	controls *task.WatermarkWriter // writes watermark records to repartition topics
 	writes   writeSchedule
-	batcher  fetchBatcher
 	early    earlyCommits
 	backlog  backlogInterval
-	outdated outdatedInputs
-	unpaused unpausedInputs
-	leaders  validatedLeaders
-	queues   queueLimits
-	renewed  time.Time // see renewFetchSessions
-	turn     fetchTurn
 
 	endsEarly      bool  // the commit in progress is an early one
 	cacheBytes     int64 // size of the store caches after the last commit
@@ -39,47 +30,10 @@ type transaction struct {
 
 // reset discards the current interval after an abort or at the start of a session. Interval numbers keep increasing.
 func (tx *transaction) reset() {
-	tx.began, tx.writes, tx.turn = time.Time{}, writeSchedule{age: tx.cfg.CheckpointAge}, fetchTurn{}
-	tx.batcher = fetchBatcher{allowed: allowsBatching(tx.cfg)}
+	tx.began, tx.writes = time.Time{}, writeSchedule{age: tx.cfg.CheckpointAge}
 	tx.early, tx.backlog = newEarlyCommits(tx.cfg, time.Now()), backlogInterval{}
-	tx.outdated, tx.unpaused, tx.leaders = outdatedInputs{tasks: map[*task.Task]*listing{}}, unpausedInputs{}, validatedLeaders{}
 	tx.session.client.SetSendMode(client.SendAtOnce)
 	tx.controls = tx.cfg.newWatermarkWriter()
-}
-
-// allowsBatching reports whether records may wait until shortly before the commit. Under at-least-once, output is visible at once, and
-// asynchronous calls need the whole interval. Global tables are updated meanwhile, so a lookup would see later rows.
-func allowsBatching(cfg *Config) bool {
-	async := slices.ContainsFunc(cfg.Plan.Nodes, (*graph.Node).MakesCalls)
-	return cfg.Client.Transactional && cfg.Bounded == nil && !async && len(cfg.Plan.Globals) == 0
-}
-
-// markActive starts the commit timer, unless it is already running.
-func (tx *transaction) markActive() {
-	if !tx.began.IsZero() {
-		return
-	}
-	tx.began = time.Now()
-	batching := tx.batcher.enabled && tx.began.Sub(tx.lastCommitEnd) < tx.cfg.CommitInterval
-	if tx.early.beginInterval(tx.began, batching); tx.early.granted {
-		tx.batcher.enabled = false
-		tx.session.client.SetSendMode(client.SendForEarlyCommit)
-	}
-}
-
-// endInterval prepares the next interval, after a successful commit that started at began.
-func (tx *transaction) endInterval(began time.Time) {
-	tx.began = time.Time{}
-	tx.batcher.endInterval(began)
-	if tx.endsEarly {
-		tx.batcher.enabled = false
-		tx.outdated.chosen = true
-	}
-	mode := client.SendAtOnce
-	if tx.batcher.enabled {
-		mode = client.SendBatched
-	}
-	tx.session.client.SetSendMode(mode)
 }
 
 // recordRoundTrips records how long a commit took to write its offsets and end. A delay for exceeding a quota is no reason for longer
@@ -114,11 +68,11 @@ func (tx *transaction) isClean(running []*task.Task) bool {
 
 // due returns the regular end of the current interval; see commitTime for the exceptions.
 func (tx *transaction) due() time.Time {
-	due, quarter := tx.cfg.CommitInterval, tx.cfg.CommitInterval/4
-	if tx.began.Sub(tx.lastCommitEnd) < quarter {
+	due := tx.cfg.CommitInterval
+	if tx.began.Sub(tx.lastCommitEnd) < tx.cfg.CommitInterval/4 {
 		due = tx.continuousInterval()
 	}
-	return tx.began.Add(due + min(tx.batcher.overrun(), quarter))
+	return tx.began.Add(due)
 }
 
 // continuousInterval returns the time for processing under continuous load, when commits start one commit interval apart. The duration

@@ -116,6 +116,7 @@ type Worker struct {
 	session      *session // replaced only by setSession
 	tasks        *taskManager
 	txn          *transaction
+	fetcher      *fetcher
 	pace         *pace
 	caches       *cacheBudget
 	purger       *purger
@@ -129,7 +130,6 @@ type Worker struct {
 	waker             *waker
 	joins             client.Joins // client hook that tracks JoinGroup requests
 	endOffsets        chan endOffsetReply
-	stableOffsets     chan []stableOffset
 	rebalancePending  atomic.Bool  // a rebalance is waiting for the next commit
 	rebalancesAllowed atomic.Int64 // counts the calls of allowRebalance
 	rejoinRequested   atomic.Bool
@@ -139,18 +139,20 @@ type Worker struct {
 // New creates a worker. Call Run to start it.
 func New(cfg Config) *Worker {
 	w := &Worker{
-		cfg:           &cfg,
-		txn:           &transaction{cfg: &cfg},
-		pace:          &pace{cfg: &cfg, maxDirtyRows: initialDirtyRows},
-		caches:        &cacheBudget{cfg: &cfg},
-		purger:        &purger{cfg: &cfg},
-		diagnostics:   &diagnostics{cfg: &cfg},
-		status:        &status{},
-		waker:         &waker{},
-		endOffsets:    make(chan endOffsetReply, 256),
-		stableOffsets: make(chan []stableOffset, 16),
+		cfg:         &cfg,
+		txn:         &transaction{cfg: &cfg},
+		pace:        &pace{cfg: &cfg, maxDirtyRows: initialDirtyRows},
+		caches:      &cacheBudget{cfg: &cfg},
+		purger:      &purger{cfg: &cfg},
+		diagnostics: &diagnostics{cfg: &cfg},
+		status:      &status{},
+		waker:       &waker{},
+		endOffsets:  make(chan endOffsetReply, 256),
 	}
 	w.tasks = newTaskManager(&cfg, w.status, w.waker, &w.pace.pause)
+	w.fetcher = &fetcher{
+		cfg: &cfg, tasks: w.tasks, txn: w.txn, waker: w.waker, pollTimeout: w.pollTimeout, stableOffsets: make(chan []stableOffset, 16),
+	}
 	w.status.state.Store(&State{WaitReason: "the group"})
 	return w
 }
