@@ -66,7 +66,8 @@ func (c *comparer) deployed(n *graph.Node) (revision int, ok bool) {
 
 // selectBackfill sets c.Backfill if a declared backfill has yet to run. None has to for an application that has never run.
 func (c *comparer) selectBackfill() {
-	if len(c.stored.Topics) == 0 && c.stored.Outline == nil && !c.facts.Stateless && !c.facts.Savepoint {
+	hasRun := len(c.stored.Topics) > 0 || c.stored.Outline != nil || c.facts.Stateless || c.facts.Unrecorded
+	if !hasRun && !c.facts.Savepoint {
 		return
 	}
 	var pending []*graph.Node
@@ -126,7 +127,7 @@ func (c *comparer) checkBackfill() {
 			c.Backfills[0])
 		return
 	case c.stored.Outline == nil:
-		c.refuseBackfill("the deployed release has not recorded its sinks; %s", AdoptRemedy)
+		c.refuseBackfill("the deployed release has not recorded its sinks; %s, without Backfill calls", AdoptRemedy)
 		return
 	}
 	for _, n := range s.Nodes(s.Runs) {

@@ -25,6 +25,9 @@ type Facts struct {
 	Stateless bool
 	// StatelessInputs lists the topics of which that release has read records. They take the place of Inventory.Inputs.
 	StatelessInputs []string
+	// Unrecorded says that a release with internal topics has run, but the inventory has no entries. Only plans and deployments with a
+	// backfill determine it: an application that may not use an inventory must keep starting.
+	Unrecorded bool
 
 	Offsets []checkpoint.Offset // the group's committed offsets; nil if they were not read
 	Ends    map[string][]int64  // end offsets of changelogs, by partition; an absent changelog is taken to have been written

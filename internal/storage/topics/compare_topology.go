@@ -45,6 +45,13 @@ func (k *Manager) compareLayout(ctx context.Context, l *Layout, has *inventory.I
 	if err := k.gatherStateless(ctx, l, has, &facts); err != nil {
 		return nil, err
 	}
+	if k.Plan.HasBackfills() && len(has.Names()) == 0 && !facts.Stateless {
+		offsets, err := k.groupOffsets(ctx)
+		if err != nil {
+			return nil, err
+		}
+		facts.Unrecorded = len(offsets) > 0
+	}
 	c := inventory.Compare(k.Plan, l.Tasks, has, facts)
 	l.Added = k.added(has)
 	err = CheckReplacedInputs(ctx, k.Client, k.Plan, l, false)
@@ -113,13 +120,9 @@ func (k *Manager) gatherStateless(ctx context.Context, l *Layout, has *inventory
 			return nil
 		}
 	}
-	var offsets kadm.OffsetResponses
-	err := client.Retry(ctx, k.Log, func() (err error) { // a new cluster has no group coordinator yet
-		offsets, err = k.Admin.FetchOffsets(ctx, k.Plan.App)
-		return errors.Join(err, offsets.Error())
-	})
-	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return fmt.Errorf("cannot fetch the committed offsets of consumer group %s: %w", k.Plan.App, err)
+	offsets, err := k.groupOffsets(ctx)
+	if err != nil {
+		return err
 	}
 	for _, o := range offsets.Sorted() {
 		if o.At > 0 {
@@ -128,6 +131,18 @@ func (k *Manager) gatherStateless(ctx context.Context, l *Layout, has *inventory
 	}
 	f.Stateless, f.StatelessInputs = len(offsets) > 0, slices.Compact(f.StatelessInputs)
 	return nil
+}
+
+// groupOffsets returns all committed offsets of the application. There are none if it has never run.
+func (k *Manager) groupOffsets(ctx context.Context) (offsets kadm.OffsetResponses, _ error) {
+	err := client.Retry(ctx, k.Log, func() (err error) { // a new cluster has no group coordinator yet
+		offsets, err = k.Admin.FetchOffsets(ctx, k.Plan.App)
+		return errors.Join(err, offsets.Error())
+	})
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, fmt.Errorf("cannot fetch the committed offsets of consumer group %s: %w", k.Plan.App, err)
+	}
+	return offsets, nil
 }
 
 // emptyUnrecorded tells which of the existing topics are empty and missing from the inventory. An administrator has created them for

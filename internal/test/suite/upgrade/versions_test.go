@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -46,6 +47,15 @@ func TestSavepointOfAnEarlierVersion(t *testing.T) {
 	_, err = run(t, addrs, j.Topology(), t.TempDir())
 	require.NoError(t, err)
 	require.Equal(t, uninterruptedResults(t, j), results(t, addrs))
+}
+
+// The first version has no inventory, which must not make its application look like one that has no past to fill.
+func TestBackfillWithoutAnInventoryIsRefused(t *testing.T) {
+	_, addrs := openFixture(t, "testdata/877448d-numbers.tar.gz")
+	top := job.Jobs["numbers"].Topology()
+	top.Backfill("tumbling", 1)
+	_, err := deploy.Run(t.Context(), commandJob(t, addrs, top, io.Discard), deploy.Options{Dest: t.TempDir()})
+	require.ErrorContains(t, err, inventory.AdoptRemedy)
 }
 
 func commandJob(t *testing.T, addrs []string, top *stream.Topology, out io.Writer) *command.Job {
