@@ -15,7 +15,8 @@ type UpdateOption struct {
 
 // Every returns an option for [Table.Updates] that limits the update rate: each key emits at most one update in an
 // event-time interval of length d. The first change is emitted immediately. Later changes are suppressed until the
-// watermark has advanced by d; the latest of them is then emitted, timestamped with the end of the interval.
+// watermark has advanced by d; the latest of them is then emitted, timestamped with the end of the interval. If rows have a TTL, a
+// deletion releases the suppressed value at once, so that no row expires before its last value was emitted.
 //
 // Suppressed updates are kept in the state store called name, so they survive crashes and restarts. They stay there
 // while the watermark is stalled, and are flushed at the end of a bounded run ([App.RunUntilEnd]). d must be a whole
@@ -27,6 +28,7 @@ func rateLimit[K, V any](s Stream[K, V], o UpdateOption) Stream[K, V] {
 	top := s.h.top
 	out := s.Process(o.name, func(op *Operator) *limiter[K, V] {
 		l := &limiter[K, V]{every: o.every, value: op.Value[V]("value"), interval: declareInterval(op)}
+		l.rowsExpire = op.node.ReceivesExpiries()
 		l.end = op.Timer("end", l.onIntervalEnd)
 		return l
 	})
@@ -42,6 +44,8 @@ type limiter[K, V any] struct {
 	interval *state.Value[limiterState] // present while updates of the key are suppressed
 	value    *state.Value[V]            // value of the suppressed update
 	end      *Timer
+
+	rowsExpire bool // the table, or one that it follows, has a TTL
 }
 
 // limiterState describes the current suppression interval of a key and its pending update, if Waits is set. The tags
@@ -60,6 +64,9 @@ func declareInterval(op *Operator) *state.Value[limiterState] { return op.Value[
 
 // Process implements Processor.
 func (l *limiter[K, V]) Process(ctx *Context[V], r Record[K, V]) error {
+	if l.rowsExpire {
+		l.emitBeforeExpiry(ctx, r)
+	}
 	if i, ok := borrow(l.interval); ok && r.Time.UnixMilli() < i.End {
 		state.Adopt(l.interval, limiterState{End: i.End, Waits: true, Deleted: r.Deleted, Headers: r.Headers})
 		state.Adopt(l.value, r.Value)
@@ -73,6 +80,20 @@ func (l *limiter[K, V]) Process(ctx *Context[V], r Record[K, V]) error {
 	}
 	l.emit(ctx, r.Value, r.Deleted, from)
 	return nil
+}
+
+// emitBeforeExpiry emits a pending value that may be the last of its row: r is a deletion, or the value is overdue. The timer cannot be
+// relied on for the latter, because the table expires its rows before the timers downstream of it fire. The value gets the time of
+// r, whose watermark it carries, so that it is not late.
+func (l *limiter[K, V]) emitBeforeExpiry(ctx *Context[V], r Record[K, V]) {
+	pending, _ := borrow(l.interval)
+	hasValue, isOverdue := pending.Waits && !pending.Deleted, pending.End <= r.Time.UnixMilli()
+	if !hasValue || (!isOverdue && !r.Deleted) {
+		return
+	}
+	at := time.UnixMilli(min(pending.End, r.Time.UnixMilli()))
+	l.emitPending(ctx, pending, at)
+	ctx.SetHeaders(r.Headers)
 }
 
 // emit sends an update downstream and starts a new suppression interval at from.
@@ -90,12 +111,16 @@ func (l *limiter[K, V]) emit(ctx *Context[V], v V, deleted bool, from time.Time)
 // onIntervalEnd emits the pending update, if there is one.
 func (l *limiter[K, V]) onIntervalEnd(ctx *Context[V], _ K, at time.Time) error {
 	pending, _ := borrow(l.interval)
-	if l.interval.Clear(); !pending.Waits {
-		return nil
+	l.interval.Clear()
+	if pending.Waits {
+		l.emitPending(ctx, pending, at)
 	}
+	return nil
+}
+
+func (l *limiter[K, V]) emitPending(ctx *Context[V], pending limiterState, at time.Time) {
 	v, _ := borrow(l.value)
 	l.value.Clear()
 	ctx.SetHeaders(pending.Headers)
 	l.emit(ctx, v, pending.Deleted, at)
-	return nil
 }

@@ -64,6 +64,8 @@ type Env struct {
 
 	// BeforeExpiry must be called before an expired row of a table is deleted or replaced. It emits the pending updates of the key.
 	BeforeExpiry func(c *Context, table int, key string) error
+	// DeletesAreExpiries holds the tables that must call BeforeExpiry for every tombstone.
+	DeletesAreExpiries map[int]bool
 
 	Observer Observer // nil unless the task is measuring its activity
 

@@ -22,6 +22,21 @@ func (n *Node) expiringTables() []*Node {
 	return filter(stores, (*Node).ClosesByTime)
 }
 
+// ReceivesExpiries reports whether a tombstone that reaches n may stand for an expired row of a table upstream. Nothing in a record says
+// so, because it may have passed a topic or a store.
+func (n *Node) ReceivesExpiries() bool {
+	upstream := closure(n.recordParents(), func(up *Node) []*Node {
+		switch {
+		case up.Kind == RepartitionSource:
+			return []*Node{up.Twin}
+		case up.Properties().Tombstones == Drops:
+			return nil
+		}
+		return up.recordParents()
+	})
+	return slices.ContainsFunc(upstream, func(up *Node) bool { return up.isPlainTable() && up.ClosesByTime() })
+}
+
 // delayExpiry makes each expiring table wait for the streams that look it up, and passes its longer delay on to the nodes that
 // receive its changes. A table cannot wait for a stream that is derived from its own changes, which would wait for it in turn.
 func (s *Sub) delayExpiry(nodes []*Node) {

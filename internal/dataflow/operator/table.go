@@ -48,7 +48,7 @@ func (op *table[K, V]) put(c *flow.Context, k K, v V) {
 
 func (op *table[K, V]) remove(c *flow.Context, k K, key []byte) {
 	r, err := op.store.Get(key)
-	if r != nil && !op.isLive(c, r, true) {
+	if r != nil && (!op.isLive(c, r, true) || c.Env.DeletesAreExpiries[op.Node()]) {
 		err = op.beforeExpiry(c, r)
 	}
 	if err != nil {

@@ -1,21 +1,30 @@
 package task
 
-import "github.com/weirstream/weir/internal/dataflow/flow"
+import (
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
 
 // An update stream emits only the latest change of a row at each commit. If the row's expiry counted as such a change, its last value
 // would be emitted or not depending on the time of the commit. So pending updates of the key are emitted before the row expires.
+// A table that stores the updates of such a table again treats each deletion as an expiry.
 
-// linkExpiringTables finds the operators that may hold an update of a row of each table with a TTL: the table, and those downstream.
+// linkExpiringTables finds the operators that may hold an update of a row of each such table: the table, and those downstream.
 func (t *Task) linkExpiringTables() {
 	buffers := make([][]*op, len(t.cfg.Plan.Nodes)) // by table, upstream first
+	t.flow.DeletesAreExpiries = map[int]bool{}
 	for _, table := range t.ops {
-		if table.node.Store == nil || table.node.Store.TTL == 0 {
+		n := table.node
+		isCopy := n.Properties().State == graph.LatestRows && n.ReceivesExpiries()
+		hasTTL := n.Store != nil && n.Store.TTL > 0
+		if !isCopy && !hasTTL {
 			continue
 		}
-		reached := t.sub.Reached(table.node, nil)
+		t.flow.DeletesAreExpiries[n.ID] = isCopy
+		reached := t.sub.Reached(n, nil)
 		for _, o := range t.ops {
 			if o.buffersUpdates() && reached[o.node.ID] != nil {
-				buffers[table.node.ID] = append(buffers[table.node.ID], o)
+				buffers[n.ID] = append(buffers[n.ID], o)
 			}
 		}
 	}
