@@ -32,6 +32,8 @@ type Spec struct {
 	Number    []string       // untyped columns to load as numbers
 	None      []string       // cell values that mean "missing"
 
+	Units map[string]time.Duration // by column; overrides Unit
+
 	DefaultTime time.Time // of records without a time column; if zero, the time of the load
 }
 
@@ -102,12 +104,7 @@ var options = map[string]func(s *Spec, given []string) error{
 		s.Decimal, err = parseChoice(given, map[string]rune{"point": '.', "comma": ',', ".": '.', ",": ','})
 		return err
 	},
-	"unit": func(s *Spec, given []string) (err error) {
-		s.Unit, err = parseChoice(given, map[string]time.Duration{
-			"s": time.Second, "ms": time.Millisecond, "us": time.Microsecond, "ns": time.Nanosecond,
-		})
-		return err
-	},
+	"unit": (*Spec).setUnits,
 	"dates": func(s *Spec, given []string) (err error) {
 		s.Dates, err = parseChoice(given, map[string]string{"dmy": "dmy", "mdy": "mdy"})
 		return err
@@ -116,6 +113,36 @@ var options = map[string]func(s *Spec, given []string) error{
 		s.Zone, err = time.LoadLocation(given[0])
 		return err
 	},
+}
+
+// setUnits parses the values of ?unit=, such as "ms" for the file and "born:s" for one column.
+func (s *Spec) setUnits(given []string) error {
+	s.Units = map[string]time.Duration{}
+	for _, text := range given {
+		colon := strings.LastIndex(text, ":")
+		unit, err := parseChoice([]string{text[colon+1:]}, map[string]time.Duration{
+			"s": time.Second, "ms": time.Millisecond, "us": time.Microsecond, "ns": time.Nanosecond,
+		})
+		switch {
+		case err != nil:
+			return err
+		case colon < 0:
+			s.Unit = cmp.Or(s.Unit, unit)
+		default:
+			s.Units[text[:colon]] = unit
+		}
+	}
+	return nil
+}
+
+// unitFor returns the unit that is set for a column, or 0.
+func (s *Spec) unitFor(column string) time.Duration {
+	for _, name := range slices.Sorted(maps.Keys(s.Units)) {
+		if sameName(name, column) {
+			return cmp.Or(s.Units[column], s.Units[name])
+		}
+	}
+	return s.Unit
 }
 
 // NameColumns applies the comma-separated column names to every CSV spec that has no ?columns= option.

@@ -119,6 +119,7 @@ func (f *file) each(ctx context.Context, use func(*kgo.Record) error) error {
 	}
 	defer in.Close()
 	f.count, f.missing, f.invalid, f.firstInvalid = 0, 0, 0, nil
+	f.coercer.startPass()
 	list, err := f.open(in)
 	if err != nil {
 		return f.wrapError(0, err)
@@ -205,5 +206,5 @@ func (f *file) notes() (list []string) {
 			add("column %s is loaded as numbers, including %s on line %d; override with ?text=%s", name, c.ambiguous.text, c.ambiguous.line, name)
 		}
 	}
-	return list
+	return append(list, f.coercer.timeWarnings()...)
 }

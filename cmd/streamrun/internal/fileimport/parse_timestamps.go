@@ -13,6 +13,7 @@ import (
 // A timeParser parses the timestamps of one column. All values share one format, which may be inferable from only some
 // of them.
 type timeParser struct {
+	column       string
 	unit         time.Duration // unit of numeric timestamps; 0 until inferred
 	unitFrom     occurrence
 	explicitUnit bool          // the unit is not inferred
@@ -26,9 +27,10 @@ type timeParser struct {
 	lastLayout   string // most recent layout that matched
 }
 
-func newTimeParser(s Spec) *timeParser {
-	c := &timeParser{unit: s.Unit, explicitUnit: s.Unit != 0, order: s.Dates, zone: s.Zone}
-	if s.Unit == 0 {
+func newTimeParser(s Spec, column string) *timeParser {
+	unit := s.unitFor(column)
+	c := &timeParser{column: column, unit: unit, explicitUnit: unit != 0, order: s.Dates, zone: s.Zone}
+	if unit == 0 {
 		c.misread = &misreadTimes{}
 	}
 	return c
@@ -59,8 +61,9 @@ func (c *timeParser) number(at occurrence) (time.Time, error) {
 			return t, nil
 		}
 	}
-	if c.dates.line > 0 && !c.notDates {
-		c.notDates = true
+	hadDates := c.dates.line > 0 && !c.notDates
+	c.notDates = true
+	if hadDates {
 		return time.Time{}, errRescan
 	}
 	n, ok := new(big.Rat).SetString(at.text)
@@ -71,9 +74,8 @@ func (c *timeParser) number(at occurrence) (time.Time, error) {
 	if !c.explicitUnit && n.Sign() != 0 {
 		unit = unitOf(n)
 		if c.unitFrom.line > 0 && c.unit != unit {
-			return time.Time{}, fmt.Errorf("inconsistent timestamp units: %s looks like %s, but %s on line %d looks like %s: "+
-				"set the unit, for example ?unit=ms",
-				at.text, units[unit], c.unitFrom.text, c.unitFrom.line, units[c.unit])
+			return time.Time{}, fmt.Errorf("inconsistent timestamp units: %s looks like %s, but %s on line %d looks like %s: %s",
+				at.text, units[unit], c.unitFrom.text, c.unitFrom.line, units[c.unit], unitRemedy(c.column))
 		}
 		c.unit, c.unitFrom = unit, first(c.unitFrom, at)
 	}
@@ -86,7 +88,7 @@ func (c *timeParser) number(at occurrence) (time.Time, error) {
 	t := time.Unix(seconds.Int64(), rest.Int64())
 	if c.misread != nil {
 		number, _ := strconv.ParseFloat(at.text, 64)
-		c.misread.observe(at, number, t)
+		c.misread.observe(suspectTime{at, number, t})
 	}
 	return t, nil
 }
@@ -158,12 +160,12 @@ func (c *timeParser) slashed(at occurrence, m []string) (time.Time, error) {
 }
 
 // checkUnambiguous returns an error if the day/month order or the meaning of a number is still unknown after the whole column was read.
-func (c *timeParser) checkUnambiguous(column string) error {
+func (c *timeParser) checkUnambiguous() error {
 	if c.order == "" && c.ambiguous.line > 0 {
 		return fmt.Errorf("line %d: ambiguous day/month order in %q: set ?dates=dmy or ?dates=mdy", c.ambiguous.line, c.ambiguous.text)
 	}
 	if c.misread != nil {
-		return c.misread.check(column)
+		return c.misread.check(c.column)
 	}
 	return nil
 }

@@ -236,10 +236,42 @@ const recordTime = "?time"
 func (f *coercer) timeParser(name string) *timeParser {
 	c := f.timeParsers[name]
 	if c == nil {
-		c = newTimeParser(f.spec)
+		column := name
+		if name == recordTime {
+			column = f.spec.Time
+		}
+		c = newTimeParser(f.spec, column)
 		f.timeParsers[name] = c
 	}
 	return c
+}
+
+// startPass resets the counts of the time columns, so that a rescan does not count the first rows twice.
+func (f *coercer) startPass() {
+	for _, p := range f.timeParsers {
+		if p.misread != nil {
+			*p.misread = misreadTimes{}
+		}
+	}
+}
+
+// timeWarnings returns the notices about times that may be misread, and about units that apply to no column.
+func (f *coercer) timeWarnings() (list []string) {
+	unused := maps.Clone(f.spec.Units)
+	for _, p := range f.timeParsers {
+		maps.DeleteFunc(unused, func(column string, _ time.Duration) bool { return sameName(column, p.column) })
+		if p.misread == nil {
+			continue
+		}
+		if warning := p.misread.warning(p.column); warning != "" {
+			list = append(list, warning)
+		}
+	}
+	for column := range unused {
+		list = append(list, fmt.Sprintf("?unit= has no effect on %q, which is not a column of numeric times; check the name", column))
+	}
+	slices.Sort(list)
+	return slices.Compact(list) // the column of the record timestamps can have two parsers
 }
 
 // columnError adds the column name to err.
@@ -256,11 +288,7 @@ func (f *coercer) checkUnambiguous() error {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.timeParsers)) {
-		column := name
-		if name == recordTime {
-			column = f.spec.Time
-		}
-		if err := f.timeParsers[name].checkUnambiguous(column); err != nil {
+		if err := f.timeParsers[name].checkUnambiguous(); err != nil {
 			return err
 		}
 	}
