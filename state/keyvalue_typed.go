@@ -72,6 +72,10 @@ func (s *KeyValue[V]) Delete(key []byte) (*Row[V], error) { return typedResult[V
 // Remove deletes row r, which the caller obtained from this store, without looking up its key again.
 func (s *KeyValue[V]) Remove(r *Row[V]) { s.kv.Remove(baseOf(r)) }
 
+// Expire is like Remove, for a row whose TTL has elapsed. Without transactions, the changelog keeps the row until the offsets are
+// committed.
+func (s *KeyValue[V]) Expire(r *Row[V]) error { return s.kv.Expire(baseOf(r)) }
+
 // Key returns the row's encoded key.
 func (s *KeyValue[V]) Key(r *Row[V]) string { return r.key }
 

@@ -170,7 +170,9 @@ func (s *Pieces) Ring(c Clock, now int64, limit int) (a Alarm, ok bool, forgotte
 		if old, err := s.expiredBefore(c, now, timer, at); err != nil {
 			return Alarm{}, false, forgotten, err
 		} else if old != nil {
-			s.Remove(old)
+			if err := s.Expire(old); err != nil {
+				return Alarm{}, false, forgotten, err
+			}
 			forgotten++
 			continue
 		}

@@ -62,6 +62,8 @@ type deduplicate[K, V, ID any] struct {
 	user  Deduplicate[K, V, ID]
 	retry deepcopy.Func[V]
 	row   []byte // scratch
+
+	history *replayHistory // nil with transactions
 }
 
 // Open creates the operator instance for one task.
@@ -73,6 +75,10 @@ func (d Deduplicate[K, V, ID]) Open(t *flow.Env) (flow.Push[K, V], error) {
 	op := &deduplicate[K, V, ID]{
 		aggregate: aggregate[K, V, Seen]{base[K, V, Seen]{Spec: d.Spec}, newExpiring(store, d.Node)}, user: d,
 		retry: retryCopier[V](d.Policy),
+	}
+	if t.AtLeastOnce {
+		op.history = newReplayHistory()
+		op.expired = op.history.noteExpired
 	}
 	t.Register(op)
 	return op.push, nil
@@ -131,13 +137,17 @@ func (op *deduplicate[K, V, ID]) seen(r *state.Row[Seen], ms int64) bool {
 
 // remember records the current event time for the ID and prunes times that can no longer match.
 func (op *deduplicate[K, V, ID]) remember(c *flow.Context, r *state.Row[Seen], existed bool) {
-	var others Seen
+	var known, others Seen
 	if existed {
-		past := flow.Behind(op.expiryWatermark(c), 2*op.user.Within)
-		for _, at := range append(Seen{r.Time}, r.Value...) {
-			if at > past {
-				others = append(others, at)
-			}
+		known = append(Seen{r.Time}, r.Value...)
+	} else if op.history != nil {
+		known = op.history.expired[r.Key()]
+	}
+	retention := 2 * op.user.Within
+	past := flow.Behind(op.expiryWatermark(c), retention)
+	for _, at := range known {
+		if at > past || op.history.needs(at, retention, len(others)) {
+			others = append(others, at)
 		}
 	}
 	latest := c.Time
@@ -151,8 +161,19 @@ func (op *deduplicate[K, V, ID]) remember(c *flow.Context, r *state.Row[Seen], e
 }
 
 // Flush implements flow.Stateful.
-func (op *deduplicate[K, V, ID]) Flush(_ *flow.Context, commit, _ int64) error {
+func (op *deduplicate[K, V, ID]) Flush(c *flow.Context, commit, _ int64) error {
+	if op.history != nil {
+		op.history.flushed = op.fired(c)
+	}
 	return op.store.Flush(commit, nil)
+}
+
+// Committed implements flow.Cache.
+func (op *deduplicate[K, V, ID]) Committed(commit int64, pos state.Position) {
+	if op.history != nil {
+		op.history.commit()
+	}
+	op.Cache.Committed(commit, pos)
 }
 
 // Each implements flow.Stateful. Keys and IDs are yielded in encoded form.

@@ -74,8 +74,10 @@ func (e *expiring[A]) Fire(c *flow.Context, watermark int64, limit int) (bool, e
 			return false, err
 		}
 		old := entryOf(r)
+		if err := e.store.Expire(r); err != nil {
+			return false, err
+		}
 		r.Time, r.Headers = at, nil // for the tombstone
-		e.store.Remove(r)
 		if e.expired != nil {
 			if err := e.expired(c, r, old); err != nil {
 				return false, err

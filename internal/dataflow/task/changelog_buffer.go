@@ -1,18 +1,31 @@
 package task
 
-import "unsafe"
+import (
+	"bytes"
+	"strings"
+	"unsafe"
+)
 
 // A changelogBuffer holds the changelog records of one store until a commit without transactions may send them.
 type changelogBuffer struct {
 	data    []byte // the keys and values of the records, in order
 	records []bufferedChange
 	deleted map[string]int // the keys whose last record is a tombstone, with its index
+	expired map[string]int // the keys whose last value has expired, with its index if expire added it, and otherwise -1
+
+	expiries []delayedExpiry // the tombstones that drain left for drainExpiries
+}
+
+type delayedExpiry struct {
+	key []byte
+	ms  int64
 }
 
 type bufferedChange struct {
 	start, value, end int // offsets in data
 	ms                int64
 	tombstone         bool
+	replaced          bool // it has expired, and a later record has a value for its key
 }
 
 // maxRetainedBytes is the size up to which a buffer's memory is reused for the next commit.
@@ -30,8 +43,25 @@ func (b *changelogBuffer) add(key string, value []byte, ms int64) {
 		b.deleted[string(b.key(r))] = len(b.records)
 	} else {
 		delete(b.deleted, key)
+		if i, isExpired := b.expired[key]; isExpired && i >= 0 {
+			b.records[i].replaced = true
+		}
+		delete(b.expired, key)
 	}
 	b.records = append(b.records, r)
+}
+
+// expire notes that the value of key has expired. If last is not nil, it is added as that value.
+func (b *changelogBuffer) expire(key string, last []byte, ms int64) {
+	index := -1
+	if last != nil {
+		index = len(b.records)
+		b.add(key, last, ms)
+	}
+	if b.expired == nil {
+		b.expired = map[string]int{}
+	}
+	b.expired[strings.Clone(key)] = index
 }
 
 func (b *changelogBuffer) key(r bufferedChange) []byte {
@@ -46,21 +76,33 @@ func (b *changelogBuffer) size() int64 {
 }
 
 // drain passes the records to send and empties the buffer. Tombstones come last, because a crash can keep any prefix: data that moves to
-// another row, as when sessions merge, is then in both rows instead of neither.
+// another row, as when sessions merge, is then in both rows instead of neither. Tombstones of expired values are left for drainExpiries.
 func (b *changelogBuffer) drain(send func(key, value []byte, ms int64)) {
 	for _, r := range b.records {
-		if !r.tombstone {
+		if !r.tombstone && !r.replaced {
 			send(b.key(r), b.data[r.value:r.end], r.ms)
 		}
 	}
 	for i, r := range b.records {
-		if last, isDeleted := b.deleted[string(b.key(r))]; isDeleted && i == last {
+		if last, isDeleted := b.deleted[string(b.key(r))]; !isDeleted || i != last {
+			continue
+		}
+		if _, isExpired := b.expired[string(b.key(r))]; isExpired {
+			b.expiries = append(b.expiries, delayedExpiry{bytes.Clone(b.key(r)), r.ms})
+		} else {
 			send(b.key(r), nil, r.ms)
 		}
 	}
 	if b.size() > maxRetainedBytes {
-		*b = changelogBuffer{}
+		*b = changelogBuffer{expiries: b.expiries}
 	} else {
-		*b = changelogBuffer{data: b.data[:0], records: b.records[:0]}
+		*b = changelogBuffer{data: b.data[:0], records: b.records[:0], expiries: b.expiries}
 	}
+}
+
+func (b *changelogBuffer) drainExpiries(send func(key, value []byte, ms int64)) {
+	for _, e := range b.expiries {
+		send(e.key, nil, e.ms)
+	}
+	b.expiries = nil
 }

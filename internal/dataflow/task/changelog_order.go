@@ -9,6 +9,9 @@ import (
 // Without transactions, any subset of the records in flight can survive a crash, and the input is then processed again with the state
 // that survived. That state can suppress the second attempt: the row is unchanged, the ID is a duplicate, the timer is gone. So a store's
 // changelog records are sent only after everything downstream of the store is acknowledged: all output, and the changelogs of later stores.
+//
+// The second attempt also starts at the old watermark, so it needs the rows that expired during the first. Their tombstones are sent only
+// after the offsets are committed. If those tombstones are lost, the committed watermark expires the restored rows again.
 
 // SendChangelogs sends the buffered changelog records of the stores that are furthest downstream.
 // The task must be flushed, and all records that it has sent must be acknowledged. A commit repeats that until nothing is left.
@@ -26,6 +29,27 @@ func (t *Task) SendChangelogs() {
 		}
 	}
 }
+
+// HasExpiries reports whether SendChangelogs has left tombstones for SendExpiries.
+func (t *Task) HasExpiries() bool {
+	return t.cfg.AtLeastOnce && slices.ContainsFunc(t.ops, func(o *op) bool { return o.log != nil && len(o.log.buffer.expiries) > 0 })
+}
+
+// SendExpiries sends the tombstones of expired rows. The offsets must be committed. The tombstones must be acknowledged before Committed
+// is called, so that Pebble never lacks a row that the changelog keeps.
+func (t *Task) SendExpiries() {
+	for _, level := range t.changelogLevels {
+		for _, log := range level {
+			log.buffer.drainExpiries(log.send)
+		}
+	}
+}
+
+// DelaysExpiry tells a store whether to call Expiring.
+func (l *changelog) DelaysExpiry() bool { return l.buffer != nil }
+
+// Expiring is called by a store before it deletes an expired row; see state.KeyValue.Expire.
+func (l *changelog) Expiring(key string, last []byte, ms int64) { l.buffer.expire(key, last, ms) }
 
 // BufferedChangelogBytes returns the memory of the records that wait for SendChangelogs.
 func (t *Task) BufferedChangelogBytes() (n int64) {

@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -82,7 +83,24 @@ func (l *commitLog) CommitOffsets(ctx context.Context, offsets []checkpoint.Offs
 func (l *commitLog) End(ctx context.Context) error {
 	ctx, cancel := l.withDeadline(ctx)
 	defer cancel()
+	if err := l.writeExpiries(ctx); err != nil {
+		return err
+	}
 	return l.Fence.End(ctx)
+}
+
+// writeExpiries writes the tombstones that tasks without transactions hold until the offsets are committed.
+func (l *commitLog) writeExpiries(ctx context.Context) error {
+	if !slices.ContainsFunc(l.tasks, (*task.Task).HasExpiries) {
+		return nil
+	}
+	if err := l.retryDuringRebalance(ctx, l.Stale); err != nil {
+		return err
+	}
+	for _, t := range l.tasks {
+		t.SendExpiries()
+	}
+	return l.Fence.Flush(ctx)
 }
 
 // checkOwnership returns nil if the worker still owns its tasks and may flush them.

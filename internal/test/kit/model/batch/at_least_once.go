@@ -11,6 +11,7 @@ type repetition int
 
 const (
 	replayed   repetition = iota // records are repeated in their order, so the last one of each key is still right
+	resumed                      // the same, but each key is repeated from a point of its own, or not at all
 	additional                   // any other records lie between and after the right ones
 	inflated                     // values are sums that can include a record twice; no value is negative, so none is too low
 	arbitrary
@@ -31,11 +32,25 @@ func (n Node) repetition(in repetition) repetition {
 	switch n.Op {
 	case Peek, Repartition, MapDurable, Updates:
 		accepts, out = inflated, in
-	case Filter, Map, TryMap, FlatMap, DeleteWhen, Split, Merge, Rekey, MapAsync, JoinGlobal:
+	case Filter, Map, TryMap, FlatMap, DeleteWhen, Split, MapAsync, JoinGlobal:
 		accepts, out = additional, in
-	case Stream, Table, Global, ToTable, TableFilter, TableMap, TableJoin, JoinForeign, Every:
+	case Merge, Rekey:
+		accepts, out = additional, in
+		if in == resumed { // an older record of one input or key can be repeated without the newer one of another
+			out = additional
+		}
+	case ToTable:
+		accepts, out = resumed, replayed
+	case Deduplicate, Newest:
+		accepts, out = resumed, resumed
+	case LatestVersion:
+		accepts, out = resumed, resumed
+		if isStale, mayRestartLower := n.Variant == 1, n.A > 0; isStale || mayRestartLower {
+			accepts, out = replayed, additional
+		}
+	case Stream, Table, Global, TableFilter, TableMap, TableJoin, JoinForeign, Every:
 		out = replayed
-	case Deduplicate, LatestVersion, Newest, Join, JoinTable, JoinAsOf, Changes, Late: // they judge a repeated record by later state
+	case Join, JoinTable, JoinAsOf, Changes, Late: // they judge a repeated record by later state
 		out = additional
 	case SortByTime:
 		accepts, out = additional, additional
