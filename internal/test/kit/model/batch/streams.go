@@ -98,7 +98,7 @@ func (it *interpreter) keyed(n Node, in flow) flow {
 		case Deduplicate:
 			out = append(out, it.deduplicate(n.A, group)...)
 		case LatestVersion:
-			out = append(out, latestVersion(n, group)...)
+			out = append(out, it.latestVersion(n, group)...)
 		case Newest:
 			out = append(out, it.newest(n.A, group)...)
 		case ProcessState:
@@ -130,12 +130,13 @@ func (it *interpreter) deduplicate(within int64, group []record) (out []record) 
 	return out
 }
 
-func latestVersion(n Node, group []record) (out []record) {
+func (it *interpreter) latestVersion(n Node, group []record) (out []record) {
 	var version, since int64
 	for k, r := range group {
 		isLive := k > 0 && (n.A == 0 || since+n.A > r.carried)
 		isNewer := !isLive || ID(r.Value) > version
 		if !isLive {
+			require(!it.AtLeastOnce || ID(r.Value) >= version, "a repeated record can bring back a higher version that had expired")
 			since = r.Time
 		}
 		if isNewer {
