@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -39,6 +40,12 @@ func (r *caseRun) runReleases(dir string) error {
 	releases := r.Releases()
 	global, _, rest := r.Input(r.want)
 	r.release = releases[0]
+	r.want.Sinks = maps.Clone(r.want.Sinks)
+	for node, sink := range r.want.Sinks {
+		if r.release.Sinks[node] != topogen.SinkTopic(node) {
+			r.want.Sinks[node] = sink.AddedLater()
+		}
+	}
 	if err := errors.Join(r.producer.load(global, nil), r.deployOnce(r.release, dir, nil, false)); err != nil {
 		return err
 	}

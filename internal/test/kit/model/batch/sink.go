@@ -25,6 +25,13 @@ func (j *Job) sinkOf(node int, f flow) Sink {
 	return s
 }
 
+// AddedLater returns what is expected of the sink if a backfill adds it to a running job. That may read a table from its changelog, and
+// so gives the sink the present rows, without those that have expired.
+func (s Sink) AddedLater() Sink {
+	s.expiring = nil
+	return s
+}
+
 // Check compares the committed records of the topic, in offset order, with the expected ones.
 func (s Sink) Check(got []Record) error {
 	for _, want := range s.expiring {
