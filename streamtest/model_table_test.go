@@ -98,6 +98,7 @@ func newTableCase(seed uint64, kind string) tableCase {
 		c.partitions[1] = 1 + rng.IntN(3)
 	}
 	c.setup = model.TableSetup{Apart: m.separateTasks, TTL: [2]int64{one(0, 10, 1+rng.Int64N(40)), one(0, 10, 1+rng.Int64N(40))}}
+	c.setup.SameKeys = slices.Contains([]string{"filter", "map", "join", "left join", "outer join"}, kind)
 	if m.foreignKey { // right rows would expire by the watermarks of all left tasks
 		c.setup.TTL[1] = 0
 	}

@@ -63,7 +63,7 @@ type Env struct {
 	IdempotencyScheme func(node int) *IdempotencyScheme
 
 	// BeforeExpiry must be called before an expired row of a table is deleted or replaced. It emits the pending updates of the key.
-	BeforeExpiry func(c *Context, table int, key string) error
+	BeforeExpiry func(c *Context, table int, key string, expiresAt int64) error
 	// DeletesAreExpiries holds the tables that must call BeforeExpiry for every tombstone.
 	DeletesAreExpiries map[int]bool
 
@@ -95,7 +95,7 @@ func NewEnv(sub, partition int32, out Output, names []string, open OpenStore) *E
 		onDeadline: func(int, int64) {}, onWallDeadline: func(int64) {}, onPass: func(int, int64) {},
 		Life: context.Background(), Log: slog.Default(), Async: func() Executor { return &Inline{} },
 		Launch: func(call func()) { call() }, Random: rand.Uint64,
-		BeforeExpiry: func(*Context, int, string) error { return nil },
+		BeforeExpiry: func(*Context, int, string, int64) error { return nil },
 	}
 }
 
@@ -219,8 +219,8 @@ type Clocked interface {
 
 // An UpdateBuffer is a stateful operator whose Flush emits only the latest change of each row.
 type UpdateBuffer interface {
-	// EmitUpdate emits the pending update of one encoded key now, if there is one.
-	EmitUpdate(c *Context, key string, watermark int64) error
+	// EmitUpdate emits the pending update of one encoded key now, if there is one. A row that it follows from expires at expiresAt.
+	EmitUpdate(c *Context, key string, expiresAt, watermark int64) error
 }
 
 // A VariableStore is a stateful operator whose store contains named state variables.

@@ -73,7 +73,7 @@ func (op *aggregate[K, V, A]) isLive[_ onDemand](c *flow.Context, r *state.Row[A
 func (op *aggregate[K, V, A]) upsert[_ onDemand](c *flow.Context, key []byte) (r *state.Row[A], existed bool, err error) {
 	r, existed, err = op.store.Upsert(key)
 	if existed && op.Descriptor.TTL > 0 && !op.isLive(c, r, existed) {
-		err = op.beforeExpiry(c, r)
+		err = op.beforeExpiry(c, r, flow.Shift(r.Time, op.Descriptor.TTL))
 	}
 	return r, existed, err
 }
@@ -120,7 +120,7 @@ func (op *aggregate[K, V, A]) Flush(c *flow.Context, commit, watermark int64) er
 }
 
 // EmitUpdate implements flow.UpdateBuffer.
-func (op *aggregate[K, V, A]) EmitUpdate(c *flow.Context, key string, watermark int64) error {
+func (op *aggregate[K, V, A]) EmitUpdate(c *flow.Context, key string, _, watermark int64) error {
 	if op.Updates == nil {
 		return nil
 	}

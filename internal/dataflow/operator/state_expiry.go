@@ -36,11 +36,11 @@ func (e *expiring[A]) touch[_ onDemand](c *flow.Context, r *state.Row[A]) {
 }
 
 // beforeExpiry emits the updates that would be lost when the expired row r is deleted or replaced.
-func (e *expiring[A]) beforeExpiry[_ onDemand](c *flow.Context, r *state.Row[A]) error {
+func (e *expiring[A]) beforeExpiry[_ onDemand](c *flow.Context, r *state.Row[A], expiresAt int64) error {
 	if !e.emitsDeletes {
 		return nil
 	}
-	return c.Env.BeforeExpiry(c, int(e.node), r.Key())
+	return c.Env.BeforeExpiry(c, int(e.node), r.Key(), expiresAt)
 }
 
 // Deadline implements flow.Stateful.
@@ -70,7 +70,7 @@ func (e *expiring[A]) Fire(c *flow.Context, watermark int64, limit int) (bool, e
 			e.reportedDeadline = e.store.NextDue(state.Expiry)
 			return r != nil, err
 		}
-		if err := e.beforeExpiry(c, r); err != nil {
+		if err := e.beforeExpiry(c, r, at); err != nil {
 			return false, err
 		}
 		old := entryOf(r)

@@ -48,8 +48,12 @@ func (op *table[K, V]) put(c *flow.Context, k K, v V) {
 
 func (op *table[K, V]) remove(c *flow.Context, k K, key []byte) {
 	r, err := op.store.Get(key)
-	if r != nil && (!op.isLive(c, r, true) || c.Env.DeletesAreExpiries[op.Node()]) {
-		err = op.beforeExpiry(c, r)
+	switch {
+	case r == nil:
+	case !op.isLive(c, r, true):
+		err = op.beforeExpiry(c, r, flow.Shift(r.Time, op.Descriptor.TTL))
+	case c.Env.DeletesAreExpiries[op.Node()]:
+		err = op.beforeExpiry(c, r, max(c.Time, r.Time+1))
 	}
 	if err != nil {
 		c.Fail(err)

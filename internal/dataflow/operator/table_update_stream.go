@@ -82,9 +82,10 @@ func (op *updates[K, V]) flush(c *flow.Context, watermark int64) error {
 	return nil
 }
 
-func (op *updates[K, V]) emitUpdate(c *flow.Context, key string, watermark int64) error {
+func (op *updates[K, V]) emitUpdate(c *flow.Context, key string, expiresAt, watermark int64) error {
 	i, ok := op.rows[key]
-	if !ok {
+	// A row is deleted some time after it has expired. If the other side of a join has changed in between, that pair was never true.
+	if !ok || op.dirty[i].time >= expiresAt {
 		return nil
 	}
 	return op.emit(c, &op.dirty[i], watermark)
@@ -113,7 +114,7 @@ func (op *updates[K, V]) emit(c *flow.Context, u *updated[K, V], watermark int64
 type updateBuffer struct {
 	noStore
 	flush      func(c *flow.Context, watermark int64) error
-	emitUpdate func(c *flow.Context, key string, watermark int64) error
+	emitUpdate func(c *flow.Context, key string, expiresAt, watermark int64) error
 	rows       map[string]int
 }
 
@@ -121,8 +122,8 @@ type updateBuffer struct {
 func (b *updateBuffer) Flush(c *flow.Context, _, watermark int64) error { return b.flush(c, watermark) }
 
 // EmitUpdate implements flow.UpdateBuffer.
-func (b *updateBuffer) EmitUpdate(c *flow.Context, key string, watermark int64) error {
-	return b.emitUpdate(c, key, watermark)
+func (b *updateBuffer) EmitUpdate(c *flow.Context, key string, expiresAt, watermark int64) error {
+	return b.emitUpdate(c, key, expiresAt, watermark)
 }
 
 // Dirty implements flow.Stateful.

@@ -28,9 +28,9 @@ func (t *Task) linkExpiringTables() {
 			}
 		}
 	}
-	t.flow.BeforeExpiry = func(c *flow.Context, table int, key string) error {
+	t.flow.BeforeExpiry = func(c *flow.Context, table int, key string, expiresAt int64) error {
 		for _, o := range buffers[table] {
-			if err := o.Stateful.(flow.UpdateBuffer).EmitUpdate(c, key, o.watermark()); err != nil {
+			if err := o.Stateful.(flow.UpdateBuffer).EmitUpdate(c, key, expiresAt, o.watermark()); err != nil {
 				return err
 			}
 		}

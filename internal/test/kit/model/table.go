@@ -13,6 +13,8 @@ type TableSetup struct {
 	Bounds [2]int64 // out-of-orderness bounds, ms
 	// Apart means that the topics are read by separate tasks with independent watermarks.
 	Apart bool
+	// SameKeys says that the result is derived key by key in the same task, and so is emitted before a row of its key expires.
+	SameKeys bool
 }
 
 // A TableEvent is an event on one of two topics. All events of a key must use the same partition.
@@ -46,19 +48,48 @@ func Tables(
 	s TableSetup, events []TableEvent, make func(l, r Rows) map[string]string,
 ) (changes map[string][]string, end map[string]string) {
 	changes, end = map[string][]string{}, map[string]string{}
-	for i := range events {
-		now := make(s.rows(0, events[:i+1]), s.rows(1, events[:i+1]))
-		for k, v := range now {
-			if was, ok := end[k]; !ok || was != v {
-				changes[k] = append(changes[k], v)
-			}
+	emit := func(key string, now map[string]string) {
+		was, existed := end[key]
+		switch v, exists := now[key]; {
+		case exists && (!existed || was != v):
+			changes[key], end[key] = append(changes[key], v), v
+		case existed && !exists:
+			changes[key] = append(changes[key], "deleted")
+			delete(end, key)
 		}
-		for k := range end {
-			if _, ok := now[k]; !ok {
-				changes[k] = append(changes[k], "deleted")
-			}
+	}
+	rows, times := [2]Rows{{}, {}}, [2]Rows{{}, {}}
+	for i, e := range events {
+		if e.Kind == Record && e.Deleted {
+			delete(rows[e.Side], e.Key)
+		} else if e.Kind == Record {
+			rows[e.Side][e.Key], times[e.Side][e.Key] = e.Value, e.Time
 		}
-		end = now
+		changedAt := Rows{e.Key: e.Time}
+		for _, side := range []int{1, 0} { // the right table expires its rows first
+			unexpired := s.rows(side, events[:i+1])
+			for key := range rows[side] {
+				if _, stays := unexpired[key]; stays || !s.SameKeys {
+					continue
+				}
+				since, expiry := changedAt[key], times[side][key]+s.TTL[side]
+				if _, isJoined := rows[1-side][key]; isJoined && !s.Apart {
+					since = max(since, times[1-side][key])
+				}
+				if since < expiry {
+					emit(key, make(rows[0], rows[1]))
+				}
+				changedAt[key] = expiry
+			}
+			rows[side] = unexpired
+		}
+		now := make(rows[0], rows[1])
+		for key := range now {
+			emit(key, now)
+		}
+		for key := range end {
+			emit(key, now)
+		}
 	}
 	return changes, end
 }
