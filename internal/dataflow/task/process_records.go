@@ -1,9 +1,6 @@
 package task
 
 import (
-	"cmp"
-	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -12,9 +9,6 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/watermark"
 )
-
-// CloseStep is the default number of window or timer results emitted before the worker gets a chance to commit.
-const CloseStep = 10_000
 
 // Add queues fetched records for an input. end is the partition's end offset from the fetch response.
 func (t *Task) Add(topic string, recs []*kgo.Record, end int64) {
@@ -156,114 +150,4 @@ func (t *Task) read(in *Input, r *kgo.Record) bool {
 		in.idle.Observe(t.cfg.Now(), in.next, true, false)
 	}
 	return true
-}
-
-// updateFired advances the fired watermark to the current one, unless a window or timer is due.
-func (t *Task) updateFired() {
-	if len(t.limits) > 0 {
-		t.releaseLimits()
-	}
-	if len(t.early) > 0 && !t.advanceEarlyStages() {
-		return
-	}
-	if w := t.merge.Watermark(); !t.firing && (w < t.deadline || t.deadline == math.MaxInt64) {
-		t.queueWatermark(w)
-		t.fired, t.ctx.Fired = w, w
-	}
-}
-
-// Due reports whether a window or timer must fire before the next record is processed.
-func (t *Task) Due() bool {
-	return t.eventTimeDue() || t.wallDeadline <= t.clock && t.mayFireWall()
-}
-
-// fire fires due windows and timers, upstream first, so that their results reach downstream windows before those close.
-func (t *Task) fire() error {
-	w := t.merge.Watermark()
-	if !t.firing {
-		if err := t.drainBeforeFire(w); err != nil {
-			return fmt.Errorf("task %v: %w", t.ID, err)
-		}
-	}
-	t.firing = true
-	for _, o := range t.ops {
-		at, due := o.closingAt()
-		if !due {
-			continue
-		}
-		if slices.ContainsFunc(o.flushFirst, (*op).hasUnflushed) {
-			return t.flushEarly(o.flushFirst) // and start again, because that may make an earlier operator due, or lower a limit
-		}
-		t.mustCommit = true
-		if more, err := t.fireResult(o.Fire(&t.ctx, at, t.closeStep())); more || err != nil {
-			return err
-		}
-		o.resumed.Closed, o.resumed.target = max(o.resumed.Closed, o.resumed.target), math.MinInt64
-	}
-	t.firing = false
-	t.findDeadline()
-	t.updateFired()
-	if t.mayFireWall() {
-		defer t.chargeWall(t.cfg.Now())
-		return t.fireWall()
-	}
-	return nil
-}
-
-// flushEarly flushes operators before the commit.
-func (t *Task) flushEarly(ops []*op) error {
-	for _, up := range ops {
-		if _, err := t.fireResult(false, up.Flush(&t.ctx, t.interval, up.watermark())); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// closeStep returns the maximum number of results per Fire call.
-func (t *Task) closeStep() int { return cmp.Or(t.cfg.CloseStep, CloseStep) }
-
-// fireWall fires due wall-clock timers. Fired timers are deleted from the store, so an interrupted call needs no resume
-// position.
-func (t *Task) fireWall() error {
-	if err := t.endCatchUp(); err != nil {
-		return err
-	}
-	now := t.wallClock()
-	for _, o := range t.ops {
-		clocked, ok := o.Stateful.(flow.Clocked)
-		if !ok || clocked.WallDeadline() > now {
-			continue
-		}
-		t.mustCommit = true
-		if more, err := t.fireResult(clocked.FireWall(&t.ctx, now, t.closeStep())); more || err != nil {
-			return err
-		}
-	}
-	t.findDeadline()
-	return nil
-}
-
-// fireResult adds the task ID to an error from Fire, or else returns any downstream failure.
-func (t *Task) fireResult(more bool, err error) (bool, error) {
-	if err != nil {
-		return false, fmt.Errorf("task %v: %w", t.ID, err)
-	}
-	return more, t.ctx.Err
-}
-
-func dueAt(deadline, at int64) bool { return deadline <= at && deadline != math.MaxInt64 }
-
-// findDeadline recomputes the next event-time and wall-clock deadlines.
-func (t *Task) findDeadline() {
-	t.clearDeadlines()
-	t.wallDeadline = math.MaxInt64
-	for _, o := range t.ops {
-		if deadline := ahead(o.Deadline(), o.delay); deadline <= o.limit.current() {
-			o.stage.deadline = min(o.stage.deadline, deadline)
-		}
-		if clocked, ok := o.Stateful.(flow.Clocked); ok {
-			t.wallDeadline = min(t.wallDeadline, clocked.WallDeadline())
-		}
-	}
 }
