@@ -8,13 +8,14 @@ import (
 // Aggregate is an aggregate function that folds values of type V into an accumulator of type A, whose zero value means
 // empty. Applications pass it to Summarize; the engine calls its methods.
 type Aggregate[V, A any] struct {
-	calls   *sync.Pool // of *call[V, A]
-	open    func() step[V, A]
-	merge   func(into *A, other A)
-	clone   func(A) A      // nil if assignment makes an independent copy
-	fields  func(*A) []any // pointers to the fields that it writes; nil if it writes all of A
-	inverse bool           // values can be removed
-	err     error          // set if the definition is invalid
+	calls    *sync.Pool // of *call[V, A]
+	open     func() step[V, A]
+	merge    func(into *A, other A)
+	clone    func(A) A      // nil if assignment makes an independent copy
+	fields   func(*A) []any // pointers to the fields that it writes; nil if it writes all of A
+	inverse  bool           // values can be removed
+	commutes bool           // the order of the values does not matter
+	err      error          // set if the definition is invalid
 }
 
 // step updates an accumulator in two phases, so that a failure leaves it unchanged: take or takeOut computes the change
@@ -77,6 +78,12 @@ func newWithUpdater[V, X, A any](u updater[V, A], d Definition[V, X, A]) Aggrega
 // invalid returns an aggregate that Build rejects with err.
 func invalid[V, A any](err error) Aggregate[V, A] { return Aggregate[V, A]{err: err} }
 
+// commutative marks an aggregate whose result does not depend on the order of its values.
+func commutative[V, A any](a Aggregate[V, A]) Aggregate[V, A] {
+	a.commutes = true
+	return a
+}
+
 func withPool[V, A any](a Aggregate[V, A]) Aggregate[V, A] {
 	a.calls = &sync.Pool{New: func() any { return &call[V, A]{step: a.open()} }}
 	return a
@@ -114,6 +121,9 @@ func (g Aggregate[V, A]) Add(a A, v V, ms int64) A {
 // Inverse reports whether a value can be subtracted from an accumulator with [Aggregate.Remove]. Aggregating a table
 // requires this, because its rows can be updated or deleted.
 func (g Aggregate[V, A]) Inverse() bool { return g.inverse }
+
+// Commutes reports whether the result is known to be the same for any order of the values, apart from rounding and overflow.
+func (g Aggregate[V, A]) Commutes() bool { return g.commutes }
 
 // Remove subtracts the previously added value v from the accumulator a and returns the updated accumulator. Call it
 // only if [Aggregate.Inverse] returns true.

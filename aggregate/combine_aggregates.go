@@ -29,7 +29,8 @@ func Into[V, S, A any](field func(*S) *A, a Aggregate[V, A]) Aggregate[V, S] {
 			}
 			return a.fields(field(s))
 		},
-		inverse: a.inverse,
+		inverse:  a.inverse,
+		commutes: a.commutes,
 	}
 	if a.clone != nil {
 		g.clone = func(s S) S {
@@ -57,9 +58,10 @@ func All[V, S any](parts ...Aggregate[V, S]) Aggregate[V, S] {
 	if err := validateParts(parts); err != nil {
 		return invalid[V, S](err)
 	}
-	g := Aggregate[V, S]{inverse: true}
+	g := Aggregate[V, S]{inverse: true, commutes: true}
 	for _, p := range parts {
 		g.inverse = g.inverse && p.inverse
+		g.commutes = g.commutes && p.commutes
 	}
 	g.open = func() step[V, S] {
 		steps := make(steps[V, S], len(parts))

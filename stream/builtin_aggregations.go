@@ -18,7 +18,7 @@ var errNoInverse = errors.New("this aggregate function cannot be used on a table
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (g Grouped[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) Table[K, A] {
 	t := aggregateByKey(g.from, graph.OpAggregate, name, foldOf(a, nil), opts)
-	checkAggregate(g.from.top, t.out.node, a)
+	declareAggregate(g.from.top, t.out.node, a)
 	return t
 }
 
@@ -28,7 +28,7 @@ func (g Grouped[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A]
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (w Windowed[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
 	t := aggregateWindows(w, graph.OpAggregate, name, foldOf(a, a.Merge), operator.Sliced[K, V, A], opts)
-	checkAggregate(w.h.top, t.out.node, a)
+	declareAggregate(w.h.top, t.out.node, a)
 	return t
 }
 
@@ -37,7 +37,7 @@ func (w Windowed[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sessions[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
 	t := aggregateSessions(s, graph.OpAggregate, name, foldOf(a, a.Join), opts)
-	checkAggregate(s.h.top, t.out.node, a)
+	declareAggregate(s.h.top, t.out.node, a)
 	return t
 }
 
@@ -47,7 +47,7 @@ func (s Sessions[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (s Sliding[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
 	t := aggregatePartials(s.partialWindows, graph.OpAggregate, name, foldOf(a, a.Merge), operator.Sliding[K, V, A], opts)
-	checkAggregate(s.h.top, t.out.node, a)
+	declareAggregate(s.h.top, t.out.node, a)
 	return t
 }
 
@@ -56,7 +56,7 @@ func (s Sliding[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A]
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (w Cumulative[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
 	t := aggregatePartials(w.partialWindows, graph.OpAggregate, name, foldOf(a, a.Merge), operator.Cumulative[K, V, A], opts)
-	checkAggregate(w.h.top, t.out.node, a)
+	declareAggregate(w.h.top, t.out.node, a)
 	return t
 }
 
@@ -76,7 +76,7 @@ func (f Forever[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A]
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (g GroupedTable[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) Table[K, A] {
 	t := aggregateTable(g, graph.OpAggregateTable, name, operator.Regrouping[V, A]{Update: a.Update}, opts)
-	checkAggregate(g.from.top, t.out.node, a)
+	declareAggregate(g.from.top, t.out.node, a)
 	if a.Err() == nil && !a.Inverse() {
 		g.from.top.graph.Fail(t.out.node, errNoInverse)
 	}
@@ -99,4 +99,10 @@ func checkAggregate[V, A any](top *Topology, n *graph.Node, a aggregate.Aggregat
 	if err := a.Err(); err != nil {
 		top.graph.Fail(n, err)
 	}
+}
+
+// declareAggregate checks a, and notes whether the rows of n depend on the order of its records.
+func declareAggregate[V, A any](top *Topology, n *graph.Node, a aggregate.Aggregate[V, A]) {
+	checkAggregate(top, n, a)
+	n.AnyOrder = a.Commutes()
 }

@@ -53,7 +53,7 @@ func (s Sessions[K, V]) Late[_ OnDemand]() Stream[K, V] { return lateStream(s.h,
 func aggregateSessions[K, V, A any](
 	s Sessions[K, V], op *graph.Operation, name string, fold operator.Fold[V, A], opts []state.Option,
 ) WindowedTable[K, A] {
-	n := addWindowStateful[K, A](s.h.top, s.w, op, name, "session", s.h.at.node, opts)
+	n := addWindowStateful[K, A](s.h.top, s.w, op, name, graph.SessionKind, s.h.at.node, opts)
 	n.Layout = state.RowsBySession(s.w)
 	delay := s.w.GapMs() + s.w.GraceMs()
 	table := windowedTable(s.h, n, s.late, fold, delay, func(t *flow.Env, sp operator.Spec[K, V, A]) (flow.Push[K, V], error) {

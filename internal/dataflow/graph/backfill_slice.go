@@ -49,6 +49,7 @@ func (s *Selection) Slice(app string, layout *Layout, copyReader func(table *Nod
 			sub.TopicStages[p.TopicOf(source)] = sub.Stages[source.ID]
 		}
 	}
+	p.markOrder()
 	return p
 }
 
@@ -94,6 +95,7 @@ func (p *Plan) addSlicedSub(of *Sub) {
 	s := &Sub{
 		ID: int32(len(p.Subs)), Delays: of.Delays, Synchronous: of.Synchronous, LastStage: of.LastStage, Stages: map[int]int{},
 		TopicStages: map[string]int{}, FlushFirst: map[int][]int{}, children: map[int][]*Node{}, readers: map[int][]*Node{},
+		Bound: of.Bound,
 	}
 	maps.Copy(s.Stages, of.Stages)
 	for _, n := range nodes {

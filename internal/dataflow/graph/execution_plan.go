@@ -52,6 +52,11 @@ type Sub struct {
 	Stages      map[int]int    // by node
 	TopicStages map[string]int // by input topic
 
+	Ordered               bool  // a node depends on the order of its records, or writes an ordered topic
+	OrderedDeadlines      bool  // it matters between which records its event-time deadlines fire
+	FeedsOrderedDeadlines bool  // an ordered topic leads to a sub-topology with this flag or with OrderedDeadlines
+	Bound                 int64 // the least watermark bound of the source topics that drive its watermark, in ms
+
 	children map[int][]*Node // by node ID
 	readers  map[int][]*Node // by store: the nodes whose output looks up its rows; see delayExpiry
 }
@@ -126,7 +131,7 @@ func (g *Graph) resolveNames(p *Plan) []error {
 	}
 	dropped, dropErrs := g.resolveDrops()
 	p.Dropped = dropped
-	return slices.Concat(errs, dropErrs, g.resolveBackfills(), g.resolveAnnotations())
+	return slices.Concat(errs, dropErrs, g.resolveBackfills(), g.resolveAnnotations(), g.resolveAnyOrder())
 }
 
 // Prepare initializes the serdes of all topics; if dry is set, it only checks that this would succeed. It returns all
@@ -336,6 +341,8 @@ func (p *Plan) split() {
 	}
 	p.markLookupOnly()
 	p.assignStages()
+	p.findBounds()
+	p.markOrder()
 }
 
 // inherit computes the watermark lag and flush dependencies of n, visiting its parents first.

@@ -37,7 +37,7 @@ type Graph struct {
 	drops     []drop
 	backfills []Backfill
 
-	signatures, derived []annotation
+	signatures, derived, anyOrder []annotation
 }
 
 // New returns an empty graph.
@@ -84,6 +84,8 @@ type Node struct {
 	Attr              // attributes of the output stream
 	Delay       int64 // lag of the output watermark behind the input watermark, in ms
 	AnyKey      bool  // a processor that may emit keys that belong to other partitions
+	AnyOrder    bool  // the function of an aggregation or processor does not depend on the order of its records
+	Triggered   bool  // a processor that implements a global window
 	FromUpdates bool  // an Output that emits changed rows at each commit
 
 	// Topic, for sources, sinks and both ends of a repartition topic.
@@ -148,6 +150,8 @@ type Node struct {
 	LookupOnly         bool  // only feeds lookup tables, and is excluded from the watermark
 	Feedback           bool  // its sub-topology feeds the sub-topology that writes the topic
 	Loops              bool  // a feedback source whose records have already passed its sub-topology
+	Ordered            bool  // the reader merges the records of the topic's writers by time; also set on the repartition sink
+	FeedsTable         bool  // its records reach the table of a lookup in its sub-topology, and the stream of none
 	KeyUnread          bool  // keys need not be decoded
 	ValueUnread        bool  // values need not be decoded
 }

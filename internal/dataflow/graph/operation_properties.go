@@ -13,6 +13,7 @@ type Properties struct {
 	Tombstones TombstoneUse `json:"tombstones"`
 	Calls      CallKind     `json:"calls"`
 	Values     ValueUse     `json:"values"`
+	Order      OrderUse     `json:"order"`
 }
 
 // An InputKind says what an operator receives.
@@ -110,6 +111,17 @@ const (
 	Keeps  ValueUse = "keeps"   // it stores the value, forwards it, or passes it to a user function
 )
 
+// An OrderUse says how an operator depends on the order in which the records of different partitions reach it.
+type OrderUse string
+
+// The uses of order.
+const (
+	Commutes  OrderUse = "commutes"  // any order gives the same rows and final results
+	Relays    OrderUse = "relays"    // any order gives the same records, but their order follows that of the input
+	Publishes OrderUse = "publishes" // a sink, whose readers see the order that is relayed to it
+	Depends   OrderUse = "depends"   // another order can give other results
+)
+
 // Options are the choices of the user that change the properties of an operation.
 type Options struct {
 	Stateless   bool // a processor declares no state
@@ -118,6 +130,8 @@ type Options struct {
 	Forever     bool // a join keeps its records indefinitely
 	Timers      bool // a processor has event-time timers or schedules
 	Partitioner bool // a user function chooses the partition
+	Sessions    bool // the windows are sessions
+	AnyOrder    bool // see Node.AnyOrder
 }
 
 // With returns the properties of an operator that has options.
@@ -138,16 +152,36 @@ func (op *Operation) With(o Options) Properties {
 	if o.Partitioner {
 		p.Values = Keeps
 	}
+	p.Order = op.orderWith(o)
 	return p
 }
+
+func (op *Operation) orderWith(o Options) OrderUse {
+	isProcessor := op.declared.State == UserState
+	switch {
+	case isProcessor && o.AnyOrder:
+		return Commutes
+	case isProcessor && o.Stateless:
+		return Relays
+	case o.TTL, o.Sessions: // whatever the function, earlier records decide whether a record still finds its row
+		return Depends
+	case o.AnyOrder:
+		return Commutes
+	}
+	return op.declared.Order
+}
+
+// SessionKind is the descriptor kind of a store of session windows. The string is stored.
+const SessionKind = "session"
 
 var foreverWindow = join.Forever().String()
 
 // Properties returns what the operator does. Those of a processor are complete after Build.
 func (n *Node) Properties() Properties {
-	o := Options{Stateless: n.Kind != Stateful, Partitioner: n.CustomPartitioner != nil}
+	o := Options{Stateless: n.Kind != Stateful, Partitioner: n.CustomPartitioner != nil, AnyOrder: n.AnyOrder}
 	if s := n.Store; s != nil {
 		o.TTL, o.Windows, o.Forever = s.TTL > 0, s.Window != "", s.Window == foreverWindow
+		o.Sessions = s.Kind == SessionKind
 		for _, piece := range s.Pieces {
 			o.TTL = o.TTL || piece.TTL > 0
 			o.Timers = o.Timers || piece.Kind == "timer" || piece.Kind == "schedule"

@@ -12,6 +12,7 @@ import (
 func (g *Graph) DeclareSaga(processor string, d *sagadef.Definition) {
 	if n := g.names[processor]; n != nil {
 		n.Saga = d
+		n.AnyOrder = true // it keeps early messages, and its timeouts follow the wall clock
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// An annotation is a call of Sign or Derive, which may precede the operator that it names.
+// An annotation is a call of Sign, Derive or AllowAnyOrder, which may precede the operator that it names.
 type annotation struct{ name, text, where string }
 
 // Sign declares the signature of a store or repartition topic.

@@ -59,9 +59,7 @@ func feedbackDepth(n *Node, known map[*Node]int) int {
 
 // adjustToStages handles the operators that cannot simply follow the watermark of an early stage.
 func (p *Plan) adjustToStages(s *Sub, n *Node) {
-	receivers := closure([]*Node{n}, func(from *Node) []*Node {
-		return filter(s.children[from.ID], func(to *Node) bool { return to.LookupTable != from && !from.isVersioned() })
-	})
+	receivers := closure([]*Node{n}, s.recordChildren)
 	feedsTime := slices.ContainsFunc(receivers, func(to *Node) bool { return to != n && to.usesEventTime() })
 	switch {
 	case n.isTable() && !n.ClosesRows() && !feedsTime:

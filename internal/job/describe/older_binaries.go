@@ -21,7 +21,8 @@ func (o Operator) Properties() graph.Properties {
 		return op.With(graph.Options{Stateless: true})
 	}
 	mayHaveTimers := op == graph.OpProcess && (o.Timing == nil || !o.Timing.NoTimers)
-	return op.With(graph.Options{TTL: o.Store.TTL > 0, Windows: o.Store.Window != "", Timers: mayHaveTimers})
+	hasSessions := o.Store.Kind == graph.SessionKind
+	return op.With(graph.Options{TTL: o.Store.TTL > 0, Windows: o.Store.Window != "", Timers: mayHaveTimers, Sessions: hasSessions})
 }
 
 // inferReplyTopic recognizes the operators that Saga.Run adds in a version without declarations: a processor whose second merged input is

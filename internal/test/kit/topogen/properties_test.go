@@ -231,6 +231,10 @@ func (p *probe) checkDescription() {
 			case want.Input == graph.Streams && want.State == graph.Buffer && want.Watermark == graph.Untimed:
 				want.Watermark = graph.Judges
 			}
+			if n := *p.plan.Nodes[o.ID]; n.AnyOrder { // nor does it say that a function commutes
+				n.AnyOrder = false
+				want.Order = n.Properties().Order
+			}
 			o.Stated = graph.Properties{}
 			require.Equal(p.t, want, o.Properties(), "inferred for %s", o.Op)
 		}

@@ -1,0 +1,110 @@
+package graph
+
+import "slices"
+
+// Merging the writers of a repartition topic by time costs memory and CPU, and so does firing one deadline at a time. The planner
+// therefore marks where order can change a result. None of the marks is stored, or part of the fingerprint.
+
+// markOrder sets the fields about order in all sub-topologies, sources and repartition sinks.
+func (p *Plan) markOrder() {
+	marked := map[*Sub]bool{}
+	for _, s := range p.Subs {
+		p.markOrderOf(s, marked)
+	}
+}
+
+// markOrderOf marks the readers of the topics that s writes, and then s.
+func (p *Plan) markOrderOf(s *Sub, marked map[*Sub]bool) {
+	if marked[s] {
+		return
+	}
+	marked[s] = true
+	for _, sink := range s.Repartitions {
+		sink.Ordered = false
+		if reader := p.reader(sink); reader != nil && !sink.Twin.Feedback { // on a cycle, a reader would wait for itself
+			p.markOrderOf(reader, marked)
+			sink.Ordered = reader.Ordered
+			if sink.Ordered && (reader.OrderedDeadlines || reader.FeedsOrderedDeadlines) {
+				s.FeedsOrderedDeadlines = true
+			}
+		}
+		sink.Twin.Ordered = sink.Ordered
+	}
+	s.Ordered = len(p.OrderDependents(s)) > 0
+	s.OrderedDeadlines = slices.ContainsFunc(s.Stores, s.hasOrderedDeadlines)
+	for _, source := range s.Sources {
+		source.FeedsTable = p.feedsTable(source)
+	}
+}
+
+// OrderDependents returns the nodes that make a sub-topology ordered.
+func (p *Plan) OrderDependents(s *Sub) []*Node {
+	return filter(p.Nodes, func(n *Node) bool { return p.SubOf(n) == s && n.dependsOnOrder() })
+}
+
+func (n *Node) dependsOnOrder() bool {
+	switch order := n.Properties().Order; {
+	case n.Kind == RepartitionSink:
+		return n.Ordered
+	case order == Publishes:
+		return n.receivesInputOrder()
+	default:
+		return order == Depends
+	}
+}
+
+// receivesInputOrder reports whether the order of the records that reach n follows the order in which its task reads them.
+func (n *Node) receivesInputOrder() bool {
+	upstream := closure(n.recordParents(), func(up *Node) []*Node {
+		if up.Properties().Order == Commutes {
+			return nil
+		}
+		return up.recordParents()
+	})
+	return slices.ContainsFunc(upstream, func(up *Node) bool { return up.Kind == Source || up.Kind == RepartitionSource })
+}
+
+// hasOrderedDeadlines reports whether it matters between which records the event-time deadlines of a store fire.
+func (s *Sub) hasOrderedDeadlines(store *Node) bool {
+	fires := store.Properties().Watermark == Fires
+	if fires && store.IsProcessor() {
+		return true
+	}
+	emitsDeletes := store.isPlainTable() && store.ClosesByTime()
+	downstream := closure(s.recordChildren(store), s.recordChildren)
+	return (fires || emitsDeletes) && slices.ContainsFunc(downstream, (*Node).dependsOnOrder)
+}
+
+// recordChildren returns the nodes to which n sends records, without those that only look it up.
+func (s *Sub) recordChildren(n *Node) []*Node {
+	return filter(s.children[n.ID], func(child *Node) bool { return child.LookupTable != n && !n.isVersioned() })
+}
+
+func (p *Plan) feedsTable(source *Node) bool {
+	s := p.SubOf(source)
+	reachesTable := false
+	for _, n := range closure([]*Node{source}, s.recordChildren) {
+		if n.isLookup() {
+			return false
+		}
+		reachesTable = reachesTable || slices.ContainsFunc(s.children[n.ID], (*Node).isLookup)
+	}
+	return reachesTable
+}
+
+func (n *Node) isLookup() bool { return n.Properties().Input == Lookup }
+
+// findBounds sets Sub.Bound.
+func (p *Plan) findBounds() {
+	for _, s := range p.Subs {
+		var bounds []int64
+		for _, n := range p.drivers(s) {
+			if n.Kind == Source && !n.LookupOnly {
+				bounds = append(bounds, n.Reader.Strategy.BoundMs())
+			}
+		}
+		if len(bounds) > 0 {
+			s.Bound = slices.Min(bounds)
+		}
+	}
+}
