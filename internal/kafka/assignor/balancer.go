@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,6 +36,8 @@ type Config struct {
 	// Address is the host:port on which the instance serves interactive queries, or empty. Other instances read it with
 	// ParseMemberInfo. It does not affect assignment.
 	Address string
+	// RepartitionFormat is the highest format of repartition topics that the member lets the group write. 0 means 1.
+	RepartitionFormat int
 }
 
 // Balancer implements kgo.GroupBalancer for exactly one client. Owned is safe for concurrent use.
@@ -47,6 +50,10 @@ type Balancer struct {
 	mu        sync.Mutex // guards the fields below and serializes writes to now
 	attempt   int64
 	followUps int // consecutive assignments that announced a follow-up rebalance
+
+	wasAssigned bool      // an assignment has been adopted
+	joinBegan   time.Time // of the latest join
+	assignedAt  time.Time
 }
 
 var _ kgo.GroupBalancer = (*Balancer)(nil)
@@ -65,11 +72,18 @@ func New(cfg Config) (*Balancer, error) {
 // Owned returns the member's tasks according to the latest assignment. It takes no lock.
 func (b *Balancer) Owned() Ownership { return *b.now.Load() }
 
+// AssignedAt returns when the member began the join that led to the generation of its latest assignment. It is safe for concurrent use.
+func (b *Balancer) AssignedAt() time.Time {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.assignedAt
+}
+
 // Partitions returns the partitions that the tasks read, by topic.
 func (b *Balancer) Partitions(tasks ...Task) map[string][]int32 { return b.layout.partitions(tasks) }
 
-// OnAssigned must be called from kgo.OnPartitionsAssigned. It forces a rejoin in two cases where a withheld task would
-// otherwise wait:
+// OnAssigned must be called from kgo.OnPartitionsAssigned. It forces a rejoin to negotiate the repartition format again, and
+// in two cases where a withheld task would otherwise wait:
 //
 //   - A static member restarted after a task was revoked but before it rejoined. The broker replays the assignment
 //     without starting a rebalance.
@@ -113,6 +127,7 @@ func (b *Balancer) JoinGroupMetadata(_ []string, current map[string][]int32, gen
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.joinBegan = time.Now()
 	now := b.Owned()
 	if generation == now.Generation+1 && now.Generation >= 0 {
 		now.Generation++ // that join carried our claims, so no other member got these tasks
@@ -125,7 +140,7 @@ func (b *Balancer) JoinGroupMetadata(_ []string, current map[string][]int32, gen
 	b.now.Store(&now)
 
 	d := memberData{instance: b.cfg.Instance, fingerprint: b.layout.fingerprint, generation: now.Generation, attempt: b.attempt, warm: warm,
-		copying: copying, address: b.cfg.Address, stores: b.layout.stores, aliases: b.layout.aliases}
+		copying: copying, address: b.cfg.Address, stores: b.layout.stores, aliases: b.layout.aliases, format: b.cfg.RepartitionFormat}
 	for _, g := range kept {
 		d.owned = append(d.owned, g.Task)
 	}
@@ -204,6 +219,9 @@ func (b *Balancer) adopt(d shareData) {
 	old := b.Owned()
 	unbroken := old.Generation >= 0 && (d.generation == old.Generation || d.generation == old.Generation+1)
 	next := &Ownership{Seq: old.Seq + 1, Generation: d.generation}
+	if d.generation != old.Generation {
+		b.assignedAt = b.joinBegan
+	}
 	for _, t := range d.tasks {
 		g := Grant{Task: t, Since: next.Seq}
 		if i, had := slices.BinarySearchFunc(old.Tasks, t, compareGrant); had && unbroken {
@@ -221,7 +239,9 @@ func (b *Balancer) adopt(d shareData) {
 			next.Releasing = append(next.Releasing, g)
 		}
 	}
-	next.Rejoin = d.rejoin && !lost
+	format, renegotiate := b.adoptFormat(d.formats)
+	next.RepartitionFormat = format
+	next.Rejoin = (d.rejoin || renegotiate) && !lost
 	next.Copies, next.Awaited = d.copies, d.awaited
 	if b.followUps++; !d.followUp {
 		b.followUps = 0

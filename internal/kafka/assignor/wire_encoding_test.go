@@ -51,12 +51,12 @@ func TestWireSections(t *testing.T) {
 	known := meta.UserData[:len(meta.UserData)-1]
 	for sections, ok := range map[string]bool{
 		"\x00":                     true,
-		"\x01\x05\x03abc":          true,
-		"\x02\x05\x03abc\x06\x00":  true,
-		"\x02\x05\x03abc\x05\x00":  false, // duplicate tag
-		"\x01\x05\x04abc":          false, // truncated
-		"\x01\x05\x03abcd":         false, // bytes left over
-		"\x01\x05\x83\x00abc":      false, // non-minimal varint
+		"\x01\x65\x03abc":          true,
+		"\x02\x65\x03abc\x66\x00":  true,
+		"\x02\x65\x03abc\x65\x00":  false, // duplicate tag
+		"\x01\x65\x04abc":          false, // truncated
+		"\x01\x65\x03abcd":         false, // bytes left over
+		"\x01\x65\x83\x00abc":      false, // non-minimal varint
 		"\xff\xff\xff\xff\xff\x01": false,
 	} {
 		meta.UserData = append(bytes.Clone(known), sections...)

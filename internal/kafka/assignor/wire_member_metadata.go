@@ -23,6 +23,7 @@ type memberData struct {
 	address     string             // interactive query address, or empty
 	stores      string             // see storeList; empty if the member's version does not send it
 	aliases     string             // see Config.Aliases; empty likewise
+	format      int                // see Config.RepartitionFormat; not sent unless it is above 1
 }
 
 // Section tags in member metadata.
@@ -31,6 +32,7 @@ const (
 	addressTag = 2 // interactive query address
 	storesTag  = 3 // state stores; in an assignment, those of the group
 	aliasesTag = 4 // field aliases; in an assignment, those of the group
+	formatTag  = 5 // repartition format; in an assignment, that of the group and then that of the member
 )
 
 // sections returns the optional tagged fields.
@@ -48,6 +50,9 @@ func (d memberData) sections() (list []section) {
 	}
 	if d.aliases != "" {
 		list = append(list, section{aliasesTag, []byte(d.aliases)})
+	}
+	if d.format > 1 {
+		list = append(list, section{formatTag, appendNumber(nil, int64(d.format))})
 	}
 	return list
 }
@@ -104,6 +109,9 @@ func parseMember(metadata []byte) (memberData, error) {
 		r.within(body, func(r *wireReader) {
 			d.copying.Zone, d.copying.Standbys, d.copying.Ready = r.text(), int(r.number(math.MaxInt32)), r.tasks()
 		})
+	}
+	if body, has := sections[formatTag]; has {
+		r.within(body, func(r *wireReader) { d.format = int(r.number(math.MaxInt32)) })
 	}
 	if err := r.finish(); err != nil {
 		return memberData{partitions: d.partitions}, fmt.Errorf("assign: invalid user data in member metadata: %w", err)
