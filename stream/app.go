@@ -69,6 +69,7 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 		Plan: plan, Brokers: cfg.Brokers, Client: cfg.Client, Instance: cfg.Instance, StateDir: cfg.StateDir,
 		ExactlyOnce: cfg.Guarantee == ExactlyOnce, CommitInterval: cfg.CommitInterval, CheckpointAge: cfg.CheckpointAge,
 		SessionTimeout: cfg.SessionTimeout, TransactionTimeout: cfg.TransactionTimeout, StateRetention: cfg.StateRetention,
+		RepartitionFormat: cfg.RepartitionFormat, OrderWait: cfg.OrderWait,
 		Standbys: cfg.Standbys, Zone: cfg.Zone, StandbyRate: cfg.StandbyRate,
 		Workers: cfg.Workers, MemoryLimit: cfg.MemoryLimit, FetchMaxBytes: cfg.FetchMaxBytes, Replication: int16(cfg.Replication),
 		Log: cfg.Logger, Metrics: cfg.Metrics, Tracer: cfg.Tracer, Replaced: cfg.testHooks,
@@ -96,6 +97,10 @@ func (c *Config) check() error {
 	bad(c.Replication < 0 || c.Replication > 100, "Replication is %d: must be between 0 and 100", c.Replication)
 	bad(c.SessionTimeout < 0 || c.TransactionTimeout < 0 || c.CheckpointAge < 0 || c.StateRetention < 0,
 		"SessionTimeout, TransactionTimeout, CheckpointAge and StateRetention must not be negative")
+	bad(c.RepartitionFormat < 0 || c.RepartitionFormat > orderedFormat, "RepartitionFormat is %d: must be 1 or 2", c.RepartitionFormat)
+	bad(c.OrderWait != 0 && c.OrderWait < time.Millisecond, "OrderWait (order-wait) is %v: must be at least 1ms, or unset", c.OrderWait)
+	bad(c.OrderWait > 0 && c.RepartitionFormat == 1, "OrderWait (order-wait) needs format 2, but RepartitionFormat "+
+		"(repartition-format) is 1: remove one of the two settings")
 	bad(c.Standbys < 0, "Standbys is %d: must not be negative", c.Standbys)
 	bad(c.StandbyRate < 0, "StandbyRate is %d bytes per second: must not be negative", c.StandbyRate)
 	bad(c.FetchMaxBytes < 0, "FetchMaxBytes is %d: must not be negative", c.FetchMaxBytes)
@@ -136,6 +141,9 @@ func (c *Config) queryAddress() (*route.Address, error) {
 const (
 	minMemory     = cgroup.MinBudget // smallest valid MemoryLimit, in bytes
 	defaultMemory = 512 << 20        // default MemoryLimit, in bytes
+
+	defaultFormat = 1 // default RepartitionFormat
+	orderedFormat = 2 // the RepartitionFormat that OrderWait needs
 )
 
 // applyDefaults sets every unset field to its default.
@@ -148,6 +156,10 @@ func (c *Config) applyDefaults() {
 	if c.MemoryLimit == 0 {
 		c.MemoryLimit = defaultMemoryLimit(false)
 	}
+	if c.OrderWait > 0 {
+		setDefault(&c.RepartitionFormat, orderedFormat)
+	}
+	setDefault(&c.RepartitionFormat, defaultFormat)
 	setDefault(&c.FetchMaxBytes, 1<<20)
 	setDefault(&c.Workers, runtime.GOMAXPROCS(0))
 	if c.Replication == 0 {

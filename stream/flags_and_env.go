@@ -20,6 +20,7 @@ import (
 //   - Identity: WEIR_BROKERS (comma-separated), WEIR_ID, WEIR_INSTANCE
 //   - Processing: WEIR_GUARANTEE (exactly_once or at_least_once), WEIR_COMMIT_INTERVAL (such as 100ms),
 //     WEIR_WORKERS, WEIR_MEMORY_LIMIT (bytes, or such as 512MiB), WEIR_SESSION_TIMEOUT, WEIR_TRANSACTION_TIMEOUT
+//   - Order: WEIR_REPARTITION_FORMAT (1 or 2), WEIR_ORDER_WAIT
 //   - State: WEIR_STATE_DIR, WEIR_REPLICATION, WEIR_CHECKPOINT_AGE, WEIR_STATE_RETENTION, WEIR_STANDBYS,
 //     WEIR_ZONE, WEIR_STANDBY_RATE, WEIR_INTERNAL_TOPIC_CONFIG (key=value,...)
 //   - Changes to existing state: WEIR_DROP_STATE, WEIR_RESUME_WATERMARK
@@ -50,6 +51,7 @@ func configOf(v settings.Values) (Config, error) {
 		Replication: v.Number("replication"), SessionTimeout: v.Duration("session-timeout"),
 		TransactionTimeout: v.Duration("transaction-timeout"), CheckpointAge: v.Duration("checkpoint-age"),
 		StateRetention: v.Duration("state-retention"), InternalTopicConfig: v.Pairs("internal-topic-config"),
+		RepartitionFormat: v.Number("repartition-format"), OrderWait: v.Duration("order-wait"),
 		Standbys: v.Number("standbys"), Zone: v.Text("zone"), StandbyRate: v.Bytes("standby-rate"),
 		Queries: v.Text("queries"), QueriesAddress: v.Text("queries-address"), QueriesSecurity: QuerySecurity(access.FromSettings(v)),
 		QueriesStores: v.List("queries-stores"), QueriesClientLimit: v.Number("queries-client-limit"),

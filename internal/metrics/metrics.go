@@ -20,6 +20,12 @@ type App struct {
 	In              *prometheus.CounterVec
 	Out             *prometheus.CounterVec
 	Dropped         *prometheus.CounterVec
+	OutOfOrder      *prometheus.CounterVec
+	LookupMisses    *prometheus.CounterVec
+	OrderWait       *prometheus.GaugeVec
+	Format          *prometheus.GaugeVec
+	Spilled         prometheus.Counter
+	SpillFile       *prometheus.GaugeVec
 	DeadLetters     *prometheus.CounterVec
 	DeadLettersOpen *prometheus.GaugeVec
 	DeadLetterAge   *prometheus.GaugeVec
@@ -85,6 +91,9 @@ func New(reg prometheus.Registerer, app, instance string) (*App, error) {
 	}
 	a.In, a.Out, a.Dropped, a.DeadLetters = counters("records_in_total"), counters("records_out_total"),
 		counters("records_dropped_total"), counters("dead_letters_total")
+	a.OutOfOrder, a.LookupMisses = counters("records_out_of_order_total"), counters("lookup_misses_total")
+	a.OrderWait, a.Format = gauge("order_wait_seconds"), gauge("repartition_format")
+	a.Spilled, a.SpillFile = counter("spilled_bytes_total"), gauge("spill_file_bytes")
 	a.Truncations = counters("lost_tails_total")
 	a.DeadLettersOpen, a.DeadLetterAge = gauge("dead_letters_open"), gauge("dead_letter_oldest_seconds")
 	a.Lag, a.Watermark, a.Input, a.Idle, a.Delay = gauge("lag_records"), gauge("task_watermark_seconds"),

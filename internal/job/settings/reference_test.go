@@ -24,6 +24,8 @@ var equivalents = map[string]struct{ field, kafkaStreams string }{
 	"state-dir":               {"StateDir", "state.dir"},
 	"guarantee":               {"Guarantee", "processing.guarantee"},
 	"commit-interval":         {"CommitInterval", "commit.interval.ms"},
+	"repartition-format":      {"RepartitionFormat", ""},
+	"order-wait":              {"OrderWait", "max.task.idle.ms"},
 	"workers":                 {"Workers", "num.stream.threads"},
 	"memory-limit":            {"MemoryLimit", "statestore.cache.max.bytes"},
 	"replication":             {"Replication", "replication.factor"},

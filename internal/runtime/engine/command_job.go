@@ -29,6 +29,7 @@ const sideRunCommitInterval = 100 * time.Millisecond
 func (e *Engine) newSideRun(slice *graph.Plan, dir string, pacer task.Pacer) command.SideRun {
 	cfg := *e.cfg
 	cfg.Plan, cfg.StateDir, cfg.Pacer, cfg.Instance, cfg.ExactlyOnce = slice, dir, pacer, "backfill", true
+	cfg.RepartitionFormat, cfg.OrderWait = 1, 0 // the rounds of a side run end at offsets, which lanes would not reach
 	cfg.CommitInterval, cfg.Log = min(cfg.CommitInterval, sideRunCommitInterval), command.WarningsOnly(cfg.Log.With("side_run", slice.App))
 	cfg.Standbys, cfg.Queries, cfg.Metrics, cfg.Tracer = 0, nil, nil, nil
 	cfg.Replaced.StallWarnAfter = math.MaxInt64 // the pacer moves the watermark of a quiet partition

@@ -51,6 +51,8 @@ type Config struct {
 	SessionTimeout     time.Duration
 	TransactionTimeout time.Duration
 	StateRetention     time.Duration
+	OrderWait          time.Duration
+	RepartitionFormat  int
 	Workers            int
 	MemoryLimit        int64
 	FetchMaxBytes      int32

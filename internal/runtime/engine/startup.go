@@ -58,6 +58,7 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 	if e.metrics, err = metrics.New(e.cfg.Metrics, e.cfg.Plan.App, e.cfg.Instance); err != nil {
 		return err
 	}
+	e.metrics.OrderWait.WithLabelValues().Set(e.cfg.OrderWait.Seconds())
 	e.registerGauges()
 	e.health.setPhase("for transactions of a previous run to be aborted")
 	if e.cfg.ExactlyOnce {
