@@ -35,6 +35,9 @@ type Meta struct {
 	Partitions int32 `json:"-"`
 	// Frontiers holds the event time up to which each time-based state store has closed its windows.
 	Frontiers []Frontier `json:"-"`
+	// Order is the input's place in the order of its task's records, in an internal encoding. It tells which records
+	// after the offset have been processed, so it must be cleared if the offset is moved.
+	Order string `json:"-"`
 }
 
 // StoreProgress records how far a state store had got in closing windows at a commit, so that it can resume without
@@ -51,8 +54,10 @@ var NoMeta = Meta{Partition: watermark.None, Task: watermark.None, Fired: waterm
 // MaxMeta is the maximum size of offset metadata in bytes: the broker default of offset.metadata.max.bytes.
 const MaxMeta = 4096
 
-// Metadata format versions. Version 1 lacks Idle, Topic and Partitions.
+// Metadata format versions. Version 1 lacks Idle, Topic and Partitions. Version 3 adds Order, and is written only if that
+// is set: a program that does not know the field would process records twice, and must stop instead.
 const (
+	metaVersionOrder = 3
 	metaVersion      = 2
 	metaVersionFirst = 1
 )
@@ -81,6 +86,10 @@ func (m Meta) Encode() (string, error) {
 	if len(m.Frontiers) > 0 {
 		b = m.appendFrontiers(b)
 	}
+	if m.Order != "" {
+		b[0] = metaVersionOrder
+		b = appendString(b, m.Order)
+	}
 	text := base64.RawStdEncoding.EncodeToString(b)
 	if len(text) > MaxMeta {
 		return "", ErrMetaTooLong
@@ -104,7 +113,7 @@ func DecodeMeta(text string) (Meta, error) {
 	}
 	d := reader{b: b}
 	version := d.take(1)[0]
-	if d.err == nil && version != metaVersion && version != metaVersionFirst {
+	if d.err == nil && (version < metaVersionFirst || version > metaVersionOrder) {
 		return NoMeta, fmt.Errorf("offset metadata has version %d, written by a newer version of Weir", version)
 	}
 	m := Meta{Partition: d.varint(), Task: d.varint(), Fired: d.varint()}
@@ -119,6 +128,9 @@ func DecodeMeta(text string) (Meta, error) {
 		} else if d.err == nil {
 			m.Frontiers, d.err = decodeFrontiers(s.After, m.Fired)
 		}
+	}
+	if version == metaVersionOrder {
+		m.Order = d.string()
 	}
 	if d.err == nil && len(d.b) > 0 {
 		d.err = errors.New("unexpected trailing bytes after the last metadata field")

@@ -44,6 +44,7 @@ type Driver struct {
 	pending     int  // steps since the last commit
 	received    map[string]int64
 	drops       map[Drop]int64
+	outOfOrder  int64
 	stopped     error // why the app has stopped
 	inBacklog   bool  // set during Backlog
 	expectError bool  // set during Fails
@@ -263,6 +264,14 @@ func (d *Driver) Drops() map[Drop]int64 {
 		d.opts.observer.markSeen()
 	}
 	return drops
+}
+
+// OutOfOrder commits and returns the number of records since New that a replay might process at another place, as the
+// metric weir_records_out_of_order_total does.
+func (d *Driver) OutOfOrder() int64 {
+	d.commit()
+	d.opts.observer.markSeen()
+	return d.outOfOrder
 }
 
 func (d *Driver) count(drops map[flow.DropKey]int64) {

@@ -69,8 +69,11 @@ func batchSize(key, value []byte, headers []kgo.RecordHeader) int {
 }
 
 // SendCarried implements flow.Output.
-func (p *producer) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, carried int64, headers []kgo.RecordHeader) {
-	all := append([]kgo.RecordHeader{{Key: flow.CarriedHeader, Value: watermark.AppendCarried(nil, ms, carried)}}, headers...)
+func (p *producer) SendCarried(
+	t *flow.Topic, partition int32, key, value []byte, ms, carried int64, stamp []byte, headers []kgo.RecordHeader,
+) {
+	name, first := flow.FirstHeader(nil, stamp, ms, carried)
+	all := append([]kgo.RecordHeader{{Key: name, Value: first}}, headers...)
 	p.Send(t, partition, key, value, watermark.KafkaTime(ms), all)
 }
 

@@ -16,6 +16,7 @@ type options struct {
 	missing           map[string]bool
 	maxBytes          int32
 	workers           int
+	format            int // of repartition topics
 	commitEvery       int
 	crashEvery        int
 	cache             int64 // bytes; -1: no limit
@@ -56,6 +57,10 @@ func Partitions(n int, topics ...string) Option {
 // Workers simulates n app instances: the topology's tasks are distributed over n workers, each with its own
 // transactions. The default is 1.
 func Workers(n int) Option { return func(o *options) { o.workers = n } }
+
+// RepartitionFormat simulates [stream.Config.RepartitionFormat]. With 2, a [Driver.Backlog] keeps its order across
+// repartition topics.
+func RepartitionFormat(format int) Option { return func(o *options) { o.format = format } }
 
 // CommitEvery commits every n steps instead of after each one. A step is a call to Send, SendRecord, SendBytes, Advance
 // or Sleep. Advance, Sleep and methods that read output always commit. Uncommitted input is reprocessed after a Crash.

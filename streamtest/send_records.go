@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -81,6 +82,11 @@ func (d *Driver) Backlog(send func()) {
 	d.inBacklog = true
 	send()
 	d.inBacklog = false
+	if d.opts.format >= repartition.OrderedFormat {
+		for _, w := range d.workers {
+			w.beginBacklog()
+		}
+	}
 	d.finishStep()
 }
 

@@ -48,13 +48,24 @@ func (w *worker) openTask(id task.ID) error {
 		Lease:      func(n *graph.Node) (*state.Partition, error) { return d.lease(n, id.Partition) },
 		Partitions: partitions, Committed: offsets, Ends: ends, CloseStep: d.opts.closeStep,
 		Life: w.ctx, Async: d.executor, Globals: d.globalsByNode(), Log: d.log, Launch: w.launch, Random: d.callRng.Uint64,
-		ExactBackoff: true,
+		ExactBackoff: true, Order: task.OrderConfig{Format: func() int { return d.opts.format }, SimulatedClock: true},
 	})
 	w.tasks = append(w.tasks, t)
 	if err == nil {
 		t.Begin(w.number)
 	}
 	return err
+}
+
+// beginBacklog makes the tasks order what is in their topics as they would after a restart.
+func (w *worker) beginBacklog() {
+	for _, t := range w.tasks {
+		t.BeginBacklog(func(topic string, partition int32) int64 { return w.d.broker.log(topic, partition).end() })
+		for _, in := range t.InputList() {
+			t.Add(in.Topic, nil, w.d.broker.log(in.Topic, in.Partition).end())
+		}
+	}
+	w.watermarks.SendAgain(w.tasks)
 }
 
 // close closes the tasks and aborts the open transaction.
@@ -76,25 +87,25 @@ func (w *worker) work() (bool, error) {
 	for _, t := range w.tasks {
 		for _, in := range t.InputList() {
 			log := w.d.broker.log(in.Topic, in.Partition)
-			if from := in.Position() + int64(in.Queued()); from < log.end() {
-				t.Add(in.Topic, cloneRecords(log.read(in.Position())), log.end())
+			if from := in.FetchPosition().Offset; from < log.end() {
+				t.Add(in.Topic, cloneRecords(log.read(from)), log.end())
 			}
 		}
 		for more := true; more; {
-			before := t.Queued()
+			queued, before := t.Queued(), t.Unprocessed()
 			var err error
 			if more, err = t.Step(w.d.stepLimit()); err != nil {
 				return busy, err
 			}
 			more = w.runCalls() || more
-			busy = busy || more || t.Queued() != before
+			busy = busy || more || t.Queued() != queued || t.Unprocessed() != before
 			if !w.d.opts.commitWhileFiring && w.d.retries == 0 || !t.MayCommit() {
 				continue
 			}
 			if _, err := w.commit(); err != nil {
 				return busy, err
 			}
-			if t.Queued() < before {
+			if t.Unprocessed() < before {
 				w.d.retries = min(w.d.retries, 1) // the limit applies to attempts without progress
 			}
 			if w.d.opts.commitWhileFiring && t.Firing() && w.d.rng.IntN(4) == 0 {
@@ -124,6 +135,7 @@ func (w *worker) commit() (bool, error) {
 	w.number++
 	for _, t := range w.tasks {
 		w.d.count(t.TakeDrops())
+		w.d.outOfOrder += t.TakeOutOfOrder()
 		t.Begin(w.number)
 	}
 	if w.d.opts.audit != nil {

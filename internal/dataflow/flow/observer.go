@@ -10,6 +10,7 @@ type Observer interface {
 
 // Miss notes that the join at node found no table row for the current record.
 func (c *Context) Miss(node int32) {
+	c.Env.Misses[node]++
 	if o := c.Env.Observer; o != nil {
 		o.Miss(node)
 	}

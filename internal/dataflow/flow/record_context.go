@@ -23,6 +23,7 @@ type Context struct {
 	Time    int64              // event time, ms
 	Carried int64              // carried watermark: the source partition's watermark just before this record
 	Fired   int64              // task watermark up to which all windows and timers have fired
+	Order   int64              // order time; see package repartition
 	Window  window.Span        // zero unless downstream of a windowed aggregation
 	Headers []kgo.RecordHeader // shared: copy before changing
 	Deleted bool               // the record is a tombstone

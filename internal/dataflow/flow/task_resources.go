@@ -31,6 +31,7 @@ type Env struct {
 	Delays      map[int]int64     // by node: lag of its input watermark behind the task's, in ms
 	Synchronous map[int]bool      // nodes that must not buffer records
 	Drops       map[DropKey]int64 // records dropped since the last commit
+	Misses      []int64           // by node: lookups without a row since the last commit
 	// DeadLetters counts the dead letters written since the last commit, by topic.
 	DeadLetters map[string]int64
 
@@ -67,6 +68,9 @@ type Env struct {
 	// DeletesAreExpiries holds the tables that must call BeforeExpiry for every tombstone.
 	DeletesAreExpiries map[int]bool
 
+	// Stamp returns the encoded repartition.Stamp with which a sink sends the current record, or nil. It is valid until the next call.
+	Stamp func(c *Context, sink int32) []byte
+
 	Observer Observer // nil unless the task is measuring its activity
 
 	Watch   *Stopwatch    // times user functions; nil unless the task is slow
@@ -96,6 +100,7 @@ func NewEnv(sub, partition int32, out Output, names []string, open OpenStore) *E
 		Life: context.Background(), Log: slog.Default(), Async: func() Executor { return &Inline{} },
 		Launch: func(call func()) { call() }, Random: rand.Uint64,
 		BeforeExpiry: func(*Context, int, string, int64) error { return nil },
+		Stamp:        func(*Context, int32) []byte { return nil }, Misses: make([]int64, len(names)),
 	}
 }
 
@@ -235,8 +240,8 @@ type Output interface {
 	Topic(name string) (*Topic, error)
 	// Send writes a record in the open transaction.
 	Send(t *Topic, partition int32, key, value []byte, ms int64, headers []kgo.RecordHeader)
-	// SendCarried writes a record to a repartition topic, with its carried watermark and exact event time in a header.
-	SendCarried(t *Topic, partition int32, key, value []byte, ms, carried int64, headers []kgo.RecordHeader)
+	// SendCarried writes a record to a repartition topic, with FirstHeader before its own headers.
+	SendCarried(t *Topic, partition int32, key, value []byte, ms, carried int64, stamp []byte, headers []kgo.RecordHeader)
 }
 
 // A Topic holds the metadata and configuration of a Kafka topic.

@@ -250,7 +250,8 @@ func (op *async[K, V, U]) Wait(c *flow.Context, watermark int64) {
 	if last := op.queue[len(op.queue)-1]; last.isWatermark && last.watermark == watermark {
 		return
 	}
-	w := &pending[K, V, U]{context: flow.Context{Fired: c.Fired, Bounded: c.Bounded, Env: c.Env}, isWatermark: true, watermark: watermark}
+	context := flow.Context{Fired: c.Fired, Order: c.Order, Bounded: c.Bounded, Env: c.Env}
+	w := &pending[K, V, U]{context: context, isWatermark: true, watermark: watermark}
 	w.done.Store(true)
 	op.queue = append(op.queue, w)
 }

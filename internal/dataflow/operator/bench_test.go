@@ -32,7 +32,7 @@ func (n *discard) Send(_ *flow.Topic, _ int32, key, value []byte, _ int64, _ []k
 	n.sent++
 }
 
-func (n *discard) SendCarried(t *flow.Topic, p int32, key, value []byte, ms, _ int64, hs []kgo.RecordHeader) {
+func (n *discard) SendCarried(t *flow.Topic, p int32, key, value []byte, ms, _ int64, _ []byte, hs []kgo.RecordHeader) {
 	n.Send(t, p, key, value, ms, hs)
 }
 

@@ -117,7 +117,7 @@ func (op *durable) settle(c *flow.Context, a *attempt) error {
 	}
 	saved := *c
 	*c = record
-	c.Fired, c.Bounded, c.Operator = min(saved.Fired, p.limit.value), saved.Bounded, op.node
+	c.Fired, c.Order, c.Bounded, c.Operator = min(saved.Fired, p.limit.value), saved.Order, saved.Bounded, op.node
 	switch {
 	case a.err == nil:
 		op.emit(c, a)

@@ -81,7 +81,7 @@ func (r *fixture) Send(t *flow.Topic, partition int32, key, value []byte, ms int
 	r.sent = append(r.sent, sentRecord{t.Name, partition, clone(key), clone(value), ms, 0, hs})
 }
 
-func (r *fixture) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, carried int64, hs []kgo.RecordHeader) {
+func (r *fixture) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, carried int64, _ []byte, hs []kgo.RecordHeader) {
 	r.sent = append(r.sent, sentRecord{t.Name, partition, clone(key), clone(value), ms, carried, hs})
 }
 

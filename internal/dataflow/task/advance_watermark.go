@@ -8,18 +8,23 @@ import (
 )
 
 // Tick updates the task's wall clock, which drives idleness detection, watermark advancement while idle, and wall-clock
-// timers. It calls requestEnd for each input that may be idle; the caller passes that partition's end offset to
-// ReportEndOffset.
+// timers. It calls requestEnd for each input that may be idle, and regularly under OrderConfig.Wait; the caller passes that
+// partition's end offset to ReportEndOffset.
 func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, partition int32)) {
 	if t.suspended {
 		return
 	}
 	t.clock = nowMs
 	t.tickMeter(nowMs)
+	if t.order.tick(nowMs) {
+		t.mustCommit = true // the format decides the version of the offset metadata
+	}
 	if t.cfg.Pacer != nil {
 		t.followPacer()
 		return
 	}
+	t.order.requestEnds(requestEnd)
+	t.followLanes()
 	t.warnOfWaitingTimers()
 	t.warnOfPausedInput()
 	for i, in := range t.inputs {
@@ -45,7 +50,7 @@ func (t *Task) ReportEndOffset(topic string, sentAtMs, end int64) {
 		return
 	}
 	in := t.inputs[i]
-	in.end = max(in.end, end)
+	in.end, in.listedAt = max(in.end, end), max(in.listedAt, sentAtMs)
 	in.idle.Answer(sentAtMs, end, in.next)
 	t.updateIdle(i)
 	t.advanceWhileIdle(t.clock)

@@ -27,7 +27,7 @@ func (t *Task) summarize() progressSummary {
 		m.inputs = (m.inputs*31+s.merge.Watermark())*31 + s.fired
 	}
 	for _, in := range t.inputs {
-		m.positions += in.next
+		m.positions += in.next + in.fromLanes
 		m.inputs = m.inputs*31 + in.Watermark()
 		if in.Idle() {
 			m.inputs++
@@ -87,7 +87,9 @@ func (t *Task) Offsets() ([]checkpoint.Offset, error) {
 				m.Stores = append(m.Stores, checkpoint.StoreProgress{Store: o.node.Name, Closed: p.Closed, After: p.After})
 			}
 		}
-		offsets = append(offsets, checkpoint.Offset{Topic: in.Topic, Partition: in.Partition, Offset: in.next, Epoch: in.epoch, Meta: m})
+		m.Order = t.order.metadata(in, t.OrderTime())
+		offset, epoch := in.position()
+		offsets = append(offsets, checkpoint.Offset{Topic: in.Topic, Partition: in.Partition, Offset: offset, Epoch: epoch, Meta: m})
 	}
 	return offsets, nil
 }
@@ -165,7 +167,7 @@ func (t *Task) Committed(commit, wall int64) {
 func (t *Task) positions() []int64 {
 	at := make([]int64, len(t.inputs))
 	for i, in := range t.inputs {
-		at[i] = in.next
+		at[i] = in.Position()
 	}
 	return at
 }
@@ -250,6 +252,20 @@ func (t *Task) TakeDrops() map[flow.DropKey]int64 {
 	d := t.flow.Drops
 	t.flow.Drops, t.lateTotal = map[flow.DropKey]int64{}, countLate(t.lateTotal, d)
 	return d
+}
+
+// TakeMisses returns and resets the counts of lookups that found no row, by node.
+func (t *Task) TakeMisses() (misses map[int32]int64) {
+	for node, n := range t.flow.Misses {
+		if n == 0 {
+			continue
+		}
+		if misses == nil {
+			misses = map[int32]int64{}
+		}
+		misses[int32(node)], t.flow.Misses[node] = n, 0
+	}
+	return misses
 }
 
 // TakeDeadLetters returns and resets the counts of dead letters, by topic.

@@ -8,11 +8,12 @@ import "slices"
 //
 //   - a wall-clock timer that is due by then would fire before a record that cancels it;
 //   - an idle partition would stay out of the watermark, here and downstream, although it has a record again;
-//   - MaxAhead would compare timestamps with a later clock.
+//   - MaxAhead would compare timestamps with a later clock;
+//   - the delay would count against OrderConfig.Wait.
 //
 // A delay cannot make a partition idle, because the broker must confirm that nothing is left to read.
 func (t *Task) ToleratesDelay(untilMs int64) bool {
-	return !t.HasWallTimerBy(untilMs) && !slices.ContainsFunc(t.inputs, func(in *Input) bool {
+	return t.order.wait == 0 && !t.HasWallTimerBy(untilMs) && !slices.ContainsFunc(t.inputs, func(in *Input) bool {
 		return !in.Internal && (in.strategy.MaxAheadMs() > 0 || in.Idle() && !t.isLookupOnly(in))
 	})
 }

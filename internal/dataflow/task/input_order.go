@@ -1,130 +1,218 @@
 package task
 
 import (
-	"sort"
-
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/internal/dataflow/spill"
 	"github.com/weirstream/weir/watermark"
 )
 
-// nextInput returns the index of the input whose next record has the earliest event time. It returns -1 if no record is
-// queued, an input awaits a fetch, RestrictOrder applies, the task is backing off, or too many calls are pending.
-func (t *Task) nextInput() int {
-	if t.inBackoff() || t.callsFull() {
-		return -1
-	}
-	if len(t.inputs) == 1 {
-		if in := t.inputs[0]; in.Queued() > 0 && !in.held() {
-			return 0
-		}
-		return -1
-	}
-	i := t.earliestInput()
-	if t.restrictedFrom != nil && t.isRestricted(i) {
-		return -1
-	}
-	return i
+// An OrderConfig says how a task orders its records. With the zero value, it writes format 1.
+type OrderConfig struct {
+	// Format returns the repartition format that the group has negotiated. The task calls it in New and Tick.
+	Format func() int
+	// Wait is the time in ms within which source records are expected to reach Kafka, from their event time. With 0, nothing waits for a
+	// source at the end of its log.
+	Wait int64
+	// Spill holds the lanes. If it is nil, they are in memory.
+	Spill *spill.Pool
+	// AssignedAt is the wall-clock time at which the worker began to join the group for this task, or 0; see laneReader.isCurrent.
+	AssignedAt int64
+	// SimulatedClock means that event times have no relation to the wall clock, so that none counts as future.
+	SimulatedClock bool
 }
 
-// earliestInput compares the next records of several inputs.
-func (t *Task) earliestInput() int {
-	best, ts := -1, int64(0)
-	for i, in := range t.inputs {
-		if in.held() {
-			continue
-		}
-		if in.Queued() == 0 {
-			if in.awaitsFetch() {
-				return -1
-			}
-			continue
-		}
-		ms, known := in.time()
-		if !known {
-			return -1
-		}
-		if best < 0 || ms < ts {
-			best, ts = i, ms
-		}
-	}
-	return best
+// maxOrderAhead is how far, in ms, an event time may be ahead of the wall clock and still move the order time. The order time never falls,
+// so one wrong timestamp would otherwise end all ordering until the clock had reached it.
+const maxOrderAhead = 60_000
+
+// An inputOrder decides which record a task processes next, and counts those that it cannot give their place. See rules 1 and 2.
+//
+// Each input offers a head: its next record, or the least rank that one can still have. The lowest head wins, and if it is only awaited,
+// the task waits. A source offers the event time of its record, not the order time. On a backlog that is the same order, because a record
+// that is older than its predecessor follows it at once either way.
+type inputOrder struct {
+	cfg       OrderConfig
+	inputs    []*Input // by priority
+	laned     []*Input // those that have lanes
+	deadlines deadlineOrder
+
+	matters   bool  // see graph.Sub.Ordered
+	isTracked bool  // it matters, and is not simply that of one source
+	format    int   // 1 unless it matters
+	wait      int64 // 0 unless it matters
+	clock     int64
+	horizon   int64 // later event times are future
+	listAt    int64 // see requestEnds
+
+	restrictedFrom []int64 // see RestrictOrder
+
+	highest    *Input // of the highest rank that was processed
+	outOfOrder int64
 }
 
-// time returns the time by which the next record is ordered, which is None if it goes first. known is false if that depends
-// on records that have yet to be fetched.
-func (in *Input) time() (ms int64, known bool) {
-	r := in.peek()
-	if !in.timed {
-		in.timed, in.ms = true, in.timeOf(r)
-	}
-	if in.untimedTombstones && r.Value == nil && in.ms != watermark.None {
-		return in.tombstoneTime()
-	}
-	return in.ms, true
+// An inputRank is the part of an Input that belongs to inputOrder.
+type inputRank struct {
+	priority   int   // lower wins ties
+	lookupOnly bool  // see graph.Node.LookupOnly
+	orderTime  int64 // the highest of the processed records
+	listedAt   int64 // at this wall-clock time, the partition had no records beyond Input.end
 }
 
-// timeOf returns the time of a queued record. Transaction markers and watermark records have none: they carry the clock of
-// their writer, which says nothing about the records that follow them.
-func (in *Input) timeOf(r *kgo.Record) int64 {
-	if r.Attrs.IsControl() || in.Internal && flow.IsWatermarkRecord(r.Headers) {
-		return watermark.None
-	}
-	return in.source.TimeOf(r)
+// A head is the next record of an input. As a result of next, the state Awaited means that the input must fill its lanes.
+type head struct {
+	repartition.Rank
+	in     *Input
+	state  repartition.State
+	future bool  // see maxOrderAhead
+	passes int64 // see deadlineOrder.passed
 }
 
-// A lookahead is the progress of the search for the first event time behind a tombstone. It is kept between calls, so that a
-// run of tombstones is scanned once.
-type lookahead struct {
-	offset int64 // of the last record that was examined
-	found  bool  // that record has an event time
-	ms     int64
+// orderTime returns the order time of the record, or a lower bound.
+func (h *head) orderTime() int64 {
+	if h.future {
+		return h.in.orderTime
+	}
+	return max(h.Time, h.in.orderTime)
 }
 
-// tombstoneTime orders a tombstone that has only a Kafka timestamp. That is the best estimate of when the row was deleted, and
-// if the tombstone went first, it would overtake the lookups before it. But the timestamp may be years ahead of the event
-// times, as in an import, and must not hold back the rows that follow. The tombstone therefore takes the earlier of its
-// timestamp and the next event time in its partition.
-func (in *Input) tombstoneTime() (ms int64, known bool) {
-	ahead, queue := &in.ahead, in.queue[in.head:]
-	if ahead.offset <= queue[0].Offset {
-		*ahead = lookahead{offset: queue[0].Offset}
+// next sets h to the next step, and reports whether it can be taken now. If not, h is what the task waits for, or Exhausted.
+func (o *inputOrder) next(h *head) bool {
+	if len(o.inputs) == 1 && !o.isTracked && len(o.laned) == 0 {
+		h.in, h.state, h.Time = o.inputs[0], repartition.InLog, watermark.None
+		return h.in.Queued() > 0 && !h.in.held()
 	}
-	if !ahead.found {
-		from := sort.Search(len(queue), func(i int) bool { return queue[i].Offset > ahead.offset })
-		for _, r := range queue[from:] {
-			if ahead.offset = r.Offset; r.Value == nil {
-				continue
-			}
-			if ahead.ms = in.timeOf(r); ahead.ms != watermark.None {
-				ahead.found = true
-				break
-			}
+	for _, in := range o.laned {
+		if in.lanes.Len() < laneLookahead && in.canFillLanes() {
+			h.in, h.state = in, repartition.Awaited
+			return true
 		}
 	}
+	if o.lowest(h); h.state == repartition.Exhausted {
+		return false
+	}
+	if h.state != repartition.Awaited && o.deadlines.matter && len(o.laned) > 0 {
+		o.awaitDeadline(h)
+	}
+	return h.state != repartition.Awaited || h.in.canFillLanes()
+}
+
+// lowest sets h to the lowest head of all inputs.
+func (o *inputOrder) lowest(h *head) {
+	h.state = repartition.Exhausted
+	var other head
+	for _, in := range o.inputs {
+		switch o.headOf(in, &other); {
+		case other.state == repartition.Exhausted:
+		case other.state == repartition.Awaited && other.Time == watermark.None:
+			*h = other
+			return
+		case h.state == repartition.Exhausted || other.Time < h.Time:
+			*h = other
+		}
+	}
+}
+
+// headOf sets h to the head of an input. An awaited head of which nothing is known has the time None.
+func (o *inputOrder) headOf(in *Input, h *head) {
+	unknown := repartition.Rank{Time: watermark.None, Writer: repartition.UnknownWriter}
+	*h = head{Rank: unknown, in: in, state: repartition.Awaited, passes: watermark.Infinite}
 	switch {
-	case ahead.found:
-		return min(in.ms, ahead.ms), true
-	case in.fetched >= in.end || in.done:
-		return in.ms, true
-	default: // a full queue must move on, or nothing more would be fetched
-		return watermark.None, !in.looksAhead()
+	case in.held():
+		h.state = repartition.Exhausted
+	case in.lanes != nil:
+		if in.lanes.Len() > 0 || !in.awaitsFetch() && !in.canFillLanes() {
+			h.Rank, h.state = in.lanes.Next(in.next, o.waitsForWriters(in))
+		}
+	case in.Queued() > 0:
+		if ms, known := in.time(); known {
+			h.Time, h.Offset, h.state = ms, in.peek().Offset, repartition.InLog
+		}
+	case in.awaitsFetch():
+	case o.waitsForClock(in):
+		h.Time = max(in.orderTime, flow.Shift(in.listedAt, -o.wait))
+	default:
+		h.state = repartition.Exhausted
+	}
+	h.future = h.state == repartition.InLog && h.Time > o.horizon
+	if h.future && o.wait > 0 { // it would hold its partition until the clock had reached it
+		h.Time = watermark.None
 	}
 }
 
-// minLookahead is the length of a run of tombstones that is ordered exactly, however little memory the queues have.
-const minLookahead = 1000
+func (o *inputOrder) waitsForWriters(in *Input) bool {
+	return in.isOrdered && o.format >= repartition.OrderedFormat
+}
+func (o *inputOrder) waitsForClock(in *Input) bool {
+	return o.wait > 0 && !in.Internal && in.stopOffset < 0
+}
 
-// LimitLookahead sets how many tombstones an input may queue while it looks for the next event time. Any before those go first.
-func (t *Task) LimitLookahead(records int) {
+// processed accounts for a data record that the task has processed at its order time taskTime.
+func (o *inputOrder) processed(h *head, taskTime int64) {
+	in, at := h.in, h.orderTime()
+	followsRecord := at == o.highest.orderTime && in.priority < o.highest.priority
+	followsDeadline := in.lookupOnly && at == o.deadlines.firedAt
+	isPassed := at < taskTime || followsRecord || followsDeadline
+	bypassedLanes := in.Internal && h.state == repartition.InLog
+	if isPassed || bypassedLanes || h.future {
+		o.outOfOrder++
+	}
+	if !isPassed {
+		o.highest = in
+	}
+	in.orderTime = at
+	o.deadlines.passed = min(o.deadlines.passed, h.passes)
+}
+
+// tick sets the wall clock, and reports whether the format has changed.
+func (o *inputOrder) tick(now int64) bool {
+	o.clock, o.horizon = now, now+maxOrderAhead
+	if o.cfg.SimulatedClock {
+		o.horizon = watermark.Infinite - 1
+	}
+	before := o.format
+	if o.matters && o.cfg.Format != nil {
+		o.format = max(o.cfg.Format(), 1)
+	}
+	o.isTracked = o.matters && (len(o.inputs) != 1 || o.inputs[0].Internal || o.format >= repartition.OrderedFormat)
+	return o.format != before
+}
+
+// requestEnds regularly asks for the end offsets of the sources. The clock alone cannot tell that an empty source has nothing older than
+// OrderConfig.Wait: its broker may be unreachable, or the process may have been stopped since the last fetch.
+func (o *inputOrder) requestEnds(request func(topic string, partition int32)) {
+	const minInterval = 100 // ms
+	interval := max(minInterval, o.wait/10)
+	if o.wait == 0 || o.clock < o.listAt && o.clock >= o.listAt-interval {
+		return
+	}
+	o.listAt = o.clock + interval
+	for _, in := range o.inputs {
+		if o.waitsForClock(in) && in.Unfetched() == 0 {
+			request(in.Topic, in.Partition)
+		}
+	}
+}
+
+// TakeOutOfOrder returns and resets the number of records that a replay might process at another place.
+func (t *Task) TakeOutOfOrder() (n int64) {
+	n, t.order.outOfOrder = t.order.outOfOrder, 0
+	return n
+}
+
+// AwaitedWriter returns the upstream task for whose progress the task's records wait, if any.
+func (t *Task) AwaitedWriter() (topic string, writer int32, ok bool) {
+	var h head
+	if len(t.order.laned) == 0 || t.order.next(&h) || h.state != repartition.Awaited || h.Writer == repartition.UnknownWriter {
+		return "", 0, false
+	}
+	return h.in.Topic, h.Writer, t.Unprocessed() > 0
+}
+
+// Unprocessed returns the number of records in the task's queues and lanes.
+func (t *Task) Unprocessed() (n int) {
 	for _, in := range t.inputs {
-		in.maxAhead = max(records, minLookahead)
+		n += in.unprocessed()
 	}
-}
-
-// looksAhead reports whether tombstoneTime has searched the whole queue in vain, and may queue more. Paused cannot decide that: the
-// worker also pauses short queues, and a paused queue may have been processed down to its last record.
-func (in *Input) looksAhead() bool {
-	return in.untimedTombstones && !in.ahead.found && in.ahead.offset == in.fetched-1 && (in.maxAhead == 0 || in.Queued() <= in.maxAhead)
+	return n
 }

@@ -1,10 +1,14 @@
 package task
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/dataflow/repartition"
+)
 
 // RestrictOrder tells a task that its end offsets may be outdated, so that an input with an empty queue may have records. From the given
 // offsets on, which are by input, no record passes such an input. nil lifts the restriction.
-func (t *Task) RestrictOrder(from []int64) { t.restrictedFrom = from }
+func (t *Task) RestrictOrder(from []int64) { t.order.restrictedFrom = from }
 
 // EndOffsets returns the latest known end offset of each input.
 func (t *Task) EndOffsets() []int64 {
@@ -15,10 +19,10 @@ func (t *Task) EndOffsets() []int64 {
 	return ends
 }
 
-// HasRestrictedRecords reports whether RestrictOrder applies to any queued record.
+// HasRestrictedRecords reports whether RestrictOrder applies to any fetched record.
 func (t *Task) HasRestrictedRecords() bool {
-	for i, from := range t.restrictedFrom {
-		if in := t.inputs[i]; in.Queued() > 0 && in.fetched > from {
+	for i, from := range t.order.restrictedFrom {
+		if in := t.inputs[i]; in.unprocessed() > 0 && in.fetched > from {
 			return true
 		}
 	}
@@ -27,11 +31,15 @@ func (t *Task) HasRestrictedRecords() bool {
 
 // AwaitsEndOffsets reports whether the next record waits because of RestrictOrder.
 func (t *Task) AwaitsEndOffsets() bool {
-	return t.restrictedFrom != nil && !t.suspended && t.isRestricted(t.earliestInput())
+	var h head
+	return t.order.restrictedFrom != nil && !t.suspended && t.order.next(&h) && t.order.isRestricted(&h)
 }
 
-// isRestricted reports whether the next record of input i must wait. i may be -1.
-func (t *Task) isRestricted(i int) bool {
-	return i >= 0 && t.inputs[i].peek().Offset >= t.restrictedFrom[i] &&
-		slices.ContainsFunc(t.inputs, func(in *Input) bool { return in.Queued() == 0 && !in.done && !in.held() })
+// isRestricted reports whether the step that next has chosen must wait. Filling lanes passes nothing.
+func (o *inputOrder) isRestricted(h *head) bool {
+	return o.restrictedFrom != nil && h.state != repartition.Awaited && h.Offset >= o.restrictedFrom[h.in.index] && o.hasEmptyInput()
+}
+
+func (o *inputOrder) hasEmptyInput() bool {
+	return slices.ContainsFunc(o.inputs, func(in *Input) bool { return in.unprocessed() == 0 && !in.done && !in.held() })
 }

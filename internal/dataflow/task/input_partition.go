@@ -2,7 +2,6 @@ package task
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +19,7 @@ type Input struct {
 	Partition int32
 	Internal  bool // a repartition topic
 
+	index      int // in Task.inputs
 	node       int
 	stage      int
 	loops      bool  // see graph.Node.Loops
@@ -40,7 +40,7 @@ type Input struct {
 	timed  bool  // ms is known
 	queue  []*kgo.Record
 	head   int
-	next   int64    // offset of the next record to process, and the offset to commit
+	next   int64    // offset of the next record to take from the queue
 	epoch  int32    // leader epoch of the previous record; -1 if unknown
 	before struct { // position before the last pop
 		next  int64
@@ -53,6 +53,9 @@ type Input struct {
 	runStart   int64 // repartition topics only: see IgnoreEarlierEnds
 	received   bool  // a record with an event time was processed since the last idleness check
 	done       bool  // a bounded run has read it to its end
+
+	inputRank
+	laneReader
 
 	limit   Limit
 	backlog backlog
@@ -80,8 +83,19 @@ func (t *Task) Read() (n int64) {
 	return n
 }
 
-// Position returns the offset of the next record to process.
-func (in *Input) Position() int64 { return in.next }
+// Position returns the offset of the first record that has not been processed.
+func (in *Input) Position() int64 {
+	offset, _ := in.position()
+	return offset
+}
+
+// position returns the offset and the leader epoch to commit.
+func (in *Input) position() (offset int64, epoch int32) {
+	if in.lanes.Len() > 0 {
+		return in.lanes.Oldest()
+	}
+	return in.next, in.epoch
+}
 
 // FetchPosition returns where fetching continues. Its leader epoch is known only if all fetched records have been processed.
 func (in *Input) FetchPosition() kgo.EpochOffset {
@@ -94,7 +108,7 @@ func (in *Input) FetchPosition() kgo.EpochOffset {
 // End returns the partition's latest known end offset.
 func (in *Input) End() int64 { return in.end }
 
-// Queued returns the number of fetched records that await processing.
+// Queued returns the number of fetched records that await processing, apart from those in lanes.
 func (in *Input) Queued() int { return len(in.queue) - in.head }
 
 // Unfetched returns the number of offsets that are known to follow those that were queued.
@@ -149,11 +163,14 @@ func (in *Input) Watermark() int64 {
 	if in.own != nil {
 		return in.own.Watermark()
 	}
+	if in.lanes != nil {
+		return min(in.up.watermark(), in.lanes.Watermark())
+	}
 	return in.up.watermark()
 }
 
 // Idle reports whether the input is confirmed to be idle, and has nothing to process.
-func (in *Input) Idle() bool { return in.next >= in.end && in.quiet() }
+func (in *Input) Idle() bool { return in.next >= in.end && !in.hasWithheld() && in.quiet() }
 
 // quiet is like Idle, but ignores unprocessed offsets, which may turn out to hold no event time.
 func (in *Input) quiet() bool {
@@ -207,25 +224,6 @@ func (in *Input) NeedsRecords() bool {
 
 // awaitsFetch reports whether the queue is empty although the partition has more records.
 func (in *Input) awaitsFetch() bool { return in.Queued() == 0 && in.Unfetched() > 0 }
-
-// applyWatermarkRecord updates the progress of upstream tasks from a watermark record.
-func (in *Input) applyWatermarkRecord(r *kgo.Record) error {
-	ps, err := watermark.ParseControl(r.Value)
-	if err == nil {
-		err = in.backlog.observe(r, ps)
-	}
-	if r.Offset < in.runStart {
-		ps = slices.DeleteFunc(ps, func(p watermark.Progress) bool { return p.Watermark == watermark.Infinite })
-	}
-	if err == nil {
-		err = in.up.apply(ps, r.Timestamp.UnixMilli())
-	}
-	if err != nil {
-		return fmt.Errorf("%s, partition %d, offset %d: invalid watermark record (expecting %d upstream tasks): %w",
-			r.Topic, r.Partition, r.Offset, in.up.tasks, err)
-	}
-	return nil
-}
 
 func newInput(n *graph.Node, topic string, partition int32) *Input {
 	return &Input{

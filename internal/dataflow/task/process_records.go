@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -18,7 +19,7 @@ func (t *Task) Add(topic string, recs []*kgo.Record, end int64) {
 	}
 }
 
-// Queued returns the number of fetched records that await processing.
+// Queued returns the number of fetched records that await processing, apart from those in lanes.
 func (t *Task) Queued() (n int) {
 	for _, in := range t.inputs {
 		n += in.Queued()
@@ -33,11 +34,16 @@ func (t *Task) Step(limit int) (more bool, err error) {
 	if t.meter != nil {
 		defer t.meter.addBusy(time.Now())
 	}
+	if len(t.order.laned) > 0 {
+		t.followLanes()
+		t.updateFired()
+	}
 	if t.callsReady() && !t.eventTimeDue() { // wall-clock timers may be due without a break
 		if err := t.stepCalls(); err != nil {
 			return false, err
 		}
 	}
+	var h head
 	for ; limit > 0; limit-- {
 		if slices.ContainsFunc(t.chainedUpdates, (*op).hasUnflushed) {
 			if err := t.flushEarly(t.chainedUpdates); err != nil {
@@ -47,11 +53,10 @@ func (t *Task) Step(limit int) (more bool, err error) {
 		if t.Due() {
 			return true, t.fire()
 		}
-		i := t.nextInput()
-		if i < 0 {
+		if !t.chooseInput(&h) {
 			break
 		}
-		t.process(i)
+		t.process(&h)
 		if t.ctx.Err != nil {
 			return false, t.ctx.Err
 		}
@@ -62,7 +67,15 @@ func (t *Task) Step(limit int) (more bool, err error) {
 	return t.hasWork(), nil
 }
 
-func (t *Task) hasWork() bool { return t.Due() || t.nextInput() >= 0 || t.callsReady() }
+func (t *Task) hasWork() bool { return t.Due() || t.hasInput() || t.callsReady() }
+
+func (t *Task) hasInput() bool { return t.chooseInput(&head{}) }
+
+// chooseInput sets h to the next step on an input. It returns false if the order allows none, the task is backing off, or too many calls
+// are pending.
+func (t *Task) chooseInput(h *head) bool {
+	return !t.inBackoff() && !t.callsFull() && t.order.next(h) && !t.order.isRestricted(h)
+}
 
 // endSpan ends the span of the record that was read, if it has one.
 func (t *Task) endSpan() {
@@ -86,9 +99,33 @@ func (t *Task) Ready() bool { return !t.suspended && t.hasWork() }
 // Firing reports whether the task is partway through firing due windows and timers.
 func (t *Task) Firing() bool { return t.firing }
 
-// process pushes the next record of input i through the operators.
-func (t *Task) process(i int) {
-	in := t.inputs[i]
+// process takes the step that inputOrder has chosen.
+func (t *Task) process(h *head) {
+	var err error
+	switch h.state {
+	case repartition.InLog:
+		err = t.processQueued(h)
+	case repartition.InLane:
+		err = t.processFromLane(h)
+	default:
+		err = h.in.fillLanes()
+	}
+	if err != nil {
+		t.ctx.Fail(err)
+	}
+	if t.ctx.Err != nil {
+		return
+	}
+	t.followInput(h.in)
+}
+
+// processQueued processes the first record in an input's queue.
+func (t *Task) processQueued(h *head) error {
+	in := h.in
+	if in.Internal && in.lanes == nil && needsLanes(in.peek()) {
+		t.order.openLanes(in, repartition.Start)
+		return nil
+	}
 	r := in.pop()
 	switch {
 	case in.stopOffset >= 0 && r.Offset >= in.stopOffset: // beyond the end of a bounded run
@@ -96,26 +133,51 @@ func (t *Task) process(i int) {
 	case r.Attrs.IsControl(): // transaction marker
 	case in.Internal && flow.IsWatermarkRecord(r.Headers):
 		if err := in.applyWatermarkRecord(r); err != nil {
-			t.ctx.Fail(err)
-			return
+			return err
 		}
-	default:
-		if !t.read(in, r) {
-			return
-		}
+	case !t.readInOrder(h, r):
+		in.unpop(r)
+		return nil
+	case in.lanes != nil:
+		in.lanes.Pass()
 	}
-	if !in.done {
-		t.setWatermark(i, in.Watermark())
+	r.Recycle()
+	return nil
+}
+
+func (t *Task) processFromLane(h *head) error {
+	r, err := h.in.lanes.Peek(h.Writer)
+	if err != nil || !t.readInOrder(h, r) {
+		return err
 	}
+	h.in.fromLanes++
+	return h.in.lanes.Pop(h.Writer)
+}
+
+// followInput updates the task's event time after an input has moved.
+func (t *Task) followInput(in *Input) {
+	if !in.done && in.lanes == nil {
+		t.setWatermark(in.index, in.Watermark())
+	}
+	t.followLanes()
 	if in.next >= in.end {
-		t.updateIdle(i)
+		t.updateIdle(in.index)
 	}
-	t.checkEndOfInput(i, in)
+	t.checkEndOfInput(in.index, in)
 	t.updateFired()
-	if t.ctx.Err == nil { // after a failure, error reporting still needs the record
-		t.ctx.Source, t.ctx.RawKey, t.ctx.Headers = nil, nil, nil // each would pin the whole fetch buffer
-		r.Recycle()
+}
+
+// readInOrder processes a data record at its order time. It returns false if that has failed, or must be retried.
+func (t *Task) readInOrder(h *head, r *kgo.Record) bool {
+	t.ctx.Order = max(t.ctx.Order, h.orderTime())
+	if !t.read(h.in, r) || t.ctx.Err != nil { // after a failure, error reporting still needs the record
+		return false
 	}
+	if t.order.isTracked {
+		t.order.processed(h, t.ctx.Order)
+	}
+	t.ctx.Source, t.ctx.RawKey, t.ctx.Headers = nil, nil, nil // each would pin the whole fetch buffer
+	return true
 }
 
 // read passes a data record to its source. It returns false if the record remains to be processed.
@@ -131,7 +193,7 @@ func (t *Task) read(in *Input, r *kgo.Record) bool {
 	t.ctx.Span = t.cfg.Trace.Process(r)
 	ms, accepted := in.source.Read(&t.ctx, r)
 	t.endSpan()
-	if t.ctx.Err != nil && !accepted && t.requeueIfTransient(in, r) {
+	if t.ctx.Err != nil && !accepted && t.retryIfTransient(in) {
 		return false
 	}
 	if t.retry != nil {

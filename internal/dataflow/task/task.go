@@ -63,6 +63,7 @@ type Config struct {
 	Globals map[int]flow.Global
 	// Pacer is set if Plan is that of a side run.
 	Pacer Pacer
+	Order OrderConfig
 }
 
 // An Output is a flow.Output that also reports the offsets of produced records.
@@ -102,7 +103,9 @@ type Task struct {
 	limitOf  map[int]*watermarkLimit // by node
 	warnAt   int64                   // see warnOfPausedInput
 
-	restrictedFrom []int64 // see RestrictOrder
+	order   inputOrder
+	stamper stamper
+	lag     lagDetector
 
 	// Event-time progress, saved with each commit.
 	stage           // the last stage, usually the only one
@@ -160,7 +163,7 @@ func Inputs(p *graph.Plan, id ID, partitions func(topic string) int32) []*Input 
 	for _, n := range p.Subs[id.Sub].Sources {
 		if topic := p.TopicOf(n); id.Partition < partitions(topic) {
 			in := newInput(n, topic, id.Partition)
-			in.stage, in.loops = p.Subs[id.Sub].Stages[n.ID], n.Loops
+			in.index, in.stage, in.loops = len(list), p.Subs[id.Sub].Stages[n.ID], n.Loops
 			in.untimedTombstones, in.idleTimeout = p.HasUntimedTombstones(n), p.IdleTimeout(n)
 			list = append(list, in)
 		}
@@ -209,6 +212,9 @@ func New(cfg Config) (*Task, error) {
 	t.linkOps()
 	t.flow.OnLowerDeadline(t.lowerDeadline)
 	t.clock = cfg.Now()
+	if err := t.openOrder(); err != nil {
+		return t, err
+	}
 	t.flow.OnLowerWallDeadline(func(at int64) { t.wallDeadline = min(t.wallDeadline, at) })
 	t.findDeadline()
 	t.committed = t.summarize()
@@ -363,6 +369,9 @@ func (t *Task) Close() {
 		p.Release()
 	}
 	t.leases = nil
+	for _, in := range t.order.laned {
+		in.lanes.Close()
+	}
 }
 
 // A changelog appends a store's changes to its topic.

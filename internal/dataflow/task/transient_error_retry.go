@@ -1,10 +1,6 @@
 package task
 
-import (
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/weirstream/weir/internal/dataflow/flow"
-)
+import "github.com/weirstream/weir/internal/dataflow/flow"
 
 // A retryState tracks a transient deserialization error. Only this task backs off: the worker continues to commit, run
 // other tasks and take part in the group.
@@ -24,15 +20,14 @@ func (t *Task) TransientError() error {
 // inBackoff reports whether the task is waiting to retry a record.
 func (t *Task) inBackoff() bool { return t.retry != nil && t.cfg.Now() < t.retry.until }
 
-// requeueIfTransient requeues a record whose deserialization failed with a transient error, and reports whether it did.
-// This is safe because the record has had no effect yet.
-func (t *Task) requeueIfTransient(in *Input, r *kgo.Record) bool {
+// retryIfTransient backs off if a record's deserialization failed with a transient error, and reports whether it did.
+// A retry is safe because the record has had no effect yet.
+func (t *Task) retryIfTransient(in *Input) bool {
 	err := t.ctx.Err
 	if !flow.IsTransient(err) {
 		return false
 	}
 	t.ctx.Err = nil
-	in.unpop(r)
 	in.read--
 	now := t.cfg.Now()
 	if t.retry == nil {

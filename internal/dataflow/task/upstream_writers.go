@@ -79,6 +79,14 @@ func (w *writers) apply(entries []watermark.Progress, writtenAt int64) error {
 	return nil
 }
 
+// raise applies the watermark in the stamp of a writer that is not idle.
+func (w *writers) raise(task int32, to int64) {
+	p := watermark.Progress{Task: task, Tasks: w.tasks, Watermark: to}
+	if err := w.all.Hear(p); err == nil && w.slowest != nil { // it fails only for an invalid task number
+		_ = w.slowest.Hear(p)
+	}
+}
+
 // applyRenewal tells the watermark which writers to ignore now.
 func (w *writers) applyRenewal() {
 	for task := range w.tasks {
@@ -110,4 +118,9 @@ func (w *writers) applyEntry(p watermark.Progress) error {
 	}
 	p.Idle = false
 	return w.slowest.Hear(p)
+}
+
+// isIdle reports whether a writer's last report was that it is idle.
+func (w *writers) isIdle(task int32) bool {
+	return w.clock != watermark.None && !w.renewal.isActive[task]
 }

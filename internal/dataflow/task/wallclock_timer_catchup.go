@@ -73,7 +73,7 @@ func (t *Task) beginCatchUp() {
 }
 
 func (in *Input) catchingUp() bool {
-	return (in.next < in.backlog.end || len(in.backlog.writers) > 0) && !in.done && in.Watermark() != watermark.Infinite
+	return (in.Position() < in.backlog.end || len(in.backlog.writers) > 0) && !in.done && in.Watermark() != watermark.Infinite
 }
 
 // wallClock returns the time up to which wall-clock timers may fire.

@@ -29,7 +29,7 @@ type wallShare struct {
 
 // mayFireWall reports whether a wall-clock timer is due, and need not wait for anything else.
 func (t *Task) mayFireWall() bool {
-	return t.wallDue() && !t.callsFull() && (t.clock >= t.wall.inputUntil || t.nextInput() < 0 && !t.AwaitsEndOffsets())
+	return t.wallDue() && !t.callsFull() && (t.clock >= t.wall.inputUntil || !t.hasInput() && !t.AwaitsEndOffsets())
 }
 
 // chargeWall accounts for the timers that have fired since began.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 )
 
 // A WatermarkWriter writes one worker's watermark records, which propagate event time through repartition topics. It
@@ -22,11 +22,17 @@ type WatermarkWriter struct {
 	idleTimeouts map[string]int64 // by topic
 }
 
-// sentWatermarks is the content of the last watermark record sent to a topic.
-type sentWatermarks struct {
-	at     int64 // wall-clock time in ms
-	tasks  []watermark.Progress
+// A report is the content of a watermark record.
+type report struct {
+	format int
+	tasks  []repartition.Progress
 	behind []byte // see writersCatchingUp
+}
+
+// sentWatermarks is the last watermark record sent to a topic.
+type sentWatermarks struct {
+	report
+	at int64 // wall-clock time in ms
 	// renewalEnd is when readers need another record, because the idleRenewal that these tasks may have begun ends only with one.
 	renewalEnd int64
 }
@@ -54,8 +60,8 @@ func NewWatermarkWriter(p *graph.Plan, upstream func(topic string) int32, minInt
 // MaxWatermarkInterval has elapsed.
 func (c *WatermarkWriter) Due(tasks []*Task, nowMs int64) bool {
 	due := false
-	c.each(tasks, func(topic string, writers []*Task, ps []watermark.Progress, behind []byte) {
-		due = due || c.due(topic, ps, behind, nowMs)
+	c.each(tasks, func(topic string, writers []*Task, r report) {
+		due = due || c.due(topic, r, nowMs)
 	})
 	return due
 }
@@ -65,8 +71,8 @@ func (c *WatermarkWriter) Due(tasks []*Task, nowMs int64) bool {
 // contain all of the worker's tasks, in any order.
 func (c *WatermarkWriter) Write(tasks []*Task, nowMs int64, out Output) error {
 	var failed error
-	c.each(tasks, func(name string, writers []*Task, ps []watermark.Progress, behind []byte) {
-		if failed != nil || !c.due(name, ps, behind, nowMs) {
+	c.each(tasks, func(name string, writers []*Task, r report) {
+		if failed != nil || !c.due(name, r, nowMs) {
 			return
 		}
 		topic, err := out.Topic(name)
@@ -74,21 +80,21 @@ func (c *WatermarkWriter) Write(tasks []*Task, nowMs int64, out Output) error {
 			failed = fmt.Errorf("cannot write watermark records to a repartition topic: %w", err)
 			return
 		}
-		value := watermark.AppendControl(nil, ps)
+		value := repartition.AppendProgress(nil, r.format, r.tasks)
 		for p := range topic.Partitions {
-			out.Send(topic, p, nil, value, max(nowMs, 0), []kgo.RecordHeader{{Key: flow.ControlHeader, Value: behind}})
+			out.Send(topic, p, nil, value, max(nowMs, 0), []kgo.RecordHeader{{Key: flow.ControlHeader, Value: r.behind}})
 		}
 		for _, t := range writers {
 			t.MarkWatermarkSent()
 		}
-		c.lastSent[name] = &sentWatermarks{nowMs, ps, behind, c.renewalEnd(name, ps, nowMs)}
+		c.lastSent[name] = &sentWatermarks{r, nowMs, c.renewalEnd(name, r.tasks, nowMs)}
 	})
 	return failed
 }
 
 // renewalEnd returns sentWatermarks.renewalEnd for a record that is sent now. A time that has passed means none.
-func (c *WatermarkWriter) renewalEnd(topic string, ps []watermark.Progress, nowMs int64) int64 {
-	isActive := func(p watermark.Progress) bool { return !p.Idle }
+func (c *WatermarkWriter) renewalEnd(topic string, ps []repartition.Progress, nowMs int64) int64 {
+	isActive := func(p repartition.Progress) bool { return !p.Idle }
 	switch last := c.lastSent[topic]; {
 	case !slices.ContainsFunc(ps, isActive):
 		return nowMs
@@ -108,7 +114,7 @@ func (c *WatermarkWriter) SendAgain(tasks []*Task) {
 }
 
 // each calls f for every repartition topic that tasks write, with the writing tasks and their progress.
-func (c *WatermarkWriter) each(tasks []*Task, f func(topic string, writers []*Task, ps []watermark.Progress, behind []byte)) {
+func (c *WatermarkWriter) each(tasks []*Task, f func(topic string, writers []*Task, r report)) {
 	for _, sub := range c.plan.Subs {
 		if len(sub.Repartitions) == 0 {
 			continue
@@ -125,25 +131,25 @@ func (c *WatermarkWriter) each(tasks []*Task, f func(topic string, writers []*Ta
 		slices.SortFunc(writers, func(a, b *Task) int { return int(a.ID.Partition - b.ID.Partition) })
 		for _, n := range sub.Repartitions {
 			topic := c.plan.RepartitionTopic(n)
-			ps := make([]watermark.Progress, 0, len(writers))
+			r := report{writers[0].formatOf(n), make([]repartition.Progress, 0, len(writers)), writersCatchingUp(writers, n.ID)}
 			for _, t := range writers {
-				ps = append(ps, t.Progress(n.ID, c.upstream(topic)))
+				r.tasks = append(r.tasks, t.orderedProgress(n, c.upstream(topic)))
 			}
-			f(topic, writers, ps, writersCatchingUp(writers, n.ID))
+			f(topic, writers, r)
 		}
 	}
 }
 
-// due reports whether ps should be sent to the topic now.
-func (c *WatermarkWriter) due(topic string, ps []watermark.Progress, behind []byte, nowMs int64) bool {
+// due reports whether r should be sent to the topic now.
+func (c *WatermarkWriter) due(topic string, r report, nowMs int64) bool {
 	last := c.lastSent[topic]
 	if last == nil || nowMs < last.at || nowMs-last.at >= MaxWatermarkInterval {
 		return true
 	}
 	renewalEnded := last.at < last.renewalEnd && last.renewalEnd <= nowMs
-	changed := renewalEnded || !slices.Equal(last.behind, behind)
-	for _, p := range ps {
-		i := slices.IndexFunc(last.tasks, func(q watermark.Progress) bool { return q.Task == p.Task })
+	changed := renewalEnded || last.format != r.format || !slices.Equal(last.behind, r.behind)
+	for _, p := range r.tasks {
+		i := slices.IndexFunc(last.tasks, func(q repartition.Progress) bool { return q.Task == p.Task })
 		if i < 0 {
 			return true // the task started after the last record
 		}

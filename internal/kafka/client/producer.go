@@ -89,11 +89,14 @@ func (o *Outputs) Send(t *flow.Topic, partition int32, key, value []byte, ms int
 }
 
 // SendCarried implements flow.Output.
-func (o *Outputs) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, carried int64, headers []kgo.RecordHeader) {
+func (o *Outputs) SendCarried(
+	t *flow.Topic, partition int32, key, value []byte, ms, carried int64, stamp []byte, headers []kgo.RecordHeader,
+) {
 	out := &o.c.out
-	var buf [24]byte
+	var buf [48]byte
+	name, first := flow.FirstHeader(buf[:0], stamp, ms, carried)
 	h := out.headers.take(1 + len(headers))
-	h[0] = kgo.RecordHeader{Key: flow.CarriedHeader, Value: out.copy(watermark.AppendCarried(buf[:0], ms, carried))}
+	h[0] = kgo.RecordHeader{Key: name, Value: out.copy(first)}
 	out.keepHeaders(h[1:], headers)
 	out.send(t, partition, key, value, watermark.KafkaTime(ms), h)
 }

@@ -28,8 +28,8 @@ func (l *deadLetterBuffer) Send(t *flow.Topic, partition int32, key, value []byt
 }
 
 // SendCarried implements flow.Output. Dead letters carry no watermark.
-func (l *deadLetterBuffer) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, _ int64, headers []kgo.RecordHeader) {
-	l.Send(t, partition, key, value, ms, headers)
+func (l *deadLetterBuffer) SendCarried(t *flow.Topic, p int32, key, value []byte, ms, _ int64, _ []byte, headers []kgo.RecordHeader) {
+	l.Send(t, p, key, value, ms, headers)
 }
 
 // deliver produces the buffered dead letters and waits for acknowledgment.

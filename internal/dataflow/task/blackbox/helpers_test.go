@@ -83,8 +83,11 @@ func (f *fixture) Send(t *flow.Topic, partition int32, key, value []byte, ms int
 	})
 }
 
-func (f *fixture) SendCarried(t *flow.Topic, partition int32, key, value []byte, ms, carried int64, headers []kgo.RecordHeader) {
-	mark := kgo.RecordHeader{Key: flow.CarriedHeader, Value: watermark.AppendCarried(nil, ms, carried)}
+func (f *fixture) SendCarried(
+	t *flow.Topic, partition int32, key, value []byte, ms, carried int64, stamp []byte, headers []kgo.RecordHeader,
+) {
+	name, first := flow.FirstHeader(nil, stamp, ms, carried)
+	mark := kgo.RecordHeader{Key: name, Value: first}
 	f.Send(t, partition, key, value, watermark.KafkaTime(ms), append([]kgo.RecordHeader{mark}, headers...))
 }
 

@@ -33,6 +33,7 @@ type discard struct{}
 func (discard) Topic(name string) (*flow.Topic, error) {
 	return &flow.Topic{Name: name, Partitions: 4}, nil
 }
-func (discard) Send(*flow.Topic, int32, []byte, []byte, int64, []kgo.RecordHeader)               {}
-func (discard) End(*flow.Topic, int32) int64                                                     { return 0 }
-func (discard) SendCarried(*flow.Topic, int32, []byte, []byte, int64, int64, []kgo.RecordHeader) {}
+func (discard) Send(*flow.Topic, int32, []byte, []byte, int64, []kgo.RecordHeader) {}
+func (discard) End(*flow.Topic, int32) int64                                       { return 0 }
+func (discard) SendCarried(*flow.Topic, int32, []byte, []byte, int64, int64, []byte, []kgo.RecordHeader) {
+}

@@ -1,0 +1,63 @@
+package repartition
+
+import "github.com/weirstream/weir/watermark"
+
+// AwaitAll assumes that each of the first n writers has a backlog, until it reports.
+func (l *Lanes) AwaitAll(n int32) {
+	for w := range n {
+		l.expect(w, watermark.None, false)
+	}
+}
+
+// Report applies an entry of the next progress record of the log. p.Task must be below the number of writers.
+//
+// isCurrent is false if the record may be from before an outage. That the writer had caught up then says nothing about its backlog now.
+func (l *Lanes) Report(p Progress, isCurrent bool) {
+	lane := &l.lanes[p.Task]
+	lane.watermark, lane.idle = max(lane.watermark, p.Watermark), p.Idle
+	switch {
+	case isCurrent || p.Watermark == watermark.Infinite:
+		l.expect(p.Task, p.Order, p.CaughtUp)
+	case p.Order != watermark.Infinite:
+		l.expect(p.Task, p.Order, false)
+	}
+}
+
+func (l *Lanes) expect(writer int32, from int64, caughtUp bool) {
+	lane := &l.lanes[writer]
+	if lane.caughtUp {
+		l.behind++
+	}
+	if caughtUp {
+		l.behind--
+	}
+	lane.from, lane.caughtUp = from, caughtUp
+	l.updateAwaited(writer)
+}
+
+func (l *Lanes) updateAwaited(writer int32) {
+	if lane := &l.lanes[writer]; lane.isEmpty() {
+		l.awaited.set(writer, lane.from)
+	} else {
+		l.awaited.set(writer, watermark.Infinite)
+	}
+}
+
+// CaughtUp reports whether all writers have caught up.
+func (l *Lanes) CaughtUp() bool { return l.behind == 0 }
+
+// Holder returns a writer that is not known to have reached the watermark w, and whether the reader should wait to learn more. It should
+// not if the writer is silent: it has caught up, and expects to send nothing up to the order time until. One such writer is enough to
+// keep the partition below w, so it does not matter which holder is found.
+func (l *Lanes) Holder(w, until int64) (writer int32, isAwaited bool) {
+	if l.hasRefused || l.behind == 0 && l.awaited.min() > until {
+		return 0, false
+	}
+	for range l.lanes {
+		if lane := &l.lanes[l.holder]; lane.watermark < w && !(lane.idle && lane.caughtUp) {
+			return l.holder, !lane.caughtUp || lane.from <= until
+		}
+		l.holder = (l.holder + 1) % int32(len(l.lanes))
+	}
+	return 0, false
+}

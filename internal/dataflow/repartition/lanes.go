@@ -1,0 +1,254 @@
+package repartition
+
+import (
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/spill"
+	"github.com/weirstream/weir/watermark"
+)
+
+// Lanes merges the records of the writers of one partition by Rank. The reader passes it the log in order, through Add and Report, and
+// asks Next what to do.
+//
+// The invariant is that each lane is sorted, and that all records in lanes rank above the cut. That is why a Position can tell which
+// records were processed without listing the writers. Add refuses a record that would break it. The record then stays unread in the log,
+// and is next as soon as it overtakes no record of its own writer:
+//
+//   - A record below the cut has missed its place. Its writer had said not to wait for it.
+//   - A record below the last one of its lane comes from a writer that has restarted under at-least-once. Its lane is emptied first,
+//     together with all lower ranks, which also puts it below the cut.
+//   - A record of format 1 could be from any writer, so all lanes are emptied first.
+type Lanes struct {
+	pool  *spill.Pool
+	lanes []lane // by writer
+	len   int
+	cut   Rank
+
+	heads      minTree // order time of each lane's first record
+	watermarks minTree // the writer's watermark before that record
+	awaited    minTree // lane.from of the empty lanes
+
+	refused    Rank // valid if hasRefused
+	hasRefused bool
+	reread     int64 // the committed Position.Read
+	behind     int   // writers that have not caught up
+
+	oldest, holder int32 // the last results of Oldest and Holder, which usually remain valid; oldest is -1 if not
+	entry          []byte
+	decoder        entryDecoder
+}
+
+// A lane is the unprocessed records of one writer, and what the reader knows about those to come.
+type lane struct {
+	queue *spill.Queue // nil until the first record
+	head  entryHead
+	last  int64 // order time of the last record in queue
+
+	from      int64 // see Progress.Order
+	watermark int64 // the highest that counts for the watermark of the partition
+	idle      bool
+	caughtUp  bool
+}
+
+func (l *lane) isEmpty() bool { return l.queue == nil || l.queue.Len() == 0 }
+
+// UnknownWriter is the Rank.Writer of a record of format 1.
+const UnknownWriter = -1
+
+// NewLanes returns empty lanes that wait for no writer; see AwaitAll.
+func NewLanes(pool *spill.Pool, topic string, partition, writers int32, at Position) *Lanes {
+	l := &Lanes{pool: pool, cut: at.Cut, reread: at.Read, oldest: -1}
+	l.decoder.record = kgo.Record{Topic: topic, Partition: partition}
+	l.grow(writers)
+	for w := range l.lanes {
+		l.lanes[w].idle = false
+	}
+	return l
+}
+
+// grow adds idle writers. A topic has records of more writers than there are tasks if a pattern has lost one of its topics.
+func (l *Lanes) grow(writers int32) {
+	for len(l.lanes) < int(writers) {
+		l.lanes = append(l.lanes, lane{from: watermark.Infinite, watermark: watermark.None, idle: true, caughtUp: true})
+	}
+	n := len(l.lanes)
+	l.heads, l.watermarks, l.awaited = l.heads.grown(n), l.watermarks.grown(n), l.awaited.grown(n)
+}
+
+// Add copies the next data record of the log into its lane, or skips it if it was processed before the last commit. If taken is false, the
+// reader must not read on until Next has returned the record. Either way, r is left in format 1.
+//
+// The stamp's watermark is None unless it counts for the partition. An idle writer rejoins the watermark only by a report.
+func (l *Lanes) Add(r *kgo.Record) (s Stamp, taken bool, err error) {
+	if !IsStamped(r) {
+		l.refused, l.hasRefused = Rank{r.Timestamp.UnixMilli(), UnknownWriter, r.Offset}, true
+		return Stamp{Writer: UnknownWriter, Watermark: watermark.None}, false, nil
+	}
+	if s, r.Headers[0], err = parseStamp(r); err != nil {
+		return s, false, err
+	}
+	if int(s.Writer) >= len(l.lanes) {
+		l.grow(s.Writer + 1)
+	}
+	lane, rank := &l.lanes[s.Writer], Rank{s.Order, s.Writer, r.Offset}
+	lane.from = max(lane.from, s.Order)
+	switch isPassed := !l.cut.Before(rank); {
+	case isPassed && r.Offset < l.reread:
+		l.updateAwaited(s.Writer)
+	case isPassed || !lane.isEmpty() && s.Order < lane.last:
+		l.refused, l.hasRefused = rank, true
+	default:
+		err = l.push(s, r)
+	}
+	if lane.idle || s.Watermark <= lane.watermark {
+		s.Watermark = watermark.None
+	} else {
+		lane.watermark = s.Watermark
+	}
+	return s, !l.hasRefused, err
+}
+
+// maxKeptEntry is the size in bytes above which the buffer for encoding is not reused.
+const maxKeptEntry = 16 << 10
+
+func (l *Lanes) push(s Stamp, r *kgo.Record) error {
+	lane := &l.lanes[s.Writer]
+	if lane.queue == nil {
+		lane.queue = l.pool.NewQueue()
+	}
+	entry := appendEntry(l.entry[:0], s, r)
+	if len(entry) <= maxKeptEntry {
+		l.entry = entry
+	}
+	if err := lane.queue.Push(entry); err != nil {
+		return err
+	}
+	l.len++
+	lane.last = s.Order
+	if lane.queue.Len() == 1 {
+		l.setHead(s.Writer, headOf(entry))
+	}
+	return nil
+}
+
+func (l *Lanes) setHead(writer int32, head entryHead) {
+	l.lanes[writer].head = head
+	l.heads.set(writer, head.order)
+	l.watermarks.set(writer, head.watermark)
+	l.updateAwaited(writer)
+}
+
+// A State tells where the next record of a partition is.
+type State uint8
+
+// The results of Next.
+const (
+	Exhausted State = iota // there is none, and no writer has announced one
+	Awaited                // further down the log, or not yet written; its rank is at least the one returned
+	InLane                 // call Peek and Pop
+	InLog                  // it is the one that Add has refused; call Pass when it has been processed
+)
+
+// Next returns the rank of the next record. The log has been read up to the offset read. If waits is false, empty lanes are ignored.
+func (l *Lanes) Next(read int64, waits bool) (Rank, State) {
+	switch {
+	case l.hasRefused:
+		if w := l.refused.Writer; l.len == 0 || w != UnknownWriter && l.lanes[w].isEmpty() {
+			return l.refused, InLog
+		}
+		waits = false // nothing that would end a wait can be read
+	case read < l.reread: // raising the cut now would mark unread records as processed
+		return l.cut, Awaited
+	}
+	next, state := Rank{Time: watermark.Infinite}, Exhausted
+	if l.len > 0 {
+		w := l.heads.lowest()
+		next, state = Rank{l.heads.min(), w, l.lanes[w].head.offset}, InLane
+	}
+	if from := l.awaited.min(); waits && from <= next.Time && from != watermark.Infinite {
+		if awaited := (Rank{from, l.awaited.lowest(), read}); awaited.Before(next) {
+			return awaited, Awaited
+		}
+	}
+	return next, state
+}
+
+// Peek returns the first record of a lane. It is valid until Pop.
+func (l *Lanes) Peek(writer int32) (*kgo.Record, error) {
+	entry, err := l.lanes[writer].queue.Peek()
+	if err != nil {
+		return nil, err
+	}
+	return l.decoder.decode(entry), nil
+}
+
+// Pop removes the record for which Next has returned InLane.
+func (l *Lanes) Pop(writer int32) error {
+	lane := &l.lanes[writer]
+	l.cut = Rank{lane.head.order, writer, lane.head.offset}
+	lane.queue.Pop()
+	l.len--
+	if l.oldest == writer {
+		l.oldest = -1
+	}
+	if lane.isEmpty() {
+		l.setHead(writer, entryHead{order: watermark.Infinite, watermark: watermark.Infinite})
+		l.decoder.release()
+		return nil
+	}
+	entry, err := lane.queue.Peek()
+	if err == nil {
+		l.setHead(writer, headOf(entry))
+	}
+	return err
+}
+
+// Pass notes that the record for which Next has returned InLog has been processed.
+func (l *Lanes) Pass() { l.hasRefused = false }
+
+// HasRefused reports whether the reader must not read on; see Add.
+func (l *Lanes) HasRefused() bool { return l.hasRefused }
+
+// Len returns the number of records in all lanes. l may be nil.
+func (l *Lanes) Len() int {
+	if l == nil {
+		return 0
+	}
+	return l.len
+}
+
+// Watermark returns the lowest watermark in the stamps of the lanes' first records. The partition's watermark must not exceed it.
+func (l *Lanes) Watermark() int64 { return l.watermarks.min() }
+
+// Oldest returns the lowest offset in the lanes, which must not all be empty, and the leader epoch of that record.
+func (l *Lanes) Oldest() (offset int64, epoch int32) {
+	if l.oldest < 0 {
+		for w := range l.lanes {
+			if lane := &l.lanes[w]; !lane.isEmpty() && (l.oldest < 0 || lane.head.offset < l.lanes[l.oldest].head.offset) {
+				l.oldest = int32(w)
+			}
+		}
+	}
+	head := l.lanes[l.oldest].head
+	return head.offset, head.epoch
+}
+
+// Position returns the Read and Cut to commit, if the log has been read up to the given offset.
+func (l *Lanes) Position(read int64) (int64, Rank) {
+	if l.len == 0 && read >= l.reread {
+		return 0, l.cut
+	}
+	return max(read, l.reread), l.cut
+}
+
+// Close returns the memory and file space of the lanes to their pool. Their positions remain readable.
+func (l *Lanes) Close() {
+	if l.len > 0 {
+		l.Oldest()
+	}
+	for _, lane := range l.lanes {
+		if lane.queue != nil {
+			lane.queue.Clear()
+		}
+	}
+}

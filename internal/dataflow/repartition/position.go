@@ -1,0 +1,70 @@
+package repartition
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/watermark"
+)
+
+// A Rank is the place of a record in the order of one input.
+type Rank struct {
+	Time   int64 // the order time
+	Writer int32
+	Offset int64
+}
+
+// Before reports whether r is processed before other.
+func (r Rank) Before(other Rank) bool {
+	if r.Time != other.Time {
+		return r.Time < other.Time
+	}
+	return r.Writer < other.Writer || r.Writer == other.Writer && r.Offset < other.Offset
+}
+
+// A Position is what an input of an ordered task commits in checkpoint.Meta.Order. Its size does not depend on the number of writers.
+type Position struct {
+	Read int64 // records below this offset were processed or sorted into lanes; 0 if the lanes are empty
+	Cut  Rank  // the highest rank that was processed
+
+	// These belong to the task, and are the same in all its inputs.
+	Order  int64 // its order time
+	Passed int64 // the lowest deadline that a record has passed without waiting for a silent writer, or watermark.Infinite
+}
+
+// Start is the position of an input that has committed none.
+var Start = Position{Cut: Rank{Time: watermark.None, Offset: -1}, Order: watermark.None, Passed: watermark.Infinite}
+
+// Encode returns the value of checkpoint.Meta.Order.
+func (p Position) Encode() string {
+	var b []byte
+	for _, field := range []int64{p.Read, p.Cut.Time, int64(p.Cut.Writer), p.Cut.Offset, p.Order, p.Passed} {
+		b = binary.AppendVarint(b, field)
+	}
+	return string(b)
+}
+
+// ParsePosition decodes checkpoint.Meta.Order, which may be empty.
+func ParsePosition(text string) (Position, error) {
+	if text == "" {
+		return Start, nil
+	}
+	d := flow.Reader{Rest: []byte(text)}
+	p := Position{Read: d.Varint(), Cut: Rank{d.Varint(), int32(d.Varint()), d.Varint()}, Order: d.Varint(), Passed: d.Varint()}
+	if d.Short || len(d.Rest) > 0 {
+		return Start, fmt.Errorf("the position in the offset metadata is corrupt, or a newer version of Weir wrote it: %.40x", text)
+	}
+	return p, nil
+}
+
+// Processed reports whether a data record at or above the committed offset has been processed.
+func (p Position) Processed(r *kgo.Record) bool {
+	if !IsStamped(r) { // lanes are emptied before such a record, so the committed offset has passed those that were processed
+		return false
+	}
+	s, _, err := parseStamp(r)
+	return err == nil && r.Offset < p.Read && !p.Cut.Before(Rank{s.Order, s.Writer, r.Offset})
+}

@@ -1,0 +1,153 @@
+package repartition
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/watermark"
+)
+
+// Progress is one writer's entry in a progress record.
+type Progress struct {
+	watermark.Progress
+	// Order is the lowest order time that the writer expects to send, or watermark.Infinite if readers should not wait for it.
+	Order int64
+	// CaughtUp means that the writer has no backlog, so that its watermark may not move for any length of time.
+	CaughtUp bool
+}
+
+// Unordered returns the progress that an entry of format 1 stands for.
+func Unordered(p watermark.Progress) Progress {
+	return Progress{Progress: p, Order: watermark.Infinite, CaughtUp: true}
+}
+
+// A progress record is the watermark record of format 2. Its value is
+//
+//	version    byte
+//	tasks      uvarint, the number of writers of the topic
+//	groups     uvarint
+//
+// and then, for each group of writers that report the same,
+//
+//	flags      byte
+//	watermark  varint
+//	order time varint, minus the watermark; absent with flagNoOrder
+//	first      uvarint, the lowest writer
+//	others     a length and a bitmap, whose lowest bit is writer first+1
+const (
+	flagIdle = 1 << iota
+	flagCaughtUp
+	flagNoOrder
+	knownFlags = 1<<iota - 1
+)
+
+type group struct {
+	first  Progress
+	others []byte
+}
+
+// AppendProgress encodes the progress of some writers of a topic in the given format. entries must be sorted by task, and not be empty.
+func AppendProgress(dst []byte, format int, entries []Progress) []byte {
+	if format < OrderedFormat {
+		return watermark.AppendControl(dst, Watermarks(entries))
+	}
+	groups := groupEqual(entries)
+	dst = binary.AppendUvarint(append(dst, OrderedFormat), uint64(entries[0].Tasks))
+	dst = binary.AppendUvarint(dst, uint64(len(groups)))
+	for _, g := range groups {
+		dst = g.append(dst)
+	}
+	return dst
+}
+
+// Watermarks returns the part of the entries that both formats have.
+func Watermarks(entries []Progress) []watermark.Progress {
+	list := make([]watermark.Progress, len(entries))
+	for i, p := range entries {
+		list[i] = p.Progress
+	}
+	return list
+}
+
+func groupEqual(entries []Progress) (groups []*group) {
+	byReport := map[Progress]*group{}
+	for _, p := range entries {
+		report := p
+		report.Task = 0
+		g := byReport[report]
+		if g == nil {
+			byReport[report] = &group{first: p}
+			groups = append(groups, byReport[report])
+			continue
+		}
+		bit := int(p.Task - g.first.Task - 1)
+		g.others = append(g.others, make([]byte, bit/8+1-len(g.others))...)
+		g.others[bit/8] |= 1 << (bit % 8)
+	}
+	return groups
+}
+
+func (g *group) append(dst []byte) []byte {
+	p, flags := g.first, byte(0)
+	if p.Idle {
+		flags |= flagIdle
+	}
+	if p.CaughtUp {
+		flags |= flagCaughtUp
+	}
+	if p.Order == watermark.Infinite {
+		flags |= flagNoOrder
+	}
+	dst = binary.AppendVarint(append(dst, flags), p.Watermark)
+	if flags&flagNoOrder == 0 {
+		dst = binary.AppendVarint(dst, p.Order-p.Watermark)
+	}
+	dst = binary.AppendUvarint(dst, uint64(p.Task))
+	return append(binary.AppendUvarint(dst, uint64(len(g.others))), g.others...)
+}
+
+// IsOrderedProgress reports whether the value of a watermark record has format 2.
+func IsOrderedProgress(value []byte) bool { return len(value) > 0 && value[0] == OrderedFormat }
+
+// ParseProgress decodes the value of a watermark record of either format.
+func ParseProgress(value []byte) (entries []Progress, err error) {
+	if !IsOrderedProgress(value) {
+		list, err := watermark.ParseControl(value)
+		for _, p := range list {
+			entries = append(entries, Unordered(p))
+		}
+		return entries, err
+	}
+	d := flow.Reader{Rest: value[1:]}
+	tasks := d.Uvarint()
+	d.Short = d.Short || tasks > maxWriters
+	for groups := d.Uvarint(); groups > 0 && !d.Short; groups-- {
+		entries = readGroup(&d, tasks, entries)
+	}
+	if d.Short || len(d.Rest) > 0 {
+		return nil, fmt.Errorf("the progress record is corrupt, or a newer version of Weir wrote it: %.40x", value)
+	}
+	return entries, nil
+}
+
+// readGroup appends the entries of one group, or sets d.Short.
+func readGroup(d *flow.Reader, tasks uint64, entries []Progress) []Progress {
+	flags := d.Byte()
+	p := Progress{Order: watermark.Infinite, CaughtUp: flags&flagCaughtUp != 0}
+	p.Tasks, p.Idle, p.Watermark = int32(tasks), flags&flagIdle != 0, d.Varint()
+	if flags&flagNoOrder == 0 {
+		p.Order = p.Watermark + d.Varint()
+	}
+	first, others := d.Uvarint(), d.Bytes()
+	for bit := -1; bit < 8*len(others) && !d.Short; bit++ {
+		if bit >= 0 && others[bit/8]&(1<<(bit%8)) == 0 {
+			continue
+		}
+		task := first + uint64(bit+1)
+		d.Short = flags > knownFlags || task >= tasks || uint64(len(entries)) == tasks
+		p.Task = int32(task)
+		entries = append(entries, p)
+	}
+	return entries
+}

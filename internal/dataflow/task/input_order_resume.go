@@ -1,0 +1,100 @@
+package task
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/internal/dataflow/spill"
+	"github.com/weirstream/weir/watermark"
+)
+
+// openOrder resumes the order of the inputs from the last commit.
+func (t *Task) openOrder() error {
+	nodes, o := t.cfg.Plan.Nodes, &t.order
+	feedsTable := func(in *Input) bool { return nodes[in.node].FeedsTable }
+	tables := slices.DeleteFunc(slices.Clone(t.inputs), func(in *Input) bool { return !feedsTable(in) })
+	others := slices.DeleteFunc(slices.Clone(t.inputs), feedsTable)
+	*o = inputOrder{cfg: t.cfg.Order, inputs: append(tables, others...), deadlines: t.newDeadlineOrder(), matters: t.sub.Ordered, format: 1}
+	if o.matters && t.cfg.Pacer == nil {
+		o.wait = o.cfg.Wait
+	}
+	o.tick(t.clock)
+	t.ctx.Order = watermark.None
+	for priority, in := range o.inputs {
+		metadata := t.cfg.Committed[in.index].Meta.Order
+		at, err := repartition.ParsePosition(metadata)
+		if err != nil {
+			return fmt.Errorf("task %v: %s, partition %d: %w", t.ID, in.Topic, in.Partition, err)
+		}
+		in.inputRank = inputRank{priority: priority, lookupOnly: t.isLookupOnly(in), orderTime: at.Cut.Time, listedAt: watermark.None}
+		in.laneReader = laneReader{isOrdered: nodes[in.node].Ordered, currentAfter: o.cfg.AssignedAt}
+		if t.cfg.Ends != nil {
+			in.currentFrom = t.cfg.Ends[in.index]
+		}
+		o.resume(in, at)
+		t.ctx.Order = max(t.ctx.Order, at.Order, in.orderTime)
+		t.mustCommit = t.mustCommit || metadata != "" && o.format < repartition.OrderedFormat // so that a downgrade can follow
+	}
+	if o.highest != nil && t.ctx.Order > o.highest.orderTime {
+		o.deadlines.firedAt = t.ctx.Order
+	}
+	t.stamper.open(t)
+	return nil
+}
+
+// resume must be called for the inputs in the order of their priorities.
+func (o *inputOrder) resume(in *Input, at repartition.Position) {
+	switch {
+	case o.waitsForWriters(in):
+		o.openLanes(in, at)
+		in.lanes.AwaitAll(in.up.tasks)
+	case in.Internal && at.Read > 0:
+		o.openLanes(in, at)
+	case !in.Internal && at == repartition.Start:
+		if highest := flow.Shift(in.Watermark(), in.strategy.BoundMs()); highest <= o.horizon {
+			in.orderTime = highest
+		}
+	}
+	if o.highest == nil || in.orderTime >= o.highest.orderTime && in.orderTime != watermark.None {
+		o.highest = in
+	}
+	o.deadlines.passed = min(o.deadlines.passed, at.Passed)
+}
+
+// openLanes gives an input lanes. Any repartition topic may need them, because it may have been ordered in an earlier version of the job.
+func (o *inputOrder) openLanes(in *Input, at repartition.Position) {
+	if o.cfg.Spill == nil {
+		o.cfg.Spill = spill.NewPool("", 0)
+	}
+	in.lanes = repartition.NewLanes(o.cfg.Spill, in.Topic, in.Partition, in.up.tasks, at)
+	for writer := range in.up.tasks {
+		if in.up.isIdle(writer) {
+			in.lanes.Report(repartition.Unordered(watermark.Progress{Task: writer, Watermark: watermark.None, Idle: true}), true)
+		}
+	}
+	o.laned = append(o.laned, in)
+}
+
+// metadata returns checkpoint.Meta.Order for an input. Under format 1, it is empty unless a restart could not do without it.
+func (o *inputOrder) metadata(in *Input, taskTime int64) string {
+	at := repartition.Position{Cut: repartition.Rank{Time: in.orderTime}, Order: taskTime, Passed: o.deadlines.passed}
+	if in.lanes != nil {
+		at.Read, at.Cut = in.lanes.Position(in.next)
+	}
+	if o.format < repartition.OrderedFormat && at.Read == 0 {
+		return ""
+	}
+	return at.Encode()
+}
+
+// BeginBacklog makes the task wait for its writers as if it had just opened, with the given end offsets of its repartition topics. All
+// writers must then report again; see WatermarkWriter.SendAgain.
+func (t *Task) BeginBacklog(end func(topic string, partition int32) int64) {
+	t.lag = lagDetector{}
+	for _, in := range t.order.laned {
+		in.currentFrom, in.currentAfter = end(in.Topic, in.Partition), 0
+		in.lanes.AwaitAll(in.up.tasks)
+	}
+}

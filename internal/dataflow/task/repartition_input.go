@@ -1,0 +1,98 @@
+package task
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/watermark"
+)
+
+// A laneReader is the part of an Input that reads format 2 of a repartition topic.
+type laneReader struct {
+	lanes     *repartition.Lanes // nil until the task or a writer uses that format
+	isOrdered bool               // see graph.Node.Ordered
+	fromLanes int64              // the number of records that were processed from lanes
+	isCapped  bool               // see inputOrder.watermarkCap
+
+	currentFrom  int64 // the end offset when the task opened
+	currentAfter int64 // see OrderConfig.AssignedAt
+}
+
+// laneLookahead is the number of records that an input sorts into lanes without waiting for any. That orders most of the live records that
+// were fetched together. Beyond it, records stay in the queue, whose length limits fetching.
+const laneLookahead = 256
+
+// isCurrent reports whether a watermark record was written after any outage that ended when the task opened. The offset alone would do, but
+// a writer that opened before the task repeats its report only after MaxWatermarkInterval.
+func (l *laneReader) isCurrent(r *kgo.Record) bool {
+	return r.Offset >= l.currentFrom || l.currentAfter != 0 && r.Timestamp.UnixMilli() > l.currentAfter
+}
+
+// hasWithheld reports whether the input has read records or a watermark that the task has yet to receive.
+func (l *laneReader) hasWithheld() bool { return l.isCapped || l.lanes.Len() > 0 }
+
+func (in *Input) unprocessed() int { return in.Queued() + in.lanes.Len() }
+
+// needsLanes reports whether a record of a repartition topic has format 2.
+func needsLanes(r *kgo.Record) bool {
+	return repartition.IsStamped(r) || flow.IsWatermarkRecord(r.Headers) && repartition.IsOrderedProgress(r.Value)
+}
+
+func (in *Input) canFillLanes() bool {
+	return in.lanes != nil && in.Queued() > 0 && !in.lanes.HasRefused()
+}
+
+// fillLanes moves some records from the queue to the lanes. Watermarks are applied as they are read, ahead of the records before them.
+// That is safe because Input.Watermark does not exceed the stamp of any lane's first record.
+func (in *Input) fillLanes() error {
+	for range min(in.Queued(), laneLookahead) {
+		switch r := in.peek(); {
+		case r.Attrs.IsControl():
+		case flow.IsWatermarkRecord(r.Headers):
+			if err := in.applyWatermarkRecord(r); err != nil {
+				return err
+			}
+		default:
+			stamp, taken, err := in.lanes.Add(r)
+			if err != nil {
+				return fmt.Errorf("%s, partition %d, offset %d: %w", r.Topic, r.Partition, r.Offset, err)
+			}
+			if stamp.Watermark != watermark.None {
+				in.up.raise(stamp.Writer, stamp.Watermark)
+			}
+			if !taken {
+				return nil
+			}
+		}
+		in.pop().Recycle()
+	}
+	return nil
+}
+
+// applyWatermarkRecord updates the progress of upstream tasks from a watermark record.
+func (in *Input) applyWatermarkRecord(r *kgo.Record) error {
+	entries, err := repartition.ParseProgress(r.Value)
+	if err == nil {
+		err = in.backlog.observe(r, repartition.Watermarks(entries))
+	}
+	if r.Offset < in.runStart {
+		entries = slices.DeleteFunc(entries, func(p repartition.Progress) bool { return p.Watermark == watermark.Infinite })
+	}
+	if err == nil {
+		err = in.up.apply(repartition.Watermarks(entries), r.Timestamp.UnixMilli())
+	}
+	if err != nil {
+		return fmt.Errorf("%s, partition %d, offset %d: invalid watermark record (expecting %d upstream tasks): %w",
+			r.Topic, r.Partition, r.Offset, in.up.tasks, err)
+	}
+	for _, p := range entries {
+		if in.lanes != nil && p.Task < in.up.tasks {
+			in.lanes.Report(p, in.isCurrent(r))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,44 @@
+package task
+
+import (
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
+)
+
+// A stamper makes the stamps of the records that a task sends to ordered topics.
+type stamper struct {
+	task    *Task
+	sinks   []*stampedSink // by node; nil unless it writes an ordered topic
+	highest int64          // order time that was sent
+	buf     []byte
+}
+
+type stampedSink struct {
+	delay int64
+	limit *watermarkLimit
+	last  int64 // order time
+}
+
+func (s *stamper) open(t *Task) {
+	*s = stamper{task: t, sinks: make([]*stampedSink, len(t.cfg.Plan.Nodes)), highest: t.ctx.Order}
+	for _, n := range t.sub.Repartitions {
+		if n.Ordered {
+			s.sinks[n.ID] = &stampedSink{delay: t.sub.Delays[n.ID], limit: t.limitOf[n.ID], last: t.ctx.Order}
+			t.flow.Stamp = s.stamp
+		}
+	}
+}
+
+// stamp implements flow.Env.Stamp. It goes by the record's context, not by the task, which has moved on while the record was in MapAsync.
+func (s *stamper) stamp(c *flow.Context, node int32) []byte {
+	sink := s.sinks[node]
+	if sink == nil || s.task.order.format < repartition.OrderedFormat {
+		return nil
+	}
+	sink.last = max(sink.last, c.Order)
+	s.highest = max(s.highest, sink.last)
+	limit, _ := sink.limit.progress()
+	w := min(c.Carried, flow.Behind(min(c.FiredAt(node), limit), sink.delay))
+	s.buf = repartition.Stamp{Writer: s.task.ID.Partition, Order: sink.last, Watermark: w}.Append(s.buf[:0], c.Time)
+	return s.buf
+}
