@@ -19,15 +19,14 @@ var builtInSum = aggregate.Sum(stream.Identity[int64])
 // grouped groups input number slot of a node. After a Rekey it may use GroupBy, which then leaves the keys as they are.
 func (b *builder) grouped(n node, slot int) grouped {
 	s := b.streams[n.In[slot]]
-	if from := (node{Node: b.Nodes[n.In[slot]]}); from.Op == batch.Rekey {
-		switch name := fmt.Sprint(n.name, "-by-", slot); n.Form % 3 {
-		case 1:
-			return s.GroupBy(name, keyOf(from))
-		case 2:
-			return s.GroupByRecord(name, onRecord(keyOf(from)))
-		}
+	if !b.Regroups(n.Node, slot) {
+		return s.GroupByKey()
 	}
-	return s.GroupByKey()
+	name, key := fmt.Sprint(n.name, "-by-", slot), keyOf(node{Node: b.Nodes[n.In[slot]]})
+	if n.is(1, 3) {
+		return s.GroupBy(name, key)
+	}
+	return s.GroupByRecord(name, onRecord(key))
 }
 
 // adder returns the function that adds a record to an aggregate.

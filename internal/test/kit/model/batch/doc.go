@@ -6,8 +6,8 @@
 //
 //   - Order. Records have a defined order only if they share a lane: they came from one partition by one path. An operator
 //     that depends on the order of a key's records needs them in one lane.
-//   - Lookups. A record sees a defined row if both came straight from their topics, which a task merges by event time, or if
-//     the table was complete before the stream began.
+//   - Lookups. A record sees a defined row if both came straight from their topics, which a task merges by event time with
+//     tables first on a tie, or if the table was complete before the stream began.
 //   - Table updates. Of several updates of a row only the last is defined, and not its timestamp. So is the last before the row
 //     expires.
 //   - Carried watermarks. That of a table update is known only within bounds. An operator is evaluated at both, and must

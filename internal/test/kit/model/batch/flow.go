@@ -44,7 +44,7 @@ type record struct {
 type position struct {
 	phase  int   // 1 for an early source, otherwise 2
 	time   int64 // the highest event time in the partition so far
-	source int
+	source int   // its precedence
 	offset int
 }
 

@@ -18,6 +18,7 @@ type Result struct {
 // An interpreter evaluates the nodes of one job on demand.
 type interpreter struct {
 	*Job
+	layout  *layout
 	flows   map[int]flow
 	sizes   []int
 	late    int64
@@ -47,8 +48,8 @@ func Interpret(job *Job) (result Result, err error) {
 			panic(p)
 		}
 	}()
-	it := newInterpreter(job, make([]int, len(job.Nodes)))
-	result = Result{Sinks: map[int]Sink{}, Sizes: it.sizes, Order: job.inReadOrder()}
+	it := newInterpreter(job, job.Sinks(), make([]int, len(job.Nodes)))
+	result = Result{Sinks: map[int]Sink{}, Sizes: it.sizes, Order: it.inReadOrder()}
 	for _, i := range job.Sinks() {
 		f := it.flow(i)
 		if job.Nodes[i].Op.Output() == KindTable {
@@ -62,8 +63,8 @@ func Interpret(job *Job) (result Result, err error) {
 	return result, nil
 }
 
-func newInterpreter(job *Job, sizes []int) *interpreter {
-	it := &interpreter{Job: job, flows: map[int]flow{}, sizes: sizes, highest: model.None}
+func newInterpreter(job *Job, sinks, sizes []int) *interpreter {
+	it := &interpreter{Job: job, layout: job.layoutOf(sinks), flows: map[int]flow{}, sizes: sizes, highest: model.None}
 	var reach int64
 	for _, n := range job.Nodes {
 		reach += (n.A+1)*(n.B+1) + n.Grace

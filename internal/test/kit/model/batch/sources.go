@@ -8,14 +8,16 @@ import (
 
 // A reader assigns carried watermarks and positions to the records of a topic.
 type reader struct {
-	job     *Job
-	node    int
-	highest []int64 // event time, by partition
-	offset  int
+	job        *Job
+	node       int
+	precedence int
+	highest    []int64 // event time, by partition
+	offset     int
 }
 
-func newReader(job *Job, node int) *reader {
-	return &reader{job: job, node: node, highest: slices.Repeat([]int64{model.None}, job.Partitions)}
+func (it *interpreter) newReader(node int) *reader {
+	highest := slices.Repeat([]int64{model.None}, it.Partitions)
+	return &reader{job: it.Job, node: node, precedence: it.layout.precedence(it.layout.entry[node]), highest: highest}
 }
 
 func (rd *reader) read(r Record) record {
@@ -27,7 +29,7 @@ func (rd *reader) read(r Record) record {
 		rd.highest[p] = max(rd.highest[p], r.Time)
 	}
 	rd.offset++
-	if out.position = (position{2, rd.highest[p], rd.node, rd.offset}); n.Early || n.Op == Global {
+	if out.position = (position{2, rd.highest[p], rd.precedence, rd.offset}); n.Early || n.Op == Global {
 		out.position.phase = 1
 	}
 	return out
@@ -70,7 +72,7 @@ func (in Input) record() Record {
 
 func (it *interpreter) source(i int, n Node) flow {
 	require(!n.Early || (it.Ending == Heartbeat || it.Ending == Bounded) && !it.has(Cut), "partitions go idle before their records arrive")
-	rd := newReader(it.Job, i)
+	rd := it.newReader(i)
 	records := rd.readSource()
 	if n.Op == Stream {
 		return rd.flow(records)
@@ -79,18 +81,18 @@ func (it *interpreter) source(i int, n Node) flow {
 }
 
 // inReadOrder sorts the input by position.
-func (j *Job) inReadOrder() []Input {
-	unread, positions, order := map[int][]record{}, make([]position, len(j.Records)), make([]int, len(j.Records))
-	for i, in := range j.Records {
+func (it *interpreter) inReadOrder() []Input {
+	unread, positions, order := map[int][]record{}, make([]position, len(it.Records)), make([]int, len(it.Records))
+	for i, in := range it.Records {
 		if unread[in.Source] == nil {
-			unread[in.Source] = newReader(j, in.Source).readSource()
+			unread[in.Source] = it.newReader(in.Source).readSource()
 		}
 		positions[i], order[i], unread[in.Source] = unread[in.Source][0].position, i, unread[in.Source][1:]
 	}
 	slices.SortFunc(order, func(a, b int) int { return positions[a].compare(positions[b]) })
 	sorted := make([]Input, len(order))
 	for i, at := range order {
-		sorted[i] = j.Records[at]
+		sorted[i] = it.Records[at]
 	}
 	return sorted
 }
@@ -99,12 +101,12 @@ func (j *Job) inReadOrder() []Input {
 func (it *interpreter) cut(i int, n Node) flow {
 	writer := *it.Job
 	writer.Ending = Bounded
-	written := newInterpreter(&writer, it.sizes).flow(n.In[0]).written()
+	written := newInterpreter(&writer, n.In, it.sizes).flow(n.In[0]).written()
 	partitions := make([][]record, it.Partitions)
 	for _, r := range written.records {
 		partitions[it.Partition(r.Key)] = append(partitions[it.Partition(r.Key)], r)
 	}
-	rd := newReader(it.Job, i)
+	rd := it.newReader(i)
 	var records []record
 	for p, list := range partitions {
 		first := len(records)
