@@ -147,15 +147,20 @@ type Worker struct {
 	name  string
 	names []string // operator names by node ID
 
-	last  time.Time
-	used  map[string]usage // by store name; entries outlive their tasks so that the gauges drop to zero
-	mu    sync.Mutex
-	drops map[flow.DropKey]int64
+	spillFile prometheus.Gauge
+	spilled   int64 // the part of Spilled that this worker has added
+	last      time.Time
+	used      map[string]usage // by store name; entries outlive their tasks so that the gauges drop to zero
+	mu        sync.Mutex
+	drops     map[flow.DropKey]int64
 }
 
 // Worker returns the metrics of the worker of that name.
 func (a *App) Worker(name string, operators []string) *Worker {
-	return &Worker{App: a, name: name, names: operators, used: map[string]usage{}, drops: map[flow.DropKey]int64{}}
+	return &Worker{
+		App: a, name: name, names: operators, used: map[string]usage{}, drops: map[flow.DropKey]int64{},
+		spillFile: a.SpillFile.WithLabelValues(name),
+	}
 }
 
 // usage is the cache usage of a state store, summed over a worker's tasks.
@@ -184,7 +189,7 @@ func (w *Worker) Processed(records int64, took time.Duration) {
 	}
 }
 
-// Count adds a task's processed, dropped and dead-lettered records to the counters. It is called after a commit.
+// Count adds a task's records to the counters. It is called after a commit.
 func (w *Worker) Count(t *task.Task) {
 	for _, in := range t.InputList() {
 		records := w.In.WithLabelValues(in.Topic) // create the series even at zero, so that rate() sees the first increase
@@ -195,6 +200,10 @@ func (w *Worker) Count(t *task.Task) {
 	}
 	for topic, n := range t.TakeDeadLetters() {
 		w.DeadLetters.WithLabelValues(topic).Add(float64(n))
+	}
+	w.OutOfOrder.WithLabelValues(t.ID.String()).Add(float64(t.TakeOutOfOrder()))
+	for node, n := range t.TakeMisses() {
+		w.LookupMisses.WithLabelValues(w.names[node]).Add(float64(n))
 	}
 	drops := t.TakeDrops()
 	if len(drops) == 0 {
@@ -217,6 +226,16 @@ func (w *Worker) Drops() map[string]int64 {
 		out[w.names[k.Node]+"/"+k.Reason.String()] += n
 	}
 	return out
+}
+
+// ObserveFormat records the negotiated format of repartition topics.
+func (w *Worker) ObserveFormat(format int) { w.Format.WithLabelValues(w.name).Set(float64(format)) }
+
+// ObserveSpill records the bytes that the worker's scratch file holds now, and all that were written to it.
+func (w *Worker) ObserveSpill(now, total int64) {
+	w.spillFile.Set(float64(now))
+	w.Spilled.Add(float64(total - w.spilled))
+	w.spilled = total
 }
 
 // observeEvery is the minimum interval between gauge updates.

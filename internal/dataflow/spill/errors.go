@@ -18,7 +18,7 @@ var errCorrupt = errors.New("the data that was read differs from the data that w
 func (e *Error) Unwrap() error { return e.Err }
 
 func (e *Error) Error() string {
-	remedy := "check the disk and the permissions of the directory"
+	remedy := "check the disk and the permissions of the directory, or set a writable state directory"
 	if errors.Is(e.Err, syscall.ENOSPC) || errors.Is(e.Err, syscall.EDQUOT) {
 		remedy = "the disk is full: free some space, enlarge the disk or raise the memory limit"
 	}

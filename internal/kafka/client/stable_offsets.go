@@ -25,7 +25,18 @@ func (c *Client) HasOneBroker() bool { return len(c.kgo.DiscoveredBrokers()) == 
 // LastStableOffsets lists the last stable offsets of exactly the given partitions, whereas kadm lists whole topics. Partitions whose
 // request failed are missing from the result. If leader is not negative, only that broker is tried, which saves a Metadata request.
 func LastStableOffsets(ctx context.Context, cl *kgo.Client, leader int32, partitions []TopicPartition) map[TopicPartition]int64 {
-	const readCommitted, latest = 1, -1
+	const readCommitted = 1
+	return listLatest(ctx, cl, leader, partitions, readCommitted)
+}
+
+// HighWatermarks is like LastStableOffsets, but includes open transactions.
+func HighWatermarks(ctx context.Context, cl *kgo.Client, leader int32, partitions []TopicPartition) map[TopicPartition]int64 {
+	const readUncommitted = 0
+	return listLatest(ctx, cl, leader, partitions, readUncommitted)
+}
+
+func listLatest(ctx context.Context, cl *kgo.Client, leader int32, partitions []TopicPartition, isolation int8) map[TopicPartition]int64 {
+	const latest = -1
 	byTopic := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
 	for _, p := range partitions {
 		rp := kmsg.NewListOffsetsRequestTopicPartition()
@@ -33,7 +44,7 @@ func LastStableOffsets(ctx context.Context, cl *kgo.Client, leader int32, partit
 		byTopic[p.Topic] = append(byTopic[p.Topic], rp)
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.IsolationLevel = readCommitted
+	req.IsolationLevel = isolation
 	for topic, list := range byTopic {
 		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: list})
 	}

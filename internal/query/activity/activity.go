@@ -46,6 +46,13 @@ type Task struct {
 	Operators []Operator `json:"operators,omitempty"` // only those with misses or late records
 	Late      []Late     `json:"late,omitempty"`      // oldest first
 	Stores    []Store    `json:"stores,omitempty"`    // only those whose size is known
+	Awaits    *Writer    `json:"awaits,omitempty"`    // the writer for which its records wait, to stay in order
+}
+
+// Writer is a task that writes a repartition topic.
+type Writer struct {
+	Task  string `json:"task"`
+	Topic string `json:"topic"`
 }
 
 // Store is a task's partition of a state store.

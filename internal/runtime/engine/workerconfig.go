@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -48,6 +49,7 @@ func (e *Engine) workerConfig(i int, end func(string, int32) int64) worker.Confi
 			Transactional: c.ExactlyOnce, SessionTimeout: c.SessionTimeout, TransactionTimeout: c.TransactionTimeout,
 			FetchMaxBytes: c.FetchMaxBytes, BufferBytes: buffer, Brokers: e.brokers,
 		},
+		OrderWait: c.OrderWait, SpillDir: c.spillDir(), WrapSpillFile: c.Replaced.SpillFile,
 		CommitInterval: c.CommitInterval, CheckpointAge: c.CheckpointAge,
 		CacheBytes:  cmp.Or(c.Replaced.CacheBytes, (e.memory.caches-e.globalBytes())/workers),
 		QueueBytes:  cmp.Or(c.Replaced.QueueBytes, buffer/2), // the client's responses have the other half
@@ -62,6 +64,15 @@ func (e *Engine) workerConfig(i int, end func(string, int32) int64) worker.Confi
 		w.Bounded = end
 	}
 	return w
+}
+
+// spillDir returns the directory of the workers' scratch files. A stateless topology may have no state directory, and that of a test may
+// not be on disk.
+func (c *Config) spillDir() string {
+	if c.StateDir == "" || c.Replaced.FS != nil {
+		return os.TempDir()
+	}
+	return c.StateDir
 }
 
 func (e *Engine) restorer(progress *changelog.Progress) *changelog.Restorer {

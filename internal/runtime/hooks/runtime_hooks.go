@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/spill"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/query"
 )
@@ -57,6 +58,8 @@ type Replacements struct {
 	Client []kgo.Opt       // added last to each Kafka client
 	// Deploy is called at each of deploy.Points by a job that deploys at startup.
 	Deploy func(point string) error
+	// SpillFile wraps the scratch file of each worker.
+	SpillFile func(spill.File) spill.File
 
 	CacheBytes       int64         // store cache size per worker
 	QueueBytes       int64         // budget for queued records per worker

@@ -93,7 +93,7 @@ func (v activityView) operator(node int32) (name string, ok bool) {
 
 func (v activityView) task(r worker.TaskReport) activity.Task {
 	a := r.Activity
-	t := activity.Task{Task: r.ID.String(), State: r.State, Seconds: a.Elapsed.Seconds()}
+	t := activity.Task{Task: r.ID.String(), State: r.State, Seconds: a.Elapsed.Seconds(), Awaits: r.Awaits}
 	if v.exposed == nil || r.State != activity.Failing { // an error may quote a record
 		t.Reason = r.Reason
 	}

@@ -17,7 +17,7 @@ func (f *fetcher) throttle() {
 	for _, t := range f.tasks.running {
 		t.LimitLookahead(ofReady)
 		maxQueued := ofReady
-		if ofWaiting < ofReady && isWaiting(t) {
+		if ofWaiting < ofReady && f.isWaiting(t) {
 			maxQueued = ofWaiting
 		}
 		if f.cfg.Databases != nil && f.cfg.Databases.Backlogged(t.ID) {

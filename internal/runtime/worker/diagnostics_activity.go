@@ -14,6 +14,7 @@ type TaskReport struct {
 	State    string // see package activity
 	Reason   string // why it is not running
 	Activity task.Activity
+	Awaits   *activity.Writer
 
 	CacheBytes map[string]int64 // by declared store name; nil unless the task is open
 }
@@ -50,6 +51,15 @@ func (w *Worker) Reports(ctx context.Context) []TaskReport {
 	return reports
 }
 
+// awaitedWriter returns the upstream task for which the records of t wait, or nil.
+func (m *taskManager) awaitedWriter(t *task.Task) *activity.Writer {
+	topic, partition, ok := t.AwaitedWriter()
+	if !ok {
+		return nil
+	}
+	return &activity.Writer{Topic: topic, Task: task.ID{Sub: m.cfg.writerOf(topic).ID, Partition: partition}.String()}
+}
+
 // serveReports responds to the pending calls of Reports, if there are any.
 func (m *taskManager) serveReports() {
 	if m.status.report.Load() == nil {
@@ -67,6 +77,7 @@ func (m *taskManager) serveReports() {
 		} else {
 			r.Activity, r.CacheBytes = entry.task.Activity(), map[string]int64{}
 			entry.task.EachStore(func(store string, cache flow.Cache) { r.CacheBytes[store] = cache.Bytes() })
+			r.Awaits = m.awaitedWriter(entry.task)
 			if err := m.transientError(entry.task); err != nil {
 				r.State, r.Reason = activity.Failing, "waiting for "+serdeWaitReason(id, err)
 			}

@@ -36,6 +36,7 @@ func (s *startOffsets) rewindToDivergence(at *checkpoint.Offset, from kadm.Offse
 		"are not retracted",
 		"topic", at.Topic, "partition", at.Partition, "committed", at.Offset, "going_on_at", from.At, "log_end", end)
 	at.Offset, at.Epoch = from.At, from.LeaderEpoch
+	at.Meta.Order = "" // it could mark replacement records as processed
 	return true
 }
 

@@ -156,7 +156,7 @@ func (m *taskManager) start(ctx context.Context, o openResult, interval int64) e
 		m.session.client.ForgetPosition(m.cfg.Plan.ChangelogTopic(n), id.Partition)
 	}
 	t, err := task.New(task.Config{
-		Pause: m.pause, Pacer: m.cfg.Pacer,
+		Pause: m.pause, Pacer: m.cfg.Pacer, Order: m.orderConfig(o.grant),
 		ID: id, Plan: m.cfg.Plan, Out: m.session.client.Outputs(), Now: func() int64 { return time.Now().UnixMilli() },
 		Sleep: func(ms int64) error { return sleep.For(ctx, time.Duration(ms)*time.Millisecond) }, Upstream: m.cfg.upstreamTasks,
 		Lease:      func(n *graph.Node) (*state.Partition, error) { return o.leases[n.ID], nil },
@@ -188,6 +188,9 @@ func (m *taskManager) start(ctx context.Context, o openResult, interval int64) e
 	t.Begin(interval)
 	entry.task, entry.firstInterval = t, interval
 	m.running = append(m.running, t)
+	if isAligned(m.cfg.Plan.Subs[id.Sub]) {
+		m.alignment.add(id, taskProgress{t}, time.Now())
+	}
 	m.session.client.Resume(at)
 	// The chaos tests parse this message and "task stopped".
 	m.cfg.Log.Info("task started", "task", id, "worker", m.cfg.Client.Instance, "watermark", formatWatermark(t.Watermark()))

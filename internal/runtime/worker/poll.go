@@ -23,6 +23,7 @@ const (
 
 // poll passes fetched records to the tasks. It blocks only if no task has pending work.
 func (w *Worker) poll(ctx context.Context) error {
+	w.alignWriters()
 	fetches := w.fetcher.fetch(ctx)
 	if err := w.fetchErrors(fetches); err != nil {
 		return err
@@ -35,10 +36,7 @@ func (w *Worker) poll(ctx context.Context) error {
 	if err := w.fetcher.adjust(); err != nil {
 		return err
 	}
-	now := time.Now().UnixMilli()
-	for _, t := range w.tasks.running {
-		t.Tick(now, false, w.requestEndOffset)
-	}
+	w.tickTasks()
 	return nil
 }
 
@@ -68,7 +66,7 @@ func (m *taskManager) hasLag() bool {
 // pendingWork reports whether any task is ready to run, and how many records are queued for the ready tasks.
 func (m *taskManager) pendingWork() (ready bool, queued int) {
 	for _, t := range m.running {
-		if !t.Ready() || t.AwaitsEndOffsets() {
+		if !m.mayStep(t) {
 			continue
 		}
 		ready = true
@@ -131,10 +129,11 @@ func (w *Worker) work(ctx context.Context) error {
 	until := time.Now().Add(tick)
 	for more := true; more && ctx.Err() == nil && time.Now().Before(until); {
 		more = false
+		w.alignWriters()
 		for range w.tasks.running {
 			t := w.pace.next(w.tasks.running)
 			waits := t.AwaitsEndOffsets() // its timers wait too, because the record may cancel them
-			if !waits && !t.Ready() {
+			if !waits && !w.tasks.mayStep(t) {
 				continue
 			}
 			w.markActive()
@@ -147,6 +146,7 @@ func (w *Worker) work(ctx context.Context) error {
 				return w.handleTransient(ctx, err)
 			}
 			w.txn.early.records += int(t.Read() - before)
+			w.tasks.alignment.stepped(t.ID, t.Read()-before, time.Now())
 			if more = more || hasMore; w.pace.overran || w.pace.intervalFull() || time.Since(w.txn.began) > tick && w.commitDue() {
 				return w.cfg.Hook.Reach(checkpoint.AfterProcess)
 			}
@@ -159,32 +159,6 @@ func (w *Worker) work(ctx context.Context) error {
 		return w.cfg.Hook.Reach(checkpoint.AfterProcess)
 	}
 	return nil
-}
-
-// endOffsetReply is the result of requestEndOffset.
-type endOffsetReply struct {
-	topic     string
-	partition int32
-	sentAt    int64
-	end       int64
-}
-
-// requestEndOffset fetches a partition's high watermark in the background, to distinguish an idle partition from a slow
-// fetch.
-func (w *Worker) requestEndOffset(topic string, partition int32) {
-	sent := time.Now().UnixMilli()
-	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		defer cancel()
-		ends, err := w.cfg.Admin.ListEndOffsets(ctx, topic)
-		if o, ok := ends.Lookup(topic, partition); err == nil && ok && o.Err == nil {
-			select {
-			case w.endOffsets <- endOffsetReply{topic, partition, sent, o.Offset}:
-				w.waker.wake()
-			case <-ctx.Done():
-			}
-		}
-	}()
 }
 
 // receive handles the results of background work, opened tasks and end offsets, without blocking.

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
-// queueLimits bounds the memory of the records that tasks have queued. Their budget is Config.QueueBytes.
+// queueLimits bounds the memory of the records that tasks have queued. Their budget is what the lanes leave of Config.QueueBytes.
 //
 // Ready tasks need only a limit on each poll, queueCapacity, because the worker empties their queues. A task that waits, as a join does for
 // its other input, keeps its records, and the worker must go on polling to end that wait. On a backlog, nearly every task of a join waits.
@@ -58,9 +58,14 @@ func (q *queueLimits) records(bytes int64) int {
 // minShareBytes keeps a worker with very many inputs from fetching a whole batch for every few records.
 const minShareBytes = 64 << 10
 
+// queueBytes returns the budget.
+func (f *fetcher) queueBytes() int64 {
+	return f.cfg.QueueBytes - min(f.tasks.lanes.Bytes(), f.cfg.laneBytes())
+}
+
 // shareBytes returns one input's share of the budget.
 func (f *fetcher) shareBytes() int64 {
-	return max(f.cfg.QueueBytes/int64(max(f.queues.sharing, 1)), min(minShareBytes, f.cfg.QueueBytes/2))
+	return max(f.queueBytes()/int64(max(f.queues.sharing, 1)), min(minShareBytes, f.queueBytes()/2))
 }
 
 // queueCapacity returns up to how many records a poll fills the queues of the ready tasks.
@@ -68,9 +73,9 @@ func (f *fetcher) shareBytes() int64 {
 // The client sends the next fetch to a broker only when the last response has been polled completely, so the queues are all that the
 // worker can process meanwhile. With distant brokers, pollRecords would run out before the response arrives.
 func (f *fetcher) queueCapacity() int {
-	capacity := min(f.queues.records(f.cfg.QueueBytes), pollRecords)
+	capacity := min(f.queues.records(f.queueBytes()), pollRecords)
 	if f.txn.backlog.isDistant() {
-		return max(capacity, f.queues.records(f.cfg.QueueBytes/2))
+		return max(capacity, f.queues.records(f.queueBytes()/2))
 	}
 	return capacity
 }
@@ -81,7 +86,7 @@ func (f *fetcher) pollLimit(limit int) int {
 	if q.isRationed {
 		return min(limit, q.records(f.shareBytes()))
 	}
-	return min(limit, max(q.records(f.cfg.QueueBytes)-q.waiting, minQueued))
+	return min(limit, max(q.records(f.queueBytes())-q.waiting, minQueued))
 }
 
 // rationQueues starts or ends rationing, and returns the queue lengths above which the inputs of ready and of waiting tasks pause.
@@ -89,7 +94,7 @@ func (f *fetcher) rationQueues() (ready, waiting int) {
 	q, queued := &f.queues, 0
 	q.waiting, q.sharing = 0, 0
 	for _, t := range f.tasks.running {
-		if queued += t.Queued(); isWaiting(t) {
+		if queued += t.Queued(); f.isWaiting(t) {
 			q.waiting += t.Queued()
 		}
 		for _, in := range t.InputList() {
@@ -98,7 +103,7 @@ func (f *fetcher) rationQueues() (ready, waiting int) {
 			}
 		}
 	}
-	budget := q.records(f.cfg.QueueBytes)
+	budget := q.records(f.queueBytes())
 	isOverfull := queued > 2*budget
 	if isOverfull {
 		q.sharing = len(f.tasks.byInput)
@@ -117,7 +122,7 @@ func (f *fetcher) rationQueues() (ready, waiting int) {
 }
 
 // isWaiting reports whether a task has records that it cannot process now.
-func isWaiting(t *task.Task) bool { return t.Queued() > 0 && (!t.Ready() || t.AwaitsEndOffsets()) }
+func (f *fetcher) isWaiting(t *task.Task) bool { return t.Queued() > 0 && !f.tasks.mayStep(t) }
 
 // releaseResponses copies queued records whenever the client has fetched as much as the budget. A single fetched record keeps its whole
 // response in memory, so even short queues could keep one response each. A ready task with one input is about to empty its queue, or else
@@ -129,7 +134,7 @@ func (f *fetcher) releaseResponses() {
 	}
 	f.queues.round = round
 	for _, t := range f.tasks.running {
-		if len(t.InputList()) > 1 || !t.Ready() {
+		if len(t.InputList()) > 1 || !t.Ready() || f.tasks.alignment.isDeferred(t.ID) {
 			t.CopyQueued()
 		}
 	}

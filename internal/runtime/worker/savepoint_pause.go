@@ -49,7 +49,10 @@ func (w *Worker) applyPause(pause *inventory.Pause) (suspend []*task.Task) {
 	}
 	w.paused = pause != nil
 	for _, t := range w.tasks.running {
-		switch t.HoldSources(pause.Holds(t.ID.Sub)); {
+		// With its sources held, a writer's last report tells its readers not to wait for it, so that they empty their lanes.
+		releasesReaders := pause.Covers(t.ID.Sub) && pause.Drain && w.tasks.isOrdered()
+		t.HoldSources(pause.Holds(t.ID.Sub) || releasesReaders)
+		switch {
 		case !pause.Covers(t.ID.Sub):
 			t.Suspend(false)
 		case !t.Suspended() && !(pause.Drain && t.Due()):

@@ -57,6 +57,7 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 		switch {
 		case recreated && s.isPatternSource(in.Topic): // read the new topic from its start, but keep the task's watermark
 			at.Offset, at.Epoch, at.Meta.Partition, at.Meta.Partitions = start, -1, watermark.None, 0
+			at.Meta.Order = ""
 			o.needsCommit = true
 		case recreated:
 			return fmt.Errorf("consumer group %s: topic %s, partition %d: the topic was deleted and recreated after offset %d "+

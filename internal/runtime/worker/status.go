@@ -118,5 +118,6 @@ func (m *taskManager) publishState() {
 	}
 	m.status.state.Store(&s)
 	m.cfg.Metrics.Observe(m.running, len(m.assigned))
+	m.cfg.Metrics.ObserveSpill(m.lanes.Spilled(), m.lanes.SpilledTotal())
 	m.serveReports()
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/metrics"
 )
@@ -17,7 +18,7 @@ func TestNotReadyBeforeAssignmentIsApplied(t *testing.T) {
 	require.NoError(t, err)
 	app, err := metrics.New(prometheus.NewRegistry(), "app", "one")
 	require.NoError(t, err)
-	w := New(Config{Metrics: app.Worker("one.0", nil)})
+	w := New(Config{Plan: &graph.Plan{}, Metrics: app.Worker("one.0", nil)})
 	w.setSession(&session{balancer: b})
 
 	member := kmsg.JoinGroupResponseMember{MemberID: "m", ProtocolMetadata: b.JoinGroupMetadata(nil, nil, -1)}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/spill"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 )
@@ -33,7 +34,14 @@ type taskManager struct {
 	byInput  map[input]*task.Task   // the running task that consumes each partition
 	calls    map[task.ID]ownedCalls // unlike assigned, it is kept while tasks are reopened
 
+	assignedAt   map[assignor.Grant]int64 // see task.OrderConfig; also kept
+	generation   int32                    // of the assignment that adoptFormat last applied
+	owesProgress bool                     // see renewProgress
+
 	// These fields persist across sessions.
+	format    int // of repartition topics; 0 before the first assignment
+	lanes     *spill.Pool
+	alignment writerAlignment
 	idleSince time.Time                 // when processing paused to allow a rebalance; zero during processing
 	retries   map[task.ID]*flow.Backoff // backoff state of tasks with transient errors
 	failed    map[task.ID]bool          // tasks with fatal errors; nil until startDrain
@@ -44,6 +52,7 @@ func newTaskManager(cfg *Config, status *status, waker *waker, pause *atomic.Boo
 	return &taskManager{
 		cfg: cfg, offsets: &startOffsets{cfg: cfg}, status: status, waker: waker, pause: pause,
 		opened: make(chan openResult, 16), retries: map[task.ID]*flow.Backoff{},
+		lanes: cfg.newLanePool(), alignment: newWriterAlignment(cfg.Plan),
 	}
 }
 
@@ -52,6 +61,7 @@ func (m *taskManager) reset(s *session) {
 	m.session, m.seq = s, 0
 	m.assigned, m.running, m.byInput = map[task.ID]*assignedTask{}, nil, map[input]*task.Task{}
 	m.calls = map[task.ID]ownedCalls{}
+	m.assignedAt, m.generation = nil, -1
 }
 
 // input identifies a topic partition that a task consumes.
@@ -108,7 +118,9 @@ func (m *taskManager) reconcile(ctx context.Context) error {
 		m.status.assignment.Store(nil)
 	} else {
 		m.status.assignment.Store(&want)
+		m.adoptFormat(owned)
 	}
+	m.noteGrants(owned.Tasks)
 	for id, entry := range m.assigned {
 		if g, ok := want[id]; !ok || g.Since != entry.grant.Since {
 			m.drop(id)
@@ -152,6 +164,7 @@ func (m *taskManager) drop(id task.ID) {
 	}
 	m.session.client.Pause(parts)
 	m.cfg.Metrics.Stopped(entry.task)
+	m.alignment.remove(id)
 	entry.task.Close()
 	for i, t := range m.running {
 		if t == entry.task {
@@ -165,6 +178,11 @@ func (m *taskManager) drop(id task.ID) {
 func (m *taskManager) isRunning(t *task.Task) bool {
 	entry := m.assigned[t.ID]
 	return entry != nil && entry.task == t
+}
+
+// mayStep reports whether a task has work that the worker would do now.
+func (m *taskManager) mayStep(t *task.Task) bool {
+	return t.Ready() && !t.AwaitsEndOffsets() && !m.alignment.isDeferred(t.ID)
 }
 
 func (m *taskManager) dropAll() {

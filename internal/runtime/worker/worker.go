@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/spill"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -48,6 +49,10 @@ type Config struct {
 	Client    client.Config // the worker adds the context, balancer and callbacks
 	Balance   assignor.Config
 
+	OrderWait     time.Duration
+	SpillDir      string                      // where lanes that exceed their part of QueueBytes go
+	WrapSpillFile func(spill.File) spill.File // nil except in tests
+
 	CommitInterval time.Duration
 	CheckpointAge  time.Duration
 	CacheBytes     int64 // total store cache budget of the worker's tasks
@@ -68,14 +73,22 @@ type Config struct {
 
 // upstreamTasks returns the number of tasks that write to a repartition topic.
 func (c *Config) upstreamTasks(topic string) int32 {
+	if s := c.writerOf(topic); s != nil {
+		return c.Layout.Tasks[s.ID]
+	}
+	return 0
+}
+
+// writerOf returns the sub-topology that writes to a repartition topic, or nil.
+func (c *Config) writerOf(topic string) *graph.Sub {
 	for _, s := range c.Plan.Subs {
 		for _, n := range s.Repartitions {
 			if c.Plan.RepartitionTopic(n) == topic {
-				return c.Layout.Tasks[s.ID]
+				return s
 			}
 		}
 	}
-	return 0
+	return nil
 }
 
 // newWatermarkWriter returns a writer that has sent nothing yet. A side run sends each change in the commit that makes it, because a
@@ -168,6 +181,7 @@ func (e *rebuildError) Unwrap() error { return e.err }
 // failures and returns fatal errors.
 func (w *Worker) Run(ctx context.Context) error {
 	defer w.status.blockedOn.Store("")
+	defer w.tasks.closeLanes()
 	backoff := 100 * time.Millisecond
 	for {
 		began, interval := time.Now(), w.txn.interval
@@ -238,6 +252,7 @@ func (w *Worker) loop(ctx context.Context) error {
 		if err := w.work(ctx); err != nil {
 			return err
 		}
+		w.renewProgress()
 		if err := w.commitIfDue(ctx); err != nil {
 			return err
 		}

@@ -1,0 +1,72 @@
+package worker
+
+import (
+	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/internal/dataflow/spill"
+	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/kafka/assignor"
+)
+
+// laneBytes returns the part of QueueBytes that lanes may take. The queues get whatever the lanes do not use.
+func (c *Config) laneBytes() int64 { return c.QueueBytes / 2 }
+
+func (c *Config) newLanePool() *spill.Pool {
+	pool := spill.NewPool(c.SpillDir, c.laneBytes())
+	pool.WrapFile(c.WrapSpillFile)
+	return pool
+}
+
+// closeLanes deletes the scratch file, after all tasks have been closed.
+func (m *taskManager) closeLanes() {
+	_ = m.lanes.Close() // nothing in it is needed any more
+	m.cfg.Metrics.ObserveSpill(0, m.lanes.SpilledTotal())
+}
+
+// isOrdered reports whether the group has agreed on a format that keeps the order of records.
+func (m *taskManager) isOrdered() bool { return m.format >= repartition.OrderedFormat }
+
+// adoptFormat applies the repartition format of a valid assignment. There must be no uncommitted work.
+func (m *taskManager) adoptFormat(owned assignor.Ownership) {
+	wasOrdered, offered := m.isOrdered(), m.cfg.Balance.RepartitionFormat
+	if owned.RepartitionFormat != m.format && offered > 1 {
+		message := "the group has agreed on the repartition format"
+		if owned.RepartitionFormat < offered {
+			message = "the repartition format is lower than configured until all instances run with the same setting"
+		}
+		m.cfg.Log.Info(message, "worker", m.cfg.Client.Instance, "format", owned.RepartitionFormat)
+	}
+	m.format = owned.RepartitionFormat
+	m.cfg.Metrics.ObserveFormat(m.format)
+	// A reader that has just opened waits for a new report from each of its writers.
+	if owned.Generation != m.generation && (wasOrdered || m.isOrdered()) {
+		m.owesProgress = true
+	}
+	m.generation = owned.Generation
+}
+
+// renewProgress makes progress records due if the group has rebalanced since the last call.
+func (w *Worker) renewProgress() {
+	if w.tasks.owesProgress {
+		w.tasks.owesProgress = false
+		w.txn.controls.SendAgain(w.tasks.running)
+	}
+}
+
+// noteGrants keeps the time of each grant for as long as it lasts, even if its task is reopened.
+func (m *taskManager) noteGrants(grants []assignor.Grant) {
+	previous := m.assignedAt
+	m.assignedAt = make(map[assignor.Grant]int64, len(grants))
+	for _, g := range grants {
+		at, ok := previous[g]
+		if !ok {
+			at = m.session.balancer.AssignedAt().UnixMilli()
+		}
+		m.assignedAt[g] = at
+	}
+}
+
+func (m *taskManager) orderConfig(g assignor.Grant) task.OrderConfig {
+	return task.OrderConfig{
+		Format: func() int { return m.format }, Wait: m.cfg.OrderWait.Milliseconds(), Spill: m.lanes, AssignedAt: m.assignedAt[g],
+	}
+}
