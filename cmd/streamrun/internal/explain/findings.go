@@ -23,6 +23,7 @@ const (
 	Restoring         Cause = "restoring"
 	Failing           Cause = "failing"
 	Lagging           Cause = "lagging"
+	AwaitsWriter      Cause = "awaits_writer"
 	OpenTransaction   Cause = "open_transaction"
 	MissingTopic      Cause = "missing_topic"
 	PartitionEmpty    Cause = "partition_empty"

@@ -68,20 +68,21 @@ type TopicSummary struct {
 
 // TaskSummary is the state of a task.
 type TaskSummary struct {
-	Task      string         `json:"task"`
-	Instance  string         `json:"instance,omitempty"`
-	State     string         `json:"state"` // unassigned, assigned, or a state of package activity
-	Reason    string         `json:"reason,omitempty"`
-	Rate      *float64       `json:"records_per_second"`
-	Share     *float64       `json:"share"` // of the records of its sub-topology
-	Skewed    bool           `json:"skewed"`
-	Busy      *float64       `json:"busy"`
-	Lag       int64          `json:"lag"`
-	Watermark string         `json:"watermark,omitempty"`
-	Delay     *float64       `json:"watermark_delay_seconds"`
-	HeldBy    string         `json:"held_by,omitempty"` // topic
-	Inputs    []InputSummary `json:"inputs"`
-	StateSize *activity.Size `json:"state_size"`
+	Task      string           `json:"task"`
+	Instance  string           `json:"instance,omitempty"`
+	State     string           `json:"state"` // unassigned, assigned, or a state of package activity
+	Reason    string           `json:"reason,omitempty"`
+	Rate      *float64         `json:"records_per_second"`
+	Share     *float64         `json:"share"` // of the records of its sub-topology
+	Skewed    bool             `json:"skewed"`
+	Busy      *float64         `json:"busy"`
+	Lag       int64            `json:"lag"`
+	Watermark string           `json:"watermark,omitempty"`
+	Delay     *float64         `json:"watermark_delay_seconds"`
+	HeldBy    string           `json:"held_by,omitempty"` // topic
+	Awaits    *activity.Writer `json:"awaits,omitempty"`
+	Inputs    []InputSummary   `json:"inputs"`
+	StateSize *activity.Size   `json:"state_size"`
 }
 
 // InputSummary is the state of one input partition of a task.
@@ -242,7 +243,7 @@ func liveInput(live activity.Task, topic string) (found activity.Input, rate *fl
 func (s *Snapshot) summarizeTask(t task, live activity.Task) TaskSummary {
 	at, _ := t.watermarks(t.lastStage())
 	one := TaskSummary{
-		Task: t.id.String(), State: cmp.Or(live.State, "unassigned"), Reason: live.Reason,
+		Task: t.id.String(), State: cmp.Or(live.State, "unassigned"), Reason: live.Reason, Awaits: live.Awaits,
 		Watermark: activity.Time(at), Delay: s.delay(at), StateSize: &activity.Size{},
 	}
 	if owner, ok := s.Group.Owner(t.id); ok {

@@ -54,7 +54,7 @@ func (tr *trace) followWatermark(t task, stage int, need int64) {
 		}
 		tr.path = append(tr.path, step(t, in))
 		if !in.isInternal() {
-			if !tr.add(tr.undelivered(in)) {
+			if !tr.explainUndelivered(t, in) {
 				tr.add(tr.explainSource(in, need), true)
 			}
 			return
@@ -64,7 +64,7 @@ func (tr *trace) followWatermark(t task, stage int, need int64) {
 		slowest, sent, ok := slowestWriter(writers, timing.Stage)
 		sent = flow.Behind(sent, timing.Delay)
 		// The topic's own delay is the cause only if the writers have sent a watermark that would make a difference.
-		if (!ok || sent > in.Meta.Partition && sent >= need) && tr.add(tr.undelivered(in)) {
+		if (!ok || sent > in.Meta.Partition && sent >= need) && tr.explainUndelivered(t, in) {
 			return
 		}
 		switch {
@@ -127,8 +127,9 @@ func (tr *trace) followRecords(t task, onlyEventTime bool) (found bool) {
 		if len(tr.Group.Members) > 0 { // otherwise the caller has reported it, and the first task would end the search
 			found = tr.add(tr.notRunning(t))
 		}
-		if found = tr.add(tr.undelivered(in)) || found; found {
+		if found = found || in.isBehind() || in.isBlocked(); found {
 			tr.path = append(tr.path, path...)
+			tr.explainUndelivered(t, in)
 		}
 		return !found
 	})

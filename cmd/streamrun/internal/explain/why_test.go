@@ -78,6 +78,12 @@ func TestWhyExplainsWindowInEachSituation(t *testing.T) {
 			w.advance("tx", 1, 4*hour)
 			w.backlog(byRegion, 1, 9)
 		}, []string{"lagging"}, byRegion + "/1", "by 9 offsets", "may also be restoring"},
+		{"reader awaits a writer", bounded, func(w *world) {
+			w.advance("tx", 1, 4*hour)
+			w.backlog(byRegion, 1, 9)
+			w.backlog("tx", 0, 700)
+			w.report(activity.Task{Task: "1_1", State: activity.Running, Awaits: &activity.Writer{Task: "0_0", Topic: byRegion}})
+		}, []string{"awaits_writer", "lagging"}, "tx/0", "Task 1_1 keeps its records in order, and waits for task 0_0", "caught up"},
 		{"lag that is not the cause", bounded, func(w *world) {
 			w.advance("tx", 1, 2*hour+20*minute)
 			w.backlog(byRegion, 1, 9)

@@ -78,7 +78,8 @@ export function tasks(top) {
     const inputs = task.inputs.map(input => input.topic + (input.idle ? ' (idle)' : '') +
       (input.watermark_moved_by ? `, watermark set by offset ${input.watermark_moved_by.offset}` : ''));
     return [
-      el(`span.state.${tone}`, {title: task.reason ?? task.state}, task.task, tone !== 'ok' && [' ', el('span.pill', task.state)]),
+      el(`span.state.${tone}`, {title: task.reason ?? task.state}, task.task, tone !== 'ok' && [' ', el('span.pill', task.state)],
+        task.awaits && [' ', el('span.pill', {title: `Writes ${task.awaits.topic}`}, `awaits ${task.awaits.task}`)]),
       several && el('span.clip.muted', {title: task.instance}, task.instance ?? '–'),
       el('span.clip.muted', {title: inputs.join('\n')}, task.inputs.map(input => shortTopic(top, input.topic)).join(', ')),
       rate(task.records_per_second, `${field}.records_per_second`),

@@ -1,0 +1,56 @@
+package explain
+
+import "slices"
+
+// followAwaited explains a task whose records wait for one of its writers, and continues with that writer. Such a task has lag, but
+// more instances would not reduce it.
+func (tr *trace) followAwaited(t task) (found bool) {
+	// Ordered topics form no cycle. The limit guards against an invalid report.
+	for range tr.Topology.Subs {
+		in, writer, ok := tr.awaitedWriter(t)
+		if !ok {
+			break
+		}
+		tr.add(finding(AwaitsWriter, "Wait until that task has caught up. With order-wait, every record also waits for that long.",
+			"Task %v keeps its records in order, and waits for task %v, which may still send earlier ones to %v.", t.id, writer.id, in), true)
+		tr.addStep(t, in)
+		t, found = writer, true
+	}
+	if !found {
+		return false
+	}
+	tr.add(tr.notRunning(t))
+	for _, in := range t.inputs {
+		if tr.add(tr.undelivered(in)) {
+			tr.addStep(t, in)
+			break
+		}
+	}
+	return true
+}
+
+func (tr *trace) addStep(t task, in input) {
+	if s := step(t, in); !slices.Contains(tr.path, s) {
+		tr.path = append(tr.path, s)
+	}
+}
+
+// awaitedWriter returns the task for which t waits, according to its instance, and the input that this task writes.
+func (s *Snapshot) awaitedWriter(t task) (in input, writer task, ok bool) {
+	live, _ := s.live(t.id)
+	if live.Awaits == nil {
+		return in, writer, false
+	}
+	writers, _ := s.writers(live.Awaits.Topic)
+	w := slices.IndexFunc(writers, func(w task) bool { return w.id.String() == live.Awaits.Task })
+	i := slices.IndexFunc(t.inputs, func(in input) bool { return in.Topic == live.Awaits.Topic })
+	if w < 0 || i < 0 {
+		return in, writer, false
+	}
+	return t.inputs[i], writers[w], true
+}
+
+// explainUndelivered adds the reason why records of an input of t have not been processed, and reports whether there are any.
+func (tr *trace) explainUndelivered(t task, in input) bool {
+	return in.isBehind() && tr.followAwaited(t) || tr.add(tr.undelivered(in))
+}
