@@ -208,6 +208,9 @@ func (r *restore) setMetas(in *input, saved []checkpoint.Meta) {
 			}
 			r.rows.Capped = true
 		}
+		if r.opts.Watermark != nil || r.opts.Sources != "" { // time may go back, and all records up to the saved order time would tie
+			meta.Order = ""
+		}
 		meta.Topic, meta.Partitions = r.topics.Catalog.ID(in.topic), count // step 6 sets the IDs of the new internal topics
 		if _, err := meta.Encode(); err != nil {
 			r.report.refuse("topic %s, partition %d: %v", in.topic, p, err)

@@ -42,6 +42,7 @@ func (r *restore) planFormerSources(context.Context) error {
 				continue
 			}
 			meta, _ := o.Meta()
+			meta.Order = "" // it belongs to a task that no longer reads the topic
 			if limit := r.opts.Watermark; limit != nil && max(meta.Partition, meta.Task) > limit.UnixMilli() {
 				capped := rows.AtWatermark(limit.UnixMilli()) // otherwise the old watermark would return with the source
 				capped.Topic, capped.Partitions = meta.Topic, meta.Partitions

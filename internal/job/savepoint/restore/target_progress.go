@@ -30,13 +30,13 @@ func (r *restore) isAtSavepoint(target *target) bool {
 	})
 }
 
-// movedFrom reports whether the group has committed an offset or a watermark that is not among the saved ones.
+// movedFrom reports whether the group has committed an offset, a watermark or a position in its lanes that is not among the saved ones.
 func (t *target) movedFrom(saved []savepoint.Offset) bool {
 	same := 0
 	for _, o := range saved {
 		if now, ok := t.committed[client.Partition(o.Topic, o.Partition)]; ok && now.At == o.Offset {
 			was, _ := o.Meta()
-			if is, err := checkpoint.DecodeMeta(now.Metadata); err == nil && sameEventTime(was, is) {
+			if is, err := checkpoint.DecodeMeta(now.Metadata); err == nil && sameEventTime(was, is) && was.Order == is.Order {
 				same++
 			}
 		}
@@ -46,6 +46,6 @@ func (t *target) movedFrom(saved []savepoint.Offset) bool {
 
 // sameEventTime reports whether two offsets have the same watermarks, and the same windows closed.
 func sameEventTime(a, b checkpoint.Meta) bool {
-	a.Idle, a.Topic, a.Partitions = b.Idle, b.Topic, b.Partitions
+	a.Idle, a.Topic, a.Partitions, a.Order = b.Idle, b.Topic, b.Partitions, b.Order
 	return reflect.DeepEqual(a, b)
 }

@@ -47,13 +47,17 @@ func ClosesByTime(s *graph.Sub) bool {
 	return slices.ContainsFunc(s.Stores, (*graph.Node).ClosesByTime)
 }
 
-// Rescale returns the offset metadata of each partition of a source or repartition source after its count has changed. saved is
-// indexed by the old partition.
+// Rescale returns the offset metadata of each partition of a source or repartition source after a restore, which may change its
+// count. saved is indexed by the old partition.
 func Rescale(p *graph.Plan, source *graph.Node, saved []checkpoint.Meta, partitions int32) ([]checkpoint.Meta, Skew, error) {
 	from, sub := int32(len(saved)), p.SubOf(source)
+	saved, err := withContinuedOrder(saved)
+	if err != nil {
+		return nil, Skew{}, fmt.Errorf("topic %s: %w", p.TopicOf(source), err)
+	}
 	switch {
 	case from == partitions:
-		return slices.Clone(saved), Skew{}, nil
+		return saved, Skew{}, nil
 	case from == 0:
 		return slices.Repeat([]checkpoint.Meta{checkpoint.NoMeta}, int(partitions)), Skew{}, nil
 	}
@@ -67,10 +71,11 @@ func Rescale(p *graph.Plan, source *graph.Node, saved []checkpoint.Meta, partiti
 		return slices.Repeat(saved, int(partitions/from)), Skew{}, nil
 	}
 	merged, skew := merge(saved)
+	merged.Order, err = continuedOrder(saved...)
 	if !ClosesByTime(sub) { // nothing has closed, so no task needs to advance
 		merged.Task, skew = skew.Min, Skew{}
 	}
-	return slices.Repeat([]checkpoint.Meta{merged}, int(partitions)), skew, nil
+	return slices.Repeat([]checkpoint.Meta{merged}, int(partitions)), skew, err
 }
 
 // merge returns the event time of a task that has keys of all parents. It has closed only what all of them had, so that no open row

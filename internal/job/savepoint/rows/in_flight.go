@@ -2,8 +2,12 @@ package rows
 
 import (
 	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 )
 
 // IsWatermark reports whether a record of a repartition topic is a watermark record.
@@ -13,10 +17,11 @@ func (r Record) IsWatermark() bool { return flow.IsWatermarkRecord(r.Headers) }
 // event time and carried watermark.
 func (c *Converter) convertInFlight(rec Record) (out Record, to targets, err error) {
 	r, n := c.restore, c.node
+	writersChange := r.Layout != nil && c.saved.Topic.Writers != r.Layout.Tasks(r.Plan.Writer(n))
 	if rec.IsWatermark() {
 		// A watermark record names its writers by number, and applies only to the records before it in one partition. Writers send
 		// new ones when they start.
-		if r.Capped || c.from != c.to || r.Layout != nil && c.saved.Topic.Writers != r.Layout.Tasks(r.Plan.Writer(n)) {
+		if r.Capped || c.from != c.to || writersChange {
 			return rec, to, nil
 		}
 		return rec, only(rec.Partition), nil
@@ -34,6 +39,10 @@ func (c *Converter) convertInFlight(rec Record) (out Record, to targets, err err
 	}
 	if reason != "" {
 		return rec, to, fmt.Errorf("the record was in flight at the savepoint, and %s; %w", reason, ErrNotDrained)
+	}
+	if writersChange { // a stamp also names a writer, whose keys and watermark are no longer the same
+		rec.Headers = slices.Clone(rec.Headers)
+		repartition.ToFormat1(&kgo.Record{Headers: rec.Headers})
 	}
 	if len(c.saved.Migrate) > 0 && rec.Value != nil {
 		if rec.Value, err = rewrite(&n.Rows, n.Rows.Values[0], rec.Value, c.migrate); err != nil {

@@ -8,11 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
@@ -163,8 +165,16 @@ func (c *logCopy) checkDrained(at *positions) error {
 	return at.checkNotClosing(s)
 }
 
-// each calls add for the records of a partition from the given offset on.
-func (c *logCopy) each(p client.TopicPartition, from int64, add func(savepoint.Record) error) error {
+// each calls add for the unprocessed records of a partition. The reader of an ordered topic has processed some above its committed offset.
+func (c *logCopy) each(p client.TopicPartition, at *positions, add func(savepoint.Record) error) error {
+	from := at.neededFrom(p)
+	position, err := repartition.ParsePosition(at.offsets[p].Meta.Order)
+	if err != nil {
+		return fmt.Errorf("%v: %w", p, err)
+	}
+	isProcessed := func(r savepoint.Record) bool {
+		return r.Offset < from || position.Processed(&kgo.Record{Offset: r.Offset, Timestamp: time.UnixMilli(r.Timestamp), Headers: r.Headers})
+	}
 	s := c.spools[p]
 	if err := s.encoder.Flush(); err != nil {
 		return err
@@ -177,7 +187,7 @@ func (c *logCopy) each(p client.TopicPartition, from int64, add func(savepoint.R
 		if err == io.EOF {
 			return nil
 		}
-		if err == nil && r.Offset >= from {
+		if err == nil && !isProcessed(r) {
 			err = add(r)
 		}
 		if err != nil {

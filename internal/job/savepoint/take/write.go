@@ -113,7 +113,7 @@ func (t *taker) writeFiles(ctx context.Context, sp *savepoint.Savepoint, s *subj
 			files[i], err = sp.WriteFile(ctx, p.Topic, p.Partition, func(add func(savepoint.Record) error) error {
 				add = counting(add, &records)
 				if s.role(p.Topic) != inventory.Changelog {
-					return scratch.logs.each(p, from, add)
+					return scratch.logs.each(p, c.positions, add)
 				}
 				isClosed := t.closedRows(s, p, offsets)
 				return scratch.stores.stores[p].Part.Rows(func(key, row []byte) error {

@@ -1,0 +1,96 @@
+package lanes
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/job/savepoint/restore"
+	"github.com/weirstream/weir/internal/job/savepoint/take"
+	"github.com/weirstream/weir/internal/storage/savepoint"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+)
+
+func (f *fixture) take(drain bool) (sp *savepoint.Savepoint, inFlight int) {
+	sp, err := take.Take(f.t.Context(), f.command(), take.Options{Dest: f.t.TempDir(), Drain: drain})
+	require.NoError(f.t, err)
+	for _, file := range sp.Manifest.FilesOf(rekeyed) {
+		require.NoError(f.t, sp.Read(f.t.Context(), file, func(r savepoint.Record) error {
+			if !flow.IsWatermarkRecord(r.Headers) {
+				inFlight++
+			}
+			return nil
+		}))
+	}
+	require.Equal(f.t, inFlight == 0, sp.Manifest.Drained)
+	return sp, inFlight
+}
+
+func (f *fixture) restoreAndStart(sp *savepoint.Savepoint) {
+	require.NoError(f.t, restore.Run(f.t.Context(), f.command(), restore.Options{Savepoint: sp.Location, Execute: true, NoBackup: true}))
+	f.stopAt.Store(0)
+	f.start()
+}
+
+func TestRestoreContinuesTheOrder(t *testing.T) {
+	for _, readers := range []int{2, 4} {
+		t.Run(fmt.Sprint(readers, " readers"), kafkatest.Simulated(func(t *testing.T) {
+			f := newFixture(t)
+			run := f.startSkewed()
+			sp, inFlight := f.take(false)
+			require.Equal(t, 51, inFlight)
+			run.Stop()
+			f.readers = readers
+			f.restoreAndStart(sp)
+			require.Equal(t, inOrder(200), f.awaitOutput(200))
+			f.awaitMetric("records_in_total", 50+101)
+			require.Zero(t, f.metric("records_out_of_order_total"))
+		}))
+	}
+}
+
+func TestRestoreWithMoreWritersCountsRecordsInFlight(t *testing.T) {
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.startSkewed().Stop()
+		sp, _ := f.take(false)
+		_, err := kadm.NewClient(kafkatest.NewClient(t, f.addrs)).UpdatePartitions(t.Context(), 3, "in")
+		require.NoError(t, err)
+		f.restoreAndStart(sp)
+		f.requireEachOnce(200)
+		f.awaitMetric("records_out_of_order_total", 51)
+	})
+}
+
+// The readers cannot wait for a writer that the drain has stopped. Its remaining records are out of order, even after a merge.
+func TestDrainEmptiesLanes(t *testing.T) {
+	for _, wait := range []time.Duration{0, time.Minute} {
+		t.Run(fmt.Sprint("OrderWait ", wait), kafkatest.Simulated(func(t *testing.T) {
+			f := newFixture(t)
+			f.config.OrderWait = wait
+			run := f.startSkewed()
+			sp, inFlight := f.take(true)
+			require.Zero(t, inFlight)
+			run.Stop()
+			f.readers = 1
+			f.restoreAndStart(sp)
+			f.requireEachOnce(200)
+			f.awaitMetric("records_out_of_order_total", 50)
+		}))
+	}
+}
+
+func TestDrainOfDeploymentCompletes(t *testing.T) {
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.config.OrderWait = time.Second
+		run := f.startSkewed()
+		require.NoError(t, take.WhileDrained(t.Context(), f.command(), run.TryStop))
+		_, inFlight := f.take(false)
+		require.Zero(t, inFlight)
+	})
+}
