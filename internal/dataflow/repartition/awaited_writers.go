@@ -16,7 +16,10 @@ func (l *Lanes) Report(p Progress, isCurrent bool) {
 	lane := &l.lanes[p.Task]
 	lane.watermark, lane.idle = max(lane.watermark, p.Watermark), p.Idle
 	switch {
-	case isCurrent || p.Watermark == watermark.Infinite:
+	case p.Watermark == watermark.Infinite:
+		l.final = max(l.final, p.Final)
+		l.expect(p.Task, watermark.Infinite, true)
+	case isCurrent:
 		l.expect(p.Task, p.Order, p.CaughtUp)
 	case p.Order != watermark.Infinite:
 		l.expect(p.Task, p.Order, false)
@@ -42,6 +45,9 @@ func (l *Lanes) updateAwaited(writer int32) {
 		l.awaited.set(writer, watermark.Infinite)
 	}
 }
+
+// Final returns the highest finite watermark of the writers that have reached the end of a bounded run.
+func (l *Lanes) Final() int64 { return l.final }
 
 // CaughtUp reports whether all writers have caught up.
 func (l *Lanes) CaughtUp() bool { return l.behind == 0 }

@@ -31,6 +31,7 @@ type Lanes struct {
 	refused    Rank // valid if hasRefused
 	hasRefused bool
 	reread     int64 // the committed Position.Read
+	final      int64 // the highest Progress.Final
 	behind     int   // writers that have not caught up
 
 	oldest, holder int32 // the last results of Oldest and Holder, which usually remain valid; oldest is -1 if not
@@ -57,7 +58,7 @@ const UnknownWriter = -1
 
 // NewLanes returns empty lanes that wait for no writer; see AwaitAll.
 func NewLanes(pool *spill.Pool, topic string, partition, writers int32, at Position) *Lanes {
-	l := &Lanes{pool: pool, cut: at.Cut, reread: at.Read, oldest: -1}
+	l := &Lanes{pool: pool, cut: at.Cut, reread: at.Read, final: watermark.None, oldest: -1}
 	l.decoder.record = kgo.Record{Topic: topic, Partition: partition}
 	l.grow(writers)
 	for w := range l.lanes {

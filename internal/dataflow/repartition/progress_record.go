@@ -15,11 +15,17 @@ type Progress struct {
 	Order int64
 	// CaughtUp means that the writer has no backlog, so that its watermark may not move for any length of time.
 	CaughtUp bool
+	// Final is the highest finite watermark that the writer can have had. It is set only if Watermark is infinite.
+	Final int64
 }
 
 // Unordered returns the progress that an entry of format 1 stands for.
 func Unordered(p watermark.Progress) Progress {
-	return Progress{Progress: p, Order: watermark.Infinite, CaughtUp: true}
+	unordered := Progress{Progress: p, Order: watermark.Infinite, CaughtUp: true}
+	if p.Watermark == watermark.Infinite {
+		unordered.Final = watermark.None
+	}
+	return unordered
 }
 
 // A progress record is the watermark record of format 2. Its value is
@@ -32,6 +38,7 @@ func Unordered(p watermark.Progress) Progress {
 //
 //	flags      byte
 //	watermark  varint
+//	final      varint; only if the watermark is infinite
 //	order time varint, minus the watermark; absent with flagNoOrder
 //	first      uvarint, the lowest writer
 //	others     a length and a bitmap, whose lowest bit is writer first+1
@@ -100,6 +107,9 @@ func (g *group) append(dst []byte) []byte {
 		flags |= flagNoOrder
 	}
 	dst = binary.AppendVarint(append(dst, flags), p.Watermark)
+	if p.Watermark == watermark.Infinite {
+		dst = binary.AppendVarint(dst, p.Final)
+	}
 	if flags&flagNoOrder == 0 {
 		dst = binary.AppendVarint(dst, p.Order-p.Watermark)
 	}
@@ -136,6 +146,9 @@ func readGroup(d *flow.Reader, tasks uint64, entries []Progress) []Progress {
 	flags := d.Byte()
 	p := Progress{Order: watermark.Infinite, CaughtUp: flags&flagCaughtUp != 0}
 	p.Tasks, p.Idle, p.Watermark = int32(tasks), flags&flagIdle != 0, d.Varint()
+	if p.Watermark == watermark.Infinite {
+		p.Final = d.Varint()
+	}
 	if flags&flagNoOrder == 0 {
 		p.Order = p.Watermark + d.Varint()
 	}

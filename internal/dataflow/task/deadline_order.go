@@ -1,6 +1,8 @@
 package task
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/watermark"
@@ -134,15 +136,52 @@ func (t *Task) followLanes() {
 	limit := t.order.watermarkCap()
 	for _, in := range t.order.laned {
 		w, wasCapped := in.Watermark(), in.isCapped
-		if in.isCapped = w > limit && w != watermark.Infinite && !in.lookupOnly; in.isCapped {
-			w = limit
+		if w == watermark.Infinite && !in.lookupOnly && !t.mayEnd() {
+			w = t.order.finalWatermark()
 		}
+		if w != watermark.Infinite && !in.lookupOnly {
+			w = min(w, limit)
+		}
+		in.isCapped = w < in.Watermark()
 		t.setWatermark(in.index, w)
 		if in.isCapped != wasCapped {
 			t.updateIdle(in.index)
 		}
 	}
 	t.order.decidePassed()
+}
+
+// mayEnd reports whether an input with lanes may pass on the infinite watermark of a bounded run. That one fires timers by other rules than
+// a finite one, and which finite ones a reader gets to see depends on commits. So the task always fires up to the highest possible first.
+func (t *Task) mayEnd() bool {
+	if !t.order.deadlines.matter || len(t.early) > 0 || t.merge.Watermark() == watermark.Infinite {
+		return true
+	}
+	isOpen := func(in *Input) bool { return !in.done && in.Watermark() != watermark.Infinite }
+	return !slices.ContainsFunc(t.inputs, isOpen) && t.fired >= t.order.finalWatermark()
+}
+
+// hasEndToPass reports whether followLanes has withheld an infinite watermark that it would now pass on.
+func (t *Task) hasEndToPass() bool {
+	isWithheld := func(in *Input) bool { return in.isCapped && in.Watermark() == watermark.Infinite }
+	return slices.ContainsFunc(t.order.laned, isWithheld) && t.mayEnd()
+}
+
+// finalWatermark returns the highest finite watermark that any input has had. It therefore holds back none of them.
+func (o *inputOrder) finalWatermark() int64 {
+	final := watermark.None
+	for _, in := range o.inputs {
+		if in.lookupOnly {
+			continue
+		}
+		if w := in.Watermark(); w != watermark.Infinite {
+			final = max(final, w)
+		}
+		if in.lanes != nil {
+			final = max(final, in.lanes.Final())
+		}
+	}
+	return final
 }
 
 // beginDeadline gives the results of a deadline, which is a value of the task's watermark, their order time.

@@ -3,6 +3,7 @@ package task
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/watermark"
@@ -22,7 +23,11 @@ func (t *Task) formatOf(sink *graph.Node) int {
 // orderedProgress extends Progress by the order time. It is exact after Flush, when MapAsync and Updates hold no records.
 func (t *Task) orderedProgress(sink *graph.Node, tasks int32) repartition.Progress {
 	p := repartition.Unordered(t.Progress(sink.ID, tasks))
-	if t.formatOf(sink) < repartition.OrderedFormat || p.Watermark == watermark.Infinite {
+	if t.formatOf(sink) < repartition.OrderedFormat {
+		return p
+	}
+	if p.Watermark == watermark.Infinite {
+		p.Final = flow.Behind(t.order.finalWatermark(), t.sub.Delays[sink.ID])
 		return p
 	}
 	// In a bounded run, the watermark will move again: readers must wait for its end.

@@ -67,7 +67,7 @@ func (t *Task) Step(limit int) (more bool, err error) {
 	return t.hasWork(), nil
 }
 
-func (t *Task) hasWork() bool { return t.Due() || t.hasInput() || t.callsReady() }
+func (t *Task) hasWork() bool { return t.Due() || t.hasInput() || t.callsReady() || t.hasEndToPass() }
 
 func (t *Task) hasInput() bool { return t.chooseInput(&head{}) }
 

@@ -16,7 +16,7 @@ type laneReader struct {
 	lanes     *repartition.Lanes // nil until the task or a writer uses that format
 	isOrdered bool               // see graph.Node.Ordered
 	fromLanes int64              // the number of records that were processed from lanes
-	isCapped  bool               // see inputOrder.watermarkCap
+	isCapped  bool               // the task has a lower watermark than the input; see Task.followLanes
 
 	currentFrom  int64 // the end offset when the task opened
 	currentAfter int64 // see OrderConfig.AssignedAt

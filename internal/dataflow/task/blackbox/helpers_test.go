@@ -36,6 +36,7 @@ type fixture struct {
 	sent       []*kgo.Record
 
 	atLeastOnce bool
+	order       task.OrderConfig
 }
 
 func newFixture(t *testing.T, top *stream.Topology, partitions int32) *fixture {
@@ -60,7 +61,7 @@ func (f *fixture) open(sub, partition int32, committed ...checkpoint.Offset) *ta
 	}
 	tk, err := task.New(task.Config{
 		ID: id, Plan: f.plan, Out: f, Now: func() int64 { return f.now }, Sleep: func(int64) error { return nil },
-		Upstream: partitions, Partitions: partitions, Committed: committed, AtLeastOnce: f.atLeastOnce,
+		Upstream: partitions, Partitions: partitions, Committed: committed, AtLeastOnce: f.atLeastOnce, Order: f.order,
 		Lease: func(n *graph.Node) (*state.Partition, error) { return f.db.Lease(*n.Store, partition) },
 	})
 	f.t.Cleanup(tk.Close)

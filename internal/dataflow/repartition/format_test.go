@@ -1,0 +1,91 @@
+package repartition
+
+import (
+	"cmp"
+	"encoding/hex"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/watermark"
+)
+
+var someProgress = []Progress{
+	{Progress: watermark.Progress{Task: 0, Tasks: 12, Watermark: 10, Idle: true}, Order: watermark.Infinite, CaughtUp: true},
+	{Progress: watermark.Progress{Task: 1, Tasks: 12, Watermark: 20}, Order: 25},
+	{Progress: watermark.Progress{Task: 9, Tasks: 12, Watermark: 10, Idle: true}, Order: watermark.Infinite, CaughtUp: true},
+	{Progress: watermark.Progress{Task: 10, Tasks: 12, Watermark: watermark.None}, Order: 3},
+	{Progress: watermark.Progress{Task: 11, Tasks: 12, Watermark: watermark.Infinite}, Order: watermark.Infinite, Final: 30},
+}
+
+func TestStoredBytes(t *testing.T) {
+	require.Equal(t, "00030a14", hex.EncodeToString(Stamp{Writer: 3, Order: 105, Watermark: 90}.Append(nil, 100)))
+	require.Equal(t, "020c02"+"071400020001"+"00280a0100", hex.EncodeToString(AppendProgress(nil, 2, someProgress[:3])))
+	require.Equal(t, "020406080a0c", hex.EncodeToString([]byte(Position{1, Rank{2, 3, 4}, 5, 6}.Encode())))
+}
+
+func TestProgressRoundTrip(t *testing.T) {
+	value := AppendProgress(nil, OrderedFormat, someProgress)
+	got, err := ParseProgress(value)
+	require.NoError(t, err)
+	require.ElementsMatch(t, someProgress, got)
+	for n := range value {
+		_, err = ParseProgress(value[:n])
+		require.Error(t, err, "%d bytes", n)
+	}
+	_, err = watermark.ParseControl(value)
+	require.ErrorContains(t, err, "newer version", "a reader of format 1 must stop")
+}
+
+func TestSizesWith1024Writers(t *testing.T) {
+	var entries []Progress
+	for w := range int32(1024) {
+		entries = append(entries, Unordered(watermark.Progress{Task: w, Tasks: 1024, Watermark: 1e12}))
+	}
+	value := AppendProgress(nil, OrderedFormat, entries)
+	require.Less(t, len(value), 160)
+	got, err := ParseProgress(value)
+	require.NoError(t, err)
+	require.Equal(t, entries, got)
+
+	meta := checkpoint.Meta{Order: Position{1e12, Rank{1e12, 1023, 1e12}, 1e12, watermark.Infinite}.Encode()}
+	text, err := meta.Encode()
+	require.NoError(t, err)
+	require.Less(t, len(text), 100)
+	decoded, err := checkpoint.DecodeMeta(text)
+	require.NoError(t, err)
+	require.Equal(t, meta, decoded)
+}
+
+// Whatever decodes must survive another round trip, and nothing may panic.
+func FuzzFormat2(f *testing.F) {
+	f.Add(AppendProgress(nil, OrderedFormat, someProgress))
+	f.Add(Stamp{Writer: 1, Order: watermark.None, Watermark: watermark.None}.Append(nil, 7))
+	f.Add([]byte(Start.Encode()))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if entries, err := ParseProgress(b); err == nil && len(entries) > 0 && IsOrderedProgress(b) {
+			slices.SortFunc(entries, func(a, b Progress) int { return cmp.Compare(a.Task, b.Task) })
+			entries = slices.CompactFunc(entries, func(a, b Progress) bool { return a.Task == b.Task })
+			again, err := ParseProgress(AppendProgress(nil, OrderedFormat, entries))
+			require.NoError(t, err)
+			require.ElementsMatch(t, entries, again)
+		}
+		r := &kgo.Record{Timestamp: time.UnixMilli(7), Headers: []kgo.RecordHeader{{Key: flow.StampedHeader, Value: b}}}
+		if stamp, _, err := parseStamp(r); err == nil {
+			r.Headers[0].Value = stamp.Append(nil, 7)
+			again, _, err := parseStamp(r)
+			require.NoError(t, err)
+			require.Equal(t, stamp, again)
+		}
+		if at, err := ParsePosition(string(b)); err == nil {
+			again, err := ParsePosition(at.Encode())
+			require.NoError(t, err)
+			require.Equal(t, at, again)
+		}
+	})
+}

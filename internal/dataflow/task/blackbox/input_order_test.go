@@ -1,0 +1,256 @@
+package task_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+)
+
+// A silenceAlarm forwards its records, and emits "silent" after 25 ms without one.
+type silenceAlarm struct{ timer *stream.Timer }
+
+func newSilenceAlarm(op *stream.Operator) silenceAlarm {
+	return silenceAlarm{op.Timer("timeout", func(ctx *stream.Context[string], _ string, _ time.Time) error {
+		ctx.Emit("silent")
+		return nil
+	})}
+}
+
+func (a silenceAlarm) Process(ctx *stream.Context[string], r stream.Record[string, string]) error {
+	ctx.Emit(r.Value)
+	a.timer.Set(r.Time.Add(25 * time.Millisecond))
+	return nil
+}
+
+func withRow(value string, row *string) string {
+	if row == nil {
+		return value
+	}
+	return value + "+" + *row
+}
+
+// A laneFixture plays the two writers of a task that runs a silenceAlarm, and looks up its output in the table right.
+type laneFixture struct {
+	*fixture
+	format  int
+	topic   string
+	log     []*kgo.Record
+	reader  *task.Task
+	offsets []checkpoint.Offset
+}
+
+func newLaneFixture(t *testing.T) *laneFixture {
+	top := stream.New("app")
+	top.Stream(left).Repartition("spread").Process("alarm", newSilenceAlarm).LeftJoinTable(top.Table(right), withRow).To(out)
+	f := &laneFixture{fixture: newFixture(t, top, 2), format: 2, topic: "app-spread-repartition"}
+	f.order.Format = func() int { return f.format }
+	f.reader = f.open(1, 0)
+	return f
+}
+
+func (f *laneFixture) deliver(r *kgo.Record) {
+	r.Topic, r.Offset = f.topic, int64(len(f.log))
+	f.log = append(f.log, r)
+	f.fetch(r)
+}
+
+func (f *laneFixture) fetch(r *kgo.Record) {
+	copied := *r
+	copied.Headers = []kgo.RecordHeader{r.Headers[0]}
+	f.reader.Add(f.topic, []*kgo.Record{&copied}, int64(len(f.log)))
+	run(f.t, f.reader)
+}
+
+// write delivers a record whose value is its time. w is its writer's watermark.
+func (f *laneFixture) write(writer int32, ms, w int64) {
+	key, value := flow.FirstHeader(nil, repartition.Stamp{Writer: writer, Order: ms, Watermark: w}.Append(nil, ms), ms, w)
+	headers := []kgo.RecordHeader{{Key: key, Value: value}}
+	f.deliver(&kgo.Record{Key: []byte("k"), Value: fmt.Append(nil, ms), Timestamp: time.UnixMilli(ms), Headers: headers})
+}
+
+const caughtUp = watermark.Infinite
+
+func (f *laneFixture) report(writer int32, order, w int64) {
+	f.deliverProgress(writer, w, repartition.Progress{Order: order, CaughtUp: order == caughtUp})
+}
+
+func (f *laneFixture) deliverProgress(writer int32, w int64, p repartition.Progress) {
+	p.Task, p.Tasks, p.Watermark = writer, 2, w
+	value := repartition.AppendProgress(nil, 2, []repartition.Progress{p})
+	f.deliver(&kgo.Record{Value: value, Timestamp: time.UnixMilli(f.now), Headers: []kgo.RecordHeader{{Key: flow.ControlHeader}}})
+}
+
+// restart commits and reopens the reader. The fixture has no changelogs, so the timer is lost.
+func (f *laneFixture) restart() {
+	f.offsets = commit(f.t, f.reader, 1)
+	f.reader.Close()
+	f.reader = f.open(1, 0, f.offsets...)
+	for _, r := range f.log[f.reader.Input(f.topic).Position():] {
+		f.fetch(r)
+	}
+}
+
+func TestReaderWaitsForItsSlowestWriterAcrossARestart(t *testing.T) {
+	f := newLaneFixture(t)
+	for _, ms := range []int64{10, 20, 30} {
+		f.write(0, ms, 0)
+	}
+	f.write(1, 15, 0)
+	f.write(1, 25, 0)
+	f.report(1, 28, 0)
+	require.Equal(t, []string{"10", "15", "20", "25"}, f.values("out"))
+	topic, writer, waits := f.reader.AwaitedWriter()
+	require.Equal(t, []any{f.topic, int32(1), true}, []any{topic, writer, waits})
+
+	f.restart()
+	require.EqualValues(t, 2, f.reader.Input(f.topic).Position())
+	require.Empty(t, f.values("out"))
+	f.report(1, caughtUp, 0)
+	require.Equal(t, []string{"30"}, f.values("out"))
+	require.Zero(t, f.reader.TakeOutOfOrder())
+
+	f.write(1, 29, 0)
+	require.Equal(t, []string{"29"}, f.values("out"))
+	require.EqualValues(t, 1, f.reader.TakeOutOfOrder())
+}
+
+func TestFormat1EmptiesTheLanesAndCommitsOldMetadata(t *testing.T) {
+	f := newLaneFixture(t)
+	f.write(0, 20, 0)
+	f.write(1, 10, 0)
+	f.format = 1
+	f.restart()
+	require.NotEmpty(t, f.offsets[0].Meta.Order)
+	require.Equal(t, []string{"10", "20"}, f.values("out"))
+	for _, o := range commit(t, f.reader, 1) {
+		require.Empty(t, o.Meta.Order, o.Topic)
+	}
+}
+
+func TestRecordWaitsUntilEmptyLanesHaveDecidedADeadline(t *testing.T) {
+	for stamp, want := range map[int64][]string{24: {"100"}, 25: {"silent", "100"}} {
+		f := newLaneFixture(t)
+		f.report(1, 200, 10)
+		f.write(0, 0, watermark.None)
+		f.write(0, 100, 50)
+		require.Equal(t, []string{"0"}, f.values("out"))
+		f.write(1, 200, stamp)
+		require.Equal(t, want, f.values("out"))
+		require.Zero(t, f.reader.TakeOutOfOrder())
+	}
+}
+
+func TestPassingADeadlineCountsOnlyIfAReplayWouldFireIt(t *testing.T) {
+	for stamp, want := range map[int64]int64{24: 0, 25: 1} {
+		f := newLaneFixture(t)
+		f.report(1, caughtUp, 10)
+		f.write(0, 0, watermark.None)
+		f.write(0, 100, 50)
+		require.Equal(t, []string{"0", "100"}, f.values("out"))
+		f.restart()
+		f.report(0, caughtUp, 100)
+		f.write(1, 200, stamp)
+		f.report(1, caughtUp, 200)
+		require.Equal(t, want, f.reader.TakeOutOfOrder(), "stamp %d", stamp)
+	}
+}
+
+func TestResultOfADeadlineSeesTheRowOfItsTime(t *testing.T) {
+	endings := map[string]func(f *laneFixture, writer int32){
+		"report": func(f *laneFixture, writer int32) { f.report(writer, caughtUp, 100) },
+		"end of a bounded run": func(f *laneFixture, writer int32) {
+			f.deliverProgress(writer, watermark.Infinite, repartition.Progress{Order: caughtUp, Final: 100})
+		},
+	}
+	for name, end := range endings {
+		f := newLaneFixture(t)
+		f.reader.Add("right", []*kgo.Record{rec("right", 0, 5), rec("right", 1, 25), rec("right", 2, 26)}, 3)
+		f.write(0, 0, watermark.None)
+		end(f, 0)
+		end(f, 1)
+		require.Equal(t, []string{"0", "silent+right-1"}, f.values("out"), name)
+		require.Zero(t, f.reader.TakeOutOfOrder(), name)
+	}
+}
+
+func lookupWithWait(t *testing.T, wait int64) (*fixture, *task.Task) {
+	top := stream.New("app")
+	top.Stream(left).LeftJoinTable(top.Table(right), withRow).To(out)
+	f := newFixture(t, top, 1)
+	f.order.Wait = wait
+	return f, f.open(0, 0)
+}
+
+func TestTableWinsATie(t *testing.T) {
+	f, tk := lookupWithWait(t, 0)
+	tk.Add("left", []*kgo.Record{rec("left", 0, 4), rec("left", 1, 5)}, 2)
+	tk.Add("right", []*kgo.Record{rec("right", 0, 5)}, 1)
+	run(t, tk)
+	require.Equal(t, []string{"left-0", "left-1+right-0"}, f.values("out"))
+	require.Len(t, tk.TakeMisses(), 1)
+	require.Zero(t, tk.TakeOutOfOrder())
+
+	tk.Add("right", []*kgo.Record{rec("right", 1, 5)}, 2)
+	run(t, tk)
+	require.EqualValues(t, 1, tk.TakeOutOfOrder(), "a replay would join this row")
+}
+
+func TestOrderWaitGoesByListedEndOffsets(t *testing.T) {
+	f, tk := lookupWithWait(t, 500)
+	tk.Add("left", []*kgo.Record{rec("left", 0, f.now)}, 1)
+	var asked []string
+	tk.Tick(f.now+5000, false, func(topic string, _ int32) { asked = append(asked, topic) })
+	require.Contains(t, asked, "right")
+	require.False(t, tk.Ready(), "the clock alone proves nothing")
+
+	tk.Add("right", []*kgo.Record{rec("right", 0, f.now-1)}, 1)
+	tk.ReportEndOffset("right", f.now+500, 1)
+	run(t, tk)
+	require.Empty(t, f.values("out"), "a row of the same time may still come")
+	tk.ReportEndOffset("right", f.now+501, 1)
+	run(t, tk)
+	require.Equal(t, []string{"left-0+right-0"}, f.values("out"))
+}
+
+func TestFutureTimestampNeitherWaitsNorEndsTheOrder(t *testing.T) {
+	f, tk := lookupWithWait(t, 500)
+	tk.Add("left", []*kgo.Record{rec("left", 0, f.now+3_600_000), rec("left", 1, 20)}, 2)
+	tk.Add("right", []*kgo.Record{rec("right", 0, 10), rec("right", 1, 30)}, 2)
+	run(t, tk)
+	require.Equal(t, []string{"left-0", "left-1+right-0"}, f.values("out"))
+	require.EqualValues(t, 1, tk.TakeOutOfOrder())
+}
+
+func TestWriterIsAwaitedOnlyWhileItHasABacklog(t *testing.T) {
+	f := newLaneFixture(t)
+	writer, next := f.open(0, 0), int64(0)
+	orderAfter := func(elapsed, records, end int64) int64 {
+		f.now += elapsed
+		writer.Tick(f.now, false, nil)
+		writer.Add("left", nil, end)
+		for ; records > 0; records, next = records-1, next+1 {
+			writer.Add("left", []*kgo.Record{rec("left", next, 10*next)}, end)
+		}
+		run(t, writer)
+		require.NoError(t, task.NewWatermarkWriter(f.plan, func(string) int32 { return 2 }, 0).Write([]*task.Task{writer}, f.now, f))
+		entries, err := repartition.ParseProgress(f.sent[len(f.sent)-1].Value)
+		require.NoError(t, err)
+		return entries[0].Order
+	}
+	require.EqualValues(t, 10, orderAfter(0, 2, 4), "the backlog at the start")
+	require.EqualValues(t, 30, orderAfter(5000, 2, 6), "what has arrived meanwhile")
+	require.Equal(t, caughtUp, orderAfter(100, 2, 7), "a steady load")
+	require.Equal(t, caughtUp, orderAfter(100, 1, 100))
+	require.EqualValues(t, 70, orderAfter(2000, 1, 100), "a burst")
+	require.Equal(t, caughtUp, orderAfter(2000, 92, 100))
+}
