@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -39,9 +40,10 @@ type Driver struct {
 	delivered   map[topicPartition]int64          // next log offsets of at-least-once sinks; like Kafka, it survives a crash
 	counted     map[topicPartition]int64          // global table offsets below which drops have been counted
 	workers     []*worker
-	steps       int  // steps begun
-	crashDue    bool // a step is running, and a crash follows it
-	pending     int  // steps since the last commit
+	steps       int           // steps begun
+	crashDue    bool          // a step is running, and a crash follows it
+	pending     int           // steps since the last commit
+	sent        []*kgo.Record // see Replay
 	received    map[string]int64
 	drops       map[Drop]int64
 	outOfOrder  int64
@@ -264,14 +266,6 @@ func (d *Driver) Drops() map[Drop]int64 {
 		d.opts.observer.markSeen()
 	}
 	return drops
-}
-
-// OutOfOrder commits and returns the number of records since New that a replay might process at another place, as the
-// metric weir_records_out_of_order_total does.
-func (d *Driver) OutOfOrder() int64 {
-	d.commit()
-	d.opts.observer.markSeen()
-	return d.outOfOrder
 }
 
 func (d *Driver) count(drops map[flow.DropKey]int64) {

@@ -4,12 +4,16 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 )
 
 // validate rejects options that no cluster can have.
 func (o *options) validate() error {
 	if o.workers < 1 {
 		return fmt.Errorf("option Workers(%d): at least one worker is required", o.workers)
+	}
+	if o.format < 0 || o.format > repartition.OrderedFormat {
+		return fmt.Errorf("option RepartitionFormat(%d): the format must be 1 or 2", o.format)
 	}
 	fewest := o.partitions
 	for _, n := range o.partitionOf {

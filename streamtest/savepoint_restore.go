@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -72,6 +73,8 @@ type restore struct {
 	rows    rows.Restore
 	records map[string][]rows.Record // by internal topic
 	offsets map[topicPartition]committed
+
+	positions map[topicPartition]repartition.Position // in the savepoint
 }
 
 func (d *Driver) planRestore(top *stream.Topology, opts []Option) (r *restore, err error) {
@@ -106,9 +109,13 @@ func (d *Driver) planRestore(top *stream.Topology, opts []Option) (r *restore, e
 }
 
 func (r *restore) saveOffsets() error {
+	r.positions = map[topicPartition]repartition.Position{}
 	for at, c := range r.d.broker.committed {
 		m, err := checkpoint.DecodeMeta(c.metadata)
 		if err != nil {
+			return err
+		}
+		if r.positions[at], err = repartition.ParsePosition(m.Order); err != nil {
 			return err
 		}
 		r.rows.Offsets = append(r.rows.Offsets, checkpoint.Offset{Topic: at.topic, Partition: at.partition, Offset: c.offset, Meta: m})
@@ -166,6 +173,7 @@ func (r *restore) save(n *graph.Node, topic string) (saved []rows.Record) {
 			record := rows.Record{Partition: p, Key: rec.Key, Value: rec.Value, Time: rec.Timestamp.UnixMilli(), Headers: rec.Headers}
 			switch {
 			case rec.Attrs.IsControl():
+			case n.Kind == graph.RepartitionSource && r.positions[topicPartition{topic, p}].Processed(rec):
 			case n.Kind == graph.RepartitionSource:
 				saved = append(saved, record)
 			default:

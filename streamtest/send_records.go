@@ -110,6 +110,7 @@ func (d *Driver) send(r *kgo.Record) {
 	if ms := time.UnixMilli(r.Timestamp.UnixMilli()); ms != noTimestamp || r.Timestamp.Equal(noTimestamp) {
 		r.Timestamp = ms // truncate, unless that would turn a real time into noTimestamp
 	}
+	d.sent = append(d.sent, r)
 	if log := topic.partitions[r.Partition]; d.opts.transactional {
 		aborted := *r
 		d.broker.transact(log, &aborted, false)
