@@ -36,6 +36,29 @@ func (s *joinStore) Deadline() int64 {
 	return deadline
 }
 
+// NextVisit implements storehooks.JoinStore. Deadline cannot serve, because after each Close it is the next millisecond.
+func (s *joinStore) NextVisit() int64 {
+	next := int64(math.MaxInt64)
+	for side := range s.sides {
+		d := &s.sides[side]
+		if !d.open.nonEmpty {
+			continue
+		}
+		first := d.open.hi
+		if len(d.due) > 0 {
+			first = min(first, indexTime(d.due[0]))
+		}
+		if d.dueFrom != "" {
+			first = min(first, indexTime(d.dueFrom))
+		}
+		if r, ok := d.rows.FirstExpiring(); ok {
+			first = min(first, joinTime(r.Key()))
+		}
+		next = min(next, s.waits.OverAt(side, max(first, d.open.lo)))
+	}
+	return next
+}
+
 // Progress returns how far rows have been closed.
 func (s *joinStore) Progress() Progress { return s.closed }
 

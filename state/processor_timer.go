@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
@@ -162,12 +163,19 @@ type Alarm struct {
 // Ring also deletes up to limit state entries that expire before that timer; forgotten is the number deleted. See
 // [Pieces.Ending] for the behavior at the end of bounded input.
 func (s *Pieces) Ring(c Clock, now int64, limit int) (a Alarm, ok bool, forgotten int, err error) {
+	return s.RingStep(c, storehooks.TimerStep{At: now, Horizon: now}, limit)
+}
+
+// RingStep is like [Pieces.Ring], for a task that fires one deadline at a time.
+//
+// Used by the engine; applications do not need it.
+func (s *Pieces) RingStep(c Clock, step storehooks.TimerStep, limit int) (a Alarm, ok bool, forgotten int, err error) {
 	for forgotten < limit {
-		timer, at, err := s.Due(c, now)
+		timer, at, err := s.Due(c, step.At)
 		if err != nil {
 			return Alarm{}, false, forgotten, err
 		}
-		if old, err := s.expiredBefore(c, now, timer, at); err != nil {
+		if old, err := s.expiredBefore(c, step, timer, at); err != nil {
 			return Alarm{}, false, forgotten, err
 		} else if old != nil {
 			if err := s.Expire(old); err != nil {
@@ -185,7 +193,10 @@ func (s *Pieces) Ring(c Clock, now int64, limit int) (a Alarm, ok bool, forgotte
 			s.deferred++
 			continue
 		}
-		if last := set.latestDue(now, s.ending); last > at { // skip missed periods; other timers may now come first
+		if last := set.nextFiring(step, s.ending); last > at { // skip missed periods; other timers may now come first
+			if step.Skips != nil {
+				*step.Skips++
+			}
 			timer.Value = &timerCell{timer: set.timer, at: last, period: set.period, headers: set.headers}
 			s.Touch(timer)
 			continue
@@ -204,23 +215,26 @@ func (s *Pieces) Ring(c Clock, now int64, limit int) (a Alarm, ok bool, forgotte
 }
 
 // expiredBefore returns an entry that expires no later than the timer fires, or nil.
-func (s *Pieces) expiredBefore(c Clock, now int64, timer *Row[cell], at int64) (*Row[cell], error) {
-	if c != EventTime || s.ending {
+func (s *Pieces) expiredBefore(c Clock, step storehooks.TimerStep, timer *Row[cell], at int64) (*Row[cell], error) {
+	if c != EventTime || s.ending || step.AtEnd {
 		return nil, nil
 	}
-	old, expires, err := s.Due(Expiry, now)
+	old, expires, err := s.Due(Expiry, step.At)
 	if old == nil || timer != nil && at < expires {
 		return nil, err
 	}
 	return old, err
 }
 
-// latestDue returns the latest scheduled firing time that is not after now.
-func (a *timerCell) latestDue(now int64, ending bool) int64 {
+// nextFiring returns the time of a due timer, after the periods that it skips.
+func (a *timerCell) nextFiring(step storehooks.TimerStep, ending bool) int64 {
 	if a.period == 0 || ending {
 		return a.at
 	}
-	return a.at + (now-a.at)/a.period*a.period
+	if further := (step.Horizon - a.at) / a.period; further > step.Periods {
+		return a.at + further*a.period
+	}
+	return a.at
 }
 
 // Take prepares the store for running the callback of a, a due timer returned by [Pieces.Ring]. It clears the timer or,

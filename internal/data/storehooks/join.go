@@ -50,6 +50,9 @@ type JoinStore interface {
 	// Close expires records up to the watermark. It visits those that are neither matched nor on a quiet side, by expiry
 	// time, then by row key. After limit visits it returns true, and must be called again before Add.
 	Close(watermark int64, limit int, visit func(*JoinRow) error) (more bool, err error)
+	// NextVisit returns a lower bound for the watermark at which Close next visits a row, or else closes the last one. It returns
+	// MaxInt64 if there are no rows.
+	NextVisit() int64
 	// Resume returns the watermark at which an interrupted Close continues, or MinInt64.
 	Resume() int64
 	// Flush appends new and changed rows to the changelog.

@@ -1,5 +1,7 @@
 package graph
 
+import "slices"
+
 // keepOrder prevents other records from overtaking those buffered in the asynchronous operator h. Sources and stores
 // that share an order-sensitive downstream node with h must flush h first. If h's own input can reach its downstream
 // nodes by another path, h must run synchronously.
@@ -18,6 +20,24 @@ func (s *Sub) keepOrder(h *Node) {
 				s.Synchronous[h.ID] = true
 			case n.isOrderSensitive():
 				s.flushBefore(from.ID, h.ID)
+			}
+		}
+	}
+}
+
+// findOvertaking finds the asynchronous operators whose records those of each source or store can overtake on the way to a sink. keepOrder
+// allows that, to keep the calls concurrent. A task that must repeat its order in a replay flushes these operators too.
+func (s *Sub) findOvertaking(async []*Node) {
+	s.Overtakes = map[int][]*Node{}
+	for _, h := range async {
+		results := s.Reached(h, nil)
+		for _, from := range slices.Concat(s.Sources, s.Stores) {
+			reached := s.Reached(from, nil)
+			isShared := func(sink *Node) bool {
+				return reached[sink.ID] != nil && results[sink.ID] != nil && sink.dependsOnOrder()
+			}
+			if results[from.ID] == nil && reached[h.ID] == nil && slices.ContainsFunc(s.Sinks, isShared) {
+				s.Overtakes[from.ID] = append(s.Overtakes[from.ID], h)
 			}
 		}
 	}

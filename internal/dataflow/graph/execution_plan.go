@@ -55,7 +55,9 @@ type Sub struct {
 	Ordered               bool  // a node depends on the order of its records, or writes an ordered topic
 	OrderedDeadlines      bool  // it matters between which records its event-time deadlines fire
 	FeedsOrderedDeadlines bool  // an ordered topic leads to a sub-topology with this flag or with OrderedDeadlines
-	Bound                 int64 // the least watermark bound of the source topics that drive its watermark, in ms
+	Bound                 int64 // least lag of its watermark, in ms: the bound of a source topic plus the delays on the way
+
+	Overtakes map[int][]*Node // by source or store; see findOvertaking
 
 	children map[int][]*Node // by node ID
 	readers  map[int][]*Node // by store: the nodes whose output looks up its rows; see delayExpiry

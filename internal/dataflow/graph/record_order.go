@@ -1,6 +1,9 @@
 package graph
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // Merging the writers of a repartition topic by time costs memory and CPU, and so does firing one deadline at a time. The planner
 // therefore marks where order can change a result. None of the marks is stored, or part of the fingerprint.
@@ -32,6 +35,7 @@ func (p *Plan) markOrderOf(s *Sub, marked map[*Sub]bool) {
 	}
 	s.Ordered = len(p.OrderDependents(s)) > 0
 	s.OrderedDeadlines = slices.ContainsFunc(s.Stores, s.hasOrderedDeadlines)
+	s.findOvertaking(filter(p.Nodes, func(n *Node) bool { return p.SubOf(n) == s && n.Buffers() }))
 	for _, source := range s.Sources {
 		source.FeedsTable = p.feedsTable(source)
 	}
@@ -66,13 +70,18 @@ func (n *Node) receivesInputOrder() bool {
 
 // hasOrderedDeadlines reports whether it matters between which records the event-time deadlines of a store fire.
 func (s *Sub) hasOrderedDeadlines(store *Node) bool {
-	fires := store.Properties().Watermark == Fires
-	if fires && store.IsProcessor() {
-		return true
-	}
-	emitsDeletes := store.isPlainTable() && store.ClosesByTime()
 	downstream := closure(s.recordChildren(store), s.recordChildren)
-	return (fires || emitsDeletes) && slices.ContainsFunc(downstream, (*Node).dependsOnOrder)
+	return store.EmitsAtDeadlines() && (store.IsProcessor() || slices.ContainsFunc(downstream, (*Node).dependsOnOrder))
+}
+
+// EmitsAtDeadlines reports whether the watermark can make n emit results, or the deletions of expired rows.
+func (n *Node) EmitsAtDeadlines() bool {
+	return n.Properties().Watermark == Fires || n.isPlainTable() && n.ClosesByTime()
+}
+
+// AllFiringBefore returns the nodes, by ID, that n FiresAfter, directly or not.
+func (s *Sub) AllFiringBefore(n *Node) map[int]bool {
+	return idSet(closure(s.FiresAfter(n), s.FiresAfter))
 }
 
 // recordChildren returns the nodes to which n sends records, without those that only look it up.
@@ -94,17 +103,22 @@ func (p *Plan) feedsTable(source *Node) bool {
 
 func (n *Node) isLookup() bool { return n.Properties().Input == Lookup }
 
-// findBounds sets Sub.Bound.
+// findBounds sets Sub.Bound. Each round follows one more repartition topic.
 func (p *Plan) findBounds() {
-	for _, s := range p.Subs {
-		var bounds []int64
-		for _, n := range p.drivers(s) {
-			if n.Kind == Source && !n.LookupOnly {
-				bounds = append(bounds, n.Reader.Strategy.BoundMs())
+	known := map[*Sub]bool{}
+	for range p.Subs {
+		for _, s := range p.Subs {
+			least := int64(math.MaxInt64)
+			for _, n := range filter(s.Sources, func(n *Node) bool { return n.Reader != nil && !n.LookupOnly }) {
+				if n.Kind == Source {
+					least = min(least, n.Reader.Strategy.BoundMs())
+				} else if writer := p.Writer(n); known[writer] {
+					least = min(least, writer.Bound+writer.Delays[n.Twin.ID])
+				}
 			}
-		}
-		if len(bounds) > 0 {
-			s.Bound = slices.Min(bounds)
+			if least != math.MaxInt64 {
+				s.Bound, known[s] = least, true
+			}
 		}
 	}
 }

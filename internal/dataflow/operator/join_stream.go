@@ -369,7 +369,7 @@ func (op *Join[K, L, R, O]) NextResult() int64 {
 	if op.kind == join.Inner {
 		return math.MaxInt64
 	}
-	return op.closing.Deadline()
+	return op.store.NextVisit()
 }
 
 // Fire implements flow.Stateful. It expires buffered records and emits the unmatched ones of an outer side.

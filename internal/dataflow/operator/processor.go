@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -101,6 +102,7 @@ type processor struct {
 	wall             int64  // earliest wall-clock deadline reported to the task
 	resumed          int64  // committed input watermark; exceeds the current one after an upstream grace period was extended
 	ended            bool   // a bounded run has ended and all timers have fired
+	interrupted      bool   // the last FireStep reached its limit
 	armed            bool   // the schedules have been started
 	lastAtEnd        int64  // with Closes: the latest timer that the end of a bounded run has fired
 }
@@ -292,9 +294,9 @@ func (op *processor) Deadline() int64 {
 	return op.NextEvent()
 }
 
-// Progress implements flow.Stateful. Until the run has ended, other keys may have a timer at the time of the last one.
+// Progress implements flow.Stateful. After an interruption, other keys may have a timer at the time of the last one.
 func (op *processor) Progress() state.Progress {
-	if op.ended || op.lastAtEnd == math.MinInt64 {
+	if !op.interrupted || op.lastAtEnd == math.MinInt64 {
 		return state.Progress{Closed: op.lastAtEnd}
 	}
 	return state.Progress{Closed: op.lastAtEnd - 1}
@@ -305,13 +307,30 @@ func (op *processor) NextResult() int64 { return op.NextDue(state.EventTime) }
 
 // Fire implements flow.Stateful. It fires event-time timers and expires state, in time order.
 func (op *processor) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
-	if watermark == math.MaxInt64 {
+	atEnd := watermark == math.MaxInt64
+	more, err := op.FireStep(c, storehooks.TimerStep{At: watermark, Horizon: watermark, AtEnd: atEnd, Last: atEnd}, limit)
+	op.ended = atEnd && !more
+	return more, err
+}
+
+// FireStep is Fire for a task that fires one deadline at a time.
+func (op *processor) FireStep(c *flow.Context, s storehooks.TimerStep, limit int) (bool, error) {
+	if s.Last {
 		op.Ending()
 	}
-	more, err := op.fireTimers(c, state.EventTime, watermark, limit)
-	op.ended = watermark == math.MaxInt64 && !more
+	more, err := op.fireTimers(c, state.EventTime, s, limit)
+	op.interrupted = more
 	op.reportedDeadline = op.NextEvent()
 	return more, err
+}
+
+// HasResults reports whether a timer has yet to fire, once the last record of a bounded run has arrived. Unlike NextResult, it
+// disregards the timers that were canceled or are left for a later run.
+func (op *processor) HasResults() (bool, error) {
+	op.Ending()
+	_, found, _, err := op.Ring(state.EventTime, math.MaxInt64, 1)
+	op.reportedDeadline = op.NextEvent()
+	return found, err
 }
 
 // WallDeadline implements flow.Clocked.
@@ -319,23 +338,23 @@ func (op *processor) WallDeadline() int64 { return op.NextWall() }
 
 // FireWall implements flow.Clocked.
 func (op *processor) FireWall(c *flow.Context, now int64, limit int) (bool, error) {
-	more, err := op.fireTimers(c, state.WallTime, now, limit)
+	more, err := op.fireTimers(c, state.WallTime, storehooks.TimerStep{At: now, Horizon: now}, limit)
 	op.wall = op.NextWall()
 	return more, err
 }
 
 // fireTimers fires up to about limit due timers of one clock, and reports whether more may be due.
-func (op *processor) fireTimers(c *flow.Context, by state.Clock, now int64, limit int) (bool, error) {
+func (op *processor) fireTimers(c *flow.Context, by state.Clock, s storehooks.TimerStep, limit int) (bool, error) {
 	for limit > 0 {
-		a, ok, expired, err := op.Pieces.Ring(by, now, limit)
+		a, ok, expired, err := op.Pieces.RingStep(by, s, limit)
 		if limit -= expired; err != nil || !ok {
 			return limit <= 0 && err == nil, err
 		}
 		limit--
-		if op.user.Closes && by == state.EventTime && now == math.MaxInt64 {
+		if op.user.Closes && s.AtEnd {
 			op.lastAtEnd = max(op.lastAtEnd, a.At)
 		}
-		if err := op.fireTimer(c, by, a, now); err != nil || c.Err != nil {
+		if err := op.fireTimer(c, by, a, s); err != nil || c.Err != nil {
 			return false, err
 		}
 	}
@@ -344,12 +363,15 @@ func (op *processor) fireTimers(c *flow.Context, by state.Clock, now int64, limi
 
 // fireTimer invokes the user's timer callback. The output of an event-time timer has the timer's time, and carries the
 // watermark just before that or the fired watermark, whichever is later.
-func (op *processor) fireTimer(c *flow.Context, by state.Clock, a state.Alarm, now int64) error {
+func (op *processor) fireTimer(c *flow.Context, by state.Clock, a state.Alarm, s storehooks.TimerStep) error {
 	if err := op.typed.setKey(a.Key); err != nil {
 		return fmt.Errorf("operator %s: cannot decode state store key %q: %w", c.Env.Names[op.user.Node], a.Key, err)
 	}
 	before, fired := *c, op.fired(c)
-	watermark, expired := now, max(a.At, fired)
+	watermark, expired := max(s.At, fired), max(a.At, fired)
+	if s.Last {
+		watermark = math.MaxInt64
+	}
 	c.Time, c.Carried = a.At, max(a.At-1, fired)
 	if by == state.WallTime {
 		watermark, expired = fired, fired

@@ -29,6 +29,7 @@ type sliding[K, V, P, A any] struct {
 	firstChanged     map[*state.Times[P]]int64 // for those with many rows: the timestamp of the first changed row
 	dirty            []int64                   // scratch: times of rows
 	out              state.Row[A]              // scratch row for the result being emitted
+	pendingResult    *int64                    // the last answer of the store to HasResults; nil after a record
 	reportedDeadline int64                     // earliest deadline reported to the task
 }
 
@@ -101,6 +102,7 @@ func (op *sliding[K, V, P, A]) open(t *flow.Env, s Spec[K, V, A], w window.Slide
 }
 
 func (op *sliding[K, V, P, A]) push(c *flow.Context, k K, v V) {
+	op.pendingResult = nil
 	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
 		return
@@ -332,6 +334,20 @@ func (op *sliding[K, V, P, A]) emitUpdates(c *flow.Context, of *state.Times[P], 
 		return err == nil
 	})
 	return err
+}
+
+// HasResults reports whether an open window has records. The end of a bounded run must not close the empty windows after the last
+// such one, because a later run may add records to them.
+func (op *sliding[K, V, P, A]) HasResults() (bool, error) {
+	if known := op.pendingResult; known != nil && (*known == math.MinInt64 || *known > op.store.ClosedTo()) {
+		return *known != math.MinInt64, nil
+	}
+	at, err := op.store.PendingResult(func(g *state.Times[P], last int64) bool {
+		rows, _ := op.rowsIn(g, last)
+		return len(rows) > 0
+	})
+	op.pendingResult = &at
+	return at > op.store.ClosedTo(), err
 }
 
 // Resume implements flow.Stateful.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 )
 
 // maxBuffered limits the records and watermarks queued in one operator. The operator bounds its own records, but
@@ -27,7 +28,7 @@ func (t *Task) linkHolders(byNode map[int]*op) {
 			}
 		}
 	}
-	t.flow.OnPass(func(node int, watermark int64) { t.propagateWatermark(byNode[node], watermark) })
+	t.flow.OnPass(func(node int, watermark int64) { t.propagateWatermark(byNode[node], watermark, watermark) })
 	for _, in := range t.inputs {
 		for _, up := range t.sub.FlushFirst[in.node] {
 			in.flushFirst = append(in.flushFirst, byNode[up])
@@ -35,11 +36,16 @@ func (t *Task) linkHolders(byNode map[int]*op) {
 	}
 }
 
+// mustFollow reports whether the output of a source or store must follow the records that h holds.
+func (t *Task) mustFollow(node int, flushFirst []*op, h *op) bool {
+	return slices.Contains(flushFirst, h) || t.order.format >= repartition.OrderedFormat && slices.Contains(t.sub.Overtakes[node], h.node)
+}
+
 // drainBeforeRecord flushes buffering operators that are over the limit, or whose records the input's next record could
 // overtake.
 func (t *Task) drainBeforeRecord(in *Input) error {
 	for _, o := range t.buffering {
-		if o.holder.Held() > maxBuffered || o.holder.Held() > 0 && slices.Contains(in.flushFirst, o) {
+		if o.holder.Held() > maxBuffered || o.holder.Held() > 0 && t.mustFollow(in.node, in.flushFirst, o) {
 			if err := o.Flush(&t.ctx, t.interval, t.merge.Watermark()); err != nil {
 				return err
 			}
@@ -51,11 +57,11 @@ func (t *Task) drainBeforeRecord(in *Input) error {
 // drainBeforeFire flushes buffering operators whose output must precede a window or timer that is due.
 func (t *Task) drainBeforeFire(watermark int64) error {
 	for _, o := range t.ops {
-		if !dueAt(o.Deadline(), o.watermark()) {
+		if at, due := o.closingAt(t.steps.current); !due || !dueAt(o.Deadline(), at) {
 			continue
 		}
-		for _, up := range o.flushFirst {
-			if up.holder == nil {
+		for _, up := range t.buffering {
+			if !t.mustFollow(o.node.ID, o.flushFirst, up) {
 				continue
 			}
 			if err := up.Flush(&t.ctx, t.interval, watermark); err != nil {
@@ -77,8 +83,36 @@ func (t *Task) queueWatermark(watermark int64) {
 	}
 }
 
-// propagateWatermark fires the operators downstream of h after h has released a watermark.
-func (t *Task) propagateWatermark(h *op, watermark int64) {
+// propagateWatermark fires the operators downstream of h after h has released a watermark, on the way to horizon. It takes the
+// steps that the task would have taken if h had not held their records.
+func (t *Task) propagateWatermark(h *op, watermark, horizon int64) {
+	for t.steps.enabled() && watermark != math.MaxInt64 && t.ctx.Err == nil {
+		d := t.nextDeadlineBelow(h)
+		if d > watermark {
+			break
+		}
+		if before := flow.Behind(d, 1); before > t.ctx.Fired {
+			t.passWatermark(h, before, horizon)
+			t.ctx.Fired = before
+		}
+		t.passWatermark(h, min(max(d, t.ctx.Fired), watermark), horizon)
+	}
+	t.passWatermark(h, watermark, horizon)
+}
+
+// nextDeadlineBelow returns the task watermark of the earliest result downstream of h, or MaxInt64.
+func (t *Task) nextDeadlineBelow(h *op) int64 {
+	d := int64(math.MaxInt64)
+	for _, o := range t.steps.emitters {
+		if next := o.nextResult(); next <= o.limit.current() && slices.Contains(h.downstream, o) {
+			d = min(d, next)
+		}
+	}
+	return d
+}
+
+// passWatermark is one step of propagateWatermark.
+func (t *Task) passWatermark(h *op, watermark, horizon int64) {
 	for _, o := range h.downstream {
 		watermark := min(watermark, o.limit.current())
 		at := flow.Behind(watermark, o.delay)
@@ -88,9 +122,9 @@ func (t *Task) propagateWatermark(h *op, watermark int64) {
 		case o.holder != nil && o.holder.Held() > 0:
 			o.holder.Wait(&t.ctx, watermark)
 		case o.holder != nil:
-			t.propagateWatermark(o, watermark)
+			t.propagateWatermark(o, watermark, horizon)
 		case dueAt(o.Deadline(), at):
-			if err := t.fireDownstream(h, o, at); err != nil {
+			if err := t.fireDownstream(h, o, at, horizon); err != nil {
 				t.ctx.Fail(err)
 			}
 		}
@@ -98,7 +132,7 @@ func (t *Task) propagateWatermark(h *op, watermark int64) {
 }
 
 // fireDownstream fires all due windows and timers of o, which is downstream of h.
-func (t *Task) fireDownstream(h, o *op, watermark int64) error {
+func (t *Task) fireDownstream(h, o *op, watermark, horizon int64) error {
 	for _, up := range o.flushFirst {
 		if up != h && up.holder == nil && !slices.Contains(h.flushFirst, up) {
 			if err := up.Flush(&t.ctx, t.interval, watermark); err != nil {
@@ -107,10 +141,10 @@ func (t *Task) fireDownstream(h, o *op, watermark int64) error {
 		}
 	}
 	watermark = min(watermark, flow.Behind(o.limit.current(), o.delay)) // the flush may have added pending calls
-	t.mustCommit = true
+	horizon = flow.Behind(min(horizon, o.limit.current()), o.delay)
 	for more := true; more; {
 		var err error
-		if more, err = t.fireResult(o.Fire(&t.ctx, watermark, math.MaxInt)); err != nil {
+		if more, err = t.fireOperator(o, watermark, horizon, math.MaxInt); err != nil {
 			return err
 		}
 	}

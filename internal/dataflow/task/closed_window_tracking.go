@@ -126,7 +126,7 @@ func (t *Task) frontiers() []checkpoint.Frontier {
 		target := closed
 		// Until a limited store begins to close, upstream operators may still add calls that lower its limit.
 		if t.firing && (o.limit == nil || o.Resume() != watermark.None) {
-			target = max(closed, o.resumed.target, flow.Behind(at, o.delay))
+			target = max(closed, o.resumed.target, flow.Behind(min(at, t.steps.current.until), o.delay))
 		}
 		list = append(list, checkpoint.Frontier{
 			Store: flow.StoreHash(o.node.Name), Closed: flow.Shift(closed, -o.node.Grace), Target: flow.Shift(target, -o.node.Grace),
@@ -135,9 +135,12 @@ func (t *Task) frontiers() []checkpoint.Frontier {
 	return list
 }
 
-// closingAt returns the watermark at which an operator fires, and whether it has to. An interrupted
+// closingAt returns the watermark at which an operator fires in a step, and whether it has to. An interrupted
 // closing is completed even if the grace period is longer now: a window cannot stay closed for only some of its keys.
-func (o *op) closingAt() (at int64, due bool) {
-	at, resume := o.watermark(), o.Resume()
+func (o *op) closingAt(s step) (at int64, due bool) {
+	if s.only != nil {
+		return flow.Behind(s.until, o.delay), o == s.only
+	}
+	at, resume := flow.Behind(min(o.reach(), s.until), o.delay), o.Resume()
 	return max(at, resume, o.resumed.target), resume != watermark.None || o.resumed.target > at || dueAt(o.Deadline(), at)
 }

@@ -12,12 +12,18 @@ import (
 // CloseStep is the default number of window or timer results emitted before the worker gets a chance to commit.
 const CloseStep = 10_000
 
+// smallStep is the number of results after which a step that follows another in one call of fire is interrupted.
+const smallStep = 100
+
 // updateFired advances the fired watermark to the current one, unless a window or timer is due.
 func (t *Task) updateFired() {
 	if len(t.limits) > 0 {
 		t.releaseLimits()
 	}
 	if len(t.early) > 0 && !t.advanceEarlyStages() {
+		return
+	}
+	if t.endIsDue() && slices.ContainsFunc(t.buffering, (*op).hasUnflushed) {
 		return
 	}
 	if w := t.merge.Watermark(); !t.firing && (w < t.deadline || t.deadline == math.MaxInt64) {
@@ -31,36 +37,56 @@ func (t *Task) Due() bool {
 	return t.eventTimeDue() || t.wallDeadline <= t.clock && t.mayFireWall()
 }
 
-// fire fires due windows and timers, upstream first, so that their results reach downstream windows before those close.
+// fire fires due windows and timers, until the worker must get a chance to commit.
 func (t *Task) fire() error {
-	w := t.merge.Watermark()
+	if err := t.fireStep(t.closeStep()); err != nil {
+		return err
+	}
+	// Most steps have few results. The further ones share a second allowance, so that each does not cost a round of the worker.
+	for range t.closeStep() / smallStep {
+		if t.firing || !t.eventTimeDue() || !t.Due() || t.cfg.Pause.Load() {
+			break
+		}
+		if err := t.fireStep(smallStep); err != nil {
+			return err
+		}
+	}
+	if !t.eventTimeDue() && t.mayFireWall() {
+		defer t.chargeWall(t.cfg.Now())
+		return t.fireWall()
+	}
+	return nil
+}
+
+// fireStep begins or continues a step. It fires upstream first, so that results reach the windows downstream before those close.
+func (t *Task) fireStep(limit int) error {
+	if err := t.chooseStep(); err != nil {
+		return err
+	}
 	if !t.firing {
-		if err := t.drainBeforeFire(w); err != nil {
+		if err := t.drainBeforeFire(t.merge.Watermark()); err != nil {
 			return fmt.Errorf("task %v: %w", t.ID, err)
 		}
 	}
 	t.firing = true
 	for _, o := range t.ops {
-		at, due := o.closingAt()
+		at, due := o.closingAt(t.steps.current)
 		if !due {
 			continue
 		}
 		if slices.ContainsFunc(o.flushFirst, (*op).hasUnflushed) {
 			return t.flushEarly(o.flushFirst) // and start again, because that may make an earlier operator due, or lower a limit
 		}
-		t.mustCommit = true
-		if more, err := t.fireResult(o.Fire(&t.ctx, at, t.closeStep())); more || err != nil {
+		if more, err := t.fireOperator(o, at, o.watermark(), limit); more || err != nil {
 			return err
 		}
-		o.resumed.Closed, o.resumed.target = max(o.resumed.Closed, o.resumed.target), math.MinInt64
+		if at >= o.resumed.target {
+			o.resumed.Closed, o.resumed.target = max(o.resumed.Closed, o.resumed.target), math.MinInt64
+		}
 	}
 	t.firing = false
 	t.findDeadline()
 	t.updateFired()
-	if t.mayFireWall() {
-		defer t.chargeWall(t.cfg.Now())
-		return t.fireWall()
-	}
 	return nil
 }
 

@@ -72,14 +72,13 @@ func (t *Task) linkClockDriven(byNode map[int]*op) {
 
 // awaitsClock reports whether the wall clock may make the operator emit a result without a further input record.
 func (o *op) awaitsClock() bool {
-	const endOfYear9999 = 253_402_300_799_999        // later timers mark the end of a bounded run
 	if o.stage.merge.Watermark() == watermark.None { // the clock has nothing to start from
 		return false
 	}
 	if _, pending := o.limit.progress(); pending || slices.ContainsFunc(o.flushFirst, (*op).hasUnflushed) {
 		return true // a record is on its way to the operator
 	}
-	return o.NextResult() <= endOfYear9999
+	return o.NextResult() <= lastEventTime
 }
 
 // followEarlierStages lets each stage that may wait for the clock in an earlier one see how far that has come. The idle inputs of

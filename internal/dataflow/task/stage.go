@@ -71,9 +71,7 @@ func (t *Task) noteCommitted() {
 func (t *Task) stageOf(node int) *stage { return t.stages[t.sub.Stages[node]] }
 
 // watermark returns the watermark of the operator's input.
-func (o *op) watermark() int64 {
-	return flow.Behind(min(o.stage.merge.Watermark(), o.limit.current()), o.delay)
-}
+func (o *op) watermark() int64 { return flow.Behind(o.reach(), o.delay) }
 
 // setWatermark reports the watermark of input i to the stages that wait for it.
 func (t *Task) setWatermark(i int, w int64) {
@@ -125,7 +123,9 @@ func (t *Task) applyRenewal(s *stage) {
 }
 
 // eventTimeDue reports whether the watermark has reached a window or timer that has yet to fire.
-func (t *Task) eventTimeDue() bool { return t.firing || t.reachedDeadline() || t.earlyStageDue() }
+func (t *Task) eventTimeDue() bool {
+	return t.firing || t.reachedDeadline() || t.earlyStageDue() || t.endIsDue()
+}
 
 func (t *Task) earlyStageDue() bool {
 	for _, s := range t.early {

@@ -113,6 +113,7 @@ type Task struct {
 	stages []*stage // all stages
 
 	tracked []*op // operators whose frontiers are committed
+	steps   deadlineSteps
 
 	ctx           flow.Context
 	interval      int64           // number of the next commit
@@ -151,7 +152,8 @@ type op struct {
 	flushFirst []*op           // operators to flush before this one fires
 	log        *changelog      // nil if it has no store
 
-	resumed frontier // the store's frontier when the task opened
+	resumed        frontier // the store's frontier when the task opened
+	hasResultsLeft bool     // set by nextStepAtEnd
 
 	holder     flow.Holder // non-nil if the operator buffers records
 	downstream []*op       // for a holder: the downstream operators, up to the next holder
@@ -312,6 +314,7 @@ func (t *Task) linkOps() {
 	}
 	t.linkHolders(byNode)
 	t.linkLimits()
+	t.linkSteps()
 	t.linkClockDriven(byNode)
 	t.linkExpiringTables()
 	if t.cfg.AtLeastOnce {

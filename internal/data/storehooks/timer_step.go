@@ -1,0 +1,12 @@
+package storehooks
+
+// A TimerStep says which timers of a processor fire, when its task moves from one deadline to the next. Times are in ms.
+type TimerStep struct {
+	At      int64 // timers up to this time fire
+	Horizon int64 // time is known to pass up to here without a record; at least At
+	// Periods is how many further periods up to Horizon a periodic timer fires for. If there are more, it skips to the last.
+	Periods int64
+	Skips   *int64 // counts those skips, unless nil
+	AtEnd   bool   // the input of a bounded run has ended, so no state expires
+	Last    bool   // with AtEnd: nothing upstream will send another record
+}

@@ -1,0 +1,90 @@
+package task
+
+import (
+	"math"
+	"slices"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/watermark"
+)
+
+// The infinite watermark of a bounded run is not time that passes: it expires no row, and a later run continues where the last window
+// closed. So a step at the end fires only one operator, at a deadline of its own, and leaves the fired watermark where it is.
+
+// lastEventTime is the end of the year 9999. Later timers mark the end of a bounded run.
+const lastEventTime = 253_402_300_799_999
+
+// A resultChecker is an operator whose NextResult may be a time although it has no result left. It is asked only once nothing
+// upstream has one.
+type resultChecker interface {
+	HasResults() (bool, error)
+}
+
+// nextStepAtEnd returns the next step once a stage has an infinite watermark. After the last result, that is a whole step.
+func (t *Task) nextStepAtEnd() (step, error) {
+	for _, o := range t.ops {
+		if at := o.Resume(); at != watermark.None {
+			return step{until: ahead(at, o.delay), only: o}, nil
+		}
+	}
+	next := wholeStep
+	for _, o := range t.steps.emitters {
+		if slices.ContainsFunc(o.flushFirst, (*op).hasUnflushed) { // a held record may have the earliest deadline
+			if err := t.flushEarly(o.flushFirst); err != nil {
+				return next, err
+			}
+		}
+	}
+	for _, o := range t.steps.emitters {
+		var err error
+		if o.hasResultsLeft, err = t.fireResult(t.steps.checkResults(o)); err != nil {
+			return next, err
+		}
+		mayFire := o.hasResultsLeft && !slices.ContainsFunc(t.steps.upstream[o], t.steps.emitsOutOfTime)
+		if d := o.nextResult(); mayFire && d <= o.reach() && d < next.until {
+			next = step{until: d, only: o}
+		}
+	}
+	if next == wholeStep {
+		return next, t.flushEarly(t.buffering)
+	}
+	return next, nil
+}
+
+// checkResults computes op.hasResultsLeft, which must be up to date for the emitters upstream.
+func (s *deadlineSteps) checkResults(o *op) (bool, error) {
+	checker, canCheck := o.Stateful.(resultChecker)
+	switch {
+	case o.nextResult() == math.MaxInt64:
+		return false, nil
+	case o.reach() != watermark.Infinite:
+		return true, nil
+	case o.node.Properties().Watermark != graph.Fires:
+		return false, nil
+	case canCheck && !s.awaitsResults(o):
+		return checker.HasResults()
+	}
+	return true, nil
+}
+
+func (s *deadlineSteps) awaitsResults(o *op) bool {
+	return slices.ContainsFunc(s.upstream[o], func(up *op) bool { return up.hasResultsLeft })
+}
+
+// emitsOutOfTime reports whether o will emit results whose time is unrelated to their deadline, so that the operators downstream must
+// wait for all of them. The last result of a global window has the time of its key's latest record.
+func (s *deadlineSteps) emitsOutOfTime(o *op) bool {
+	switch {
+	case o.reach() != watermark.Infinite:
+		return false
+	case o.node.Triggered:
+		return o.hasResultsLeft || s.awaitsResults(o)
+	}
+	return o.hasResultsLeft && o.NextResult() > lastEventTime
+}
+
+// endIsDue reports whether the end of the input has yet to pass the buffering operators. It cannot wait in their queues like another
+// watermark, because their records may add steps.
+func (t *Task) endIsDue() bool {
+	return len(t.buffering) > 0 && t.steps.enabled() && t.merge.Watermark() == watermark.Infinite && t.fired != watermark.Infinite
+}
