@@ -108,6 +108,7 @@ func (c *processorCall) setTime(t time.Time) {
 func (c *Context[V]) Watermark() time.Time { return c.call.watermark() }
 
 func (c *processorCall) watermark() time.Time {
+	c.Context.Env.ReadsWatermark = true
 	if c.Watermark == math.MinInt64 {
 		return time.Time{}
 	}

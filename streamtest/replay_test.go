@@ -109,3 +109,20 @@ func TestFormat1CountsEveryRepartitionedRecord(t *testing.T) {
 	orders := len(sendLookups(d))
 	require.EqualValues(t, orders, d.OutOfOrder())
 }
+
+func TestBoundedRunLeavesTheOrderOfTheNextIntact(t *testing.T) {
+	top := stream.New("replay")
+	top.Stream(replayOrders).Process("gaps", newGapDetector).SelectKey(func(string) string { return "all" }).Repartition("all").
+		To(replayResults)
+	d := streamtest.New(t, top, streamtest.Partitions(2), streamtest.RepartitionFormat(2))
+	for run := range int64(2) {
+		d.Backlog(func() {
+			for p := range 2 {
+				d.SendBytes(replayOrders.Name, p, []byte("k"), []byte("v"), time.UnixMilli(run))
+			}
+		})
+		d.Finish()
+		d.Crash()
+	}
+	require.Zero(t, d.OutOfOrder())
+}

@@ -40,8 +40,9 @@ type Env struct {
 	// LimitedFired limits Context.Fired, by node, downstream of a Durable. It is nil if the task has none.
 	LimitedFired []*int64
 
-	AtLeastOnce  bool // the task's output is not written in transactions
-	ExactBackoff bool // retries have no jitter
+	AtLeastOnce    bool // the task's output is not written in transactions
+	ExactBackoff   bool // retries have no jitter
+	ReadsWatermark bool // a processor has asked for the watermark, so its results may depend on every step of it
 
 	Router Router // for dead letters and redriven records; nil outside of a topology
 	routes routeCache

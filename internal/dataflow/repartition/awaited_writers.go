@@ -12,6 +12,8 @@ func (l *Lanes) AwaitAll(n int32) {
 // Report applies an entry of the next progress record of the log. p.Task must be below the number of writers.
 //
 // isCurrent is false if the record may be from before an outage. That the writer had caught up then says nothing about its backlog now.
+// But it still releases the records that precede it in the log, as it would have without the outage. Otherwise a reader that restarts with
+// lag would have to spill all of that before it could process anything.
 func (l *Lanes) Report(p Progress, isCurrent bool) {
 	lane := &l.lanes[p.Task]
 	lane.watermark, lane.idle = max(lane.watermark, p.Watermark), p.Idle
@@ -23,6 +25,12 @@ func (l *Lanes) Report(p Progress, isCurrent bool) {
 		l.expect(p.Task, p.Order, p.CaughtUp)
 	case p.Order != watermark.Infinite:
 		l.expect(p.Task, p.Order, false)
+		if p.CaughtUp {
+			lane.silentTo = p.Order
+		}
+	case l.len > 0:
+		lane.silentTo = l.highest + 1
+		l.expect(p.Task, max(lane.from, lane.silentTo), false)
 	}
 }
 
@@ -61,7 +69,7 @@ func (l *Lanes) Holder(w, until int64) (writer int32, isAwaited bool) {
 	}
 	for range l.lanes {
 		if lane := &l.lanes[l.holder]; lane.watermark < w && !(lane.idle && lane.caughtUp) {
-			return l.holder, !lane.caughtUp || lane.from <= until
+			return l.holder, lane.silentTo <= until && (!lane.caughtUp || lane.from <= until)
 		}
 		l.holder = (l.holder + 1) % int32(len(l.lanes))
 	}

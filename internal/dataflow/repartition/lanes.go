@@ -19,10 +19,11 @@ import (
 //     together with all lower ranks, which also puts it below the cut.
 //   - A record of format 1 could be from any writer, so all lanes are emptied first.
 type Lanes struct {
-	pool  *spill.Pool
-	lanes []lane // by writer
-	len   int
-	cut   Rank
+	pool    *spill.Pool
+	lanes   []lane // by writer
+	len     int
+	cut     Rank
+	highest int64 // order time that was put in a lane
 
 	heads      minTree // order time of each lane's first record
 	watermarks minTree // the writer's watermark before that record
@@ -47,6 +48,7 @@ type lane struct {
 
 	from      int64 // see Progress.Order
 	watermark int64 // the highest that counts for the watermark of the partition
+	silentTo  int64 // it had caught up before an outage, so records below this order time need not wait for it
 	idle      bool
 	caughtUp  bool
 }
@@ -58,7 +60,7 @@ const UnknownWriter = -1
 
 // NewLanes returns empty lanes that wait for no writer; see AwaitAll.
 func NewLanes(pool *spill.Pool, topic string, partition, writers int32, at Position) *Lanes {
-	l := &Lanes{pool: pool, cut: at.Cut, reread: at.Read, final: watermark.None, oldest: -1}
+	l := &Lanes{pool: pool, cut: at.Cut, reread: at.Read, highest: watermark.None, final: watermark.None, oldest: -1}
 	l.decoder.record = kgo.Record{Topic: topic, Partition: partition}
 	l.grow(writers)
 	for w := range l.lanes {
@@ -70,7 +72,7 @@ func NewLanes(pool *spill.Pool, topic string, partition, writers int32, at Posit
 // grow adds idle writers. A topic has records of more writers than there are tasks if a pattern has lost one of its topics.
 func (l *Lanes) grow(writers int32) {
 	for len(l.lanes) < int(writers) {
-		l.lanes = append(l.lanes, lane{from: watermark.Infinite, watermark: watermark.None, idle: true, caughtUp: true})
+		l.lanes = append(l.lanes, lane{from: watermark.Infinite, watermark: watermark.None, silentTo: watermark.None, idle: true, caughtUp: true})
 	}
 	n := len(l.lanes)
 	l.heads, l.watermarks, l.awaited = l.heads.grown(n), l.watermarks.grown(n), l.awaited.grown(n)
@@ -125,7 +127,7 @@ func (l *Lanes) push(s Stamp, r *kgo.Record) error {
 		return err
 	}
 	l.len++
-	lane.last = s.Order
+	lane.last, l.highest = s.Order, max(l.highest, s.Order)
 	if lane.queue.Len() == 1 {
 		l.setHead(s.Writer, headOf(entry))
 	}

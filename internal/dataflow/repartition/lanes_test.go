@@ -185,7 +185,29 @@ func TestLaneKeepsNullsAndHeadersOfAnUnexpectedWriter(t *testing.T) {
 	}
 }
 
-func TestReportFromBeforeAnOutageEndsNoWait(t *testing.T) {
+func TestReportFromBeforeAnOutageReleasesOnlyTheRecordsBeforeIt(t *testing.T) {
+	lanes := NewLanes(spill.NewPool("", 0), "topic", 0, 2, Start)
+	lanes.AwaitAll(2)
+	add := func(ms int64) {
+		_, _, err := lanes.Add(logEntry{Rank: Rank{Time: ms, Writer: 1, Offset: ms}}.record())
+		require.NoError(t, err)
+	}
+	requireNext := func(ms int64, want State) {
+		_, state := lanes.Next(100, true)
+		require.Equal(t, want, state)
+		_, awaitsWatermark := lanes.Holder(5, ms)
+		require.Equal(t, want == Awaited, awaitsWatermark)
+	}
+	add(10)
+	requireNext(10, Awaited)
+	lanes.Report(Unordered(watermark.Progress{}), false)
+	add(20)
+	requireNext(10, InLane)
+	require.NoError(t, lanes.Pop(1))
+	requireNext(20, Awaited)
+}
+
+func TestOnlyACurrentReportEndsTheWaitForAWriter(t *testing.T) {
 	lanes := NewLanes(spill.NewPool("", 0), "topic", 0, 1, Start)
 	lanes.AwaitAll(1)
 	lanes.Report(Unordered(watermark.Progress{}), false)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/watermark"
 )
@@ -22,12 +23,14 @@ import (
 // looked up does not. So a deadline has an order time of its own, and waits for the rows up to that time; see watermarkCap.
 type deadlineOrder struct {
 	stage  *stage
+	env    *flow.Env
 	matter bool
 	bound  int64 // a watermark plus bound is at most the order time of the next record; see graph.Sub.Bound
 
 	// The deadlines are not all known here, so every step of the watermark counts as one.
 	areDownstream bool // in other tasks, which go by the stamps
 	areBuffered   bool // yet to be set by records in MapAsync
+	hasProcessor  bool // only once it has set flow.Env.ReadsWatermark
 
 	passed  int64 // the lowest deadline that a record has passed and that is undecided; Infinite if there is none
 	firedAt int64 // the order time of the last deadline; Infinite if there is none
@@ -37,6 +40,7 @@ func (t *Task) newDeadlineOrder() deadlineOrder {
 	return deadlineOrder{
 		stage: &t.stage, matter: t.sub.OrderedDeadlines || t.sub.FeedsOrderedDeadlines, bound: t.sub.Bound,
 		areDownstream: t.sub.FeedsOrderedDeadlines, areBuffered: len(t.buffering) > 0, passed: watermark.Infinite, firedAt: watermark.Infinite,
+		env: t.flow, hasProcessor: slices.ContainsFunc(t.sub.Stores, (*graph.Node).IsProcessor),
 	}
 }
 
@@ -45,19 +49,30 @@ func (d *deadlineOrder) orderTime(deadline int64) int64 { return flow.Shift(dead
 // awaitDeadline replaces the record h by the writer that it must wait for, if there is one.
 func (o *inputOrder) awaitDeadline(h *head) {
 	d := &o.deadlines
-	deadline := d.stage.deadline
-	if d.areBuffered || d.areDownstream && !h.in.lookupOnly {
-		deadline = ahead(d.stage.merge.Watermark(), 1)
-	}
-	in := o.undecidedBy(deadline)
-	if in == nil {
+	nextStep, sendsRecords := ahead(d.stage.merge.Watermark(), 1), !h.in.lookupOnly
+	if d.areBuffered || sendsRecords && (d.areDownstream || d.env.ReadsWatermark) {
+		h.passes = o.await(h, nextStep, o.wait)
 		return
 	}
-	if writer, isAwaited := in.lanes.Holder(deadline, flow.Shift(h.orderTime(), o.wait)); isAwaited {
-		h.in, h.Writer, h.state = in, writer, repartition.Awaited
-	} else {
-		h.passes = deadline
+	h.passes = o.await(h, d.stage.deadline, o.wait)
+	if d.hasProcessor && sendsRecords && h.state != repartition.Awaited { // this record may be the first to read the watermark
+		h.passesStep = o.await(h, nextStep, 0)
 	}
+}
+
+// await makes h wait until a deadline is decided, but for a writer that has caught up, only while it has been silent for less than patience
+// ms beyond the record. It returns the deadline if the record passes it, and otherwise Infinite.
+func (o *inputOrder) await(h *head, deadline, patience int64) (passes int64) {
+	in := o.undecidedBy(deadline)
+	if in == nil {
+		return watermark.Infinite
+	}
+	writer, isAwaited := in.lanes.Holder(deadline, flow.Shift(h.orderTime(), patience))
+	if !isAwaited {
+		return deadline
+	}
+	h.in, h.Writer, h.state = in, writer, repartition.Awaited
+	return watermark.Infinite
 }
 
 // undecidedBy returns an input whose empty lanes hold back a deadline, unless something else does too.

@@ -64,8 +64,10 @@ type head struct {
 	repartition.Rank
 	in     *Input
 	state  repartition.State
-	future bool  // see maxOrderAhead
-	passes int64 // see deadlineOrder.passed
+	future bool // see maxOrderAhead
+
+	passes     int64 // see deadlineOrder.passed
+	passesStep int64 // the same, if a processor reads the watermark
 }
 
 // orderTime returns the order time of the record, or a lower bound.
@@ -116,7 +118,7 @@ func (o *inputOrder) lowest(h *head) {
 // headOf sets h to the head of an input. An awaited head of which nothing is known has the time None.
 func (o *inputOrder) headOf(in *Input, h *head) {
 	unknown := repartition.Rank{Time: watermark.None, Writer: repartition.UnknownWriter}
-	*h = head{Rank: unknown, in: in, state: repartition.Awaited, passes: watermark.Infinite}
+	*h = head{Rank: unknown, in: in, state: repartition.Awaited, passes: watermark.Infinite, passesStep: watermark.Infinite}
 	switch {
 	case in.held():
 		h.state = repartition.Exhausted
@@ -128,9 +130,12 @@ func (o *inputOrder) headOf(in *Input, h *head) {
 		if ms, known := in.time(); known {
 			h.Time, h.Offset, h.state = ms, in.peek().Offset, repartition.InLog
 		}
+		if o.waitsForClock(in) && in.endsInTombstones() && o.promised(in) < h.Time && h.Time <= o.horizon {
+			h.Time, h.state = o.promised(in), repartition.Awaited // a row may still follow that lowers their time
+		}
 	case in.awaitsFetch():
 	case o.waitsForClock(in):
-		h.Time = max(in.orderTime, flow.Shift(in.listedAt, -o.wait))
+		h.Time = o.promised(in)
 	default:
 		h.state = repartition.Exhausted
 	}
@@ -147,14 +152,21 @@ func (o *inputOrder) waitsForClock(in *Input) bool {
 	return o.wait > 0 && !in.Internal && in.stopOffset < 0
 }
 
+// promised returns the lowest order time that OrderConfig.Wait allows for a record beyond the known end of a source.
+func (o *inputOrder) promised(in *Input) int64 {
+	return max(in.orderTime, flow.Shift(in.listedAt, -o.wait))
+}
+
 // processed accounts for a data record that the task has processed at its order time taskTime.
-func (o *inputOrder) processed(h *head, taskTime int64) {
+func (o *inputOrder) processed(h *head, isTombstone bool, taskTime int64) {
 	in, at := h.in, h.orderTime()
 	followsRecord := at == o.highest.orderTime && in.priority < o.highest.priority
 	followsDeadline := in.lookupOnly && at == o.deadlines.firedAt
 	isPassed := at < taskTime || followsRecord || followsDeadline
 	bypassedLanes := in.Internal && h.state == repartition.InLog
-	if isPassed || bypassedLanes || h.future {
+	// A replay would find this record behind the last tombstone, and give that its earlier time; see tombstoneTime.
+	movesTombstone := in.untimedTombstones && !in.Internal && !isTombstone && h.Time != watermark.None && at > in.highestEventTime()
+	if isPassed || bypassedLanes || movesTombstone || h.future {
 		o.outOfOrder++
 	}
 	if !isPassed {
@@ -162,6 +174,9 @@ func (o *inputOrder) processed(h *head, taskTime int64) {
 	}
 	in.orderTime = at
 	o.deadlines.passed = min(o.deadlines.passed, h.passes)
+	if o.deadlines.env.ReadsWatermark {
+		o.deadlines.passed = min(o.deadlines.passed, h.passesStep)
+	}
 }
 
 // tick sets the wall clock, and reports whether the format has changed.

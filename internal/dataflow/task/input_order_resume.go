@@ -53,7 +53,7 @@ func (o *inputOrder) resume(in *Input, at repartition.Position) {
 	case in.Internal && at.Read > 0:
 		o.openLanes(in, at)
 	case !in.Internal && at == repartition.Start:
-		if highest := flow.Shift(in.Watermark(), in.strategy.BoundMs()); highest <= o.horizon {
+		if highest := in.highestEventTime(); highest <= o.horizon {
 			in.orderTime = highest
 		}
 	}
@@ -82,6 +82,13 @@ func (o *inputOrder) metadata(in *Input, taskTime int64) string {
 	at := repartition.Position{Cut: repartition.Rank{Time: in.orderTime}, Order: taskTime, Passed: o.deadlines.passed}
 	if in.lanes != nil {
 		at.Read, at.Cut = in.lanes.Position(in.next)
+	}
+	if o.deadlines.stage.fired == watermark.Infinite && at.Read == 0 {
+		// The end of a bounded run has fired deadlines far beyond the input. The next run must not give their times to its records.
+		at.Order = watermark.None
+		if in.lanes != nil {
+			at.Cut = repartition.Rank{Time: min(at.Cut.Time, flow.Shift(in.lanes.Final(), o.deadlines.bound))}
+		}
 	}
 	if o.format < repartition.OrderedFormat && at.Read == 0 {
 		return ""

@@ -130,6 +130,7 @@ func (t *Task) CopyQueued() {
 			in.queue[i] = copyRecord(in.queue[i])
 		}
 		in.copied = in.fetched
+		in.timed = false // the time may stand for a transient error, which the source remembers by the address of the record
 		if cap(in.queue) > 4*in.Queued()+spareQueueSlots {
 			in.queue, in.head = append([]*kgo.Record(nil), in.queue[in.head:]...), 0
 		}

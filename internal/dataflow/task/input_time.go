@@ -31,6 +31,9 @@ func (in *Input) timeOf(r *kgo.Record) int64 {
 	return in.source.TimeOf(r)
 }
 
+// highestEventTime returns the highest event time that a source has read.
+func (in *Input) highestEventTime() int64 { return flow.Shift(in.Watermark(), in.strategy.BoundMs()) }
+
 // A lookahead is the progress of the search for the first event time behind a tombstone. It is kept between calls, so that a
 // run of tombstones is scanned once.
 type lookahead struct {
@@ -68,6 +71,11 @@ func (in *Input) tombstoneTime() (ms int64, known bool) {
 	default: // a full queue must move on, or nothing more would be fetched
 		return watermark.None, !in.looksAhead()
 	}
+}
+
+// endsInTombstones reports whether the last call of time has found no event time behind a tombstone.
+func (in *Input) endsInTombstones() bool {
+	return in.untimedTombstones && in.peek().Value == nil && !in.ahead.found
 }
 
 // minLookahead is the length of a run of tombstones that is ordered exactly, however little memory the queues have.

@@ -174,7 +174,7 @@ func (t *Task) readInOrder(h *head, r *kgo.Record) bool {
 		return false
 	}
 	if t.order.isTracked {
-		t.order.processed(h, t.ctx.Order)
+		t.order.processed(h, r.Value == nil, t.ctx.Order)
 	}
 	t.ctx.Source, t.ctx.RawKey, t.ctx.Headers = nil, nil, nil // each would pin the whole fetch buffer
 	return true

@@ -19,6 +19,9 @@ import (
 // A silenceAlarm forwards its records, and emits "silent" after 25 ms without one.
 type silenceAlarm struct{ timer *stream.Timer }
 
+// tellsWatermark is the time of a record that a silenceAlarm replaces by the watermark.
+const tellsWatermark = 1000
+
 func newSilenceAlarm(op *stream.Operator) silenceAlarm {
 	return silenceAlarm{op.Timer("timeout", func(ctx *stream.Context[string], _ string, _ time.Time) error {
 		ctx.Emit("silent")
@@ -27,6 +30,9 @@ func newSilenceAlarm(op *stream.Operator) silenceAlarm {
 }
 
 func (a silenceAlarm) Process(ctx *stream.Context[string], r stream.Record[string, string]) error {
+	if r.Time.UnixMilli() == tellsWatermark {
+		r.Value = fmt.Sprint("watermark ", ctx.Watermark().UnixMilli())
+	}
 	ctx.Emit(r.Value)
 	a.timer.Set(r.Time.Add(25 * time.Millisecond))
 	return nil
@@ -253,4 +259,44 @@ func TestWriterIsAwaitedOnlyWhileItHasABacklog(t *testing.T) {
 	require.Equal(t, caughtUp, orderAfter(100, 1, 100))
 	require.EqualValues(t, 70, orderAfter(2000, 1, 100), "a burst")
 	require.Equal(t, caughtUp, orderAfter(2000, 92, 100))
+}
+
+func TestRowThatWouldMoveATombstoneIsCounted(t *testing.T) {
+	rows := right.Timestamps(func(string) time.Time { return time.UnixMilli(50) })
+	top := stream.New("app")
+	top.Stream(left).LeftJoinTable(top.Table(rows), withRow).To(out)
+	for _, c := range []struct {
+		isLive     bool
+		wait, want int64
+	}{{false, 0, 0}, {true, 0, 1}, {true, 500, 0}} {
+		f := newFixture(t, top, 1)
+		f.order.Wait = c.wait
+		tk := f.open(0, 0)
+		tk.ReportEndOffset("left", 1000, 0)
+		tk.ReportEndOffset("right", 540, 0)
+		tk.Add("right", []*kgo.Record{{Key: []byte("k"), Timestamp: time.UnixMilli(100)}}, 1)
+		if c.isLive {
+			run(t, tk)
+		}
+		tk.Add("right", []*kgo.Record{rec("right", 1, 101)}, 2)
+		run(t, tk)
+		require.Zero(t, tk.Queued())
+		require.Equal(t, c.want, tk.TakeOutOfOrder(), "%+v", c)
+	}
+}
+
+func TestProcessorReadsTheWatermarkOfAReplay(t *testing.T) {
+	f := newLaneFixture(t)
+	f.report(1, 2000, 10)
+	f.write(0, tellsWatermark, 90)
+	require.Empty(t, f.values("out"))
+	f.write(1, 2000, 120)
+	require.Equal(t, []string{"watermark 90"}, f.values("out"))
+
+	f = newLaneFixture(t)
+	f.report(1, caughtUp, 10)
+	f.write(0, tellsWatermark, 90)
+	f.write(1, 2000, 120)
+	require.Equal(t, []string{"watermark 10"}, f.values("out"))
+	require.EqualValues(t, 1, f.reader.TakeOutOfOrder())
 }
