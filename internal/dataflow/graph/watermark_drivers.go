@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/state"
 )
@@ -72,12 +71,17 @@ func (n *Node) HasFrontier() bool {
 }
 
 // HasWallClockTimers reports whether n is a processor with timers or schedules that follow the wall clock.
-func (n *Node) HasWallClockTimers() bool {
+func (n *Node) HasWallClockTimers() bool { return n.hasVariable("wall-timer", "wall-schedule") }
+
+// HasCancelableWallTimers is like HasWallClockTimers, without the schedules, which no record can cancel.
+func (n *Node) HasCancelableWallTimers() bool { return n.hasVariable("wall-timer") }
+
+func (n *Node) hasVariable(kinds ...string) bool {
 	if n.Store == nil {
 		return false
 	}
 	for _, piece := range n.Store.Pieces {
-		if strings.HasPrefix(piece.Kind, "wall-") {
+		if slices.Contains(kinds, piece.Kind) {
 			return true
 		}
 	}

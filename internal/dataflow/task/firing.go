@@ -109,8 +109,8 @@ func (t *Task) fireWall() error {
 	if err := t.endCatchUp(); err != nil {
 		return err
 	}
-	now := t.wallClock()
 	for _, o := range t.ops {
+		now := t.wallClockOf(o)
 		clocked, ok := o.Stateful.(flow.Clocked)
 		if !ok || clocked.WallDeadline() > now {
 			continue
@@ -142,8 +142,6 @@ func (t *Task) findDeadline() {
 		if deadline := ahead(o.Deadline(), o.delay); deadline <= o.limit.current() {
 			o.stage.deadline = min(o.stage.deadline, deadline)
 		}
-		if clocked, ok := o.Stateful.(flow.Clocked); ok {
-			t.wallDeadline = min(t.wallDeadline, clocked.WallDeadline())
-		}
+		t.wallDeadline = min(t.wallDeadline, o.nextWallTimer())
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -28,42 +27,39 @@ type catchUp struct {
 	from   int64            // timers for this time or later wait; MaxInt64 if none does
 	warnAt int64            // wall-clock time of the next warning
 	feeds  map[int][]*Input // by repartition sink: the inputs whose records reach it
+
+	cancelers map[*op][]*Input // the repartition topics whose records can cancel the timers of an operator
 }
 
 // A backlog is what an input must process to have caught up.
 type backlog struct {
 	end     int64
 	writers map[int32]bool // of a repartition topic: tasks that have yet to report, beyond end, that they have caught up
-}
-
-func hasWallTimers(n *graph.Node) bool {
-	if n.Store == nil {
-		return false
-	}
-	for _, p := range n.Store.Pieces {
-		if strings.HasPrefix(p.Kind, "wall-") {
-			return true
-		}
-	}
-	return false
+	reports *writerReports // of a repartition topic
 }
 
 // beginCatchUp is called once the deadlines of the restored timers are known.
 func (t *Task) beginCatchUp() {
 	t.catchUp.from = math.MaxInt64
-	if t.cfg.Ends == nil || !slices.ContainsFunc(t.cfg.Plan.Nodes, hasWallTimers) {
+	if t.cfg.Ends == nil || !slices.ContainsFunc(t.cfg.Plan.Nodes, (*graph.Node).HasWallClockTimers) {
 		return
 	}
-	t.catchUp = catchUp{from: t.wallDeadline, warnAt: t.clock + catchUpWarnAfter, feeds: map[int][]*Input{}}
+	t.catchUp = catchUp{from: t.wallDeadline, warnAt: t.clock + catchUpWarnAfter, feeds: map[int][]*Input{}, cancelers: map[*op][]*Input{}}
 	for i, in := range t.inputs {
 		in.backlog.end = t.cfg.Ends[i]
-		if in.Internal {
+		if in.Internal && t.cfg.Upstream(in.Topic) > 0 {
+			in.backlog.reports = newWriterReports(in, t.cfg.Upstream(in.Topic))
 			in.backlog.writers = map[int32]bool{}
 			for w := range t.cfg.Upstream(in.Topic) {
 				in.backlog.writers[w] = true
 			}
 		}
-		reached := t.sub.Reached(t.cfg.Plan.Nodes[in.node], func(*graph.Node) bool { return false })
+		reached := t.sub.Reached(t.cfg.Plan.Nodes[in.node], nil)
+		for _, o := range t.ops {
+			if in.Internal && reached[o.node.ID] != nil && o.node.HasCancelableWallTimers() {
+				t.catchUp.cancelers[o] = append(t.catchUp.cancelers[o], in)
+			}
+		}
 		for _, sink := range t.sub.Repartitions {
 			if reached[sink.ID] != nil {
 				t.catchUp.feeds[sink.ID] = append(t.catchUp.feeds[sink.ID], in)
@@ -73,8 +69,10 @@ func (t *Task) beginCatchUp() {
 }
 
 func (in *Input) catchingUp() bool {
-	return (in.Position() < in.backlog.end || len(in.backlog.writers) > 0) && !in.done && in.Watermark() != watermark.Infinite
+	return (len(in.backlog.writers) > 0 || in.Position() < in.backlog.end) && !in.hasEnded()
 }
+
+func (in *Input) hasEnded() bool { return in.done || in.Watermark() == watermark.Infinite }
 
 // wallClock returns the time up to which wall-clock timers may fire.
 func (t *Task) wallClock() int64 {
@@ -84,17 +82,37 @@ func (t *Task) wallClock() int64 {
 	return cmp.Or(t.wall.lastDue, t.clock)
 }
 
-func (t *Task) wallDue() bool { return t.wallDeadline <= t.clock && t.wallDeadline <= t.wallClock() }
+// wallClockOf is wallClock for one operator, whose timers may also wait for writers.
+func (t *Task) wallClockOf(o *op) int64 {
+	until, _ := t.reportedUntil(o)
+	return min(t.wallClock(), until)
+}
 
-// endCatchUp runs before timers fire. If the restored ones are among them, it delivers the part of the backlog that
-// operators still buffer: results of asynchronous calls, and table updates.
-func (t *Task) endCatchUp() error {
-	if t.wallClock() < t.catchUp.from {
-		return nil
+// nextWallTimer returns the time of the operator's next wall-clock timer, or MaxInt64.
+func (o *op) nextWallTimer() int64 {
+	if clocked, ok := o.Stateful.(flow.Clocked); ok {
+		return clocked.WallDeadline()
 	}
-	t.catchUp.from = math.MaxInt64
+	return math.MaxInt64
+}
+
+func (t *Task) wallDue() bool {
+	if t.wallDeadline > t.clock || t.wallDeadline > t.wallClock() {
+		return false
+	}
+	return len(t.catchUp.cancelers) == 0 || slices.ContainsFunc(t.ops, func(o *op) bool { return o.nextWallTimer() <= t.wallClockOf(o) })
+}
+
+// endCatchUp runs before timers fire. If some have waited, it delivers the part of the backlog that operators still buffer: results of
+// asynchronous calls, and table updates.
+func (t *Task) endCatchUp() error {
+	firesRestored := t.wallClock() >= t.catchUp.from
+	if firesRestored {
+		t.catchUp.from = math.MaxInt64
+	}
 	for _, o := range t.ops {
-		if !hasWallTimers(o.node) {
+		awaitedWriters := len(t.catchUp.cancelers[o]) > 0 && o.nextWallTimer() < t.clock-maxWallTurn
+		if hasWaited := firesRestored || awaitedWriters; !hasWaited || !o.node.HasWallClockTimers() {
 			continue
 		}
 		if err := t.flushEarly(o.flushFirst); err != nil {
@@ -108,26 +126,46 @@ func (t *Task) warnOfWaitingTimers() {
 	if t.wallDeadline > t.clock || t.clock < t.catchUp.warnAt || t.wallDue() || t.wall.lastDue != 0 {
 		return
 	}
+	i := slices.IndexFunc(t.inputs, (*Input).catchingUp)
+	if i < 0 {
+		t.warnOfSilentWriter()
+		return
+	}
 	t.catchUp.warnAt = t.clock + catchUpWarnAfter
-	in := t.inputs[slices.IndexFunc(t.inputs, (*Input).catchingUp)]
+	in := t.inputs[i]
 	t.flow.Log.Warn("overdue wall-clock timers are delayed until the task has processed its startup backlog",
 		"task", t.ID, "topic", in.Topic, "partition", in.Partition, "offset", in.next, "end_offset", in.backlog.end,
 		"upstream_tasks_catching_up", len(in.backlog.writers))
 }
 
+func (t *Task) warnOfSilentWriter() {
+	for _, o := range t.ops {
+		if until, in := t.reportedUntil(o); o.nextWallTimer() <= t.clock && until < t.clock-catchUpWarnAfter {
+			t.catchUp.warnAt = t.clock + catchUpWarnAfter
+			t.flow.Log.Warn("overdue wall-clock timers are delayed until every upstream task has reported that it is caught up",
+				"task", t.ID, "operator", o.node.Declared(), "topic", in.Topic, "upstream_partition", in.backlog.reports.slowest(),
+				"hint", "check that the upstream task is running, the lag of both tasks, and the clocks of their instances")
+			return
+		}
+	}
+}
+
 // writersCatchingUp encodes which writers of a repartition topic have not caught up; nil if all have.
 func writersCatchingUp(writers []*Task, sink int) (list []byte) {
 	for _, t := range writers {
-		if slices.ContainsFunc(t.catchUp.feeds[sink], (*Input).catchingUp) {
+		isBehind := func(in *Input) bool {
+			return in.catchingUp() || in.backlog.reports.caughtUpAt() < t.clock-reportTolerance
+		}
+		if slices.ContainsFunc(t.catchUp.feeds[sink], isBehind) {
 			list = binary.AppendUvarint(list, uint64(t.ID.Partition))
 		}
 	}
 	return list
 }
 
-// observe removes the writers that have caught up according to a watermark record.
+// observe notes the writers that have caught up according to a watermark record.
 func (b *backlog) observe(r *kgo.Record, writers []watermark.Progress) error {
-	if len(b.writers) == 0 || r.Offset < b.end {
+	if b.reports == nil {
 		return nil
 	}
 	var behind []uint64
@@ -138,9 +176,17 @@ func (b *backlog) observe(r *kgo.Record, writers []watermark.Progress) error {
 		}
 		behind, list = append(behind, w), list[n:]
 	}
+	var caughtUp []int32
 	for _, w := range writers {
 		if !slices.Contains(behind, uint64(w.Task)) {
-			delete(b.writers, w.Task)
+			caughtUp = append(caughtUp, w.Task)
+		}
+	}
+	b.reports.add(r.Offset, r.Timestamp.UnixMilli(), caughtUp)
+	if len(b.writers) > 0 && r.Offset >= b.end {
+		b.end = r.Offset // lanes may still hold the records before it
+		for _, w := range caughtUp {
+			delete(b.writers, w)
 		}
 	}
 	return nil

@@ -20,6 +20,7 @@ type WatermarkWriter struct {
 	lastSent    map[string]*sentWatermarks // by topic
 
 	idleTimeouts map[string]int64 // by topic
+	maxIntervals map[string]int64 // by topic
 }
 
 // A report is the content of a watermark record.
@@ -46,18 +47,19 @@ const (
 // NewWatermarkWriter returns a writer that sends changes at most once per minInterval ms. upstream returns the number
 // of tasks that write a repartition topic.
 func NewWatermarkWriter(p *graph.Plan, upstream func(topic string) int32, minInterval int64) *WatermarkWriter {
-	c := &WatermarkWriter{plan: p, upstream: upstream, minInterval: minInterval}
+	c := &WatermarkWriter{plan: p, upstream: upstream, minInterval: minInterval, maxIntervals: map[string]int64{}}
 	c.lastSent, c.idleTimeouts = map[string]*sentWatermarks{}, map[string]int64{}
 	for _, sub := range p.Subs {
 		for _, n := range sub.Repartitions {
 			c.idleTimeouts[p.RepartitionTopic(n)] = p.IdleTimeout(n.Twin)
+			c.maxIntervals[p.RepartitionTopic(n)] = reportInterval(p, n, minInterval)
 		}
 	}
 	return c
 }
 
 // Due reports whether Write would send a record: a task is new, a watermark or idle flag has changed, an idleRenewal has ended, or
-// MaxWatermarkInterval has elapsed.
+// the reportInterval has elapsed.
 func (c *WatermarkWriter) Due(tasks []*Task, nowMs int64) bool {
 	due := false
 	c.each(tasks, func(topic string, writers []*Task, r report) {
@@ -143,7 +145,7 @@ func (c *WatermarkWriter) each(tasks []*Task, f func(topic string, writers []*Ta
 // due reports whether r should be sent to the topic now.
 func (c *WatermarkWriter) due(topic string, r report, nowMs int64) bool {
 	last := c.lastSent[topic]
-	if last == nil || nowMs < last.at || nowMs-last.at >= MaxWatermarkInterval {
+	if last == nil || nowMs < last.at || nowMs-last.at >= c.maxIntervals[topic] {
 		return true
 	}
 	renewalEnded := last.at < last.renewalEnd && last.renewalEnd <= nowMs
