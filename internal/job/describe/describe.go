@@ -31,6 +31,8 @@ type Topology struct {
 type Sub struct {
 	ID        int32      `json:"id"`
 	Operators []Operator `json:"operators"` // parents before children
+	// Ordered lists the IDs of the operators for which the order of the task's records matters. An older job binary lists none.
+	Ordered []int `json:"ordered,omitempty"`
 }
 
 // An Operator is one step of a topology.
@@ -51,6 +53,8 @@ type Operator struct {
 	Watermarks string `json:"watermarks,omitempty"`
 	Errors     string `json:"errors,omitempty"`   // error policy; empty for the default, which is to fail
 	LooksUp    bool   `json:"looks_up,omitempty"` // joins with a table of its sub-topology
+	// Rekeyed marks a sink whose keys have changed since the last topic, so that every task writes to every partition.
+	Rekeyed bool `json:"rekeyed,omitempty"`
 	// Timing is set for stores and for both ends of topics that carry a watermark, except by older job binaries.
 	Timing *Timing `json:"timing,omitempty"`
 	// Signature says how the data of a store or repartition topic is computed, if the topology declares that.
@@ -178,7 +182,7 @@ var kinds = map[graph.Kind]string{
 func Of(p *graph.Plan, guarantee string) *Topology {
 	t := &Topology{Format: Format, App: p.App, Guarantee: guarantee, Fingerprint: p.Fingerprint()}
 	for _, s := range p.Subs {
-		t.Subs = append(t.Subs, Sub{ID: s.ID})
+		t.Subs = append(t.Subs, Sub{ID: s.ID, Ordered: orderDependents(p, s)})
 	}
 	for _, n := range p.Nodes {
 		if n.Kind == graph.Omitted {
@@ -199,6 +203,7 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	o := Operator{
 		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op.Name, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
 		LooksUp: n.LooksUp(), Timing: timing(p, n), Saga: sagaOf(n.Saga), Signature: n.Signature, Stated: n.Properties(),
+		Rekeyed: n.Kind == graph.Sink && n.KeyChanged,
 	}
 	if n.Declared() != n.Name {
 		o.Renamed = n.Declared()

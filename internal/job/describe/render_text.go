@@ -42,6 +42,7 @@ func (t *Topology) Text(w io.Writer) error {
 			return err
 		}
 	}
+	t.writeOrder(w)
 	fmt.Fprintln(w, "\ntopics")
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	for _, topic := range t.Topics {

@@ -1,0 +1,42 @@
+package streamtest_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	description "github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+)
+
+func TestRemedyForARekeyedSinkRestoresTheOrder(t *testing.T) {
+	for _, hasRemedy := range []bool{false, true} {
+		top := stream.New("pulses")
+		s := top.Stream(pulseTopic("in")).SelectKey(func(string) string { return "all" })
+		if hasRemedy {
+			s = s.Repartition("moved")
+		}
+		s.To(pulseTopic("out"))
+		plan, err := hooks.PlanOf(top, "")
+		require.NoError(t, err)
+		var text strings.Builder
+		require.NoError(t, description.Of(plan, "").Text(&text))
+		require.Equal(t, !hasRemedy, strings.Contains(text.String(), "add a Repartition before it"))
+
+		d := streamtest.New(t, top, streamtest.Partitions(3), streamtest.RepartitionFormat(2))
+		d.Backlog(func() {
+			for ms := range int64(30) {
+				d.Send(pulseTopic("in"), fmt.Sprint(ms), fmt.Sprintf("%02d", ms), time.UnixMilli(ms))
+			}
+		})
+		got := d.Values(pulseTopic("out"))
+		require.Len(t, got, 30)
+		require.Equal(t, hasRemedy, slices.IsSorted(got))
+	}
+}
