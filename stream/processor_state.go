@@ -198,7 +198,7 @@ func (t *Timer) Set(at time.Time) { t.t.Set(at.UnixMilli()) }
 //
 // If time jumps over several periods, the timer fires only once, for the last of them, and state with a TTL may have
 // expired by then. To act on expiring state, Set a timer for the expiry time, or use a longer TTL and delete the state
-// in the callback.
+// in the callback. See [Operator.Schedule] for where an event-time timer skips no period.
 func (t *Timer) Every(period time.Duration) { t.t.Every(period.Milliseconds()) }
 
 // Cancel removes the timer of the current key, if it is set.

@@ -36,7 +36,8 @@
 //
 // 3. Firing. Whatever is due fires before the next record, upstream first (graph.Sub.FiresAfter). The fired watermark
 // advances only afterwards, so the results of one window are on time for the next. A commit may interrupt firing. Each store
-// therefore commits its own frontier, from which it resumes.
+// therefore commits its own frontier, from which it resumes. Where it can change a result (graph.Sub.OrderedDeadlines), the task fires
+// in steps, as if its watermark had stopped at each deadline; see deadlineSteps.
 //
 // 4. Delay. A window with a grace period, or a join, emits results that are up to a constant time behind its input. Every node
 // downstream follows the task watermark at the sum of those delays (graph.Sub.Delays).
