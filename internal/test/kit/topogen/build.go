@@ -31,6 +31,8 @@ type App struct {
 	nodes   []int
 	// Backfills holds the revision of each declared backfill. It is nil unless the application is one of Case.Releases.
 	Backfills map[string]int
+	// Partitions is the partition count of the repartition topics, or 0 for the default.
+	Partitions int
 }
 
 // Writers returns the applications that write the topic of a Cut, in the order in which they must run to their end.
@@ -92,6 +94,7 @@ type builder struct {
 	streams map[int]records
 	tables  map[int]table
 	globals map[int]stream.GlobalTable[string, int64]
+	resized []stream.TopicOption // for each repartition topic
 }
 
 // Topology returns a new topology of the application.
@@ -99,6 +102,9 @@ func (a App) Topology() *stream.Topology {
 	b := &builder{
 		Case: a.c, top: stream.New(a.Name),
 		streams: map[int]records{}, tables: map[int]table{}, globals: map[int]stream.GlobalTable[string, int64]{},
+	}
+	if a.Partitions > 0 {
+		b.resized = append(b.resized, stream.Partitions(a.Partitions))
 	}
 	for _, i := range a.nodes {
 		n := node{b.Nodes[i], i, fmt.Sprint(b.Nodes[i].Op, "-", i)}
@@ -150,7 +156,7 @@ func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond 
 func (b *builder) source(n node) (stream.Topic[string, int64], []stream.SourceOption) {
 	t, strategy := topic(Topic(n.index)), watermark.Bounded(millis(n.A))
 	if n.Timestamps {
-		t = t.Timestamps(func(v int64) time.Time { return time.UnixMilli(v / 1000) })
+		t = t.Timestamps(func(v int64) time.Time { return time.UnixMilli(b.TimeOf(v)) })
 	}
 	if b.GoesIdle() {
 		strategy = strategy.Idle(IdleTimeout)

@@ -24,17 +24,9 @@ func (b *builder) grouped(n node, slot int) grouped {
 	}
 	name, key := fmt.Sprint(n.name, "-by-", slot), keyOf(node{Node: b.Nodes[n.In[slot]]})
 	if n.is(1, 3) {
-		return s.GroupBy(name, key)
+		return s.GroupBy(name, key, b.resized...)
 	}
-	return s.GroupByRecord(name, onRecord(key))
-}
-
-// adder returns the function that adds a record to an aggregate.
-func adder(n node) func(a, v int64) int64 {
-	if n.Counts() {
-		return func(a, _ int64) int64 { return a + 1 }
-	}
-	return add
+	return s.GroupByRecord(name, onRecord(key), b.resized...)
 }
 
 // A method is one of the ways to declare the same aggregate.
@@ -54,6 +46,8 @@ func (n node) method() method {
 		return byCount
 	case n.is(0, 4):
 		return byReduce
+	case n.Folds():
+		return byAggregate
 	case n.is(2, 4):
 		return bySummarize
 	case n.is(3, 4):
@@ -82,13 +76,13 @@ func forever(n node, g grouped) records {
 	case byCount:
 		return f.Count(n.name)
 	case byReduce:
-		return f.Reduce(n.name, add)
+		return f.Reduce(n.name, n.Add)
 	case bySummarize:
 		return f.Summarize(n.name, builtInSum)
 	case byMerging:
-		return f.AggregateMerged(n.name, zero, adder(n), add)
+		return f.AggregateMerged(n.name, zero, n.Add, add)
 	}
-	return f.Aggregate(n.name, zero, adder(n))
+	return f.Aggregate(n.name, zero, n.Add)
 }
 
 func fixedOf(n node) window.Fixed {
@@ -132,13 +126,13 @@ func fixedAggregate(n node, w stream.Windowed[string, int64]) windowed {
 	case byCount:
 		return w.Count(n.name)
 	case byReduce:
-		return w.Reduce(n.name, add)
+		return w.Reduce(n.name, n.Add)
 	case bySummarize:
 		return w.Summarize(n.name, builtInSum)
 	case byMerging:
-		return w.AggregateMerged(n.name, zero, adder(n), add)
+		return w.AggregateMerged(n.name, zero, n.Add, add)
 	}
-	return w.Aggregate(n.name, zero, adder(n))
+	return w.Aggregate(n.name, zero, n.Add)
 }
 
 func sessionsAggregate(n node, w stream.Sessions[string, int64]) windowed {
@@ -146,11 +140,11 @@ func sessionsAggregate(n node, w stream.Sessions[string, int64]) windowed {
 	case byCount:
 		return w.Count(n.name)
 	case byReduce:
-		return w.Reduce(n.name, add)
+		return w.Reduce(n.name, n.Add)
 	case bySummarize:
 		return w.Summarize(n.name, builtInSum)
 	}
-	return w.Aggregate(n.name, zero, adder(n), add)
+	return w.Aggregate(n.name, zero, n.Add, add)
 }
 
 func slidingAggregate(n node, w stream.Sliding[string, int64]) windowed {
@@ -158,13 +152,13 @@ func slidingAggregate(n node, w stream.Sliding[string, int64]) windowed {
 	case byCount:
 		return w.Count(n.name)
 	case byReduce:
-		return w.Reduce(n.name, add)
+		return w.Reduce(n.name, n.Add)
 	case bySummarize:
 		return w.Summarize(n.name, builtInSum)
 	case byMerging:
-		return w.AggregateMerged(n.name, zero, adder(n), add)
+		return w.AggregateMerged(n.name, zero, n.Add, add)
 	}
-	return w.Aggregate(n.name, zero, adder(n))
+	return w.Aggregate(n.name, zero, n.Add)
 }
 
 func cumulativeAggregate(n node, w stream.Cumulative[string, int64]) windowed {
@@ -172,13 +166,13 @@ func cumulativeAggregate(n node, w stream.Cumulative[string, int64]) windowed {
 	case byCount:
 		return w.Count(n.name)
 	case byReduce:
-		return w.Reduce(n.name, add)
+		return w.Reduce(n.name, n.Add)
 	case bySummarize:
 		return w.Summarize(n.name, builtInSum)
 	case byMerging:
-		return w.AggregateMerged(n.name, zero, adder(n), add)
+		return w.AggregateMerged(n.name, zero, n.Add, add)
 	}
-	return w.Aggregate(n.name, zero, adder(n))
+	return w.Aggregate(n.name, zero, n.Add)
 }
 
 func tableAggregate(n node, g grouped) table {
@@ -186,15 +180,15 @@ func tableAggregate(n node, g grouped) table {
 	case byCount:
 		return g.Count(n.name, n.ttl()...)
 	case byReduce:
-		return g.Reduce(n.name, add, n.ttl()...)
+		return g.Reduce(n.name, n.Add, n.ttl()...)
 	case bySummarize:
 		return g.Summarize(n.name, builtInSum, n.ttl()...)
 	}
-	return g.Aggregate(n.name, zero, adder(n), n.ttl()...)
+	return g.Aggregate(n.name, zero, n.Add, n.ttl()...)
 }
 
 func cogroupedWindows(n node, first, second grouped) (t windowed, late func() records) {
-	c, isMerged := first.Cogroup(adder(n)).With(second, adder(n)), n.is(1, 2)
+	c, isMerged := first.Cogroup(n.Add).With(second, n.Add), n.is(1, 2) && !n.Folds()
 	var lateOf func(grouped) records
 	switch n.Window() {
 	case batch.Session:
@@ -235,7 +229,7 @@ func (b *builder) windowOutput(n node) records {
 	case batch.WindowUpdates:
 		return t.Updates().SelectKeyRecord(func(r record) string {
 			return batch.WindowKey(r.Key, r.Window.StartMs(), r.Window.EndMs())
-		}).Repartition(n.name + "-updates")
+		}).Repartition(n.name+"-updates", b.resized...)
 	}
 	return t.Final().MapRecord(func(r record) int64 { return b.InWindow(r.Value, r.Window.StartMs(), r.Window.EndMs()) })
 }

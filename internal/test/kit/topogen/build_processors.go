@@ -107,3 +107,34 @@ func (p *delayer) onTimer(ctx *stream.Context[int64], _ string, _ time.Time) err
 	}
 	return nil
 }
+
+// watchdog is the processor of the manual: it emits the last value of a key after a time without another.
+type watchdog struct {
+	after   time.Duration
+	last    *state.Value[int64]
+	timeout *stream.Timer
+}
+
+func lastBeforeTimeout(n node, s records) records {
+	return s.Process(n.name, func(op *stream.Operator) *watchdog {
+		w := &watchdog{after: millis(n.A), last: op.Value[int64]("last")}
+		w.timeout = op.Timer("timeout", w.onTimeout)
+		return w
+	})
+}
+
+// Process implements stream.Processor.
+func (w *watchdog) Process(_ *stream.Context[int64], r record) error {
+	if !r.Deleted {
+		w.last.Set(r.Value)
+		w.timeout.Set(r.Time.Add(w.after))
+	}
+	return nil
+}
+
+func (w *watchdog) onTimeout(ctx *stream.Context[int64], _ string, _ time.Time) error {
+	last, _ := w.last.Get()
+	ctx.Emit(last)
+	w.last.Clear()
+	return nil
+}

@@ -20,6 +20,7 @@ func (b *builder) stream(n node) records {
 		t, opts := b.source(n)
 		s := b.top.Stream(t, opts...)
 		if b.Ending == batch.Heartbeat {
+			heartbeat := b.heartbeat()
 			return s.Filter(func(v int64) bool { return v != heartbeat })
 		}
 		return s
@@ -28,9 +29,11 @@ func (b *builder) stream(n node) records {
 	case batch.Merge:
 		return b.streams[n.In[0]].Merge(b.streams[n.In[1]])
 	case batch.Rekey, batch.Repartition, batch.MapAsync, batch.MapDurable:
-		return moved(n, b.streams[n.In[0]])
+		return b.moved(n, b.streams[n.In[0]])
 	case batch.Deduplicate, batch.LatestVersion, batch.Newest, batch.ProcessState, batch.ProcessTimer:
 		return keyed(n, b.streams[n.In[0]])
+	case batch.Watchdog:
+		return lastBeforeTimeout(n, b.streams[n.In[0]])
 	case batch.SortByTime:
 		sorted, late := b.streams[n.In[0]].SortByTime(n.name, millis(n.Grace))
 		if n.Variant == 0 {
@@ -100,12 +103,12 @@ func stateless(n node, s records) records {
 const RetryWait = 50 * time.Millisecond
 
 // moved builds the operators whose output arrives later than their input.
-func moved(n node, s records) records {
+func (b *builder) moved(n node, s records) records {
 	switch {
 	case n.Op == batch.Rekey:
-		return s.SelectKey(keyOf(n)).Repartition(n.name)
+		return s.SelectKey(keyOf(n)).Repartition(n.name, b.resized...)
 	case n.Op == batch.Repartition:
-		return s.Repartition(n.name)
+		return s.Repartition(n.name, b.resized...)
 	case n.Op == batch.MapAsync && n.is(1, 2):
 		return s.MapAsyncRecord(3, func(_ context.Context, r record) (int64, error) { return batch.Mapped(r.Value), nil })
 	case n.Op == batch.MapAsync:

@@ -17,7 +17,7 @@ func (b *builder) table(n node) table {
 	case batch.Aggregate:
 		g := b.grouped(n, 0)
 		if len(n.In) > 1 {
-			return g.Cogroup(adder(n)).With(b.grouped(n, 1), adder(n)).Aggregate(n.name, zero, n.ttl()...)
+			return g.Cogroup(n.Add).With(b.grouped(n, 1), n.Add).Aggregate(n.name, zero, n.ttl()...)
 		}
 		return tableAggregate(n, g)
 	case batch.ByWindow:
@@ -27,13 +27,13 @@ func (b *builder) table(n node) table {
 			opts = append(opts, stream.KeepRows(n.name+"-rows", millis(10)))
 		}
 		byKey := func(r stream.Record[window.Key[string], int64]) string { return r.Key.Key }
-		return stream.ByWindow(t, opts...).GroupByRecord(n.name+"-by-key", byKey).Reduce(n.name+"-sums", add, subtract)
+		return stream.ByWindow(t, opts...).GroupByRecord(n.name+"-by-key", byKey, b.resized...).Reduce(n.name+"-sums", add, subtract)
 	case batch.TableJoin, batch.JoinForeign:
 		return joinTables(n, b.firstTable(n), b.tables[n.In[1]])
 	case batch.GroupTable:
-		return groupTable(n, b.firstTable(n))
+		return b.groupTable(n, b.firstTable(n))
 	case batch.Top:
-		return rank(n, b.firstTable(n))
+		return b.rank(n, b.firstTable(n))
 	}
 	switch t, byRecord := b.tables[n.In[0]], n.is(1, 2); {
 	case n.Op == batch.TableFilter && byRecord:
@@ -75,12 +75,12 @@ func joinTables(n node, left, right table) table {
 	return left.JoinForeign(n.name, right, keyOf(n), inner)
 }
 
-func groupTable(n node, t table) table {
+func (b *builder) groupTable(n node, t table) table {
 	var g stream.GroupedTable[string, int64]
 	if n.is(4, 5) {
-		g = t.GroupByRecord(n.name+"-by", onRecord(keyOf(n)))
+		g = t.GroupByRecord(n.name+"-by", onRecord(keyOf(n)), b.resized...)
 	} else {
-		g = t.GroupBy(n.name+"-by", keyOf(n))
+		g = t.GroupBy(n.name+"-by", keyOf(n), b.resized...)
 	}
 	switch {
 	case n.Counts():
@@ -93,8 +93,8 @@ func groupTable(n node, t table) table {
 	return g.Aggregate(n.name, zero, add, subtract)
 }
 
-func rank(n node, t table) table {
-	g, count := t.GroupBy(n.name+"-by", keyOf(n)), n.Variant/2+1
+func (b *builder) rank(n node, t table) table {
+	g, count := t.GroupBy(n.name+"-by", keyOf(n), b.resized...), n.Variant/2+1
 	if n.Variant%2 == 1 {
 		return stream.Bottom(g, n.name, count, batch.ID, stream.Identity).Map(batch.Folded)
 	}

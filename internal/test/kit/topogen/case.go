@@ -30,14 +30,24 @@ type Conditions struct {
 	Workers       int           // 0 is the same as 1
 	Commits       time.Duration // the commit interval; 0 is the default
 	Seed          uint64        // for the remaining choices of a run
+	Format        int           // the repartition format; 0 is the default
+
+	// For an Ordered job.
+	Peers     int           // further instances
+	Scales    bool          // an instance joins or leaves
+	Savepoint bool          // the job is stopped, saved, and restored on empty disks
+	OrderWait time.Duration // the setting
+	Lateness  time.Duration // live records are written up to this long after their event time
 }
 
 // GoString formats the case as a Go expression, without its zero fields.
 func (c Case) GoString() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "{\n\tJob: batch.Job{\n\t\tPartitions: %d, Ending: %q,", c.Partitions, c.Ending)
-	if c.AtLeastOnce {
-		b.WriteString(" AtLeastOnce: true,")
+	modes := c.Job
+	modes.Nodes, modes.Records, modes.Partitions, modes.Ending = nil, nil, 0, ""
+	if text := fields(modes); text != "" {
+		fmt.Fprintf(&b, " %s,", text)
 	}
 	b.WriteString("\n\t\tNodes: []batch.Node{\n")
 	for i, n := range c.Nodes {

@@ -9,10 +9,11 @@ import (
 )
 
 const (
-	maxDepth   = 6 // operators on a path, after the source
-	maxSources = 4
-	firstTime  = 1000
-	week       = 7 * 24 * 3600 * 1000
+	maxDepth      = 6 // operators on a path, after the source
+	maxSources    = 4
+	sourceRecords = 24 // at most, in the first attempt
+	firstTime     = 1000
+	week          = 7 * 24 * 3600 * 1000
 )
 
 // A generator builds one case node by node, and keeps a node only if the result stays defined.
@@ -22,6 +23,8 @@ type generator struct {
 	records int   // per source, at most
 	keys    int64 // distinct keys in the input
 	skew    int64 // by which all partitions but the first are ahead
+
+	observe func(Case, error) // if set, it receives each job that is tried, with the reason for rejecting it
 }
 
 // Generate returns the case of a seed. It contains the pair of operators number seed modulo the number of [Pairs], unless no
@@ -52,7 +55,7 @@ func generate(seed uint64, pairs []Pair, chooseConditions func(g *generator, see
 	pair := pairs[seed%uint64(len(pairs))]
 	for attempt := 0; ; attempt++ {
 		// With fewer records per key, fewer results depend on order or on commit timing.
-		g := &generator{rng: rng, records: max(2, 24-attempt), keys: pick[int64](rng, 1, 2, 3, 6, 6+int64(min(attempt, 18)))}
+		g := &generator{rng: rng, records: max(2, sourceRecords-attempt), keys: pick[int64](rng, 1, 2, 3, 6, 6+int64(min(attempt, 18)))}
 		chooseConditions(g, seed)
 		if attempt%2000 == 1999 {
 			pair = pairs[rng.IntN(len(pairs))]
@@ -71,6 +74,7 @@ func (g *generator) chooseConditions(seed uint64) {
 		Live: !g.GoesIdle() && g.oneIn(3), Transactional: g.oneIn(2), Aborted: g.oneIn(4), Compacted: g.oneIn(4), Skipped: g.oneIn(4),
 		Distant: g.oneIn(3), Crash: g.oneIn(4), Workers: pick(g.rng, 1, 1, 2), Seed: seed,
 		Commits: time.Millisecond * pick[time.Duration](g.rng, 2, 10, 100, 100, 500, 3000), Kafka3: seed%3 == 0, ShortQueues: seed%5 < 2,
+		Format: 1 + int(batch.Mix(int64(seed), 1)%2),
 	}
 	if g.Compacted = g.Compacted && !g.Live; g.oneIn(4) || g.Ending == batch.Advance && g.oneIn(2) {
 		g.skew = week
@@ -92,6 +96,9 @@ func (g *generator) around(pair Pair) bool {
 	last := g.extend(pair.To, pick(g.rng, slots...), from)
 	if last < 0 {
 		return false
+	}
+	if g.Ordered {
+		last = g.exposeOrder(last)
 	}
 	for range g.rng.IntN(7) {
 		if g.oneIn(3) { // fan-out
@@ -138,7 +145,7 @@ func (g *generator) follow(node int) int {
 func (g *generator) extend(op batch.Op, slot, node int) int {
 	for range 3 {
 		before := g.clone()
-		if i := g.add(op, slot, node); i >= 0 && g.depth(i) <= maxDepth && g.emits(i) {
+		if i := g.add(op, slot, node); i >= 0 && g.depth(i) <= g.depthLimit() && g.emits(i) {
 			return i
 		}
 		g.Case = before
@@ -151,6 +158,9 @@ func (g *generator) emits(i int) bool {
 		return slices.ContainsFunc(g.Records, func(in batch.Input) bool { return in.Source == i })
 	}
 	want, err := g.Expect()
+	if g.observe != nil {
+		g.observe(g.Case, err)
+	}
 	return err == nil && want.Sizes[i] > 0
 }
 
@@ -193,13 +203,16 @@ func (g *generator) input(kind batch.Kind, isLookedUp bool) int {
 		return g.add(batch.Table, -1, -1)
 	}
 	node := g.add(batch.Stream, -1, -1)
-	if isLookedUp && !g.GoesIdle() && g.oneIn(2) {
+	if isLookedUp && !g.Ordered && !g.GoesIdle() && g.oneIn(2) {
 		g.Nodes[node].Early = true
 	}
 	for range pick(g.rng, 0, 0, 1, 2) {
 		if next := g.follow(node); next >= 0 && g.Nodes[next].Op.Output() == batch.KindStream {
 			node = next
 		}
+	}
+	if g.Ordered && g.oneIn(2) {
+		node = g.add(batch.Rekey, 0, node)
 	}
 	if kind == batch.KindTable {
 		return g.add(pick(g.rng, batch.ToTable, batch.ToTable, batch.Aggregate), 0, node)
@@ -309,6 +322,9 @@ func (g *generator) randomNode(op batch.Op) batch.Node {
 	if slices.Contains(batch.Windows, op) && g.oneIn(3) {
 		n.Variant = 1
 	}
+	if g.Ordered {
+		return g.forOrderedJob(n)
+	}
 	return n
 }
 
@@ -324,6 +340,9 @@ func (g *generator) addRecords(source int) {
 		}
 		if g.Partition(in.Key) > 0 {
 			in.Time += g.skew
+		}
+		if g.Recent {
+			in.Time = recentStart + (in.Time-firstTime)*recentUnit
 		}
 		if !isCompacted || !slices.ContainsFunc(g.Records, func(o batch.Input) bool { return o.Source == source && o.Key == in.Key }) {
 			g.Records = append(g.Records, in)

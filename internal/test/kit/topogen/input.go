@@ -69,7 +69,7 @@ func (c Case) Input(want batch.Result) (global, early, rest []*kgo.Record) {
 			})
 		}
 		if n.Timestamps {
-			r.Timestamp = time.UnixMilli(batch.LoadTime)
+			r.Timestamp = time.UnixMilli(c.KafkaTime())
 		}
 		if !in.Deleted {
 			r.Value, _ = serde.Int64.Append(nil, in.Value())
@@ -79,13 +79,13 @@ func (c Case) Input(want batch.Result) (global, early, rest []*kgo.Record) {
 	return global, early, rest
 }
 
-// heartbeat is the value of the records that end a run. Streams filter it out, and tables drop it for its null key.
-const heartbeat = batch.HeartbeatTime * 1000
+// heartbeat returns the value of the records that end a run. Streams filter it out, and tables drop it for its null key.
+func (c Case) heartbeat() int64 { return (c.HeartbeatTime() - c.TimeOf(0)) * 1000 }
 
 // Heartbeats returns the records that close all windows, if the case ends that way. A table that is only looked up gets none,
 // because it must not hold back the watermark.
 func (c Case) Heartbeats() (list []*kgo.Record) {
-	value, _ := serde.Int64.Append(nil, heartbeat)
+	value, _ := serde.Int64.Append(nil, c.heartbeat())
 	for _, i := range c.Final().Sources {
 		consumers := c.Consumers(i)
 		isLookupOnly := consumers != nil && !slices.ContainsFunc(consumers, func(to int) bool { return c.Nodes[to].Op != batch.JoinTable })
@@ -93,7 +93,7 @@ func (c Case) Heartbeats() (list []*kgo.Record) {
 			continue
 		}
 		for p := range int32(c.Partitions) {
-			list = append(list, &kgo.Record{Topic: Topic(i), Partition: p, Value: value, Timestamp: time.UnixMilli(batch.HeartbeatTime)})
+			list = append(list, &kgo.Record{Topic: Topic(i), Partition: p, Value: value, Timestamp: time.UnixMilli(c.HeartbeatTime())})
 		}
 	}
 	return list

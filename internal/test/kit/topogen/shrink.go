@@ -44,7 +44,10 @@ func (c Case) smaller() iter.Seq[Case] {
 
 func (c Case) simplifications() (changes []func(*Case)) {
 	add := func(change func(*Case)) { changes = append(changes, change) }
-	add(func(s *Case) { s.Conditions = Conditions{} })
+	add(func(s *Case) { s.Conditions = Conditions{Format: s.Format} })
+	if !c.Ordered {
+		add(func(s *Case) { s.Format = 0 })
+	}
 	for i := len(c.Nodes) - 1; i >= 0; i-- {
 		if c.Consumers(i) == nil {
 			add(func(s *Case) { s.remove(i, -1) })
@@ -71,7 +74,9 @@ func (c Case) simplifications() (changes []func(*Case)) {
 		func(s *Case) { s.Partitions = 1 }, func(s *Case) { s.Live = false }, func(s *Case) { s.Transactional = false },
 		func(s *Case) { s.Aborted = false }, func(s *Case) { s.Compacted = false }, func(s *Case) { s.Skipped = false },
 		func(s *Case) { s.Distant = false }, func(s *Case) { s.Crash = false }, func(s *Case) { s.Workers = 0 },
-		func(s *Case) { s.Commits = 0 }, func(s *Case) { s.Kafka3 = false }, func(s *Case) { s.ShortQueues = false })
+		func(s *Case) { s.Commits = 0 }, func(s *Case) { s.Kafka3 = false }, func(s *Case) { s.ShortQueues = false },
+		func(s *Case) { s.Peers = 0 }, func(s *Case) { s.Scales = false }, func(s *Case) { s.Savepoint = false },
+		func(s *Case) { s.Rescaled = false }, func(s *Case) { s.Lateness = 0 })
 }
 
 // remove deletes a node. Its consumers read the node instead, which precedes it.

@@ -1,6 +1,7 @@
 package topogen
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -43,6 +44,27 @@ func TestStreamtest(t *testing.T) {
 	}
 }
 
+func TestOrderedInStreamtest(t *testing.T) {
+	run := func(c Case, want batch.Result) error { return runInStreamtest(t, c, want) }
+	for i := range uint64(cmp.Or(*cases, tier.Size(30, 150))) {
+		c := generate(*firstSeed+i, Pairs(), func(g *generator, seed uint64) {
+			g.chooseOrdered(seed)
+			g.Rescaled = false
+			if g.Ending == batch.Bounded { // Driver.Finish ends a run that has processed its backlog without knowing the end
+				g.Ending = batch.Heartbeat
+			}
+		})
+		if c.Count(batch.Cut) > 0 { // its writer is a bounded run too; package sim runs both kinds
+			continue
+		}
+		want, err := c.Expect()
+		require.NoError(t, err)
+		if err := run(c, want); err != nil {
+			t.Errorf("seed %d: %s", c.Seed, Report(c, err, run))
+		}
+	}
+}
+
 func TestRegressionsInStreamtest(t *testing.T) {
 	for name, c := range Regressions {
 		t.Run(name, func(t *testing.T) {
@@ -79,7 +101,8 @@ func runInStreamtest(tb testing.TB, c Case, want batch.Result) error {
 				f()
 			}
 		}()
-		t.err = errors.Join(t.err, drive(t, c, want))
+		err := drive(t, c, want)
+		t.err = errors.Join(t.err, err)
 	}()
 	<-done
 	return t.err
@@ -90,6 +113,9 @@ func options(c Case) []streamtest.Option {
 	opts := []streamtest.Option{
 		streamtest.Partitions(c.Partitions), streamtest.Workers(max(c.Workers, 1)), streamtest.Seed(c.Seed),
 		streamtest.Clock(time.UnixMilli(batch.LoadTime)), streamtest.CommitEvery(1 + int(c.Commits/(50*time.Millisecond))),
+	}
+	if c.Format > 0 {
+		opts = append(opts, streamtest.RepartitionFormat(c.Format))
 	}
 	if c.Transactional || c.Aborted {
 		opts = append(opts, streamtest.TransactionalInput())
@@ -125,6 +151,9 @@ func drive(t testing.TB, c Case, want batch.Result) error {
 		d.Finish()
 	} else {
 		settle(d, c, want, true)
+	}
+	if c.Ordered && c.KeepsOrder() && d.OutOfOrder() > 0 {
+		t.Errorf("%d records are counted as out of order", d.OutOfOrder())
 	}
 	return check(d, a, want)
 }

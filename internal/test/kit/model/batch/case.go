@@ -14,6 +14,9 @@ type Job struct {
 	Ending     Ending
 
 	AtLeastOnce bool // the job may process input again; its sinks are checked only for lost results
+	Ordered     bool // repartition topics keep the order of event time, as in format 2
+	Recent      bool // the event times are just after LoadTime, so that a run can follow the wall clock
+	Rescaled    bool // the repartition topics get more partitions at some point of the run
 }
 
 // A Node is one operator of the DSL, together with the calls that belong to it, such as the Repartition after a SelectKey.
@@ -26,7 +29,7 @@ type Node struct {
 	Form        int   // selects among DSL methods that give the same result, such as Map and MapRecord
 
 	// Sources only.
-	Timestamps bool // event time is in the value, and the Kafka timestamp is LoadTime
+	Timestamps bool // event time is in the value, and the Kafka timestamp is Job.KafkaTime
 	Early      bool // the job processes all of this topic before the others receive their first record
 }
 
@@ -39,25 +42,15 @@ type Input struct {
 	Deleted bool
 }
 
-// Value returns the record's value, which includes its event time.
-func (in Input) Value() int64 { return in.Time*1000 + in.Payload }
-
 // An Ending is what makes the last windows of a run close.
 type Ending string
 
 // The endings.
 const (
-	Heartbeat Ending = "heartbeat" // a record at HeartbeatTime in every partition
+	Heartbeat Ending = "heartbeat" // a record at Job.HeartbeatTime in every partition
 	Bounded   Ending = "bounded"   // RunUntilEnd
 	Idle      Ending = "idle"      // all sources have an idle timeout; windows that the watermark does not reach stay open
 	Advance   Ending = "advance"   // all sources have an idle timeout and AdvanceWhenIdle
-)
-
-const (
-	// LoadTime is the wall-clock time at which the input is written. All event times are much earlier.
-	LoadTime = 946_684_800_000
-	// HeartbeatTime is later than every deadline.
-	HeartbeatTime = LoadTime + 600_000
 )
 
 // An Op is a kind of node.
@@ -91,6 +84,7 @@ const (
 	SortByTime    Op = "sort-by-time"   // with Grace; Variant 1 is the late records
 	ProcessState  Op = "process-state"  // emits a running sum with the TTL A, if not 0
 	ProcessTimer  Op = "process-timer"  // emits the sum of the values of each time, A later
+	Watchdog      Op = "watchdog"       // emits the last value of a key after A without another; only in an Ordered job
 	Forever       Op = "forever"        // sums with EveryRecords(A); Variant 1 is Afresh
 )
 
@@ -192,6 +186,14 @@ func (n Node) Window() Op {
 // Counts reports whether an aggregate counts its records instead of summing them.
 func (n Node) Counts() bool { return n.Variant == 1 && n.Window() == n.Op && n.Op != Forever }
 
+// Fold is the Variant of an Aggregate, Tumbling or Hopping whose result depends on the order of its records.
+const Fold = 2
+
+// Folds reports whether the node is an aggregate with the Variant Fold.
+func (n Node) Folds() bool {
+	return n.Variant == Fold && (n.Op == Aggregate || n.Op == Tumbling || n.Op == Hopping)
+}
+
 // Consumers returns the nodes that read node i.
 func (j *Job) Consumers(i int) (list []int) {
 	for c, n := range j.Nodes {
@@ -212,7 +214,10 @@ func (j *Job) Sinks() (list []int) {
 	return list
 }
 
+// partitioner is slow to create. It uses no state for records with a key.
+var partitioner = kgo.StickyKeyPartitioner(nil).ForTopic("")
+
 // Partition returns the partition of a key, as Kafka's default partitioner computes it.
 func (j *Job) Partition(key string) int {
-	return kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(&kgo.Record{Key: []byte(key)}, j.Partitions)
+	return partitioner.Partition(&kgo.Record{Key: []byte(key)}, j.Partitions)
 }

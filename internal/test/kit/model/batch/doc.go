@@ -1,5 +1,5 @@
 // Package batch is a reference interpreter for whole topologies. It computes what the manual says that a job must write,
-// operator by operator, on lists of records. It has no tasks, commits or clocks, and shares no code with the engine.
+// operator by operator, on lists of records. It has no commits or clocks, and shares no code with the engine.
 //
 // Some results depend on timing, by the exceptions of guarantee P4. The interpreter tracks what is known about each list, and
 // returns [ErrUndefined] only if an exception applies to the given input:
@@ -13,6 +13,9 @@
 //   - Carried watermarks. That of a table update is known only within bounds. An operator is evaluated at both, and must
 //     give the same result.
 //   - Idleness. If a run ends by going idle, each watermark is known within bounds, and a result between them is optional.
+//
+// In an Ordered job, the first two exceptions apply only after a [Limit]. Every other record has a moment: its place in the work of its
+// task. A timeline sorts all that a task reads by order time, and so tells between which records each deadline fires.
 //
 // Keys are strings and values are int64. The user functions, which the real topology also calls, are in functions.go.
 package batch

@@ -37,6 +37,9 @@ type record struct {
 	lane     uint64   // records of one lane arrive in the order of the list
 	branch   uint64   // not 0 if MapAsync lets it overtake other branches of a merge on the way to a topic
 	position position // zero unless it came straight from its topic
+
+	at    moment // valid if its flow is placed
+	stamp int64  // the watermark of its source partition or its writer, in the last topic that it passed
 }
 
 // A position orders the records that a task reads from different topics. The task takes the earliest of the records at
@@ -68,6 +71,12 @@ type flow struct {
 	reached []int64
 	delay   int64
 	direct  bool // no repartition topic lies upstream
+
+	// For an Ordered job.
+	node       int       // the last one that it has reached
+	tasks      *timeline // of that node
+	limit      Limit     // why the moments of the records are not known
+	stampLimit Limit     // why their stamps are not known
 }
 
 // with returns a flow with the timing of f and other records.
@@ -83,6 +92,7 @@ func combined(inputs []flow) flow {
 	for _, f := range inputs[1:] {
 		out.loose, out.early, out.later = out.loose || f.loose, out.early && f.early, out.later && f.later
 		out.delay, out.direct, out.async = max(out.delay, f.delay), out.direct && f.direct, out.async || f.async
+		out = out.limited(f.limit)
 		for p, w := range f.reached {
 			if out.direct { // all inputs are idle
 				out.reached[p] = max(out.reached[p], w)
@@ -111,8 +121,12 @@ func (f flow) perKey() flow {
 	return f
 }
 
-// written returns f as a sink writes it. Unlike an operator with state, a sink does not make merged branches wait for MapAsync.
+// written returns f as a sink writes it. Unlike an operator with state, a sink does not make merged branches wait for MapAsync,
+// except in an Ordered job.
 func (f flow) written() flow {
+	if f.isPlaced() {
+		return f
+	}
 	f.records = slices.Clone(f.records)
 	for i := range f.records {
 		f.records[i].lane = laneOf(f.records[i].lane, f.records[i].branch)

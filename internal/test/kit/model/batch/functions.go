@@ -10,6 +10,17 @@ func Mix(a, b int64) int64 {
 	return int64((h ^ h>>29) >> 24)
 }
 
+// Add adds a value to an aggregate of the node, which starts at 0.
+func (n Node) Add(aggregate, v int64) int64 {
+	switch {
+	case n.Counts():
+		return aggregate + 1
+	case n.Folds() && aggregate != 0: // Reduce starts with the first value
+		return Mix(aggregate, v)
+	}
+	return aggregate + v
+}
+
 // Pair is the joiner. A missing side is nil.
 func Pair(left, right *int64) int64 {
 	of := func(v *int64) int64 {

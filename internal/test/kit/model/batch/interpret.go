@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -25,6 +26,9 @@ type interpreter struct {
 	vagueAt bool  // a late count is undefined
 	highest int64 // no watermark exceeds it before the ending
 	slack   int64 // a further delay that any operator may have
+
+	timelines map[*vertex]*timeline
+	limit     Limit // of the inputs of the node that is being evaluated
 }
 
 // undefined is the panic that ends an evaluation.
@@ -49,6 +53,7 @@ func Interpret(job *Job) (result Result, err error) {
 		}
 	}()
 	it := newInterpreter(job, job.Sinks(), make([]int, len(job.Nodes)))
+	require(!job.Rescaled || it.canRescale(), "a repartition topic must keep the partition count of a source")
 	result = Result{Sinks: map[int]Sink{}, Sizes: it.sizes, Order: it.inReadOrder()}
 	for _, i := range job.Sinks() {
 		f := it.flow(i)
@@ -65,6 +70,7 @@ func Interpret(job *Job) (result Result, err error) {
 
 func newInterpreter(job *Job, sinks, sizes []int) *interpreter {
 	it := &interpreter{Job: job, layout: job.layoutOf(sinks), flows: map[int]flow{}, sizes: sizes, highest: model.None}
+	it.timelines = map[*vertex]*timeline{}
 	var reach int64
 	for _, n := range job.Nodes {
 		reach += (n.A+1)*(n.B+1) + n.Grace
@@ -100,7 +106,7 @@ func (it *interpreter) flow(i int) flow {
 	case n.In == nil:
 		f = it.source(i, n)
 	default:
-		f = it.atBothBounds(i, n)
+		f = it.output(i, it.atBothBounds(i, n))
 	}
 	it.flows[i] = f
 	it.sizes[i] = len(slices.DeleteFunc(slices.Clone(f.records), func(r record) bool { return r.optional }))
@@ -111,8 +117,8 @@ func (it *interpreter) flow(i int) flow {
 func (it *interpreter) atBothBounds(i int, n Node) flow {
 	var high, low []flow
 	isVague := false
-	for _, in := range n.In {
-		f := it.flow(in)
+	for slot := range n.In {
+		f := it.input(i, slot)
 		high, f.records = append(high, f), slices.Clone(f.records)
 		for k := range f.records {
 			if f.records[k].vague {
@@ -121,6 +127,8 @@ func (it *interpreter) atBothBounds(i int, n Node) flow {
 		}
 		low = append(low, f)
 	}
+	it.limit = cmp.Or(high[0].limit, high[len(high)-1].limit)
+	defer it.nameLimit()
 	before := it.late
 	out := it.apply(i, n, high)
 	if !isVague {
@@ -138,6 +146,17 @@ func (it *interpreter) atBothBounds(i int, n Node) flow {
 	return out
 }
 
+// nameLimit adds the limit of the order to the reason for which an evaluation has ended.
+func (it *interpreter) nameLimit() {
+	p := recover()
+	if reason, ok := p.(undefined); ok && it.Ordered && it.limit != "" {
+		p = reason + ", after " + undefined(it.limit)
+	}
+	if p != nil {
+		panic(p)
+	}
+}
+
 func (it *interpreter) apply(i int, n Node, in []flow) flow {
 	switch n.Op {
 	case Filter, Map, TryMap, FlatMap, DeleteWhen, Peek, Split, Rekey, Repartition, MapAsync, MapDurable:
@@ -148,6 +167,8 @@ func (it *interpreter) apply(i int, n Node, in []flow) flow {
 		return it.keyed(n, in[0])
 	case ProcessTimer:
 		return it.timers(i, n, in[0])
+	case Watchdog:
+		return it.watchdog(in[0], n.A)
 	case SortByTime:
 		return it.sortByTime(i, n, in[0])
 	case Join:
@@ -155,7 +176,7 @@ func (it *interpreter) apply(i int, n Node, in []flow) flow {
 	case JoinAsOf:
 		return it.joinAsOf(i, n, in)
 	case JoinTable, JoinGlobal:
-		return lookUp(n, in[0], in[1])
+		return it.lookUp(n, in[0], in[1])
 	case ToTable:
 		return toTable(in[0], n.A)
 	case Aggregate:
@@ -178,6 +199,7 @@ func (it *interpreter) apply(i int, n Node, in []flow) flow {
 
 // closed appends a result that is emitted when the watermark of f reaches deadline, unless it never does.
 func (it *interpreter) closed(list []record, r record, f flow, deadline int64) []record {
+	r.at = it.firing(f, r.Key, deadline, beforeAll)
 	if it.Ending != Idle {
 		return append(list, r)
 	}

@@ -24,7 +24,7 @@ func (rd *reader) read(r Record) record {
 	n, p := rd.job.Nodes[rd.node], rd.job.Partition(r.Key)
 	out := record{Record: r, carried: rd.highest[p] - n.A, lane: laneOf(rd.node, p)}
 	if r.Deleted && n.Timestamps {
-		out.Time = LoadTime // and it has no event time that could move the watermark
+		out.Time = rd.job.KafkaTime() // and it has no event time that could move the watermark
 	} else {
 		rd.highest[p] = max(rd.highest[p], r.Time)
 	}
@@ -43,7 +43,7 @@ func (rd *reader) readSource() (records []record) {
 			records = append(records, rd.read(in.record()))
 		}
 	}
-	next := slices.Repeat([]int64{LoadTime}, rd.job.Partitions)
+	next := slices.Repeat([]int64{rd.job.KafkaTime()}, rd.job.Partitions)
 	for i, r := range slices.Backward(records) {
 		if p := rd.job.Partition(r.Key); r.Deleted && rd.job.Nodes[rd.node].Timestamps {
 			records[i].position.time = next[p]
@@ -57,6 +57,10 @@ func (rd *reader) readSource() (records []record) {
 func (rd *reader) flow(records []record) flow {
 	n := rd.job.Nodes[rd.node]
 	f := flow{records: records, early: n.Early, later: !n.Early, direct: true}
+	for k, r := range records {
+		records[k].at = reading(rd.job.Partition(r.Key), rank{time: r.position.time, input: rd.precedence, offset: r.position.offset})
+		records[k].stamp = r.carried
+	}
 	for _, t := range rd.highest {
 		f.reached = append(f.reached, t-n.A)
 	}
@@ -72,6 +76,7 @@ func (in Input) record() Record {
 
 func (it *interpreter) source(i int, n Node) flow {
 	require(!n.Early || (it.Ending == Heartbeat || it.Ending == Bounded) && !it.has(Cut), "partitions go idle before their records arrive")
+	require(!n.Early || !it.Ordered, "an early topic is out of order")
 	rd := it.newReader(i)
 	records := rd.readSource()
 	if n.Op == Stream {
@@ -100,7 +105,7 @@ func (it *interpreter) inReadOrder() []Input {
 // cut runs the job that writes a topic to its end, and reads the topic as a source.
 func (it *interpreter) cut(i int, n Node) flow {
 	writer := *it.Job
-	writer.Ending = Bounded
+	writer.Ending, writer.Rescaled = Bounded, false
 	written := newInterpreter(&writer, n.In, it.sizes).flow(n.In[0]).written()
 	partitions := make([][]record, it.Partitions)
 	for _, r := range written.records {
@@ -108,18 +113,20 @@ func (it *interpreter) cut(i int, n Node) flow {
 	}
 	rd := it.newReader(i)
 	var records []record
+	var limit Limit
 	for p, list := range partitions {
 		first := len(records)
 		for _, r := range list {
 			records = append(records, rd.read(r.Record))
 		}
 		if written.loose || !inOneLane(list) { // any record of the partition may be ahead of any other
+			limit = byCut
 			for k, r := range list {
 				records[first+k] = record{Record: r.Record, carried: rd.highest[p] - n.A, vague: true, lane: laneOf(i, r.lane)}
 			}
 		}
 	}
-	f := rd.flow(records)
+	f := rd.flow(records).limited(limit)
 	if f.loose = written.loose; f.loose {
 		f.reached = slices.Repeat([]int64{model.None}, it.Partitions)
 	}

@@ -55,7 +55,7 @@ func transform(n Node, r Record) (out []Record) {
 	return []Record{r}
 }
 
-// merge combines streams. Their order is defined only if they come straight from different topics.
+// merge combines streams. Without moments, their order is defined only if they come straight from different topics.
 func merge(node int, in []flow) flow {
 	if len(in) == 1 {
 		return in[0]
@@ -83,7 +83,7 @@ func merge(node int, in []flow) flow {
 			r.position = position{}
 		}
 	}
-	return out
+	return out.inTaskOrder()
 }
 
 // keyed evaluates an operator that keeps state per key and emits at once.
@@ -160,15 +160,14 @@ func (it *interpreter) newest(keep int64, group []record) (out []record) {
 	return out
 }
 
-// running returns the sum or count after each record of a key, with the highest time so far. It restarts after the TTL n.A.
+// running returns the aggregate after each record of a key, with the highest time so far. It restarts after the TTL n.A.
 func running(n Node, group []record) (out []record) {
 	for k, r := range group {
-		if n.Counts() {
-			r.Value = 1
-		}
+		var before int64
 		if k > 0 && (n.A == 0 || out[k-1].Time+n.A > r.carried) {
-			r.Value, r.Time = r.Value+out[k-1].Value, max(r.Time, out[k-1].Time)
+			before, r.Time = out[k-1].Value, max(r.Time, out[k-1].Time)
 		}
+		r.Value = n.Add(before, r.Value)
 		out = append(out, r)
 	}
 	return out
@@ -208,6 +207,29 @@ func (it *interpreter) timers(node int, n Node, in flow) flow {
 		}
 	}
 	in.early = false
+	return in.with(out)
+}
+
+// watchdog evaluates Watchdog. The timer of a record fires unless the next record of its key comes first.
+func (it *interpreter) watchdog(in flow, timeout int64) flow {
+	const races = "a timer races with the record that resets it"
+	require(in.isPlaced(), races)
+	it.limit = in.tasks.watermarkLimit
+	require(it.limit == "", races)
+	var out []record
+	for _, group := range byKey(values(exact(in))) {
+		for k, r := range group {
+			due := r.Time + timeout
+			at := it.firing(in, r.Key, due, r.at.read)
+			if at.compare(r.at) < 0 {
+				it.limit = byPastTimer
+				panic(undefined(races))
+			}
+			if k == len(group)-1 || at.compare(group[k+1].at) < 0 {
+				out = append(out, record{Record: Record{Key: r.Key, Value: r.Value, Time: due}, carried: in.tasks.fired(at) - in.delay, at: at})
+			}
+		}
+	}
 	return in.with(out)
 }
 

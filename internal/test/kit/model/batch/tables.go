@@ -24,7 +24,7 @@ func toTable(in flow, ttl int64) flow {
 
 func aggregate(n Node, in flow) flow {
 	records := values(exact(in))
-	if n.A == 0 && slices.ContainsFunc(byKey(records), func(g []record) bool { return !inOneLane(g) }) {
+	if n.A == 0 && !n.Folds() && slices.ContainsFunc(byKey(records), func(g []record) bool { return !inOneLane(g) }) {
 		return summed(n, records, in)
 	}
 	var changes []record
@@ -128,16 +128,21 @@ func (it *interpreter) top(n Node, in flow) flow {
 	for i := range rows {
 		rows[i].Key = KeyOf(rows[i].Value, n.A)
 	}
-	direction := 2*(n.Variant%2) - 1
 	for _, group := range byKey(rows) {
 		var list []int64
 		for _, r := range group {
 			list = append(list, r.Value)
 		}
-		slices.SortFunc(list, func(a, b int64) int { return cmp.Or(direction*cmp.Compare(ID(a), ID(b)), cmp.Compare(a, b)) })
-		out.records = append(out.records, record{Record: Record{Key: group[0].Key, Value: Folded(list[:min(len(list), n.Variant/2+1)])}})
+		out.records = append(out.records, record{Record: Record{Key: group[0].Key, Value: ranked(n, list)}})
 	}
 	return out.repartitioned()
+}
+
+// ranked returns the row of a Top for the values of a group, which it sorts.
+func ranked(n Node, list []int64) int64 {
+	direction := 2*(n.Variant%2) - 1
+	slices.SortFunc(list, func(a, b int64) int { return cmp.Or(direction*cmp.Compare(ID(a), ID(b)), cmp.Compare(a, b)) })
+	return Folded(list[:min(len(list), n.Variant/2+1)])
 }
 
 // changes returns the change stream of a table. If not all changes are defined, the last new value of each row still is.
@@ -207,36 +212,4 @@ func (it *interpreter) updateStream(n Node, table flow) flow {
 		out.early = false
 	}
 	return out
-}
-
-// lookUp evaluates a join with a table or global table.
-func lookUp(n Node, in, table flow) flow {
-	require(!in.loose, "table updates are joined with a table")
-	var out []record
-	for _, r := range values(in.records) {
-		key := r.Key
-		if n.Op == JoinGlobal {
-			key = KeyOf(r.Value, n.A)
-		}
-		changes := slices.DeleteFunc(slices.Clone(table.records), func(c record) bool { return c.Key != key })
-		if n.Op == JoinTable && !(table.early && in.later) {
-			require(!table.loose, "a lookup races with table updates")
-			changes = slices.DeleteFunc(changes, func(c record) bool {
-				require(r.position.phase > 0 && c.position.phase > 0 && c.position != r.position, "a lookup races with a table update")
-				return c.position.compare(r.position) > 0
-			})
-		}
-		var row *int64
-		if len(changes) > 0 {
-			if last := changes[len(changes)-1]; !last.Deleted && (table.ttl == 0 || last.Time+table.ttl > r.carried) {
-				row = &last.Value
-			}
-		}
-		if row != nil || n.Variant&KeepLeft != 0 {
-			r.Value = Pair(&r.Value, row)
-			out = append(out, r)
-		}
-	}
-	in.delay, in.direct = max(in.delay, table.delay), in.direct && table.direct
-	return in.with(out)
 }

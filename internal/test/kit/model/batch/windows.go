@@ -33,6 +33,9 @@ func (it *interpreter) window(node int, n Node, in flow) flow {
 			require(!isBehind || inOneLane(group), "a session depends on the order across partitions")
 		}
 	}
+	if n.Folds() {
+		ordered(records)
+	}
 	outcome := w.Collect(forModel(records, 0, 0))
 	require(!outcome.Undefined, "a late record touches a session that may have been deleted")
 	it.late += outcome.Missed
@@ -51,7 +54,7 @@ func (it *interpreter) window(node int, n Node, in flow) flow {
 	}
 	var out []record
 	for _, final := range outcome.Finals {
-		value := it.InWindow(total(n.Counts(), final, records), final.Start, final.End)
+		value := it.InWindow(total(n, final, records), final.Start, final.End)
 		r := record{Record: Record{Key: final.Key, Value: value, Time: final.End - 1}, carried: final.End - 1, lane: laneOf(node, final.Key)}
 		out = it.closed(out, r, in, w.Deadline(final))
 	}
@@ -59,12 +62,9 @@ func (it *interpreter) window(node int, n Node, in flow) flow {
 	return in.with(out)
 }
 
-func total(counts bool, w model.Window, records []record) (sum int64) {
-	if counts {
-		return int64(len(w.IDs))
-	}
+func total(n Node, w model.Window, records []record) (sum int64) {
 	for _, id := range w.IDs {
-		sum += records[id].Value
+		sum = n.Add(sum, records[id].Value)
 	}
 	return sum
 }
@@ -74,7 +74,7 @@ func windowUpdates(node int, n Node, windows []model.Window, records []record, i
 	var out []record
 	for _, w := range windows {
 		r := records[w.IDs[0]]
-		r.Key, r.Value = WindowKey(w.Key, w.Start, w.End), total(false, w, records)
+		r.Key, r.Value = WindowKey(w.Key, w.Start, w.End), total(n, w, records)
 		r.carried, r.vague, r.lane = max(r.carried, r.Time), true, laneOf(node)
 		in.loose = in.loose || len(w.IDs) > 1 || n.Window() == Sliding || n.Window() == Cumulative
 		out = append(out, r)
@@ -86,7 +86,7 @@ func windowUpdates(node int, n Node, windows []model.Window, records []record, i
 func windowsByKey(windows []model.Window, records []record, in flow) flow {
 	var rows []record
 	for _, w := range windows {
-		rows = append(rows, record{Record: Record{Key: w.Key, Value: total(false, w, records)}})
+		rows = append(rows, record{Record: Record{Key: w.Key, Value: total(Node{}, w, records)}})
 	}
 	return summed(Node{}, rows, in).repartitioned()
 }
@@ -112,6 +112,7 @@ func (it *interpreter) join(node int, n Node, in []flow) flow {
 	for k, j := range outcome.Results {
 		r := record{Record: joined(j, all), carried: j.Carried(), lane: laneOf(node, k)}
 		if j.Left >= 0 && j.Right >= 0 {
+			r.at = matchedAt(all[j.Left], all[j.Right])
 			out.records = append(out.records, r)
 		} else {
 			out.records = it.closed(out.records, r, out, j.Carried()+setup.Delay()+1)
@@ -119,6 +120,14 @@ func (it *interpreter) join(node int, n Node, in []flow) flow {
 	}
 	out.delay, out.early = out.delay+setup.Delay(), out.early && !setup.KeepLeft
 	return out
+}
+
+// matchedAt returns the moment of a pair. The record that arrives later finds its matches in the order of their times.
+func matchedAt(a, b record) moment {
+	if a.at.compare(b.at) > 0 {
+		a, b = b, a
+	}
+	return b.at.then(int(a.Time))
 }
 
 func joined(j model.Joined, all []record) Record {

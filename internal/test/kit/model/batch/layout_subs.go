@@ -1,0 +1,97 @@
+package batch
+
+import "slices"
+
+func (v *vertex) readsTopic() bool { return v.senders == nil }
+
+// connected returns the vertices that exchange records with v without a topic.
+func (l *layout) connected(v *vertex) []*vertex {
+	return closure([]*vertex{v}, func(v *vertex) []*vertex { return append(l.receivers(v), v.senders...) })
+}
+
+// subOf returns the vertices that run in the same tasks as v.
+func (l *layout) subOf(v *vertex) []*vertex {
+	return closure([]*vertex{v}, func(v *vertex) []*vertex {
+		return l.where(func(o *vertex) bool {
+			return o.table == v || v.table == o || slices.Contains(o.senders, v) || slices.Contains(v.senders, o)
+		})
+	})
+}
+
+// inputsOf returns the readers of topics in the tasks of v.
+func (l *layout) inputsOf(v *vertex) []*vertex {
+	sub := l.subOf(v)
+	return l.where(func(o *vertex) bool { return o.readsTopic() && slices.Contains(sub, o) })
+}
+
+// isFeedback reports whether v reads a repartition topic that its own tasks write, directly or through others.
+func (l *layout) isFeedback(v *vertex) bool {
+	before := func(input *vertex) []*vertex {
+		if input.writer == nil {
+			return nil
+		}
+		return l.inputsOf(input.writer)
+	}
+	return slices.Contains(closure(before(v), before), v)
+}
+
+// isOnlyLookedUp reports whether an input feeds a lookup table, and nothing that could wait for its watermark.
+func (it *interpreter) isOnlyLookedUp(input *vertex) bool {
+	l := it.layout
+	own := l.connected(input)
+	if !slices.ContainsFunc(l.vertices, func(v *vertex) bool { return slices.Contains(own, v.table) && !slices.Contains(own, v) }) {
+		return false
+	}
+	affected := closure(own, func(v *vertex) []*vertex {
+		return append(l.connected(v), l.where(func(o *vertex) bool { return o.writer == v })...)
+	})
+	return !slices.ContainsFunc(l.vertices, func(v *vertex) bool {
+		n := it.Nodes[v.node]
+		receives := slices.Contains(affected, v) || n.Op == JoinAsOf && slices.Contains(affected, v.table)
+		return receives && v == l.entry[v.node] && n.usesEventTime()
+	})
+}
+
+// usesEventTime reports whether the watermark can change what a node makes of a record.
+func (n Node) usesEventTime() bool {
+	switch n.Op {
+	case Deduplicate, Newest, SortByTime, ProcessState, ProcessTimer, Watchdog, Forever, Every, JoinAsOf:
+		return true
+	case LatestVersion, Aggregate:
+		return n.A > 0
+	case Join:
+		return n.Variant != Unbounded
+	}
+	return slices.Contains(Windows, n.Window())
+}
+
+// HasDeadlines reports whether the watermark may make a task of the job act without a record.
+func (j *Job) HasDeadlines() bool {
+	return slices.ContainsFunc(j.Nodes, func(n Node) bool { return n.usesEventTime() || n.Op == ToTable && n.A > 0 })
+}
+
+// KeepsOrder reports whether no record of an Ordered job may be counted as out of order on a backlog.
+func (j *Job) KeepsOrder() bool {
+	goesIdle := j.Ending == Idle || j.Ending == Advance
+	return !goesIdle && !j.Rescaled && !j.has(MapDurable) && !j.hasFeedback()
+}
+
+// hasFeedback reports whether one of the job's applications has a cycle of sub-topologies.
+func (j *Job) hasFeedback() bool {
+	layouts := []*layout{j.layoutOf(j.Sinks())}
+	for _, n := range j.Nodes {
+		if n.Op == Cut {
+			layouts = append(layouts, j.layoutOf(n.In))
+		}
+	}
+	return slices.ContainsFunc(layouts, func(l *layout) bool { return slices.ContainsFunc(l.vertices, l.isFeedback) })
+}
+
+// canRescale reports whether all repartition topics can have another partition count than the source topics.
+func (it *interpreter) canRescale() bool {
+	readsSource := func(v *vertex) bool { return v.writer == nil }
+	isCopartitioned := func(v *vertex) bool {
+		return v.writer != nil && slices.ContainsFunc(it.layout.inputsOf(v), readsSource)
+	}
+	return !it.has(JoinForeign) && !slices.ContainsFunc(it.layout.vertices, isCopartitioned)
+}
