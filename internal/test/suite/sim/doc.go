@@ -7,7 +7,8 @@
 //	go test ./internal/test/suite/sim -run TestSeeds -sim.seed 17 -sim.log -v
 //
 // TestGenerated does the same for the topologies of package topogen, under that package's conditions. TestGeneratedAtLeastOnce
-// runs them without transactions, and checks for lost results.
+// runs them without transactions, and checks for lost results. TestOrderedBacklog and TestOrderedLive run jobs that depend on the
+// order across partitions.
 //
 // The command in ./mistakes measures which injected bugs the simulation detects.
 package sim

@@ -158,7 +158,7 @@ func followAdvice(release topogen.App, refusal error) (changed bool) {
 
 func (r *caseRun) deployOnce(next topogen.App, dir string, records []*kgo.Record, crash bool) error {
 	var outcome error
-	process, err := r.launch(next, vfs.NewCrashableMem(), func(app *stream.App, ctx context.Context) error {
+	process, err := r.launch(next, 0, vfs.NewCrashableMem(), func(app *stream.App, ctx context.Context) error {
 		job := hooks.JobOf(app)
 		job.Out, job.Progress = &r.log, &r.log
 		_, outcome = deploy.Run(ctx, job, deploy.Options{Dest: dir})

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,7 +53,11 @@ func TestRegressions(t *testing.T) {
 	names := slices.Sorted(maps.Keys(topogen.Regressions))
 	forSeeds(t, len(names), func(t *testing.T, n uint64) {
 		t.Log(names[n-1])
-		runCase(t, topogen.Regressions[names[n-1]], (*caseRun).runOneRelease)
+		if c := topogen.Regressions[names[n-1]]; c.Ordered {
+			runOrderedCase(t, c)
+		} else {
+			runCase(t, c, (*caseRun).runOneRelease)
+		}
 	})
 }
 
@@ -94,9 +99,13 @@ type caseRun struct {
 	producer *inputProducer
 	app      *instance // nil unless one is running
 	disk     *vfs.MemFS
+
+	counters    counters
+	crashPoints chan struct{} // see instance.passed
 }
 
 func (r *caseRun) run(scenario func(*caseRun) error) (err error) {
+	r.crashPoints = make(chan struct{})
 	if err := r.startBrokers(); err != nil {
 		return err
 	}
@@ -126,7 +135,15 @@ func (r *caseRun) runOneRelease() error {
 		}
 		return r.finish()
 	}
-	if err := errors.Join(r.stop(), r.producer.load(rest, nil)); err != nil {
+	if err := errors.Join(r.stop(), r.loadBacklog(rest)); err != nil {
+		return err
+	}
+	return r.finish()
+}
+
+// loadBacklog writes records, runs the applications that write the topic of a Cut, and appends the heartbeats.
+func (r *caseRun) loadBacklog(records []*kgo.Record) error {
+	if err := r.producer.load(records, nil); err != nil {
 		return err
 	}
 	for _, writer := range r.Writers() {
@@ -134,10 +151,7 @@ func (r *caseRun) runOneRelease() error {
 			return err
 		}
 	}
-	if err := r.producer.load(r.Heartbeats(), nil); err != nil {
-		return err
-	}
-	return r.finish()
+	return r.producer.load(r.Heartbeats(), nil)
 }
 
 func (r *caseRun) startBrokers() (err error) {
@@ -197,7 +211,7 @@ func (r *caseRun) patience() time.Duration {
 	if r.GoesIdle() {
 		patience += 3 * topogen.IdleTimeout
 	}
-	if r.Workers > 1 { // a task that starts after its writers waits for their next watermark records
+	if r.Workers > 1 || r.Peers > 0 || r.Scales { // a task that starts after its writers waits for their next watermark records
 		patience += task.MaxWatermarkInterval * time.Millisecond
 	}
 	return patience
@@ -239,28 +253,38 @@ func (r *caseRun) start(a topogen.App, run func(*stream.App, context.Context) er
 	if r.disk == nil {
 		r.disk = vfs.NewCrashableMem()
 	}
-	i, err := r.launch(a, r.disk, run)
+	i, err := r.launch(a, 0, r.disk, run)
 	if err == nil {
 		r.app = i
 	}
 	return err
 }
 
-func (r *caseRun) launch(a topogen.App, disk *vfs.MemFS, run func(*stream.App, context.Context) error) (*instance, error) {
+func (r *caseRun) launch(a topogen.App, index int, disk *vfs.MemFS, run func(*stream.App, context.Context) error) (*instance, error) {
 	link := newLink(&r.net, nil)
 	link.distances = map[string]time.Duration{}
 	for i, address := range r.broker.ListenAddrs() {
-		link.distances[address] = time.Duration(100+37**delay%900)*time.Microsecond + time.Duration(i)*2*time.Millisecond
+		link.distances[address] = time.Duration(100+37**delay%900)*time.Microsecond + time.Duration(i+index)*2*time.Millisecond
 	}
 	cfg := stream.Config{
-		Brokers: r.broker.ListenAddrs(), Instance: "p0", StateDir: a.Name, Workers: max(r.Workers, 1), MemoryLimit: 16 << 20,
-		CommitInterval: r.Commits, Logger: r.log.Logger().With("app", a.Name),
+		Brokers: r.broker.ListenAddrs(), Instance: fmt.Sprint("p", index), StateDir: a.Name, Workers: max(r.Workers, 1), MemoryLimit: 16 << 20,
+		CommitInterval: r.Commits, Logger: r.log.Logger().With("app", a.Name, "on", index), RepartitionFormat: cmp.Or(*format, r.Format),
+	}
+	if cfg.RepartitionFormat > 1 {
+		cfg.OrderWait = r.OrderWait
+	}
+	if r.Ordered {
+		cfg.Metrics = r.counters.newRegistry()
+		cfg.SessionTimeout, cfg.TransactionTimeout = 6*time.Second, 10*time.Second
+		if r.Seed%2 == 0 { // a backlog then spans several commits
+			cfg.FetchMaxBytes = 200
+		}
 	}
 	if r.AtLeastOnce {
 		cfg.Guarantee = stream.AtLeastOnce
 		link.failedDial = time.Second
 	}
-	i := &instance{disk: disk, link: link, ended: make(chan struct{}), unsynced: 50, seed: r.Seed}
+	i := &instance{disk: disk, link: link, ended: make(chan struct{}), unsynced: 50, seed: r.Seed, passed: r.crashPoints}
 	var replaced hooks.Replacements
 	if r.ShortQueues {
 		replaced.QueueBytes = 1 << 10

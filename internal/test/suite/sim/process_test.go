@@ -111,6 +111,7 @@ type instance struct {
 	nth      int
 	unsynced int
 	seed     uint64
+	passed   chan<- struct{} // a receiver that is waiting is woken at the next crash point; may be nil
 
 	app    *stream.App
 	cancel context.CancelFunc
@@ -130,6 +131,10 @@ func (i *instance) start(
 	r.Hook = func(p checkpoint.Point) error {
 		mu.Lock()
 		defer mu.Unlock()
+		select {
+		case i.passed <- struct{}{}:
+		default:
+		}
 		if p == i.at {
 			if hits++; hits == i.nth {
 				i.kill()

@@ -1,0 +1,167 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/test/kit/model/batch"
+	"github.com/weirstream/weir/internal/test/kit/tier"
+	"github.com/weirstream/weir/internal/test/kit/topogen"
+	"github.com/weirstream/weir/serde"
+)
+
+var format = flag.Int("sim.format", 0, "repartition format of all generated cases; with 1, the tests of order must fail")
+
+// TestOrderedBacklog runs jobs that depend on the order across partitions, on input that is complete when they start.
+func TestOrderedBacklog(t *testing.T) {
+	forSeeds(t, tier.Size(10, 50), func(t *testing.T, seed uint64) { runOrderedCase(t, topogen.GenerateOrdered(seed)) })
+}
+
+// TestOrderedLive runs such jobs while their input arrives. The model computes the result of a replay, and a run that differs from it
+// must have counted a record as out of order.
+func TestOrderedLive(t *testing.T) {
+	forSeeds(t, tier.Size(4, 20), func(t *testing.T, seed uint64) { runOrderedCase(t, topogen.GenerateOrderedLive(seed)) })
+}
+
+func runOrderedCase(t *testing.T, c topogen.Case) {
+	runCase(t, c, func(r *caseRun) error { return r.runOrdered(t.TempDir()) })
+}
+
+func (r *caseRun) runOrdered(dir string) (err error) {
+	global, _, rest := r.Input(r.want)
+	if err := r.producer.load(global, nil); err != nil {
+		return err
+	}
+	if !r.Live {
+		if err := r.loadBacklog(rest); err != nil {
+			return err
+		}
+		wait(time.Until(time.UnixMilli(r.HeartbeatTime()))) // a timestamp in the future would be out of order
+	}
+	g := newGroup(r, dir)
+	defer func() { err = errors.Join(err, g.stop()) }()
+	produced := make(chan error, 1)
+	if r.Live {
+		go func() { produced <- r.produceOnTime(rest) }()
+	} else {
+		produced <- nil
+	}
+	if err := errors.Join(g.runWithFaults(), <-produced); err != nil {
+		return err
+	}
+	if r.Ending == batch.Bounded {
+		if err := g.awaitEnd(); err != nil {
+			return err
+		}
+	}
+	return r.checkOrdered()
+}
+
+// produceOnTime writes each record up to Lateness after its event time, and then the heartbeats. Each partition keeps its order.
+func (r *caseRun) produceOnTime(records []*kgo.Record) error {
+	rng := rand.New(rand.NewPCG(r.Seed, 4))
+	due, last := map[*kgo.Record]int64{}, map[partition]int64{}
+	for _, record := range records {
+		ms := record.Timestamp.UnixMilli()
+		if value, err := serde.Int64.Decode(record.Value); err == nil {
+			ms = r.TimeOf(value)
+		} else if ms == r.KafkaTime() { // a tombstone without an event time must not delay the records after it
+			ms = 0
+		}
+		p := partition{record.Topic, record.Partition}
+		last[p] = max(last[p], ms+rng.Int64N(r.Lateness.Milliseconds()+1))
+		due[record] = last[p]
+	}
+	slices.SortStableFunc(records, func(a, b *kgo.Record) int { return cmp.Compare(due[a], due[b]) })
+	for _, record := range append(records, r.Heartbeats()...) {
+		wait(time.Until(time.UnixMilli(due[record])))
+		if err := r.producer.load([]*kgo.Record{record}, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *caseRun) checkOrdered() error {
+	if err := r.awaitProcessed(); err != nil {
+		return err
+	}
+	out, err := newOutputReader(r)
+	if err != nil {
+		return err
+	}
+	defer out.close()
+	difference := out.check(r.patience() + 2*r.OrderWait)
+	count, err := r.counters.sum("weir_records_out_of_order_total")
+	fmt.Fprintf(&r.log, "outcome: on time %t, equal %t, counted %t\n", r.isOnTime(), difference == nil, count > 0)
+	// Live, a silent partition can hold back a deadline for longer than any OrderWait.
+	mayDiffer := r.Live && (!r.isOnTime() || r.HasDeadlines())
+	switch {
+	case err != nil:
+		return err
+	case count > 0 && mayDiffer:
+		return nil
+	case difference != nil:
+		return fmt.Errorf("with %v records out of order: %w", count, difference)
+	case count > 0 && r.KeepsOrder():
+		return fmt.Errorf("%v records are counted as out of order", count)
+	}
+	return nil
+}
+
+func (r *caseRun) isOnTime() bool { return !r.Live || r.Lateness < r.OrderWait }
+
+// awaitProcessed waits until the job has committed all data records of its source and repartition topics. It thus finds a deadlock
+// even in a run whose output may differ.
+func (r *caseRun) awaitProcessed() error {
+	client, err := r.client(kgo.ConsumeRegex(), kgo.ConsumeTopics(`^in-`, `^job-.*-repartition$`),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(250*time.Millisecond))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	pending := map[partition]int64{} // the offset of the last record
+	for deadline := time.Now().Add(finalRunTimeout); time.Now().Before(deadline); {
+		// The offsets are read first, so that the records that their commits wrote are seen.
+		committed, err := kadm.NewClient(client).FetchOffsets(context.Background(), r.release.Name)
+		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		for ctx.Err() == nil {
+			for record := range client.PollFetches(ctx).RecordsAll() {
+				if r.commitsOffsetsOf(record.Topic) && !flow.IsWatermarkRecord(record.Headers) {
+					pending[partition{record.Topic, record.Partition}] = record.Offset
+				}
+			}
+		}
+		cancel()
+		maps.DeleteFunc(pending, func(p partition, last int64) bool { return committed[p.topic][p.number].At > last })
+		if len(pending) == 0 {
+			return nil
+		}
+	}
+	return fmt.Errorf("after %v, the job has not processed the records at %v", finalRunTimeout, pending)
+}
+
+func (r *caseRun) commitsOffsetsOf(topic string) bool {
+	for i, n := range r.Nodes {
+		if topic == topogen.Topic(i) {
+			return n.Op != batch.Global && r.release.Reads(topic)
+		}
+	}
+	return true
+}
