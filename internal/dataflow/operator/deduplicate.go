@@ -135,6 +135,10 @@ func (op *deduplicate[K, V, ID]) seen(r *state.Row[Seen], ms int64) bool {
 	return false
 }
 
+// maxTimesAhead limits the times that an ID keeps for records with a lower carried watermark than the current one. Without it, the row of
+// a recurring ID would grow for as long as a silent partition stalls the task's watermark.
+const maxTimesAhead = 256
+
 // remember records the current event time for the ID and prunes times that can no longer match.
 func (op *deduplicate[K, V, ID]) remember(c *flow.Context, r *state.Row[Seen], existed bool) {
 	var known, others Seen
@@ -144,9 +148,10 @@ func (op *deduplicate[K, V, ID]) remember(c *flow.Context, r *state.Row[Seen], e
 		known = op.history.expired[r.Key()]
 	}
 	retention := 2 * op.user.Within
-	past := flow.Behind(op.expiryWatermark(c), retention)
+	past, pastForAll := flow.Behind(op.expiryWatermark(c), retention), flow.Behind(op.fired(c), retention)
 	for _, at := range known {
-		if at > past || op.history.needs(at, retention, len(others)) {
+		slowerPartitionNeeds := at > pastForAll && len(others) < maxTimesAhead
+		if at > past || slowerPartitionNeeds || op.history.needs(at, retention, len(others)) {
 			others = append(others, at)
 		}
 	}

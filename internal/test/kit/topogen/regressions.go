@@ -4,6 +4,16 @@ import "github.com/weirstream/weir/internal/test/kit/model/batch"
 
 // Regressions are shrunk cases that a wrong engine fails, by what they show. Both runners run them.
 var Regressions = map[string]Case{
+	"a writer whose watermark is ahead makes Deduplicate forget nothing": {Job: batch.Job{
+		Partitions: 3, Ending: "heartbeat", Ordered: true,
+		Nodes: []batch.Node{
+			{Op: "stream", A: 10},
+			{Op: "cumulative", In: []int{0}, A: 2, B: 10, Variant: 1},
+			{Op: "rekey", In: []int{1}, A: 3},
+			{Op: "deduplicate", In: []int{2}, A: 4},
+		},
+		Records: []batch.Input{{Key: "e", Time: 1005}, {Key: "c", Time: 1005}},
+	}, Conditions: Conditions{Format: 2}},
 	"a table update is not late for a window of its task": {Job: batch.Job{
 		Partitions: 1, Ending: "idle",
 		Nodes: []batch.Node{
