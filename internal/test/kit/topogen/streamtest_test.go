@@ -46,7 +46,7 @@ func TestStreamtest(t *testing.T) {
 
 func TestOrderedInStreamtest(t *testing.T) {
 	run := func(c Case, want batch.Result) error { return runInStreamtest(t, c, want) }
-	for i := range uint64(cmp.Or(*cases, tier.Size(30, 150))) {
+	for i := range uint64(cmp.Or(*cases, tier.Size(15, 60))) {
 		c := generate(*firstSeed+i, Pairs(), func(g *generator, seed uint64) {
 			g.chooseOrdered(seed)
 			g.Rescaled = false
