@@ -104,8 +104,8 @@ func (c *processorCall) setTime(t time.Time) {
 }
 
 // Watermark returns the current watermark: no older record is expected. It is the zero time until a watermark is known,
-// and later than any event time at the end of a bounded run ([App.RunUntilEnd]). It stops at the time of each
-// event-time timer while that fires.
+// and later than any event time at the end of a bounded run ([App.RunUntilEnd]). Where a schedule would skip no
+// period (see [Operator.Schedule]), it stops at the time of each event-time timer while that fires.
 func (c *Context[V]) Watermark() time.Time { return c.call.watermark() }
 
 func (c *processorCall) watermark() time.Time {

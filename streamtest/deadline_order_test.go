@@ -204,3 +204,30 @@ func TestMergedRecordsDoNotOvertakeMapAsyncInFormat2(t *testing.T) {
 	})
 	require.Equal(t, want, d.Values(pulseTopic("out")))
 }
+
+func TestTimerThatFollowsTheWatermarkSkipsLikeASchedule(t *testing.T) {
+	rearming := func(op *stream.Operator) (g gapDetector) {
+		g.timer = op.Timer("again", func(ctx *stream.Context[string], _ string, at time.Time) error {
+			ctx.Emit(fmt.Sprint(at.UnixMilli()))
+			g.timer.Set(ctx.Watermark().Add(3 * time.Millisecond))
+			return nil
+		})
+		return g
+	}
+	for _, c := range []struct {
+		upstream func(*stream.Topology, pulses) pulses
+		want     []string
+		counted  int
+	}{
+		{func(_ *stream.Topology, s pulses) pulses { return s }, []string{"a0", "3", "13"}, 0},
+		{sortPulses, []string{"a0", "3", "6", "9", "12"}, 0},
+		{func(_ *stream.Topology, s pulses) pulses { return s.Repartition("moved") }, []string{"a0", "3", "6", "9", "12"}, 1},
+	} {
+		d := streamtest.New(t, pulseJob(c.upstream, rearming), streamtest.Partitions(1), streamtest.RepartitionFormat(2))
+		sendPulses(d, "a", 0)
+		d.Advance(time.UnixMilli(10))
+		d.Advance(time.UnixMilli(40_000))
+		require.Equal(t, c.want, d.Values(pulseTopic("out")))
+		require.EqualValues(t, c.counted, d.OutOfOrder())
+	}
+}

@@ -58,6 +58,15 @@ func TestWallTimerWaitsForAStoppedWriter(t *testing.T) {
 			d.Sleep(time.Second)
 			require.Equal(t, []string{"ignored"}, d.Values(out))
 			require.Contains(t, log.String(), "until every upstream task has reported")
+
+			d.Send(in, "restored", "request", time.UnixMilli(5))
+			streamtest.WithoutFirstTask(d, func() {
+				d.Send(in, "restored", "reply", time.UnixMilli(6))
+				d.Sleep(2 * time.Minute)
+			})
+			d.Crash()
+			d.Sleep(time.Minute)
+			require.Empty(t, d.Values(out), "the reply precedes the writer's first report")
 		})
 	}
 }

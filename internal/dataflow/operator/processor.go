@@ -368,10 +368,11 @@ func (op *processor) fireTimer(c *flow.Context, by state.Clock, a state.Alarm, s
 		return fmt.Errorf("operator %s: cannot decode state store key %q: %w", c.Env.Names[op.user.Node], a.Key, err)
 	}
 	before, fired := *c, op.fired(c)
-	watermark, expired := max(s.At, fired), max(a.At, fired)
-	if s.Last {
-		watermark = math.MaxInt64
+	seen, skips := timerWatermark(a, s)
+	if skips && s.Skips != nil {
+		defer countWatermarkUse(c.Env, s.Skips)()
 	}
+	watermark, expired := max(seen, fired), max(a.At, fired)
 	c.Time, c.Carried = a.At, max(a.At-1, fired)
 	if by == state.WallTime {
 		watermark, expired = fired, fired

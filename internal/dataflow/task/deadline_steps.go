@@ -65,7 +65,8 @@ func (t *Task) needsSteps() bool {
 	seesSteps := func(n *graph.Node) bool {
 		return t.cfg.Plan.SubOf(n) == t.sub && (n.IsProcessor() || n.Kind == graph.RepartitionSink && n.Ordered)
 	}
-	return t.sub.OrderedDeadlines && (len(t.ops) > 1 || slices.ContainsFunc(t.cfg.Plan.Nodes, seesSteps))
+	hasEmitter := slices.ContainsFunc(t.ops, func(o *op) bool { return o.node.EmitsAtDeadlines() })
+	return t.sub.OrderedDeadlines && hasEmitter && (len(t.ops) > 1 || slices.ContainsFunc(t.cfg.Plan.Nodes, seesSteps))
 }
 
 // nextResult returns a lower bound for the task watermark at which the operator emits its next result, or MaxInt64.

@@ -74,7 +74,6 @@ type scriptRun struct {
 	keys      map[string]*script
 	watermark int64
 	fired     int64 // watermark up to which all timers have fired
-	step      int64 // watermark that the last event-time timer saw
 }
 
 // scripts is a whole run.
@@ -104,7 +103,7 @@ func Scripts(s ScriptSetup, events []ScriptEvent, end bool) ScriptOutcome {
 	all := &scripts{ScriptSetup: s}
 	runs := make([]*scriptRun, s.Partitions)
 	for p := range runs {
-		runs[p] = &scriptRun{all, map[string]*script{}, math.MinInt64, math.MinInt64, math.MinInt64}
+		runs[p] = &scriptRun{all, map[string]*script{}, math.MinInt64, math.MinInt64}
 	}
 	for _, e := range events {
 		switch e.Kind {
@@ -183,9 +182,8 @@ func (r *scriptRun) fire(key, name string, a timer, to int64) {
 	if delete(s.timers, name); a.period > 0 {
 		s.timers[name] = timer{at: a.at + a.period, period: a.period, set: a.set, ended: r.ending}
 	}
-	if name != "w" && !r.ending { // the watermark stops at each timer
-		r.fired, r.step = max(r.fired, a.at-1), max(r.step, r.fired, a.at)
-		to = r.step
+	if name != "w" && !r.ending { // everything before the timer has fired
+		r.fired = max(r.fired, a.at-1)
 	}
 	c := &call{key: key, time: a.at, expired: max(a.at, r.fired), watermark: to, firing: name, firedAt: a.at}
 	when := strconv.FormatInt(a.at, 10)

@@ -1,0 +1,35 @@
+package operator
+
+import (
+	"math"
+
+	"github.com/weirstream/weir/internal/data/storehooks"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/state"
+)
+
+// timerWatermark returns the watermark that the callback of an event-time timer sees, and whether that is beyond the step.
+//
+// A callback that sets its timer relative to the watermark is periodic, so it skips a gap by the rule for periods. Otherwise a timer of
+// one second would fire 31 million times for a timestamp that is a year ahead.
+func timerWatermark(a state.Alarm, s storehooks.TimerStep) (watermark int64, skips bool) {
+	switch period := max(a.At-a.Set, 1); {
+	case s.Last:
+		return math.MaxInt64, false
+	case s.Periods == 0, (s.Horizon-s.At)/period > s.Periods:
+		return s.Horizon, s.Horizon > s.At
+	}
+	return s.At, false
+}
+
+// countWatermarkUse increments count if user code reads the watermark before the returned function is called.
+func countWatermarkUse(env *flow.Env, count *int64) (end func()) {
+	readBefore := env.ReadsWatermark
+	env.ReadsWatermark = false
+	return func() {
+		if env.ReadsWatermark {
+			*count++
+		}
+		env.ReadsWatermark = env.ReadsWatermark || readBefore
+	}
+}
