@@ -25,6 +25,9 @@ const (
 // smallCacheBytes is the cache size of half of the processes. It forces frequent packing and eviction of rows.
 const smallCacheBytes = 128 << 10
 
+// smallQueueBytes makes half of the processes of an ordered job spill their lanes.
+const smallQueueBytes = 256 << 10
+
 // prepare returns the topology of a child process and installs the hooks for self-kill and disk-full faults.
 func prepare(c childapp.Config, cfg *stream.Config) (*stream.Topology, error) {
 	if die := jobs[c.Job].KillAtWork; die != nil {
@@ -36,6 +39,10 @@ func prepare(c childapp.Config, cfg *stream.Config) (*stream.Topology, error) {
 	r := hooks.Replacements{FS: fillableFS()}
 	if rand.IntN(2) == 0 {
 		r.CacheBytes = smallCacheBytes
+	}
+	cfg.OrderWait = jobs[c.Job].OrderWait
+	if cfg.OrderWait > 0 && rand.IntN(2) == 0 {
+		r.QueueBytes = smallQueueBytes
 	}
 	hooks.Override(cfg, r)
 	return jobs[c.Job].Topology(), nil

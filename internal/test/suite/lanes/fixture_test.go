@@ -44,15 +44,15 @@ func (g gate) Decode(b []byte) (int64, error) {
 
 func keyOf(n int64) string { return strconv.FormatInt(n/2%8, 10) }
 
-// A job sends the numbers from 1 on through a repartition topic. Each key gets numbers from both partitions of the source.
-type job struct {
+// A pipeline sends the numbers from 1 on through a repartition topic. Each key gets numbers from both partitions of the source.
+type pipeline struct {
 	readers int
 	padding int // bytes that are added to each record of the repartition topic
 	stops   func(int64) bool
 	rejects atomic.Int64 // a number that its reader sends to the dead-letter topic
 }
 
-func (j *job) build() (*stream.Topology, stream.Stream[string, string]) {
+func (j *pipeline) build() (*stream.Topology, stream.Stream[string, string]) {
 	top, padding := stream.New(app), strings.Repeat(" ", j.padding)
 	numbers := top.Stream(stream.NewTopic[string, int64]("in", serde.String, gate{serde.JSON[int64](), j.stops})).
 		SelectKey(keyOf).Map(func(n int64) string { return strconv.FormatInt(n, 10) + padding }).
@@ -69,7 +69,7 @@ func (j *job) build() (*stream.Topology, stream.Stream[string, string]) {
 }
 
 type fixture struct {
-	job
+	pipeline
 	t       *testing.T
 	addrs   []string
 	config  stream.Config

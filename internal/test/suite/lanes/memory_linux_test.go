@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	isClosed := func() bool { _, err := os.Stat(gate); return err != nil }
-	j := &job{readers: 2, padding: recordBytes, stops: func(n int64) bool { return n == 1 && isClosed() }}
+	j := &pipeline{readers: 2, padding: recordBytes, stops: func(n int64) bool { return n == 1 && isClosed() }}
 	stream.Main(func() *stream.Topology { top, _ := j.build(); return top })
 }
 

@@ -2,6 +2,8 @@
 package job
 
 import (
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/stream"
@@ -18,6 +20,8 @@ type Job struct {
 	Closes map[string]func(int64) int64
 	// Bounded requests a final run with RunUntilEnd, which closes all windows.
 	Bounded bool
+	// OrderWait is the setting of that name.
+	OrderWait time.Duration
 
 	Records  int64 // input records in a full-length run
 	LiveRows int64 // minimum number of rows in the stores after such a run
