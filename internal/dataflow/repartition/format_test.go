@@ -26,7 +26,7 @@ var someProgress = []Progress{
 func TestStoredBytes(t *testing.T) {
 	require.Equal(t, "00030a14", hex.EncodeToString(Stamp{Writer: 3, Order: 105, Watermark: 90}.Append(nil, 100)))
 	require.Equal(t, "020c02"+"071400020001"+"00280a0100", hex.EncodeToString(AppendProgress(nil, 2, someProgress[:3])))
-	require.Equal(t, "020406080a0c", hex.EncodeToString([]byte(Position{1, Rank{2, 3, 4}, 5, 6}.Encode())))
+	require.Equal(t, "020406080a0c0e", hex.EncodeToString([]byte(Position{1, Rank{2, 3, 4}, 5, 6, 7}.Encode())))
 }
 
 func TestProgressRoundTrip(t *testing.T) {
@@ -53,7 +53,7 @@ func TestSizesWith1024Writers(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, entries, got)
 
-	meta := checkpoint.Meta{Order: Position{1e12, Rank{1e12, 1023, 1e12}, 1e12, watermark.Infinite}.Encode()}
+	meta := checkpoint.Meta{Order: Position{1e12, Rank{1e12, 1023, 1e12}, 1e12, watermark.Infinite, 1000}.Encode()}
 	text, err := meta.Encode()
 	require.NoError(t, err)
 	require.Less(t, len(text), 100)

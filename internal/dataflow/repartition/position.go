@@ -33,6 +33,8 @@ type Position struct {
 	// These belong to the task, and are the same in all its inputs.
 	Order  int64 // its order time
 	Passed int64 // the lowest deadline that a record has passed without waiting for a silent writer, or watermark.Infinite
+
+	ReadEpoch int32 // the leader epoch of the record before Read, for the detection of log truncation
 }
 
 // Start is the position of an input that has committed none.
@@ -41,7 +43,7 @@ var Start = Position{Cut: Rank{Time: watermark.None, Offset: -1}, Order: waterma
 // Encode returns the value of checkpoint.Meta.Order.
 func (p Position) Encode() string {
 	var b []byte
-	for _, field := range []int64{p.Read, p.Cut.Time, int64(p.Cut.Writer), p.Cut.Offset, p.Order, p.Passed} {
+	for _, field := range []int64{p.Read, p.Cut.Time, int64(p.Cut.Writer), p.Cut.Offset, p.Order, p.Passed, int64(p.ReadEpoch)} {
 		b = binary.AppendVarint(b, field)
 	}
 	return string(b)
@@ -54,6 +56,7 @@ func ParsePosition(text string) (Position, error) {
 	}
 	d := flow.Reader{Rest: []byte(text)}
 	p := Position{Read: d.Varint(), Cut: Rank{d.Varint(), int32(d.Varint()), d.Varint()}, Order: d.Varint(), Passed: d.Varint()}
+	p.ReadEpoch = int32(d.Varint())
 	if d.Short || len(d.Rest) > 0 {
 		return Start, fmt.Errorf("the position in the offset metadata is corrupt, or a newer version of Weir wrote it: %.40x", text)
 	}

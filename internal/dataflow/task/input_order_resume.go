@@ -29,7 +29,7 @@ func (t *Task) openOrder() error {
 			return fmt.Errorf("task %v: %s, partition %d: %w", t.ID, in.Topic, in.Partition, err)
 		}
 		in.inputRank = inputRank{priority: priority, lookupOnly: t.isLookupOnly(in), orderTime: at.Cut.Time, listedAt: watermark.None}
-		in.laneReader = laneReader{isOrdered: nodes[in.node].Ordered, currentAfter: o.cfg.AssignedAt}
+		in.laneReader = laneReader{isOrdered: nodes[in.node].Ordered, currentAfter: o.cfg.AssignedAt, rereadEpoch: at.ReadEpoch}
 		if t.cfg.Ends != nil {
 			in.currentFrom = t.cfg.Ends[in.index]
 		}
@@ -82,6 +82,10 @@ func (o *inputOrder) metadata(in *Input, taskTime int64) string {
 	at := repartition.Position{Cut: repartition.Rank{Time: in.orderTime}, Order: taskTime, Passed: o.deadlines.passed}
 	if in.lanes != nil {
 		at.Read, at.Cut = in.lanes.Position(in.next)
+		at.ReadEpoch = in.epoch
+		if at.Read > in.next {
+			at.ReadEpoch = in.rereadEpoch
+		}
 	}
 	if o.deadlines.stage.fired == watermark.Infinite && at.Read == 0 {
 		// The end of a bounded run has fired deadlines far beyond the input. The next run must not give their times to its records.

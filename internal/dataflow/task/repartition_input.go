@@ -20,6 +20,7 @@ type laneReader struct {
 
 	currentFrom  int64 // the end offset when the task opened
 	currentAfter int64 // see OrderConfig.AssignedAt
+	rereadEpoch  int32 // the committed repartition.Position.ReadEpoch
 }
 
 // laneLookahead is the number of records that an input sorts into lanes without waiting for any. That orders most of the live records that

@@ -12,12 +12,13 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
-// findTruncated returns the divergence offsets of inputs whose logs were truncated below the committed offset.
+// findTruncated returns the divergence offsets of inputs whose logs were truncated below what had been read.
 func (s *startOffsets) findTruncated(ctx context.Context, committed map[string]map[int32]checkpoint.Offset) (kadm.Offsets, error) {
 	read := kadm.Offsets{}
 	for topic, ps := range committed {
 		for p, o := range ps {
-			read.AddOffset(topic, p, o.Offset, o.Epoch)
+			end := readEnd(o)
+			read.AddOffset(topic, p, end.Offset, end.Epoch)
 		}
 	}
 	return s.cfg.Catalog.FindTruncated(ctx, s.cfg.Log, read)
@@ -27,6 +28,11 @@ func (s *startOffsets) findTruncated(ctx context.Context, committed map[string]m
 // false if that offset is unknown. Results derived from the lost records are not retracted.
 func (s *startOffsets) rewindToDivergence(at *checkpoint.Offset, from kadm.Offset, end int64) bool {
 	s.cfg.Metrics.Truncations.WithLabelValues(at.Topic).Inc()
+	keepsOffset := from.At < 0 || from.At > at.Offset
+	if keepsOffset && readEnd(*at).Offset > at.Offset {
+		s.shortenReread(at, from, end)
+		return true
+	}
 	if from.At < 0 {
 		s.cfg.Log.Error("log truncation removed processed records and the divergence offset is unknown; resuming at the committed offset",
 			"topic", at.Topic, "partition", at.Partition, "committed", at.Offset, "leader_epoch", at.Epoch, "log_end", end)

@@ -48,6 +48,9 @@ func (m *taskManager) openAsync(ctx context.Context, g assignor.Grant, delay tim
 	taskCtx, end := context.WithCancel(m.session.ctx) // outlives ctx, so that the task can commit during shutdown
 	entry := &assignedTask{grant: g, ctx: taskCtx, cancel: func() { cancel(); end() }, since: time.Now()}
 	m.assigned[task.ID(g.Task)] = entry
+	if isAligned(m.cfg.Plan.Subs[g.Sub]) && delay == 0 { // retries must not keep holding back the others
+		m.alignment.add(task.ID(g.Task), openingWriter{}, time.Now())
+	}
 	m.background.Add(1)
 	cl, parts := m.session.client, m.session.balancer.Partitions(g.Task)
 	go func() {
@@ -176,6 +179,7 @@ func (m *taskManager) start(ctx context.Context, o openResult, interval int64) e
 	for i, in := range t.InputList() {
 		at[in.Topic] = map[int32]kgo.EpochOffset{in.Partition: {Epoch: o.offsets[i].Epoch, Offset: o.offsets[i].Offset}}
 		m.byInput[input{in.Topic, in.Partition}] = t
+		m.rereads.begin(o.offsets[i])
 		t.Add(in.Topic, nil, o.ends[i])
 	}
 	switch {
@@ -220,6 +224,7 @@ func (m *taskManager) handleOpenFailure(ctx context.Context, id task.ID, entry *
 		wait, _ = m.recordFailure(id, err)
 	}
 	delete(m.assigned, id)
+	m.alignment.remove(id)
 	if m.session.balancer.Owned().Holds(grant) {
 		m.openAsync(ctx, grant, wait)
 		m.assigned[id].failingSince, m.assigned[id].lastErr, m.assigned[id].loggedAt = since, err, loggedAt

@@ -28,6 +28,9 @@ func (w *Worker) poll(ctx context.Context) error {
 	if err := w.fetchErrors(fetches); err != nil {
 		return err
 	}
+	if err := w.tasks.rereads.check(fetches); err != nil {
+		return err
+	}
 	if w.fetcher.deliver(fetches) {
 		if err := w.cfg.Hook.Reach(checkpoint.AfterPoll); err != nil {
 			return err

@@ -1,10 +1,15 @@
 package worker
 
 import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/spill"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // laneBytes returns the part of QueueBytes that lanes may take. The queues get whatever the lanes do not use.
@@ -45,11 +50,29 @@ func (m *taskManager) adoptFormat(owned assignor.Ownership) {
 }
 
 // renewProgress makes progress records due if the group has rebalanced since the last call.
-func (w *Worker) renewProgress() {
-	if w.tasks.owesProgress {
-		w.tasks.owesProgress = false
-		w.txn.controls.SendAgain(w.tasks.running)
+//
+// A writer that a drain has suspended sends none, not even the periodic ones, so a reader that reopens would wait until the drain fails.
+// Such a writer is resumed with its sources still held. The caller commits its report, and suspends it again.
+func (w *Worker) renewProgress(pause *inventory.Pause) {
+	isDraining := pause != nil && pause.Drain && w.tasks.isOrdered()
+	if !isDraining {
+		w.progressRenewed = time.Now()
 	}
+	isOverdue := time.Since(w.progressRenewed) >= task.MaxWatermarkInterval*time.Millisecond
+	if !w.tasks.owesProgress && !isOverdue {
+		return
+	}
+	w.tasks.owesProgress, w.progressRenewed = false, time.Now()
+	w.txn.controls.SendAgain(w.tasks.running)
+	for _, t := range w.tasks.running {
+		if isDraining && writesOrdered(w.cfg.Plan.Subs[t.ID.Sub]) {
+			t.Suspend(false)
+		}
+	}
+}
+
+func writesOrdered(sub *graph.Sub) bool {
+	return slices.ContainsFunc(sub.Repartitions, func(n *graph.Node) bool { return n.Ordered })
 }
 
 // noteGrants keeps the time of each grant for as long as it lasts, even if its task is reopened.

@@ -25,6 +25,7 @@ type Control interface {
 // worker keeps polling, rebalancing and serving queries while they are suspended.
 func (w *Worker) commitIfDue(ctx context.Context) error {
 	pause := w.cfg.Control.Pause()
+	w.renewProgress(pause)
 	suspend := w.applyPause(pause)
 	if len(suspend) > 0 && pause.Drain {
 		w.txn.controls.SendAgain(suspend)

@@ -42,6 +42,7 @@ type taskManager struct {
 	format    int // of repartition topics; 0 before the first assignment
 	lanes     *spill.Pool
 	alignment writerAlignment
+	rereads   rereads
 	idleSince time.Time                 // when processing paused to allow a rebalance; zero during processing
 	retries   map[task.ID]*flow.Backoff // backoff state of tasks with transient errors
 	failed    map[task.ID]bool          // tasks with fatal errors; nil until startDrain
@@ -52,7 +53,7 @@ func newTaskManager(cfg *Config, status *status, waker *waker, pause *atomic.Boo
 	return &taskManager{
 		cfg: cfg, offsets: &startOffsets{cfg: cfg}, status: status, waker: waker, pause: pause,
 		opened: make(chan openResult, 16), retries: map[task.ID]*flow.Backoff{},
-		lanes: cfg.newLanePool(), alignment: newWriterAlignment(cfg.Plan),
+		lanes: cfg.newLanePool(), alignment: newWriterAlignment(cfg.Plan), rereads: newRereads(),
 	}
 }
 
@@ -148,6 +149,7 @@ func (m *taskManager) reconcile(ctx context.Context) error {
 func (m *taskManager) drop(id task.ID) {
 	entry := m.assigned[id]
 	delete(m.assigned, id)
+	m.alignment.remove(id)
 	entry.cancel()
 	if entry.task == nil {
 		return
@@ -164,7 +166,6 @@ func (m *taskManager) drop(id task.ID) {
 	}
 	m.session.client.Pause(parts)
 	m.cfg.Metrics.Stopped(entry.task)
-	m.alignment.remove(id)
 	entry.task.Close()
 	for i, t := range m.running {
 		if t == entry.task {

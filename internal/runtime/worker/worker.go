@@ -138,6 +138,8 @@ type Worker struct {
 	failures     commitFailures
 	mayRebalance bool // nothing has been processed since allowRebalance
 
+	progressRenewed time.Time // see renewProgress
+
 	// These fields are shared with other goroutines.
 	status            *status
 	waker             *waker
@@ -252,7 +254,6 @@ func (w *Worker) loop(ctx context.Context) error {
 		if err := w.work(ctx); err != nil {
 			return err
 		}
-		w.renewProgress()
 		if err := w.commitIfDue(ctx); err != nil {
 			return err
 		}

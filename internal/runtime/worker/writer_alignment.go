@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/watermark"
 )
 
 // writerAlignment makes a worker step and fetch its writers of ordered topics with the lowest order time first. Readers must keep whatever
@@ -18,7 +19,7 @@ import (
 // Results do not depend on any of this, and it cannot stop a task:
 //
 //   - The slowest writer is never deferred, and neither is a task that reads a repartition topic.
-//   - A writer that has read nothing for maxDeferral, perhaps because its partition has no leader, holds back no other.
+//   - A writer that has read nothing for maxDeferral, perhaps because it is being restored or has no leader, holds back no other.
 //   - A deferred writer still gets one step per maxDeferral, for its timers and calls.
 //
 // It belongs to the worker goroutine.
@@ -66,9 +67,8 @@ func newWriterAlignment(plan *graph.Plan) writerAlignment {
 
 // isAligned reports whether a sub-topology writes an ordered topic, and reads only source topics.
 func isAligned(sub *graph.Sub) bool {
-	writes := slices.ContainsFunc(sub.Repartitions, func(n *graph.Node) bool { return n.Ordered })
 	reads := slices.ContainsFunc(sub.Sources, func(n *graph.Node) bool { return n.Kind == graph.RepartitionSource })
-	return writes && !reads
+	return writesOrdered(sub) && !reads
 }
 
 func (a *writerAlignment) add(id task.ID, progress writerProgress, now time.Time) {
@@ -125,6 +125,12 @@ func (a *writerAlignment) release() {
 	}
 }
 
+// An openingWriter may turn out to be the slowest.
+type openingWriter struct{}
+
+func (openingWriter) OrderTime() int64 { return watermark.None }
+func (openingWriter) hasBacklog() bool { return true }
+
 type taskProgress struct{ *task.Task }
 
 func (t taskProgress) hasBacklog() bool {
@@ -139,6 +145,8 @@ func (w *Worker) alignWriters() {
 		a.release()
 		return
 	}
-	runBytes := max(w.cfg.laneBytes()/int64(2*len(a.writers)), int64(w.cfg.Client.FetchMaxBytes))
-	a.update(runBytes/max(w.fetcher.queues.recordBytes, 1)+1, time.Now())
+	queues := &w.fetcher.queues
+	share := int64(queues.records(w.cfg.laneBytes() / int64(2*len(a.writers))))
+	fetch := int64(w.cfg.Client.FetchMaxBytes) / max(queues.recordBytes, 1)
+	a.update(max(share, fetch), time.Now())
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/job/command"
@@ -28,16 +29,16 @@ const (
 	deadline = 2 * time.Minute
 )
 
-// gate is a serde that stops a task at a number, without blocking its worker.
-type gate struct {
-	serde.Serde[int64]
-	stops func(int64) bool
+// gate is a serde that stops a task at a value, without blocking its worker.
+type gate[T any] struct {
+	serde.Serde[T]
+	stops func(T) bool
 }
 
-func (g gate) Decode(b []byte) (int64, error) {
+func (g gate[T]) Decode(b []byte) (T, error) {
 	n, err := g.Serde.Decode(b)
 	if err == nil && g.stops(n) {
-		return 0, serde.Temporary(errors.New("the gate is closed"))
+		return n, serde.Temporary(errors.New("the gate is closed"))
 	}
 	return n, err
 }
@@ -46,19 +47,21 @@ func keyOf(n int64) string { return strconv.FormatInt(n/2%8, 10) }
 
 // A pipeline sends the numbers from 1 on through a repartition topic. Each key gets numbers from both partitions of the source.
 type pipeline struct {
-	readers int
-	padding int // bytes that are added to each record of the repartition topic
-	stops   func(int64) bool
-	rejects atomic.Int64 // a number that its reader sends to the dead-letter topic
+	readers     int
+	padding     int // bytes that are added to each record of the repartition topic
+	stops       func(int64) bool
+	rejects     atomic.Int64 // a number that its reader sends to the dead-letter topic
+	readersStop atomic.Bool
 }
 
 func (j *pipeline) build() (*stream.Topology, stream.Stream[string, string]) {
 	top, padding := stream.New(app), strings.Repeat(" ", j.padding)
-	numbers := top.Stream(stream.NewTopic[string, int64]("in", serde.String, gate{serde.JSON[int64](), j.stops})).
-		SelectKey(keyOf).Map(func(n int64) string { return strconv.FormatInt(n, 10) + padding }).
+	top.Use(serde.Serde[[]byte](gate[[]byte]{serde.Bytes, func([]byte) bool { return j.readersStop.Load() }}))
+	numbers := top.Stream(stream.NewTopic[string, int64]("in", serde.String, gate[int64]{serde.JSON[int64](), j.stops})).
+		SelectKey(keyOf).Map(func(n int64) []byte { return append(strconv.AppendInt(nil, n, 10), padding...) }).
 		Repartition("rekeyed", stream.Partitions(j.readers)).
-		TryMap(func(padded string) (string, error) {
-			n := padded[:len(padded)-j.padding]
+		TryMap(func(padded []byte) (string, error) {
+			n := string(padded[:len(padded)-j.padding])
 			if n == strconv.FormatInt(j.rejects.Load(), 10) {
 				return "", errors.New("rejected")
 			}
@@ -71,6 +74,7 @@ func (j *pipeline) build() (*stream.Topology, stream.Stream[string, string]) {
 type fixture struct {
 	pipeline
 	t       *testing.T
+	cluster *kfake.Cluster
 	addrs   []string
 	config  stream.Config
 	stopAt  atomic.Int64
@@ -80,7 +84,8 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T) *fixture {
-	f := &fixture{t: t, addrs: kafkatest.Fake(t).ListenAddrs(), metrics: prometheus.NewRegistry()}
+	cluster := kafkatest.Fake(t)
+	f := &fixture{t: t, cluster: cluster, addrs: cluster.ListenAddrs(), metrics: prometheus.NewRegistry()}
 	f.readers, f.stops = 2, func(n int64) bool { return n == f.stopAt.Load() }
 	for topic, partitions := range map[string]int32{"in": 2, "out": 1, "failed": 1} {
 		kafkatest.CreateTopic(t, f.addrs, topic, partitions, nil)
@@ -96,14 +101,17 @@ func newFixture(t *testing.T) *fixture {
 
 func alternating(n int64) int32 { return int32(n % 2) }
 
-// produce writes a backlog of the numbers from 1 to last, in the order of their times.
-func (f *fixture) produce(last int64, partition func(int64) int32) {
-	var records []*kgo.Record
+// backlog returns the numbers from 1 to last, in the order of their times.
+func backlog(last int64, partition func(int64) int32) (records []*kgo.Record) {
 	for n, began := int64(1), time.Now().Add(-time.Hour); n <= last; n++ {
 		at := began.Add(time.Duration(n) * time.Millisecond)
 		records = append(records, &kgo.Record{Topic: "in", Partition: partition(n), Key: []byte("k"), Value: fmt.Append(nil, n), Timestamp: at})
 	}
-	f.send(records...)
+	return records
+}
+
+func (f *fixture) produce(last int64, partition func(int64) int32) {
+	f.send(backlog(last, partition)...)
 }
 
 func (f *fixture) send(records ...*kgo.Record) {

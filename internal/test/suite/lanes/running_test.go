@@ -63,7 +63,7 @@ func TestFullDiskStopsTheInstanceAndLosesNothing(t *testing.T) {
 	})
 }
 
-// Partition 1 has a tenth of the records. At equal speeds, nine tenths of those would wait in lanes.
+// Partition 1 has a tenth of the records, and starts first. Unless it is deferred, all of those wait in lanes.
 func TestSparseWriterDoesNotRunAhead(t *testing.T) {
 	kafkatest.Simulate(t, func(t *testing.T) {
 		const last = 100_000
@@ -71,7 +71,11 @@ func TestSparseWriterDoesNotRunAhead(t *testing.T) {
 		f.config.FetchMaxBytes = 4 << 10
 		hooks.Override(&f.config, hooks.Replacements{QueueBytes: 1 << 20})
 		var dense, lead atomic.Int64
+		denseBegins := time.Now().Add(500 * time.Millisecond)
 		f.stops = func(n int64) bool {
+			if n == 1 && time.Now().Before(denseBegins) {
+				return true
+			}
 			if n%10 != 0 {
 				dense.Store(n)
 			}

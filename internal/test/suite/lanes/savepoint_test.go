@@ -1,6 +1,7 @@
 package lanes
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/storage/savepoint"
+	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
@@ -82,6 +84,29 @@ func TestDrainEmptiesLanes(t *testing.T) {
 			f.awaitMetric("records_out_of_order_total", 50)
 		}))
 	}
+}
+
+// On its new worker, the reader does not trust the report that a writer sent before it was suspended.
+func TestDrainSurvivesMoveOfReader(t *testing.T) {
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.produce(200, func(n int64) int32 { return alternating(n + 1) })
+		f.stopAt.Store(101) // in task 0_0, which stays with the first instance
+		f.start()
+		f.awaitOutput(99)
+		f.config.StateDir = t.TempDir()
+		second := f.start()
+		<-time.After(10 * time.Second) // simulated: half of the tasks move
+		f.readersStop.Store(true)
+		job := f.command()
+		drain := apptest.Start(t, func(ctx context.Context) error { return take.WhileDrained(ctx, job, func() error { return nil }) })
+		<-time.After(time.Second) // the writers are suspended
+
+		f.sendStamped(1, time.Now().UnixMilli()) // as if 0_1 had been suspended later than 0_0
+		second.Stop()
+		f.readersStop.Store(false)
+		require.NoError(t, drain.Wait())
+	})
 }
 
 func TestDrainOfDeploymentCompletes(t *testing.T) {
