@@ -79,7 +79,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.operator }} of {{ $labels.app }} dropped {{ $value }} late records"
-          description: "Raise the grace period or the watermark's bound. streamrun status shows whether a watermark is in the future."
+          description: "Raise the grace period or the watermark's bound. streamrun status shows whether a watermark is in the future. If another job writes the topic, check it with streamrun describe for a re-keyed sink."
       - alert: WeirRecordsOutOfOrder
         # Without OrderWait, live records are out of order by design. The counter can appear with a value above zero.
         expr: >-
