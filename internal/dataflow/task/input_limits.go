@@ -13,6 +13,9 @@ import (
 type Limit struct {
 	Offset         int64 // records from here on stay queued, and other inputs do not wait for them
 	Floor, Ceiling int64 // of the watermark that the task takes from the input; records still carry their own
+
+	// Continues announces that Offset is about to move, so that the readers of ordered topics keep waiting for the task.
+	Continues bool
 }
 
 // NoLimit is the limit of an ordinary input.
@@ -22,8 +25,8 @@ var NoLimit = Limit{Offset: math.MaxInt64, Floor: math.MinInt64, Ceiling: math.M
 type Pacer interface {
 	// Limits returns the limits of a task's inputs, and a number that changes with them.
 	Limits(id ID, inputs int) (limits []Limit, version int)
-	// Report tells the next offset of each input. A task is settled if it has committed all that it can do under that version with the
-	// records that it has fetched.
+	// Report tells the next offset to read of each input. A task is settled if it has committed all that it can do under that version
+	// with the records that it has fetched.
 	Report(id ID, version int, positions []int64, settled bool)
 }
 
@@ -56,6 +59,12 @@ func (t *Task) joinSideRun(s *graph.Slice) {
 func (t *Task) loadLimits() (version int) {
 	limits, version := t.cfg.Pacer.Limits(t.ID, len(t.inputs))
 	for i, in := range t.inputs {
+		if in.limit.Continues != limits[i].Continues {
+			t.mustCommit = true // the task has not settled before its progress record says so
+		}
+		if in.limit.Continues { // the task must not count as caught up just because no fetch has shown the new records yet
+			in.end = max(in.end, limits[i].Offset)
+		}
 		in.limit = limits[i]
 	}
 	return version
@@ -68,14 +77,19 @@ func (t *Task) followPacer() {
 	}
 	version := t.loadLimits()
 	t.updateStageFloors()
+	read := make([]int64, len(t.inputs))
 	for i, in := range t.inputs {
 		if in.held() && in.next < in.limit.Offset { // the offsets in between were aborted or compacted
 			in.next, in.epoch = in.limit.Offset, -1
 		}
-		t.setWatermark(i, in.Watermark())
+		if in.lanes == nil {
+			t.setWatermark(i, in.Watermark())
+		}
+		read[i] = in.next
 	}
+	t.followLanes()
 	t.updateFired()
-	t.cfg.Pacer.Report(t.ID, version, t.positions(), !t.Changed() && !t.hasWork())
+	t.cfg.Pacer.Report(t.ID, version, read, !t.Changed() && !t.hasWork())
 }
 
 // updateStageFloors gives each later stage the lowest floor of its own inputs. For that stage, it also applies to the earlier inputs that

@@ -36,13 +36,15 @@ type pacer struct {
 var standstill = task.Limit{Offset: 0, Floor: math.MinInt64, Ceiling: math.MinInt64}
 
 // newPacer returns a pacer that lets no source be read and no watermark move.
-func newPacer(slice *graph.Plan, layout *topics.Layout) *pacer {
+func newPacer(slice *graph.Plan, layout *topics.Layout, isOrdered bool) *pacer {
 	p := &pacer{byTask: map[task.ID][]input{}, limits: map[input]task.Limit{}, positions: map[input]int64{}, settled: map[task.ID]bool{}}
 	for _, sub := range slice.Subs {
 		for _, n := range sub.Sources {
 			limit, rank := standstill, slice.WatermarkRank(n)
 			if n.Kind == graph.RepartitionSource {
 				limit.Offset = math.MaxInt64
+			} else {
+				limit.Continues = isOrdered // a predecessor may have left records in lanes
 			}
 			for number := range layout.Partitions(slice.TopicOf(n)) {
 				in, id := input{client.Partition(slice.TopicOf(n), number), n, rank}, task.ID{Sub: sub.ID, Partition: number}

@@ -41,13 +41,16 @@ func (r *Run) Follow(ctx context.Context) error {
 
 // round brings the side run to the present position of the application; see the package comment. It returns the time of step 2.
 func (r *Run) round(ctx context.Context) (reading time.Duration, err error) {
+	if err := r.announceRound(ctx); err != nil {
+		return 0, err
+	}
 	pos, err := r.readPosition(ctx)
 	if err != nil {
 		return 0, err
 	}
 	r.pacer.move(func(in input, l *task.Limit) {
 		if l.Ceiling = r.ceilingOf(pos, in); in.node.Kind == graph.Source {
-			l.Offset = pos.limitOf(in.TopicPartition)
+			l.Offset, l.Continues = pos.limitOf(in.TopicPartition), false
 		}
 	})
 	began := time.Now()
@@ -66,6 +69,16 @@ func (r *Run) round(ctx context.Context) (reading time.Duration, err error) {
 	}
 	r.record.Read = pos.at.UTC()
 	return reading, nil
+}
+
+// announceRound makes the readers of ordered topics wait for all their writers, which reported at the end of the last round that they had
+// caught up. Otherwise the writer that commits first in this round would overtake the others.
+func (r *Run) announceRound(ctx context.Context) error {
+	if !r.isOrdered() {
+		return nil
+	}
+	r.pacer.move(func(in input, l *task.Limit) { l.Continues = in.node.Kind == graph.Source })
+	return r.settle(ctx)
 }
 
 // raiseWatermarks is step 3 of a round.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/kafka/topicio"
@@ -86,7 +87,7 @@ func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.
 	if err != nil {
 		return nil, err
 	}
-	r.layout, r.pacer = layout, newPacer(r.slice, layout)
+	r.layout, r.pacer = layout, newPacer(r.slice, layout, r.isOrdered())
 	r.slice.Slice.Compacted, r.record.Databases = map[string]bool{}, nil
 	for _, n := range r.slice.Nodes {
 		if n.Kind == graph.Database {
@@ -99,6 +100,12 @@ func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.
 	r.record.Topics = slices.Sorted(maps.Keys(inventory.Of(r.slice, layout.Tasks)))
 	r.record.Topics = append(r.record.Topics, inventory.TopicOf(app), r.slice.Slice.Failures.Topic)
 	return r, r.checkTombstones()
+}
+
+// isOrdered reports whether the side run writes ordered topics.
+func (r *Run) isOrdered() bool {
+	return r.job.RepartitionFormat >= repartition.OrderedFormat &&
+		slices.ContainsFunc(r.slice.Nodes, func(n *graph.Node) bool { return n.Ordered })
 }
 
 // Record returns the entry for the application's inventory, which must be there before Start creates any topic.

@@ -15,7 +15,7 @@ func (e *Engine) CommandJob() *command.Job {
 	return &command.Job{
 		Plan: e.cfg.Plan, Client: e.clientOptions(), ExactlyOnce: e.cfg.ExactlyOnce, TransactionTimeout: e.cfg.TransactionTimeout,
 		Replication: e.cfg.Replication, InternalTopicConfig: e.cfg.InternalTopicConfig, Log: e.cfg.Log,
-		Release: e.release(), NewSideRun: e.newSideRun,
+		Release: e.release(), NewSideRun: e.newSideRun, RepartitionFormat: e.cfg.RepartitionFormat,
 	}
 }
 
@@ -29,7 +29,7 @@ const sideRunCommitInterval = 100 * time.Millisecond
 func (e *Engine) newSideRun(slice *graph.Plan, dir string, pacer task.Pacer) command.SideRun {
 	cfg := *e.cfg
 	cfg.Plan, cfg.StateDir, cfg.Pacer, cfg.Instance, cfg.ExactlyOnce = slice, dir, pacer, "backfill", true
-	cfg.RepartitionFormat, cfg.OrderWait = 1, 0 // the rounds of a side run end at offsets, which lanes would not reach
+	cfg.OrderWait = 0 // a side run has no live input
 	cfg.CommitInterval, cfg.Log = min(cfg.CommitInterval, sideRunCommitInterval), command.WarningsOnly(cfg.Log.With("side_run", slice.App))
 	cfg.Standbys, cfg.Queries, cfg.Metrics, cfg.Tracer = 0, nil, nil, nil
 	cfg.Replaced.StallWarnAfter = math.MaxInt64 // the pacer moves the watermark of a quiet partition
