@@ -62,18 +62,22 @@ func (p summer) Process(ctx *stream.Context[int64], r record) error {
 
 // delayer emits the sum of a key's values of each time, when the watermark has passed that time by a delay.
 type delayer struct {
-	delay int64
-	sums  *state.Map[int64, int64] // by the time at which they are due
-	timer *stream.Timer
+	delay       int64
+	sums        *state.Map[int64, int64] // by the time at which they are due
+	timer       *stream.Timer
+	singlyUntil time.Time // up to this watermark, each sum has a callback of its own
 }
 
-func delayedSums(n node, s records) records {
+func (b *builder) delayedSums(n node, s records) records {
 	timer := "due"
 	if n.Variant == formerNames {
 		timer = "deadline"
 	}
 	return s.Process(n.name, func(op *stream.Operator) *delayer {
 		p := &delayer{delay: n.A, sums: op.Map[int64, int64]("sums")}
+		if b.Ordered { // the model places each sum at its own deadline
+			p.singlyUntil = time.UnixMilli(b.HeartbeatTime())
+		}
 		p.timer = op.Timer(timer, p.onTimer)
 		return p
 	})
@@ -95,9 +99,12 @@ func (p *delayer) Process(_ *stream.Context[int64], r record) error {
 }
 
 // onTimer emits all sums that are due, because a timer that it set would not fire at the end of a bounded run.
-func (p *delayer) onTimer(ctx *stream.Context[int64], _ string, _ time.Time) error {
+func (p *delayer) onTimer(ctx *stream.Context[int64], _ string, at time.Time) error {
+	if ctx.Watermark().After(p.singlyUntil) {
+		at = ctx.Watermark()
+	}
 	for due, sum := range p.sums.Range().All() {
-		if time.UnixMilli(due).After(ctx.Watermark()) {
+		if time.UnixMilli(due).After(at) {
 			p.timer.Set(time.UnixMilli(due))
 			break
 		}

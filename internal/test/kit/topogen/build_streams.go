@@ -31,7 +31,7 @@ func (b *builder) stream(n node) records {
 	case batch.Rekey, batch.Repartition, batch.MapAsync, batch.MapDurable:
 		return b.moved(n, b.streams[n.In[0]])
 	case batch.Deduplicate, batch.LatestVersion, batch.Newest, batch.ProcessState, batch.ProcessTimer:
-		return keyed(n, b.streams[n.In[0]])
+		return b.keyed(n, b.streams[n.In[0]])
 	case batch.Watchdog:
 		return lastBeforeTimeout(n, b.streams[n.In[0]])
 	case batch.SortByTime:
@@ -123,7 +123,7 @@ func (b *builder) moved(n node, s records) records {
 	})
 }
 
-func keyed(n node, s records) records {
+func (b *builder) keyed(n node, s records) records {
 	present := func(r record) bool { return !r.Deleted } // the Record variants do not drop tombstones
 	id := func(r record) (int64, error) { return batch.ID(r.Value), nil }
 	switch {
@@ -136,7 +136,7 @@ func keyed(n node, s records) records {
 	case n.Op == batch.ProcessState:
 		return runningSum(n, s)
 	case n.Op == batch.ProcessTimer:
-		return delayedSums(n, s)
+		return b.delayedSums(n, s)
 	}
 	sides := [2]records{}
 	if n.is(1, 2) {

@@ -166,7 +166,7 @@ func (g *group) saveAndRestore(partitions int) error {
 }
 
 // stoppedTooEarly matches the refusal of a savepoint from before the first commit of some task.
-var stoppedTooEarly = regexp.MustCompile(`the savepoint has no (offsets|watermarks) for`)
+var stoppedTooEarly = regexp.MustCompile(`the savepoint has no (offsets?|watermarks) for`)
 
 func (g *group) restoreFromSavepoint(partitions int) error {
 	var location string

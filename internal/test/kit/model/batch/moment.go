@@ -124,6 +124,8 @@ func (it *interpreter) output(i int, f flow) flow {
 		return it.send(f, it.layout.exit[i])
 	case n.Op == Forever && n.A > 1 && it.Ending == Bounded:
 		return f.limited(byEndOfRun)
+	case n.Op == ProcessTimer && it.Ending == Bounded: // the last callback of a key emits all its sums
+		return f.limited(byEndOfRun)
 	case n.emitsAtDeadlines():
 		f = f.limited(f.tasks.watermarkLimit)
 	}

@@ -145,6 +145,9 @@ func (t *timeline) firing(task int, deadline int64, set rank) moment {
 func (t *timeline) fired(m moment) int64 {
 	steps := t.steps[m.task]
 	s := steps[next(steps, m.read)]
+	if isEndOfTime(s.watermark) { // rows of a lookup table were still left
+		s.watermark = t.beforeEnd[m.task]
+	}
 	if t.followsLanes && s.lookupOnly { // later deadlines have waited for this record
 		s.watermark = min(s.watermark, s.time-t.bound-1)
 	}
