@@ -13,9 +13,8 @@ import (
 // and window of the record. Tombstones and records without a key are dropped and counted in metrics.
 //
 // The stream and the table must be co-partitioned; Run fails and reports the partition counts if they differ. Available
-// input is processed in event-time order, so a record sees the table updates before its own timestamp, and those
-// with the same timestamp if the table was declared first. The table does not hold back the watermark of downstream
-// windows and timers, since it may be idle for a long time.
+// input is processed in event-time order, so a record sees the table updates up to and including its own timestamp.
+// The table does not hold back the watermark of downstream windows and timers, since it may be idle for a long time.
 //
 // A row with a TTL is visible until the record's carried watermark reaches its expiry.
 //

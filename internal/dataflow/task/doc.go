@@ -27,8 +27,10 @@
 //
 // # Rules
 //
-// 1. Order. Of the records at the heads of its inputs, a task processes the one with the earliest event time, and the first
-// input's on a tie. It waits for an input that is known to have more records, but not for one at the end of its log.
+// 1. Order. Of the records at the heads of its inputs, a task processes the one with the earliest event time. A tie goes to a
+// table that is looked up, and then to the first input. It waits for an input that is known to have more records, but for one at
+// the end of its log only under OrderConfig.Wait. In format 2, an ordered repartition topic is one input per writer, whose records
+// keep the order time that they had there. See inputOrder, and deadlineOrder for the place of windows and timers.
 //
 // 2. No event time. Transaction markers, watermark records, records that their source rejects, and tombstones in a topic with a
 // timestamp extractor have no event time of their own. They do not move the watermark or restart the idle timeout. They go
