@@ -81,10 +81,11 @@ func (s *Sub) FiresAfter(n *Node) []*Node {
 func (s *Sub) WaitsFor(from *Node) map[int]bool { return idSet(s.waiting([]*Node{from})) }
 
 // WaitsForUpdates is like WaitsFor, for the changes that table holds for its update stream. It returns nil if none of the nodes
-// uses event time.
+// uses event time, or stamps its records with a watermark.
 func (s *Sub) WaitsForUpdates(table *Node) map[int]bool {
 	nodes := s.waiting(filter(s.children[table.ID], func(n *Node) bool { return n.FromUpdates }))
-	if !slices.ContainsFunc(nodes, func(n *Node) bool { return !n.ignoresWatermark() }) {
+	needsWatermark := func(n *Node) bool { return !n.ignoresWatermark() || n.Kind == RepartitionSink && n.Ordered }
+	if !slices.ContainsFunc(nodes, needsWatermark) {
 		return nil
 	}
 	return idSet(nodes)

@@ -74,7 +74,8 @@ func (s *Sub) hasOrderedDeadlines(store *Node) bool {
 		return true
 	}
 	downstream := closure(s.recordChildren(store), s.recordChildren)
-	return store.EmitsAtDeadlines() && (store.IsProcessor() || slices.ContainsFunc(downstream, (*Node).dependsOnOrder))
+	showsOrder := func(n *Node) bool { return n.dependsOnOrder() || n.merges() }
+	return store.EmitsAtDeadlines() && (store.IsProcessor() || slices.ContainsFunc(downstream, showsOrder))
 }
 
 // EmitsAtDeadlines reports whether the watermark can make n emit results, or the deletions of expired rows.

@@ -14,6 +14,16 @@ var Regressions = map[string]Case{
 		},
 		Records: []batch.Input{{Key: "e", Time: 1005}, {Key: "c", Time: 1005}},
 	}, Conditions: Conditions{Format: 2}},
+	"the stamp of an update does not make the next update late": {Job: batch.Job{
+		Partitions: 1, Ending: "heartbeat", Ordered: true,
+		Nodes: []batch.Node{
+			{Op: "stream"},
+			{Op: "repartition", In: []int{0}},
+			{Op: "window-updates", In: []int{1}, A: 2, B: 5, Variant: 1},
+			{Op: "sort-by-time", In: []int{2}},
+		},
+		Records: []batch.Input{{Key: "a", Time: 1001}, {Key: "b", Time: 1004}},
+	}, Conditions: Conditions{Format: 2}},
 	"a table update is not late for a window of its task": {Job: batch.Job{
 		Partitions: 1, Ending: "idle",
 		Nodes: []batch.Node{
