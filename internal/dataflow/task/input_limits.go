@@ -14,7 +14,7 @@ type Limit struct {
 	Offset         int64 // records from here on stay queued, and other inputs do not wait for them
 	Floor, Ceiling int64 // of the watermark that the task takes from the input; records still carry their own
 
-	// Continues announces that Offset is about to move, so that the readers of ordered topics keep waiting for the task.
+	// Continues announces that the offsets of the sources are about to move, so that the readers of ordered topics keep waiting for the task.
 	Continues bool
 }
 
@@ -25,7 +25,7 @@ var NoLimit = Limit{Offset: math.MaxInt64, Floor: math.MinInt64, Ceiling: math.M
 type Pacer interface {
 	// Limits returns the limits of a task's inputs, and a number that changes with them.
 	Limits(id ID, inputs int) (limits []Limit, version int)
-	// Report tells the next offset to read of each input. A task is settled if it has committed all that it can do under that version
+	// Report tells the pacedPosition of each input. A task is settled if it has committed all that it can do under that version
 	// with the records that it has fetched.
 	Report(id ID, version int, positions []int64, settled bool)
 }
@@ -62,7 +62,7 @@ func (t *Task) loadLimits() (version int) {
 		if in.limit.Continues != limits[i].Continues {
 			t.mustCommit = true // the task has not settled before its progress record says so
 		}
-		if in.limit.Continues { // the task must not count as caught up just because no fetch has shown the new records yet
+		if in.limit.Continues && !in.Internal { // the task must not count as caught up just because no fetch has shown the new records
 			in.end = max(in.end, limits[i].Offset)
 		}
 		in.limit = limits[i]
@@ -85,11 +85,23 @@ func (t *Task) followPacer() {
 		if in.lanes == nil {
 			t.setWatermark(i, in.Watermark())
 		}
-		read[i] = in.next
+		read[i] = in.pacedPosition()
 	}
 	t.followLanes()
 	t.updateFired()
 	t.cfg.Pacer.Report(t.ID, version, read, !t.Changed() && !t.hasWork())
+}
+
+// pacedPosition returns the offset below which a Pacer need not wait for the input. While a round is only announced, that is not what has
+// been processed: the task may be waiting for the round, with records in its lanes, and in the queues of the inputs that it does not await.
+func (in *Input) pacedPosition() int64 {
+	switch {
+	case !in.limit.Continues || !in.Internal:
+		return in.Position()
+	case in.Queued() > 0:
+		return math.MaxInt64
+	}
+	return in.next
 }
 
 // updateStageFloors gives each later stage the lowest floor of its own inputs. For that stage, it also applies to the earlier inputs that

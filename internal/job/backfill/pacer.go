@@ -43,9 +43,8 @@ func newPacer(slice *graph.Plan, layout *topics.Layout, isOrdered bool) *pacer {
 			limit, rank := standstill, slice.WatermarkRank(n)
 			if n.Kind == graph.RepartitionSource {
 				limit.Offset = math.MaxInt64
-			} else {
-				limit.Continues = isOrdered // a predecessor may have left records in lanes
 			}
+			limit.Continues = isOrdered // a predecessor may have left records in lanes
 			for number := range layout.Partitions(slice.TopicOf(n)) {
 				in, id := input{client.Partition(slice.TopicOf(n), number), n, rank}, task.ID{Sub: sub.ID, Partition: number}
 				p.inputs, p.byTask[id], p.limits[in] = append(p.inputs, in), append(p.byTask[id], in), limit

@@ -49,8 +49,9 @@ func (r *Run) round(ctx context.Context) (reading time.Duration, err error) {
 		return 0, err
 	}
 	r.pacer.move(func(in input, l *task.Limit) {
-		if l.Ceiling = r.ceilingOf(pos, in); in.node.Kind == graph.Source {
-			l.Offset, l.Continues = pos.limitOf(in.TopicPartition), false
+		l.Ceiling, l.Continues = r.ceilingOf(pos, in), false
+		if in.node.Kind == graph.Source {
+			l.Offset = pos.limitOf(in.TopicPartition)
 		}
 	})
 	began := time.Now()
@@ -77,7 +78,7 @@ func (r *Run) announceRound(ctx context.Context) error {
 	if !r.isOrdered() {
 		return nil
 	}
-	r.pacer.move(func(in input, l *task.Limit) { l.Continues = in.node.Kind == graph.Source })
+	r.pacer.move(func(_ input, l *task.Limit) { l.Continues = true })
 	return r.settle(ctx)
 }
 
