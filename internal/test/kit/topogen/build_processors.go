@@ -3,6 +3,7 @@ package topogen
 import (
 	"time"
 
+	"github.com/weirstream/weir/internal/test/kit/model/batch"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -62,10 +63,11 @@ func (p summer) Process(ctx *stream.Context[int64], r record) error {
 
 // delayer emits the sum of a key's values of each time, when the watermark has passed that time by a delay.
 type delayer struct {
-	delay       int64
-	sums        *state.Map[int64, int64] // by the time at which they are due
-	timer       *stream.Timer
-	singlyUntil time.Time // up to this watermark, each sum has a callback of its own
+	delay          int64
+	sums           *state.Map[int64, int64] // by the time at which they are due
+	timer          *stream.Timer
+	singlyUntil    time.Time // up to this watermark, each sum has a callback of its own
+	isAlwaysSingle bool      // it need not read the watermark, which across the gap before a heartbeat counts as out of order
 }
 
 func (b *builder) delayedSums(n node, s records) records {
@@ -76,7 +78,7 @@ func (b *builder) delayedSums(n node, s records) records {
 	return s.Process(n.name, func(op *stream.Operator) *delayer {
 		p := &delayer{delay: n.A, sums: op.Map[int64, int64]("sums")}
 		if b.Ordered { // the model places each sum at its own deadline
-			p.singlyUntil = time.UnixMilli(b.HeartbeatTime())
+			p.singlyUntil, p.isAlwaysSingle = time.UnixMilli(b.HeartbeatTime()), b.Ending == batch.Heartbeat
 		}
 		p.timer = op.Timer(timer, p.onTimer)
 		return p
@@ -100,7 +102,7 @@ func (p *delayer) Process(_ *stream.Context[int64], r record) error {
 
 // onTimer emits all sums that are due, because a timer that it set would not fire at the end of a bounded run.
 func (p *delayer) onTimer(ctx *stream.Context[int64], _ string, at time.Time) error {
-	if ctx.Watermark().After(p.singlyUntil) {
+	if !p.isAlwaysSingle && ctx.Watermark().After(p.singlyUntil) {
 		at = ctx.Watermark()
 	}
 	for due, sum := range p.sums.Range().All() {
