@@ -57,7 +57,7 @@ type group struct {
 // AppendProgress encodes the progress of some writers of a topic in the given format. entries must be sorted by task, and not be empty.
 func AppendProgress(dst []byte, format int, entries []Progress) []byte {
 	if format < OrderedFormat {
-		return watermark.AppendControl(dst, Watermarks(entries))
+		return watermark.AppendControl(dst, watermarks(entries))
 	}
 	groups := groupEqual(entries)
 	dst = binary.AppendUvarint(append(dst, OrderedFormat), uint64(entries[0].Tasks))
@@ -68,8 +68,8 @@ func AppendProgress(dst []byte, format int, entries []Progress) []byte {
 	return dst
 }
 
-// Watermarks returns the part of the entries that both formats have.
-func Watermarks(entries []Progress) []watermark.Progress {
+// watermarks returns the part of the entries that both formats have.
+func watermarks(entries []Progress) []watermark.Progress {
 	list := make([]watermark.Progress, len(entries))
 	for i, p := range entries {
 		list[i] = p.Progress

@@ -22,21 +22,14 @@ type Pool struct {
 
 // NewPool returns a pool that creates its file in dir when it first exceeds limit bytes. If dir is empty, there is no file and no limit.
 func NewPool(dir string, limit int64) *Pool {
-	p := &Pool{file: scratchFile{dir: dir}}
-	p.SetLimit(limit)
-	return p
+	if dir == "" {
+		limit = math.MaxInt64
+	}
+	return &Pool{file: scratchFile{dir: dir}, limit: limit}
 }
 
 // NewQueue returns an empty queue. Call its Clear method before abandoning it.
 func (p *Pool) NewQueue() *Queue { return &Queue{pool: p} }
-
-// SetLimit changes the memory budget. A lower one takes effect when a queue next needs a buffer.
-func (p *Pool) SetLimit(limit int64) {
-	if p.file.dir == "" {
-		limit = math.MaxInt64
-	}
-	p.limit = limit
-}
 
 // WrapFile lets a test inject faults into the file. Call it before the first Push.
 func (p *Pool) WrapFile(wrap func(File) File) { p.file.wrap = wrap }

@@ -78,13 +78,13 @@ func (in *Input) fillLanes() error {
 func (in *Input) applyWatermarkRecord(r *kgo.Record) error {
 	entries, err := repartition.ParseProgress(r.Value)
 	if err == nil {
-		err = in.backlog.observe(r, repartition.Watermarks(entries))
+		err = in.backlog.observe(r, entries)
 	}
 	if r.Offset < in.runStart {
 		entries = slices.DeleteFunc(entries, func(p repartition.Progress) bool { return p.Watermark == watermark.Infinite })
 	}
 	if err == nil {
-		err = in.up.apply(repartition.Watermarks(entries), r.Timestamp.UnixMilli())
+		err = in.up.apply(entries, r.Timestamp.UnixMilli())
 	}
 	if err != nil {
 		return fmt.Errorf("%s, partition %d, offset %d: invalid watermark record (expecting %d upstream tasks): %w",

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -53,7 +54,7 @@ func (w *writers) idle() bool { return w.all.Idle() }
 
 // apply applies the entries of one watermark record. They describe one instant, so all tasks that are active again rejoin
 // the minimum before any watermark moves.
-func (w *writers) apply(entries []watermark.Progress, writtenAt int64) error {
+func (w *writers) apply(entries []repartition.Progress, writtenAt int64) error {
 	if w.clock == watermark.None {
 		for task := range int(w.tasks) {
 			w.renewal.set(task, false, writtenAt)
@@ -62,13 +63,13 @@ func (w *writers) apply(entries []watermark.Progress, writtenAt int64) error {
 	w.clock = writtenAt
 	for _, p := range entries {
 		if p.Watermark = watermark.None; !p.Idle {
-			if err := w.applyEntry(p); err != nil {
+			if err := w.applyEntry(p.Progress); err != nil {
 				return err
 			}
 		}
 	}
 	for _, p := range entries {
-		if err := w.applyEntry(p); err != nil {
+		if err := w.applyEntry(p.Progress); err != nil {
 			return err
 		}
 	}

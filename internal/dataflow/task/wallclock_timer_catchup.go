@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -164,7 +165,7 @@ func writersCatchingUp(writers []*Task, sink int) (list []byte) {
 }
 
 // observe notes the writers that have caught up according to a watermark record.
-func (b *backlog) observe(r *kgo.Record, writers []watermark.Progress) error {
+func (b *backlog) observe(r *kgo.Record, writers []repartition.Progress) error {
 	if b.reports == nil {
 		return nil
 	}
