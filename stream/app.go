@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/runtime/engine"
@@ -97,7 +98,8 @@ func (c *Config) check() error {
 	bad(c.Replication < 0 || c.Replication > 100, "Replication is %d: must be between 0 and 100", c.Replication)
 	bad(c.SessionTimeout < 0 || c.TransactionTimeout < 0 || c.CheckpointAge < 0 || c.StateRetention < 0,
 		"SessionTimeout, TransactionTimeout, CheckpointAge and StateRetention must not be negative")
-	bad(c.RepartitionFormat < 0 || c.RepartitionFormat > orderedFormat, "RepartitionFormat is %d: must be 1 or 2", c.RepartitionFormat)
+	bad(c.RepartitionFormat < 0 || c.RepartitionFormat > repartition.OrderedFormat,
+		"RepartitionFormat is %d: must be 1 or 2", c.RepartitionFormat)
 	bad(c.OrderWait != 0 && c.OrderWait < time.Millisecond, "OrderWait (order-wait) is %v: must be at least 1ms, or unset", c.OrderWait)
 	bad(c.OrderWait > 0 && c.RepartitionFormat == 1, "OrderWait (order-wait) needs format 2, but RepartitionFormat "+
 		"(repartition-format) is 1: remove one of the two settings")
@@ -141,9 +143,6 @@ func (c *Config) queryAddress() (*route.Address, error) {
 const (
 	minMemory     = cgroup.MinBudget // smallest valid MemoryLimit, in bytes
 	defaultMemory = 512 << 20        // default MemoryLimit, in bytes
-
-	defaultFormat = 1 // default RepartitionFormat
-	orderedFormat = 2 // the RepartitionFormat that OrderWait needs
 )
 
 // applyDefaults sets every unset field to its default.
@@ -156,10 +155,7 @@ func (c *Config) applyDefaults() {
 	if c.MemoryLimit == 0 {
 		c.MemoryLimit = defaultMemoryLimit(false)
 	}
-	if c.OrderWait > 0 {
-		setDefault(&c.RepartitionFormat, orderedFormat)
-	}
-	setDefault(&c.RepartitionFormat, defaultFormat)
+	setDefault(&c.RepartitionFormat, repartition.OrderedFormat)
 	setDefault(&c.FetchMaxBytes, 1<<20)
 	setDefault(&c.Workers, runtime.GOMAXPROCS(0))
 	if c.Replication == 0 {

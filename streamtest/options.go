@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 )
 
 // An Option configures the simulated environment of a test, such as its partition counts or commit frequency. Pass
@@ -37,7 +38,7 @@ func defaults() options {
 	return options{
 		partitions: 1, partitionOf: map[string]int32{}, missing: map[string]bool{}, workers: 1, commitEvery: 1, cache: -1,
 		clock: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), seed: 1,
-		cases: 100,
+		cases: 100, format: repartition.OrderedFormat,
 	}
 }
 
@@ -58,8 +59,8 @@ func Partitions(n int, topics ...string) Option {
 // transactions. The default is 1.
 func Workers(n int) Option { return func(o *options) { o.workers = n } }
 
-// RepartitionFormat simulates [stream.Config.RepartitionFormat]. With 2, a [Driver.Backlog] keeps its order across
-// repartition topics.
+// RepartitionFormat simulates [stream.Config.RepartitionFormat]. With 2, the default, a [Driver.Backlog] keeps its order
+// across repartition topics.
 func RepartitionFormat(format int) Option { return func(o *options) { o.format = format } }
 
 // CommitEvery commits every n steps instead of after each one. A step is a call to Send, SendRecord, SendBytes, Advance

@@ -45,5 +45,5 @@ func rekeyedNote(sink Operator) string {
 	if remedy.IsSQL(sink.Where) { // SQL has no statement that repartitions
 		return note
 	}
-	return note + "\n    to keep the order, add a Repartition before it that is partitioned like its topic, and set repartition-format to 2"
+	return note + "\n    to keep the order, add a Repartition before it that is partitioned like its topic"
 }
