@@ -15,7 +15,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/internal/dataflow/repartition"
+	protocol "github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/runtime/engine"
@@ -98,7 +98,7 @@ func (c *Config) check() error {
 	bad(c.Replication < 0 || c.Replication > 100, "Replication is %d: must be between 0 and 100", c.Replication)
 	bad(c.SessionTimeout < 0 || c.TransactionTimeout < 0 || c.CheckpointAge < 0 || c.StateRetention < 0,
 		"SessionTimeout, TransactionTimeout, CheckpointAge and StateRetention must not be negative")
-	bad(c.RepartitionFormat < 0 || c.RepartitionFormat > repartition.OrderedFormat,
+	bad(c.RepartitionFormat < 0 || c.RepartitionFormat > protocol.OrderedFormat,
 		"RepartitionFormat is %d: must be 1 or 2", c.RepartitionFormat)
 	bad(c.OrderWait != 0 && c.OrderWait < time.Millisecond, "OrderWait (order-wait) is %v: must be at least 1ms, or unset", c.OrderWait)
 	bad(c.OrderWait > 0 && c.RepartitionFormat == 1, "OrderWait (order-wait) needs format 2, but RepartitionFormat "+
@@ -155,7 +155,7 @@ func (c *Config) applyDefaults() {
 	if c.MemoryLimit == 0 {
 		c.MemoryLimit = defaultMemoryLimit(false)
 	}
-	setDefault(&c.RepartitionFormat, repartition.OrderedFormat)
+	setDefault(&c.RepartitionFormat, protocol.OrderedFormat)
 	setDefault(&c.FetchMaxBytes, 1<<20)
 	setDefault(&c.Workers, runtime.GOMAXPROCS(0))
 	if c.Replication == 0 {
