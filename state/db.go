@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -104,7 +105,10 @@ func pebbleOptions(memoryLimit int64) *pebble.Options {
 	// would read and decompress a block. Both use the C allocator, which retains about twice the memory in use, so
 	// together they get half of the limit.
 	memtable := min(max(memoryLimit/10, 256<<10), 64<<20)
+	// Further compactions borrow from the fifth of the cache that memtables cannot take. Pebble starts them only for a backlog.
+	compactions := compaction.MaxConcurrency(runtime.GOMAXPROCS(0), memtable)
 	opts := &pebble.Options{
+		CompactionConcurrencyRange:  func() (lower, upper int) { return 1, compactions },
 		Cache:                       pebble.NewCache(5 * memtable),
 		DisableWAL:                  true,
 		FormatMajorVersion:          pebbleFormat,
@@ -155,7 +159,7 @@ func (d *DB) start() (err error) {
 	d.diskMonitor = unwatch
 	e.options.FS, e.options.Lock = failStopFS{watched, d.health}, e.lock
 	e.options.Logger, e.options.LoggerAndTracer, e.options.EventListener = d.health, nil, listener(d.health)
-	compactions := compaction.NewScheduler()
+	compactions := compaction.NewScheduler(e.cache)
 	e.options.Experimental.CompactionScheduler = compactions
 	if e.pebble, err = openPebble(d.pebbleDir(), e.options); err != nil {
 		return errors.Join(err, unwatch.Close())

@@ -2,10 +2,12 @@ package state
 
 import (
 	"errors"
+	"runtime"
 	"strconv"
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/state/internal/compaction"
@@ -45,6 +47,20 @@ func TestReadsTriggerL0Compaction(t *testing.T) {
 			flushSublevels(t, p, compaction.MaxSublevels+5)
 			require.Eventually(t, func() bool { return sublevels() < compaction.MaxSublevels }, time.Minute, compaction.PollInterval)
 		})
+	}
+}
+
+func TestCompactionConcurrencyFollowsCoresAndMemory(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+	for _, c := range []struct{ cores, mib, want int }{{1, 1024, 1}, {16, 32, 1}, {16, 128, 2}, {6, 1024, 3}} {
+		runtime.GOMAXPROCS(c.cores)
+		db, err := Open(Options{Dir: "state", FS: vfs.NewMem(), MemoryLimit: int64(c.mib) << 20})
+		require.NoError(t, err)
+		require.Equal(t, 1, pebbleOf(db).GetAllowedWithoutPermission(), "without a backlog")
+		flushSublevels(t, lease(t, db, "key-value"), compaction.MaxSublevels-1)
+		require.Eventually(t, func() bool { return pebbleOf(db).GetAllowedWithoutPermission() == c.want },
+			time.Minute, compaction.PollInterval, "%+v", c)
+		require.NoError(t, db.Close())
 	}
 }
 

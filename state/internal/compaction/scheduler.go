@@ -21,7 +21,8 @@ type Scheduler struct {
 	wake chan struct{}
 	done chan struct{}
 
-	granting sync.Mutex // held while calling into Pebble; never acquired under mu
+	granting sync.Mutex   // held while calling into Pebble; never acquired under mu
+	memory   reservations // guarded by granting
 
 	mu      sync.Mutex // guards the fields below
 	open    bool
@@ -29,8 +30,8 @@ type Scheduler struct {
 }
 
 // NewScheduler returns a Scheduler that grants nothing until Start is called.
-func NewScheduler() *Scheduler {
-	return &Scheduler{wake: make(chan struct{}, 1), done: make(chan struct{})}
+func NewScheduler(cache Cache) *Scheduler {
+	return &Scheduler{wake: make(chan struct{}, 1), done: make(chan struct{}), memory: reservations{cache: cache}}
 }
 
 // PollInterval is how often the Scheduler rechecks delayed compactions and Pebble's concurrency limit. Pebble does not
@@ -73,6 +74,7 @@ func (s *Scheduler) Unregister() {
 	close(s.done)
 	s.granting.Lock()
 	defer s.granting.Unlock()
+	s.reserveMemory()
 }
 
 // TrySchedule implements pebble.CompactionScheduler. It always defers to the background goroutine, which can inspect
@@ -97,6 +99,7 @@ func (s *Scheduler) acquire() bool {
 func (s *Scheduler) grant() (waiting bool) {
 	s.granting.Lock()
 	defer s.granting.Unlock()
+	defer s.reserveMemory()
 	for s.acquire() {
 		if wanted, c := s.db.GetWaitingCompaction(); !wanted || s.policy.shouldDelay(c) || !s.db.Schedule(s) {
 			s.release()
@@ -104,6 +107,17 @@ func (s *Scheduler) grant() (waiting bool) {
 		}
 	}
 	return true
+}
+
+// reserveMemory makes the reservations match the running compactions. The caller holds s.granting.
+func (s *Scheduler) reserveMemory() {
+	s.mu.Lock()
+	running := s.running
+	if !s.open { // the cache may be freed before the last compaction is done
+		running = 0
+	}
+	s.mu.Unlock()
+	s.memory.adjust(running)
 }
 
 func (s *Scheduler) release() {

@@ -11,7 +11,12 @@ import (
 )
 
 // A fakeDB has a backlog of compactions and allows two at a time.
-type fakeDB struct{ left, begun atomic.Int64 }
+type fakeDB struct{ left, begun, reserved atomic.Int64 }
+
+func (b *fakeDB) Reserve(n int) func() {
+	b.reserved.Add(int64(n))
+	return func() { b.reserved.Add(-int64(n)) }
+}
 
 func (*fakeDB) GetAllowedWithoutPermission() int { return 2 }
 
@@ -28,7 +33,8 @@ func (b *fakeDB) Schedule(pebble.CompactionGrantHandle) bool {
 //weir:race
 func TestSchedulerGrantsOnlyWhileOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, db := NewScheduler(), &fakeDB{}
+		db := &fakeDB{}
+		s := NewScheduler(db)
 		db.left.Store(3)
 		s.Register(1, db)
 		begun := func(want int64) {
@@ -41,11 +47,13 @@ func TestSchedulerGrantsOnlyWhileOpen(t *testing.T) {
 		begun(0)
 		s.Start(nil)
 		begun(2) // the concurrency limit
+		require.EqualValues(t, bytesEach, db.reserved.Load())
 		s.TrySchedule()
 		begun(2)
 		s.Done()
 		begun(3)
 		s.Unregister()
+		require.Zero(t, db.reserved.Load())
 		db.left.Store(1)
 		s.Done()
 		begun(3)
