@@ -1,15 +1,16 @@
 package state
 
 import (
-	"errors"
 	"math"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/vmihailenco/msgpack/v5"
 )
 
 // segments tracks how far a changelog's log start offset can advance. An offset range is obsolete once all its rows are
 // closed; a row that was updated later also appears in a later range.
+//
+// Invariant: the last record of every open row lies at or after the start of a segment whose deadline is not before the row's. Segments
+// are dropped from the front only, so that record is never purged.
 type segments struct {
 	list              []segment
 	from              int64 // first offset of the open transaction
@@ -45,28 +46,46 @@ type segmentsRow struct {
 
 const segmentsKey = "segments"
 
-// open loads the saved segments and adds one with the given deadline for the rest of the log. retention is the deadline
-// of a row with timestamp 0.
-func (s *segments) open(p *Partition, retention, deadline int64) error {
-	v, closer, err := pebbleOf(p.db).Get(p.key(positionKind, segmentsKey))
-	if errors.Is(err, pebble.ErrNotFound) {
-		s.list = append(s.list, segment{0, deadline})
-		return nil
-	} else if err != nil {
-		return p.storageError("read the changelog retention metadata", err)
+// open builds the segments of the log so far: first the saved ones, then those of replayed records. Offsets that neither covers get
+// latest, the deadline of the store's last row. retention is the deadline of a row with timestamp 0. closesAt must be monotonic.
+func (s *segments) open(p *Partition, retention, latest int64, closesAt func(rowTimes) int64) error {
+	if err := s.load(p, retention); err != nil {
+		return err
 	}
-	defer closer.Close()
+	replayed, err := loadReplaySummary(p)
+	if err != nil {
+		return err
+	}
+	known := s.savedTo
+	if known < replayed.end && replayed.end <= s.from {
+		if known < replayed.start {
+			s.list = append(s.list, segment{known, latest})
+		}
+		for _, g := range replayed.list {
+			s.list = append(s.list, segment{max(g.from, known), min(closesAt(g.latest), latest)})
+		}
+		known = replayed.end
+	}
+	s.list = append(s.list, segment{known, latest})
+	return nil
+}
+
+// load reads the saved segments, unless they no longer apply.
+func (s *segments) load(p *Partition, retention int64) error {
+	v, err := p.retentionRow(segmentsKey)
+	if err != nil || v == nil {
+		return err
+	}
 	var r segmentsRow
 	if err := msgpack.Unmarshal(v, &r); err != nil {
-		return p.fail("read the changelog retention metadata", err)
+		return p.fail(readRetention, err)
 	}
 	if r.Wait != retention || r.End > s.from || len(r.From) != len(r.Until) {
-		r = segmentsRow{}
+		return nil
 	}
 	for i := range r.From {
 		s.list = append(s.list, segment{r.From[i], r.Until[i]})
 	}
-	s.list = append(s.list, segment{r.End, deadline})
 	s.commitsPerSegment, s.commitsInLast, s.savedTo = r.Each, r.Each, r.End
 	return nil
 }
@@ -109,18 +128,25 @@ func (s *segments) add(next segment) {
 		s.commitsPerSegment /= 2
 	}
 	s.list, s.commitsInLast = append(s.list, next), 1
-	if len(s.list) <= maxSegments {
-		return
+	if len(s.list) > maxSegments {
+		s.mergePairs()
 	}
-	half := s.list[:0]
-	for i := 0; i < len(s.list); i += 2 {
-		m := s.list[i]
-		if i+1 < len(s.list) {
-			m.until = max(m.until, s.list[i+1].until)
+}
+
+// mergePairs merges adjacent segments, except for pairs of over twice the average length, which are fewer than half. Otherwise the short
+// segments of new commits would soon cause all restored ones to be merged into one.
+func (s *segments) mergePairs() {
+	rest := s.list
+	longest := 4 * (rest[len(rest)-1].from - rest[0].from) / maxSegments
+	s.list = s.list[:0]
+	for ; len(rest) > 2; rest = rest[2:] {
+		if rest[2].from-rest[0].from > longest {
+			s.list = append(s.list, rest[:2]...)
+		} else {
+			s.list = append(s.list, segment{rest[0].from, max(rest[0].until, rest[1].until)})
 		}
-		half = append(half, m)
 	}
-	s.list, s.commitsPerSegment = half, 2*max(s.commitsPerSegment, 1)
+	s.list, s.commitsPerSegment = append(s.list, rest...), 2*max(s.commitsPerSegment, 1)
 }
 
 func (s *segments) neededFrom(watermark int64) int64 {

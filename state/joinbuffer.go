@@ -33,6 +33,9 @@ func (w Wait) due(side int, ms int64) int64 { return saturatingAdd(ms, w.Reach[s
 // record's timestamp in Unix milliseconds.
 func (w Wait) OverAt(side int, ms int64) int64 { return w.closesAt(w.due(side, ms)) }
 
+// bothOverAt returns the watermark at which the rows of both sides have expired.
+func (w Wait) bothOverAt(t rowTimes) int64 { return max(w.OverAt(0, t[0]), w.OverAt(1, t[1])) }
+
 // closesAt returns the watermark that closes a row whose join window ends at ms.
 func (w Wait) closesAt(ms int64) int64 { return saturatingAdd(saturatingAdd(ms, w.Grace), 1) }
 

@@ -47,7 +47,7 @@ func (s *Buffer[V]) dropClosed() error {
 	}
 	s.evicted.MatchAllBefore = latest
 	if hasOpenRows {
-		if err := s.wb.segments.open(s.wb.part, s.wb.retention(), latest); err != nil {
+		if err := s.wb.segments.open(s.wb.part, s.wb.retention(), latest, s.waits.bothOverAt); err != nil {
 			return b.discard(err)
 		}
 		s.index.foundEntries()

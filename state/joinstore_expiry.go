@@ -247,7 +247,7 @@ func (s *joinStore) dropClosed() error {
 		}
 	}
 	if s.sides[0].open.nonEmpty || s.sides[1].open.nonEmpty {
-		if err := s.segments.open(s.part, s.retention(), latest); err != nil {
+		if err := s.segments.open(s.part, s.retention(), latest, s.waits.bothOverAt); err != nil {
 			return b.discard(err)
 		}
 	}

@@ -29,6 +29,7 @@ func (l *fakeLog) Append(key string, value []byte, _ int64) {
 
 func (l *fakeLog) commit() int64 {
 	for _, c := range l.open {
+		c.Offset = l.end
 		rec := record{l.end, c}
 		l.records, l.history = append(l.records, rec), append(l.history, rec)
 		l.end++

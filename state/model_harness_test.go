@@ -151,7 +151,7 @@ func (h *harness) restoreInBulk(pos Position) error {
 		if rec.offset < pos.Offset {
 			continue
 		}
-		b.Add([]byte(rec.Key), rec.Value)
+		b.AddAt(rec.offset, []byte(rec.Key), rec.Value)
 		h.seen["replayed"]++
 		if h.r.IntN(8) > 0 {
 			continue

@@ -31,6 +31,7 @@ type Bulk struct {
 	largest  int         // size of the largest buffered change
 	flushed  bool        // the memtable has been flushed
 	key      []byte      // scratch
+	replayed timedRanges // of the buffered changes
 }
 
 // A bulkEntry locates a change in Bulk.data. prefix holds the first eight key bytes after the shared prefix, which
@@ -52,7 +53,13 @@ func (p *Partition) Bulk(sessions bool, bytes int64) *Bulk {
 }
 
 // Add buffers a copy of a changelog record. A nil value deletes the key.
-func (b *Bulk) Add(key, value []byte) {
+func (b *Bulk) Add(key, value []byte) { b.AddAt(0, key, value) }
+
+// AddAt is Add for a record whose offset is known, which lets the store purge its changelog sooner.
+func (b *Bulk) AddAt(offset int64, key, value []byte) {
+	if t, ok := timesOf(b.p, b.sessions, key, value); ok {
+		b.replayed.add(timedRange{offset, t})
+	}
 	if len(b.entries) == 0 {
 		b.first, b.common = append(b.first[:0], key...), len(key)
 	}
@@ -112,7 +119,11 @@ func (b *Bulk) Ingest(pos Position) error {
 		}
 		b.data, b.entries, b.largest = b.data[:0], b.entries[:0], 0
 	}
-	return b.p.newBatch().commit(&pos)
+	if err := b.p.newBatch().commitReplayed(pos, b.sessions, b.replayed); err != nil {
+		return err
+	}
+	b.replayed = timedRanges{}
+	return nil
 }
 
 func (b *Bulk) ingest() error {

@@ -12,8 +12,9 @@ import (
 //
 // Used by the engine; applications do not need it.
 type Change struct {
-	Key   string
-	Value []byte
+	Key    string
+	Value  []byte
+	Offset int64 // of the record; 0 if unknown, which delays the purging of the changelog
 }
 
 // Restore writes changelog records to the store partition in order and saves pos, the changelog position after the last
@@ -24,7 +25,11 @@ type Change struct {
 // later.
 func (p *Partition) Restore(changes []Change, pos Position, sessions bool) error {
 	b := p.newBatch()
+	var replayed timedRanges
 	for _, c := range changes {
+		if t, ok := timesOf(p, sessions, c.Key, c.Value); ok {
+			replayed.add(timedRange{c.Offset, t})
+		}
 		if c.Value == nil {
 			if err := b.delete(rowKind, c.Key); err != nil {
 				return b.discard(err)
@@ -44,7 +49,7 @@ func (p *Partition) Restore(changes []Change, pos Position, sessions bool) error
 			return b.discard(err)
 		}
 	}
-	return b.commit(&pos)
+	return b.commitReplayed(pos, sessions, replayed)
 }
 
 // indexKeyOf returns the time index key of an encoded row, or false if it needs none.

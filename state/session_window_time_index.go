@@ -37,7 +37,8 @@ func (s *Session[V]) dropClosed() error {
 			return b.discard(err)
 		}
 		s.evicted.MatchAllBefore = s.window.ClosesAt(keys.DecodeTime(order))
-		if err := s.wb.segments.open(s.wb.part, s.wb.retention(), s.evicted.MatchAllBefore); err != nil {
+		closesAt := func(t rowTimes) int64 { return s.window.ClosesAt(t[0]) }
+		if err := s.wb.segments.open(s.wb.part, s.wb.retention(), s.evicted.MatchAllBefore, closesAt); err != nil {
 			return b.discard(err)
 		}
 		s.index.foundEntries()

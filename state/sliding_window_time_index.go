@@ -89,7 +89,8 @@ func (s *Sliding[V]) dropClosed() error {
 			return b.discard(err)
 		}
 		s.evicted.MatchAllBefore = s.window.ClosesAt(s.endOf(afterRecord, latest))
-		if err := s.wb.segments.open(s.wb.part, s.wb.retention(), s.evicted.MatchAllBefore); err != nil {
+		closesAt := func(t rowTimes) int64 { return s.window.ClosesAt(s.lastWindowEnd(t[0])) }
+		if err := s.wb.segments.open(s.wb.part, s.wb.retention(), s.evicted.MatchAllBefore, closesAt); err != nil {
 			return b.discard(err)
 		}
 		s.index.foundEntries()

@@ -159,7 +159,8 @@ func TestCorruptRows(t *testing.T) {
 	for _, k := range storeKinds {
 		t.Run(k.name, func(t *testing.T) {
 			for _, c := range []Change{
-				{"", nil}, {"", []byte{}}, {"k", []byte{}}, {"k", []byte{9, 9, 9}}, {"\x0099999999", []byte{rowcodec.Version, 0, 0}},
+				{Key: "", Value: nil}, {Key: "", Value: []byte{}}, {Key: "k", Value: []byte{}}, {Key: "k", Value: []byte{9, 9, 9}},
+				{Key: "\x0099999999", Value: []byte{rowcodec.Version, 0, 0}},
 			} {
 				p := lease(t, tempDB(t), k.name)
 				err := p.Restore([]Change{c}, Position{Offset: 1}, k.name == "session")

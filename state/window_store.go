@@ -101,7 +101,8 @@ func (s *Window[V]) findPanes() error {
 		}
 	}
 	if n := len(s.starts); n > 0 {
-		if err := s.wb.segments.open(s.wb.part, s.wb.retention(), s.fixed.ClosesAt(s.lastOf(s.starts[n-1]))); err != nil {
+		closesAt := func(t rowTimes) int64 { return s.fixed.ClosesAt(s.lastOf(t[0])) }
+		if err := s.wb.segments.open(s.wb.part, s.wb.retention(), closesAt(rowTimes{s.starts[n-1]}), closesAt); err != nil {
 			return err
 		}
 	}

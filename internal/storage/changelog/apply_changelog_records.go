@@ -67,10 +67,10 @@ func (r *Restorer) apply(j *job, recs []*kgo.Record) (records, bytes int64, err 
 func (r *Restorer) add(j *job, rec *kgo.Record) error {
 	full := false
 	if j.bulk != nil {
-		j.bulk.Add(rec.Key, rec.Value)
+		j.bulk.AddAt(rec.Offset, rec.Key, rec.Value)
 		full = j.bulk.Full()
 	} else {
-		j.changes = append(j.changes, state.Change{Key: string(rec.Key), Value: rec.Value})
+		j.changes = append(j.changes, state.Change{Key: string(rec.Key), Value: rec.Value, Offset: rec.Offset})
 		full = len(j.changes) >= BatchChanges
 	}
 	if full {
