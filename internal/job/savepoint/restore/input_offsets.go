@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -110,6 +109,8 @@ type sourcePartition struct {
 	saved                     savepoint.Offset // Offset is -1 if there is none
 	added                     bool             // the partition was added after the savepoint
 	same                      bool             // the saved offset refers to this very topic
+	byTime                    int64            // the offset at the time that --sources gives, if any
+	checks                    partitionScans   // of the whole topic; each partition adds at most one
 }
 
 func (r *restore) planSource(ctx context.Context, in *input) error {
@@ -133,31 +134,33 @@ func (r *restore) planSource(ctx context.Context, in *input) error {
 	if in.saved.Name == "" && !isGiven {
 		return nil
 	}
-	saved := r.savedOffsets(in.saved)
+	byTime, err := r.offsetsByTime(ctx, in.topic, highWatermarks[in.topic])
+	if err != nil {
+		return err
+	}
+	saved, checks := r.savedOffsets(in.saved), partitionScans{}
 	for p := range int32(len(in.ends)) {
 		s := sourcePartition{
 			TopicPartition: client.Partition(in.topic, p), start: starts[in.topic][p], end: in.ends[p], highWatermark: highWatermarks[in.topic][p],
 			saved: savepoint.Offset{Offset: -1}, added: in.saved.Name != "" && int(p) >= len(saved), same: r.isSavedTopic(in.topic),
+			byTime: byTime[p], checks: checks,
 		}
 		if int(p) < len(saved) {
 			s.saved = saved[p]
 		}
-		o := checkpoint.Offset{Topic: in.topic, Partition: p, Epoch: -1}
-		if o.Offset, err = r.resumeAt(ctx, in, s); err != nil {
-			return err
-		}
+		o := checkpoint.Offset{Topic: in.topic, Partition: p, Offset: r.resumeAt(in, s), Epoch: -1}
 		if s.same && o.Offset == s.saved.Offset {
 			o.Epoch = s.saved.Epoch
 		}
 		in.offsets = append(in.offsets, o)
 	}
-	return nil
+	return checks.run(ctx, r.job.Client)
 }
 
 const acceptGap = "--accept-gap"
 
 // resumeAt returns the offset at which a source partition resumes.
-func (r *restore) resumeAt(ctx context.Context, in *input, s sourcePartition) (int64, error) {
+func (r *restore) resumeAt(in *input, s sourcePartition) int64 {
 	at, isGiven := r.given[s.TopicPartition]
 	if r.opts.Sources == SourcesAtStart {
 		at, isGiven = position{kind: atStart}, true
@@ -166,7 +169,7 @@ func (r *restore) resumeAt(ctx context.Context, in *input, s sourcePartition) (i
 	offset := s.saved.Offset
 	switch {
 	case isGiven:
-		return r.resumeAtGiven(ctx, in, s, at)
+		return r.resumeAtGiven(in, s, at)
 	case !s.same:
 		in.unknown = true
 		r.report.refuse("the saved offsets do not apply to topic %s, because it is on another cluster, was recreated or is "+
@@ -174,55 +177,58 @@ func (r *restore) resumeAt(ctx context.Context, in *input, s sourcePartition) (i
 			"add --sources start if it holds only records that follow the savepoint",
 			"list all its partitions in --sources FILE",
 		), s.Topic)
-		return s.start, nil
+		return s.start
 	case s.added:
 		offset = 0
 	case offset < 0:
 		in.unknown = true
 		r.report.refuse("the savepoint has no offsets for some partitions of topic %s; supply them with --sources FILE", s.Topic)
-		return s.start, nil
+		return s.start
 	}
 	switch {
 	case offset > s.highWatermark:
 		r.report.require(r.opts.AcceptGap, acceptGap, "%v, ends at offset %d, before the saved offset %d: it has lost records that "+
 			"the state includes", s.TopicPartition, s.highWatermark, offset)
-		return s.end, nil
+		return s.end
 	case slices.Contains(sinks, s.Topic) && r.manifest.Handover == nil && !r.plan.IsReplyTopic(s.Topic):
-		return s.end, r.checkFeedback(ctx, in, s)
+		r.checkFeedback(in, s)
+		return s.end
 	case offset < s.start && r.plan.IsReplyTopic(s.Topic):
 		r.report.require(r.opts.AcceptGap, acceptGap, "%v, starts at offset %d, but the savepoint resumes at %d: the replies in between "+
 			"were deleted, so a saga that was canceled or timed out since the savepoint will continue", s.TopicPartition, s.start, offset)
-		return s.start, nil
+		return s.start
 	case offset < s.start:
 		r.report.require(r.opts.AcceptGap, acceptGap, "%v, starts at offset %d, but the savepoint resumes at %d: the records in "+
 			"between were deleted and will never be processed", s.TopicPartition, s.start, offset)
-		return s.start, nil
+		return s.start
 	}
-	return offset, nil
+	return offset
 }
 
 // checkFeedback handles a topic that the job both writes and reads. The job will write its later records again, so it must skip
 // the present ones, and must not have left any unread at the cut. That does not hold for the reply topic of a saga.
-func (r *restore) checkFeedback(ctx context.Context, in *input, s sourcePartition) error {
+func (r *restore) checkFeedback(in *input, s sourcePartition) {
 	r.report.note("The job writes and reads topic %s, so it resumes at the present end. That is right only if nothing else writes "+
 		"to the topic; otherwise give its offsets with --sources FILE.", s.Topic)
 	if s.added || int(s.Partition) >= len(in.saved.Ends) {
-		return nil
+		return
 	}
 	cut := in.saved.Ends[s.Partition]
 	lag := s.saved.Offset < min(s.start, cut) // deleted, so the offsets in between cannot be shown to be transaction markers
-	err := r.scan(ctx, s.TopicPartition, max(s.saved.Offset, s.start), min(cut, s.end), func(*kgo.Record) error {
+	visit := func(*kgo.Record) error {
 		lag = true
 		return errEnough
-	})
-	if lag {
-		r.report.require(r.opts.AcceptGap, acceptGap, "%v, which the job both writes and reads, had unread records at the savepoint; "+
-			"they will never be processed", s.TopicPartition)
 	}
-	return err
+	report := func() {
+		if lag {
+			r.report.require(r.opts.AcceptGap, acceptGap, "%v, which the job both writes and reads, had unread records at the savepoint; "+
+				"they will never be processed", s.TopicPartition)
+		}
+	}
+	s.checks[s.TopicPartition] = partitionScan{max(s.saved.Offset, s.start), min(cut, s.end), visit, report}
 }
 
-func (r *restore) resumeAtGiven(ctx context.Context, in *input, s sourcePartition, at position) (int64, error) {
+func (r *restore) resumeAtGiven(in *input, s sourcePartition, at position) int64 {
 	offset := at.offset
 	switch at.kind {
 	case atStart:
@@ -230,13 +236,7 @@ func (r *restore) resumeAtGiven(ctx context.Context, in *input, s sourcePartitio
 	case atEnd:
 		offset = s.end
 	case atTime:
-		found, err := r.listOffsets(ctx, func(ctx context.Context, names ...string) (kadm.ListedOffsets, error) {
-			return r.admin.ListOffsetsAfterMilli(ctx, at.time.UnixMilli(), names...)
-		}, s.Topic)
-		if err != nil {
-			return 0, err
-		}
-		offset = found[s.Topic][s.Partition]
+		offset = s.byTime
 		r.report.note("Offsets of topic %s that were found by time are approximate: records may be skipped or read again.", s.Topic)
 	}
 	switch {
@@ -251,16 +251,16 @@ func (r *restore) resumeAtGiven(ctx context.Context, in *input, s sourcePartitio
 		r.report.require(r.opts.AcceptGap, acceptGap, "%v, would resume at offset %d, but the state was saved at %d: records will be "+
 			"skipped or counted twice", s.TopicPartition, offset, s.saved.Offset)
 	case !s.same && (at.kind == atOffset || at.kind == atStart):
-		return offset, r.checkLastRecord(ctx, in, s, offset)
+		r.checkLastRecord(in, s, offset)
 	}
-	return offset, nil
+	return offset
 }
 
 // lookBack is how many offsets before a given one are searched for a data record. The others hold markers or aborted records.
 const lookBack = 1000
 
 // checkLastRecord checks an offset in a copy of a topic by the last record that the application had consumed in the original.
-func (r *restore) checkLastRecord(ctx context.Context, in *input, s sourcePartition, offset int64) error {
+func (r *restore) checkLastRecord(in *input, s sourcePartition, offset int64) {
 	last, previous := s.saved.Last, ""
 	if offset == s.start {
 		r.report.note("Topic %s is read from its start. It must hold every record that follows the savepoint, and no other.", s.Topic)
@@ -268,36 +268,43 @@ func (r *restore) checkLastRecord(ctx context.Context, in *input, s sourcePartit
 			r.report.note("At the savepoint, %v, ended %d offsets after the last processed record. Unless those are transaction "+
 				"markers, their records must be in the new topic too.", s.TopicPartition, lag)
 		}
-		return r.checkNotCopied(ctx, s)
+		r.checkNotCopied(s)
+		return
 	}
-	err := r.scan(ctx, s.TopicPartition, max(s.start, offset-lookBack), min(offset, s.end), func(rec *kgo.Record) error {
+	visit := func(rec *kgo.Record) error {
 		previous = savepoint.HashRecord(rec.Key, rec.Value)
 		return nil
-	})
-	switch {
-	case err != nil:
-	case last == nil || previous == "":
-		r.report.note("The offset of %v, cannot be checked, because the record before it is not available.", s.TopicPartition)
-	case previous != last.SHA256:
-		r.report.require(r.opts.AcceptGap, acceptGap, "in %v, the record before offset %d is not the last one that the application "+
-			"processed (offset %d in the original topic): records will be skipped or counted twice", s.TopicPartition, offset, last.Offset)
 	}
-	return err
+	report := func() {
+		switch {
+		case last == nil || previous == "":
+			r.report.note("The offset of %v, cannot be checked, because the record before it is not available.", s.TopicPartition)
+		case previous != last.SHA256:
+			r.report.require(r.opts.AcceptGap, acceptGap, "in %v, the record before offset %d is not the last one that the application "+
+				"processed (offset %d in the original topic): records will be skipped or counted twice", s.TopicPartition, offset, last.Offset)
+		}
+	}
+	s.checks[s.TopicPartition] = partitionScan{max(s.start, offset-lookBack), min(offset, s.end), visit, report}
 }
 
 // checkNotCopied detects the likeliest misuse of --sources start: a topic that was copied whole, with its offsets.
-func (r *restore) checkNotCopied(ctx context.Context, s sourcePartition) error {
+func (r *restore) checkNotCopied(s sourcePartition) {
 	last := s.saved.Last
 	if last == nil || last.Offset < s.start {
+		return
+	}
+	copied := false
+	visit := func(rec *kgo.Record) error {
+		copied = rec.Timestamp.UnixMilli() == last.Timestamp && savepoint.HashRecord(rec.Key, rec.Value) == last.SHA256
 		return nil
 	}
-	return r.scan(ctx, s.TopicPartition, last.Offset, min(last.Offset+1, s.end), func(rec *kgo.Record) error {
-		if rec.Timestamp.UnixMilli() == last.Timestamp && savepoint.HashRecord(rec.Key, rec.Value) == last.SHA256 {
+	report := func() {
+		if copied {
 			r.report.require(r.opts.AcceptGap, acceptGap, "%v, holds records that the application has already processed, up to offset "+
 				"%d: from its start they will be counted twice (--sources FILE avoids that)", s.TopicPartition, last.Offset)
 		}
-		return nil
-	})
+	}
+	s.checks[s.TopicPartition] = partitionScan{last.Offset, min(last.Offset+1, s.end), visit, report}
 }
 
 func savedLag(t savepoint.Topic, o savepoint.Offset) int64 {

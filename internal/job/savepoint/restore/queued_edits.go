@@ -87,7 +87,7 @@ func (r *restore) countEdits(ctx context.Context, name string) (queued, applied 
 		return 0, 0, err
 	}
 	t, _ := r.manifest.Topic(name)
-	saved := r.savedOffsets(t)
+	saved, scans := r.savedOffsets(t), partitionScans{}
 	for number, from := range starts[name] {
 		p, to, cut := client.Partition(name, int32(number)), ends[name][number], int64(0)
 		if same && number < min(len(saved), len(t.Ends)) {
@@ -96,17 +96,15 @@ func (r *restore) countEdits(ctx context.Context, name string) (queued, applied 
 		if !deleted { // the topic belongs to the original of a fork
 			to = min(to, cut)
 		}
-		err := r.scan(ctx, p, from, to, func(rec *kgo.Record) error {
+		scans[p] = partitionScan{from: from, to: to, visit: func(rec *kgo.Record) error {
 			if rec.Offset < cut || rec.Offset >= r.target.committed[p].At {
 				queued++
 			} else {
 				applied++
 			}
 			return nil
-		})
-		if err != nil {
-			return 0, 0, err
-		}
+		}}
 	}
-	return queued, applied, nil
+	err = scans.run(ctx, r.job.Client)
+	return queued, applied, err
 }
