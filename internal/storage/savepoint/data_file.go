@@ -9,6 +9,7 @@ import (
 	"hash"
 	"io"
 	"io/fs"
+	"sync"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -24,6 +25,17 @@ const (
 // cancelCheckRecords is the number of records between checks of the context.
 const cancelCheckRecords = 1024
 
+// compressors holds idle *zstd.Encoder values. Each allocates megabytes, which costs more than the data of a small partition.
+var compressors sync.Pool
+
+func getCompressor() (*zstd.Encoder, error) {
+	if c, ok := compressors.Get().(*zstd.Encoder); ok {
+		return c, nil
+	}
+	return zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithZeroFrames(true),
+		zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(writeWindow), zstd.WithEncoderCRC(false))
+}
+
 // WriteFile writes the data file of a partition. fill calls add for each record; add does not retain the record's slices. The caller
 // adds the returned entry to Manifest.Files. Files may be written concurrently.
 func (s *Savepoint) WriteFile(ctx context.Context, topic string, partition int32, fill func(add func(Record) error) error) (File, error) {
@@ -33,11 +45,12 @@ func (s *Savepoint) WriteFile(ctx context.Context, topic string, partition int32
 	}
 	err := s.storage.Put(ctx, f.Name(), func(w io.Writer) error {
 		digest := newDigest()
-		compressor, err := zstd.NewWriter(io.MultiWriter(w, digest), zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithZeroFrames(true),
-			zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(writeWindow), zstd.WithEncoderCRC(false))
+		compressor, err := getCompressor()
 		if err != nil {
 			return err
 		}
+		defer compressors.Put(compressor)
+		compressor.Reset(io.MultiWriter(w, digest))
 		e := NewEncoder(compressor)
 		err = fill(func(r Record) error {
 			if e.records%cancelCheckRecords == 0 && ctx.Err() != nil {

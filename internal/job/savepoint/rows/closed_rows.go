@@ -12,7 +12,7 @@ import (
 )
 
 // Closed returns a predicate for the changelog records of one partition of store n that its task has closed. Changelogs have no
-// tombstones for them. offsets are the committed offsets of the whole application.
+// tombstones for them. offsets must include all committed offsets of the application with that partition number.
 //
 // These are the rows that the task would delete when it opens. Rows whose TTL has elapsed, timers that are due and session markers
 // are not closed: the task has yet to act on them. Neither are malformed rows.

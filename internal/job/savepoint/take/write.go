@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"sync/atomic"
@@ -100,10 +99,13 @@ func (t *taker) writeFiles(ctx context.Context, sp *savepoint.Savepoint, s *subj
 	defer t.progress.repeat(func() string {
 		return fmt.Sprintf("writing: %d of %d files, %d records", done.Load(), len(files), records.Load())
 	})()
-	// The offsets of a former source may describe an earlier store of the same name, so they must not close rows.
-	offsets := slices.DeleteFunc(slices.Collect(maps.Values(c.offsets)), func(o checkpoint.Offset) bool {
-		return slices.Contains(s.former, o.Topic)
-	})
+	offsets := map[int32][]checkpoint.Offset{}
+	for p, o := range c.offsets {
+		// The offsets of a former source may describe an earlier store of the same name, so they must not close rows.
+		if !slices.Contains(s.former, p.Topic) {
+			offsets[p.Partition] = append(offsets[p.Partition], o)
+		}
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(concurrency)
 	for i, p := range partitions {
@@ -115,7 +117,7 @@ func (t *taker) writeFiles(ctx context.Context, sp *savepoint.Savepoint, s *subj
 				if s.role(p.Topic) != inventory.Changelog {
 					return scratch.logs.each(p, c.positions, add)
 				}
-				isClosed := t.closedRows(s, p, offsets)
+				isClosed := t.closedRows(s, p, offsets[p.Partition])
 				return scratch.stores.stores[p].Part.Rows(func(key, row []byte) error {
 					if isClosed(key, row) {
 						closed++
