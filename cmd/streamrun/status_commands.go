@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -252,7 +253,7 @@ and in denied_topics with --json. To detect them for a stopped application, spec
 		case !strings.EqualFold(app.State, "Stable"):
 			return errors.New("the consumer group is rebalancing: try again in a few seconds")
 		case len(unassigned) > 0:
-			return fmt.Errorf("tasks %s are unassigned: try again in a few seconds, then check the instance logs", strings.Join(unassigned, ", "))
+			return fmt.Errorf("tasks %s are unassigned: try again in a few seconds, then check the instance logs", cli.BriefList(unassigned, ", "))
 		}
 		return nil
 	})
@@ -268,9 +269,13 @@ func printDeployment(w io.Writer, a *cli.Connection) {
 }
 
 func printFutureInputs(w io.Writer, inputs []inspect.Input) {
-	for _, in := range inputs {
+	slices.SortStableFunc(inputs, func(a, b inspect.Input) int { return cmp.Compare(b.Meta.Partition, a.Meta.Partition) })
+	for _, in := range inputs[:min(len(inputs), cli.MaxListed)] {
 		fmt.Fprintf(w, "warning    %s, partition %d: watermark %s is more than a day ahead of the clock\n",
 			in.Topic, in.Partition, cli.EventTime(in.Meta.Partition))
+	}
+	if more := len(inputs) - cli.MaxListed; more > 0 {
+		fmt.Fprintf(w, "           And %d more; streamrun lag lists all partitions.\n", more)
 	}
 	if len(inputs) > 0 {
 		fmt.Fprintln(w, "           New records may be dropped as late. The instance's log names the record that caused this.")

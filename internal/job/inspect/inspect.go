@@ -192,14 +192,15 @@ func (a *App) Tasks() (n int) {
 	return n
 }
 
-// Owner returns the worker that runs a task.
-func (a *App) Owner(t assignor.Task) (Member, bool) {
+// Owners returns the worker that runs each assigned task.
+func (a *App) Owners() map[assignor.Task]Member {
+	owners := map[assignor.Task]Member{}
 	for _, m := range a.Members {
-		if slices.Contains(m.Tasks, t) {
-			return m, true
+		for _, t := range m.Tasks {
+			owners[t] = m
 		}
 	}
-	return Member{}, false
+	return owners
 }
 
 // Watermark returns the lowest committed watermark of all tasks, or watermark.None if nothing is committed.

@@ -21,6 +21,7 @@ type Task struct {
 
 // List lists the tasks of a topology.
 func (a *App) List(t *describe.Topology) (list []Task) {
+	owners := a.Owners()
 	for _, s := range t.Subs {
 		byPartition := map[int32]*Task{}
 		for _, reader := range s.Readers() {
@@ -43,7 +44,7 @@ func (a *App) List(t *describe.Topology) (list []Task) {
 			}
 		}
 		for _, task := range byPartition {
-			task.Owner, task.IsOwned = a.Owner(task.Task)
+			task.Owner, task.IsOwned = owners[task.Task]
 			list = append(list, *task)
 		}
 	}

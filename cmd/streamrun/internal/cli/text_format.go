@@ -70,3 +70,14 @@ func EscapeControls(text string) string {
 
 // EventTime formats a watermark in Unix milliseconds as a UTC timestamp, "none" or "end".
 func EventTime(ms int64) string { return cmp.Or(activity.Time(ms), "none") }
+
+// MaxListed is how many tasks or partitions a message names.
+const MaxListed = 10
+
+// BriefList joins the first MaxListed names, and counts the others.
+func BriefList(names []string, separator string) string {
+	if len(names) <= MaxListed {
+		return strings.Join(names, separator)
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:MaxListed], separator), len(names)-MaxListed)
+}

@@ -109,7 +109,7 @@ func (s *Snapshot) cannotStart() (f Finding, found bool) {
 
 // notRunning returns the reason why a task processes nothing.
 func (s *Snapshot) notRunning(t task) (f Finding, found bool) {
-	owner, isOwned := s.Group.Owner(t.id)
+	owner, isOwned := s.index.owners[t.id]
 	live, _ := s.live(t.id)
 	reason := ""
 	if live.Reason != "" {

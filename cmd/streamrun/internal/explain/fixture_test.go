@@ -48,14 +48,16 @@ func hourly(strategy watermark.Strategy) *stream.Topology {
 // world is a snapshot of a running job in which every topic has two partitions. All are read to their ends and have no watermark.
 type world struct{ explain.Snapshot }
 
-func newWorld(t *testing.T, top *stream.Topology) *world {
+func newWorld(t *testing.T, top *stream.Topology) *world { return newWorldOf(t, top, 2) }
+
+func newWorldOf(t *testing.T, top *stream.Topology, partitions int32) *world {
 	t.Helper()
 	plan, err := hooks.PlanOf(top, "")
 	require.NoError(t, err)
 	w := &world{explain.Snapshot{Topology: describe.Of(plan, "exactly_once"), Now: time.UnixMilli(1000 * hour)}}
 	member := inspect.Member{Instance: "i1", Worker: "i1.0"}
 	for _, sub := range w.Topology.Subs {
-		for p := range int32(2) {
+		for p := range partitions {
 			member.Tasks = append(member.Tasks, assignor.Task{Sub: sub.ID, Partition: p})
 			for _, name := range sub.Reads() {
 				w.Partitions = append(w.Partitions, explain.Partition{Topic: name, Partition: p, Meta: checkpoint.NoMeta})

@@ -30,6 +30,8 @@ type Snapshot struct {
 	NoActivity string
 	// Baseline is an earlier Activity of the same runs of the instances, or nil. See Baselines.
 	Baseline *activity.Group
+
+	index *taskIndex // set by Top and Why
 }
 
 // Partition is an input partition.
@@ -156,20 +158,4 @@ func (t task) lastStage() (stage int) {
 func (t task) followsClock(stage int) bool {
 	at, _ := t.watermarks(stage)
 	return at != watermark.None && !slices.ContainsFunc(t.clockInputs(0), func(in input) bool { return !in.timing.Advances || !in.isIdle() })
-}
-
-// live returns what the owner of a task reports about it.
-func (s *Snapshot) live(id assignor.Task) (found activity.Task, ok bool) {
-	if s.Activity == nil {
-		return found, false
-	}
-	name := id.String()
-	for _, instance := range s.Activity.Instances {
-		for _, t := range instance.Tasks {
-			if t.Task == name && (!ok || t.State == activity.Running) { // a task that is moving may be reported twice
-				found, ok = t, true
-			}
-		}
-	}
-	return found, ok
 }

@@ -40,6 +40,9 @@ type Summary struct {
 	Late       []Late              `json:"late"`     // newest first
 	Warnings   []string            `json:"warnings"` // what is missing, and why
 
+	// Worst holds indexes into Tasks, worst first, if there are too many tasks to list.
+	Worst []int `json:"worst_tasks,omitempty"`
+
 	// Unlike Rate and LateTotal, these totals are null if any of their parts is unknown.
 	OutputRate  *float64       `json:"output_records_per_second"`
 	StateSize   *activity.Size `json:"state_size"`
@@ -129,6 +132,7 @@ func isOverloaded(share float64, n int) bool { return n > 1 && share >= min(2/fl
 
 // Top summarizes a snapshot.
 func Top(s *Snapshot) *Summary {
+	s = s.indexed()
 	sum := &Summary{
 		App: s.Topology.App, At: activity.Time(s.Now.UnixMilli()), GroupState: s.Group.State,
 		Instances: append([]string{}, s.Group.Instances()...), Topics: []TopicSummary{}, Tasks: []TaskSummary{}, Keys: []KeyShare{},
@@ -152,7 +156,7 @@ func Top(s *Snapshot) *Summary {
 				records += in.Records
 			}
 			sum.Tasks, sum.Lag = append(sum.Tasks, one), sum.Lag+one.Lag
-			if one.State == activity.Running || one.State == "assigned" {
+			if one.isRunning() {
 				sum.Running++
 			}
 			// An idle task that never had a record holds nothing back.
@@ -172,6 +176,7 @@ func Top(s *Snapshot) *Summary {
 	if lowest != watermark.Infinite {
 		sum.Watermark, sum.Delay = activity.Time(lowest), s.delay(lowest)
 	}
+	sum.Worst = worstTasks(sum.Tasks, sum.Watermark)
 	slices.SortFunc(sum.Keys, func(a, b KeyShare) int {
 		return cmp.Or(cmp.Compare(b.rank(), a.rank()), cmp.Compare(b.Rate, a.Rate),
 			strings.Compare(a.Topic, b.Topic), strings.Compare(a.Key, b.Key))
@@ -246,7 +251,7 @@ func (s *Snapshot) summarizeTask(t task, live activity.Task) TaskSummary {
 		Task: t.id.String(), State: cmp.Or(live.State, "unassigned"), Reason: live.Reason, Awaits: live.Awaits,
 		Watermark: activity.Time(at), Delay: s.delay(at), StateSize: &activity.Size{},
 	}
-	if owner, ok := s.Group.Owner(t.id); ok {
+	if owner, ok := s.index.owners[t.id]; ok {
 		one.Instance, one.State = owner.Instance, cmp.Or(live.State, "assigned")
 	}
 	if holder, ok := t.holder(t.lastStage()); ok {
@@ -295,7 +300,7 @@ func (sum *Summary) addTopics(s *Snapshot, tasks []task) {
 	for _, first := range tasks[0].inputs {
 		topic := TopicSummary{Topic: first.Topic, Reader: first.reader.ID, Idle: true, LookupOnly: first.timing.LookupOnly}
 		lowest, highest, records := watermark.Infinite, watermark.None, int64(0)
-		var keys []KeyShare
+		keys := map[keyID]KeyShare{}
 		for _, t := range tasks {
 			at := slices.IndexFunc(t.inputs, func(in input) bool { return in.Topic == first.Topic })
 			if at < 0 {
@@ -309,7 +314,7 @@ func (sum *Summary) addTopics(s *Snapshot, tasks []task) {
 			if highest = max(highest, in.Meta.Partition); !in.isIdle() {
 				topic.Idle, lowest = false, min(lowest, in.Meta.Partition)
 			}
-			keys = addKeys(keys, live, measured)
+			addKeys(keys, live, measured)
 		}
 		at := min(lowest, highest)
 		topic.Watermark, topic.Delay = activity.Time(at), s.delay(at)
@@ -328,17 +333,20 @@ func (sum *Summary) addTopics(s *Snapshot, tasks []task) {
 	}
 }
 
-func addKeys(keys []KeyShare, t activity.Task, in activity.Input) []KeyShare {
+type keyID struct {
+	text string
+	null bool
+}
+
+func addKeys(keys map[keyID]KeyShare, t activity.Task, in activity.Input) {
 	if t.Seconds <= 0 || in.Rate <= 0 {
-		return keys
+		return
 	}
 	for _, k := range in.Keys {
-		at := slices.IndexFunc(keys, func(has KeyShare) bool { return has.Key == k.Key && has.Null == k.Null })
-		if at < 0 {
-			at, keys = len(keys), append(keys, KeyShare{Topic: in.Topic, Key: k.Key, Null: k.Null})
+		id := keyID{k.Key, k.Null}
+		keys[id] = KeyShare{
+			Topic: in.Topic, Key: k.Key, Null: k.Null,
+			Rate: keys[id].Rate + float64(k.Records)/t.Seconds, Tasks: append(keys[id].Tasks, t.Task),
 		}
-		keys[at].Rate += float64(k.Records) / t.Seconds
-		keys[at].Tasks = append(keys[at].Tasks, t.Task)
 	}
-	return keys
 }

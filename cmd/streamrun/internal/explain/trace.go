@@ -103,11 +103,11 @@ func (tr *trace) explainIdle(t task, stage int) {
 		return
 	}
 	// An idle flag is obsolete if records are waiting upstream.
-	if tr.followRecords(t, true) {
+	if tr.followRecords(t, topicSet{}, true) {
 		return
 	}
 	var topics []string
-	tr.walk(t, func(t task, in input, path []Step) bool {
+	tr.walk(t, topicSet{}, func(t task, in input, path []Step) bool {
 		if !in.isInternal() && !in.timing.LookupOnly && !slices.Contains(topics, in.Topic) {
 			if topics = append(topics, in.Topic); len(topics) == 1 {
 				tr.path = append(tr.path, path...)
@@ -119,8 +119,8 @@ func (tr *trace) explainIdle(t task, stage int) {
 }
 
 // followRecords finds the nearest input, at t or upstream, whose records are not being processed.
-func (tr *trace) followRecords(t task, onlyEventTime bool) (found bool) {
-	tr.walk(t, func(t task, in input, path []Step) bool {
+func (tr *trace) followRecords(t task, followed topicSet, onlyEventTime bool) (found bool) {
+	tr.walk(t, followed, func(t task, in input, path []Step) bool {
 		if onlyEventTime && in.timing.LookupOnly {
 			return true
 		}
@@ -136,14 +136,16 @@ func (tr *trace) followRecords(t task, onlyEventTime bool) (found bool) {
 	return found
 }
 
-// walk visits the inputs of a task and of all tasks upstream, nearest first, until visit returns false.
-func (s *Snapshot) walk(from task, visit func(t task, in input, path []Step) bool) {
+type topicSet map[string]bool
+
+// walk visits the inputs of a task and of all tasks upstream, nearest first, until visit returns false. It skips the writers of
+// the topics in followed, and adds the topics that it follows.
+func (s *Snapshot) walk(from task, followed topicSet, visit func(t task, in input, path []Step) bool) {
 	type entry struct {
 		task
 		path []Step
 	}
 	seen := map[assignor.Task]bool{from.id: true}
-	followed := map[string]bool{}
 	for queue := []entry{{task: from}}; len(queue) > 0; queue = queue[1:] {
 		at := queue[0]
 		for _, in := range at.inputs {

@@ -127,6 +127,7 @@ func Why(s *Snapshot, q Question) (*Report, error) {
 			return nil, ErrOldJob
 		}
 	}
+	s = s.indexed()
 	r := &Report{App: s.Topology.App}
 	if q.Store != "" {
 		st, err := s.store(q.Store)
@@ -213,7 +214,7 @@ func (s *Snapshot) explainStore(st store, q Question) (Answer, error) {
 		b, _ := y.watermarks(stage)
 		return cmp.Compare(a, b)
 	})
-	s.walk(t, func(_ task, in input, _ []Step) bool { return !tr.add(s.aheadOfClock(in)) })
+	s.walk(t, topicSet{}, func(_ task, in input, _ []Step) bool { return !tr.add(s.aheadOfClock(in)) })
 	at, _ := t.watermarks(stage)
 	a.Task, a.Watermark = t.id.String(), activity.Time(at)
 	if q.Key != nil {
@@ -235,9 +236,10 @@ func (s *Snapshot) explainStore(st store, q Question) (Answer, error) {
 // explainRecords explains results that depend only on records being processed.
 func (s *Snapshot) explainRecords(tasks []task, a Answer, key *Key) Answer {
 	tr := &trace{Snapshot: s}
+	followed := topicSet{} // all tasks have the same upstream tasks
 	for _, t := range tasks {
 		stopped := tr.add(s.notRunning(t))
-		found := tr.followRecords(t, false)
+		found := tr.followRecords(t, followed, false)
 		if found || stopped || len(tasks) == 1 {
 			a.Task = t.id.String()
 		}

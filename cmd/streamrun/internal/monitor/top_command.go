@@ -25,6 +25,9 @@ func TopCommand() *cobra.Command {
 		Long: `top measures all instances of a running job, and prints the rate, busy time and lag of each task, the record that set
 each source watermark, the most frequent keys, joins that found no row, and the last late records.
 
+With more than 20 tasks, top prints totals per topic and the 20 worst tasks: those that are not running, one with the
+lowest watermark, and then those with the most lag and busy time. --all and --json list every task.
+
 Tasks measure only from the first request until a minute after the last, so late records are those seen since then.
 Rates and keys need instances with --queries; lag and watermarks come from the brokers.
 ` + QueryPortHelp + "\n\n" + cli.JobHelp,
@@ -34,6 +37,7 @@ Rates and keys need instances with --queries; lag and watermarks come from the b
 	}
 	flags := AddFlags(cmd)
 	isJSON := cmd.Flags().Bool("json", false, "print the activity as JSON")
+	all := cmd.Flags().Bool("all", false, "list every task, instead of the 20 worst")
 	interval := cmd.Flags().Duration("interval", 2*time.Second, "how long to measure, at most 20s")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *interval <= 0 || *interval > maxInterval {
@@ -52,7 +56,7 @@ Rates and keys need instances with --queries; lag and watermarks come from the b
 		case *isJSON:
 			return cli.Failed(writeJSON(cmd.OutOrStdout(), explain.Top(s)))
 		}
-		return cli.Failed(printSummary(cmd.OutOrStdout(), explain.Top(s)))
+		return cli.Failed(printSummary(cmd.OutOrStdout(), explain.Top(s), *all))
 	}
 	return cmd
 }
@@ -74,11 +78,20 @@ func shareText(share *float64) string {
 	return fmt.Sprintf("%.0f%%", 100**share)
 }
 
-func printSummary(w io.Writer, s *explain.Summary) error {
+func printSummary(w io.Writer, s *explain.Summary, all bool) (err error) {
 	fmt.Fprintf(w, "app        %s\ninstances  %d\ntasks      %d of %d running\ninput      %s records/s\nlag        %d offsets\n\n",
 		s.App, len(s.Instances), s.Running, len(s.Tasks), rateText(s.Rate), s.Lag)
-	err := errors.Join(printTasks(w, s), printKeys(w, s), printMissingResults(w, s))
-	for _, t := range s.Tasks {
+	listed := s.Tasks
+	if s.Worst != nil && !all {
+		listed = nil
+		for _, i := range s.Worst {
+			listed = append(listed, s.Tasks[i])
+		}
+		err = printTopics(w, s)
+		fmt.Fprintf(w, "\n%d of %d tasks, worst first; --all lists every task.\n\n", len(listed), len(s.Tasks))
+	}
+	err = errors.Join(err, printTasks(w, listed), printKeys(w, s), printMissingResults(w, s))
+	for _, t := range listed {
 		if t.Reason != "" {
 			fmt.Fprintf(w, "\nwarning: task %s is %s: %s\n", t.Task, t.State, cli.EscapeControls(t.Reason))
 		}
@@ -89,15 +102,23 @@ func printSummary(w io.Writer, s *explain.Summary) error {
 	return err
 }
 
-func printTasks(w io.Writer, s *explain.Summary) error {
+func printTopics(w io.Writer, s *explain.Summary) error {
+	topics := cli.NewTable(w, "input", "partitions", "records/s", "lag", "watermark")
+	for _, t := range s.Topics {
+		topics.Row(t.Topic, t.Partitions, rateText(t.Rate), t.Lag, cmp.Or(t.Watermark, "none"))
+	}
+	return topics.Flush()
+}
+
+func printTasks(w io.Writer, listed []explain.TaskSummary) error {
 	tasks := cli.NewTable(w, "task", "instance", "state", "records/s", "share", "busy", "lag", "watermark")
-	for _, t := range s.Tasks {
+	for _, t := range listed {
 		tasks.Row(t.Task, t.Instance, t.State, rateText(t.Rate), shareText(t.Share), shareText(t.Busy), t.Lag, cmp.Or(t.Watermark, "none"))
 	}
 	err := tasks.Flush()
 	fmt.Fprintln(w)
 	inputs := cli.NewTable(w, "task", "input", "records/s", "lag", "watermark", "moved by")
-	for _, t := range s.Tasks {
+	for _, t := range listed {
 		for _, in := range t.Inputs {
 			at, by := cmp.Or(in.Watermark, "none"), ""
 			if in.Idle {
@@ -129,13 +150,13 @@ func printKeys(w io.Writer, s *explain.Summary) error {
 	fmt.Fprintln(w)
 	t := cli.NewTable(w, "top key", "topic", "tasks", "records/s", "share")
 	for _, k := range s.Keys {
-		t.Row(keyText(k.Key, k.Null), k.Topic, strings.Join(k.Tasks, ","), rateText(&k.Rate), shareText(&k.Share))
+		t.Row(keyText(k.Key, k.Null), k.Topic, cli.BriefList(k.Tasks, ","), rateText(&k.Rate), shareText(&k.Share))
 	}
 	err := t.Flush()
 	for _, k := range s.Keys {
 		if k.Hot {
 			fmt.Fprintf(w, "\nhot key: %s has %s of the records of %s, on task %s. More partitions or instances cannot divide one key;\n"+
-				"see docs/operations/troubleshooting.md.\n", keyText(k.Key, false), shareText(&k.Share), k.Topic, strings.Join(k.Tasks, ", "))
+				"see docs/operations/troubleshooting.md.\n", keyText(k.Key, false), shareText(&k.Share), k.Topic, cli.BriefList(k.Tasks, ", "))
 		}
 	}
 	return err

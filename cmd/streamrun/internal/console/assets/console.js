@@ -8,7 +8,7 @@ const liveEvery = 2000, sagasEvery = 5000, deploymentEvery = 5000; // ms
 const listsEvery = 30000; // listing dead letters reads their whole topic
 const historyLength = 60;
 
-const state = {live: undefined, history: [], store: undefined, paused: false, lookups: 0};
+const state = {live: undefined, history: [], store: undefined, paused: false, allTasks: false, lookups: 0};
 let job, topology;
 
 async function api(name, parameters = {}) {
@@ -53,6 +53,14 @@ function showAnswer() {
   show(byId('why'), live?.why_error ? notice('waiting', null, live.why_error) : answers.length > 0 && panels.answer(answers[selected]));
 }
 
+function showTasks() {
+  const {top} = state.live, worst = top.worst_tasks;
+  byId('all-tasks').hidden = !worst;
+  show(byId('all-tasks'), state.allTasks ? 'Show worst' : 'Show all');
+  show(byId('tasks-count'), worst && (state.allTasks ? `All ${top.tasks.length}` : `${worst.length} of ${top.tasks.length}, worst first`));
+  show(byId('tasks'), panels.tasks(top, state.allTasks));
+}
+
 async function refreshLive() {
   try {
     state.live = await api('live');
@@ -66,7 +74,8 @@ async function refreshLive() {
   if (!state.paused) showConnection('ok', 'Updated ', time(top.at, 'top.at', 'clock'));
   show(byId('notices'), top.warnings.map(warning => notice('waiting', null, warning)));
   show(byId('stats'), panels.stats(top, state.history));
-  for (const id of ['instances', 'errors', 'tasks', 'keys', 'late']) show(byId(id), panels[id](top));
+  for (const id of ['instances', 'errors', 'keys', 'late']) show(byId(id), panels[id](top));
+  showTasks();
   showAnswer();
 }
 
@@ -181,5 +190,9 @@ async function start() {
 }
 
 setUpHeader();
+byId('all-tasks').addEventListener('click', () => {
+  state.allTasks = !state.allTasks;
+  showTasks();
+});
 show(byId('stats'), panels.stats(undefined, []));
 start();

@@ -64,17 +64,22 @@ export function answer(a) {
     a.notes?.map(note => el('p.note', note)));
 }
 
+const maxListed = 10;
+const briefList = names => names.slice(0, maxListed).join(', ') + (names.length > maxListed ? ', …' : '');
+
 const stateTones = {running: 'ok', assigned: 'ok', restoring: 'waiting'};
 
-export function tasks(top) {
+// tasks lists only the worst of many tasks, unless all is set.
+export function tasks(top, all) {
   if (!top.tasks.length) return empty('No tasks yet', 'They appear when the input topics exist.');
   const several = top.instances.length > 1, stateful = top.stores.length > 0;
   const columns = [
     'Task', several && 'Instance', 'Reads', '>Records/s', 'Share', '>Busy', '>Lag', stateful && '>On disk', stateful && '>In memory',
     '>Watermark', '>Delay',
   ].filter(Boolean);
-  return table(columns, top.tasks.map((task, i) => {
-    const field = `top.tasks.${i}`, tone = stateTones[task.state] ?? 'problem';
+  const listed = all || !top.worst_tasks ? [...top.tasks.keys()] : top.worst_tasks;
+  return table(columns, listed.map(i => {
+    const task = top.tasks[i], field = `top.tasks.${i}`, tone = stateTones[task.state] ?? 'problem';
     const inputs = task.inputs.map(input => input.topic + (input.idle ? ' (idle)' : '') +
       (input.watermark_moved_by ? `, watermark set by offset ${input.watermark_moved_by.offset}` : ''));
     return [
@@ -130,9 +135,10 @@ export function errors(top) {
   const item = (tone, label, title, end, detail) => el('li',
     el('div.row', el(`span.pill.${tone}`, label), el('span.wrap', title), el('span.end.muted', end)),
     detail && el('p.text.muted', detail));
+  const failing = top.tasks.filter(task => ['failing', 'blocked'].includes(task.state)), unlisted = failing.slice(maxListed);
   const items = [
-    top.tasks.filter(task => ['failing', 'blocked'].includes(task.state)).map(task =>
-      item('problem', task.state, `Task ${task.task}`, 'now', task.reason)),
+    failing.slice(0, maxListed).map(task => item('problem', task.state, `Task ${task.task}`, 'now', task.reason)),
+    unlisted.length ? item('problem', `${unlisted.length} more`, briefList(unlisted.map(task => task.task)), 'now') : [],
     top.instance_statuses.filter(exitedBadly).map(({instance, started_at, restarts}) =>
       item('problem', restarts.last_exit, instance, ['restarted ', time(started_at)],
         restarts.last_exit === 'crashed' ? 'The process was killed or panicked, or its disk failed.' : restarts.last_error)),
@@ -153,7 +159,7 @@ export function keys(top) {
   if (!top.top_keys.length) return empty('No frequent keys', 'A key appears here while it has at least 1% of its topic.');
   return table(['Key', 'Topic', '>Records/s', 'Share'], top.top_keys.map((key, i) => [
     [key.null ? el('span.muted', 'no key') : text(key.key), key.hot && [' ', el('span.pill.waiting', 'hot')]],
-    el('span.clip.muted', {title: `${key.topic}, ${plural(key.tasks.length, 'task')} ${key.tasks.join(', ')}`}, shortTopic(top, key.topic)),
+    el('span.clip.muted', {title: `${key.topic}, ${plural(key.tasks.length, 'task')} ${briefList(key.tasks)}`}, shortTopic(top, key.topic)),
     rate(key.records_per_second, `top.top_keys.${i}.records_per_second`),
     share(key.share, `top.top_keys.${i}.share`, key.hot ? 'waiting' : 'ok'),
   ]));
