@@ -43,7 +43,19 @@ func (p *Plan) markOrderOf(s *Sub, marked map[*Sub]bool) {
 
 // OrderDependents returns the nodes that make a sub-topology ordered.
 func (p *Plan) OrderDependents(s *Sub) []*Node {
-	return filter(p.Nodes, func(n *Node) bool { return p.SubOf(n) == s && n.dependsOnOrder() })
+	return filter(p.Nodes, func(n *Node) bool { return p.SubOf(n) == s && n.dependsOnOrder() && !n.copiesUpdates() })
+}
+
+// copiesUpdates reports whether n is a table of the Updates of another. It ends with their last, in whatever order the task reads.
+func (n *Node) copiesUpdates() bool {
+	if !n.keepsLatest() || !n.ignoresWatermark() {
+		return false
+	}
+	up := n.Parents[0]
+	for up.Kind == Stateless && len(up.Parents) == 1 {
+		up = up.Parents[0]
+	}
+	return up.FromUpdates
 }
 
 func (n *Node) dependsOnOrder() bool {

@@ -42,6 +42,7 @@ func (j *Job) groupTable(n *plan.Aggregate) stream.Table[string, accumulator] {
 	defer j.locate(n.At)
 	return memoized(&j.groups, n, func() stream.Table[string, accumulator] {
 		defer j.declareStore(n.Info(), n.Name, n.StoreSignature())
+		j.top.AnyOrder(n.Name)
 		return j.keyed(n.Info(), n.Inputs[0], "input").GroupByKey().Summarize(n.Name, operator.NewAggregation(n).Summary())
 	})
 }
@@ -54,6 +55,7 @@ func (j *Job) windowTable(n *plan.Aggregate) stream.WindowedTable[string, accumu
 		if w.Session {
 			return grouped.Sessions(window.Gap(millis(w.Size))).Summarize(n.Name, summary)
 		}
+		j.top.AnyOrder(n.Name)
 		fixed := window.Hopping(millis(w.Size), millis(w.Advance)).Offset(millis(plan.FloorMod(w.Offset+n.ShiftMs, w.Advance)))
 		return grouped.Windowed(fixed).Summarize(n.Name, summary)
 	})
