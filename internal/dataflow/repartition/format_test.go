@@ -25,15 +25,17 @@ var someProgress = []Progress{
 
 func TestStoredBytes(t *testing.T) {
 	require.Equal(t, "00030a14", hex.EncodeToString(Stamp{Writer: 3, Order: 105, Watermark: 90}.Append(nil, 100)))
-	require.Equal(t, "020c02"+"071400020001"+"00280a0100", hex.EncodeToString(AppendProgress(nil, 2, someProgress[:3])))
+	require.Equal(t, "02000c02"+"071400020001"+"00280a0100", hex.EncodeToString(ProgressRecord{Writers: someProgress[:3]}.Append(nil, 2)))
+	require.Equal(t, "02010c01"+"07140000", hex.EncodeToString(ProgressRecord{Repeated, someProgress[:1]}.Append(nil, 2)))
+	require.Equal(t, "0202", hex.EncodeToString(ProgressRecord{Occasion: Request}.Append(nil, 2)))
 	require.Equal(t, "020406080a0c0e", hex.EncodeToString([]byte(Position{1, Rank{2, 3, 4}, 5, 6, 7}.Encode())))
 }
 
 func TestProgressRoundTrip(t *testing.T) {
-	value := AppendProgress(nil, OrderedFormat, someProgress)
+	value := ProgressRecord{Writers: someProgress}.Append(nil, OrderedFormat)
 	got, err := ParseProgress(value)
 	require.NoError(t, err)
-	require.ElementsMatch(t, someProgress, got)
+	require.ElementsMatch(t, someProgress, got.Writers)
 	for n := range value {
 		_, err = ParseProgress(value[:n])
 		require.Error(t, err, "%d bytes", n)
@@ -47,11 +49,11 @@ func TestSizesWith1024Writers(t *testing.T) {
 	for w := range int32(1024) {
 		entries = append(entries, Unordered(watermark.Progress{Task: w, Tasks: 1024, Watermark: 1e12}))
 	}
-	value := AppendProgress(nil, OrderedFormat, entries)
+	value := ProgressRecord{Writers: entries}.Append(nil, OrderedFormat)
 	require.Less(t, len(value), 160)
 	got, err := ParseProgress(value)
 	require.NoError(t, err)
-	require.Equal(t, entries, got)
+	require.Equal(t, entries, got.Writers)
 
 	meta := checkpoint.Meta{Order: Position{1e12, Rank{1e12, 1023, 1e12}, 1e12, watermark.Infinite, 1000}.Encode()}
 	text, err := meta.Encode()
@@ -64,16 +66,17 @@ func TestSizesWith1024Writers(t *testing.T) {
 
 // Whatever decodes must survive another round trip, and nothing may panic.
 func FuzzFormat2(f *testing.F) {
-	f.Add(AppendProgress(nil, OrderedFormat, someProgress))
+	f.Add(ProgressRecord{Writers: someProgress}.Append(nil, OrderedFormat))
 	f.Add(Stamp{Writer: 1, Order: watermark.None, Watermark: watermark.None}.Append(nil, 7))
 	f.Add([]byte(Start.Encode()))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if entries, err := ParseProgress(b); err == nil && len(entries) > 0 && IsOrderedProgress(b) {
+		if record, err := ParseProgress(b); err == nil && len(record.Writers) > 0 && IsOrderedProgress(b) {
+			entries := record.Writers
 			slices.SortFunc(entries, func(a, b Progress) int { return cmp.Compare(a.Task, b.Task) })
 			entries = slices.CompactFunc(entries, func(a, b Progress) bool { return a.Task == b.Task })
-			again, err := ParseProgress(AppendProgress(nil, OrderedFormat, entries))
+			again, err := ParseProgress(ProgressRecord{Writers: entries}.Append(nil, OrderedFormat))
 			require.NoError(t, err)
-			require.ElementsMatch(t, entries, again)
+			require.ElementsMatch(t, entries, again.Writers)
 		}
 		r := &kgo.Record{Timestamp: time.UnixMilli(7), Headers: []kgo.RecordHeader{{Key: flow.StampedHeader, Value: b}}}
 		if stamp, _, err := parseStamp(r); err == nil {

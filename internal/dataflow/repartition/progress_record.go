@@ -28,9 +28,20 @@ func Unordered(p watermark.Progress) Progress {
 	return unordered
 }
 
-// A progress record is the watermark record of format 2. Its value is
+// An Occasion is the reason for a ProgressRecord.
+type Occasion byte
+
+// The occasions. Their values are stored.
+const (
+	Changed  Occasion = iota // also every record of format 1
+	Repeated                 // the worker's last record said the same
+	Request                  // a reader asks all writers to report; the record lists none
+)
+
+// A ProgressRecord is the content of a watermark record. In format 2, its value is
 //
 //	version    byte
+//	occasion   byte; a Request ends here
 //	tasks      uvarint, the number of writers of the topic
 //	groups     uvarint
 //
@@ -42,6 +53,11 @@ func Unordered(p watermark.Progress) Progress {
 //	order time varint, minus the watermark; absent with flagNoOrder
 //	first      uvarint, the lowest writer
 //	others     a length and a bitmap, whose lowest bit is writer first+1
+type ProgressRecord struct {
+	Occasion Occasion
+	Writers  []Progress
+}
+
 const (
 	flagIdle = 1 << iota
 	flagCaughtUp
@@ -54,13 +70,17 @@ type group struct {
 	others []byte
 }
 
-// AppendProgress encodes the progress of some writers of a topic in the given format. entries must be sorted by task, and not be empty.
-func AppendProgress(dst []byte, format int, entries []Progress) []byte {
+// Append encodes the record in the given format. Unless it is a Request, it must have writers, sorted by task.
+func (r ProgressRecord) Append(dst []byte, format int) []byte {
 	if format < OrderedFormat {
-		return watermark.AppendControl(dst, watermarks(entries))
+		return watermark.AppendControl(dst, watermarks(r.Writers))
 	}
-	groups := groupEqual(entries)
-	dst = binary.AppendUvarint(append(dst, OrderedFormat), uint64(entries[0].Tasks))
+	dst = append(dst, OrderedFormat, byte(r.Occasion))
+	if r.Occasion == Request {
+		return dst
+	}
+	groups := groupEqual(r.Writers)
+	dst = binary.AppendUvarint(dst, uint64(r.Writers[0].Tasks))
 	dst = binary.AppendUvarint(dst, uint64(len(groups)))
 	for _, g := range groups {
 		dst = g.append(dst)
@@ -95,8 +115,7 @@ func groupEqual(entries []Progress) (groups []*group) {
 	return groups
 }
 
-func (g *group) append(dst []byte) []byte {
-	p, flags := g.first, byte(0)
+func (p Progress) flags() (flags byte) {
 	if p.Idle {
 		flags |= flagIdle
 	}
@@ -106,6 +125,11 @@ func (g *group) append(dst []byte) []byte {
 	if p.Order == watermark.Infinite {
 		flags |= flagNoOrder
 	}
+	return flags
+}
+
+func (g *group) append(dst []byte) []byte {
+	p, flags := g.first, g.first.flags()
 	dst = binary.AppendVarint(append(dst, flags), p.Watermark)
 	if p.Watermark == watermark.Infinite {
 		dst = binary.AppendVarint(dst, p.Final)
@@ -121,24 +145,26 @@ func (g *group) append(dst []byte) []byte {
 func IsOrderedProgress(value []byte) bool { return len(value) > 0 && value[0] == OrderedFormat }
 
 // ParseProgress decodes the value of a watermark record of either format.
-func ParseProgress(value []byte) (entries []Progress, err error) {
+func ParseProgress(value []byte) (r ProgressRecord, err error) {
 	if !IsOrderedProgress(value) {
 		list, err := watermark.ParseControl(value)
 		for _, p := range list {
-			entries = append(entries, Unordered(p))
+			r.Writers = append(r.Writers, Unordered(p))
 		}
-		return entries, err
+		return r, err
 	}
 	d := flow.Reader{Rest: value[1:]}
-	tasks := d.Uvarint()
-	d.Short = d.Short || tasks > maxWriters
-	for groups := d.Uvarint(); groups > 0 && !d.Short; groups-- {
-		entries = readGroup(&d, tasks, entries)
+	if r.Occasion = Occasion(d.Byte()); r.Occasion != Request {
+		tasks := d.Uvarint()
+		d.Short = d.Short || tasks > maxWriters || r.Occasion > Request
+		for groups := d.Uvarint(); groups > 0 && !d.Short; groups-- {
+			r.Writers = readGroup(&d, tasks, r.Writers)
+		}
 	}
 	if d.Short || len(d.Rest) > 0 {
-		return nil, fmt.Errorf("the progress record is corrupt, or a newer version of Weir wrote it: %.40x", value)
+		return ProgressRecord{}, fmt.Errorf("the progress record is corrupt, or a newer version of Weir wrote it: %.40x", value)
 	}
-	return entries, nil
+	return r, nil
 }
 
 // readGroup appends the entries of one group, or sets d.Short.

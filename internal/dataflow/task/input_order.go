@@ -37,13 +37,15 @@ type inputOrder struct {
 	laned     []*Input // those that have lanes
 	deadlines deadlineOrder
 
-	matters   bool  // see graph.Sub.Ordered
-	isTracked bool  // it matters, and is not simply that of one source
-	format    int   // 1 unless it matters
-	wait      int64 // 0 unless it matters
-	clock     int64
-	horizon   int64 // later event times are future
-	listAt    int64 // see requestEnds
+	matters    bool  // see graph.Sub.Ordered
+	stamps     bool  // the task writes an ordered topic
+	isTracked  bool  // it matters, and is not simply that of one source
+	negotiated int   // the format of the group
+	format     int   // 1 unless it matters
+	wait       int64 // 0 unless it matters
+	clock      int64
+	horizon    int64 // later event times are future
+	listAt     int64 // see requestEnds
 
 	restrictedFrom []int64 // see RestrictOrder
 
@@ -186,10 +188,13 @@ func (o *inputOrder) tick(now int64) bool {
 		o.horizon = watermark.Infinite - 1
 	}
 	before := o.format
-	if o.matters && o.cfg.Format != nil {
-		o.format = max(o.cfg.Format(), 1)
+	if o.negotiated = 1; o.cfg.Format != nil {
+		o.negotiated = max(o.cfg.Format(), 1)
 	}
-	o.isTracked = o.matters && (len(o.inputs) != 1 || o.inputs[0].Internal || o.format >= repartition.OrderedFormat)
+	if o.matters {
+		o.format = o.negotiated
+	}
+	o.isTracked = o.matters && (len(o.inputs) != 1 || o.inputs[0].Internal || o.stamps && o.format >= repartition.OrderedFormat)
 	return o.format != before
 }
 
@@ -198,7 +203,7 @@ func (o *inputOrder) tick(now int64) bool {
 func (o *inputOrder) requestEnds(request func(topic string, partition int32)) {
 	const minInterval = 100 // ms
 	interval := max(minInterval, o.wait/10)
-	if o.wait == 0 || o.clock < o.listAt && o.clock >= o.listAt-interval {
+	if o.wait == 0 || !o.isTracked || o.clock < o.listAt && o.clock >= o.listAt-interval {
 		return
 	}
 	o.listAt = o.clock + interval

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/spill"
 	"github.com/weirstream/weir/watermark"
@@ -20,6 +21,7 @@ func (t *Task) openOrder() error {
 	if o.matters && t.cfg.Pacer == nil {
 		o.wait = o.cfg.Wait
 	}
+	o.stamps = slices.ContainsFunc(t.sub.Repartitions, func(n *graph.Node) bool { return n.Ordered })
 	o.tick(t.clock)
 	t.ctx.Order = watermark.None
 	for priority, in := range o.inputs {
@@ -32,6 +34,9 @@ func (t *Task) openOrder() error {
 		in.laneReader = laneReader{isOrdered: nodes[in.node].Ordered, currentAfter: o.cfg.AssignedAt, rereadEpoch: at.ReadEpoch}
 		if t.cfg.Ends != nil {
 			in.currentFrom = t.cfg.Ends[in.index]
+		}
+		if in.Internal {
+			in.reports = newReportsRead(in.up.tasks, t.clock)
 		}
 		o.resume(in, at)
 		t.ctx.Order = max(t.ctx.Order, at.Order, in.orderTime)
@@ -94,7 +99,7 @@ func (o *inputOrder) metadata(in *Input, taskTime int64) string {
 			at.Cut = repartition.Rank{Time: min(at.Cut.Time, flow.Shift(in.lanes.Final(), o.deadlines.bound))}
 		}
 	}
-	if o.format < repartition.OrderedFormat && at.Read == 0 {
+	if (o.format < repartition.OrderedFormat || !o.isTracked) && at.Read == 0 {
 		return ""
 	}
 	return at.Encode()

@@ -59,6 +59,7 @@ type Input struct {
 
 	limit   Limit
 	backlog backlog
+	reports reportsRead // repartition topics only
 	future  futureCheck
 	movedBy Mover // source topics only
 

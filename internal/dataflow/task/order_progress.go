@@ -59,7 +59,7 @@ func (t *Task) nextOrderTime() int64 {
 // maxLag is how long, in ms, a task may take for the records that it knows of, and still count as caught up.
 const maxLag = 1000
 
-// A lagDetector decides whether a task has caught up. Readers wait for a writer that has not, and hear from it only once per
+// A lagDetector decides whether a task has caught up. Readers wait for a writer that has not, and hear from it at most once per
 // MinWatermarkInterval. Under a steady load, a task is rarely at the very end of its input when it commits, so that cannot be the rule.
 // Instead, the task takes the end offsets as a target, again and again, and has caught up while it reaches each within maxLag. It opens
 // as not caught up.

@@ -122,7 +122,7 @@ func (t *Task) process(h *head) {
 // processQueued processes the first record in an input's queue.
 func (t *Task) processQueued(h *head) error {
 	in := h.in
-	if in.Internal && in.lanes == nil && needsLanes(in.peek()) {
+	if in.Internal && in.lanes == nil && in.needsLanes(in.peek()) {
 		t.order.openLanes(in, repartition.Start)
 		return nil
 	}

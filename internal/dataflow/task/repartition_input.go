@@ -28,7 +28,7 @@ type laneReader struct {
 const laneLookahead = 256
 
 // isCurrent reports whether a watermark record was written after any outage that ended when the task opened. The offset alone would do, but
-// a writer that opened before the task repeats its report only after MaxWatermarkInterval.
+// each task that opens later than its writers would then have to request their reports.
 func (l *laneReader) isCurrent(r *kgo.Record) bool {
 	return r.Offset >= l.currentFrom || l.currentAfter != 0 && r.Timestamp.UnixMilli() > l.currentAfter
 }
@@ -38,9 +38,9 @@ func (l *laneReader) hasWithheld() bool { return l.isCapped || l.lanes.Len() > 0
 
 func (in *Input) unprocessed() int { return in.Queued() + in.lanes.Len() }
 
-// needsLanes reports whether a record of a repartition topic has format 2.
-func needsLanes(r *kgo.Record) bool {
-	return repartition.IsStamped(r) || flow.IsWatermarkRecord(r.Headers) && repartition.IsOrderedProgress(r.Value)
+// needsLanes reports whether a record of a repartition topic shows that its writer keeps the order.
+func (l *laneReader) needsLanes(r *kgo.Record) bool {
+	return repartition.IsStamped(r) || l.isOrdered && flow.IsWatermarkRecord(r.Headers) && repartition.IsOrderedProgress(r.Value)
 }
 
 func (in *Input) canFillLanes() bool {
@@ -76,24 +76,33 @@ func (in *Input) fillLanes() error {
 
 // applyWatermarkRecord updates the progress of upstream tasks from a watermark record.
 func (in *Input) applyWatermarkRecord(r *kgo.Record) error {
-	entries, err := repartition.ParseProgress(r.Value)
-	if err == nil {
-		err = in.backlog.observe(r, entries)
-	}
-	if r.Offset < in.runStart {
-		entries = slices.DeleteFunc(entries, func(p repartition.Progress) bool { return p.Watermark == watermark.Infinite })
-	}
-	if err == nil {
-		err = in.up.apply(entries, r.Timestamp.UnixMilli())
+	record, err := repartition.ParseProgress(r.Value)
+	if err == nil && record.Occasion != repartition.Request {
+		record.Writers, err = in.applyReport(r, record.Writers)
 	}
 	if err != nil {
 		return fmt.Errorf("%s, partition %d, offset %d: invalid watermark record (expecting %d upstream tasks): %w",
 			r.Topic, r.Partition, r.Offset, in.up.tasks, err)
+	}
+	in.reports.note(record, !in.isOrdered || in.isCurrent(r))
+	return nil
+}
+
+// applyReport returns the entries that it has not ignored.
+func (in *Input) applyReport(r *kgo.Record, entries []repartition.Progress) ([]repartition.Progress, error) {
+	if err := in.backlog.observe(r, entries); err != nil {
+		return nil, err
+	}
+	if r.Offset < in.runStart {
+		entries = slices.DeleteFunc(entries, func(p repartition.Progress) bool { return p.Watermark == watermark.Infinite })
+	}
+	if err := in.up.apply(entries, r.Timestamp.UnixMilli()); err != nil {
+		return nil, err
 	}
 	for _, p := range entries {
 		if in.lanes != nil && p.Task < in.up.tasks {
 			in.lanes.Report(p, in.isCurrent(r))
 		}
 	}
-	return nil
+	return entries, nil
 }

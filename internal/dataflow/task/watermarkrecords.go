@@ -14,13 +14,17 @@ import (
 // A WatermarkWriter writes one worker's watermark records, which propagate event time through repartition topics. It
 // remembers what it last sent, so it must be replaced after an aborted transaction.
 type WatermarkWriter struct {
-	plan        *graph.Plan
-	upstream    func(topic string) int32
-	minInterval int64
-	lastSent    map[string]*sentWatermarks // by topic
+	upstream func(topic string) int32
+	topics   []*reportedTopic
+}
 
-	idleTimeouts map[string]int64 // by topic
-	maxIntervals map[string]int64 // by topic
+// A reportedTopic is a repartition topic, and the worker's tasks at both of its ends that are not suspended, by partition.
+type reportedTopic struct {
+	name             string
+	sink             *graph.Node
+	writerSub        *graph.Sub
+	writers, readers []*Task
+	schedule         reportSchedule
 }
 
 // A report is the content of a watermark record.
@@ -30,41 +34,26 @@ type report struct {
 	behind []byte // see writersCatchingUp
 }
 
-// sentWatermarks is the last watermark record sent to a topic.
-type sentWatermarks struct {
-	report
-	at int64 // wall-clock time in ms
-	// renewalEnd is when readers need another record, because the idleRenewal that these tasks may have begun ends only with one.
-	renewalEnd int64
-}
-
-// Intervals between watermark records, in wall-clock ms.
-const (
-	MinWatermarkInterval = 200  // when a watermark or idle flag has changed
-	MaxWatermarkInterval = 5000 // when nothing has changed
-)
-
-// NewWatermarkWriter returns a writer that sends changes at most once per minInterval ms. upstream returns the number
-// of tasks that write a repartition topic.
+// NewWatermarkWriter returns a writer that sends changes at most once per minInterval ms. With 0, it sends each change in the commit that
+// makes it. upstream returns the number of tasks that write a repartition topic.
 func NewWatermarkWriter(p *graph.Plan, upstream func(topic string) int32, minInterval int64) *WatermarkWriter {
-	c := &WatermarkWriter{plan: p, upstream: upstream, minInterval: minInterval, maxIntervals: map[string]int64{}}
-	c.lastSent, c.idleTimeouts = map[string]*sentWatermarks{}, map[string]int64{}
+	c := &WatermarkWriter{upstream: upstream}
 	for _, sub := range p.Subs {
 		for _, n := range sub.Repartitions {
-			c.idleTimeouts[p.RepartitionTopic(n)] = p.IdleTimeout(n.Twin)
-			c.maxIntervals[p.RepartitionTopic(n)] = reportInterval(p, n, minInterval)
+			schedule := newReportSchedule(p, n, minInterval)
+			c.topics = append(c.topics, &reportedTopic{name: p.RepartitionTopic(n), sink: n, writerSub: sub, schedule: schedule})
 		}
 	}
 	return c
 }
 
-// Due reports whether Write would send a record: a task is new, a watermark or idle flag has changed, an idleRenewal has ended, or
-// the reportInterval has elapsed.
-func (c *WatermarkWriter) Due(tasks []*Task, nowMs int64) bool {
-	due := false
-	c.each(tasks, func(topic string, writers []*Task, r report) {
-		due = due || c.due(topic, r, nowMs)
-	})
+// Due reports whether Write would send a record.
+func (c *WatermarkWriter) Due(tasks []*Task, nowMs int64) (due bool) {
+	for _, topic := range c.topics {
+		topic.find(tasks)
+		_, isDue := topic.nextReport(c.upstream, nowMs)
+		due = due || isDue || topic.requester(nowMs) != nil
+	}
 	return due
 }
 
@@ -72,90 +61,86 @@ func (c *WatermarkWriter) Due(tasks []*Task, nowMs int64) bool {
 // the tasks involved as changed. Call it after flushing the tasks and before collecting their offsets. tasks must
 // contain all of the worker's tasks, in any order.
 func (c *WatermarkWriter) Write(tasks []*Task, nowMs int64, out Output) error {
-	var failed error
-	c.each(tasks, func(name string, writers []*Task, r report) {
-		if failed != nil || !c.due(name, r, nowMs) {
-			return
+	for _, topic := range c.topics {
+		topic.find(tasks)
+		if r, isDue := topic.nextReport(c.upstream, nowMs); isDue {
+			if err := topic.sendReport(r, nowMs, out); err != nil {
+				return err
+			}
 		}
-		topic, err := out.Topic(name)
-		if err != nil {
-			failed = fmt.Errorf("cannot write watermark records to a repartition topic: %w", err)
-			return
+		if t := topic.requester(nowMs); t != nil {
+			if err := topic.sendRequest(t, nowMs, out); err != nil {
+				return err
+			}
 		}
-		value := repartition.AppendProgress(nil, r.format, r.tasks)
-		for p := range topic.Partitions {
-			out.Send(topic, p, nil, value, max(nowMs, 0), []kgo.RecordHeader{{Key: flow.ControlHeader, Value: r.behind}})
-		}
-		for _, t := range writers {
-			t.MarkWatermarkSent()
-		}
-		c.lastSent[name] = &sentWatermarks{r, nowMs, c.renewalEnd(name, r.tasks, nowMs)}
-	})
-	return failed
-}
-
-// renewalEnd returns sentWatermarks.renewalEnd for a record that is sent now. A time that has passed means none.
-func (c *WatermarkWriter) renewalEnd(topic string, ps []repartition.Progress, nowMs int64) int64 {
-	isActive := func(p repartition.Progress) bool { return !p.Idle }
-	switch last := c.lastSent[topic]; {
-	case !slices.ContainsFunc(ps, isActive):
-		return nowMs
-	case last != nil && slices.ContainsFunc(last.tasks, isActive):
-		return last.renewalEnd
 	}
-	return ahead(nowMs, c.idleTimeouts[topic])
+	return nil
 }
 
 // SendAgain makes a watermark record due for each topic that the tasks write.
 func (c *WatermarkWriter) SendAgain(tasks []*Task) {
+	for _, topic := range c.topics {
+		if slices.ContainsFunc(tasks, func(t *Task) bool { return t.ID.Sub == topic.writerSub.ID }) {
+			topic.schedule.forget()
+		}
+	}
+}
+
+// find sets the writers and readers.
+func (r *reportedTopic) find(tasks []*Task) {
+	clear(r.writers) // they may have been closed
+	clear(r.readers)
+	r.writers, r.readers = r.writers[:0], r.readers[:0]
 	for _, t := range tasks {
-		for _, n := range t.sub.Repartitions {
-			delete(c.lastSent, c.plan.RepartitionTopic(n))
+		if t.ID.Sub == r.writerSub.ID && !t.suspended {
+			r.writers = append(r.writers, t)
+		}
+		if t.indexOf(r.name) >= 0 && !t.suspended {
+			r.readers = append(r.readers, t)
 		}
 	}
+	byPartition := func(a, b *Task) int { return int(a.ID.Partition - b.ID.Partition) }
+	slices.SortFunc(r.writers, byPartition)
+	slices.SortFunc(r.readers, byPartition)
 }
 
-// each calls f for every repartition topic that tasks write, with the writing tasks and their progress.
-func (c *WatermarkWriter) each(tasks []*Task, f func(topic string, writers []*Task, r report)) {
-	for _, sub := range c.plan.Subs {
-		if len(sub.Repartitions) == 0 {
-			continue
-		}
-		var writers []*Task
-		for _, t := range tasks {
-			if t.ID.Sub == sub.ID && !t.suspended {
-				writers = append(writers, t)
-			}
-		}
-		if len(writers) == 0 {
-			continue
-		}
-		slices.SortFunc(writers, func(a, b *Task) int { return int(a.ID.Partition - b.ID.Partition) })
-		for _, n := range sub.Repartitions {
-			topic := c.plan.RepartitionTopic(n)
-			r := report{writers[0].formatOf(n), make([]repartition.Progress, 0, len(writers)), writersCatchingUp(writers, n.ID)}
-			for _, t := range writers {
-				r.tasks = append(r.tasks, t.orderedProgress(n, c.upstream(topic)))
-			}
-			f(topic, writers, r)
-		}
+// nextReport returns the progress of the writers, and whether to send it now.
+func (r *reportedTopic) nextReport(upstream func(topic string) int32, nowMs int64) (next report, isDue bool) {
+	r.schedule.listener.listen(r.listeningInput())
+	if len(r.writers) == 0 {
+		r.schedule.forget() // before they return, another worker may report for them
+		return next, false
 	}
+	first, tasks := r.writers[0], upstream(r.name)
+	next = report{first.order.negotiated, make([]repartition.Progress, len(r.writers)), writersCatchingUp(r.writers, r.sink.ID)}
+	for i, t := range r.writers {
+		next.tasks[i] = t.orderedProgress(r.sink, tasks)
+	}
+	return next, r.schedule.isDue(next, first.cfg.Partitions(r.name), nowMs)
 }
 
-// due reports whether r should be sent to the topic now.
-func (c *WatermarkWriter) due(topic string, r report, nowMs int64) bool {
-	last := c.lastSent[topic]
-	if last == nil || nowMs < last.at || nowMs-last.at >= c.maxIntervals[topic] {
-		return true
+func (r *reportedTopic) sendReport(next report, nowMs int64, out Output) error {
+	record := repartition.ProgressRecord{Writers: next.tasks}
+	if next.format >= repartition.OrderedFormat {
+		record.Writers = repartition.Coarsen(next.tasks)
 	}
-	renewalEnded := last.at < last.renewalEnd && last.renewalEnd <= nowMs
-	changed := renewalEnded || last.format != r.format || !slices.Equal(last.behind, r.behind)
-	for _, p := range r.tasks {
-		i := slices.IndexFunc(last.tasks, func(q repartition.Progress) bool { return q.Task == p.Task })
-		if i < 0 {
-			return true // the task started after the last record
-		}
-		changed = changed || last.tasks[i] != p
+	if r.schedule.repeats(next) {
+		record.Occasion = repartition.Repeated
 	}
-	return changed && nowMs-last.at >= c.minInterval
+	for _, t := range r.writers {
+		t.MarkWatermarkSent()
+	}
+	r.schedule.sent(next, nowMs)
+	return r.broadcast(record.Append(nil, next.format), next.behind, nowMs, out)
+}
+
+func (r *reportedTopic) broadcast(value, header []byte, nowMs int64, out Output) error {
+	topic, err := out.Topic(r.name)
+	if err != nil {
+		return fmt.Errorf("cannot write watermark records to a repartition topic: %w", err)
+	}
+	for p := range topic.Partitions {
+		out.Send(topic, p, nil, value, max(nowMs, 0), []kgo.RecordHeader{{Key: flow.ControlHeader, Value: header}})
+	}
+	return nil
 }

@@ -92,7 +92,7 @@ func (f *laneFixture) report(writer int32, order, w int64) {
 
 func (f *laneFixture) deliverProgress(writer int32, w int64, p repartition.Progress) {
 	p.Task, p.Tasks, p.Watermark = writer, 2, w
-	value := repartition.AppendProgress(nil, 2, []repartition.Progress{p})
+	value := repartition.ProgressRecord{Writers: []repartition.Progress{p}}.Append(nil, 2)
 	f.deliver(&kgo.Record{Value: value, Timestamp: time.UnixMilli(f.now), Headers: []kgo.RecordHeader{{Key: flow.ControlHeader}}})
 }
 
@@ -249,9 +249,9 @@ func TestWriterIsAwaitedOnlyWhileItHasABacklog(t *testing.T) {
 		}
 		run(t, writer)
 		require.NoError(t, task.NewWatermarkWriter(f.plan, func(string) int32 { return 2 }, 0).Write([]*task.Task{writer}, f.now, f))
-		entries, err := repartition.ParseProgress(f.sent[len(f.sent)-1].Value)
+		record, err := repartition.ParseProgress(f.sent[len(f.sent)-1].Value)
 		require.NoError(t, err)
-		return entries[0].Order
+		return record.Writers[0].Order
 	}
 	require.EqualValues(t, 10, orderAfter(0, 2, 4), "the backlog at the start")
 	require.EqualValues(t, 30, orderAfter(5000, 2, 6), "what has arrived meanwhile")

@@ -1,0 +1,110 @@
+package task
+
+import "github.com/weirstream/weir/internal/dataflow/repartition"
+
+// A task that opens knows nothing about the writers of its repartition topics, and needs a report from each. All workers send one after a
+// rebalance. But a task also opens after an abort or the restart of a static member, of which the other workers learn nothing.
+//
+// So its worker asks, by a request in every partition of the topic. Nearly every worker reads one of them, and answers. That also lets an
+// idle job stop writing. No reader waits for good, by this invariant:
+//
+//	A worker repeats its report, unless it has read one partition of the topic to its end, and has reported since the last request or
+//	changed report there.
+//
+// The changed reports count for the sake of a reader that opens with lag. It finds every writer within MaxWatermarkInterval of its
+// offset, instead of having to read to the end of the log first.
+
+// requestInterval is the time in ms after which a request is repeated. It or its answer may have been lost by log truncation.
+const requestInterval = 6 * MaxWatermarkInterval
+
+// reportsRead is what an Input notes about the watermark records that it has read.
+type reportsRead struct {
+	isKnown []bool // by writer: it has sent a report that the task can use
+	unknown int
+
+	openedAt, requestedAt int64 // wall-clock times; requestedAt is 0 before the first request
+
+	hasChange, hasRequest bool // since a reportListener last looked
+}
+
+func newReportsRead(writers int32, now int64) reportsRead {
+	return reportsRead{isKnown: make([]bool, writers), unknown: int(writers), openedAt: now}
+}
+
+func (r *reportsRead) note(record repartition.ProgressRecord, isUsable bool) {
+	r.hasChange = r.hasChange || record.Occasion == repartition.Changed
+	r.hasRequest = r.hasRequest || record.Occasion == repartition.Request
+	if !isUsable || r.unknown == 0 {
+		return
+	}
+	for _, p := range record.Writers {
+		if int(p.Task) < len(r.isKnown) && !r.isKnown[p.Task] {
+			r.isKnown[p.Task] = true
+			r.unknown--
+		}
+	}
+}
+
+// isOverdue reports whether to request the missing reports. Those that follow a rebalance get patience ms to arrive.
+func (r *reportsRead) isOverdue(patience, now int64) bool {
+	since := r.openedAt
+	if r.requestedAt != 0 {
+		since, patience = r.requestedAt, requestInterval
+	}
+	return r.unknown > 0 && (now < since || now-since >= patience)
+}
+
+// requester returns a reader that has reached the end of its partition without a report from each writer, or nil.
+func (r *reportedTopic) requester(nowMs int64) *Task {
+	if len(r.readers) == 0 || !r.schedule.isSparing(r.readers[0].order.negotiated) {
+		return nil
+	}
+	patience := r.schedule.urgentInterval(r.readers[0].cfg.Partitions(r.name))
+	for _, t := range r.readers {
+		if in := t.Input(r.name); in.reports.isOverdue(patience, nowMs) && in.next >= in.end {
+			return t
+		}
+	}
+	return nil
+}
+
+// sendRequest asks for reports, on behalf of all readers.
+func (r *reportedTopic) sendRequest(requester *Task, nowMs int64, out Output) error {
+	for _, t := range r.readers {
+		t.Input(r.name).reports.requestedAt = nowMs
+	}
+	requester.MarkWatermarkSent()
+	request := repartition.ProgressRecord{Occasion: repartition.Request}
+	return r.broadcast(request.Append(nil, repartition.OrderedFormat), nil, nowMs, out)
+}
+
+// listeningInput returns the input for the reportListener, or nil. With more than one, it would answer each request repeatedly.
+func (r *reportedTopic) listeningInput() *Input {
+	if len(r.readers) == 0 {
+		return nil
+	}
+	return r.readers[0].Input(r.name)
+}
+
+// A reportListener follows one partition of a topic, to learn whether the readers of the others need a report from this worker.
+type reportListener struct {
+	in                  *Input // nil if the worker reads none
+	isOwed, isRequested bool
+}
+
+func (l *reportListener) listen(in *Input) {
+	if in != l.in { // the former owner of the partition may have consumed a request
+		l.in, l.isOwed = in, true
+	}
+	if in != nil {
+		l.isOwed, l.isRequested = l.isOwed || in.reports.hasChange, l.isRequested || in.reports.hasRequest
+		in.reports.hasChange, in.reports.hasRequest = false, false
+	}
+}
+
+// isSettled reports whether the worker may stop repeating its report.
+func (l *reportListener) isSettled() bool {
+	return l.in != nil && l.in.next >= l.in.end && !l.in.Paused && !l.isOwed
+}
+
+func (l *reportListener) answered() { l.isOwed, l.isRequested = false, false }
