@@ -58,21 +58,24 @@ func (l OffsetLister) confirm(ctx context.Context, listed kadm.ListedOffsets, is
 		return err
 	}
 	leaders := l.agreeOnLeaders(ctx, req, cached)
-	listed.Each(func(o kadm.ListedOffset) {
-		switch leader := leaders[TopicPartition{o.Topic, o.Partition}]; {
-		case o.Err != nil:
-		case leader == nil:
-			o.Err = kerr.UnknownTopicOrPartition
-		case !leader.isConfirmed():
-			o.Err = fmt.Errorf("too few of the in-sync replicas %v have confirmed that broker %d is the leader: %w",
-				leader.inSync, leader.broker, kerr.LeaderNotAvailable)
-		case o.LeaderEpoch < leader.epoch:
-			o.Offset, o.Err = l.listAt(ctx, leader, o, isolation)
-			o.LeaderEpoch = leader.epoch
-		}
-		listed[o.Topic][o.Partition] = o
-	})
+	listed.Each(func(o kadm.ListedOffset) { listed[o.Topic][o.Partition] = l.confirmed(ctx, leaders, o, isolation) })
 	return listErr
+}
+
+// confirmed returns o if it comes from the agreed leader or a later one. Otherwise it lists the offset again, or sets an error.
+func (l OffsetLister) confirmed(ctx context.Context, leaders leaderships, o kadm.ListedOffset, isolation int8) kadm.ListedOffset {
+	switch leader := leaders[TopicPartition{o.Topic, o.Partition}]; {
+	case o.Err != nil:
+	case leader == nil:
+		o.Err = kerr.UnknownTopicOrPartition
+	case !leader.isConfirmed():
+		o.Err = fmt.Errorf("too few of the in-sync replicas %v have confirmed that broker %d is the leader: %w",
+			leader.inSync, leader.broker, kerr.LeaderNotAvailable)
+	case o.LeaderEpoch < leader.epoch:
+		o.Offset, o.Err = l.listAt(ctx, leader, o, isolation)
+		o.LeaderEpoch = leader.epoch
+	}
+	return o
 }
 
 // agreeOnLeaders returns the newest known leader of each partition, once all are confirmed or no further answer can be expected.

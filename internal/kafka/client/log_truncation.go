@@ -35,7 +35,7 @@ func (c *Catalog) FindTruncated(ctx context.Context, log *slog.Logger, read kadm
 func compareEpochs(ctx context.Context, admin *kadm.Client, read kadm.Offsets) (kadm.Offsets, error) {
 	req := kadm.OffsetForLeaderEpochRequest{}
 	read.Each(func(o kadm.Offset) {
-		if o.At > 0 && o.LeaderEpoch >= 0 {
+		if hasEpoch(o) {
 			req.Add(o.Topic, o.Partition, o.LeaderEpoch)
 		}
 	})
@@ -49,15 +49,29 @@ func compareEpochs(ctx context.Context, admin *kadm.Client, read kadm.Offsets) (
 	}
 	for topic, ps := range req {
 		for p := range ps {
-			end, ok := resp[topic][p]
-			if !ok || end.Err != nil {
-				return nil, fmt.Errorf("topic %s, partition %d: cannot check for log truncation: %w",
-					topic, p, cmp.Or(end.Err, error(kerr.UnknownTopicOrPartition)))
+			at, err := divergence(read[topic][p], resp, nil)
+			if err != nil {
+				return nil, err
 			}
-			if o, _ := read.Lookup(topic, p); end.EndOffset < o.At {
-				truncated.AddOffset(topic, p, end.EndOffset, end.LeaderEpoch)
+			if at != nil {
+				truncated.Add(*at)
 			}
 		}
 	}
 	return truncated, nil
+}
+
+func hasEpoch(read kadm.Offset) bool { return read.At > 0 && read.LeaderEpoch >= 0 }
+
+// divergence returns where a log diverges before a consumed offset, or nil. requestErr explains a partition that resp lacks.
+func divergence(read kadm.Offset, resp kadm.OffsetsForLeaderEpochs, requestErr error) (*kadm.Offset, error) {
+	end, ok := resp[read.Topic][read.Partition]
+	if !ok || end.Err != nil {
+		return nil, fmt.Errorf("topic %s, partition %d: cannot check for log truncation: %w",
+			read.Topic, read.Partition, cmp.Or(end.Err, requestErr, error(kerr.UnknownTopicOrPartition)))
+	}
+	if end.EndOffset >= read.At {
+		return nil, nil
+	}
+	return &kadm.Offset{Topic: read.Topic, Partition: read.Partition, At: end.EndOffset, LeaderEpoch: end.LeaderEpoch}, nil
 }

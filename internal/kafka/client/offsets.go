@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -29,6 +30,26 @@ func CommittedSoFar(
 func fetchCommitted(
 	ctx context.Context, cl *kgo.Client, catalog *Catalog, group string, parts map[string][]int32, stable bool,
 ) (map[string]map[int32]checkpoint.Offset, error) {
+	got := map[string]map[int32]checkpoint.Offset{}
+	for topic := range parts {
+		got[topic] = map[int32]checkpoint.Offset{}
+	}
+	var partitionErr error
+	err := eachCommitted(ctx, cl, catalog, group, parts, stable, func(p TopicPartition, o checkpoint.Offset, err error) {
+		got[p.Topic][p.Partition] = o
+		partitionErr = cmp.Or(partitionErr, err)
+	})
+	if err := cmp.Or(err, partitionErr); err != nil {
+		return nil, err
+	}
+	return got, nil
+}
+
+// eachCommitted calls f with the outcome for each partition, unless the whole request fails.
+func eachCommitted(
+	ctx context.Context, cl *kgo.Client, catalog *Catalog, group string, parts map[string][]int32, stable bool,
+	f func(TopicPartition, checkpoint.Offset, error),
+) error {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.RequireStable = stable
 	g := kmsg.NewOffsetFetchRequestGroup()
@@ -41,34 +62,33 @@ func fetchCommitted(
 	req.Groups = append(req.Groups, g)
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil {
-		return nil, fmt.Errorf("cannot fetch the committed offsets of consumer group %s: %w", group, err)
+		return fmt.Errorf("cannot fetch the committed offsets of consumer group %s: %w", group, err)
 	}
-	got := map[string]map[int32]checkpoint.Offset{}
+	got := map[TopicPartition]kmsg.OffsetFetchResponseGroupTopicPartition{}
 	for _, g := range resp.Groups {
 		if err := kerr.ErrorForCode(g.ErrorCode); err != nil {
-			return nil, fmt.Errorf("cannot fetch the committed offsets of consumer group %s: %w", group, err)
+			return fmt.Errorf("cannot fetch the committed offsets of consumer group %s: %w", group, err)
 		}
 		for _, t := range g.Topics {
 			name := catalog.Name(t.Topic, t.TopicID)
-			got[name] = map[int32]checkpoint.Offset{}
 			for _, p := range t.Partitions {
-				o, err := committed(name, p)
-				if err != nil {
-					return nil, fmt.Errorf("consumer group %s, topic %s, partition %d: cannot read the committed offset: %w",
-						group, name, p.Partition, err)
-				}
-				got[name][p.Partition] = o
+				got[Partition(name, p.Partition)] = p
 			}
 		}
 	}
-	for topic, ps := range parts {
-		for _, p := range ps {
-			if _, ok := got[topic][p]; !ok {
-				return nil, fmt.Errorf("consumer group %s: OffsetFetch response omits topic %s, partition %d", group, topic, p)
-			}
+	each(parts, func(p TopicPartition) {
+		fetched, ok := got[p]
+		if !ok {
+			f(p, checkpoint.Offset{}, fmt.Errorf("consumer group %s: OffsetFetch response omits %v", group, p))
+			return
 		}
-	}
-	return got, nil
+		o, err := committed(p.Topic, fetched)
+		if err != nil {
+			err = fmt.Errorf("consumer group %s, %v: cannot read the committed offset: %w", group, p, err)
+		}
+		f(p, o, err)
+	})
+	return nil
 }
 
 func committed(topic string, p kmsg.OffsetFetchResponseGroupTopicPartition) (checkpoint.Offset, error) {

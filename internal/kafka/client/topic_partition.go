@@ -22,3 +22,11 @@ func (p TopicPartition) String() string {
 func (p TopicPartition) Compare(q TopicPartition) int {
 	return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
 }
+
+func byTopic(partitions []TopicPartition) map[string][]int32 {
+	numbers := map[string][]int32{}
+	for _, p := range partitions {
+		numbers[p.Topic] = append(numbers[p.Topic], p.Partition)
+	}
+	return numbers
+}

@@ -87,6 +87,7 @@ func scanLog(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq2
 				yield(nil, err)
 				return
 			}
+			complete := map[string][]int32{}
 			for record := range fetches.RecordsAll() {
 				p := client.Partition(record.Topic, record.Partition)
 				r, ok := left[p]
@@ -95,12 +96,13 @@ func scanLog(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq2
 				}
 				if left[p] = (Range{record.Offset + 1, r.To}); record.Offset >= r.To-1 {
 					delete(left, p)
-					consumer.PauseFetchPartitions(map[string][]int32{p.Topic: {p.Partition}})
+					complete[p.Topic] = append(complete[p.Topic], p.Partition)
 				}
 				if !yield(record, nil) {
 					return
 				}
 			}
+			consumer.PauseFetchPartitions(complete) // once per poll, because each call copies the set of paused partitions
 		}
 	}
 }

@@ -82,14 +82,14 @@ type Engine struct {
 	cfg *Config
 
 	// Set by New.
-	memory    budget
-	workers   *workerSet
-	health    *health
-	local     *localState
-	patterns  *patternWatcher
-	queries   *queryservice.Service
-	release   func() string // see inventory.ReleaseOf
-	openSlots chan struct{} // semaphore that limits concurrent task opens
+	memory       budget
+	workers      *workerSet
+	health       *health
+	local        *localState
+	patterns     *patternWatcher
+	queries      *queryservice.Service
+	release      func() string // see inventory.ReleaseOf
+	restoreSlots chan struct{} // semaphore that limits the consumers that restore tasks
 
 	// Set once by prepare, before any worker starts.
 	bounded bool
@@ -117,8 +117,8 @@ type Engine struct {
 	logOnce   worker.LogOnce
 }
 
-// concurrentOpens limits how many tasks an instance opens and restores concurrently.
-const concurrentOpens = 4
+// concurrentRestores limits how many consumers restore an instance's tasks at a time.
+const concurrentRestores = 4
 
 // New creates an engine. Call Run to start it.
 func New(cfg Config) *Engine {
@@ -128,11 +128,11 @@ func New(cfg Config) *Engine {
 	}
 	gogc, limit := gcSettings()
 	e := &Engine{
-		cfg:       &cfg,
-		memory:    divideMemory(cfg.MemoryLimit, gogc, limit, pebbleInHeap),
-		workers:   &workerSet{},
-		local:     &localState{cfg: &cfg},
-		openSlots: make(chan struct{}, concurrentOpens),
+		cfg:          &cfg,
+		memory:       divideMemory(cfg.MemoryLimit, gogc, limit, pebbleInHeap),
+		workers:      &workerSet{},
+		local:        &localState{cfg: &cfg},
+		restoreSlots: make(chan struct{}, concurrentRestores),
 	}
 	declared := cfg.Plan
 	e.release = sync.OnceValue(func() string { return inventory.ReleaseOf(version.Build(), declared) })

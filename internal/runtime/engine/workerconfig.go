@@ -42,8 +42,8 @@ func (e *Engine) workerConfig(i int, end func(string, int32) int64) worker.Confi
 	name, buffer := workerName(c.Instance, i), max(e.memory.buffers/workers, minWorkerBuffer)
 	w := worker.Config{
 		Plan: c.Plan, Layout: e.layout, DB: e.local.db, Catalog: e.catalog,
-		Admin: e.admin, AdminClient: e.client, OpenSlots: e.openSlots, Balance: balance,
-		Restorer: e.restorer(&e.health.restoring), Watch: e.watch, Pacer: c.Pacer,
+		Admin: e.admin, AdminClient: e.client, Balance: balance,
+		Restorer: e.restorer(&e.health.restoring, e.restoreSlots), Watch: e.watch, Pacer: c.Pacer,
 		Client: client.Config{
 			Common: e.clientOptions(), Last: c.Replaced.Client, Group: c.Plan.App, Instance: name, Topics: read, Catalog: e.catalog,
 			Transactional: c.ExactlyOnce, SessionTimeout: c.SessionTimeout, TransactionTimeout: c.TransactionTimeout,
@@ -75,11 +75,11 @@ func (c *Config) spillDir() string {
 	return c.StateDir
 }
 
-func (e *Engine) restorer(progress *changelog.Progress) *changelog.Restorer {
+func (e *Engine) restorer(progress *changelog.Progress, slots chan struct{}) *changelog.Restorer {
 	return &changelog.Restorer{
-		Options: e.clientOptions(), ReaderBytes: e.memory.buffers / concurrentOpens,
+		Options: e.clientOptions(), ReaderBytes: e.memory.buffers / concurrentRestores,
 		Client: e.client, Admin: e.admin, Log: e.cfg.Log, Now: time.Now, Progress: progress, Restored: e.layout.Restored,
-		BulkFrom: e.cfg.Replaced.BulkFrom, BulkBytes: e.memory.bulk / concurrentOpens,
+		BulkFrom: e.cfg.Replaced.BulkFrom, BulkBytes: e.memory.bulk / concurrentRestores, Slots: slots,
 	}
 }
 

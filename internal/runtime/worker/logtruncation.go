@@ -13,15 +13,13 @@ import (
 )
 
 // findTruncated returns the divergence offsets of inputs whose logs were truncated below what had been read.
-func (s *startOffsets) findTruncated(ctx context.Context, committed map[string]map[int32]checkpoint.Offset) (kadm.Offsets, error) {
+func (s *startOffsets) findTruncated(ctx context.Context, committed []checkpoint.Offset) (kadm.Offsets, error) {
 	read := kadm.Offsets{}
-	for topic, ps := range committed {
-		for p, o := range ps {
-			end := readEnd(o)
-			read.AddOffset(topic, p, end.Offset, end.Epoch)
-		}
+	for _, o := range committed {
+		end := readEnd(o)
+		read.AddOffset(o.Topic, o.Partition, end.Offset, end.Epoch)
 	}
-	return s.cfg.Catalog.FindTruncated(ctx, s.cfg.Log, read)
+	return s.commits.FindTruncated(ctx, read)
 }
 
 // rewindToDivergence moves at back to the divergence offset, so that the replacement records are processed. It returns

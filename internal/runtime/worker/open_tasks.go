@@ -5,18 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/assignor"
-	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/changelog"
 	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/sys/sleep"
@@ -75,16 +72,17 @@ func (m *taskManager) openAsync(ctx context.Context, g assignor.Grant, delay tim
 }
 
 // open leases a task's stores, resolves its start offsets and restores its state. It runs outside the worker goroutine.
+//
+// All tasks of an assignment open at once, and each step merges their requests. Exactly-once rests on these properties of the merging:
+//
+//   - A call gets the response to a request that was sent after the call began; see coalesce.Group. No offset is cached, so none precedes
+//     the task's grant, or the abort after which it reopens.
+//   - The steps of a task therefore keep their order. It holds its leases and has stable offsets before the ends of its changelogs are
+//     listed, so the restore covers every transaction that those offsets include.
+//   - Errors are per partition, so a task that must wait for a transaction or a leader retries alone.
 func (m *taskManager) open(ctx context.Context, g assignor.Grant) openResult {
 	o := openResult{grant: g, leases: map[int]*state.Partition{}}
-	select {
-	case m.cfg.OpenSlots <- struct{}{}:
-		defer func() { <-m.cfg.OpenSlots }()
-	case <-ctx.Done():
-		o.err = ctx.Err()
-		return o
-	}
-	if o.err = m.cfg.Control.CheckRestore(ctx); o.err != nil {
+	if o.err = m.restoreCheck.Do(ctx, m.cfg.Control.CheckRestore); o.err != nil {
 		return o
 	}
 	if o.err = m.cfg.Control.Admit(ctx); o.err != nil {
@@ -92,7 +90,7 @@ func (m *taskManager) open(ctx context.Context, g assignor.Grant) openResult {
 	}
 	id := task.ID(g.Task)
 	if len(m.cfg.Plan.Subs[id.Sub].Repartitions) > 0 {
-		if o.err = topics.CheckReplacedInputs(ctx, m.cfg.AdminClient, m.cfg.Plan, m.cfg.Layout, true); o.err != nil {
+		if o.err = m.inputCheck.Do(ctx, m.checkReplacedInputs); o.err != nil {
 			return o
 		}
 	}
@@ -119,6 +117,10 @@ func (m *taskManager) open(ctx context.Context, g assignor.Grant) openResult {
 	return o
 }
 
+func (m *taskManager) checkReplacedInputs(ctx context.Context) error {
+	return topics.CheckReplacedInputs(ctx, m.cfg.AdminClient, m.cfg.Plan, m.cfg.Layout, true)
+}
+
 // lease acquires a store partition, waiting until its previous owner in this instance has released it.
 func (m *taskManager) lease(ctx context.Context, n *graph.Node, partition int32) (*state.Partition, error) {
 	t := time.NewTicker(10 * time.Millisecond)
@@ -134,71 +136,6 @@ func (m *taskManager) lease(ctx context.Context, n *graph.Node, partition int32)
 		case <-t.C:
 		}
 	}
-}
-
-// start creates an opened task and adds it to the running tasks. interval is the number of the current commit interval.
-func (m *taskManager) start(ctx context.Context, o openResult, interval int64) error {
-	id := task.ID(o.grant.Task)
-	entry := m.assigned[id]
-	if entry == nil || entry != o.assigned || entry.task != nil {
-		o.release() // the task was revoked meanwhile, and possibly assigned again
-		return nil
-	}
-	if o.err == nil && o.needsCommit {
-		f := client.Fence{Client: m.session.client, Grants: []assignor.Grant{o.grant}}
-		o.err = f.CommitNow(ctx, o.offsets)
-	}
-	if o.err == nil {
-		o.err = m.checkLeaders(o)
-	}
-	if o.err != nil {
-		o.release()
-		return m.handleOpenFailure(ctx, id, entry, o.err)
-	}
-	for _, n := range m.cfg.Plan.Subs[id.Sub].Stores {
-		m.session.client.ForgetPosition(m.cfg.Plan.ChangelogTopic(n), id.Partition)
-	}
-	t, err := task.New(task.Config{
-		Pause: m.pause, Pacer: m.cfg.Pacer, Order: m.orderConfig(o.grant),
-		ID: id, Plan: m.cfg.Plan, Out: m.session.client.Outputs(), Now: func() int64 { return time.Now().UnixMilli() },
-		Sleep: func(ms int64) error { return sleep.For(ctx, time.Duration(ms)*time.Millisecond) }, Upstream: m.cfg.upstreamTasks,
-		Lease:      func(n *graph.Node) (*state.Partition, error) { return o.leases[n.ID], nil },
-		Partitions: m.cfg.Layout.Partitions, Committed: o.offsets, Ends: o.ends, Life: entry.ctx, Log: m.cfg.Log,
-		Async: func() flow.Executor { return newExecutor(entry.ctx) }, Trace: m.cfg.Trace, Globals: m.cfg.Globals,
-		Launch: m.waker.launch, Calls: m.callScope(o.grant), AtLeastOnce: !m.cfg.Client.Transactional,
-	})
-	if err != nil {
-		t.Close() // otherwise each retry would leak the operators opened so far
-		o.release()
-		if flow.IsTransient(err) {
-			return m.handleOpenFailure(ctx, id, entry, err)
-		}
-		return err
-	}
-	at := map[string]map[int32]kgo.EpochOffset{}
-	for i, in := range t.InputList() {
-		at[in.Topic] = map[int32]kgo.EpochOffset{in.Partition: {Epoch: o.offsets[i].Epoch, Offset: o.offsets[i].Offset}}
-		m.byInput[input{in.Topic, in.Partition}] = t
-		m.rereads.begin(o.offsets[i])
-		t.Add(in.Topic, nil, o.ends[i])
-	}
-	switch {
-	case m.cfg.Bounded != nil:
-		t.Bound(m.cfg.Bounded)
-		t.IgnoreEarlierEnds(m.cfg.Bounded)
-	case m.cfg.Pacer == nil: // the repartition topics of a side run are its own
-		t.IgnoreEarlierEnds(func(string, int32) int64 { return math.MaxInt64 })
-	}
-	t.Begin(interval)
-	entry.task, entry.firstInterval = t, interval
-	m.running = append(m.running, t)
-	if isAligned(m.cfg.Plan.Subs[id.Sub]) {
-		m.alignment.add(id, taskProgress{t}, time.Now())
-	}
-	m.session.client.Resume(at)
-	// The chaos tests parse this message and "task stopped".
-	m.cfg.Log.Info("task started", "task", id, "worker", m.cfg.Client.Instance, "watermark", formatWatermark(t.Watermark()))
-	return nil
 }
 
 // handleOpenFailure schedules another attempt to open a task, or returns an error if the failure is permanent.

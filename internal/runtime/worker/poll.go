@@ -169,13 +169,7 @@ func (w *Worker) receive(ctx context.Context) error {
 	for {
 		select {
 		case o := <-w.tasks.opened:
-			before := len(w.tasks.running)
-			if err := w.tasks.start(ctx, o, w.txn.interval+1); err != nil {
-				return err
-			}
-			if len(w.tasks.running) > before { // which has also replaced the fetch requests of the others
-				w.fetcher.outdated.gap(w.tasks.running...)
-			}
+			w.tasks.starting.add(o)
 		case a := <-w.endOffsets:
 			w.fetcher.noticePollGap()
 			if t := w.tasks.byInput[input{a.topic, a.partition}]; t != nil {
@@ -185,7 +179,7 @@ func (w *Worker) receive(ctx context.Context) error {
 			w.fetcher.noticePollGap()
 			w.fetcher.applyStableOffsets(r)
 		default:
-			return nil
+			return w.startOpened(ctx)
 		}
 	}
 }

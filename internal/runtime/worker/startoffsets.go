@@ -17,22 +17,38 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/changelog"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/sys/coalesce"
 	"github.com/weirstream/weir/watermark"
 )
 
-// startOffsets determines where a task resumes each input, and detects lost offsets and lost records. It has no mutable
-// state, so the goroutines that open tasks use it concurrently.
-type startOffsets struct{ cfg *Config }
+// startOffsets determines where a task resumes each input, and detects lost offsets and lost records. The goroutines that open tasks
+// use it concurrently, and share its requests; see taskManager.open.
+type startOffsets struct {
+	cfg     *Config
+	commits *client.SharedCommits
+	logs    *client.SharedOffsets
+
+	// Requests about whole topics, which only an input without a committed offset needs.
+	topicCommits coalesce.Group[string, map[int32]checkpoint.Offset]
+	topicWritten coalesce.Group[string, bool]
+	firstOffsets coalesce.Group[*graph.Node, kadm.ListedOffsets]
+}
+
+func newStartOffsets(cfg *Config) *startOffsets {
+	return &startOffsets{
+		cfg: cfg, logs: &client.SharedOffsets{Client: cfg.AdminClient},
+		commits: &client.SharedCommits{Client: cfg.AdminClient, Catalog: cfg.Catalog, Group: cfg.Client.Group, Log: cfg.Log},
+	}
+}
 
 // resolve determines and validates the start offset of each input of a task, and stores the offsets in o.
 func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, stores []changelog.Store) error {
 	inputs := task.Inputs(s.cfg.Plan, id, s.cfg.Layout.Partitions)
-	parts, names := map[string][]int32{}, []string{}
+	var parts []client.TopicPartition
 	for _, in := range inputs {
-		parts[in.Topic] = []int32{id.Partition}
-		names = append(names, in.Topic)
+		parts = append(parts, client.Partition(in.Topic, in.Partition))
 	}
-	got, err := client.Committed(ctx, s.cfg.AdminClient, s.cfg.Catalog, s.cfg.Client.Group, parts)
+	got, err := s.commits.Stable(ctx, parts...)
 	if err != nil {
 		return err
 	}
@@ -40,15 +56,16 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 	if err != nil {
 		return err
 	}
-	starts, serr := s.cfg.Admin.ListStartOffsets(ctx, names...)
-	ends, eerr := s.cfg.ends().ListCommittedOffsets(ctx, names...)
-	for _, in := range inputs {
-		at := got[in.Topic][id.Partition]
-		start, serr := offsetOf(starts, serr, in.Topic, id.Partition)
-		end, eerr := offsetOf(ends, eerr, in.Topic, id.Partition)
-		if err := cmp.Or(serr, eerr); err != nil {
-			return fmt.Errorf("topic %s, partition %d: cannot list the start and end offsets: %w", in.Topic, id.Partition, err)
-		}
+	starts, err := s.logs.LogStarts(ctx, parts...)
+	if err != nil {
+		return err
+	}
+	ends, err := s.logs.LastStable(ctx, parts...)
+	if err != nil {
+		return err
+	}
+	for i, in := range inputs {
+		at, start, end := got[i], starts[i], ends[i]
 		topic := s.cfg.Catalog.ID(in.Topic)
 		recreated := at.Offset >= 0 && at.Meta.Partitions > 0 && client.Recreated(at.Meta.Topic, topic)
 		if from, ok := truncated.Lookup(in.Topic, id.Partition); ok && !recreated && s.rewindToDivergence(&at, from, end) {
@@ -98,12 +115,11 @@ func (s *startOffsets) restoreOrReset(in *task.Input, flag string) string {
 
 // highWatermark returns a partition's high watermark, or math.MaxInt64 if the request fails.
 func (s *startOffsets) highWatermark(ctx context.Context, in *task.Input) int64 {
-	ends, err := s.cfg.ends().ListEndOffsets(ctx, in.Topic)
-	end, err := offsetOf(ends, err, in.Topic, in.Partition)
+	ends, err := s.logs.HighWatermarks(ctx, client.Partition(in.Topic, in.Partition))
 	if err != nil {
 		return math.MaxInt64
 	}
-	return end
+	return ends[0]
 }
 
 // initialOffset returns the start offset of an input that has no committed offset. The reset policy applies only to a
@@ -121,7 +137,7 @@ func (s *startOffsets) initialOffset(
 		if added, err := s.isAddedPartition(ctx, in); added || err != nil {
 			return start, err
 		}
-		at, err := s.cfg.Admin.ListOffsetsAfterMilli(ctx, n.Reader.From.UnixMilli(), in.Topic)
+		at, err := s.firstOffsets.Share(ctx, s.listFirstOffsets, n)
 		from, err := offsetOf(at, err, in.Topic, in.Partition)
 		if err != nil {
 			return 0, fmt.Errorf("topic %s, partition %d: cannot find the first offset at or after %v: %w",
@@ -130,6 +146,10 @@ func (s *startOffsets) initialOffset(
 		return from, nil // the end offset if no such record exists yet
 	}
 	return start, nil
+}
+
+func (s *startOffsets) listFirstOffsets(ctx context.Context, source *graph.Node) (kadm.ListedOffsets, error) {
+	return s.cfg.Admin.ListOffsetsAfterMilli(ctx, source.Reader.From.UnixMilli(), source.Topic)
 }
 
 // checkFirstStart returns an error if an input without a committed offset appears to have been processed before.
@@ -175,7 +195,7 @@ func (s *startOffsets) otherInputsCommitted(ctx context.Context, id task.ID, in 
 // checkNewInput verifies that a task with existing state can start on a newly added topic. The task recovers its
 // watermark from the committed offsets of its other inputs; without them, closed windows would be emitted again.
 func (s *startOffsets) checkNewInput(ctx context.Context, id task.ID, in *task.Input, stores []changelog.Store) error {
-	changelog, err := s.nonEmptyChangelog(ctx, in.Partition, stores)
+	changelog, err := s.nonEmptyChangelog(ctx, changelog.Partitions(stores)...)
 	if err != nil || changelog == "" {
 		return err
 	}
@@ -192,23 +212,25 @@ func (s *startOffsets) checkNewInput(ctx context.Context, id task.ID, in *task.I
 	), in.Topic, in.Partition, changelog)
 }
 
-// nonEmptyChangelog returns the first changelog topic that has been written to in the partition, or "".
-func (s *startOffsets) nonEmptyChangelog(ctx context.Context, partition int32, stores []changelog.Store) (string, error) {
-	for _, store := range stores {
-		if end, err := s.changelogEnd(ctx, store.Topic, partition); err != nil || end > 0 {
-			return store.Topic, err
+// nonEmptyChangelog returns the topic of the first changelog partition that has been written to, or "".
+func (s *startOffsets) nonEmptyChangelog(ctx context.Context, partitions ...client.TopicPartition) (string, error) {
+	ends, err := s.logs.HighWatermarks(ctx, partitions...)
+	for i, end := range ends {
+		if end > 0 {
+			return partitions[i].Topic, nil
 		}
 	}
-	return "", nil
+	return "", err
 }
 
-func (s *startOffsets) changelogEnd(ctx context.Context, changelog string, partition int32) (int64, error) {
-	ends, err := s.cfg.ends().ListEndOffsets(ctx, changelog)
-	end, err := offsetOf(ends, err, changelog, partition)
-	if err != nil {
-		return 0, fmt.Errorf("cannot read the end offset of changelog %s: %w", changelog, err)
+// hasRecords reports whether any partition of a repartition topic has been written to.
+func (s *startOffsets) hasRecords(ctx context.Context, topic string) (found bool, _ error) {
+	ends, err := client.OffsetLister{Client: s.cfg.AdminClient}.ListEndOffsets(ctx, topic)
+	if err := cmp.Or(err, ends.Error()); err != nil {
+		return false, fmt.Errorf("cannot read the end offsets of repartition topic %s: %w", topic, err)
 	}
-	return end, nil
+	ends.Each(func(e kadm.ListedOffset) { found = found || e.Offset > 0 })
+	return found, nil
 }
 
 // evidenceOfProcessing describes a sign that an input was processed before. It returns "" if there is none.
@@ -218,23 +240,21 @@ func (s *startOffsets) evidenceOfProcessing(
 	if in.Internal && start > 0 {
 		return "some of its records were already processed", nil
 	}
-	if log, err := s.nonEmptyChangelog(ctx, in.Partition, stores); err != nil || log != "" {
+	if log, err := s.nonEmptyChangelog(ctx, changelog.Partitions(stores)...); err != nil || log != "" {
 		return fmt.Sprintf("changelog %s holds state", log), err
 	}
 	for _, n := range s.cfg.Plan.Subs[id.Sub].Databases {
 		topic := s.cfg.Plan.ChangelogTopic(n)
-		if end, err := s.changelogEnd(ctx, topic, in.Partition); err != nil || end > 0 {
+		if log, err := s.nonEmptyChangelog(ctx, client.Partition(topic, in.Partition)); err != nil || log != "" {
 			return fmt.Sprintf("the database of %s was written to (its log is topic %s)", n.Name, topic), err
 		}
 	}
 	for _, n := range s.cfg.Plan.Subs[id.Sub].Repartitions {
 		topic := s.cfg.Plan.RepartitionTopic(n)
-		ends, err := s.cfg.ends().ListEndOffsets(ctx, topic)
-		if err := cmp.Or(err, ends.Error()); err != nil {
-			return "", fmt.Errorf("cannot read the end offsets of repartition topic %s: %w", topic, err)
+		hasRecords, err := s.topicWritten.Share(ctx, s.hasRecords, topic)
+		if err != nil {
+			return "", err
 		}
-		hasRecords := false
-		ends.Each(func(e kadm.ListedOffset) { hasRecords = hasRecords || e.Offset > 0 })
 		if !hasRecords {
 			continue
 		}
@@ -271,13 +291,19 @@ func (s *startOffsets) isAddedPartition(ctx context.Context, in *task.Input) (bo
 	return false, err
 }
 
-// offsetsOf returns the committed offsets of all partitions of a topic.
+// offsetsOf returns the committed offsets of all partitions of a topic, which the caller must not change. They show which partitions have
+// been started, and with which partition count. A task commits that before its first transaction, so open transactions do not matter.
+// Waiting for them could take forever, because those of the running tasks overlap.
 func (s *startOffsets) offsetsOf(ctx context.Context, topic string) (map[int32]checkpoint.Offset, error) {
+	return s.topicCommits.Share(ctx, s.fetchOffsetsOf, topic)
+}
+
+func (s *startOffsets) fetchOffsetsOf(ctx context.Context, topic string) (map[int32]checkpoint.Offset, error) {
 	var all []int32
 	for p := range s.cfg.Layout.Partitions(topic) {
 		all = append(all, p)
 	}
-	got, err := client.Committed(ctx, s.cfg.AdminClient, s.cfg.Catalog, s.cfg.Client.Group, map[string][]int32{topic: all})
+	got, err := client.CommittedSoFar(ctx, s.cfg.AdminClient, s.cfg.Catalog, s.cfg.Client.Group, map[string][]int32{topic: all})
 	return got[topic], err
 }
 
@@ -292,5 +318,3 @@ func offsetOf(listed kadm.ListedOffsets, err error, topic string, partition int3
 	}
 	return o.Offset, o.Err
 }
-
-func (c *Config) ends() client.OffsetLister { return client.OffsetLister{Client: c.AdminClient} }

@@ -103,7 +103,8 @@ func (m *taskManager) publishState() {
 		if entry.done {
 			s.Done++
 		}
-		if entry.task == nil && !s.Stuck {
+		isFailing := m.retries[id] != nil || !entry.failingSince.IsZero()
+		if entry.task == nil && !s.Stuck && (s.WaitReason == "" || isFailing) {
 			s.WaitReason, s.Stuck = m.waitReason(id, entry)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/spill"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/sys/coalesce"
 )
 
 // taskManager opens, tracks and closes the tasks assigned to a worker. It belongs to the worker goroutine.
@@ -25,6 +26,8 @@ type taskManager struct {
 	pause      *atomic.Bool // passed to each task; see pace.pause
 	opened     chan openResult
 	background sync.WaitGroup // goroutines that open tasks or abort orphaned transactions
+
+	restoreCheck, inputCheck coalesce.Check // shared by the goroutines that open tasks
 
 	// These fields are reset for each session.
 	session  *session
@@ -43,6 +46,7 @@ type taskManager struct {
 	lanes     *spill.Pool
 	alignment writerAlignment
 	rereads   rereads
+	starting  startQueue
 	idleSince time.Time                 // when processing paused to allow a rebalance; zero during processing
 	retries   map[task.ID]*flow.Backoff // backoff state of tasks with transient errors
 	failed    map[task.ID]bool          // tasks with fatal errors; nil until startDrain
@@ -51,7 +55,7 @@ type taskManager struct {
 
 func newTaskManager(cfg *Config, status *status, waker *waker, pause *atomic.Bool) *taskManager {
 	return &taskManager{
-		cfg: cfg, offsets: &startOffsets{cfg: cfg}, status: status, waker: waker, pause: pause,
+		cfg: cfg, offsets: newStartOffsets(cfg), status: status, waker: waker, pause: pause,
 		opened: make(chan openResult, 16), retries: map[task.ID]*flow.Backoff{},
 		lanes: cfg.newLanePool(), alignment: newWriterAlignment(cfg.Plan), rereads: newRereads(),
 	}
@@ -122,11 +126,13 @@ func (m *taskManager) reconcile(ctx context.Context) error {
 		m.adoptFormat(owned)
 	}
 	m.noteGrants(owned.Tasks)
+	var revoked []task.ID
 	for id, entry := range m.assigned {
 		if g, ok := want[id]; !ok || g.Since != entry.grant.Since {
-			m.drop(id)
+			revoked = append(revoked, id)
 		}
 	}
+	m.drop(revoked...)
 	m.cancelCalls(want)
 	for id, g := range want {
 		if m.assigned[id] == nil {
@@ -145,8 +151,21 @@ func (m *taskManager) reconcile(ctx context.Context) error {
 	return nil
 }
 
-// drop closes a task and discards its uncommitted work. Its MapDurable calls continue until cancelCalls.
-func (m *taskManager) drop(id task.ID) {
+// drop closes tasks and discards their uncommitted work. Their MapDurable calls continue until cancelCalls.
+func (m *taskManager) drop(ids ...task.ID) {
+	inputs := map[string][]int32{}
+	for _, id := range ids {
+		m.closeTask(id, inputs)
+	}
+	if len(inputs) > 0 {
+		m.session.client.Pause(inputs) // each call copies the set of paused partitions
+	}
+	m.running = slices.DeleteFunc(slices.Clone(m.running), func(t *task.Task) bool { return !m.isRunning(t) })
+	m.starting.discardRevoked(m.assigned)
+}
+
+// closeTask closes a task, and adds the partitions that it was fetching to parts.
+func (m *taskManager) closeTask(id task.ID, parts map[string][]int32) {
 	entry := m.assigned[id]
 	delete(m.assigned, id)
 	m.alignment.remove(id)
@@ -159,20 +178,12 @@ func (m *taskManager) drop(id task.ID) {
 		attrs = append(attrs, "idle_since", m.idleSince)
 	}
 	m.cfg.Log.Info("task stopped", attrs...)
-	parts := map[string][]int32{}
 	for _, in := range entry.task.InputList() {
 		parts[in.Topic] = append(parts[in.Topic], in.Partition)
 		delete(m.byInput, input{in.Topic, in.Partition})
 	}
-	m.session.client.Pause(parts)
 	m.cfg.Metrics.Stopped(entry.task)
 	entry.task.Close()
-	for i, t := range m.running {
-		if t == entry.task {
-			m.running = append(m.running[:i], m.running[i+1:]...)
-			break
-		}
-	}
 }
 
 // isRunning reports whether a task has not been closed.
@@ -186,11 +197,7 @@ func (m *taskManager) mayStep(t *task.Task) bool {
 	return t.Ready() && !t.AwaitsEndOffsets() && !m.alignment.isDeferred(t.ID)
 }
 
-func (m *taskManager) dropAll() {
-	for id := range m.assigned {
-		m.drop(id)
-	}
-}
+func (m *taskManager) dropAll() { m.drop(slices.Collect(maps.Keys(m.assigned))...) }
 
 // closeAll closes all tasks and waits for the background goroutines. Afterwards the database can be closed.
 func (m *taskManager) closeAll() {

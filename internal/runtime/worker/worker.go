@@ -39,7 +39,6 @@ type Config struct {
 	Admin       *kadm.Client
 	AdminClient *kgo.Client // underlies Admin; unlike the worker's client, it can fetch stable offsets
 	Restorer    *changelog.Restorer
-	OpenSlots   chan struct{} // semaphore that limits concurrent task opens in the instance
 	Globals     map[int]flow.Global
 	Standbys    Standbys // nil if the instance hosts no standby replicas
 	Control     Control

@@ -6,23 +6,18 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// applyFetches writes fetched records and returns the number of unfinished jobs.
-func (r *Restorer) applyFetches(fetches kgo.Fetches, byTopic map[string]*job) (open int, err error) {
-	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		j := byTopic[p.Topic] // nil for client-level errors, such as a canceled context
-		if err == nil && j != nil {
-			err = r.applyAndCount(j, p.Records)
-		}
-	})
-	for _, j := range byTopic {
-		if err == nil && (len(j.changes) > 0 || j.next >= j.end) {
-			err = r.write(j)
-		}
-		if j.next < j.end {
-			open++
-		}
+// applyFetched writes the fetched records of a job, unless it is complete.
+func (r *Restorer) applyFetched(j *job, fetched kgo.FetchTopicPartition) error {
+	if err := partitionError(fetched.Topic, fetched.Partition, fetched.Err); err != nil || j.next >= j.end {
+		return err
 	}
-	return open, err
+	if err := r.applyAndCount(j, fetched.Records); err != nil {
+		return err
+	}
+	if len(j.changes) > 0 || j.next >= j.end {
+		return r.write(j)
+	}
+	return nil
 }
 
 func (r *Restorer) applyAndCount(j *job, recs []*kgo.Record) error {

@@ -10,8 +10,6 @@ import (
 
 // franz-go reports client-level errors, such as a canceled context, as a fetch without a topic.
 func TestApplyFetchesIgnoresClientErrors(t *testing.T) {
-	r := &Restorer{}
-	open, err := r.applyFetches(kgo.NewErrFetch(context.Canceled), map[string]*job{"a-changelog": {next: 3, end: 5}})
-	require.NoError(t, err, "the caller handles fetch errors")
-	require.Equal(t, 1, open)
+	require.NoError(t, distribute(kgo.NewErrFetch(context.Canceled), nil))
+	require.ErrorIs(t, distribute(kgo.NewErrFetch(kgo.ErrClientClosed), nil), kgo.ErrClientClosed)
 }

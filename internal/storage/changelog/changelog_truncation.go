@@ -56,15 +56,12 @@ func (r *Restorer) isTruncated(ctx context.Context, s Store, start, end int64) (
 
 // batchAt fetches the header of the batch that an offset belongs to, or that follows it.
 func (r *Restorer) batchAt(ctx context.Context, s Store, offset int64) (batchHeader, error) {
-	details, err := r.Admin.ListTopics(ctx, s.Topic)
+	detail, err := r.logs().Topic(ctx, s.Topic)
 	if err != nil {
 		return batchHeader{}, err
 	}
-	detail := details[s.Topic]
 	p, ok := detail.Partitions[s.Part.Number()]
 	switch {
-	case detail.Err != nil:
-		return batchHeader{}, detail.Err
 	case !ok:
 		return batchHeader{}, kerr.UnknownTopicOrPartition
 	case p.Err != nil || p.Leader < 0:

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/sys/coalesce"
 	"github.com/weirstream/weir/state"
 )
 
@@ -28,7 +30,7 @@ type Store struct {
 	Sessions        bool // whether it is a session store
 }
 
-// A Restorer restores partitions. It is safe for concurrent use.
+// A Restorer restores partitions. It is safe for concurrent use, and concurrent calls share their requests and consumers.
 type Restorer struct {
 	Options  []kgo.Opt    // options for the restore consumers
 	Client   *kgo.Client  // for single fetch requests and end offsets
@@ -40,11 +42,40 @@ type Restorer struct {
 	Scratch  bool     // the stores are temporary copies, which are expected to fall behind the start of a changelog
 
 	BulkFrom    int64 // overrides the BulkFrom constant if not 0
-	BulkBytes   int64 // sort buffer size per task
+	BulkBytes   int64 // sort buffer size per consumer
 	ReaderBytes int64 // memory for the fetched records of each consumer; 0 for maxReaderBytes
 
 	// Pace, if set, is called with the size of each fetch and may block to limit the rate.
 	Pace func(ctx context.Context, bytes int64) error
+	// Slots, if set, is a semaphore that limits the number of consumers. Several restorers may share it.
+	Slots chan struct{}
+
+	once    sync.Once
+	offsets *client.SharedOffsets
+	replays coalesce.Group[*replay, struct{}]
+}
+
+func (r *Restorer) logs() *client.SharedOffsets {
+	r.once.Do(func() { r.offsets = &client.SharedOffsets{Client: r.Client} })
+	return r.offsets
+}
+
+// LogStarts returns the log start offset of each store's changelog.
+func (r *Restorer) LogStarts(ctx context.Context, stores []Store) ([]int64, error) {
+	starts, err := r.logs().LogStarts(ctx, Partitions(stores)...)
+	if err != nil {
+		return nil, fmt.Errorf("cannot list changelog start offsets: %w", err)
+	}
+	return starts, nil
+}
+
+// Partitions returns the changelog partition of each store.
+func Partitions(stores []Store) []client.TopicPartition {
+	partitions := make([]client.TopicPartition, len(stores))
+	for i, s := range stores {
+		partitions[i] = s.TopicPartition()
+	}
+	return partitions
 }
 
 // Progress holds restoration counters, summed over all partitions.
@@ -72,41 +103,25 @@ const (
 // Restore replays the changelogs of one task's stores to their end. It must be called after reading the committed
 // offsets with RequireStable, so that the changelogs include all changes committed with those offsets.
 func (r *Restorer) Restore(ctx context.Context, stores []Store) error {
-	if len(stores) == 0 {
-		return nil
-	}
-	names := make([]string, 0, len(stores))
-	for _, s := range stores {
-		names = append(names, s.Topic)
-	}
-	starts, err := r.Admin.ListStartOffsets(ctx, names...)
+	starts, err := r.LogStarts(ctx, stores)
 	if err != nil {
-		return fmt.Errorf("cannot list changelog start offsets: %w", err)
+		return err
 	}
 	// The high watermarks, not the last stable offsets: a transaction may still
 	// be open in the log, and its outcome matters.
-	ends, err := client.OffsetLister{Client: r.Client}.ListEndOffsets(ctx, names...)
+	ends, err := r.logs().HighWatermarks(ctx, Partitions(stores)...)
 	if err != nil {
 		return fmt.Errorf("cannot list changelog end offsets: %w", err)
 	}
 	var jobs []*job
-	for _, s := range stores {
-		start, ok1 := starts.Lookup(s.Topic, s.Part.Number())
-		end, ok2 := ends.Lookup(s.Topic, s.Part.Number())
-		err := cmp.Or(start.Err, end.Err)
-		if err == nil && !(ok1 && ok2) {
-			err = kerr.UnknownTopicOrPartition
-		}
-		if err != nil {
-			return fmt.Errorf("changelog %s, partition %d: cannot list start and end offsets: %w", s.Topic, s.Part.Number(), err)
-		}
-		if err := r.clearIfTruncated(ctx, s, start.Offset, end.Offset); err != nil {
+	for i, s := range stores {
+		if err := r.clearIfTruncated(ctx, s, starts[i], ends[i]); err != nil {
 			return err
 		}
-		if err := r.alignPosition(ctx, s, start.Offset, end.Offset); err != nil {
+		if err := r.alignPosition(ctx, s, starts[i], ends[i]); err != nil {
 			return err
 		}
-		j, err := r.prepare(s, start.Offset, end.Offset)
+		j, err := r.prepare(s, starts[i], ends[i])
 		if err != nil {
 			return err
 		}
@@ -116,11 +131,6 @@ func (r *Restorer) Restore(ctx context.Context, stores []Store) error {
 	}
 	if len(jobs) == 0 {
 		return nil
-	}
-	for _, j := range jobs {
-		if j.end-j.next >= cmp.Or(r.BulkFrom, BulkFrom) {
-			j.bulk = j.Part.Bulk(j.Sessions, r.BulkBytes/int64(len(jobs)))
-		}
 	}
 	return r.replay(ctx, jobs)
 }
@@ -172,60 +182,6 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 	return j, err
 }
 
-// replay reads the jobs' partitions up to their ends.
-func (r *Restorer) replay(ctx context.Context, jobs []*job) error {
-	from := map[string]map[int32]kgo.Offset{}
-	byTopic := map[string]*job{}
-	for _, j := range jobs {
-		from[j.Topic] = map[int32]kgo.Offset{j.Part.Number(): kgo.NewOffset().At(j.next)}
-		byTopic[j.Topic] = j
-		r.Progress.Restores.Add(1)
-		r.Progress.Remaining.Add(j.end - j.next)
-	}
-	defer func() {
-		for _, j := range jobs {
-			r.Progress.Remaining.Add(j.next - j.end)
-		}
-	}()
-	cl, err := r.reader(kgo.ConsumePartitions(from))
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	progress, logged := r.Now(), r.Now()
-	for open := len(jobs); open > 0; {
-		pctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-		fetches := cl.PollFetches(pctx)
-		cancel()
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		if err := fetchError(fetches); err != nil {
-			return err
-		}
-		if fetches.NumRecords() > 0 {
-			progress = r.Now()
-		} else if waited := r.Now().Sub(progress); waited > 10*time.Second {
-			r.Log.Warn("state restoration is stalled, possibly by an open transaction in the changelog", "topic", jobs[0].Topic,
-				"partition", jobs[0].Part.Number(), "position", jobs[0].next, "end", jobs[0].end, "waited", waited.Round(time.Second))
-		}
-		before := r.Progress.Bytes.Load()
-		if open, err = r.applyFetches(fetches, byTopic); err != nil {
-			return err
-		}
-		if r.Pace != nil {
-			if err := r.Pace(ctx, r.Progress.Bytes.Load()-before); err != nil {
-				return err
-			}
-		}
-		if now := r.Now(); open > 0 && now.Sub(logged) > progressInterval {
-			logged = now
-			r.logProgress(jobs)
-		}
-	}
-	return nil
-}
-
 // The range of Restorer.ReaderBytes. Larger fetches gain nothing.
 const minReaderBytes, maxReaderBytes = 1 << 20, 32 << 20
 
@@ -238,27 +194,9 @@ func (r *Restorer) reader(more ...kgo.Opt) (*kgo.Client, error) {
 	return client.NewConsumer(min(bytes/4, client.ReaderBytes), append(opts, more...)...)
 }
 
-// progressInterval is how often a long restoration logs its progress.
-const progressInterval = 5 * time.Second
-
-func (r *Restorer) logProgress(jobs []*job) {
-	for _, j := range jobs {
-		if j.next < j.end {
-			r.Log.Info("restoring", "store", j.Part.Name(), "partition", j.Part.Number(), "records_left", j.end-j.next,
-				"records_left_in_all", r.Progress.Remaining.Load())
-		}
-	}
-}
-
 // ErrStartAdvanced is returned when a changelog's log start offset passes the read position. Tombstones may have been
 // missed, so the next Restore starts from scratch.
 var ErrStartAdvanced = errors.New("the changelog's log start offset advanced past the read position during state restoration")
-
-// fetchError returns the first fetch error that ends a restore.
-func fetchError(fetches kgo.Fetches) (err error) {
-	fetches.EachError(func(topic string, partition int32, e error) { err = cmp.Or(err, partitionError(topic, partition, e)) })
-	return err
-}
 
 // partitionError classifies and wraps a fetch error. It returns nil for context errors and failed metadata refreshes.
 func partitionError(topic string, partition int32, err error) error {

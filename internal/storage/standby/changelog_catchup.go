@@ -1,10 +1,11 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/internal/kafka/assignor"
@@ -20,11 +21,15 @@ const (
 	maxBackoff = 10 * time.Second
 )
 
-// catchUpLoop restores newly assigned replicas one at a time, warm-up replicas first.
+// catchUpRounds is the number of rounds in which the assigned replicas are restored. The replicas of a round share their requests, whose
+// size grows with the partition count. Active tasks and new warm-up replicas get priority between rounds.
+const catchUpRounds = 8
+
+// catchUpLoop restores newly assigned replicas, warm-up replicas first.
 func (k *Manager) catchUpLoop(ctx context.Context) error {
 	for backoff := minBackoff; ; {
-		t, ok := k.next()
-		if !ok {
+		round := k.nextRound()
+		if len(round) == 0 {
 			select {
 			case <-ctx.Done():
 				return nil
@@ -32,13 +37,9 @@ func (k *Manager) catchUpLoop(ctx context.Context) error {
 			}
 			continue
 		}
-		err := k.catchUp(ctx, t)
-		if err == nil {
+		if k.catchUpAll(ctx, round) {
 			backoff = minBackoff
 			continue
-		}
-		if !errors.Is(err, state.ErrLeased) && ctx.Err() == nil {
-			k.cfg.Log.Debug("cannot restore a standby replica; retrying", "task", t, "error", err)
 		}
 		if sleep.For(ctx, backoff) != nil {
 			return nil
@@ -47,27 +48,40 @@ func (k *Manager) catchUpLoop(ctx context.Context) error {
 	}
 }
 
-// next returns the next replica to restore. It prefers warm-up replicas, then the fewest failures, so that one failing
+// nextRound returns the next replicas to restore. It prefers warm-up replicas, then the fewest failures, so that one failing
 // replica cannot starve the others.
-func (k *Manager) next() (next assignor.Task, found bool) {
+func (k *Manager) nextRound() []assignor.Task {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	consider := func(list []assignor.Task) {
-		for _, t := range list {
-			if k.replicas[t] == nil && k.wanted(t) && (!found || k.failures[t] < k.failures[next]) {
-				next, found = t, true
-			}
-		}
-	}
+	var awaited, replicas []assignor.Task
 	for _, o := range k.assigned {
-		consider(o.awaited)
+		awaited, replicas = append(awaited, o.awaited...), append(replicas, o.replicas...)
 	}
-	if !found {
-		for _, o := range k.assigned {
-			consider(o.replicas)
-		}
+	size := (len(replicas) + catchUpRounds - 1) / catchUpRounds
+	needsNoRestore := func(t assignor.Task) bool { return k.replicas[t] != nil || !k.wanted(t) }
+	round := slices.DeleteFunc(awaited, needsNoRestore)
+	if len(round) == 0 {
+		round = slices.DeleteFunc(replicas, needsNoRestore)
 	}
-	return next, found
+	slices.SortStableFunc(round, func(a, b assignor.Task) int { return cmp.Compare(k.failures[a], k.failures[b]) })
+	return round[:min(size, len(round))]
+}
+
+// catchUpAll restores replicas concurrently, and reports whether any succeeded.
+func (k *Manager) catchUpAll(ctx context.Context, round []assignor.Task) bool {
+	succeeded := make([]bool, len(round))
+	var restores sync.WaitGroup
+	for i, t := range round {
+		restores.Go(func() {
+			err := k.catchUp(ctx, t)
+			succeeded[i] = err == nil
+			if err != nil && !errors.Is(err, state.ErrLeased) && ctx.Err() == nil {
+				k.cfg.Log.Debug("cannot restore a standby replica; retrying", "task", t, "error", err)
+			}
+		})
+	}
+	restores.Wait()
+	return slices.Contains(succeeded, true)
 }
 
 // catchUp restores a task's replica and hands it to the follower.
@@ -75,7 +89,7 @@ func (k *Manager) catchUp(ctx context.Context, t assignor.Task) error {
 	ctx, cancel := context.WithCancel(ctx)
 	c := &replica{cancel: cancel, catchUpDone: make(chan struct{}), startOffsets: map[client.TopicPartition]int64{}}
 	k.mu.Lock()
-	if !k.wanted(t) {
+	if !k.wanted(t) || k.replicas[t] != nil { // two workers can list it during a rebalance
 		k.mu.Unlock()
 		cancel()
 		return nil
@@ -116,13 +130,12 @@ func (k *Manager) read(ctx context.Context, t assignor.Task, c *replica) error {
 			return ctx.Err()
 		}
 	}
-	starts, err := k.cfg.Admin.ListStartOffsets(ctx, topicsOf(c.stores)...)
+	starts, err := k.cfg.Restorer.LogStarts(ctx, c.stores)
 	if err != nil {
-		return fmt.Errorf("cannot list changelog start offsets: %w", err)
+		return err
 	}
-	for _, s := range c.stores {
-		start, _ := starts.Lookup(s.Topic, s.Part.Number())
-		c.startOffsets[s.TopicPartition()] = start.Offset
+	for i, s := range c.stores {
+		c.startOffsets[s.TopicPartition()] = starts[i]
 	}
 	return k.cfg.Restorer.Restore(ctx, c.stores)
 }
