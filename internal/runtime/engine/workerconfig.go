@@ -78,7 +78,7 @@ func (c *Config) spillDir() string {
 func (e *Engine) restorer(progress *changelog.Progress, slots chan struct{}) *changelog.Restorer {
 	return &changelog.Restorer{
 		Options: e.clientOptions(), ReaderBytes: e.memory.buffers / concurrentRestores,
-		Client: e.client, Admin: e.admin, Log: e.cfg.Log, Now: time.Now, Progress: progress, Restored: e.layout.Restored,
+		Client: e.client, Log: e.cfg.Log, Now: time.Now, Progress: progress, Restored: e.layout.Restored,
 		BulkFrom: e.cfg.Replaced.BulkFrom, BulkBytes: e.memory.bulk / concurrentRestores, Slots: slots,
 	}
 }

@@ -40,7 +40,7 @@ func TestRestoreTrustsOnlyObservedOffsets(t *testing.T) {
 			stored := state.Position{Offset: c.position, Wall: time.Now().Add(-c.age).UnixMilli()}
 			require.NoError(t, part.Restore([]state.Change{{Key: "k", Value: c.last.Value}}, stored, false))
 			r := &Restorer{
-				Options: []kgo.Opt{kgo.SeedBrokers(addrs...)}, Client: cl, Admin: kadm.NewClient(cl),
+				Options: []kgo.Opt{kgo.SeedBrokers(addrs...)}, Client: cl,
 				Log: slog.New(slog.DiscardHandler), Now: time.Now, Progress: &Progress{},
 			}
 			require.NoError(t, r.Restore(t.Context(), []Store{{Topic: "changelog", DeleteRetention: 24 * time.Hour, Part: part}}))
@@ -65,13 +65,13 @@ func TestPurgeDuringChecksIsReportedAsAdvancedStart(t *testing.T) {
 		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "changelog", Key: []byte("k"), Value: []byte("v")}).FirstErr())
 	}
 	r := &Restorer{
-		Options: []kgo.Opt{kgo.SeedBrokers(addrs...)}, Client: cl, Admin: kadm.NewClient(cl),
+		Options: []kgo.Opt{kgo.SeedBrokers(addrs...)}, Client: cl,
 		Log: slog.New(slog.DiscardHandler), Now: time.Now, Progress: &Progress{},
 	}
 	s := Store{Topic: "changelog", DeleteRetention: time.Hour, Part: partition(t)}
 	s.Part.Reach(state.Mark{Next: 1, Producer: 7})
 	require.NoError(t, s.Part.Restore(nil, state.Position{Offset: 1, Wall: time.Now().UnixMilli()}, false))
-	_, err := r.Admin.DeleteRecords(t.Context(), kadm.Offsets{"changelog": {0: {Topic: "changelog", At: 2}}})
+	_, err := kadm.NewClient(cl).DeleteRecords(t.Context(), kadm.Offsets{"changelog": {0: {Topic: "changelog", At: 2}}})
 	require.NoError(t, err)
 
 	require.ErrorIs(t, r.clearIfTruncated(t.Context(), s, 0, 3), ErrStartAdvanced)

@@ -32,9 +32,8 @@ type Store struct {
 
 // A Restorer restores partitions. It is safe for concurrent use, and concurrent calls share their requests and consumers.
 type Restorer struct {
-	Options  []kgo.Opt    // options for the restore consumers
-	Client   *kgo.Client  // for single fetch requests and end offsets
-	Admin    *kadm.Client // for metadata and offsets
+	Options  []kgo.Opt   // options for the restore consumers
+	Client   *kgo.Client // for single fetch requests and offsets
 	Log      *slog.Logger
 	Now      func() time.Time
 	Progress *Progress

@@ -49,7 +49,7 @@ func newFixture(t *testing.T) *fixture {
 	s.Manager = New(Config{
 		Plan: plan, DB: db, Topics: topics, Admin: admin, Log: quiet, Standbys: 1, Zone: "a",
 		Restorer: &changelog.Restorer{
-			Options: []kgo.Opt{kgo.SeedBrokers(s.addrs...), client.Pools(1 << 20)}, Client: cl, Admin: admin, Log: quiet, Now: time.Now,
+			Options: []kgo.Opt{kgo.SeedBrokers(s.addrs...), client.Pools(1 << 20)}, Client: cl, Log: quiet, Now: time.Now,
 			Progress: &changelog.Progress{}, BulkBytes: 1 << 20,
 		},
 		Runs: func(assignor.Task) bool { return false }, Busy: func() bool { return false }, Rejoin: func() { s.rejoins.Add(1) },

@@ -36,8 +36,8 @@ func openStoreCopy(t *taker, s *subject, dir string) (*storeCopy, error) {
 	storehooks.OptimizeForScans(db)
 	c := &storeCopy{taker: t, db: db, stores: map[client.TopicPartition]changelog.Store{}}
 	c.restorer = &changelog.Restorer{
-		Options: t.consumerOptions(), Client: t.client, Admin: t.admin, Log: command.WarningsOnly(t.job.Log),
-		Now: time.Now, Progress: &changelog.Progress{}, BulkBytes: sortBytes, Scratch: true,
+		Options: t.consumerOptions(), Client: t.client, Log: command.WarningsOnly(t.job.Log),
+		Now: time.Now, Progress: &changelog.Progress{}, BulkBytes: sortBytes, Scratch: true, Slots: make(chan struct{}, concurrency),
 	}
 	if err = c.lease(s); err == nil {
 		c.follower, err = c.restorer.NewFollower()
@@ -95,7 +95,6 @@ func (c *storeCopy) restoreAll(ctx context.Context) error {
 	for range maxRestoreRounds {
 		began := time.Now()
 		g, ctx := errgroup.WithContext(ctx)
-		g.SetLimit(concurrency)
 		for _, stores := range byNumber {
 			g.Go(func() error { return c.restore(ctx, stores) })
 		}
