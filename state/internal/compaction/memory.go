@@ -12,7 +12,7 @@ func MaxConcurrency(cores int, spareBytes int64) int {
 
 // A Cache is a *pebble.Cache.
 type Cache interface {
-	Reserve(bytes int) (release func())
+	Reserve(bytes int) (release func()) // shrinks the cache until release is called; safe for concurrent use
 }
 
 // reservations shrinks the block cache while more than one compaction runs, as Pebble does for its memtables.
