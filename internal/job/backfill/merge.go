@@ -167,13 +167,14 @@ func (g *merger) addTopics(ctx context.Context) error {
 			g.manifest.Inventory.Topics[to] = entry
 		}
 		g.manifest.Topics = append(g.manifest.Topics, t)
-		for _, f := range g.side.Manifest.FilesOf(from) {
-			f, err := g.addFile(ctx, n, f, to)
-			if err != nil {
-				return err
-			}
-			g.manifest.Files = append(g.manifest.Files, f)
+		saved := g.side.Manifest.FilesOf(from)
+		files, err := savepoint.WriteEach(ctx, saved, func(ctx context.Context, f savepoint.File) (savepoint.File, error) {
+			return g.addFile(ctx, n, f, to)
+		})
+		if err != nil {
+			return err
 		}
+		g.manifest.Files = append(g.manifest.Files, files...)
 	}
 	return nil
 }

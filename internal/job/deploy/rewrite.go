@@ -86,11 +86,9 @@ func (d *deployment) writeHandover(ctx context.Context, dest string) (*savepoint
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range m.Files {
-		if err == nil {
-			_, err = handover.CopyFile(ctx, cut, f, f.Topic)
-		}
-	}
+	_, err = savepoint.WriteEach(ctx, m.Files, func(ctx context.Context, f savepoint.File) (savepoint.File, error) {
+		return handover.CopyFile(ctx, cut, f, f.Topic)
+	})
 	if err == nil && d.side != nil {
 		err = d.side.Merge(ctx, handover, m)
 	}

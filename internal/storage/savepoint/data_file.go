@@ -43,7 +43,7 @@ func (s *Savepoint) WriteFile(ctx context.Context, topic string, partition int32
 	if !topicname.IsValid(topic) {
 		return f, fmt.Errorf("invalid topic name %.80q", topic)
 	}
-	err := s.storage.Put(ctx, f.Name(), func(w io.Writer) error {
+	err := s.putData(ctx, f.Name(), func(w io.Writer) error {
 		digest := newDigest()
 		compressor, err := getCompressor()
 		if err != nil {

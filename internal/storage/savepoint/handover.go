@@ -41,7 +41,7 @@ func (s *Savepoint) CopyFile(ctx context.Context, from *Savepoint, f File, topic
 	if err == nil {
 		defer source.Close()
 		f.Topic = topic
-		err = s.storage.Put(ctx, f.Name(), func(w io.Writer) error {
+		err = s.putData(ctx, f.Name(), func(w io.Writer) error {
 			_, err := io.Copy(w, source)
 			return err
 		})

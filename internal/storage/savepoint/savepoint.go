@@ -16,6 +16,8 @@ type Savepoint struct {
 	Manifest *Manifest // nil until Commit
 
 	storage Storage
+
+	largeFiles chan struct{} // semaphore of putData
 }
 
 // Create starts a savepoint with the given ID under dest, a directory or URL. It becomes valid when Commit returns.
@@ -25,7 +27,7 @@ func Create(dest, id string) (*Savepoint, error) {
 	}
 	location := join(dest, id)
 	storage, err := OpenStorage(location)
-	return &Savepoint{Location: location, storage: storage}, err
+	return &Savepoint{Location: location, storage: storage, largeFiles: make(chan struct{}, maxLargeFiles)}, err
 }
 
 // CheckWritable returns an error if files cannot be stored, so that this is known before the state is copied.
@@ -67,7 +69,7 @@ func Open(ctx context.Context, location string) (*Savepoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Savepoint{Location: location, storage: storage}
+	s := &Savepoint{Location: location, storage: storage, largeFiles: make(chan struct{}, maxLargeFiles)}
 	file, err := storage.Open(ctx, ManifestName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, s.explainMissingManifest(ctx)

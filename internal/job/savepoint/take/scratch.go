@@ -19,7 +19,7 @@ const (
 	pebbleBytes = 64 << 20
 	sortBytes   = 32 << 20 // per concurrent copy
 	fetchBytes  = 4 << 20  // per fetch request, compressed
-	concurrency = 3        // tasks that are copied, and files that are written, at a time
+	concurrency = 3        // tasks that are copied at a time
 )
 
 // fetchWait is short because a partition that is not part of a fetch request must wait for its response, which prolongs the pause.

@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
@@ -94,10 +92,9 @@ func (c *cut) savedOffsets(last map[client.TopicPartition]*savepoint.LastRecord)
 
 func (t *taker) writeFiles(ctx context.Context, sp *savepoint.Savepoint, s *subject, scratch *scratch, c *cut) ([]savepoint.File, error) {
 	partitions := s.partitions(s.copied(s.internal)...)
-	files := make([]savepoint.File, len(partitions))
 	var done, records atomic.Int64
 	defer t.progress.repeat(func() string {
-		return fmt.Sprintf("writing: %d of %d files, %d records", done.Load(), len(files), records.Load())
+		return fmt.Sprintf("writing: %d of %d files, %d records", done.Load(), len(partitions), records.Load())
 	})()
 	offsets := map[int32][]checkpoint.Offset{}
 	for p, o := range c.offsets {
@@ -106,35 +103,30 @@ func (t *taker) writeFiles(ctx context.Context, sp *savepoint.Savepoint, s *subj
 			offsets[p.Partition] = append(offsets[p.Partition], o)
 		}
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(concurrency)
-	for i, p := range partitions {
-		g.Go(func() (err error) {
-			var closed int64
-			from := c.neededFrom(p)
-			files[i], err = sp.WriteFile(ctx, p.Topic, p.Partition, func(add func(savepoint.Record) error) error {
-				add = counting(add, &records)
-				if s.role(p.Topic) != inventory.Changelog {
-					return scratch.logs.each(p, c.positions, add)
+	return savepoint.WriteEach(ctx, partitions, func(ctx context.Context, p client.TopicPartition) (savepoint.File, error) {
+		var closed int64
+		from := c.neededFrom(p)
+		f, err := sp.WriteFile(ctx, p.Topic, p.Partition, func(add func(savepoint.Record) error) error {
+			add = counting(add, &records)
+			if s.role(p.Topic) != inventory.Changelog {
+				return scratch.logs.each(p, c.positions, add)
+			}
+			isClosed := t.closedRows(s, p, offsets[p.Partition])
+			return scratch.stores.stores[p].Part.Rows(func(key, row []byte) error {
+				if isClosed(key, row) {
+					closed++
+					return nil
 				}
-				isClosed := t.closedRows(s, p, offsets[p.Partition])
-				return scratch.stores.stores[p].Part.Rows(func(key, row []byte) error {
-					if isClosed(key, row) {
-						closed++
-						return nil
-					}
-					if row == nil { // an empty value, which must not become a tombstone
-						row = []byte{}
-					}
-					return add(savepoint.Record{Key: key, Value: row})
-				})
+				if row == nil { // an empty value, which must not become a tombstone
+					row = []byte{}
+				}
+				return add(savepoint.Record{Key: key, Value: row})
 			})
-			files[i].From, files[i].Closed = from, closed
-			done.Add(1)
-			return err
 		})
-	}
-	return files, g.Wait()
+		f.From, f.Closed = from, closed
+		done.Add(1)
+		return f, err
+	})
 }
 
 // counting adds to a shared counter in batches, so that concurrent writers do not contend for it.
