@@ -26,9 +26,6 @@ type position struct {
 	ends    map[client.TopicPartition]int64             // of the side run's sources
 }
 
-// maxOffsetRequests limits the concurrent requests of readPosition.
-const maxOffsetRequests = 16
-
 // readPosition reads the position of an application that may be running. Its tasks commit independently, so the order matters:
 // downstream first. Every record that a task had received is then derived from offsets and changelog records within the position.
 func (r *Run) readPosition(ctx context.Context) (*position, error) {
@@ -60,34 +57,42 @@ func (r *Run) readPosition(ctx context.Context) (*position, error) {
 
 func (r *Run) isCopy(source *graph.Node) bool { return r.slice.Slice.Tables[source.ID] != nil }
 
-// readOffsets asks for each partition separately, because in a busy group some offset is always part of an open transaction.
+// readOffsets keeps each offset once it is stable and asks again only for the others, because in a busy group some offset is always part
+// of an open transaction.
 func (r *Run) readOffsets(ctx context.Context, names []string, into *position) error {
-	var mu sync.Mutex
-	var g errgroup.Group
-	g.SetLimit(maxOffsetRequests)
-	k := r.topics
+	k, pending := r.topics, map[client.TopicPartition]bool{}
 	for _, topic := range names {
 		t, err := k.Catalog.Topic(topic)
 		if err != nil {
-			return errors.Join(err, g.Wait())
+			return err
 		}
 		for p := range t.Partitions {
-			g.Go(func() error {
-				return r.retry(ctx, func() error {
-					got, err := client.Committed(ctx, k.Client, k.Catalog, k.Plan.App, map[string][]int32{topic: {p}})
-					mu.Lock()
-					defer mu.Unlock()
-					if o := got[topic][p]; err == nil && o.Offset >= 0 {
-						into.offsets[client.Partition(topic, p)] = o
-					} else if errors.Is(err, kerr.GroupIDNotFound) {
-						return nil
-					}
-					return err
-				})
-			})
+			pending[client.Partition(topic, p)] = true
 		}
 	}
-	return g.Wait()
+	commits := &client.SharedCommits{Client: k.Client, Catalog: k.Catalog, Group: k.Plan.App, Log: r.job.Log}
+	return r.retry(ctx, func() error {
+		var mu sync.Mutex
+		var g errgroup.Group
+		for _, p := range slices.Collect(maps.Keys(pending)) {
+			g.Go(func() error { // concurrent calls share a request
+				got, err := commits.Stable(ctx, p)
+				if errors.Is(err, kerr.GroupIDNotFound) {
+					return nil
+				} else if err != nil {
+					return err
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				delete(pending, p)
+				if got[0].Offset >= 0 {
+					into.offsets[p] = got[0]
+				}
+				return nil
+			})
+		}
+		return g.Wait()
+	})
 }
 
 // listOffsets lists an offset of each partition of the selected inputs of the side run.
