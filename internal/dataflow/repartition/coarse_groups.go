@@ -9,9 +9,9 @@ import (
 
 // Coarsen returns a copy of entries in which most writers report the same, so that a progress record takes about one bit for each.
 //
-// A watermark and an order time are lower bounds, so lowering them is safe. It does not delay a reader either, which acts on their minimums:
-// among the writers with equal flags, those stay the same. The writers that have the minimums keep their entries, so that tools name the
-// right one. So does the highest idle writer, whose watermark counts while all are idle.
+// A watermark and an order time are lower bounds, so lowering them is safe. It does not delay a reader either, which acts on their
+// minimums: among the writers with equal flags, those stay the same. The writers that have the minimums keep their entries, so that tools
+// name the right one. So does the highest idle writer, whose watermark counts while all are idle.
 func Coarsen(entries []Progress) []Progress {
 	type class struct {
 		flags    byte
