@@ -55,13 +55,15 @@ func (r *reportsRead) isOverdue(patience, now int64) bool {
 }
 
 // requester returns a reader that has reached the end of its partition without a report from each writer, or nil.
+//
+// If the partition is empty, all writers have yet to open. They would take a request for a sign that they have run, and lost their offsets.
 func (r *reportedTopic) requester(nowMs int64) *Task {
 	if len(r.readers) == 0 || !r.schedule.isSparing(r.readers[0].order.negotiated) {
 		return nil
 	}
 	patience := r.schedule.urgentInterval(r.readers[0].cfg.Partitions(r.name))
 	for _, t := range r.readers {
-		if in := t.Input(r.name); in.reports.isOverdue(patience, nowMs) && in.next >= in.end {
+		if in := t.Input(r.name); in.reports.isOverdue(patience, nowMs) && in.next >= in.end && in.end > 0 {
 			return t
 		}
 	}

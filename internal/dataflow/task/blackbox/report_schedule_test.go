@@ -91,6 +91,12 @@ func TestWorkerThatWouldMissARequestKeepsReporting(t *testing.T) {
 	}
 }
 
+func TestReaderLeavesANewTopicEmpty(t *testing.T) {
+	f := newPairFixture(t)
+	f.tasks[0], f.tasks[1] = f.tasks[0][1:], nil
+	require.Zero(t, f.pass(time.Minute))
+}
+
 func TestLostAnswerIsRequestedAgain(t *testing.T) {
 	f := newPairFixture(t)
 	f.pass(time.Minute)
