@@ -43,21 +43,18 @@ const (
 	concurrentWrites = 4
 )
 
-// replay reads the jobs' partitions up to their ends. A consumer loads the metadata of whole topics, so concurrent replays share one,
-// unless they need the sort buffer that comes with its slot.
-func (r *Restorer) replay(ctx context.Context, jobs []*job) (err error) {
+// replay reads the jobs' partitions up to their ends.
+func (r *Restorer) replay(ctx context.Context, jobs []*job, consume func(context.Context, *replay) error) error {
+	if len(jobs) == 0 {
+		return nil
+	}
 	for _, j := range jobs {
 		r.Progress.Restores.Add(1)
 		r.Progress.Remaining.Add(j.end - j.next)
 	}
 	p := &replay{jobs: jobs, turn: make(chan struct{}, 1)}
 	p.turn <- struct{}{}
-	if slices.ContainsFunc(jobs, r.isBulk) {
-		consumerErr := r.consume(ctx, []*replay{p}, func(_ *replay, _ struct{}, result error) { err = result })
-		err = cmp.Or(err, consumerErr)
-	} else {
-		_, err = r.replays.Do(ctx, r.consume, p)
-	}
+	err := consume(ctx, p)
 	<-p.turn
 	close(p.turn)
 	for _, j := range jobs {
@@ -68,16 +65,48 @@ func (r *Restorer) replay(ctx context.Context, jobs []*job) (err error) {
 
 func (r *Restorer) isBulk(j *job) bool { return j.end-j.next >= cmp.Or(r.BulkFrom, BulkFrom) }
 
-// consume runs replays with one consumer, and calls finish with the outcome of each.
-func (r *Restorer) consume(ctx context.Context, replays []*replay, finish func(*replay, struct{}, error)) error {
-	if r.Slots != nil {
-		select {
-		case r.Slots <- struct{}{}:
-			defer func() { <-r.Slots }()
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+// takeSlot waits until the limit on consumers allows another.
+func (r *Restorer) takeSlot(ctx context.Context) (release func(), waited bool, _ error) {
+	if r.Slots == nil {
+		return func() {}, false, nil
 	}
+	release = func() { <-r.Slots }
+	select {
+	case r.Slots <- struct{}{}:
+		return release, false, nil
+	default:
+	}
+	select {
+	case r.Slots <- struct{}{}:
+		return release, true, nil
+	case <-ctx.Done():
+		return nil, true, ctx.Err()
+	}
+}
+
+// consumeShared runs a small replay together with concurrent ones, because each consumer loads the metadata of whole topics.
+func (r *Restorer) consumeShared(ctx context.Context, p *replay) error {
+	_, err := r.replays.Do(ctx, func(ctx context.Context, replays []*replay, finish func(*replay, struct{}, error)) error {
+		release, _, err := r.takeSlot(ctx)
+		if err != nil {
+			return err
+		}
+		defer release()
+		return r.consume(ctx, replays, func(p *replay, err error) { finish(p, struct{}{}, err) })
+	}, p)
+	return err
+}
+
+// consumeAlone runs a replay that needs the whole sort buffer of a slot, which the caller must hold.
+func (r *Restorer) consumeAlone(ctx context.Context, p *replay) (outcome error) {
+	if err := r.consume(ctx, []*replay{p}, func(_ *replay, err error) { outcome = err }); err != nil {
+		return err
+	}
+	return outcome
+}
+
+// consume runs replays with one consumer, and calls finish with the outcome of each.
+func (r *Restorer) consume(ctx context.Context, replays []*replay, finish func(*replay, error)) error {
 	open, from := r.begin(replays)
 	cl, err := r.reader(kgo.ConsumePartitions(from))
 	if err != nil {
@@ -157,7 +186,7 @@ func (r *Restorer) pace(ctx context.Context, fetches kgo.Fetches) error {
 	return r.Pace(ctx, bytes)
 }
 
-func (r *Restorer) advanceAll(replays []*replay, waited time.Duration, finish func(*replay, struct{}, error)) {
+func (r *Restorer) advanceAll(replays []*replay, waited time.Duration, finish func(*replay, error)) {
 	var writes errgroup.Group
 	writes.SetLimit(concurrentWrites)
 	for _, p := range replays {
@@ -168,7 +197,7 @@ func (r *Restorer) advanceAll(replays []*replay, waited time.Duration, finish fu
 			p.use(func() {
 				if done, err := r.advance(p, waited); done || err != nil {
 					p.ended = true
-					finish(p, struct{}{}, err)
+					finish(p, err)
 				}
 			})
 			p.fetched = nil

@@ -102,36 +102,55 @@ const (
 // Restore replays the changelogs of one task's stores to their end. It must be called after reading the committed
 // offsets with RequireStable, so that the changelogs include all changes committed with those offsets.
 func (r *Restorer) Restore(ctx context.Context, stores []Store) error {
-	starts, err := r.LogStarts(ctx, stores)
+	jobs, err := r.plan(ctx, stores)
 	if err != nil {
 		return err
+	}
+	if !slices.ContainsFunc(jobs, r.isBulk) {
+		return r.replay(ctx, jobs, r.consumeShared)
+	}
+	release, waited, err := r.takeSlot(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if waited { // perhaps for hours, in which the changelogs may have been purged
+		if jobs, err = r.plan(ctx, stores); err != nil {
+			return err
+		}
+	}
+	return r.replay(ctx, jobs, r.consumeAlone)
+}
+
+// plan validates the local state of stores, and returns a job for each store that is behind its changelog.
+func (r *Restorer) plan(ctx context.Context, stores []Store) ([]*job, error) {
+	starts, err := r.LogStarts(ctx, stores)
+	if err != nil {
+		return nil, err
 	}
 	// The high watermarks, not the last stable offsets: a transaction may still
 	// be open in the log, and its outcome matters.
 	ends, err := r.logs().HighWatermarks(ctx, Partitions(stores)...)
 	if err != nil {
-		return fmt.Errorf("cannot list changelog end offsets: %w", err)
+		return nil, fmt.Errorf("cannot list changelog end offsets: %w", err)
 	}
 	var jobs []*job
 	for i, s := range stores {
 		if err := r.clearIfTruncated(ctx, s, starts[i], ends[i]); err != nil {
-			return err
+			return nil, err
 		}
 		if err := r.alignPosition(ctx, s, starts[i], ends[i]); err != nil {
-			return err
+			return nil, err
 		}
 		j, err := r.prepare(s, starts[i], ends[i])
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if j.next < j.end {
 			jobs = append(jobs, j)
 		}
 	}
-	if len(jobs) == 0 {
-		return nil
-	}
-	return r.replay(ctx, jobs)
+	return jobs, nil
 }
 
 // A job is one changelog partition to replay.
