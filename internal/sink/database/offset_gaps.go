@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/kafka/client"
 )
 
 // endOffsetGrace is how long the database's position may exceed the high watermark before that is fatal. A new leader
@@ -22,18 +21,16 @@ func (e *GapError) Error() string { return e.Text }
 
 // logRange returns the log start offset and the high watermark of the follower's partition.
 func (f *follower) logRange(ctx context.Context) (_, _ int64, _ error) {
-	starts, serr := f.manager.cfg.Admin.ListStartOffsets(ctx, f.topic)
-	ends, eerr := f.manager.cfg.Ends.ListEndOffsets(ctx, f.topic)
-	start, ok1 := starts.Lookup(f.topic, f.partition)
-	end, ok2 := ends.Lookup(f.topic, f.partition)
-	err := errors.Join(serr, eerr, start.Err, end.Err)
-	if err == nil && !(ok1 && ok2) {
-		err = kerr.UnknownTopicOrPartition
-	}
+	p := client.Partition(f.topic, f.partition)
+	starts, err := f.manager.logs.LogStarts(ctx, p)
 	if err != nil {
-		return 0, 0, &brokersError{fmt.Errorf("topic %s, partition %d: cannot list start and end offsets: %w", f.topic, f.partition, err)}
+		return 0, 0, &brokersError{err}
 	}
-	return start.Offset, end.Offset, nil
+	ends, err := f.manager.logs.HighWatermarks(ctx, p)
+	if err != nil {
+		return 0, 0, &brokersError{err}
+	}
+	return starts[0], ends[0], nil
 }
 
 // checkPosition returns an error unless the log contains every record after the database's position.

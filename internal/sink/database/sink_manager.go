@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/metrics"
+	"github.com/weirstream/weir/internal/sys/coalesce"
 )
 
 // Config holds the dependencies of a Manager.
@@ -45,6 +46,11 @@ type Manager struct {
 	failed context.Context // canceled with the first failure of a follower
 	fail   context.CancelCauseFunc
 
+	// Followers that start together share these requests, whose size grows with the partition count.
+	logs      client.SharedOffsets
+	group     coalesce.Call[kadm.DescribedGroups]
+	positions coalesce.Group[string, kadm.OffsetResponses] // by consumer group; see kafkaPosition
+
 	running   sync.WaitGroup
 	mu        sync.Mutex
 	assigned  map[string][]task.ID // by worker; mu guards assigned and followers
@@ -61,6 +67,7 @@ type sinkPartition struct {
 // New returns a manager without followers. The caller must call Close.
 func New(cfg Config) *Manager {
 	k := &Manager{cfg: cfg, assigned: map[string][]task.ID{}, followers: map[sinkPartition]*follower{}, health: map[int]*health{}}
+	k.logs.Client = cfg.Ends.Client
 	k.failed, k.fail = context.WithCancelCause(context.Background())
 	k.life, k.end = context.WithCancel(context.Background())
 	for _, s := range cfg.Plan.Subs {
@@ -103,7 +110,9 @@ func (k *Manager) Own(worker string, tasks []task.ID) {
 // checkOwner returns an error unless the task's worker is still a group member. A worker whose session has expired may
 // not know it yet, and must not take the claim from the new owner.
 func (k *Manager) checkOwner(ctx context.Context, id task.ID) error {
-	groups, err := k.cfg.Admin.DescribeGroups(ctx, k.cfg.Plan.App)
+	groups, err := k.group.Do(ctx, func(ctx context.Context) (kadm.DescribedGroups, error) {
+		return k.cfg.Admin.DescribeGroups(ctx, k.cfg.Plan.App)
+	})
 	if err != nil {
 		return &brokersError{err}
 	}
