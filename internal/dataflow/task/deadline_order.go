@@ -106,9 +106,12 @@ func (o *inputOrder) highestPossibleWatermark() int64 {
 // watermarkCap returns the highest watermark whose deadlines come before all remaining rows of the tables that are only looked up.
 func (o *inputOrder) watermarkCap() int64 {
 	next := watermark.Infinite
+	if !o.deadlines.matter {
+		return next
+	}
 	var h head
 	for _, in := range o.inputs {
-		if !in.lookupOnly || !o.deadlines.matter {
+		if !in.lookupOnly {
 			continue
 		}
 		if o.headOf(in, &h); h.state != repartition.Exhausted {

@@ -1,6 +1,8 @@
 package task
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/spill"
@@ -105,22 +107,24 @@ func (o *inputOrder) next(h *head) bool {
 func (o *inputOrder) lowest(h *head) {
 	h.state = repartition.Exhausted
 	var other head
-	for _, in := range o.inputs {
-		switch o.headOf(in, &other); {
-		case other.state == repartition.Exhausted:
-		case other.state == repartition.Awaited && other.Time == watermark.None:
-			*h = other
-			return
-		case h.state == repartition.Exhausted || other.Time < h.Time:
+	for _, in := range slices.Backward(o.inputs) { // streams come last and win most often, so their heads are not copied
+		if h.state == repartition.Exhausted {
+			o.headOf(in, h)
+			continue
+		}
+		o.headOf(in, &other)
+		if other.state != repartition.Exhausted && other.Time <= h.Time && (other.isUnknown() || !h.isUnknown()) {
 			*h = other
 		}
 	}
 }
 
+func (h *head) isUnknown() bool { return h.state == repartition.Awaited && h.Time == watermark.None }
+
 // headOf sets h to the head of an input. An awaited head of which nothing is known has the time None.
 func (o *inputOrder) headOf(in *Input, h *head) {
-	unknown := repartition.Rank{Time: watermark.None, Writer: repartition.UnknownWriter}
-	*h = head{Rank: unknown, in: in, state: repartition.Awaited, passes: watermark.Infinite, passesStep: watermark.Infinite}
+	h.Rank = repartition.Rank{Time: watermark.None, Writer: repartition.UnknownWriter}
+	h.in, h.state, h.passes, h.passesStep = in, repartition.Awaited, watermark.Infinite, watermark.Infinite
 	switch {
 	case in.held():
 		h.state = repartition.Exhausted

@@ -1,7 +1,6 @@
 package task
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 	"time"
@@ -140,10 +139,22 @@ func (t *Task) CopyQueued() {
 
 func copyRecord(r *kgo.Record) *kgo.Record {
 	c := *r
-	c.Key, c.Value, c.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
+	size := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += len(h.Value)
+	}
+	all := make([]byte, 0, size)
+	clone := func(b []byte) []byte {
+		if b == nil {
+			return nil
+		}
+		all = append(all, b...)
+		return slices.Clip(all[len(all)-len(b):])
+	}
+	c.Key, c.Value, c.Headers = clone(r.Key), clone(r.Value), slices.Clone(r.Headers)
 	c.Context = nil // it refers to the record's batch, for Recycle
 	for i, h := range c.Headers {
-		c.Headers[i] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
+		c.Headers[i] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: clone(h.Value)}
 	}
 	return &c
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
 // An input pauses above the limit and resumes below half of it.
@@ -64,4 +66,25 @@ func TestCopyQueuedSharesNoMemoryWithTheResponse(t *testing.T) {
 	require.Equal(t, &kgo.Record{Offset: 2, Key: []byte{}}, in.pop(), "a tombstone with an empty key")
 	want.Offset = 3
 	require.Equal(t, want, in.pop())
+}
+
+// A peekingSource remembers the record that it was last asked about, as a source that decodes it does.
+type peekingSource struct {
+	flow.Source
+	peeked *kgo.Record
+}
+
+func (s *peekingSource) TimeOf(r *kgo.Record) int64 {
+	s.peeked = r
+	return 0
+}
+
+func TestCopiedRecordIsTimedAgain(t *testing.T) {
+	source := &peekingSource{}
+	in := &Input{source: source}
+	in.add([]*kgo.Record{{}}, 0)
+	in.time()
+	(&Task{inputs: []*Input{in}}).CopyQueued()
+	in.time()
+	require.Same(t, in.peek(), source.peeked)
 }
