@@ -19,6 +19,9 @@ const (
 	stepRecords = 1_000                 // maximum records per task step
 	noLimit     = 0                     // a poll that takes all buffered records
 	tick        = 50 * time.Millisecond // maximum poll wait, and target duration of a step
+
+	// commitCheckPerTask, times the number of tasks, is the least time between two checks for a due commit within a round of steps.
+	commitCheckPerTask = time.Microsecond
 )
 
 // poll passes fetched records to the tasks. It blocks only if no task has pending work.
@@ -130,6 +133,8 @@ func (w *Worker) work(ctx context.Context) error {
 		return nil
 	}
 	until := time.Now().Add(tick)
+	// Counting dirty rows and commitDue both visit all tasks, so neither is done for each step.
+	dirty, nextCheck := w.tasks.dirtyRows(), time.Time{}
 	for more := true; more && ctx.Err() == nil && time.Now().Before(until); {
 		more = false
 		w.alignWriters()
@@ -143,14 +148,21 @@ func (w *Worker) work(ctx context.Context) error {
 			if waits {
 				continue
 			}
-			before := t.Read()
-			hasMore, err := w.pace.step(w.tasks.assigned[t.ID], w.tasks.dirtyRows())
+			before, dirtyBefore := t.Read(), t.Dirty()
+			hasMore, err := w.pace.step(w.tasks.assigned[t.ID], dirty)
 			if err != nil {
 				return w.handleTransient(ctx, err)
 			}
 			w.txn.early.records += int(t.Read() - before)
 			w.tasks.alignment.stepped(t.ID, t.Read()-before, time.Now())
-			if more = more || hasMore; w.pace.overran || w.pace.intervalFull() || time.Since(w.txn.began) > tick && w.commitDue() {
+			dirty += t.Dirty() - dirtyBefore
+			more = more || hasMore
+			isDue := w.pace.overran || w.pace.intervalFull()
+			if now := time.Now(); !isDue && now.Sub(w.txn.began) > tick && !now.Before(nextCheck) {
+				isDue = w.commitDue()
+				nextCheck = time.Now().Add(time.Duration(len(w.tasks.running)) * commitCheckPerTask)
+			}
+			if isDue {
 				return w.cfg.Hook.Reach(checkpoint.AfterProcess)
 			}
 		}
