@@ -38,21 +38,21 @@ func TestRollbackAfterRejectedRenameLosesNoInput(t *testing.T) {
 	cluster, addrs := deployedShop(t)
 	produce(t, addrs, []*kgo.Record{amount("orders", 11, 181)})
 	var unavailableUntil time.Time
-	cluster.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		cluster.KeepControl()
-		req := r.(*kmsg.ListOffsetsRequest)
-		const logStart = -2
-		if len(req.Topics) != 1 || req.Topics[0].Topic != "shop-renamed-repartition" || req.Topics[0].Partitions[0].Timestamp != logStart {
-			return nil, nil, false
-		}
-		if unavailableUntil.IsZero() {
-			unavailableUntil = time.Now().Add(3 * time.Second)
-		}
-		resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
-		resp.Topics = []kmsg.ListOffsetsResponseTopic{{
-			Topic: req.Topics[0].Topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: kerr.OffsetNotAvailable.Code}},
-		}}
-		return resp, nil, time.Now().Before(unavailableUntil)
+	cluster.Fault(kfake.Fault{
+		Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "shop-renamed-repartition", Err: kerr.OffsetNotAvailable, Count: -1,
+		When: func(r kmsg.Request) bool {
+			const logStart = -2
+			for _, topic := range r.(*kmsg.ListOffsetsRequest).Topics {
+				if topic.Topic != "shop-renamed-repartition" || topic.Partitions[0].Timestamp != logStart {
+					continue
+				}
+				if unavailableUntil.IsZero() {
+					unavailableUntil = time.Now().Add(3 * time.Second)
+				}
+				return time.Now().Before(unavailableUntil)
+			}
+			return false
+		},
 	})
 	renamed := first()
 	renamed.group = "renamed"
