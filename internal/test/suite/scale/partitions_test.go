@@ -1,0 +1,91 @@
+//weir:integration
+
+package scale
+
+import (
+	"flag"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/internal/job/deploy"
+	"github.com/weirstream/weir/internal/job/savepoint/take"
+	"github.com/weirstream/weir/internal/test/kit/tier"
+)
+
+var partitions = flag.Int("partitions", 120, "partition count that is compared with a tenth of it")
+
+const (
+	steadyRate    = 100 // orders per second, which is 13 kB/s
+	steadySeconds = 5
+	steadyTime    = steadySeconds * time.Second
+)
+
+func TestMain(m *testing.M) {
+	tier.CollectRarely()
+	tier.IntegrationPackage()
+	m.Run()
+}
+
+// lifecycle returns the cost of each phase in the life of a job.
+func lifecycle(t *testing.T, s setup) map[string]cost {
+	costs := map[string]cost{}
+	simulate(t, s, func(w *world) {
+		phase := func(name string, f func()) { costs[name] = w.measure(name, f) }
+		phase("first start", func() { w.start("a") })
+		w.orderInEachPartition()
+		phase("steady input", func() { w.orderFor(steadyTime, steadyRate) })
+		w.settle()
+		phase("idleness", func() { w.pass(15 * time.Second) })
+		w.stop()
+		phase("restart", func() { w.start("a") })
+		w.stop()
+		clear(w.disks)
+		phase("restart without state", func() { w.start("a") })
+		phase("rebalance", func() { w.start("b") })
+		w.orderInEachPartition()
+		phase("savepoint", func() {
+			_, err := take.Take(w.t.Context(), w.job(), take.Options{Dest: w.t.TempDir()})
+			require.NoError(w.t, err)
+		})
+		phase("deployment", func() {
+			w.shop.recounts = true
+			done, err := deploy.Run(w.t.Context(), w.job(), deploy.Options{Dest: w.t.TempDir()})
+			require.NoError(w.t, err)
+			require.NotNil(w.t, done, "nothing was deployed")
+			w.stop()
+			w.start("a", "b")
+		})
+		w.verify()
+	})
+	return costs
+}
+
+func TestCostIsLinearInPartitions(t *testing.T) {
+	for _, s := range []shop{{ordered: true}, {}} {
+		t.Run(s.String(), func(t *testing.T) {
+			few := lifecycle(t, setup{shop: s, partitions: *partitions / 10, workers: 2})
+			many := lifecycle(t, setup{shop: s, partitions: *partitions, workers: 2})
+			for phase := range few {
+				assert.LessOrEqual(t, total(many[phase].requests), 15*total(few[phase].requests), "requests for %s", phase)
+				assert.LessOrEqual(t, total(many[phase].bytes), 15*total(few[phase].bytes), "bytes for %s", phase)
+			}
+			for _, write := range []kmsg.Key{kmsg.Produce, kmsg.EndTxn, kmsg.OffsetCommit} {
+				assert.Zero(t, few["idleness"].requests[write]+many["idleness"].requests[write], "%s requests while idle", write.Name())
+			}
+		})
+	}
+}
+
+func TestJobWithoutEventTimeRepartitionsLittleMoreThanItsInput(t *testing.T) {
+	simulate(t, setup{partitions: 96, workers: 2}, func(w *world) {
+		w.start("a")
+		w.orderInEachPartition()
+		c := w.measure("steady input", func() { w.orderFor(steadyTime, steadyRate) })
+		assert.LessOrEqual(w.t, c.repartitionBytes, 4*steadySeconds*steadyRate*orderBytes)
+		w.verify()
+	})
+}
