@@ -80,6 +80,7 @@ func (t *Task) Bound(end func(topic string, partition int32) int64) {
 		t.checkEndOfInput(i, in)
 	}
 	t.ctx.Bounded = true
+	t.decideEnd()
 	t.updateFired()
 }
 
@@ -131,6 +132,9 @@ func (t *Task) Done() bool {
 // Progress returns the task's entry in a watermark record for the repartition sink node. Readers do not wait for an idle
 // task, so it is not idle while a pending call or event time will make it send a record. Wall-clock timers do not count.
 func (t *Task) Progress(node int, tasks int32) watermark.Progress {
+	if t.endUndecided {
+		return watermark.Progress{Task: t.ID.Partition, Tasks: tasks, Watermark: watermark.None}
+	}
 	s := t.stageOf(node)
 	limit, pending := t.limitOf[node].progress()
 	idle := !pending && t.idle(s) && !t.eventTimeDue() && !slices.ContainsFunc(t.clockDriven[node], (*op).awaitsClock)

@@ -38,7 +38,7 @@ func (t *Task) summarize() progressSummary {
 
 // Changed reports whether the task has uncommitted progress.
 func (t *Task) Changed() bool {
-	return t.firing && !t.suspended || t.watermarkSent || t.mustCommit || t.summarize() != t.committed
+	return t.Firing() && !t.suspended || t.watermarkSent || t.mustCommit || t.summarize() != t.committed
 }
 
 // Flush implements checkpoint.Participant. Operators are flushed upstream first, so that the effects of their updates
@@ -76,7 +76,7 @@ func (t *Task) Offsets() ([]checkpoint.Offset, error) {
 	for i, in := range t.inputs {
 		s := t.stages[in.stage]
 		at := t.commitWatermark(s)
-		m := checkpoint.Meta{Partition: in.Watermark(), Task: at, Fired: min(s.fired, at), Idle: in.Idle(), Frontiers: frontiers}
+		m := checkpoint.Meta{Partition: t.committedWatermarkOf(in), Task: at, Fired: min(s.fired, at), Idle: in.Idle(), Frontiers: frontiers}
 		m.Topic, m.Partitions = t.cfg.Committed[i].Meta.Topic, t.cfg.Committed[i].Meta.Partitions
 		if t.firing {
 			for _, o := range t.ops {

@@ -148,7 +148,10 @@ func (o *inputOrder) decidePassed() {
 
 // followLanes passes the watermarks of the inputs with lanes to the task. Through watermarkCap, any input can change them.
 func (t *Task) followLanes() {
-	if len(t.order.laned) == 0 || t.firing { // a closing must end at the watermark at which it began
+	if t.endUndecided {
+		t.decideEnd()
+	}
+	if len(t.order.laned) == 0 || t.endUndecided || t.firing { // a closing must end at the watermark at which it began
 		return
 	}
 	limit := t.order.watermarkCap()
@@ -182,7 +185,7 @@ func (t *Task) mayEnd() bool {
 // hasEndToPass reports whether followLanes has withheld an infinite watermark that it would now pass on.
 func (t *Task) hasEndToPass() bool {
 	isWithheld := func(in *Input) bool { return in.isCapped && in.Watermark() == watermark.Infinite }
-	return slices.ContainsFunc(t.order.laned, isWithheld) && t.mayEnd()
+	return slices.ContainsFunc(t.order.laned, isWithheld) && t.mayEnd() || t.canDecideEnd()
 }
 
 // finalWatermark returns the highest finite watermark that any input has had. It therefore holds back none of them.

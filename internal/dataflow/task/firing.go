@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
 // CloseStep is the default number of window or timer results emitted before the worker gets a chance to commit.
@@ -17,6 +18,9 @@ const smallStep = 100
 
 // updateFired advances the fired watermark to the current one, unless a window or timer is due.
 func (t *Task) updateFired() {
+	if t.endUndecided {
+		return
+	}
 	if len(t.limits) > 0 {
 		t.releaseLimits()
 	}
@@ -34,6 +38,9 @@ func (t *Task) updateFired() {
 
 // Due reports whether a window or timer must fire before the next record is processed.
 func (t *Task) Due() bool {
+	if t.endUndecided {
+		return false
+	}
 	return t.eventTimeDue() || t.wallDeadline <= t.clock && t.mayFireWall()
 }
 
@@ -144,4 +151,47 @@ func (t *Task) findDeadline() {
 		}
 		t.wallDeadline = min(t.wallDeadline, o.nextWallTimer())
 	}
+}
+
+// inFiringOrder sorts the operators so that each follows those that must fire before it. In a task that fires in steps, that order
+// decides between equal deadlines, so it is otherwise the order of their declaration.
+func inFiringOrder(sub *graph.Sub, ops []*op, byNode map[int]*op) (sorted []*op) {
+	seen := map[int]bool{}
+	var visit func(n *graph.Node)
+	visit = func(n *graph.Node) {
+		if seen[n.ID] {
+			return
+		}
+		seen[n.ID] = true
+		for _, before := range sub.FiresAfter(n) {
+			visit(before)
+		}
+		if o := byNode[n.ID]; o != nil {
+			sorted = append(sorted, o)
+		}
+	}
+	if sub.OrderedDeadlines {
+		places := map[*op]int{}
+		for _, o := range ops {
+			places[o] = firingPlace(sub, o.node)
+		}
+		slices.SortFunc(ops, func(a, b *op) int { return cmp.Or(cmp.Compare(places[a], places[b]), cmp.Compare(a.node.ID, b.node.ID)) })
+	}
+	for _, o := range ops {
+		visit(o.node)
+	}
+	return sorted
+}
+
+// firingPlace returns the ID of the last node that n must not precede. An expiring table thus moves behind the streams that look it up,
+// which keep their own places.
+func firingPlace(sub *graph.Sub, n *graph.Node) int {
+	if n.IsSharedStore() { // the timers of any processor may still read the entries of a shared store
+		return math.MaxInt
+	}
+	place := n.ID
+	for before := range sub.AllFiringBefore(n) {
+		place = max(place, before)
+	}
+	return place
 }

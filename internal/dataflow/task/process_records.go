@@ -34,7 +34,7 @@ func (t *Task) Step(limit int) (more bool, err error) {
 	if t.meter != nil {
 		defer t.meter.addBusy(time.Now())
 	}
-	if len(t.order.laned) > 0 {
+	if len(t.order.laned) > 0 || t.endUndecided {
 		t.followLanes()
 		t.updateFired()
 	}
@@ -97,7 +97,7 @@ func (t *Task) recoverPanic(err *error) {
 func (t *Task) Ready() bool { return !t.suspended && t.hasWork() }
 
 // Firing reports whether the task is partway through firing due windows and timers.
-func (t *Task) Firing() bool { return t.firing }
+func (t *Task) Firing() bool { return t.firing && !t.endUndecided }
 
 // process takes the step that inputOrder has chosen.
 func (t *Task) process(h *head) {

@@ -120,6 +120,7 @@ type Task struct {
 	firing        bool            // fire was interrupted and must finish before the next record
 	clock         int64           // wall-clock time at the last Tick
 	wallDeadline  int64           // wall-clock time at which the next timer is due
+	endUndecided  bool            // see mayHaveEnded
 	suspended     bool            // see Suspend
 	holding       bool            // see HoldSources
 	mustCommit    bool            // there is progress besides offsets, such as a fired window or timer
@@ -223,6 +224,7 @@ func New(cfg Config) (*Task, error) {
 	t.beginCatchUp()
 	t.warnOfFutureWatermarks()
 	t.trackFrontiers()
+	t.endUndecided = t.mayHaveEnded()
 	t.updateFired()
 	return t, nil
 }
@@ -321,28 +323,6 @@ func (t *Task) linkOps() {
 		t.orderChangelogs()
 		t.linkChainedUpdates(byNode)
 	}
-}
-
-// inFiringOrder sorts the operators so that each follows those that must fire before it, and otherwise keeps their order.
-func inFiringOrder(sub *graph.Sub, ops []*op, byNode map[int]*op) (sorted []*op) {
-	seen := map[int]bool{}
-	var visit func(n *graph.Node)
-	visit = func(n *graph.Node) {
-		if seen[n.ID] {
-			return
-		}
-		seen[n.ID] = true
-		for _, before := range sub.FiresAfter(n) {
-			visit(before)
-		}
-		if o := byNode[n.ID]; o != nil {
-			sorted = append(sorted, o)
-		}
-	}
-	for _, o := range ops {
-		visit(o.node)
-	}
-	return sorted
 }
 
 // Input returns the input of a topic, nil if the task does not read it.
