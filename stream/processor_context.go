@@ -123,6 +123,9 @@ func (c *processorCall) watermark() time.Time {
 func (c *Context[V]) Closed() time.Time { return c.call.closed() }
 
 func (c *processorCall) closed() time.Time {
+	if c.Watermark > c.Context.Carried && c.Watermark-1 != c.Context.Carried { // it is beyond the record's own watermark, or the timer's time
+		c.Context.Env.ReadsWatermark = true
+	}
 	if ms := max(c.Context.Carried, c.Watermark, c.Resumed); ms != math.MinInt64 {
 		return time.UnixMilli(ms).UTC()
 	}

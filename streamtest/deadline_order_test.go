@@ -231,3 +231,20 @@ func TestTimerThatFollowsTheWatermarkSkipsLikeASchedule(t *testing.T) {
 		require.EqualValues(t, c.counted, d.OutOfOrder())
 	}
 }
+
+func TestTimerThatAsksWhatIsClosedIsCountedOnlyAcrossAGap(t *testing.T) {
+	asking := func(op *stream.Operator) gapDetector {
+		return gapDetector{op.Timer("ask", func(ctx *stream.Context[string], _ string, _ time.Time) error {
+			ctx.Emit(fmt.Sprint(ctx.Closed().UnixMilli()))
+			return nil
+		})}
+	}
+	moved := func(_ *stream.Topology, s pulses) pulses { return s.Repartition("moved") }
+	for _, c := range []struct{ watermark, closed, counted int64 }{{10, 3, 0}, {40_000, 40_000, 1}} {
+		d := streamtest.New(t, pulseJob(moved, asking), streamtest.Partitions(1))
+		sendPulses(d, "a", 0)
+		d.Advance(time.UnixMilli(c.watermark))
+		require.Equal(t, []string{"a0", fmt.Sprint(c.closed)}, d.Values(pulseTopic("out")))
+		require.Equal(t, c.counted, d.OutOfOrder())
+	}
+}
