@@ -3,6 +3,8 @@ package streamtest
 import (
 	"slices"
 	"testing"
+
+	"github.com/weirstream/weir/internal/runtime/hooks"
 )
 
 // Variants runs test as a subtest under several configurations that must not change the results: crashes, infrequent
@@ -94,6 +96,8 @@ func wipe(o *options) { o.wipe = true }
 
 // closeStep commits while windows close, after every n results.
 func closeStep(n int) Option { return func(o *options) { o.closeStep, o.commitWhileFiring = n, true } }
+
+func init() { hooks.CommitWithinSteps = closeStep(1) }
 
 func all(opts ...Option) Option {
 	return func(o *options) {

@@ -76,9 +76,12 @@ func (d *Driver) SendBytes(topic string, partition int, key, value []byte, at ti
 
 // Backlog calls send, and processes the records that it sends only after it has returned. The app then finds them all in its
 // topics at once, as after downtime or when it first starts, and reads its inputs in event-time order instead of the order
-// of the calls. The whole backlog is one step. send must not call methods other than those that send records.
+// of the calls. The whole backlog is one step. send must not call methods other than those that send records, and then
+// [Driver.Finish]. With that, the app knows the end of its input from the start, as in App.RunUntilEnd, so that a partition that has
+// ended holds back no timer.
 func (d *Driver) Backlog(send func()) {
 	d.t.Helper()
+	wasBounded := d.bounded
 	d.inBacklog = true
 	send()
 	d.inBacklog = false
@@ -86,6 +89,9 @@ func (d *Driver) Backlog(send func()) {
 		for _, w := range d.workers {
 			w.beginBacklog()
 		}
+	}
+	if d.bounded && !wasBounded {
+		d.runToEnd()
 	}
 	d.finishStep()
 }

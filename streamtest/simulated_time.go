@@ -86,8 +86,18 @@ func (d *Driver) tick(i int64, p time.Duration) int64 {
 // MapDurable calls have finished their retries.
 func (d *Driver) Finish() {
 	d.t.Helper()
+	if d.inBacklog {
+		d.bounded = true
+		return
+	}
 	d.drain()
 	d.bounded = true
+	d.runToEnd()
+}
+
+// runToEnd processes what is left of a bounded input.
+func (d *Driver) runToEnd() {
+	d.t.Helper()
 	d.applyTimeOverrides()
 	d.commit()
 	d.awaitRetries()

@@ -51,10 +51,14 @@ func (w *worker) openTask(id task.ID) error {
 		ExactBackoff: true, Order: task.OrderConfig{Format: func() int { return d.opts.format }, SimulatedClock: true},
 	})
 	w.tasks = append(w.tasks, t)
-	if err == nil {
-		t.Begin(w.number)
+	if err != nil {
+		return err
 	}
-	return err
+	for i, in := range t.InputList() { // otherwise a commit before its first step would report that it has caught up
+		t.Add(in.Topic, nil, ends[i])
+	}
+	t.Begin(w.number)
+	return nil
 }
 
 // beginBacklog makes the tasks order what is in their topics as they would after a restart.
