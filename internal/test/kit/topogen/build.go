@@ -37,6 +37,9 @@ type App struct {
 
 // Writers returns the applications that write the topic of a Cut, in the order in which they must run to their end.
 func (c Case) Writers() (apps []App) {
+	if !c.GoesIdle() {
+		c.Ending = batch.Bounded
+	}
 	for i, n := range c.Nodes {
 		if n.Op == batch.Cut {
 			apps = append(apps, c.app(fmt.Sprint("writer-", i), map[int]string{n.In[0]: Topic(i)}))

@@ -86,6 +86,18 @@ func (c Case) clone() Case {
 	return c
 }
 
+// Replay returns a case that finds the same logs as a backlog, and processes them without faults and with other commits.
+func (c Case) Replay() Case {
+	c.Live, c.Crash, c.Scales, c.Savepoint, c.Peers, c.OrderWait = false, false, false, false, 0, 0
+	c.Workers, c.ShortQueues = 1, !c.ShortQueues
+	if c.Commits < 100*time.Millisecond {
+		c.Commits = 300 * time.Millisecond
+	} else {
+		c.Commits = 5 * time.Millisecond
+	}
+	return c
+}
+
 // GoesIdle reports whether the sources have an idle timeout.
 func (c Case) GoesIdle() bool { return c.Ending == batch.Idle || c.Ending == batch.Advance }
 

@@ -23,7 +23,7 @@ func GenerateOrderedLive(seed uint64) Case {
 	return generate(seed, pairs, func(g *generator, seed uint64) {
 		g.chooseOrdered(seed)
 		g.Live, g.Recent, g.Ending = true, true, batch.Heartbeat
-		g.Compacted, g.skew = false, 0
+		g.Compacted, g.SourcesGrow, g.skew = false, false, 0
 		g.OrderWait = time.Second * pick[time.Duration](g.rng, 0, 1, 1, 1, 1, 2, 2, 6)
 		g.Lateness = time.Millisecond * pick[time.Duration](g.rng, 0, 100, 400, 400, 400, 3000)
 	})
@@ -40,7 +40,10 @@ func (g *generator) chooseOrdered(seed uint64) {
 	}
 	if g.Ending == batch.Heartbeat {
 		g.Peers, g.Scales = pick(g.rng, 0, 0, 0, 1, 2), g.oneIn(6)
-		g.Savepoint, g.Rescaled = g.oneIn(6), g.oneIn(8)
+		g.Savepoint, g.Rescaled = g.oneIn(6), g.oneIn(6)
+	}
+	if g.SourcesGrow = g.Rescaled && g.oneIn(2); g.SourcesGrow {
+		g.Compacted, g.skew = false, 0
 	}
 }
 

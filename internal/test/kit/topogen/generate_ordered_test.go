@@ -3,7 +3,6 @@ package topogen
 import (
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,20 +14,16 @@ import (
 
 // The generator keeps only jobs with a defined result, so an exclusion that is too wide would hide a fault without failing any run.
 func TestOrderedJobsDependOnTimingOnlyAfterALimit(t *testing.T) {
-	aboutOrder := regexp.MustCompile(`races|partitions`)
+	replayed, unmodeled := 0, map[string]int{}
 	tried, undefined, onlyOrdered, reasons := 0, 0, 0, map[string]int{}
 	observe := func(c Case, err error) {
 		if tried++; !errors.Is(err, batch.ErrUndefined) {
 			return
 		}
-		reason := strings.TrimPrefix(err.Error(), batch.ErrUndefined.Error()+": ")
-		if _, limit, ok := strings.Cut(reason, ", after "); ok {
-			reason = "after " + limit
-		} else {
-			require.NotRegexp(t, aboutOrder, reason, "%#v", c)
-		}
+		_, limit, ok := strings.Cut(err.Error(), ", after ")
+		require.True(t, ok, "%v in %#v", err, c)
 		undefined++
-		reasons[reason]++
+		reasons["after "+limit]++
 	}
 	n := max(*cases, 50)
 	for i := range uint64(n) {
@@ -38,6 +33,10 @@ func TestOrderedJobsDependOnTimingOnlyAfterALimit(t *testing.T) {
 				g.observe = observe
 			}
 		})
+		if reason := whyUnmodeled(c); reason != "" {
+			replayed++
+			unmodeled[reason]++
+		}
 		c.Ordered = false
 		if _, err := c.Expect(); err != nil {
 			onlyOrdered++
@@ -48,4 +47,20 @@ func TestOrderedJobsDependOnTimingOnlyAfterALimit(t *testing.T) {
 	for _, reason := range slices.Sorted(maps.Keys(reasons)) {
 		t.Logf("%5.2f%% %s", 100*float64(reasons[reason])/float64(tried), reason)
 	}
+	require.Less(t, replayed, n/3, "a replay cannot show a result that is wrong in every run")
+	t.Logf("%d of %d cases have a sink that is compared with a replay", replayed, n)
+	for _, reason := range slices.Sorted(maps.Keys(unmodeled)) {
+		t.Logf("%5.2f%% %s", 100*float64(unmodeled[reason])/float64(n), reason)
+	}
+}
+
+// whyUnmodeled returns the reason of the first sink that needs a replay, or only its limit if it names one.
+func whyUnmodeled(c Case) string {
+	want, _ := c.Expect()
+	for _, node := range c.Sinks() {
+		if reason := want.Sinks[node].Unmodeled; reason != "" {
+			return reason[max(0, strings.Index(reason, "after ")):]
+		}
+	}
+	return ""
 }

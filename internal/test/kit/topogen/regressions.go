@@ -4,6 +4,47 @@ import "github.com/weirstream/weir/internal/test/kit/model/batch"
 
 // Regressions are shrunk cases that a wrong engine fails, by what they show. Both runners run them.
 var Regressions = map[string]Case{
+	"a crash at the end of a bounded run expires no row": {Job: batch.Job{
+		Partitions: 2, Ending: "bounded", Ordered: true,
+		Nodes: []batch.Node{
+			{Op: "stream"},
+			{Op: "join", In: []int{0, 0}, A: 10, B: 10, Variant: 15},
+			{Op: "stream"},
+			{Op: "cut", In: []int{2}, A: 100},
+			{Op: "rekey", In: []int{3}, A: 6},
+			{Op: "tumbling", In: []int{1, 4}, A: 10, Variant: 2},
+			{Op: "watchdog", In: []int{5}, A: 12},
+			{Op: "aggregate", In: []int{5}, A: 20, Variant: 1},
+		},
+		Records: []batch.Input{
+			{Key: "a", Time: 1030, Payload: 510}, {Source: 2, Key: "a", Time: 1001, Payload: 65}, {Source: 2, Key: "a", Time: 1049, Payload: 12},
+		},
+	}},
+	"a writer that reopens within a backlog has not caught up": {Job: batch.Job{
+		Partitions: 1, Ending: "heartbeat", Ordered: true,
+		Nodes: []batch.Node{
+			{Op: "stream"},
+			{Op: "process-timer", In: []int{0}, A: 30},
+			{Op: "rekey", In: []int{1}, A: 1},
+			{Op: "stream"},
+			{Op: "rekey", In: []int{3}, A: 1},
+			{Op: "merge", In: []int{2, 4}},
+		},
+		Records: []batch.Input{
+			{Key: "a", Time: 1008}, {Key: "a", Time: 1009}, {Key: "a", Time: 1054}, {Key: "a", Time: 1055}, {Source: 3, Key: "a", Time: 1148},
+		},
+	}, Conditions: Conditions{ShortQueues: true, Seed: 396}},
+	"equal deadlines fire in the order of declaration": {Job: batch.Job{
+		Partitions: 1, Ending: "heartbeat", Ordered: true,
+		Nodes: []batch.Node{
+			{Op: "stream"},
+			{Op: "tumbling", In: []int{0}, A: 10},
+			{Op: "stream"},
+			{Op: "tumbling", In: []int{2}, A: 10},
+			{Op: "merge", In: []int{1, 3}},
+		},
+		Records: []batch.Input{{Key: "a", Time: 1001}, {Source: 2, Key: "a", Time: 1002}},
+	}},
 	"a writer whose watermark is ahead makes Deduplicate forget nothing": {Job: batch.Job{
 		Partitions: 3, Ending: "heartbeat", Ordered: true,
 		Nodes: []batch.Node{

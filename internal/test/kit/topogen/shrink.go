@@ -76,7 +76,7 @@ func (c Case) simplifications() (changes []func(*Case)) {
 		func(s *Case) { s.Distant = false }, func(s *Case) { s.Crash = false }, func(s *Case) { s.Workers = 0 },
 		func(s *Case) { s.Commits = 0 }, func(s *Case) { s.Kafka3 = false }, func(s *Case) { s.ShortQueues = false },
 		func(s *Case) { s.Peers = 0 }, func(s *Case) { s.Scales = false }, func(s *Case) { s.Savepoint = false },
-		func(s *Case) { s.Rescaled = false }, func(s *Case) { s.Lateness = 0 })
+		func(s *Case) { s.Rescaled, s.SourcesGrow = false, false }, func(s *Case) { s.Lateness = 0 })
 }
 
 // remove deletes a node. Its consumers read the node instead, which precedes it.

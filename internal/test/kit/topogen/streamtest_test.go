@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kit/model/batch"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/streamtest"
@@ -46,17 +47,11 @@ func TestStreamtest(t *testing.T) {
 
 func TestOrderedInStreamtest(t *testing.T) {
 	run := func(c Case, want batch.Result) error { return runInStreamtest(t, c, want) }
-	for i := range uint64(cmp.Or(*cases, tier.Size(15, 60))) {
+	for i := range uint64(cmp.Or(*cases, tier.Size(60, 300))) {
 		c := generate(*firstSeed+i, Pairs(), func(g *generator, seed uint64) {
 			g.chooseOrdered(seed)
-			g.Rescaled = false
-			if g.Ending == batch.Bounded { // Driver.Finish ends a run that has processed its backlog without knowing the end
-				g.Ending = batch.Heartbeat
-			}
+			g.Rescaled, g.SourcesGrow = false, false
 		})
-		if c.Count(batch.Cut) > 0 { // its writer is a bounded run too; package sim runs both kinds
-			continue
-		}
 		want, err := c.Expect()
 		require.NoError(t, err)
 		if err := run(c, want); err != nil {
@@ -101,8 +96,10 @@ func runInStreamtest(tb testing.TB, c Case, want batch.Result) error {
 				f()
 			}
 		}()
-		err := drive(t, c, want)
-		t.err = errors.Join(t.err, err)
+		if want.NeedsReplay() {
+			want = want.WithReplay(drive(t, c.Replay(), want))
+		}
+		drive(t, c, want)
 	}()
 	<-done
 	return t.err
@@ -123,19 +120,24 @@ func options(c Case) []streamtest.Option {
 	if c.Crash {
 		opts = append(opts, streamtest.CrashEvery(3+int(c.Seed%7)))
 	}
+	if commitsWithinSteps(c) {
+		opts = append(opts, hooks.CommitWithinSteps.(streamtest.Option))
+	}
 	if c.Seed%3 == 1 {
 		opts = append(opts, streamtest.Cache(0))
 	}
 	return opts
 }
 
-// drive runs the applications of a case one after the other, and checks the sinks.
-func drive(t testing.TB, c Case, want batch.Result) error {
+// commitsWithinSteps reports whether a backlog spans many commits, with crashes between the results of a deadline.
+func commitsWithinSteps(c Case) bool { return c.Ordered && c.ShortQueues }
+
+// drive runs the applications of a case one after the other, checks the sinks, and returns their records by node.
+func drive(t testing.TB, c Case, want batch.Result) map[int][]batch.Record {
 	global, early, rest := c.Input(want)
 	for _, a := range c.Writers() {
 		d := streamtest.New(t, a.Topology(), options(c)...)
-		send(d, a, c, global, rest)
-		d.Finish()
+		send(d, a, c, global, rest, true)
 		for _, topic := range a.Sinks {
 			for _, r := range d.ReceivedBytes(topic) {
 				rest = append(rest, &kgo.Record{Topic: topic, Partition: r.Origin.Partition, Key: r.Key, Value: r.Value, Timestamp: r.Time})
@@ -144,22 +146,18 @@ func drive(t testing.TB, c Case, want batch.Result) error {
 	}
 	a := c.Final()
 	d := streamtest.New(t, a.Topology(), options(c)...)
-	send(d, a, c, global, early)
+	send(d, a, c, global, early, false)
 	settle(d, c, want, len(early) > 0)
-	send(d, a, c, nil, append(rest, c.Heartbeats()...))
-	if c.Ending == batch.Bounded {
-		d.Finish()
-	} else {
-		settle(d, c, want, true)
-	}
+	send(d, a, c, nil, append(rest, c.Heartbeats()...), c.Ending == batch.Bounded)
+	settle(d, c, want, c.Ending != batch.Bounded)
 	if c.Ordered && c.KeepsOrder() && d.OutOfOrder() > 0 {
 		t.Errorf("%d records are counted as out of order", d.OutOfOrder())
 	}
-	return check(d, a, want)
+	return check(t, d, a, want)
 }
 
 // send writes the records that the application reads. Unless they are live, they are all there when it starts.
-func send(d *streamtest.Driver, a App, c Case, first, records []*kgo.Record) {
+func send(d *streamtest.Driver, a App, c Case, first, records []*kgo.Record, finish bool) {
 	write := func(list []*kgo.Record) {
 		for _, r := range list {
 			if a.Reads(r.Topic) {
@@ -167,11 +165,16 @@ func send(d *streamtest.Driver, a App, c Case, first, records []*kgo.Record) {
 			}
 		}
 	}
+	writeAll := func() {
+		if write(records); finish {
+			d.Finish()
+		}
+	}
 	if write(first); c.Live {
-		write(records)
+		writeAll()
 		return
 	}
-	d.Backlog(func() { write(records) })
+	d.Backlog(writeAll)
 }
 
 // settle lets calls finish and partitions go idle.
@@ -186,20 +189,25 @@ func settle(d *streamtest.Driver, c Case, want batch.Result, needed bool) {
 	if c.GoesIdle() {
 		d.Sleep(time.Duration(3+c.Count(batch.MapDurable)) * IdleTimeout)
 	}
+	if c.GoesIdle() && commitsWithinSteps(c) { // each result can cause a crash, which restarts the idle timeouts
+		for range slices.Max(want.Sizes) {
+			d.Sleep(3 * IdleTimeout)
+		}
+	}
 	for range c.Count(batch.MapDurable) * slices.Max(want.Sizes) { // for the results of the last windows
 		d.Sleep(RetryWait)
 	}
 }
 
-func check(d *streamtest.Driver, a App, want batch.Result) error {
+func check(t testing.TB, d *streamtest.Driver, a App, want batch.Result) map[int][]batch.Record {
+	got := map[int][]batch.Record{}
 	var errs []error
 	for node, topic := range a.Sinks {
-		var got []batch.Record
 		for _, r := range d.ReceivedBytes(topic) {
 			decoded, err := Decode(r.Key, r.Value, r.Time)
-			got, errs = append(got, decoded), append(errs, err)
+			got[node], errs = append(got[node], decoded), append(errs, err)
 		}
-		if err := want.Sinks[node].Check(got); err != nil {
+		if err := want.Sinks[node].Check(got[node]); err != nil {
 			errs = append(errs, fmt.Errorf("node %d: %w", node, err))
 		}
 	}
@@ -212,5 +220,8 @@ func check(d *streamtest.Driver, a App, want batch.Result) error {
 	if want.Late >= 0 && late != want.Late {
 		errs = append(errs, fmt.Errorf("%d records are late, want %d: %v", late, want.Late, d.Drops()))
 	}
-	return errors.Join(errs...)
+	if err := errors.Join(errs...); err != nil {
+		t.Errorf("%v", err)
+	}
+	return got
 }

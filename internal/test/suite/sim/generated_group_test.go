@@ -42,7 +42,7 @@ func (g *group) runWithFaults() error {
 	if g.r.Savepoint {
 		faults = append(faults, func() error { return g.saveAndRestore(g.r.release.Partitions) })
 	}
-	if g.r.Rescaled {
+	if g.r.Rescaled && !g.r.SourcesGrow {
 		faults = append(faults, func() error { return g.saveAndRestore(2 * g.r.Partitions) })
 	}
 	g.rng.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
@@ -169,8 +169,16 @@ func (g *group) saveAndRestore(partitions int) error {
 var stoppedTooEarly = regexp.MustCompile(`the savepoint has no (offsets?|watermarks) for`)
 
 func (g *group) restoreFromSavepoint(partitions int) error {
-	var location string
-	err := g.command(func(ctx context.Context, job *command.Job) error {
+	location, err := g.takeSavepoint()
+	if err != nil {
+		return err
+	}
+	g.r.release.Partitions = partitions
+	return g.restoreFrom(location)
+}
+
+func (g *group) takeSavepoint() (location string, err error) {
+	err = g.command(func(ctx context.Context, job *command.Job) error {
 		saved, err := savepoints.Take(ctx, job, savepoints.Options{Dest: g.dir, NoOffsets: true})
 		if err == nil {
 			location = saved.Location
@@ -178,9 +186,12 @@ func (g *group) restoreFromSavepoint(partitions int) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("savepoint: %w", err)
+		return "", fmt.Errorf("savepoint: %w", err)
 	}
-	g.r.release.Partitions = partitions
+	return location, nil
+}
+
+func (g *group) restoreFrom(location string) error {
 	return g.command(func(ctx context.Context, job *command.Job) error {
 		return restore.Run(ctx, job, restore.Options{Savepoint: location, Execute: true, NoBackup: true})
 	})

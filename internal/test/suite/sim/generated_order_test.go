@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/test/kit/model/batch"
 	"github.com/weirstream/weir/internal/test/kit/tier"
@@ -45,14 +46,17 @@ func (r *caseRun) runOrdered(dir string) (err error) {
 	if err := r.producer.load(global, nil); err != nil {
 		return err
 	}
-	if !r.Live {
-		if err := r.loadBacklog(rest); err != nil {
-			return err
-		}
-		wait(time.Until(time.UnixMilli(r.HeartbeatTime()))) // a timestamp in the future would be out of order
-	}
 	g := newGroup(r, dir)
 	defer func() { err = errors.Join(err, g.stop()) }()
+	switch {
+	case r.SourcesGrow:
+		err = g.growSources()
+	case !r.Live:
+		err = r.loadBacklog(rest)
+	}
+	if err != nil {
+		return err
+	}
 	produced := make(chan error, 1)
 	if r.Live {
 		go func() { produced <- r.produceOnTime(rest) }()
@@ -96,7 +100,7 @@ func (r *caseRun) produceOnTime(records []*kgo.Record) error {
 }
 
 func (r *caseRun) checkOrdered() error {
-	if err := r.awaitProcessed(); err != nil {
+	if err := r.awaitProcessed(r.patience() + 2*r.OrderWait); err != nil {
 		return err
 	}
 	out, err := newOutputReader(r)
@@ -104,29 +108,54 @@ func (r *caseRun) checkOrdered() error {
 		return err
 	}
 	defer out.close()
-	difference := out.check(r.patience() + 2*r.OrderWait)
+	difference := out.check(readTime)
 	count, err := r.counters.sum("weir_records_out_of_order_total")
-	fmt.Fprintf(&r.log, "outcome: on time %t, equal %t, counted %t\n", r.isOnTime(), difference == nil, count > 0)
-	// Live, a silent partition can hold back a deadline for longer than any OrderWait.
-	mayDiffer := r.Live && (!r.isOnTime() || r.HasDeadlines())
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case count > 0 && mayDiffer:
-		return nil
-	case difference != nil:
+	}
+	isOnTime, held := !r.Live || r.Lateness < r.OrderWait, batch.Nothing
+	if r.Live && isOnTime {
+		held = r.want.HeldBack(r.OrderWait.Milliseconds())
+	}
+	mayDiffer, excuse := !isOnTime || held == batch.Deadlines, r.excuse(isOnTime, held)
+	switch {
+	case difference != nil && (count == 0 || !mayDiffer):
 		return fmt.Errorf("with %v records out of order: %w", count, difference)
-	case count > 0 && r.KeepsOrder():
+	case count > 0 && excuse == "":
 		return fmt.Errorf("%v records are counted as out of order", count)
+	}
+	r.outcome = outcome{
+		"exact": difference == nil, "exact, and required to be": !mayDiffer,
+		"counted": count > 0, "counted: " + excuse: count > 0,
+		"differed and counted": difference != nil, "differed and counted: " + excuse: difference != nil,
+		"with a sink that is compared with a replay": r.want.NeedsReplay(), "with live input within OrderWait": r.Live && isOnTime,
+		"with crashes": r.Crash, "with several instances": r.Peers > 0 || r.Scales, "with savepoints": r.Savepoint || r.Rescaled,
+		"with rescaling": r.Rescaled, "with rescaling of the sources": r.SourcesGrow,
 	}
 	return nil
 }
 
-func (r *caseRun) isOnTime() bool { return !r.Live || r.Lateness < r.OrderWait }
+// excuse returns why the run may count records as out of order, if it may.
+func (r *caseRun) excuse(isOnTime bool, held batch.HeldBack) string {
+	switch {
+	case !isOnTime:
+		return "input is later than OrderWait"
+	case held == batch.Deadlines:
+		return "a silent partition may hold back a deadline"
+	case !r.KeepsOrder():
+		return "feedback, MapDurable, an idle timeout or rescaling"
+	case held == batch.Watermarks:
+		return "a silent partition may hold back a watermark"
+	}
+	return ""
+}
+
+// readTime is enough for a client of the test to read all that has been committed.
+const readTime = 500 * time.Millisecond
 
 // awaitProcessed waits until the job has committed all data records of its source and repartition topics. It thus finds a deadlock
-// even in a run whose output may differ.
-func (r *caseRun) awaitProcessed() error {
+// even in a run whose output may differ. It then waits until nothing is left to fire, but no longer than patience.
+func (r *caseRun) awaitProcessed(patience time.Duration) error {
 	client, err := r.client(kgo.ConsumeRegex(), kgo.ConsumeTopics(`^in-`, `^job-.*-repartition$`),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(250*time.Millisecond))
 	if err != nil {
@@ -134,13 +163,17 @@ func (r *caseRun) awaitProcessed() error {
 	}
 	defer client.Close()
 	pending := map[partition]int64{} // the offset of the last record
+	var processedAt time.Time
 	for deadline := time.Now().Add(finalRunTimeout); time.Now().Before(deadline); {
 		// The offsets are read first, so that the records that their commits wrote are seen.
 		committed, err := kadm.NewClient(client).FetchOffsets(context.Background(), r.release.Name)
 		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		if processedAt.IsZero() {
+			client.ForceMetadataRefresh() // the job may only just have created its topics
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), readTime)
 		for ctx.Err() == nil {
 			for record := range client.PollFetches(ctx).RecordsAll() {
 				if r.commitsOffsetsOf(record.Topic) && !flow.IsWatermarkRecord(record.Headers) {
@@ -150,11 +183,25 @@ func (r *caseRun) awaitProcessed() error {
 		}
 		cancel()
 		maps.DeleteFunc(pending, func(p partition, last int64) bool { return committed[p.topic][p.number].At > last })
-		if len(pending) == 0 {
+		if len(pending) > 0 {
+			continue
+		}
+		if processedAt = cmp.Or(processedAt, time.Now()); time.Since(processedAt) >= patience || r.hasFiredAll(committed) {
 			return nil
 		}
 	}
 	return fmt.Errorf("after %v, the job has not processed the records at %v", finalRunTimeout, pending)
+}
+
+// hasFiredAll reports whether the job is known to emit nothing more without a further record.
+func (r *caseRun) hasFiredAll(committed kadm.OffsetResponses) bool {
+	if r.Ending != batch.Heartbeat || r.Count(batch.MapDurable) > 0 {
+		return r.Ending == batch.Bounded // which has ended
+	}
+	return len(committed) > 0 && !slices.ContainsFunc(committed.Sorted(), func(o kadm.OffsetResponse) bool {
+		meta, err := checkpoint.DecodeMeta(o.Metadata)
+		return err != nil || meta.Fired < r.LastDeadline()
+	})
 }
 
 func (r *caseRun) commitsOffsetsOf(topic string) bool {

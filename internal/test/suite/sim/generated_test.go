@@ -65,15 +65,25 @@ func runCase(t *testing.T, c topogen.Case, scenario func(*caseRun) error) {
 	want, err := c.Expect()
 	require.NoError(t, err)
 	var logs string
-	run := func(c topogen.Case, want batch.Result) (err error) {
+	var last *caseRun
+	runOnce := func(c topogen.Case, want batch.Result, replayed map[int][]batch.Record) (err error) {
 		synctest.Test(t, func(*testing.T) {
-			r := &caseRun{Case: c, want: want, release: c.Final(), rng: rand.New(rand.NewPCG(c.Seed, *delay))}
-			if err = r.run(scenario); err != nil || *log {
-				logs = r.log.String()
+			last = &caseRun{Case: c, want: want, replayed: replayed, release: c.Final(), rng: rand.New(rand.NewPCG(c.Seed, *delay))}
+			if err = last.run(scenario); err != nil || *log {
+				logs = last.log.String()
 			}
 			wait(time.Minute) // let closed clients finish; remaining goroutines are leaks
 		})
 		return err
+	}
+	run := func(c topogen.Case, want batch.Result) error {
+		if !want.NeedsReplay() {
+			return runOnce(c, want, nil)
+		}
+		if err := runOnce(c.Replay(), want, nil); err != nil {
+			return fmt.Errorf("in the replay: %w", err)
+		}
+		return runOnce(c, want, last.written)
 	}
 	if err = run(c, want); err != nil {
 		t.Errorf("wrong: %v", err) // in case shrinking stalls
@@ -83,7 +93,10 @@ func runCase(t *testing.T, c topogen.Case, scenario func(*caseRun) error) {
 		}
 		t.Errorf("%s%s\nagain: go test ./internal/test/suite/sim -run '^%s$' -sim.seed %s -sim.delays %d -count 10",
 			logs, report, path.Dir(t.Name()), path.Base(t.Name()), *delay)
-	} else if *log {
+		return
+	}
+	last.outcome.print()
+	if *log {
 		t.Logf("%#v\n%s", c, logs)
 	}
 }
@@ -102,10 +115,17 @@ type caseRun struct {
 
 	counters    counters
 	crashPoints chan struct{} // see instance.passed
+
+	replayed map[int][]batch.Record // what a replay has written, if the model needs one and it has run
+	written  map[int][]batch.Record // by sink node
+	outcome  outcome
 }
 
 func (r *caseRun) run(scenario func(*caseRun) error) (err error) {
-	r.crashPoints = make(chan struct{})
+	r.crashPoints, r.written = make(chan struct{}), map[int][]batch.Record{}
+	if r.Ordered && !r.Live { // a timestamp in the future would be out of order, and waiting costs nothing while nothing runs
+		wait(time.Until(time.UnixMilli(r.HeartbeatTime())))
+	}
 	if err := r.startBrokers(); err != nil {
 		return err
 	}
@@ -270,7 +290,7 @@ func (r *caseRun) launch(a topogen.App, index int, disk *vfs.MemFS, run func(*st
 		Brokers: r.broker.ListenAddrs(), Instance: fmt.Sprint("p", index), StateDir: a.Name, Workers: max(r.Workers, 1), MemoryLimit: 16 << 20,
 		CommitInterval: r.Commits, Logger: r.log.Logger().With("app", a.Name, "on", index), RepartitionFormat: cmp.Or(*format, r.Format),
 	}
-	if cfg.RepartitionFormat > 1 {
+	if cfg.RepartitionFormat != 1 {
 		cfg.OrderWait = r.OrderWait
 	}
 	if r.Ordered {
@@ -365,11 +385,16 @@ func (o *outputReader) check(patience time.Duration) error {
 			o.got[record.Topic], errs = append(o.got[record.Topic], decoded), append(errs, err)
 		}
 	}
+	want := o.r.want
+	if o.r.replayed != nil {
+		want = want.WithReplay(o.r.replayed)
+	}
 	for node, topic := range o.r.release.Sinks {
+		o.r.written[node] = o.got[topic]
 		if topic != topogen.SinkTopic(node) { // an intermediate result of an early release
 			continue
 		}
-		if err := o.r.want.Sinks[node].Check(o.got[topic]); err != nil {
+		if err := want.Sinks[node].Check(o.got[topic]); err != nil {
 			errs = append(errs, fmt.Errorf("node %d, after %v: %w", node, patience, err))
 		}
 	}

@@ -173,7 +173,13 @@ func (c *conn) Read(b []byte) (int, error) {
 	default:
 	}
 	n, err := c.Conn.Read(b)
-	wait(c.link.distances[c.address])
+	// franz-go can hold a mutex while it waits for a read that it has interrupted. Sleeping then would stop simulated time.
+	if distance := c.link.distances[c.address]; distance > 0 && err == nil {
+		select {
+		case <-time.After(distance):
+		case <-c.closed:
+		}
+	}
 	if perr := c.link.waitUnblocked(c.closed); perr != nil {
 		return 0, perr
 	}

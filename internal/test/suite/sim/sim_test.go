@@ -22,12 +22,16 @@ var (
 	seed   = flag.Uint64("sim.seed", 0, "seed to run")
 	seeds  = flag.Int("sim.seeds", 0, "number of seeds to run, starting at sim.seed")
 	delay  = flag.Uint64("sim.delays", 0, "seed for network delays; does not affect the plan")
+	budget = flag.Duration("sim.for", 0, "if not 0, start no further child process after this time")
 	shrink = flag.Bool("sim.shrink", true, "simplify a generated case that fails")
 	log    = flag.Bool("sim.log", false, "also print the plans and logs of passing seeds")
 )
 
 // childEnv is set in the child processes that run the simulations.
 const childEnv = "WEIR_SIM_PLAYER"
+
+// seedsPerChild limits the output that a parent holds, and how far a run can exceed sim.for.
+const seedsPerChild = 50
 
 // TestSeeds simulates a range of seeds. A seed fixes the plan but not goroutine scheduling, so reproducing a failure
 // may take several attempts (-count).
@@ -50,8 +54,15 @@ func forSeeds(t *testing.T, n int, run func(t *testing.T, seed uint64)) (first, 
 		return first, first
 	}
 	t.Parallel() // a child has only one thread
+	var failed []uint64
+	sums, began := totals{}, time.Now()
 	for stalls := 0; next < end && !(t.Failed() && isSet("test.failfast")); {
-		out, reached, err := runInChild(t, next, end, *delay+uint64(stalls))
+		if *budget > 0 && time.Since(began) > *budget {
+			end = next
+			break
+		}
+		out, reached, err := runInChild(t, next, min(end, next+seedsPerChild), *delay+uint64(stalls))
+		out = sums.take(out)
 		if reached > next {
 			next, stalls = reached, 0
 		}
@@ -60,11 +71,13 @@ func forSeeds(t *testing.T, n int, run func(t *testing.T, seed uint64)) (first, 
 			continue
 		}
 		if next++; err != nil {
+			failed = append(failed, reached)
 			t.Errorf("seed %d: %v\n%s", reached, err, out)
 		} else if *log {
 			t.Logf("%s", out)
 		}
 	}
+	t.Logf("%d jobs, of which %d failed %v\n%v", next-first, len(failed), failed, sums)
 	return first, end
 }
 

@@ -17,6 +17,7 @@ type Job struct {
 	Ordered     bool // repartition topics keep the order of event time, as in format 2
 	Recent      bool // the event times are just after LoadTime, so that a run can follow the wall clock
 	Rescaled    bool // the repartition topics get more partitions at some point of the run
+	SourcesGrow bool // with Rescaled: so do the source topics, in each of which the event times must strictly increase
 }
 
 // A Node is one operator of the DSL, together with the calls that belong to it, such as the Repartition after a SelectKey.

@@ -38,3 +38,7 @@ func (j *Job) HeartbeatTime() int64 {
 	}
 	return ms
 }
+
+// LastDeadline returns an upper bound for the task watermarks at which results are due. The heartbeats are as far beyond it again, because
+// the same durations delay their watermark.
+func (j *Job) LastDeadline() int64 { return (j.KafkaTime() + j.HeartbeatTime()) / 2 }

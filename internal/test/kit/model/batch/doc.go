@@ -15,7 +15,8 @@
 //   - Idleness. If a run ends by going idle, each watermark is known within bounds, and a result between them is optional.
 //
 // In an Ordered job, the first two exceptions apply only after a [Limit]. Every other record has a moment: its place in the work of its
-// task. A timeline sorts all that a task reads by order time, and so tells between which records each deadline fires.
+// task. A timeline sorts all that a task reads by order time, and so tells between which records each deadline fires. Such a job is
+// undefined only beyond the limits of the guarantee: any other sink that the interpreter cannot compute must equal that of a replay.
 //
 // Keys are strings and values are int64. The user functions, which the real topology also calls, are in functions.go.
 package batch

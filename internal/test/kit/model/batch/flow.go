@@ -40,6 +40,9 @@ type record struct {
 
 	at    moment // valid if its flow is placed
 	stamp int64  // the watermark of its source partition or its writer, in the last topic that it passed
+
+	rowTime  int64  // in the history of a table: the timestamp of the row, which can be earlier than its change
+	replaces *int64 // on the way to a grouped table: the value that leaves the group
 }
 
 // A position orders the records that a task reads from different topics. The task takes the earliest of the records at

@@ -12,8 +12,10 @@ import (
 type Result struct {
 	Sinks map[int]Sink // by node
 	Late  int64        // the count of records dropped as late, in the job after the last Cut; -1 if it is undefined
-	Sizes []int        // by node: how many records or changes it emits at least
+	Sizes []int        // by node: how many records or changes it emits at least; an estimate before an Unmodeled sink
 	Order []Input      // the input in the order in which a task reads it if all of it is available
+
+	timelines map[*vertex]*timeline // nil if the job has no deadlines
 }
 
 // An interpreter evaluates the nodes of one job on demand.
@@ -41,31 +43,44 @@ func require(ok bool, reason string) {
 	}
 }
 
-// Interpret computes the result of a job.
-func Interpret(job *Job) (result Result, err error) {
+// whyUndefined runs an evaluation, and returns the reason for which it has ended early, if it has.
+func whyUndefined(evaluate func()) (reason string) {
 	defer func() {
 		switch p := recover().(type) {
 		case nil:
 		case undefined:
-			err = fmt.Errorf("%w: %s", ErrUndefined, p)
+			reason = string(p)
 		default:
 			panic(p)
 		}
 	}()
+	evaluate()
+	return ""
+}
+
+// Interpret computes the result of a job.
+func Interpret(job *Job) (result Result, err error) {
 	it := newInterpreter(job, job.Sinks(), make([]int, len(job.Nodes)))
-	require(!job.Rescaled || it.canRescale(), "a repartition topic must keep the partition count of a source")
-	result = Result{Sinks: map[int]Sink{}, Sizes: it.sizes, Order: it.inReadOrder()}
-	for _, i := range job.Sinks() {
-		f := it.flow(i)
-		if job.Nodes[i].Op.Output() == KindTable {
-			f = it.updates(f)
-		}
-		result.Sinks[i] = job.sinkOf(i, f)
+	if reason := whyUndefined(func() { result = it.result() }); reason != "" {
+		return result, fmt.Errorf("%w: %s", ErrUndefined, reason)
+	}
+	return result, nil
+}
+
+func (it *interpreter) result() Result {
+	require(!it.Ordered || !slices.ContainsFunc(it.Nodes, func(n Node) bool { return n.Early }), "an early topic is out of order")
+	require(!it.Rescaled || it.canRescale(), "keys move to other tasks than their records"+afterLimit+string(byRescaling))
+	result := Result{Sinks: map[int]Sink{}, Sizes: it.sizes, Order: it.inReadOrder()}
+	for _, i := range it.Sinks() {
+		result.Sinks[i] = it.sink(i)
 	}
 	if result.Late = it.late; it.vagueAt {
 		result.Late = -1
 	}
-	return result, nil
+	if it.hasDeadlines() {
+		result.timelines = it.timelines
+	}
+	return result
 }
 
 func newInterpreter(job *Job, sinks, sizes []int) *interpreter {
@@ -146,11 +161,14 @@ func (it *interpreter) atBothBounds(i int, n Node) flow {
 	return out
 }
 
+// afterLimit separates a reason from its limit.
+const afterLimit = ", after "
+
 // nameLimit adds the limit of the order to the reason for which an evaluation has ended.
 func (it *interpreter) nameLimit() {
 	p := recover()
 	if reason, ok := p.(undefined); ok && it.Ordered && it.limit != "" {
-		p = reason + ", after " + undefined(it.limit)
+		p = reason + afterLimit + undefined(it.limit)
 	}
 	if p != nil {
 		panic(p)

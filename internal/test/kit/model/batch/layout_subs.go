@@ -65,8 +65,8 @@ func (n Node) usesEventTime() bool {
 	return slices.Contains(Windows, n.Window())
 }
 
-// HasDeadlines reports whether the watermark may make a task of the job act without a record.
-func (j *Job) HasDeadlines() bool {
+// hasDeadlines reports whether the watermark may make a task of the job act without a record.
+func (j *Job) hasDeadlines() bool {
 	return slices.ContainsFunc(j.Nodes, func(n Node) bool { return n.usesEventTime() || n.Op == ToTable && n.A > 0 })
 }
 
@@ -87,8 +87,11 @@ func (j *Job) hasFeedback() bool {
 	return slices.ContainsFunc(layouts, func(l *layout) bool { return slices.ContainsFunc(l.vertices, l.isFeedback) })
 }
 
-// canRescale reports whether all repartition topics can have another partition count than the source topics.
+// canRescale reports whether all repartition topics can have another partition count than the source topics, or need not.
 func (it *interpreter) canRescale() bool {
+	if it.SourcesGrow {
+		return !it.has(Cut) // its topic is complete before the job starts
+	}
 	readsSource := func(v *vertex) bool { return v.writer == nil }
 	isCopartitioned := func(v *vertex) bool {
 		return v.writer != nil && slices.ContainsFunc(it.layout.inputsOf(v), readsSource)

@@ -101,37 +101,15 @@ func joinedRow(n Node, left, right *int64) *int64 {
 	return new(Pair(left, right))
 }
 
-// regroupedChanges returns what GroupTable and Top send to the groups. A record that is Deleted removes its value from its group.
-func regroupedChanges(n Node, table flow) flow {
-	if table.ttl > 0 {
-		return table.limited(byDerivedTable)
-	}
-	var out []record
-	last := map[string]record{}
-	for _, change := range table.records {
-		add := func(value int64, removes bool) {
-			r := change
-			r.Key, r.Value, r.Deleted = KeyOf(value, n.A), value, removes
-			out = append(out, r)
-		}
-		if old, ok := last[change.Key]; ok && !old.Deleted {
-			add(old.Value, true)
-		}
-		if !change.Deleted {
-			add(change.Value, false)
-		}
-		last[change.Key] = change
-	}
-	return table.with(out)
-}
-
 // groupRow returns the row of a group after some of its regroupedChanges.
 func groupRow(n Node, changes []record) *int64 {
 	var members []int64
 	for _, c := range changes {
-		if i := slices.Index(members, c.Value); c.Deleted {
+		if c.replaces != nil {
+			i := slices.Index(members, *c.replaces)
 			members = slices.Delete(members, i, i+1)
-		} else {
+		}
+		if !c.Deleted {
 			members = append(members, c.Value)
 		}
 	}

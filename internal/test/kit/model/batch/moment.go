@@ -54,11 +54,12 @@ const (
 	byCut       Limit = "a topic that is written in no defined order"
 )
 
-// The limits of this package.
+// The limits of this package. The guarantee holds beyond them, so a sink that they leave undefined is compared with a replay.
 const (
-	byDerivedTable Limit = "the changes of a joined, grouped or expiring table, which are not modeled"
-	byEndOfRun     Limit = "results at the end of a bounded run, whose watermarks are not modeled"
-	byPastTimer    Limit = "a timer that a later deadline sets, which is not modeled"
+	byDerivedTable  Limit = "the changes of a foreign-key join or a windowed table"
+	byDelayedExpiry Limit = "the expiry of a table that waits for its lookups"
+	byEndOfRun      Limit = "results at the end of a bounded run"
+	byPastDeadline  Limit = "a deadline that has passed when it is set"
 )
 
 // isPlaced reports whether the moments of the records are known.
@@ -94,12 +95,23 @@ func (it *interpreter) input(i, slot int) flow {
 	if !it.Ordered {
 		return it.flow(n.In[slot])
 	}
-	entry := it.layout.entry[i]
 	f := it.flow(n.In[slot])
-	if it.Regroups(n, slot) {
-		f = it.arrivals(entry.senders[slot])
+	switch {
+	case it.Regroups(n, slot):
+		f = it.arrivals(it.layout.entry[i].senders[slot])
+	case n.Op == Changes:
+		history := it.receivedHistory(i, slot)
+		if history.isPlaced() {
+			return history
+		}
+		f.limit = history.limit
 	}
-	f.node, f.tasks = i, it.timelineOf(entry)
+	return it.received(i, slot, f)
+}
+
+// received returns f as it reaches input number slot of node i.
+func (it *interpreter) received(i, slot int, f flow) flow {
+	f.node, f.tasks = i, it.timelineOf(it.layout.entry[i])
 	f = f.limited(f.tasks.orderLimit).inTaskOrder()
 	f.records = slices.Clone(f.records)
 	for k := range f.records {
@@ -150,6 +162,7 @@ func (it *interpreter) firing(f flow, key string, deadline int64, set rank) mome
 		return moment{}
 	}
 	m := f.tasks.firing(it.Partition(key), deadline+f.delay, set).then(f.node)
+	f.tasks.firings = append(f.tasks.firings, m)
 	for _, b := range []byte(key) {
 		m = m.then(int(b))
 	}

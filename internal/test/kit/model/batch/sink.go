@@ -8,6 +8,10 @@ import (
 
 // A Sink is the expected content of an output topic.
 type Sink struct {
+	// Unmodeled says why the interpreter cannot compute the content, although it must be the same in every run. Such a sink accepts
+	// anything; see Result.WithReplay.
+	Unmodeled string
+
 	records  []record
 	loose    bool
 	expiring []Record
@@ -34,6 +38,9 @@ func (s Sink) AddedLater() Sink {
 
 // Check compares the committed records of the topic, in offset order, with the expected ones.
 func (s Sink) Check(got []Record) error {
+	if s.Unmodeled != "" {
+		return nil
+	}
 	for _, want := range s.expiring {
 		if !slices.ContainsFunc(got, func(r Record) bool { return r.Key == want.Key && r.Value == want.Value && !r.Deleted }) {
 			return fmt.Errorf("%v was not emitted before it expired: got %v", want, got)

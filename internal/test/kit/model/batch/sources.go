@@ -28,6 +28,9 @@ func (rd *reader) read(r Record) record {
 	} else {
 		rd.highest[p] = max(rd.highest[p], r.Time)
 	}
+	if rd.job.SourcesGrow { // it is not known which other keys share its partition
+		out.carried, out.vague, out.lane = r.Time-1-n.A, true, laneOf(rd.node, r.Key)
+	}
 	rd.offset++
 	if out.position = (position{2, rd.highest[p], rd.precedence, rd.offset}); n.Early || n.Op == Global {
 		out.position.phase = 1
@@ -76,7 +79,6 @@ func (in Input) record() Record {
 
 func (it *interpreter) source(i int, n Node) flow {
 	require(!n.Early || (it.Ending == Heartbeat || it.Ending == Bounded) && !it.has(Cut), "partitions go idle before their records arrive")
-	require(!n.Early || !it.Ordered, "an early topic is out of order")
 	rd := it.newReader(i)
 	records := rd.readSource()
 	if n.Op == Stream {
@@ -102,11 +104,16 @@ func (it *interpreter) inReadOrder() []Input {
 	return sorted
 }
 
-// cut runs the job that writes a topic to its end, and reads the topic as a source.
-func (it *interpreter) cut(i int, n Node) flow {
+// writerOf returns an interpreter for the job that writes the topic of a Cut.
+func (it *interpreter) writerOf(cut Node) *interpreter {
 	writer := *it.Job
 	writer.Ending, writer.Rescaled = Bounded, false
-	written := newInterpreter(&writer, n.In, it.sizes).flow(n.In[0]).written()
+	return newInterpreter(&writer, cut.In, it.sizes)
+}
+
+// cut runs the job that writes a topic to its end, and reads the topic as a source.
+func (it *interpreter) cut(i int, n Node) flow {
+	written := it.writerOf(n).flow(n.In[0]).written()
 	partitions := make([][]record, it.Partitions)
 	for _, r := range written.records {
 		partitions[it.Partition(r.Key)] = append(partitions[it.Partition(r.Key)], r)

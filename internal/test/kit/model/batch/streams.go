@@ -222,7 +222,7 @@ func (it *interpreter) watchdog(in flow, timeout int64) flow {
 			due := r.Time + timeout
 			at := it.firing(in, r.Key, due, r.at.read)
 			if at.compare(r.at) < 0 {
-				it.limit = byPastTimer
+				it.limit = byPastDeadline
 				panic(undefined(races))
 			}
 			if k == len(group)-1 || at.compare(group[k+1].at) < 0 {

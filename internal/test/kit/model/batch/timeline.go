@@ -23,6 +23,11 @@ type timeline struct {
 	final        []int64  // by task: the highest finite watermark that any of its inputs has in a bounded run
 	beforeEnd    []int64  // by task: its watermark in such a run while only rows of lookup tables remain
 
+	// For Result.HeldBack.
+	drivers [][]driver // by task
+	firings []moment   // of all deadlines that were set, even if a record has reset them
+	sends   bool       // it writes a repartition topic
+
 	orderLimit     Limit // why the order of the records is not known
 	watermarkLimit Limit // why the watermarks are not known
 }
@@ -53,6 +58,7 @@ func (it *interpreter) timelineOf(v *vertex) *timeline {
 		t := it.newTimeline(it.layout.inputsOf(v))
 		for _, member := range it.layout.subOf(v) {
 			it.timelines[member] = t
+			t.sends = t.sends || slices.ContainsFunc(it.layout.vertices, func(o *vertex) bool { return o.writer == member })
 		}
 	}
 	return it.timelines[v]
@@ -63,7 +69,7 @@ func (it *interpreter) newTimeline(inputs []*vertex) *timeline {
 		return &timeline{orderLimit: byFeedback, watermarkLimit: byFeedback}
 	}
 	hasLanes := slices.ContainsFunc(inputs, func(v *vertex) bool { return v.writer != nil })
-	t := &timeline{bound: endOfTime, splits: it.Rescaled && hasLanes}
+	t := &timeline{bound: endOfTime, splits: it.Rescaled && hasLanes || it.SourcesGrow, drivers: make([][]driver, it.Partitions)}
 	switch {
 	case it.Ending == Idle || it.Ending == Advance:
 		t.watermarkLimit = byIdleness
@@ -92,6 +98,7 @@ func (it *interpreter) newTimeline(inputs []*vertex) *timeline {
 			t.followsLanes = t.followsLanes || input.writer != nil
 			for task := range t.final {
 				t.final[task] = max(t.final[task], it.finalOf(input, f, task))
+				t.drivers[task] = append(t.drivers[task], it.driversOf(input, f, task)...)
 			}
 		}
 		for task := range queues {

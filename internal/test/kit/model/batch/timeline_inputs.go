@@ -13,7 +13,7 @@ func (it *interpreter) arrivals(input *vertex) flow {
 		f.tasks = it.timelineOf(input.writer)
 		return it.send(f.limited(f.tasks.orderLimit).inTaskOrder(), input)
 	case n.Op == GroupTable || n.Op == Top:
-		return it.send(regroupedChanges(n, it.input(input.node, 0)), input)
+		return it.send(regroupedChanges(n, it.receivedHistory(input.node, 0)), input)
 	case n.Op == JoinForeign:
 		return flow{limit: byDerivedTable}
 	}
