@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // FindTruncated detects log truncation, as after an unclean leader election, by comparing leader epochs (KIP-320). read
@@ -18,15 +16,6 @@ import (
 func FindTruncated(ctx context.Context, admin *kadm.Client, read kadm.Offsets) (kadm.Offsets, error) {
 	truncated, err := compareEpochs(ctx, admin, read)
 	if IsUnsupported(err) {
-		return kadm.Offsets{}, nil
-	}
-	return truncated, err
-}
-
-// FindTruncated is like the function FindTruncated, but warns once if the brokers lack OffsetForLeaderEpoch.
-func (c *Catalog) FindTruncated(ctx context.Context, log *slog.Logger, read kadm.Offsets) (kadm.Offsets, error) {
-	truncated, err := compareEpochs(ctx, c.admin, read)
-	if c.WarnIfUnsupported(log, kmsg.OffsetForLeaderEpoch, err) {
 		return kadm.Offsets{}, nil
 	}
 	return truncated, err

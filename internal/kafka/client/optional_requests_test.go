@@ -36,9 +36,9 @@ func TestTruncationCheckIsSkippedWithoutOffsetForLeaderEpoch(t *testing.T) {
 		read := kadm.Offsets{}
 		read.AddOffset("in", 0, 5, 0)
 		var log bytes.Buffer
-		catalog := NewCatalog(kadm.NewClient(cl))
+		commits := &SharedCommits{Client: cl, Catalog: NewCatalog(kadm.NewClient(cl)), Log: slog.New(slog.NewTextHandler(&log, nil))}
 		for range 2 {
-			truncated, err := catalog.FindTruncated(t.Context(), slog.New(slog.NewTextHandler(&log, nil)), read)
+			truncated, err := commits.FindTruncated(t.Context(), read)
 			require.NoError(t, err, name)
 			require.Empty(t, truncated)
 		}

@@ -33,7 +33,7 @@ func (s *SharedCommits) Stable(ctx context.Context, partitions ...TopicPartition
 	}, partitions...)
 }
 
-// FindTruncated is like [Catalog.FindTruncated].
+// FindTruncated is like the function FindTruncated, but warns once if the brokers lack OffsetForLeaderEpoch.
 func (s *SharedCommits) FindTruncated(ctx context.Context, read kadm.Offsets) (kadm.Offsets, error) {
 	checkable := slices.DeleteFunc(read.Sorted(), func(o kadm.Offset) bool { return !hasEpoch(o) })
 	found, err := s.divergences.Do(ctx, s.findDivergences, checkable...)
