@@ -55,6 +55,7 @@ func TestOrderedInStreamtest(t *testing.T) {
 		want, err := c.Expect()
 		require.NoError(t, err)
 		if err := run(c, want); err != nil {
+			t.Logf("shrinking seed %d", c.Seed)
 			t.Errorf("seed %d: %s", c.Seed, Report(c, err, run))
 		}
 	}

@@ -101,9 +101,8 @@ func joinedRow(n Node, left, right *int64) *int64 {
 	return new(Pair(left, right))
 }
 
-// groupRow returns the row of a group after some of its regroupedChanges.
-func groupRow(n Node, changes []record) *int64 {
-	var members []int64
+// membersAfter returns the values in a group after some of its regroupedChanges.
+func membersAfter(changes []record) (members []int64) {
 	for _, c := range changes {
 		if c.replaces != nil {
 			i := slices.Index(members, *c.replaces)
@@ -113,6 +112,12 @@ func groupRow(n Node, changes []record) *int64 {
 			members = append(members, c.Value)
 		}
 	}
+	return members
+}
+
+// groupRow returns the row of such a group.
+func groupRow(n Node, changes []record) *int64 {
+	members := membersAfter(changes)
 	if len(members) == 0 {
 		return nil
 	}

@@ -134,7 +134,7 @@ func (it *interpreter) output(i int, f flow) flow {
 		return f.limited(byDerivedTable)
 	case n.Op == Rekey, n.Op == Repartition:
 		return it.send(f, it.layout.exit[i])
-	case n.Op == Forever && n.A > 1 && it.Ending == Bounded:
+	case n.Op == Forever && it.Ending == Bounded: // the deadlines downstream wait for all its results
 		return f.limited(byEndOfRun)
 	case n.Op == ProcessTimer && it.Ending == Bounded: // the last callback of a key emits all its sums
 		return f.limited(byEndOfRun)

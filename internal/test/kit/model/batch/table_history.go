@@ -132,12 +132,19 @@ func groupedHistory(n Node, regrouped flow) flow {
 		var previous record
 		for k, change := range changes {
 			change.setRow(groupRow(n, changes[:k+1]))
+			if n.Op == Top && change.Value == previous.Value && !isAmongFirst(n, change.replaces, membersAfter(changes[:k])) {
+				continue // it does not even advance the timestamp
+			}
 			change.Time = max(change.Time, latestRowTime(previous))
 			change.rowTime = change.Time
 			out, previous = append(out, change), change
 		}
 	}
 	return regrouped.with(out).repartitioned()
+}
+
+func isAmongFirst(n Node, value *int64, members []int64) bool {
+	return value != nil && slices.Contains(firstRows(n, members), *value)
 }
 
 // regroupedChanges returns what GroupTable and Top send to the groups. A row that stays in its group takes one record.

@@ -139,10 +139,12 @@ func (it *interpreter) top(n Node, in flow) flow {
 }
 
 // ranked returns the row of a Top for the values of a group, which it sorts.
-func ranked(n Node, list []int64) int64 {
+func ranked(n Node, list []int64) int64 { return Folded(firstRows(n, list)) }
+
+func firstRows(n Node, list []int64) []int64 {
 	direction := 2*(n.Variant%2) - 1
 	slices.SortFunc(list, func(a, b int64) int { return cmp.Or(direction*cmp.Compare(ID(a), ID(b)), cmp.Compare(a, b)) })
-	return Folded(list[:min(len(list), n.Variant/2+1)])
+	return list[:min(len(list), n.Variant/2+1)]
 }
 
 // changes returns the change stream of a table. If not all changes are defined, the last new value of each row still is.
