@@ -18,6 +18,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+const orderedTransactionTimeout = 10 * time.Second
+
 // A group runs the instances of a generated case, and interrupts them as its conditions say.
 type group struct {
 	r       *caseRun
@@ -179,7 +181,8 @@ func (g *group) restoreFromSavepoint(partitions int) error {
 
 func (g *group) takeSavepoint() (location string, err error) {
 	err = g.command(func(ctx context.Context, job *command.Job) error {
-		saved, err := savepoints.Take(ctx, job, savepoints.Options{Dest: g.dir, NoOffsets: true})
+		// An instance that has crashed may have left a transaction open.
+		saved, err := savepoints.Take(ctx, job, savepoints.Options{Dest: g.dir, NoOffsets: true, Lease: 2 * orderedTransactionTimeout})
 		if err == nil {
 			location = saved.Location
 		}

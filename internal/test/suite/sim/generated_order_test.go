@@ -143,7 +143,7 @@ func (r *caseRun) excuse(isOnTime bool, held batch.HeldBack) string {
 	case held == batch.Deadlines:
 		return "a silent partition may hold back a deadline"
 	case !r.KeepsOrder():
-		return "feedback, MapDurable, an idle timeout or rescaling"
+		return "feedback, MapDurable, an idle timeout, rescaling or a skipped gap"
 	case held == batch.Watermarks:
 		return "a silent partition may hold back a watermark"
 	}

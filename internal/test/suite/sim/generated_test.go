@@ -295,7 +295,7 @@ func (r *caseRun) launch(a topogen.App, index int, disk *vfs.MemFS, run func(*st
 	}
 	if r.Ordered {
 		cfg.Metrics = r.counters.newRegistry()
-		cfg.SessionTimeout, cfg.TransactionTimeout = 6*time.Second, 10*time.Second
+		cfg.SessionTimeout, cfg.TransactionTimeout = 6*time.Second, orderedTransactionTimeout
 		if r.Seed%2 == 0 { // a backlog then spans several commits
 			cfg.FetchMaxBytes = 200
 		}

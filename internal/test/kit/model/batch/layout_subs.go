@@ -73,7 +73,17 @@ func (j *Job) hasDeadlines() bool {
 // KeepsOrder reports whether no record of an Ordered job may be counted as out of order on a backlog.
 func (j *Job) KeepsOrder() bool {
 	goesIdle := j.Ending == Idle || j.Ending == Advance
-	return !goesIdle && !j.Rescaled && !j.has(MapDurable) && !j.hasFeedback()
+	return !goesIdle && !j.Rescaled && !j.has(MapDurable) && !j.hasFeedback() && !j.readsWatermarkInGap()
+}
+
+// readsWatermarkInGap reports whether a timer may read the watermark while that skips over 10,000 periods. In a bounded run, ProcessTimer
+// reads it to detect the end.
+func (j *Job) readsWatermarkInGap() bool {
+	isFar := func(in Input) bool {
+		distance := in.Time - j.Records[0].Time
+		return max(distance, -distance) > 10_000 || in.Deleted && j.Nodes[in.Source].Timestamps && j.has(Cut)
+	}
+	return j.has(ProcessTimer) && (j.Ending == Bounded || j.has(Cut)) && slices.ContainsFunc(j.Records, isFar)
 }
 
 // hasFeedback reports whether one of the job's applications has a cycle of sub-topologies.
