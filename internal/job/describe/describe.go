@@ -55,6 +55,8 @@ type Operator struct {
 	LooksUp    bool   `json:"looks_up,omitempty"` // joins with a table of its sub-topology
 	// Rekeyed marks a sink whose keys have changed since the last topic, so that every task writes to every partition.
 	Rekeyed bool `json:"rekeyed,omitempty"`
+	// Feedback marks the source of a repartition topic that leads back to its own writer, and is therefore never ordered.
+	Feedback bool `json:"feedback,omitempty"`
 	// Timing is set for stores and for both ends of topics that carry a watermark, except by older job binaries.
 	Timing *Timing `json:"timing,omitempty"`
 	// Signature says how the data of a store or repartition topic is computed, if the topology declares that.
@@ -203,7 +205,7 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	o := Operator{
 		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op.Name, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
 		LooksUp: n.LooksUp(), Timing: timing(p, n), Saga: sagaOf(n.Saga), Signature: n.Signature, Stated: n.Properties(),
-		Rekeyed: n.Kind == graph.Sink && n.KeyChanged,
+		Rekeyed: n.Kind == graph.Sink && n.KeyChanged, Feedback: n.Feedback,
 	}
 	if n.Declared() != n.Name {
 		o.Renamed = n.Declared()

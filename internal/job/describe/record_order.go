@@ -17,9 +17,9 @@ func orderDependents(p *graph.Plan, s *graph.Sub) (ids []int) {
 	return ids
 }
 
-// writeOrder lists the sub-topologies that depend on the order of records, and the sinks that lose it.
+// writeOrder lists the sub-topologies that depend on the order of records, and the topics that lose it.
 func (t *Topology) writeOrder(w io.Writer) {
-	var lines, sinks []string
+	var lines, losses []string
 	for _, s := range t.Subs {
 		var dependents []string
 		for _, o := range s.Operators {
@@ -27,14 +27,17 @@ func (t *Topology) writeOrder(w io.Writer) {
 				dependents = append(dependents, title(o))
 			}
 			if o.Rekeyed {
-				sinks = append(sinks, rekeyedNote(o))
+				losses = append(losses, rekeyedNote(o))
+			}
+			if o.Feedback && len(s.Ordered) > 0 {
+				losses = append(losses, fmt.Sprintf("%s (%s) leads back to its own writer, so its records are not ordered", title(o), o.Where))
 			}
 		}
 		if len(dependents) > 0 {
 			lines = append(lines, fmt.Sprintf("sub-topology %d depends on order: %s", s.ID, strings.Join(dependents, ", ")))
 		}
 	}
-	if lines = append(lines, sinks...); len(lines) > 0 {
+	if lines = append(lines, losses...); len(lines) > 0 {
 		fmt.Fprintf(w, "\norder of records\n  %s\n", strings.Join(lines, "\n  "))
 	}
 }
