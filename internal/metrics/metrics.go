@@ -201,7 +201,6 @@ func (w *Worker) Count(t *task.Task) {
 	for topic, n := range t.TakeDeadLetters() {
 		w.DeadLetters.WithLabelValues(topic).Add(float64(n))
 	}
-	w.OutOfOrder.WithLabelValues(t.ID.String()).Add(float64(t.TakeOutOfOrder()))
 	for node, n := range t.TakeMisses() {
 		w.LookupMisses.WithLabelValues(w.names[node]).Add(float64(n))
 	}

@@ -119,6 +119,20 @@ func (p *Plan) feedsTable(source *Node) bool {
 
 func (n *Node) isLookup() bool { return n.Properties().Input == Lookup }
 
+// FollowsDeadlines reports whether a window or timer in a task upstream can give its order time to the records of a repartition source.
+func (p *Plan) FollowsDeadlines(source *Node) bool {
+	writer := p.Writer(source)
+	return slices.ContainsFunc(p.Subs, func(s *Sub) bool {
+		return slices.ContainsFunc(s.Stores, (*Node).ClosesByTime) && p.reaches(s, writer)
+	})
+}
+
+// WriterBound is like Sub.Bound, for the watermark of a repartition source.
+func (p *Plan) WriterBound(source *Node) int64 {
+	writer := p.Writer(source)
+	return writer.Bound + writer.Delays[source.Twin.ID]
+}
+
 // findBounds sets Sub.Bound. Each round follows one more repartition topic.
 func (p *Plan) findBounds() {
 	known := map[*Sub]bool{}
@@ -128,8 +142,8 @@ func (p *Plan) findBounds() {
 			for _, n := range filter(s.Sources, func(n *Node) bool { return n.Reader != nil && !n.LookupOnly }) {
 				if n.Kind == Source {
 					least = min(least, n.Reader.Strategy.BoundMs())
-				} else if writer := p.Writer(n); known[writer] {
-					least = min(least, writer.Bound+writer.Delays[n.Twin.ID])
+				} else if known[p.Writer(n)] {
+					least = min(least, p.WriterBound(n))
 				}
 			}
 			if least != math.MaxInt64 {

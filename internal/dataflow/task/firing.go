@@ -175,7 +175,9 @@ func inFiringOrder(sub *graph.Sub, ops []*op, byNode map[int]*op) (sorted []*op)
 		for _, o := range ops {
 			places[o] = firingPlace(sub, o.node)
 		}
-		slices.SortFunc(ops, func(a, b *op) int { return cmp.Or(cmp.Compare(places[a], places[b]), cmp.Compare(a.node.ID, b.node.ID)) })
+		slices.SortFunc(ops, func(a, b *op) int {
+			return cmp.Or(cmp.Compare(places[a], places[b]), cmp.Compare(a.node.ID, b.node.ID))
+		})
 	}
 	for _, o := range ops {
 		visit(o.node)

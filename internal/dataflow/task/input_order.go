@@ -49,6 +49,9 @@ type inputOrder struct {
 	horizon    int64 // later event times are future
 	listAt     int64 // see requestEnds
 
+	openedAt, interruptedAt int64 // wall-clock times; see NoteInterruption
+	sourcesEnd              int64 // see HoldSourcesAfter
+
 	restrictedFrom []int64 // see RestrictOrder
 
 	highest    *Input // of the highest rank that was processed
@@ -139,7 +142,7 @@ func (o *inputOrder) headOf(in *Input, h *head) {
 		if o.waitsForClock(in) && in.endsInTombstones() && o.promised(in) < h.Time && h.Time <= o.horizon {
 			h.Time, h.state = o.promised(in), repartition.Awaited // a row may still follow that lowers their time
 		}
-	case in.awaitsFetch():
+	case in.awaitsFetch() || o.isEndOutdated(in):
 	case o.waitsForClock(in):
 		h.Time = o.promised(in)
 	default:
@@ -148,6 +151,9 @@ func (o *inputOrder) headOf(in *Input, h *head) {
 	h.future = h.state == repartition.InLog && h.Time > o.horizon
 	if h.future && o.wait > 0 { // it would hold its partition until the clock had reached it
 		h.Time = watermark.None
+	}
+	if h.Time > o.sourcesEnd && !in.Internal {
+		h.state = repartition.Exhausted
 	}
 }
 
@@ -207,12 +213,12 @@ func (o *inputOrder) tick(now int64) bool {
 func (o *inputOrder) requestEnds(request func(topic string, partition int32)) {
 	const minInterval = 100 // ms
 	interval := max(minInterval, o.wait/10)
-	if o.wait == 0 || !o.isTracked || o.clock < o.listAt && o.clock >= o.listAt-interval {
+	if !o.isTracked || o.clock < o.listAt && o.clock >= o.listAt-interval {
 		return
 	}
-	o.listAt = o.clock + interval
 	for _, in := range o.inputs {
-		if o.waitsForClock(in) && in.Unfetched() == 0 {
+		if o.waitsForClock(in) && in.Unfetched() == 0 || o.isEndOutdated(in) {
+			o.listAt = o.clock + interval
 			request(in.Topic, in.Partition)
 		}
 	}

@@ -22,6 +22,7 @@ func (t *Task) openOrder() error {
 		o.wait = o.cfg.Wait
 	}
 	o.stamps = slices.ContainsFunc(t.sub.Repartitions, func(n *graph.Node) bool { return n.Ordered })
+	o.openedAt, o.interruptedAt, o.sourcesEnd = t.clock, watermark.None, watermark.Infinite
 	o.tick(t.clock)
 	t.ctx.Order = watermark.None
 	for priority, in := range o.inputs {
@@ -37,6 +38,7 @@ func (t *Task) openOrder() error {
 		}
 		if in.Internal {
 			in.reports = newReportsRead(in.up.tasks, t.clock)
+			in.followsDeadlines, in.writerBound = t.cfg.Plan.FollowsDeadlines(nodes[in.node]), t.cfg.Plan.WriterBound(nodes[in.node])
 		}
 		o.resume(in, at)
 		t.ctx.Order = max(t.ctx.Order, at.Order, in.orderTime)
@@ -95,8 +97,10 @@ func (o *inputOrder) metadata(in *Input, taskTime int64) string {
 	if o.deadlines.stage.fired == watermark.Infinite && at.Read == 0 {
 		// The end of a bounded run has fired deadlines far beyond the input. The next run must not give their times to its records.
 		at.Order = watermark.None
-		if in.lanes != nil {
-			at.Cut = repartition.Rank{Time: min(at.Cut.Time, flow.Shift(in.lanes.Final(), o.deadlines.bound))}
+		if in.lanes != nil && in.followsDeadlines {
+			if last := flow.Shift(in.lanes.Final(), in.writerBound); last < at.Cut.Time {
+				at.Cut = repartition.Rank{Time: last}
+			}
 		}
 	}
 	if (o.format < repartition.OrderedFormat || !o.isTracked) && at.Read == 0 {

@@ -18,7 +18,10 @@ type laneReader struct {
 	fromLanes int64              // the number of records that were processed from lanes
 	isCapped  bool               // the task has a lower watermark than the input; see Task.followLanes
 
-	currentFrom  int64 // the end offset when the task opened
+	followsDeadlines bool  // see graph.Plan.FollowsDeadlines
+	writerBound      int64 // see graph.Plan.WriterBound
+
+	currentFrom  int64 // the end offset when the task opened; MaxInt64 after an interruption, until a request follows
 	currentAfter int64 // see OrderConfig.AssignedAt
 	rereadEpoch  int32 // the committed repartition.Position.ReadEpoch
 }
@@ -83,6 +86,9 @@ func (in *Input) applyWatermarkRecord(r *kgo.Record) error {
 	if err != nil {
 		return fmt.Errorf("%s, partition %d, offset %d: invalid watermark record (expecting %d upstream tasks): %w",
 			r.Topic, r.Partition, r.Offset, in.up.tasks, err)
+	}
+	if record.Occasion == repartition.Request && in.isCurrent(r) { // then so are the answers, whatever the clocks of their writers
+		in.currentFrom = min(in.currentFrom, r.Offset)
 	}
 	in.reports.note(record, !in.isOrdered || in.isCurrent(r))
 	return nil

@@ -31,6 +31,12 @@ func newReportsRead(writers int32, now int64) reportsRead {
 	return reportsRead{isKnown: make([]bool, writers), unknown: int(writers), openedAt: now}
 }
 
+// forgetWriters begins as if the task had opened now.
+func (r *reportsRead) forgetWriters(now int64) {
+	clear(r.isKnown)
+	r.unknown, r.openedAt, r.requestedAt = len(r.isKnown), now, 0
+}
+
 func (r *reportsRead) note(record repartition.ProgressRecord, isUsable bool) {
 	r.hasChange = r.hasChange || record.Occasion == repartition.Changed
 	r.hasRequest = r.hasRequest || record.Occasion == repartition.Request

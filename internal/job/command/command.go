@@ -34,6 +34,7 @@ type Job struct {
 	Replication         int16 // -1 selects the brokers' default
 	InternalTopicConfig map[string]string
 	RepartitionFormat   int // of a side run
+	OrderWait           time.Duration
 
 	Release string // see inventory.ReleaseOf
 	// NewSideRun returns an instance with the job's settings that runs a slice of the topology, with its state in dir.

@@ -40,11 +40,12 @@ type Config struct {
 // Client is a worker's Kafka consumer and producer. Unless a method says otherwise, only the worker's goroutine may use
 // it.
 type Client struct {
-	cfg    Config
-	kgo    *kgo.Client
-	cancel context.CancelFunc // cancels all pending franz-go operations
-	out    output
-	beat   *heartbeats
+	cfg     Config
+	kgo     *kgo.Client
+	cancel  context.CancelFunc // cancels all pending franz-go operations
+	out     output
+	beat    *heartbeats
+	outages outages
 
 	throttles throttles
 	fetches   fetchBudget

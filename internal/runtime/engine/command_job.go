@@ -15,7 +15,7 @@ func (e *Engine) CommandJob() *command.Job {
 	return &command.Job{
 		Plan: e.cfg.Plan, Client: e.clientOptions(), ExactlyOnce: e.cfg.ExactlyOnce, TransactionTimeout: e.cfg.TransactionTimeout,
 		Replication: e.cfg.Replication, InternalTopicConfig: e.cfg.InternalTopicConfig, Log: e.cfg.Log,
-		Release: e.release(), NewSideRun: e.newSideRun, RepartitionFormat: e.cfg.RepartitionFormat,
+		Release: e.release(), NewSideRun: e.newSideRun, RepartitionFormat: e.cfg.RepartitionFormat, OrderWait: e.cfg.OrderWait,
 	}
 }
 

@@ -148,6 +148,7 @@ func (w *Worker) commit(ctx context.Context) error {
 	for _, t := range w.tasks.running {
 		t.Begin(w.txn.interval + 1)
 		w.cfg.Metrics.Count(t)
+		w.cfg.countOutOfOrder(t)
 	}
 	for _, t := range changed {
 		w.tasks.clearFailure(t)

@@ -18,8 +18,10 @@ func (w *Worker) tickTasks() {
 		leader := w.session.client.Leader(p)
 		byLeader[leader] = append(byLeader[leader], p)
 	}
+	interrupted := max(w.session.client.LastOutage().UnixMilli(), w.resumedAt.UnixMilli())
 	now := time.Now().UnixMilli()
 	for _, t := range w.tasks.running {
+		t.NoteInterruption(interrupted)
 		t.Tick(now, false, request)
 	}
 	for leader, partitions := range byLeader {

@@ -7,6 +7,7 @@ const (
 	warnSplitKeys        = "split topic"
 	warnNotCopartitioned = "topics apart"
 	warnSlowFunction     = "slow function"
+	warnOutOfOrder       = "out of order"
 )
 
 // LogOnce deduplicates warnings across the workers of an instance. The zero value is ready for concurrent use.

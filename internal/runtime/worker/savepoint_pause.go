@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -48,8 +49,11 @@ func (w *Worker) applyPause(pause *inventory.Pause) (suspend []*task.Task) {
 	if pause == nil && !w.paused {
 		return nil
 	}
-	w.paused = pause != nil
+	if w.paused = pause != nil; !w.paused {
+		w.resumedAt = time.Now()
+	}
 	for _, t := range w.tasks.running {
+		t.HoldSourcesAfter(pause.SourcesEnd())
 		// With its sources held, a writer's last report tells its readers not to wait for it, so that they empty their lanes.
 		releasesReaders := pause.Covers(t.ID.Sub) && pause.Drain && w.tasks.isOrdered()
 		t.HoldSources(pause.Holds(t.ID.Sub) || releasesReaders)

@@ -182,6 +182,7 @@ func (m *taskManager) closeTask(id task.ID, parts map[string][]int32) {
 		parts[in.Topic] = append(parts[in.Topic], in.Partition)
 		delete(m.byInput, input{in.Topic, in.Partition})
 	}
+	m.cfg.countOutOfOrder(entry.task) // a commit whose outcome is unknown may have succeeded
 	m.cfg.Metrics.Stopped(entry.task)
 	entry.task.Close()
 }

@@ -138,6 +138,7 @@ type Worker struct {
 	mayRebalance bool // nothing has been processed since allowRebalance
 
 	progressRenewed time.Time // see renewProgress
+	resumedAt       time.Time // end of the last pause
 
 	// These fields are shared with other goroutines.
 	status            *status

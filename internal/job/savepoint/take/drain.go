@@ -70,6 +70,32 @@ func (s *subject) drainState(at *positions) drainState {
 	})
 }
 
+// alignMargin is the time for a request to reach all instances, and again for their last records to pass the repartition topics.
+const alignMargin = time.Second
+
+// alignSources chooses the order time at which the sources stop for a drain. Under OrderWait, earlier records may still be on their way to
+// Kafka, so it announces that time, and lets the job reach it before any task is suspended.
+func (p *pause) alignSources(ctx context.Context) error {
+	if !p.request.Drain {
+		return nil
+	}
+	t, now := p.taker, time.Now()
+	wait := t.job.OrderWait + 2*alignMargin
+	if t.job.OrderWait == 0 || t.opts.Lease+wait > inventory.MaxLease {
+		p.request.UntilMs = now.UnixMilli()
+		return nil
+	}
+	p.request.UntilMs, p.request.LeaseMs = now.Add(alignMargin).UnixMilli(), (t.opts.Lease + wait).Milliseconds()
+	announcement := p.request
+	announcement.Subs, announcement.Held = nil, nil
+	if err := p.write(ctx, announcement); err != nil {
+		return err
+	}
+	p.since = now // so that an interrupt withdraws it
+	t.progress.printf("waiting %v for the sources of %s to stop at one time", wait, t.app)
+	return sleep.For(ctx, wait)
+}
+
 // advanceDrain pauses the sub-topologies that have drained. It also resumes one whose upstream tasks wrote more before they paused.
 func (p *pause) advanceDrain(ctx context.Context, at *positions) error {
 	if !p.request.Drain {

@@ -71,14 +71,21 @@ func (p *pause) requestIfRunning(ctx context.Context) error {
 			return fmt.Errorf("application %s is running with the at-least-once guarantee, so its state can be ahead of its offsets; "+
 				"stop it cleanly, wait until its consumer group is empty, and try again", t.app)
 		}
+		if err := p.alignSources(ctx); err != nil {
+			return err
+		}
 		t.progress.printf("pausing %s for at most %v", t.app, t.opts.Lease)
 		p.since = time.Now()
 		p.deadline = p.since.Add(t.opts.Lease)
 	}
-	request := p.request
-	err := p.tail.SetPause(ctx, func(*inventory.Pause) *inventory.Pause { return &request })
-	if p.written = err == nil; err != nil {
-		return fmt.Errorf("cannot ask application %s to pause: %w", t.app, err)
+	err := p.write(ctx, p.request)
+	p.written = err == nil
+	return err
+}
+
+func (p *pause) write(ctx context.Context, request inventory.Pause) error {
+	if err := p.tail.SetPause(ctx, func(*inventory.Pause) *inventory.Pause { return &request }); err != nil {
+		return fmt.Errorf("cannot ask application %s to pause: %w", p.taker.app, err)
 	}
 	return nil
 }

@@ -1,0 +1,45 @@
+package task
+
+import (
+	"math"
+
+	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/watermark"
+)
+
+// A task also gets a backlog without reopening: when its process or its network stands still, and when a savepoint pauses the job. It then
+// forgets what a task that opens would not know. It waits for new end offsets of its sources, and for a new report from each writer.
+
+// spansTasks reports whether the task reads or writes a topic whose order is kept.
+func (o *inputOrder) spansTasks() bool {
+	return o.format >= repartition.OrderedFormat && (o.stamps || len(o.laned) > 0)
+}
+
+// NoteInterruption tells the task that the job may have stood still until the given wall-clock time. Call it before Tick.
+func (t *Task) NoteInterruption(until int64) {
+	o := &t.order
+	isNew := until > max(o.interruptedAt, o.openedAt)
+	if !isNew || !o.spansTasks() || t.ctx.Bounded || t.cfg.Pacer != nil { // those runs know their whole input
+		return
+	}
+	o.interruptedAt, t.lag = until, lagDetector{}
+	for _, in := range o.laned {
+		in.currentFrom, in.currentAfter = math.MaxInt64, until
+		in.reports.forgetWriters(until)
+		in.lanes.AwaitAll(in.up.tasks)
+	}
+}
+
+// isEndOutdated reports whether the end offset of a source dates from before an interruption.
+func (o *inputOrder) isEndOutdated(in *Input) bool {
+	return in.listedAt < o.interruptedAt && !in.Internal && !in.held()
+}
+
+// HoldSourcesAfter makes the task treat its sources as if they ended at an order time, or not at all if that is 0.
+//
+// In a drain, readers must process all that their writers have sent. That keeps the order only if all sources stop at the same time.
+func (t *Task) HoldSourcesAfter(orderTime int64) {
+	if t.order.sourcesEnd = orderTime; orderTime == 0 || !t.order.spansTasks() || t.cfg.Pacer != nil {
+		t.order.sourcesEnd = watermark.Infinite
+	}
+}
