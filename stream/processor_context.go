@@ -109,7 +109,7 @@ func (c *processorCall) setTime(t time.Time) {
 func (c *Context[V]) Watermark() time.Time { return c.call.watermark() }
 
 func (c *processorCall) watermark() time.Time {
-	c.Context.Env.ReadsWatermark = true
+	c.NoteWatermarkUse()
 	if c.Watermark == math.MinInt64 {
 		return time.Time{}
 	}
@@ -124,7 +124,7 @@ func (c *Context[V]) Closed() time.Time { return c.call.closed() }
 
 func (c *processorCall) closed() time.Time {
 	if c.Watermark > c.Context.Carried && c.Watermark-1 != c.Context.Carried { // it is beyond the record's own watermark, or the timer's time
-		c.Context.Env.ReadsWatermark = true
+		c.NoteWatermarkUse()
 	}
 	if ms := max(c.Context.Carried, c.Watermark, c.Resumed); ms != math.MinInt64 {
 		return time.UnixMilli(ms).UTC()

@@ -40,6 +40,8 @@ type Call struct {
 	sent      []stagedOutput
 	values    int // number of sent records that are for the main output
 	err       error
+
+	usedWatermark bool // see countWatermarkUse
 }
 
 // A stagedOutput is a record that is forwarded once the call has succeeded.
@@ -370,7 +372,7 @@ func (op *processor) fireTimer(c *flow.Context, by state.Clock, a state.Alarm, s
 	before, fired := *c, op.fired(c)
 	seen, skips := timerWatermark(a, s)
 	if skips && s.Skips != nil {
-		defer countWatermarkUse(c.Env, s.Skips)()
+		defer op.user.Call.countWatermarkUse(s.Skips)()
 	}
 	watermark, expired := max(seen, fired), max(a.At, fired)
 	c.Time, c.Carried = a.At, max(a.At-1, fired)

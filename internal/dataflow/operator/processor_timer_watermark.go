@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
-	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/state"
 )
 
@@ -22,14 +21,16 @@ func timerWatermark(a state.Alarm, s storehooks.TimerStep) (watermark int64, ski
 	return s.At, false
 }
 
-// countWatermarkUse increments count if user code reads the watermark before the returned function is called.
-func countWatermarkUse(env *flow.Env, count *int64) (end func()) {
-	readBefore := env.ReadsWatermark
-	env.ReadsWatermark = false
+// NoteWatermarkUse records that the result of the call may depend on its Watermark.
+func (c *Call) NoteWatermarkUse() { c.usedWatermark, c.Context.Env.ReadsWatermark = true, true }
+
+// countWatermarkUse increments count if the processor reads the watermark before the returned function is called. The processors that
+// receive its output do not count, because they see only the fired watermark.
+func (c *Call) countWatermarkUse(count *int64) (end func()) {
+	c.usedWatermark = false
 	return func() {
-		if env.ReadsWatermark {
+		if c.usedWatermark {
 			*count++
 		}
-		env.ReadsWatermark = env.ReadsWatermark || readBefore
 	}
 }

@@ -4,6 +4,19 @@ import "github.com/weirstream/weir/internal/test/kit/model/batch"
 
 // Regressions are shrunk cases that a wrong engine fails, by what they show. Both runners run them.
 var Regressions = map[string]Case{
+	"a timer in a gap is not counted for a watermark that is read downstream": {Job: batch.Job{
+		Partitions: 1, Ending: "heartbeat", Ordered: true,
+		Nodes: []batch.Node{
+			{Op: "stream", A: 3},
+			{Op: "rekey", In: []int{0}, A: 1},
+			{Op: "tumbling", In: []int{1}, A: 10, Grace: 15},
+			{Op: "stream"},
+			{Op: "process-timer", In: []int{3}, A: 30},
+			{Op: "aggregate", In: []int{2, 4}, A: 20, Variant: 2},
+			{Op: "every", In: []int{5}, A: 30},
+		},
+		Records: []batch.Input{{Key: "c", Time: 1005, Payload: 172}, {Source: 3, Key: "a", Time: 1002, Payload: 809}},
+	}},
 	"a crash at the end of a bounded run expires no row": {Job: batch.Job{
 		Partitions: 2, Ending: "bounded", Ordered: true,
 		Nodes: []batch.Node{
