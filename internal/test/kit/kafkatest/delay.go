@@ -28,6 +28,9 @@ func (c *Cluster) Delayed(roundTrip time.Duration) (addrs []string) {
 	return c.delays.addrs
 }
 
+// DelayedBytes returns the traffic so far at the addresses of [Cluster.Delayed], in both directions.
+func (c *Cluster) DelayedBytes() int64 { return c.delays.bytes.Load() }
+
 // delayedClients is the ID that all clients of the delay proxies share.
 const delayedClients = 99
 
@@ -36,6 +39,7 @@ type delayProxies struct {
 	*proxySet
 	addrs  []string     // by node
 	oneWay atomic.Int64 // nanoseconds
+	bytes  atomic.Int64
 }
 
 // startDelayProxies adds a listener with a proxy to each node. The nodes must not be running yet.
@@ -93,6 +97,7 @@ func (d *delayProxies) copyLate(to, from net.Conn, _ link) {
 		for err := error(nil); err == nil; {
 			c := chunks.Get().(*chunk)
 			c.size, err = from.Read(c.bytes[:])
+			d.bytes.Add(int64(c.size))
 			c.due = time.Now().Add(time.Duration(d.oneWay.Load()))
 			queue <- c
 		}
