@@ -168,6 +168,7 @@ bench: ## run all benchmarks, the realistic ones first (over an hour); prints JS
 	@go run ./bridge/pulsar/benchmarks
 	@$(AS_PACKAGED) go run ./benchmarks/patterns
 	@$(AS_PACKAGED) go run ./benchmarks/backlog
+	@$(AS_PACKAGED) go run ./benchmarks/partitions
 
 nexmark: ## run the Nexmark queries on Weir and Kafka Streams, and verify the results; prints JSON lines
 	@$(AS_PACKAGED) go run ./benchmarks -nexmark $(ARGS)

@@ -1,0 +1,172 @@
+package main
+
+import (
+	"context"
+	"embed"
+	"encoding/json"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+
+	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/savepoint/take"
+	"github.com/weirstream/weir/internal/sys/port"
+	"github.com/weirstream/weir/internal/test/kit/java"
+	"github.com/weirstream/weir/internal/test/kit/measure"
+	"github.com/weirstream/weir/internal/test/kit/proc"
+	"github.com/weirstream/weir/internal/test/kit/wait"
+)
+
+const (
+	weir     = "weir"
+	weirBase = "weir-base"
+	kstreams = "kstreams"
+
+	subTopologies = 3
+)
+
+var allSystems = []string{weir, weirBase, kstreams}
+
+//go:embed kstreams
+var kstreamsSource embed.FS
+
+func (b *bench) build(ctx context.Context) error {
+	const jobPackage = "benchmarks/partitions/job"
+	source, err := fs.Sub(kstreamsSource, "kstreams")
+	if err != nil {
+		return err
+	}
+	b.binaries = map[string]string{}
+	for _, system := range b.systems {
+		switch system {
+		case weir:
+			b.binaries[system], err = measure.BuildJob(ctx, jobPackage, filepath.Join(b.dir, system), "")
+		case weirBase:
+			b.binaries[system], err = measure.BuildJob(ctx, jobPackage, filepath.Join(b.dir, system), b.baseCommit)
+		case kstreams:
+			b.java, err = java.Build(ctx, source)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// proxyAddr is the broker's address for the job. The benchmark's own client connects directly, so its traffic is not counted.
+func (r *run) proxyAddr() string { return r.cluster.Delayed(0)[0] }
+
+func (r *run) weirCommand(env ...string) *exec.Cmd {
+	cmd := exec.Command(r.bench.binaries[r.system], r.job, idleTimeout.String())
+	cmd.Env = append(append(measure.JobEnv(), "WEIR_BROKERS="+r.proxyAddr(), "WEIR_LOG_LEVEL=warn", "TMPDIR="+r.dir), env...)
+	return cmd
+}
+
+func (r *run) jobCommand(httpAddr string) *exec.Cmd {
+	stateDir := filepath.Join(r.dir, "state")
+	if r.system != kstreams {
+		return r.weirCommand("WEIR_STATE_DIR="+stateDir, "WEIR_WORKERS=2", "WEIR_INSTANCE=a", "WEIR_HTTP="+httpAddr)
+	}
+	jvm := []string{"-Xmx2g", "-Djava.io.tmpdir=" + r.dir, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"}
+	// Without an instance ID, the next start would wait for the session timeout.
+	cmd := r.bench.java.Command(jvm, "weir.Shop", httpAddr, "application.id=shop", "bootstrap.servers="+r.proxyAddr(),
+		"state.dir="+stateDir, "num.stream.threads=2", "processing.guarantee=exactly_once_v2", "group.instance.id=a")
+	cmd.Env = measure.JobEnv()
+	return cmd
+}
+
+// startJob returns once all tasks run.
+func (r *run) startJob(ctx context.Context) error {
+	addr, err := port.ReserveAddress()
+	if err != nil {
+		return err
+	}
+	cmd := r.jobCommand(addr)
+	if r.bench.verbose {
+		cmd.Stderr = os.Stderr
+	}
+	if r.process, err = proc.Start(cmd); err != nil {
+		return err
+	}
+	ctx, cancel := r.whileJobRuns(ctx)
+	defer cancel()
+	return wait.For(ctx, r.bench.limit, func() error { return checkRunningTasks(ctx, addr, subTopologies*r.partitions) })
+}
+
+// whileJobRuns returns a context that also ends when the job exits.
+func (r *run) whileJobRuns(ctx context.Context) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	running := r.process.Running
+	stop := context.AfterFunc(running, func() { cancel(context.Cause(running)) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+var runningTasks = regexp.MustCompile(`(?m)^(?:weir|kstreams)_tasks\{.*state="running".*\} (\d+)$`)
+
+// checkRunningTasks asks for readiness first, which is cheap. That is not sufficient, because it covers only the tasks assigned so far.
+func checkRunningTasks(ctx context.Context, addr string, want int) error {
+	if _, err := get(ctx, "http://"+addr+"/readyz"); err != nil {
+		return err
+	}
+	metrics, err := get(ctx, "http://"+addr+"/metrics")
+	if err != nil {
+		return err
+	}
+	running := 0
+	for _, match := range runningTasks.FindAllStringSubmatch(metrics, -1) {
+		n, _ := strconv.Atoi(match[1]) // only digits match
+		running += n
+	}
+	if running != want {
+		return fmt.Errorf("%d of %d tasks run", running, want)
+	}
+	return nil
+}
+
+func get(ctx context.Context, url string) (string, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return "", err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK {
+		return "", fmt.Errorf("%s: %s: %s", url, response.Status, body)
+	}
+	return string(body), err
+}
+
+// takeSavepoint runs the job's binary as streamrun savepoint take does.
+func (r *run) takeSavepoint(ctx context.Context) error {
+	dest := filepath.Join(r.dir, "savepoints")
+	args, err := json.Marshal(take.Request{Action: take.ActionTake, Location: dest, Take: take.Options{Dest: dest}})
+	if err != nil {
+		return err
+	}
+	request, err := json.Marshal(command.Request{Name: take.Command, Args: args})
+	if err != nil {
+		return err
+	}
+	child, err := proc.Start(r.weirCommand(command.Variable + "=" + string(request)))
+	if err != nil {
+		return err
+	}
+	defer child.Kill()
+	if !child.ExitsWithin(ctx, r.bench.limit) || child.Wait() != nil {
+		return fmt.Errorf("the command has not succeeded; its output ends with:\n%s", child.Tail())
+	}
+	return nil
+}
