@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
 
@@ -19,11 +20,17 @@ type pairFixture struct {
 	*fixture
 	tasks   [2][]*task.Task
 	reports [2]*task.WatermarkWriter
+
+	clockErrors [2]int64
 }
 
 func newPairFixture(t *testing.T) *pairFixture {
 	top := stream.New("app")
 	top.Stream(left).Repartition("again").To(out)
+	return newPairFixtureOf(t, top)
+}
+
+func newPairFixtureOf(t *testing.T, top *stream.Topology) *pairFixture {
 	f := &pairFixture{fixture: newFixture(t, top, 2)}
 	f.order.Format = func() int { return 2 }
 	f.start(0)
@@ -42,10 +49,10 @@ func (f *pairFixture) pass(d time.Duration) (rounds int) {
 	for range d / (10 * time.Millisecond) {
 		f.now += 10
 		for worker, tasks := range f.tasks {
-			require.NoError(f.t, f.reports[worker].Write(tasks, f.now, f))
+			require.NoError(f.t, f.reports[worker].Write(tasks, f.now+f.clockErrors[worker], f))
 		}
 		f.sent = slices.DeleteFunc(f.sent, func(r *kgo.Record) bool {
-			if r.Partition == 0 && flow.IsWatermarkRecord(r.Headers) {
+			if r.Topic == againTopic && r.Partition == 0 && flow.IsWatermarkRecord(r.Headers) {
 				rounds++
 			}
 			if tasks := f.tasks[r.Partition]; r.Topic == againTopic && len(tasks) == 2 {
@@ -67,6 +74,8 @@ func TestIdleWorkersReportOnlyOnRequest(t *testing.T) {
 	require.Zero(t, f.pass(time.Minute))
 
 	for worker := range int32(2) { // one of them reads the key
+		f.start(worker)
+		f.pass(time.Second) // the other worker has now just reported, and would not do so again for 4 s
 		f.start(worker)
 		f.tasks[worker][0].Add("left", []*kgo.Record{rec("left", 0, 100)}, 1)
 		run(t, f.tasks[worker][0])
@@ -145,4 +154,61 @@ func TestOnlyAWatermarkThatClosesSomethingIsUrgent(t *testing.T) {
 		require.False(t, reports.Due(tasks, f.now+399), "%s: 100 partitions take 400 ms", name)
 		require.True(t, reports.Due(tasks, f.now+task.MaxWatermarkInterval), name)
 	}
+}
+
+func TestReportsContinueForReadersThatNeedThem(t *testing.T) {
+	idle := stream.New("app")
+	idle.Stream(left, stream.Watermarks(watermark.Bounded(0).Idle(time.Hour))).Repartition("again").To(out)
+	timers := stream.New("app")
+	timers.Stream(left).Repartition("again").Repartition("further").Process("alarm", func(op *stream.Operator) silenceAlarm {
+		op.WallTimer("wall", func(*stream.Context[string], string, time.Time) error { return nil })
+		return newSilenceAlarm(op)
+	}).To(out)
+	for name, top := range map[string]*stream.Topology{"writers that are not yet idle": idle, "a wall-clock timer": timers} {
+		f := newPairFixtureOf(t, top)
+		f.pass(time.Minute)
+		require.Equal(t, 2*12, f.pass(time.Minute), name)
+	}
+}
+
+func TestWindowClosesPromptlyBesideAnIdleWriter(t *testing.T) {
+	top := stream.New("app")
+	top.Stream(left, stream.Watermarks(watermark.Bounded(0).Idle(time.Minute))).Repartition("again").
+		GroupByKey().Windowed(window.Tumbling(time.Second)).Count("counts").Queried()
+	f := newFixture(t, top, 100)
+	f.order.Format = func() int { return 2 }
+	idle, active := f.open(0, 0), f.open(0, 1)
+	for range 2 {
+		f.now += 60_000
+		idle.Tick(f.now, false, func(topic string, _ int32) { idle.ReportEndOffset(topic, f.now, 0) })
+	}
+	require.True(t, idle.Idle())
+	tasks, reports := []*task.Task{idle, active}, task.NewWatermarkWriter(f.plan, func(string) int32 { return 100 }, 200)
+	active.Advance(999)
+	require.NoError(t, reports.Write(tasks, f.now, f))
+	active.Advance(1000)
+	require.True(t, reports.Due(tasks, f.now+400))
+}
+
+func TestInterruptedWorkerAcceptsAnswersFromASlowClock(t *testing.T) {
+	f := newPairFixture(t)
+	f.clockErrors[1] = -60_000
+	f.pass(time.Minute)
+	f.tasks[0][1].NoteInterruption(f.now)
+	f.pass(10 * time.Second)
+	require.Zero(t, f.pass(time.Minute), "it has no reason to ask again")
+}
+
+func TestInterruptedWriterAwaitsItsEndOffset(t *testing.T) {
+	f := newPairFixture(t)
+	f.pass(time.Minute)
+	interrupted := f.tasks[0][0]
+	interrupted.NoteInterruption(f.now)
+	f.pass(time.Second)
+	f.tasks[1][0].Add("left", []*kgo.Record{rec("left", 0, 100)}, 1)
+	f.pass(time.Second)
+	require.Empty(t, f.values("out"), "the other writer may have an earlier record")
+	interrupted.Tick(f.now, false, func(topic string, _ int32) { interrupted.ReportEndOffset(topic, f.now, 0) })
+	f.pass(time.Second)
+	require.Len(t, f.values("out"), 1)
 }
