@@ -56,7 +56,8 @@ func (s shop) topology() *stream.Topology {
 	if s.ordered {
 		placed = top.Stream(orders, stream.Watermarks(watermark.Bounded(0).Idle(idleTimeout)))
 		byRegion := placed.GroupBy("by-region", field(1))
-		byRegion.Count("regions").Updates().To(counts)
+		// Unlike Count, Aggregate makes the topic ordered.
+		byRegion.Aggregate("regions", func() int64 { return 0 }, func(n int64, _ string) int64 { return n + 1 }).Updates().To(counts)
 		byRegion.Windowed(window.Tumbling(salesWindow)).Count("sales").Final().
 			MapRecord(func(r stream.Record[string, int64]) string {
 				return sale{r.Key, r.Window.Start().Unix()}.result(r.Value)
