@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/watermark"
@@ -247,4 +248,48 @@ func TestTimerThatAsksWhatIsClosedIsCountedOnlyAcrossAGap(t *testing.T) {
 		require.Equal(t, []string{"a0", fmt.Sprint(c.closed)}, d.Values(pulseTopic("out")))
 		require.Equal(t, c.counted, d.OutOfOrder())
 	}
+}
+
+// The writer reaches the watermark 9 before it emits its result for the time 0, whether or not it commits in between.
+func TestLastResultOfAGlobalWindowFollowsItsWritersWatermark(t *testing.T) {
+	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
+		top := stream.New("pulses")
+		top.Stream(pulseTopic("in")).Repartition("moved").GroupByKey().Forever(stream.EveryRecords(2)).
+			Reduce("latest", func(_, v string) string { return v }).Repartition("results").Process("last", newGapDetector).To(pulseTopic("out"))
+		d := streamtest.New(t, top, streamtest.Partitions(1), vary)
+		d.Backlog(func() {
+			sendPulses(d, "a", 0, 0, 0)
+			sendPulses(d, "b", 9)
+			d.Finish()
+		})
+		require.Equal(t, []string{"a0", "gap 3", "a0", "gap 3", "b9", "gap 12"}, d.Values(pulseTopic("out")))
+	})
+}
+
+func TestRowsDoNotExpireAheadOfTheInputOfAnotherTable(t *testing.T) {
+	top := stream.New("pulses")
+	concat := func(a, b string) string { return a + b }
+	rates := top.Stream(pulseTopic("rates")).ToTable("recent", state.TTL(5*time.Millisecond))
+	prices := top.Stream(pulseTopic("prices")).JoinTable(rates, concat).ToTable("converted")
+	top.Stream(pulseTopic("in")).JoinTable(prices, concat).To(pulseTopic("out"))
+	d := streamtest.New(t, top, streamtest.Partitions(1))
+	d.Send(pulseTopic("rates"), "a", " rate", time.UnixMilli(0))
+	sendPulses(d, "b", 100)
+	d.Send(pulseTopic("prices"), "a", " price", time.UnixMilli(1))
+	sendPulses(d, "a", 101)
+	require.Equal(t, []string{"a101 price rate"}, d.Values(pulseTopic("out")))
+}
+
+func TestRowsBehindARepartitionExpireBeforeABoundedRunEnds(t *testing.T) {
+	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
+		top := stream.New("pulses")
+		top.Stream(pulseTopic("in")).Repartition("moved").ToTable("recent", state.TTL(5*time.Millisecond)).Updates().To(pulseTopic("out"))
+		d := streamtest.New(t, top, streamtest.Partitions(1), vary)
+		d.Backlog(func() {
+			sendPulses(d, "a", 0)
+			sendPulses(d, "b", 9)
+			d.Finish()
+		})
+		require.ElementsMatch(t, []string{"a0", "b9", ""}, d.Values(pulseTopic("out")), "a has a tombstone")
+	})
 }

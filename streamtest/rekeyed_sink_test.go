@@ -40,3 +40,15 @@ func TestRemedyForARekeyedSinkRestoresTheOrder(t *testing.T) {
 		require.Equal(t, hasRemedy, slices.IsSorted(got))
 	}
 }
+
+func TestDescriptionPointsOutAnUnorderedFeedbackTopic(t *testing.T) {
+	top := stream.New("pulses")
+	managers, manager := top.Table(pulseTopic("managers")), func(_, row string) string { return row }
+	top.Stream(pulseTopic("in")).JoinTable(managers, manager).SelectKey(strings.ToLower).Repartition("up").
+		JoinTable(managers, manager).To(pulseTopic("out"))
+	plan, err := hooks.PlanOf(top, "")
+	require.NoError(t, err)
+	var text strings.Builder
+	require.NoError(t, description.Of(plan, "").Text(&text))
+	require.Regexp(t, `up.* leads back to its own writer`, text.String())
+}

@@ -27,7 +27,7 @@ func (p *Plan) isLookupOnly(s *Sub, component map[*Node]int, source *Node) bool 
 }
 
 // isTimeIndependent reports whether no operator in the source's component, or downstream of its repartition topics,
-// uses event time.
+// uses event time. A lookup does if its rows expire, which they must not do ahead of its records.
 func (p *Plan) isTimeIndependent(source *Node, seen map[*Node]bool) bool {
 	component := p.components(p.SubOf(source))
 	for n, of := range component {
@@ -35,7 +35,7 @@ func (p *Plan) isTimeIndependent(source *Node, seen map[*Node]bool) bool {
 			continue
 		}
 		seen[n] = true
-		if n.usesEventTime() || n.Kind == RepartitionSink && !p.isTimeIndependent(n.Twin, seen) {
+		if n.usesEventTime() || len(n.expiringTables()) > 0 || n.Kind == RepartitionSink && !p.isTimeIndependent(n.Twin, seen) {
 			return false
 		}
 	}

@@ -25,6 +25,7 @@ type deadlineOrder struct {
 	stage  *stage
 	env    *flow.Env
 	matter bool
+	expire bool  // the task has a store with a TTL; see mayEnd
 	bound  int64 // a watermark plus bound is at most the order time of the next record; see graph.Sub.Bound
 
 	// The deadlines are not all known here, so every step of the watermark counts as one.
@@ -41,6 +42,7 @@ func (t *Task) newDeadlineOrder() deadlineOrder {
 		stage: &t.stage, matter: t.sub.OrderedDeadlines || t.sub.FeedsOrderedDeadlines, bound: t.sub.Bound,
 		areDownstream: t.sub.FeedsOrderedDeadlines, areBuffered: len(t.buffering) > 0, passed: watermark.Infinite, firedAt: watermark.Infinite,
 		env: t.flow, hasProcessor: slices.ContainsFunc(t.sub.Stores, (*graph.Node).IsProcessor),
+		expire: slices.ContainsFunc(t.sub.Stores, func(n *graph.Node) bool { return n.Store != nil && n.Store.TTL > 0 }),
 	}
 }
 
@@ -173,9 +175,10 @@ func (t *Task) followLanes() {
 }
 
 // mayEnd reports whether an input with lanes may pass on the infinite watermark of a bounded run. That one fires timers by other rules than
-// a finite one, and which finite ones a reader gets to see depends on commits. So the task always fires up to the highest possible first.
+// a finite one, and expires no row. Which finite ones a reader gets to see depends on commits, so the task always fires up to the highest
+// possible first.
 func (t *Task) mayEnd() bool {
-	if !t.order.deadlines.matter || len(t.early) > 0 || t.merge.Watermark() == watermark.Infinite {
+	if d := &t.order.deadlines; !d.matter && !d.expire || len(t.early) > 0 || t.merge.Watermark() == watermark.Infinite {
 		return true
 	}
 	isOpen := func(in *Input) bool { return !in.done && in.Watermark() != watermark.Infinite }

@@ -3,6 +3,7 @@ package task
 import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/watermark"
 )
 
 // A stamper makes the stamps of the records that a task sends to ordered topics.
@@ -38,7 +39,12 @@ func (s *stamper) stamp(c *flow.Context, node int32) []byte {
 	sink.last = max(sink.last, c.Order)
 	s.highest = max(s.highest, sink.last)
 	limit, _ := sink.limit.progress()
-	w := min(c.Carried, flow.Behind(min(c.FiredAt(node), limit), sink.delay))
+	// A record can carry less, as the last result of a global window does. But if its stamp were below what a commit may have reported
+	// before it, the reader's timers would depend on whether there was such a commit.
+	w := flow.Behind(min(c.FiredAt(node), limit), sink.delay)
+	if w == watermark.Infinite { // only a report can end a bounded run
+		w = c.Carried
+	}
 	s.buf = repartition.Stamp{Writer: s.task.ID.Partition, Order: sink.last, Watermark: w}.Append(s.buf[:0], c.Time)
 	return s.buf
 }

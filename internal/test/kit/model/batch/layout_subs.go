@@ -48,8 +48,19 @@ func (it *interpreter) isOnlyLookedUp(input *vertex) bool {
 	return !slices.ContainsFunc(l.vertices, func(v *vertex) bool {
 		n := it.Nodes[v.node]
 		receives := slices.Contains(affected, v) || n.Op == JoinAsOf && slices.Contains(affected, v.table)
-		return receives && v == l.entry[v.node] && n.usesEventTime()
+		return receives && v == l.entry[v.node] && (n.usesEventTime() || n.Op == JoinTable && it.expires(n.In[1]))
 	})
+}
+
+// expires reports whether a lookup in a table reads a store with a TTL.
+func (j *Job) expires(table int) bool {
+	switch n := j.Nodes[table]; n.Op {
+	case ToTable, Aggregate:
+		return n.A > 0
+	case TableMap, TableFilter, TableJoin:
+		return slices.ContainsFunc(n.In, j.expires)
+	}
+	return false
 }
 
 // usesEventTime reports whether the watermark can change what a node makes of a record.

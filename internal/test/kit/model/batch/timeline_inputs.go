@@ -1,6 +1,10 @@
 package batch
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/test/kit/model"
+)
 
 // arrivals returns the records of the topic that a vertex reads, with their ranks and stamps.
 func (it *interpreter) arrivals(input *vertex) flow {
@@ -33,7 +37,7 @@ func (it *interpreter) send(f flow, to *vertex) flow {
 	for k := range f.records {
 		r := &f.records[k]
 		if f.tasks.watermarkLimit == "" {
-			r.stamp = min(r.carried, f.tasks.fired(r.at)-delay)
+			r.stamp = max(model.None, f.tasks.fired(r.at)-delay)
 		}
 		if f.tasks.watermarkLimit == "" && f.tasks.firesAtEnd(r.at) { // the end of a run is no time that passes
 			r.stamp = min(r.stamp, f.tasks.final[r.at.task]-delay)
