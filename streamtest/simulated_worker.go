@@ -106,9 +106,11 @@ func (w *worker) work() (bool, error) {
 			if !w.d.opts.commitWhileFiring && w.d.retries == 0 || !t.MayCommit() {
 				continue
 			}
-			if _, err := w.commit(); err != nil {
+			committed, err := w.commit()
+			if err != nil {
 				return busy, err
 			}
+			busy = busy || committed // it may have sent a watermark record
 			if t.Unprocessed() < before {
 				w.d.retries = min(w.d.retries, 1) // the limit applies to attempts without progress
 			}

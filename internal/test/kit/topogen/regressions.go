@@ -4,6 +4,20 @@ import "github.com/weirstream/weir/internal/test/kit/model/batch"
 
 // Regressions are shrunk cases that a wrong engine fails, by what they show. Both runners run them.
 var Regressions = map[string]Case{
+	"a bounded run retries a call that follows the last watermark record": {
+		Job: batch.Job{
+			Partitions: 1, Ending: "bounded", Ordered: true,
+			Nodes: []batch.Node{
+				{Op: "stream"},
+				{Op: "map-durable", In: []int{0}},
+				{Op: "stream"},
+				{Op: "rekey", In: []int{2}, A: 6},
+				{Op: "sliding", In: []int{1, 3}, A: 10, Variant: 1},
+			},
+			Records: []batch.Input{{Key: "e", Time: 1058, Payload: 790}},
+		},
+		Conditions: Conditions{ShortQueues: true, Seed: 3970},
+	},
 	"a timer in a gap is not counted for a watermark that is read downstream": {Job: batch.Job{
 		Partitions: 1, Ending: "heartbeat", Ordered: true,
 		Nodes: []batch.Node{
