@@ -42,7 +42,7 @@ type Env struct {
 
 	AtLeastOnce    bool // the task's output is not written in transactions
 	ExactBackoff   bool // retries have no jitter
-	ReadsWatermark bool // a processor has asked for the watermark, so its results may depend on every step of it
+	ReadsWatermark bool // a processor has asked for the watermark or set a timer behind it, so every step of it may matter
 
 	Router Router // for dead letters and redriven records; nil outside of a topology
 	routes routeCache

@@ -86,7 +86,7 @@ func (s *Sub) hasOrderedDeadlines(store *Node) bool {
 		return true
 	}
 	downstream := closure(s.recordChildren(store), s.recordChildren)
-	showsOrder := func(n *Node) bool { return n.dependsOnOrder() || n.merges() }
+	showsOrder := func(n *Node) bool { return n.dependsOnOrder() || n.merges() || n.isStreamJoin() }
 	return store.EmitsAtDeadlines() && (store.IsProcessor() || slices.ContainsFunc(downstream, showsOrder))
 }
 

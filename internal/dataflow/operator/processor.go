@@ -281,6 +281,9 @@ func (op *processor) lowerDeadlines(c *flow.Context) {
 	if d := op.NextEvent(); d < op.reportedDeadline {
 		op.reportedDeadline = d
 		c.Env.LowerDeadline(op.Node(), d)
+		if d <= c.Carried { // the timer may be in the past, and its output then carries the fired watermark
+			c.Env.ReadsWatermark = true
+		}
 	}
 	if d := op.NextWall(); d < op.wall {
 		op.wall = d

@@ -178,9 +178,15 @@ func (t *Task) followLanes() {
 // a finite one, and expires no row. Which finite ones a reader gets to see depends on commits, so the task always fires up to the highest
 // possible first.
 func (t *Task) mayEnd() bool {
-	if d := &t.order.deadlines; !d.matter && !d.expire || len(t.early) > 0 || t.merge.Watermark() == watermark.Infinite {
-		return true
-	}
+	return t.endsAtOnce() || t.hasFiredFinal() && !t.reachedDeadline() // the last record may have set a deadline in the past
+}
+
+func (t *Task) endsAtOnce() bool {
+	d := &t.order.deadlines
+	return !d.matter && !d.expire || len(t.early) > 0 || t.merge.Watermark() == watermark.Infinite
+}
+
+func (t *Task) hasFiredFinal() bool {
 	isOpen := func(in *Input) bool { return !in.done && in.Watermark() != watermark.Infinite }
 	return !slices.ContainsFunc(t.inputs, isOpen) && t.fired >= t.order.finalWatermark()
 }

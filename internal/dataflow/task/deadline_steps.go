@@ -123,6 +123,9 @@ func (t *Task) raiseFired(w int64) {
 // fireOperator fires o at the watermark at, on the way to horizon. Both are watermarks of its input.
 func (t *Task) fireOperator(o *op, at, horizon int64, limit int) (more bool, err error) {
 	t.mustCommit = true
+	if horizon == watermark.Infinite { // results without a time of their own must not rank before the deadlines that their stamps pass
+		t.beginDeadline(t.fired)
+	}
 	upstream, isEmitter := t.steps.upstream[o]
 	if !isEmitter || at == watermark.Infinite {
 		return t.fireResult(o.Fire(&t.ctx, at, limit))

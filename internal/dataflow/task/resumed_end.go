@@ -19,7 +19,7 @@ func (t *Task) mayHaveEnded() bool {
 		return in.Internal && (in.lanes == nil || t.cfg.Committed[in.index].Meta.Partition != watermark.Infinite)
 	}
 	// Feedback topics and pending calls have no order, and the input could be waiting for them.
-	isOrdered := t.order.format >= repartition.OrderedFormat && len(t.early) == 0 && len(t.durables) == 0
+	isOrdered := t.order.format >= repartition.OrderedFormat && len(t.early) == 0 && t.PendingCalls() == 0
 	if !isOrdered || slices.ContainsFunc(t.inputs, wasOpen) {
 		return false
 	}
@@ -49,7 +49,7 @@ func (t *Task) decideEnd() {
 		return
 	}
 	t.endUndecided = false
-	if !t.inputContinues() && t.mayEnd() {
+	if !t.inputContinues() && (t.endsAtOnce() || t.hasFiredFinal()) {
 		for _, in := range t.order.laned {
 			t.setWatermark(in.index, watermark.Infinite)
 		}

@@ -300,3 +300,15 @@ func TestProcessorReadsTheWatermarkOfAReplay(t *testing.T) {
 	require.Equal(t, []string{"watermark 10"}, f.values("out"))
 	require.EqualValues(t, 1, f.reader.TakeOutOfOrder())
 }
+
+// In a replay, the watermark is 100 when the timer for 35 is set, and its output carries that.
+func TestTimerInThePastCountsIfTheWatermarkWasHeldBack(t *testing.T) {
+	for ms, want := range map[int64]int64{10: 1, 100: 0} {
+		f := newLaneFixture(t)
+		f.report(1, caughtUp, 0)
+		f.write(0, ms, 100)
+		f.report(0, caughtUp, 100)
+		f.report(1, caughtUp, 20)
+		require.Equal(t, want, f.reader.TakeOutOfOrder())
+	}
+}

@@ -4,6 +4,51 @@ import "github.com/weirstream/weir/internal/test/kit/model/batch"
 
 // Regressions are shrunk cases that a wrong engine fails, by what they show. Both runners run them.
 var Regressions = map[string]Case{
+	"the last results of a global window rank after the deadlines before them": {
+		Job: batch.Job{
+			Partitions: 3, Ending: "heartbeat", Ordered: true,
+			Nodes: []batch.Node{
+				{Op: "stream", A: 3},
+				{Op: "rekey", In: []int{0}, A: 6},
+				{Op: "forever", In: []int{1}, A: 3, Variant: 1},
+				{Op: "repartition", In: []int{2}},
+				{Op: "session", In: []int{3}, A: 5},
+				{Op: "rekey", In: []int{4}, A: 6},
+				{Op: "cut", In: []int{5}, A: 100},
+			},
+			Records: []batch.Input{
+				{Key: "a", Time: 1107, Payload: 82},
+				{Key: "b", Time: 1113, Payload: 865},
+				{Key: "b", Time: 1116, Payload: 206},
+				{Key: "a", Time: 1117, Payload: 946},
+				{Key: "b", Time: 1157, Payload: 378},
+			},
+		},
+		Conditions: Conditions{Format: 2},
+	},
+	"a row that the last record of a bounded run writes in the past expires": {Job: batch.Job{
+		Partitions: 2, Ending: "bounded", Ordered: true,
+		Nodes: []batch.Node{
+			{Op: "stream", A: 10},
+			{Op: "rekey", In: []int{0}, A: 1},
+			{Op: "rekey", In: []int{1}, A: 6},
+			{Op: "aggregate", In: []int{2}, A: 20, Variant: 2, Form: 47},
+		},
+		Records: []batch.Input{{Key: "a", Time: 1054}, {Key: "b", Time: 1088, Deleted: true}, {Key: "a", Time: 1054, Payload: 12}},
+	}},
+	"the results of two windows reach a join in the order of their deadlines": {Job: batch.Job{
+		Partitions: 1, Ending: "heartbeat", Ordered: true,
+		Nodes: []batch.Node{
+			{Op: "stream", A: 10},
+			{Op: "sliding", In: []int{0}, A: 10, Variant: 1},
+			{Op: "stream", A: 10},
+			{Op: "cumulative", In: []int{2}, A: 3, B: 3},
+			{Op: "join", In: []int{1, 3}, A: 3, B: 10, Variant: 13},
+		},
+		Records: []batch.Input{
+			{Key: "a", Time: 1066, Payload: 286}, {Key: "a", Time: 1071, Payload: 428}, {Source: 2, Key: "a", Time: 1074, Payload: 211},
+		},
+	}},
 	"a bounded run retries a call that follows the last watermark record": {
 		Job: batch.Job{
 			Partitions: 1, Ending: "bounded", Ordered: true,
