@@ -27,7 +27,6 @@ const recommitInterval = time.Minute
 // so a zombie can move the position back, which repeats records, but never past a record that was not delivered.
 type kafkaPosition struct {
 	admin     *kadm.Client
-	fetches   *coalesce.Group[string, kadm.OffsetResponses]
 	topic     string
 	id        string // topic ID, stored as the offset's metadata; an offset of another incarnation of the topic is ignored
 	partition int32
@@ -36,9 +35,12 @@ type kafkaPosition struct {
 	committed time.Time // time of the last commit
 }
 
+// positionFetches merges the concurrent requests for the offsets of a consumer group.
+type positionFetches = coalesce.Group[string, kadm.OffsetResponses]
+
 // fetch returns the committed offset of the next record to deliver, or -1 if there is none.
-func (p *kafkaPosition) fetch(ctx context.Context) (int64, error) {
-	offsets, err := p.fetches.Share(ctx, p.admin.FetchOffsets, p.topic)
+func (p *kafkaPosition) fetch(ctx context.Context, shared *positionFetches) (int64, error) {
+	offsets, err := shared.Share(ctx, p.admin.FetchOffsets, p.topic)
 	stored, ok := offsets.Lookup(p.topic, p.partition)
 	if err == nil {
 		err = stored.Err
@@ -88,10 +90,10 @@ func (p *kafkaPosition) wrapError(verb string, err error) error {
 // keepPositionInKafka gives the claim of an at-least-once target its position, and makes each write commit the new one.
 func (f *follower) keepPositionInKafka(ctx context.Context, claim *flow.Claim, id string) error {
 	if f.position == nil || f.position.id != id {
-		f.position = &kafkaPosition{admin: f.manager.cfg.Admin, fetches: &f.manager.positions, topic: f.topic, id: id, partition: f.partition}
+		f.position = &kafkaPosition{admin: f.manager.cfg.Admin, topic: f.topic, id: id, partition: f.partition}
 	}
 	p := f.position
-	stored, err := p.fetch(ctx)
+	stored, err := p.fetch(ctx, &f.manager.positions)
 	if err != nil {
 		return err
 	}

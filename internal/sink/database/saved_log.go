@@ -42,7 +42,7 @@ func ClaimSaved(
 			return err
 		}
 		stored := kafkaPosition{admin: kadm.NewClient(producer), topic: topic, id: id, partition: partition}
-		next, err := stored.fetch(ctx)
+		next, err := stored.fetch(ctx, &positionFetches{})
 		claim.Position = max(next, saved.From) - 1
 		return err
 	})

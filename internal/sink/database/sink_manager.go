@@ -49,7 +49,7 @@ type Manager struct {
 	// Followers that start together share these requests, whose size grows with the partition count.
 	logs      client.SharedOffsets
 	group     coalesce.Call[kadm.DescribedGroups]
-	positions coalesce.Group[string, kadm.OffsetResponses] // by consumer group; see kafkaPosition
+	positions positionFetches
 
 	running   sync.WaitGroup
 	mu        sync.Mutex
