@@ -100,6 +100,9 @@ func TestTransientBrokerErrors(t *testing.T) {
 				if r.key == kmsg.InitProducerID || r.key == kmsg.JoinGroup || r.key == kmsg.SyncGroup || r.key == kmsg.Heartbeat {
 					nth, times = 1, 1
 				}
+				if r.key == kmsg.OffsetCommit { // all tasks commit their start offsets in one request, which may be the only one
+					nth = 1
+				}
 				hit := r.inject(c, code, nth, times)
 				run := (*stream.App).RunUntilEnd
 				if r.key == kmsg.Heartbeat { // a bounded run could end before the first heartbeat
