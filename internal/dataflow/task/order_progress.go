@@ -49,7 +49,15 @@ func (t *Task) nextOrderTime() int64 {
 	next := t.order.undecidedResults()
 	var h head
 	for _, in := range t.inputs {
-		if t.order.headOf(in, &h); h.state != repartition.Exhausted {
+		t.order.headOf(in, &h)
+		// Under OrderConfig.Wait, reports never stop, and one may arrive just before every commit. What the writers have promised also
+		// holds for the records that are still unread.
+		if h.isUnknown() && in.lanes != nil && t.order.wait > 0 {
+			if promised, state := in.lanes.Next(in.next, t.order.waitsForWriters(in)); state == repartition.Awaited {
+				h.Rank = promised
+			}
+		}
+		if h.state != repartition.Exhausted {
 			next = min(next, h.orderTime())
 		}
 	}

@@ -312,3 +312,18 @@ func TestTimerInThePastCountsIfTheWatermarkWasHeldBack(t *testing.T) {
 		require.Equal(t, want, f.reader.TakeOutOfOrder())
 	}
 }
+
+func TestUnreadReportDoesNotHoldBackProgress(t *testing.T) {
+	top := stream.New("app")
+	top.Stream(left).Repartition("spread").Repartition("again").To(out)
+	f := &laneFixture{fixture: newFixture(t, top, 2), topic: "app-spread-repartition"}
+	f.order = task.OrderConfig{Format: func() int { return 2 }, Wait: 1000}
+	f.reader = f.open(1, 0)
+	f.report(0, 500, 0)
+	f.report(1, 600, 0)
+	f.reader.Add(f.topic, nil, 3)
+	require.NoError(t, task.NewWatermarkWriter(f.plan, func(string) int32 { return 2 }, 0).Write([]*task.Task{f.reader}, f.now, f))
+	record, err := repartition.ParseProgress(f.sent[0].Value)
+	require.NoError(t, err)
+	require.EqualValues(t, 500, record.Writers[0].Order)
+}
