@@ -195,7 +195,8 @@ func (r *caseRun) awaitProcessed(patience time.Duration) error {
 
 // hasFiredAll reports whether the job is known to emit nothing more without a further record.
 func (r *caseRun) hasFiredAll(committed kadm.OffsetResponses) bool {
-	if r.Ending != batch.Heartbeat || r.Count(batch.MapDurable) > 0 {
+	// Downstream of these, operators fire later than their task's committed watermark says.
+	if r.Ending != batch.Heartbeat || r.Count(batch.MapDurable, batch.Updates, batch.Every, batch.WindowUpdates) > 0 {
 		return r.Ending == batch.Bounded // which has ended
 	}
 	return len(committed) > 0 && !slices.ContainsFunc(committed.Sorted(), func(o kadm.OffsetResponse) bool {
