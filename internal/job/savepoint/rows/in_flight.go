@@ -40,7 +40,9 @@ func (c *Converter) convertInFlight(rec Record) (out Record, to targets, err err
 	if reason != "" {
 		return rec, to, fmt.Errorf("the record was in flight at the savepoint, and %s; %w", reason, ErrNotDrained)
 	}
-	if writersChange { // a stamp also names a writer, whose keys and watermark are no longer the same
+	// A stamp also names a writer. After a split, that writer continues with the same watermark and order time, and the tasks that take
+	// some of its keys have higher numbers, so their records rank later.
+	if writersChange && !isSplit(r.Plan.Writer(n), c.saved.Topic.Writers, r.Layout.Tasks(r.Plan.Writer(n))) {
 		rec.Headers = slices.Clone(rec.Headers)
 		repartition.ToFormat1(&kgo.Record{Headers: rec.Headers})
 	}

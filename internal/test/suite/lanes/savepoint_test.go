@@ -68,6 +68,18 @@ func TestRestoreWithMoreWritersCountsRecordsInFlight(t *testing.T) {
 	})
 }
 
+func TestRestoreWithTwiceTheWritersContinuesTheOrder(t *testing.T) {
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.startSkewed().Stop()
+		sp, _ := f.take(false)
+		_, err := kadm.NewClient(kafkatest.NewClient(t, f.addrs)).UpdatePartitions(t.Context(), 4, "in")
+		require.NoError(t, err)
+		f.restoreAndStart(sp)
+		require.Equal(t, inOrder(200), f.awaitOutput(200))
+	})
+}
+
 // The readers cannot wait for a writer that the drain has stopped. Its remaining records are out of order, even after a merge.
 func TestDrainEmptiesLanes(t *testing.T) {
 	for _, wait := range []time.Duration{0, time.Minute} {
