@@ -11,7 +11,7 @@ func (tr *trace) followAwaited(t task) (found bool) {
 		if !ok {
 			break
 		}
-		tr.add(finding(AwaitsWriter, "Make sure that it runs, and let it catch up. With order-wait, a record also waits until the "+
+		tr.add(finding(AwaitsWriter, "Check that it runs, and wait until it has caught up. With order-wait, a record also waits until the "+
 			"clock has passed its time by that much, so check the producers' clocks.",
 			"Task %v keeps its records in order, and waits for task %v, which may still send earlier ones to %v.", t.id, writer.id, in), true)
 		tr.addStep(t, in)
