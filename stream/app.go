@@ -15,6 +15,8 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	protocol "github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/runtime/engine"
@@ -23,10 +25,11 @@ import (
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
 	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/sys/cgroup"
+	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/version"
 )
 
-// App is a runnable instance of a topology, created by [Topology.Build]. It can be run only once. Ready may be called
+// App is a runnable instance of a topology, created by [Topology.Build]. It can be run only once. Its other methods may be called
 // from any goroutine.
 type App struct {
 	engine  hooks.Runtime
@@ -35,12 +38,15 @@ type App struct {
 	name    string
 	top     *Topology
 	plan    *graph.Plan
+	brokers []string
 	started atomic.Bool
+
+	commandJob func() *command.Job // nil in package streamtest
 }
 
 // Build validates the topology and the configuration and returns an App that is ready to run. It opens no connections
-// or files. The returned error joins all problems found; topology errors include the file and line of the call that
-// caused them.
+// or files. The returned error matches [ErrRefused] and joins all problems found; topology errors include the file and line of the
+// call that caused them.
 func (top *Topology) Build(cfg Config) (*App, error) {
 	name := cfg.ID
 	if name == "" {
@@ -50,15 +56,16 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 	if cfg.Guarantee == AtLeastOnce {
 		err = errors.Join(err, plan.CheckAtLeastOnce())
 	}
-	if err := errors.Join(err, cfg.check()); err != nil {
-		return nil, err
+	deployment := deploy.Options{Dest: cfg.Deploy, Rollback: cfg.Rollback, ReplayOutputs: cfg.ReplayOutputs, ReplayInto: cfg.ReplayInto}
+	if err := errors.Join(err, cfg.check(), deployment.Check()); err != nil {
+		return nil, errclass.Refused(err)
 	}
 	if plan.HasState() && cfg.StateDir == "" {
-		return nil, errNoStateDir
+		return nil, errclass.Refused(errNoStateDir)
 	}
 	exposed, err := exposedStores(plan, cfg.QueriesStores)
 	if err != nil {
-		return nil, err
+		return nil, errclass.Refused(err)
 	}
 	plan.Dropped, plan.ResumeWatermarks = slices.Concat(plan.Dropped, cfg.DropState), maps.Clone(cfg.ResumeWatermarks)
 	cfg.applyDefaults()
@@ -75,9 +82,11 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 		Log: cfg.Logger, Metrics: cfg.Metrics, Tracer: cfg.Tracer, Replaced: cfg.testHooks,
 		Queries: queries, InternalTopicConfig: cfg.InternalTopicConfig,
 		QueriesSecurity: access.Config(cfg.QueriesSecurity), QueriesStores: exposed,
-		QueriesClientLimit: cfg.QueriesClientLimit,
+		QueriesClientLimit: cfg.QueriesClientLimit, Deploy: deployment,
 	})
-	return &App{log: cfg.Logger, name: name, top: top, plan: plan, engine: e, router: e.Router()}, nil
+	return &App{
+		log: cfg.Logger, name: name, top: top, plan: plan, brokers: cfg.Brokers, engine: e, router: e.Router(), commandJob: e.CommandJob,
+	}, nil
 }
 
 // check validates the configuration and returns all problems as one joined error.
@@ -181,7 +190,9 @@ var (
 )
 
 // Run validates the topology against the brokers and processes records until ctx is canceled. It then commits and
-// returns nil. On an unrecoverable failure it returns an error that gives the cause and the remedy.
+// returns nil. On an unrecoverable failure it returns an error that gives the cause and the remedy; see [ErrRefused] and
+// [ErrTryAgain]. With Config.Deploy, it first deploys the release. In a process that streamrun has started for a command, it refuses to
+// run; see [HandleCommands].
 //
 // At startup, Run waits up to one minute for a broker to respond. After that it waits indefinitely for unavailable
 // brokers.
@@ -214,10 +225,10 @@ func (a *App) run(ctx context.Context, toEnd bool) error {
 		return errAlreadyRun
 	}
 	a.log.Info("starting", "app", a.name, "weir", version.Weir())
-	if err := prepareSerdes(ctx, a.plan, a.log); err != nil {
+	if err := command.CheckMayProcess(a.brokers); err != nil {
 		return err
 	}
-	return a.engine.Run(ctx, toEnd)
+	return remedy.Error(a.plan.SQLLocation(), a.engine.Run(ctx, toEnd))
 }
 
 // Leave makes the instance leave the consumer group when it shuts down, so that its tasks are reassigned immediately

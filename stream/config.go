@@ -45,6 +45,16 @@ type Config struct {
 	// InternalTopicConfig overrides topic configs, such as segment.bytes, of the internal topics that the app creates.
 	InternalTopicConfig map[string]string
 
+	// Deploy is a directory or URL for savepoints. If it is set, Run first deploys this release, unless it is deployed: it takes a
+	// savepoint, performs backfills and migrations, and stops the deployed release if necessary. See docs/operations/upgrading.md.
+	Deploy string
+	// Rollback makes that deployment undo the last one, which has this ID. It keeps the present state, and has no effect afterwards.
+	Rollback string
+	// ReplayOutputs makes the rollback restore the savepoint of that deployment, and repeat all results since.
+	ReplayOutputs bool
+	// ReplayInto names the database sinks that may receive those results a second time.
+	ReplayInto []string
+
 	// DropState lists stores ("name") and fields ("name:Field") that the app may abandon, like [Topology.Dropped]. It is for going
 	// back to a version of the app that does not know them.
 	DropState []string

@@ -21,7 +21,7 @@ func TestDescribeIncludesSourceTypes(t *testing.T) {
 	top := New("shop")
 	top.Stream(orders).To(NewTopic("copies", serde.String, serde.JSON[order]()))
 	var out bytes.Buffer
-	require.NoError(t, describeJob(&out, top, &Config{}, nil))
+	require.NoError(t, describeJob(&out, top, &Config{}, nil, false))
 	var job describe.Job
 	require.NoError(t, json.Unmarshal(out.Bytes(), &job))
 	from, _ := job.Topology.Topic("orders")

@@ -16,7 +16,7 @@ import (
 )
 
 // describeJob writes the JSON description of the job that streamrun reads.
-func describeJob(w io.Writer, top *Topology, cfg *Config, own []*flag.Flag) error {
+func describeJob(w io.Writer, top *Topology, cfg *Config, own []*flag.Flag, embedded bool) error {
 	name := cfg.ID
 	if name == "" {
 		name = top.graph.Name
@@ -27,7 +27,7 @@ func describeJob(w io.Writer, top *Topology, cfg *Config, own []*flag.Flag) erro
 	}
 	job := describe.Job{
 		Format: describe.Format, Weir: "devel", Go: runtime.Version(), Topology: describe.Of(plan, cfg.Guarantee.String()),
-		Settings: settings.All, Commands: slices.Sorted(maps.Keys(jobCommands())),
+		Settings: settings.All, Commands: slices.Sorted(maps.Keys(jobCommands())), Embedded: embedded,
 	}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		job.Module, job.Version = info.Main.Path, info.Main.Version

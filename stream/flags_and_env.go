@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/internal/runtime/queryservice/access"
+	"github.com/weirstream/weir/internal/sys/errclass"
 )
 
 // FromEnv reads a Config from environment variables. Unset variables keep their defaults, and an invalid value returns
@@ -24,6 +25,7 @@ import (
 //   - State: WEIR_STATE_DIR, WEIR_REPLICATION, WEIR_CHECKPOINT_AGE, WEIR_STATE_RETENTION, WEIR_STANDBYS,
 //     WEIR_ZONE, WEIR_STANDBY_RATE, WEIR_INTERNAL_TOPIC_CONFIG (key=value,...)
 //   - Changes to existing state: WEIR_DROP_STATE, WEIR_RESUME_WATERMARK
+//   - Deployment: WEIR_DEPLOY, WEIR_ROLLBACK, WEIR_REPLAY_OUTPUTS, WEIR_REPLAY_INTO
 //   - Interactive queries: WEIR_QUERIES, WEIR_QUERIES_ADDRESS, WEIR_QUERIES_STORES, WEIR_QUERIES_CLIENT_LIMIT
 //   - Query security: WEIR_QUERIES_TLS_CERT, WEIR_QUERIES_TLS_KEY, WEIR_QUERIES_TLS_CA, WEIR_QUERIES_TLS_NAME,
 //     WEIR_QUERIES_TOKEN, WEIR_QUERIES_TOKEN_FILE, WEIR_QUERIES_CLIENT_CA, WEIR_QUERIES_PEER_TOKEN,
@@ -36,7 +38,7 @@ import (
 func FromEnv() (Config, error) {
 	v := settings.Values{}
 	if err := v.Env(os.LookupEnv); err != nil {
-		return Config{}, err
+		return Config{}, errclass.Refused(err)
 	}
 	return configOf(v)
 }
@@ -56,6 +58,7 @@ func configOf(v settings.Values) (Config, error) {
 		Queries: v.Text("queries"), QueriesAddress: v.Text("queries-address"), QueriesSecurity: QuerySecurity(access.FromSettings(v)),
 		QueriesStores: v.List("queries-stores"), QueriesClientLimit: v.Number("queries-client-limit"),
 		DropState: v.List("drop-state"), ResumeWatermarks: watermarks,
+		Deploy: v.Text("deploy"), Rollback: v.Text("rollback"), ReplayOutputs: v.On("replay-outputs"), ReplayInto: v.List("replay-into"),
 	}
 	if slices.Equal(c.QueriesStores, []string{"none"}) {
 		c.QueriesStores = []string{}
@@ -66,7 +69,7 @@ func configOf(v settings.Values) (Config, error) {
 	if v.Text("guarantee") == AtLeastOnce.String() {
 		c.Guarantee = AtLeastOnce
 	}
-	return c, errors.Join(err, werr)
+	return c, errclass.Refused(errors.Join(err, werr))
 }
 
 // parseWatermarks parses the items of the setting resume-watermark: "time" or "task=time".
@@ -101,7 +104,7 @@ type mainFlags struct {
 // register defines Weir's flags, skipping names that the job already uses. Those settings remain available through the
 // environment and the configuration file.
 func (m *mainFlags) register(flags *flag.FlagSet) {
-	flags.VisitAll(func(f *flag.Flag) { m.jobFlags = append(m.jobFlags, f) })
+	m.jobFlags = definedFlags(flags)
 	isFree := func(name string) bool { return flags.Lookup(name) == nil }
 	m.settings = map[string]*flag.Flag{}
 	for _, s := range settings.All {
@@ -127,6 +130,11 @@ func (m *mainFlags) register(flags *flag.FlagSet) {
 	if isFree("config") {
 		flags.StringVar(&m.config, "config", "", "YAML configuration `file` whose keys are the flag names; or WEIR_CONFIG")
 	}
+}
+
+func definedFlags(flags *flag.FlagSet) (list []*flag.Flag) {
+	flags.VisitAll(func(f *flag.Flag) { list = append(list, f) })
+	return list
 }
 
 // switchFlag is a boolean flag that keeps its text, so that package settings validates it.
@@ -168,6 +176,9 @@ func (m *mainFlags) values(flags *flag.FlagSet) (settings.Values, error) {
 			errs = append(errs, v.Set(f.Name, f.Value.String(), "flag -"+f.Name))
 		}
 	})
+	if flags.NArg() > 0 {
+		errs = append(errs, fmt.Errorf("unexpected argument %q; flags after it are not read", flags.Arg(0)))
+	}
 	errs = append(errs, v.Env(os.LookupEnv))
 	if m.config == "" {
 		m.config = os.Getenv("WEIR_CONFIG")
@@ -190,5 +201,5 @@ func (m *mainFlags) values(flags *flag.FlagSet) (settings.Values, error) {
 	if m.verbose {
 		errs = append(errs, v.Set("log-level", "debug", "flag -v"))
 	}
-	return v, errors.Join(errs...)
+	return v, errclass.Refused(errors.Join(errs...))
 }

@@ -3,7 +3,6 @@ package stream
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -41,8 +40,7 @@ func TestMainDescribeReportsBuildErrors(t *testing.T) {
 	t.Setenv(describe.Request, "1")
 	var errOut bytes.Buffer
 	err := runMain(t.Context(), func() *Topology { return New("empty") }, flags(), nil, io.Discard, &errOut)
-	var usage *usageError
-	require.True(t, errors.As(err, &usage))
+	require.ErrorIs(t, err, ErrRefused)
 	require.Contains(t, errOut.String(), "the topology is empty")
 }
 

@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"log/slog"
 	"os"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/internal/runtime/standalone"
+	"github.com/weirstream/weir/internal/sys/errclass"
 )
 
 // IngestMain runs [Ingest] as a standalone program; call it from your main function. It reads flags, environment variables and the
@@ -34,30 +35,23 @@ func IngestMain(setup func(ctx context.Context, cfg *Config) (Source, error)) {
 	log := standalone.NewLogger(os.Stderr, v)
 	switch {
 	case err != nil:
-		err = &usageError{err}
-	case flag.NArg() > 0:
-		err = &usageError{fmt.Errorf("unexpected argument %q; flags after it are not read", flag.Arg(0))}
 	case m.once:
-		err = &usageError{errors.New("-once is not supported, because a source has no end")}
-	case os.Getenv(describe.Request) != "":
-		err = &usageError{errors.New("this program runs Ingest and has no topology; start it directly, not with streamrun")}
+		err = errclass.Refused(errors.New("-once is not supported, because a source has no end"))
+	case command.RequestedBy() != "":
+		err = errclass.Refused(errors.New("this program runs Ingest and has no topology; start it directly, not with streamrun"))
 	default:
 		err = runIngestMain(ctx, setup, v, log)
 	}
-	if err == nil {
-		return
+	if err != nil {
+		log.Error("stopped", "error", err)
+		os.Exit(exitCode(err))
 	}
-	log.Error("stopped", "error", err)
-	if errors.As(err, new(*usageError)) {
-		os.Exit(describe.ExitConfig)
-	}
-	os.Exit(1)
 }
 
 func runIngestMain(ctx context.Context, setup func(context.Context, *Config) (Source, error), v settings.Values, log *slog.Logger) error {
 	cfg, err := configOf(v)
 	if err != nil {
-		return &usageError{err}
+		return err
 	}
 	registry := standalone.NewRegistry()
 	address := v.Text("http")
@@ -69,20 +63,20 @@ func runIngestMain(ctx context.Context, setup func(context.Context, *Config) (So
 	case ctx.Err() != nil:
 		return nil
 	case flow.IsPermanent(err):
-		return &usageError{err}
+		return errclass.Refused(err)
 	case err != nil:
 		return err
 	case len(cfg.Brokers) == 0:
-		return &usageError{errNoBrokersFlag}
+		return errclass.Refused(errNoBrokersFlag)
 	}
 	in, err := NewIngester(cfg, from)
 	if err != nil {
-		return &usageError{err}
+		return errclass.Refused(err)
 	}
 	if address != "" {
 		stop, err := standalone.Serve(address, httpSetting, in.Handler(registry), log)
 		if err != nil {
-			return &usageError{err}
+			return errclass.Refused(err)
 		}
 		defer stop()
 	}

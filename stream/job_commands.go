@@ -16,13 +16,12 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/job/stateedit"
-	"github.com/weirstream/weir/internal/runtime/engine"
 )
 
 // A jobCommand is an operation that streamrun runs inside the job's binary.
 type jobCommand func(ctx context.Context, job *command.Job, args json.RawMessage) error
 
-// jobCommands returns the commands by name. It is a function so that only programs that call Main link them.
+// jobCommands returns the commands by name. It is a function so that only programs that answer commands link them.
 func jobCommands() map[string]jobCommand {
 	return map[string]jobCommand{
 		changeplan.Command:         withArgs(changeplan.Run),
@@ -90,7 +89,7 @@ func (top *Topology) commandJob(cfg Config) (*command.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	job := app.engine.(*engine.Engine).CommandJob()
+	job := app.commandJob()
 	if offline {
 		job.Client = nil
 	}

@@ -4,20 +4,19 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
 
 	"go.opentelemetry.io/otel"
 
-	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/runtime/standalone"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/sys/errclass"
 )
 
 // Main runs a topology as a standalone job; call it from your main function. It runs until SIGINT or SIGTERM, then
@@ -47,32 +46,35 @@ import (
 //
 // A job may define its own flags with package flag. Main parses them before it calls topology; in the configuration
 // file they go under "job:".
+//
+// Main only adds these conveniences to what a service does with [HandleCommands], [FromEnv], [Topology.Build] and [App.Run].
 func Main(topology func() *Topology) {
-	ctx := standalone.Context()
 	flag.CommandLine.Init(flag.CommandLine.Name(), flag.ContinueOnError) // otherwise package flag exits with status 2, like a panic
-	err := runMain(ctx, topology, flag.CommandLine, os.Args[1:], os.Stdout, os.Stderr)
-	var usage *usageError
-	var refused *inventory.RefusedError
-	var exit command.Exit
-	switch {
-	case errors.Is(err, flag.ErrHelp):
-	case errors.As(err, &exit):
-		os.Exit(int(exit))
-	case errors.As(err, &usage), errors.As(err, &refused):
-		os.Exit(describe.ExitConfig)
-	case err != nil:
-		os.Exit(1)
+	err := runMain(standalone.Context(), topology, flag.CommandLine, os.Args[1:], os.Stdout, os.Stderr)
+	if code := exitCode(err); code != 0 {
+		os.Exit(code)
 	}
+}
+
+func exitCode(err error) int {
+	switch exit, ofCommand := errors.AsType[command.Exit](err); {
+	case err == nil, errors.Is(err, flag.ErrHelp):
+		return 0
+	case ofCommand:
+		return int(exit)
+	case errors.Is(err, ErrRefused), errors.As(err, new(*inventory.RefusedError)): // supervisors do not wait for a restore
+		return describe.ExitConfig
+	}
+	return 1
 }
 
 const httpSetting = "-http or WEIR_HTTP"
 
-var errNoBrokersFlag = errors.New("no brokers: set WEIR_BROKERS or give -brokers, as in -brokers localhost:9092")
-
-// usageError marks invalid settings or an invalid topology, which a restart cannot fix.
-type usageError struct{ error }
-
-func (e *usageError) Unwrap() error { return e.error }
+var (
+	errNoBrokersFlag  = errors.New("no brokers: set WEIR_BROKERS or give -brokers, as in -brokers localhost:9092")
+	errNoStateDirFlag = errors.New("no state directory for a stateful topology: set WEIR_STATE_DIR or pass -state-dir, " +
+		"for example -state-dir ./state")
+)
 
 func runMain(
 	ctx context.Context, topology func() *Topology, flags *flag.FlagSet, args []string, stdout, stderr io.Writer,
@@ -80,33 +82,18 @@ func runMain(
 	var m mainFlags
 	m.register(flags)
 	if err := flags.Parse(joinSwitchValues(flags, args)); err != nil {
-		return &usageError{err}
+		return errclass.Refused(err)
 	}
 	v, err := m.values(flags)
-	if flags.NArg() > 0 {
-		err = errors.Join(fmt.Errorf("unexpected argument %q; flags after it are not read", flags.Arg(0)), err)
+	if err == nil && command.RequestedBy() != "" {
+		return answer{
+			setup:    func(*Config) (*Topology, error) { return topology(), nil },
+			settings: v, ownFlags: func() []*flag.Flag { return m.jobFlags }, stdout: stdout, stderr: stderr,
+		}.run(ctx)
 	}
 	log := standalone.NewLogger(stderr, v)
-	cfg, describing := Config{}, os.Getenv(describe.Request) != ""
 	if err == nil {
-		if cfg, err = configOf(v); describing && os.Getenv("WEIR_DIAGNOSE") == "" {
-			err = nil // describing needs no connection, so the TLS and SASL settings may be incomplete
-		}
-	}
-	switch {
-	case err != nil:
-		err = &usageError{err}
-	case describing:
-		if err := describeJob(stdout, topology(), &cfg, m.jobFlags); err != nil {
-			fmt.Fprintln(stderr, err) // streamrun shows this to the user
-			return &usageError{err}
-		}
-		return nil
-	case os.Getenv(command.Variable) != "":
-		cfg.Logger = log
-		return runJobCommand(ctx, os.Getenv(command.Variable), topology(), cfg, stdout, stderr)
-	default:
-		err = m.run(ctx, topology, cfg, v, log, stderr)
+		err = m.run(ctx, topology, v, log)
 	}
 	if err != nil {
 		log.Error("stopped", "error", err)
@@ -114,11 +101,12 @@ func runMain(
 	return err
 }
 
-func (m *mainFlags) run(
-	ctx context.Context, topology func() *Topology, cfg Config, v settings.Values, log *slog.Logger, stderr io.Writer,
-) error {
-	if len(cfg.Brokers) == 0 {
-		return &usageError{errNoBrokersFlag}
+func (m *mainFlags) run(ctx context.Context, topology func() *Topology, v settings.Values, log *slog.Logger) error {
+	cfg, err := configOf(v)
+	if err != nil {
+		return err
+	} else if len(cfg.Brokers) == 0 {
+		return errclass.Refused(errNoBrokersFlag)
 	}
 	registry := &finalMetricsRegistry{Registry: standalone.NewRegistry(), file: os.Getenv(describe.LastMetrics)}
 	cfg.Logger, cfg.Metrics, cfg.testHooks = log, registry, hooks.Main
@@ -130,20 +118,19 @@ func (m *mainFlags) run(
 	cfg.Tracer = otel.GetTracerProvider() // read after topology(), which may set it
 	app, err := top.Build(cfg)
 	if errors.Is(err, errNoStateDir) {
-		err = errors.New("no state directory for a stateful topology: set WEIR_STATE_DIR or pass -state-dir, for example -state-dir ./state")
-	}
-	if err != nil {
-		return &usageError{err}
+		return errclass.Refused(errNoStateDirFlag)
+	} else if err != nil {
+		return err
 	}
 	if address := v.Text("http"); address != "" {
 		stop, err := standalone.Serve(address, httpSetting, app.Handler(registry), log)
 		if err != nil {
-			return &usageError{err}
+			return errclass.Refused(err)
 		}
 		defer stop()
 	}
 	if m.once {
-		return remedy.Error(app.plan.SQLLocation(), app.deployAndRun(ctx, v, stderr, app.RunUntilEnd))
+		return app.RunUntilEnd(ctx)
 	}
 	if v.On("leave") {
 		app.Leave()
@@ -151,5 +138,5 @@ func (m *mainFlags) run(
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	defer onLeave(func() { app.Leave(); stop() })()
-	return remedy.Error(app.plan.SQLLocation(), app.deployAndRun(ctx, v, stderr, app.Run))
+	return app.Run(ctx)
 }

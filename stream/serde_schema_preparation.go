@@ -3,15 +3,11 @@ package stream
 import (
 	"context"
 	"errors"
-	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/describe"
-	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -30,40 +26,6 @@ func (t *untypedTopic) prepareFunc(write bool) func(ctx context.Context, dry boo
 			errs = append(errs, key.Prepare(ctx, use))
 		}
 		return errs
-	}
-}
-
-// Retry timing for serde dependencies, such as a schema registry, at startup.
-const (
-	prepareTimeout     = time.Minute
-	prepareBackoff     = 500 * time.Millisecond
-	prepareLogInterval = 10 * time.Second
-)
-
-// prepareSerdes prepares the serdes of all topics, retrying transient errors for up to prepareTimeout.
-func prepareSerdes(ctx context.Context, plan *graph.Plan, log *slog.Logger) error {
-	start, lastLogged := time.Now(), time.Time{}
-	for {
-		err := plan.Prepare(ctx, true) // dry run first, so that a failed startup registers no schemas
-		if err == nil {
-			err = plan.Prepare(ctx, false)
-		}
-		switch {
-		case err == nil:
-			return nil
-		case ctx.Err() != nil:
-			return nil // a requested shutdown is not a failure; Run sees the canceled context
-		case !flow.IsTransient(err):
-			return err
-		case time.Since(start) > prepareTimeout:
-			return fmt.Errorf("a service that the serdes depend on, such as a schema registry, is still unavailable after %v: %w",
-				prepareTimeout, err)
-		}
-		if time.Since(lastLogged) > prepareLogInterval {
-			lastLogged = time.Now()
-			log.Warn("startup is waiting for a service that the serdes depend on, such as a schema registry; retrying", "error", err)
-		}
-		_ = sleep.For(ctx, prepareBackoff)
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/query"
-	"github.com/weirstream/weir/internal/runtime/engine"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 )
 
@@ -29,6 +28,6 @@ func init() {
 	sagadef.Declare = func(topology any, processor string, d *sagadef.Definition) {
 		topology.(*Topology).graph.DeclareSaga(processor, d)
 	}
-	hooks.JobOf = func(app any) *command.Job { return app.(*App).engine.(*engine.Engine).CommandJob() }
+	hooks.JobOf = func(app any) *command.Job { return app.(*App).commandJob() }
 	hooks.Override = func(cfg any, r hooks.Replacements) { cfg.(*Config).testHooks = r }
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/storage/topics"
+	"github.com/weirstream/weir/internal/sys/errclass"
 )
 
 // Command is the name of the job command.
@@ -52,7 +53,7 @@ func (r Report) WriteText(w io.Writer) {
 
 // Run prints the plan. It returns the verdict's exit code as a command.Exit, unless that is 0.
 func Run(ctx context.Context, job *command.Job, o Options) error {
-	r, err := compare(ctx, job, o.From)
+	r, err := Compare(ctx, job, o.From)
 	if err != nil {
 		return err
 	}
@@ -76,7 +77,8 @@ func Run(ctx context.Context, job *command.Job, o Options) error {
 	return nil
 }
 
-func compare(ctx context.Context, job *command.Job, from string) (r Report, err error) {
+// Compare compares the job with the savepoint at from or, if that is empty, with the state in Kafka.
+func Compare(ctx context.Context, job *command.Job, from string) (r Report, err error) {
 	r.App = job.Plan.App
 	var k *topics.Manager
 	if from == "" || len(job.Client) > 0 {
@@ -200,6 +202,9 @@ func Connect(ctx context.Context, job *command.Job) (*topics.Manager, error) {
 	defer cancel()
 	if err = client.Reach(reach, cl); err != nil {
 		err = fmt.Errorf("cannot reach a broker; check --brokers and that Kafka is running: %w", err)
+		if client.IsTransient(err) {
+			err = errclass.TryAgain(err)
+		}
 	} else {
 		err = expandPatterns(ctx, k)
 	}

@@ -20,6 +20,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/internal/job/backfill"
@@ -100,6 +101,12 @@ func (d *deployment) run(ctx context.Context) (_ *inventory.Deployment, err erro
 	if done.Undoes == "" && done.Backup != "" {
 		fmt.Fprintf(d.job.Out, "To undo it, deploy the previous release with --rollback %s\n", done.ID)
 	}
+	if len(done.Resumes) > 0 {
+		fmt.Fprintf(d.job.Out, "These releases may run again: %s\n", strings.Join(done.Resumes, ", "))
+	} else if d.undone != nil && !d.opts.startsInstances() && !d.isKnown() {
+		fmt.Fprintln(d.job.Out, "No instance resumes, because the previous release has another topology or version of Weir than this "+
+			"binary. Start this binary in its place.")
+	}
 	return &done, nil
 }
 
@@ -116,6 +123,9 @@ func (d *deployment) newRecord() inventory.Deployment {
 		r.Backup, r.UndoneBackup = d.undone.Backup, ""
 	} else if d.undone != nil {
 		r.UndoneBackup = d.undone.Backup
+	}
+	if d.undone != nil && !d.opts.startsInstances() {
+		r.Resumes = d.previousBuilds()
 	}
 	r.Stop = d.control.Restoring != nil
 	return r

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
@@ -25,7 +26,7 @@ const (
 var (
 	// errOutdated reports that another process has changed what the plan was made for.
 	errOutdated  = errors.New("the plan is outdated")
-	errLeaseLost = errors.New("the lease was not renewed in time, or a restore has begun; run the deployment again")
+	errLeaseLost = errclass.TryAgain(errors.New("the lease was not renewed in time, or a restore has begun; run the deployment again"))
 )
 
 // A lease is the right to work on a deployment. It is safe for concurrent use.

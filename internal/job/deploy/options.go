@@ -21,7 +21,7 @@ type Options struct {
 	ReplayOutputs bool     `json:"replay_outputs,omitempty"` // the rollback restores that deployment's savepoint
 	ReplayInto    []string `json:"replay_into,omitempty"`    // see restore.Options
 
-	// AtStartup is set if the process goes on to run an instance, and Instance if that has a configured ID.
+	// AtStartup is set if the process goes on to run an instance, and Instance is the ID of that.
 	AtStartup bool   `json:"-"`
 	Instance  string `json:"-"`
 
@@ -36,6 +36,8 @@ func OptionsOf(v settings.Values) Options {
 		Rollback: v.Text("rollback"), ReplayOutputs: v.On("replay-outputs"), ReplayInto: v.List("replay-into"),
 	}
 }
+
+func (o Options) startsInstances() bool { return o.AtStartup || o.LeaveTrash }
 
 // Check validates the options without sending a request.
 func (o Options) Check() error {
@@ -61,6 +63,9 @@ const (
 
 // Points lists all points in order.
 var Points = append([]restore.Point{AfterFollow, AfterSavepoint, AfterDrain, AfterStop, AfterHandover}, restore.Points...)
+
+// BeforeStart is the point between a deployment at startup, also one with nothing to do, and the start of the instance.
+const BeforeStart restore.Point = "before the start"
 
 // crashError is the error of Options.Hook. The lease is left to expire after it.
 type crashError struct{ error }

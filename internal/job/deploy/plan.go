@@ -41,10 +41,11 @@ func (d *deployment) plan(ctx context.Context) (needed bool, err error) {
 	case c.Restoring != nil && isOwn && c.Deploying.Stop:
 		return true, nil
 	case c.Restoring != nil && c.Deploying != nil && c.Deploying.Stop:
-		return false, refusef("deployment %s of another release is rewriting the state, or was interrupted while it did"+remedy.List(
+		return false, &inventory.RefusedError{Restoring: true, Err: fmt.Errorf("deployment %s of another release is rewriting the state, "+
+			"or was interrupted while it did"+remedy.List(
 			"let it finish, or run it again",
 			"deploy the previous release with --rollback %[1]s --replay-outputs",
-		), c.Deploying.ID)
+		), c.Deploying.ID)}
 	}
 	return d.compare(ctx)
 }
@@ -66,7 +67,8 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 		d.refuseLostState()
 	}
 	c, verdict := d.control, d.comparison.Verdict
-	isLast := c.Deployed != nil && c.Deployed.Release == d.job.Release // the verdict changes only when its first instance starts
+	// The verdict changes only when the first instance of the last deployment starts.
+	isLast := c.Deployed != nil && (c.Deployed.Release == d.job.Release || slices.Contains(c.Deployed.Resumes, d.job.Release))
 	if d.undone == nil && d.isKnown() && (verdict == inventory.Rolling || verdict == inventory.StopFirst && isLast) {
 		fmt.Fprintf(d.job.Out, "Release %s is already deployed.\n", d.job.Release)
 		return false, nil

@@ -20,9 +20,12 @@ func (d *deployment) findUndone() error {
 	case last != nil && last.ID == id:
 		d.undone = last
 	case pending != nil && c.Restoring != nil && (pending.ID == id || pending.Undoes == id):
-		d.undone = &inventory.Deployment{ID: id, Backup: pending.Backup}
+		d.undone = &inventory.Deployment{ID: id, Backup: pending.Backup, Previous: c.Started}
+		if pending.Undoes == id {
+			d.undone.Previous = slices.Concat(c.Started, pending.Resumes)
+		}
 	case last != nil && last.Undoes == id && d.opts.ReplayOutputs && last.UndoneBackup != "":
-		d.undone = &inventory.Deployment{ID: id, Backup: last.UndoneBackup}
+		d.undone = &inventory.Deployment{ID: id, Backup: last.UndoneBackup, Previous: c.Started}
 	case last != nil && last.Undoes == id, d.opts.AtStartup && d.isKnown():
 		d.opts.Rollback, d.opts.ReplayOutputs, d.opts.ReplayInto = "", false, nil
 		return nil
@@ -45,6 +48,15 @@ func (d *deployment) findUndone() error {
 		d.job.Plan, d.topics.Plan, expanded.Dropped = &declared, &expanded, declared.Dropped
 	}
 	return nil
+}
+
+// previousBuilds returns the releases that may run again after a rollback that starts no instance. Its binary can differ from the one that
+// was replaced, for example if it was built again from the same source, and then nothing would run. The plan holds for every build with
+// the same topology, and these could all run before the deployment.
+func (d *deployment) previousBuilds() []string {
+	return slices.DeleteFunc(slices.Clone(d.undone.Previous), func(release string) bool {
+		return !inventory.SameTopology(d.job.Release, release)
+	})
 }
 
 const replayRemedy = "To return to the state from before the deployment instead, add --replay-outputs"

@@ -12,6 +12,9 @@ const Request = "WEIR_DESCRIBE"
 // the schema registry and report the result in Job.Schemas. No schema is registered.
 const CheckSchemas = "WEIR_CHECK_SCHEMAS"
 
+// CheckBrokers is the environment variable that makes a program refuse to run on other brokers than those of WEIR_BROKERS.
+const CheckBrokers = "WEIR_CHECK_BROKERS"
+
 // LastMetrics is the environment variable that names a file to which a job binary writes its final metrics on exit,
 // when they can no longer be scraped.
 const LastMetrics = "WEIR_LAST_METRICS"
@@ -28,6 +31,7 @@ type Job struct {
 	Flags    []Flag             `json:"flags,omitempty"` // flags defined by the job itself
 	Schemas  *Schemas           `json:"schemas,omitempty"`
 	Commands []string           `json:"commands,omitempty"` // see package command
+	Embedded bool               `json:"embedded,omitempty"` // the program has its own main function, which may ignore the settings
 
 	Diagnosis *Diagnosis `json:"diagnosis,omitempty"`
 }

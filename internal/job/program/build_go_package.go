@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// Package is a Go package that defines a job: either a main package that calls stream.Main, or a package with a
+// Package is a Go package that defines a job: either a main package that calls stream.Main or stream.HandleCommands, or a package with a
 // function Topology() *stream.Topology.
 type Package struct {
 	Name       string

@@ -144,6 +144,11 @@ func (p *Program) CheckSchemas(ctx context.Context, args ...string) (*describe.S
 }
 
 func (p *Program) describe(ctx context.Context, timeout time.Duration, args []string, env ...string) (*describe.Job, error) {
+	if p.sql == nil && p.Job == nil { // otherwise it is known to answer
+		if err := checkEntryPoint(p.Path, p.Name); err != nil {
+			return nil, err
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	name, cmd := p.Name, exec.CommandContext(ctx, p.Path, args...)
@@ -158,9 +163,8 @@ func (p *Program) describe(ctx context.Context, timeout time.Duration, args []st
 	case errors.Is(ctx.Err(), context.Canceled):
 		return nil, ctx.Err()
 	case ctx.Err() != nil:
-		return nil, fmt.Errorf("%s did not print its job description within %v; its main function must call stream.Main before "+
-			"any slow work",
-			name, timeout)
+		return nil, fmt.Errorf("%s did not print its job description within %v; its main function must call stream.Main or "+
+			"stream.HandleCommands before any slow work", name, timeout)
 	case err != nil && p.sql != nil && strings.HasPrefix(stderr, p.sql.Name+":"):
 		return nil, p.sourceError(stderr)
 	case err != nil:
@@ -169,7 +173,8 @@ func (p *Program) describe(ctx context.Context, timeout time.Duration, args []st
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	var job describe.Job
 	if err := json.Unmarshal([]byte(lines[len(lines)-1]), &job); err != nil || job.Topology == nil {
-		return nil, fmt.Errorf("%s is not a Weir job or uses an incompatible Weir version; its main function must call stream.Main", name)
+		return nil, fmt.Errorf("%s is not a Weir job or uses an incompatible Weir version; its main function must call stream.Main or "+
+			"stream.HandleCommands", name)
 	}
 	return &job, checkFormat(name, job.Format)
 }

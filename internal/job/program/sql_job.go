@@ -51,6 +51,9 @@ func (p *Program) Environ(more ...string) []string {
 	if p.sql != nil {
 		env = append(env, version.SQLFile+"="+p.sqlPath())
 	}
+	if p.Job != nil && p.Job.Embedded {
+		env = append(env, describe.CheckBrokers+"=1")
+	}
 	return env
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
@@ -49,8 +50,11 @@ func Retry(ctx context.Context, log *slog.Logger, do func() error) error {
 	began, logged := time.Now(), time.Now()
 	for {
 		err := do()
-		if err == nil || !IsTransient(err) || errors.Is(err, kerr.UnknownTopicOrPartition) || time.Since(began) > retryTimeout {
+		if err == nil || !IsTransient(err) || errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return err
+		}
+		if time.Since(began) > retryTimeout {
+			return errclass.TryAgain(err)
 		}
 		if time.Since(logged) > retryLogInterval {
 			logged = time.Now()

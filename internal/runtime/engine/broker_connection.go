@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/sys/errclass"
 )
 
 // connector waits for the first broker to respond. After a power failure an app often starts before its brokers do.
@@ -66,9 +67,9 @@ func (a *connector) connect(ctx context.Context) (*kmsg.ApiVersionsResponse, err
 			err = *dial // more informative than the timeout
 		}
 		if i == len(connectWarnings)-1 {
-			return nil, fmt.Errorf("no broker in %v responded within %v: %w; check that Kafka is running there (-brokers, "+
+			return nil, errclass.TryAgain(fmt.Errorf("no broker in %v responded within %v: %w; check that Kafka is running there (-brokers, "+
 				"WEIR_BROKERS or Config.Brokers); if it closes the connection, check the SASL settings and credentials",
-				a.brokers, timeout, err)
+				a.brokers, timeout, err))
 		}
 		a.log.Warn(fmt.Sprintf("no broker has responded yet; giving up in %v", timeout-at), "brokers", a.brokers, "error", err)
 	}

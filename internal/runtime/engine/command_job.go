@@ -10,17 +10,15 @@ import (
 	"github.com/weirstream/weir/internal/job/command"
 )
 
-// CommandJob returns the topology and settings for a command that runs instead of the engine, or before it.
+// CommandJob returns the topology and settings for a command that runs instead of the engine, or beside it. Side runs must
+// not overlap with the workers.
 func (e *Engine) CommandJob() *command.Job {
 	return &command.Job{
-		Plan: e.cfg.Plan, Client: e.clientOptions(), ExactlyOnce: e.cfg.ExactlyOnce, TransactionTimeout: e.cfg.TransactionTimeout,
+		Plan: e.declared, Client: e.clientOptions(), ExactlyOnce: e.cfg.ExactlyOnce, TransactionTimeout: e.cfg.TransactionTimeout,
 		Replication: e.cfg.Replication, InternalTopicConfig: e.cfg.InternalTopicConfig, Log: e.cfg.Log,
 		Release: e.release(), NewSideRun: e.newSideRun, RepartitionFormat: e.cfg.RepartitionFormat, OrderWait: e.cfg.OrderWait,
 	}
 }
-
-// ReportDeploying makes the readiness check say that the process deploys its release before it calls Run.
-func (e *Engine) ReportDeploying() { e.health.setPhase("for its deployment") }
 
 // sideRunCommitInterval limits the commit interval of a side run, whose last commits are part of a deployment's pause.
 const sideRunCommitInterval = 100 * time.Millisecond
@@ -31,7 +29,7 @@ func (e *Engine) newSideRun(slice *graph.Plan, dir string, pacer task.Pacer) com
 	cfg.Plan, cfg.StateDir, cfg.Pacer, cfg.Instance, cfg.ExactlyOnce = slice, dir, pacer, "backfill", true
 	cfg.OrderWait = 0 // a side run has no live input
 	cfg.CommitInterval, cfg.Log = min(cfg.CommitInterval, sideRunCommitInterval), command.WarningsOnly(cfg.Log.With("side_run", slice.App))
-	cfg.Standbys, cfg.Queries, cfg.Metrics, cfg.Tracer = 0, nil, nil, nil
+	cfg.Standbys, cfg.Queries, cfg.Metrics, cfg.Tracer, cfg.Deploy.Dest = 0, nil, nil, nil, ""
 	cfg.Replaced.StallWarnAfter = math.MaxInt64 // the pacer moves the watermark of a quiet partition
 	return sideRun{New(cfg)}
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/metrics"
@@ -66,7 +67,8 @@ type Config struct {
 	Metrics            prometheus.Registerer
 	Tracer             trace.TracerProvider
 	Replaced           hooks.Replacements
-	Pacer              task.Pacer // set if Plan is that of a side run
+	Deploy             deploy.Options // the deployment at startup, if Dest is set
+	Pacer              task.Pacer     // set if Plan is that of a side run
 
 	InternalTopicConfig map[string]string // the user's overrides
 
@@ -83,6 +85,7 @@ type Engine struct {
 	cfg *Config
 
 	// Set by New.
+	declared     *graph.Plan // cfg.Plan before its patterns are expanded
 	memory       budget
 	workers      *workerSet
 	health       *health
@@ -100,6 +103,8 @@ type Engine struct {
 	brokers *client.Capabilities
 	metrics *metrics.App
 	orphans *txn.OrphanFencer // nil without exactly-once
+
+	deployment ownDeployment // belongs to the goroutine of Run
 
 	// Replaced by the goroutine of Run between rounds, and read-only during a round.
 	topicManager *topics.Manager
@@ -130,13 +135,13 @@ func New(cfg Config) *Engine {
 	gogc, limit := gcSettings()
 	e := &Engine{
 		cfg:          &cfg,
+		declared:     cfg.Plan,
 		memory:       divideMemory(cfg.MemoryLimit, gogc, limit, pebbleInHeap),
 		workers:      &workerSet{},
 		local:        &localState{cfg: &cfg},
 		restoreSlots: changelog.NewSlots(concurrentRestores),
 	}
-	declared := cfg.Plan
-	e.release = sync.OnceValue(func() string { return inventory.ReleaseOf(version.Build(), declared) })
+	e.release = sync.OnceValue(func() string { return inventory.ReleaseOf(version.Build(), e.declared) })
 	e.health = &health{cfg: &cfg, workers: e.workers}
 	e.health.setPhase("to be started")
 	e.patterns = &patternWatcher{cfg: &cfg, health: e.health, declared: cfg.Plan}

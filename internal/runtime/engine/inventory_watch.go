@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/topics"
+	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
@@ -106,7 +107,7 @@ func (w *inventoryWatch) recordDenial(err error) bool {
 }
 
 // errRestored ends an instance whose state and offsets a restore has replaced.
-var errRestored = errors.New("this instance must not continue")
+var errRestored = errclass.TryAgain(errors.New("this instance must not continue"))
 
 func (w *inventoryWatch) checkMark(tail *inventory.Tail) error {
 	switch inv, next := tail.Current(); {

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/topics"
+	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
@@ -50,7 +51,7 @@ func (e *Engine) shouldRestart(ctx, round context.Context, err error) (more bool
 		return true, nil
 	}
 	if _, rejected := errors.AsType[*assignor.TopologyError](err); rejected {
-		return e.awaitGroup(ctx, err)
+		return e.awaitGroup(ctx, errclass.TryAgain(err))
 	}
 	if e.patterns.changed(ctx) { // a deleted topic can fail the workers before the watcher notices the change
 		e.cfg.Log.Warn("the workers failed and the topics that match the source patterns have changed; restarting with the new topics",

@@ -25,6 +25,12 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	e.cfg.Instance = e.local.dir.record.Instance
+	if e.metrics, err = metrics.New(e.cfg.Metrics, e.cfg.Plan.App, e.cfg.Instance); err != nil {
+		return err
+	}
+	if err := e.prepareSerdes(ctx, true); err != nil {
+		return err
+	}
 	e.health.setPhase("for the brokers")
 	conn := &connector{brokers: e.cfg.Brokers, log: e.cfg.Log}
 	cl, err := kgo.NewClient(append(e.clientOptions(), kgo.WithHooks(&conn.dials))...)
@@ -44,6 +50,12 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 	if err := e.checkDatabases(ctx); err != nil {
 		return err
 	}
+	if err := e.deploy(ctx); err != nil {
+		return err
+	}
+	if err := e.prepareSerdes(ctx, false); err != nil {
+		return err
+	}
 	e.health.setPhase("for its topics")
 	e.catalog = client.NewCatalog(e.admin)
 	if err := e.local.openDB(e.memory.pebble); err != nil {
@@ -55,9 +67,6 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 	warnOfLogAppendTime(e.cfg, e.catalog)
 	warnOfReplays(e.cfg.Plan, e.catalog.Known, e.cfg.Log)
 	tombstones.WarnAtRestart(ctx, e.topicManager, e.clientOptions())
-	if e.metrics, err = metrics.New(e.cfg.Metrics, e.cfg.Plan.App, e.cfg.Instance); err != nil {
-		return err
-	}
 	e.metrics.OrderWait.WithLabelValues().Set(e.cfg.OrderWait.Seconds())
 	e.registerGauges()
 	e.health.setPhase("for transactions of a previous run to be aborted")
@@ -109,10 +118,8 @@ func (e *Engine) expandPatterns(ctx context.Context) error {
 		return err
 	}
 	e.cfg.Plan = plan
-	if e.metrics != nil {
-		for _, topic := range gone {
-			e.metrics.Forget(topic)
-		}
+	for _, topic := range gone {
+		e.metrics.Forget(topic)
 	}
 	return nil
 }
@@ -147,7 +154,7 @@ const metadataMinAge = 100 * time.Millisecond
 // clientOptions returns the options shared by all Kafka clients of the instance.
 func (e *Engine) clientOptions() []kgo.Opt {
 	return append([]kgo.Opt{
-		kgo.SeedBrokers(e.cfg.Brokers...), kgo.ClientID("weir-" + e.cfg.Plan.App), kgo.MetadataMinAge(metadataMinAge),
+		kgo.SeedBrokers(e.cfg.Brokers...), kgo.ClientID("weir-" + e.declared.App), kgo.MetadataMinAge(metadataMinAge),
 		kgo.WithLogger(clientLogger{e.cfg.Log, &e.health.connecting}), kgo.DisableClientMetrics(), // client telemetry would delay Close
 		kgo.ProducerBatchCompression(), // none; some services reject franz-go's default, Snappy
 	}, append(e.cfg.Client, e.cfg.Replaced.Client...)...)

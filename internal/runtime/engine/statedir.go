@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/durable"
 	"github.com/weirstream/weir/internal/query/activity"
+	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/state"
 )
 
@@ -91,7 +92,7 @@ func openDirectory(files vfs.FS, path, app, instance string, workers int) (*dire
 	if errors.As(err, &file) {
 		return nil, state.AtDirectory(path, err)
 	} else if err != nil {
-		return nil, fmt.Errorf("state directory %s is in use by another process; each instance needs its own: %w", path, err)
+		return nil, errclass.TryAgain(fmt.Errorf("state directory %s is in use by another process; each instance needs its own: %w", path, err))
 	}
 	d.lock = lock
 	if err := d.identify(app, instance, workers); err != nil {

@@ -56,7 +56,7 @@ type Replacements struct {
 	FS     vfs.FS          // file system of the state directory
 	Hook   checkpoint.Hook // called at each crash point
 	Client []kgo.Opt       // added last to each Kafka client
-	// Deploy is called at each of deploy.Points by a job that deploys at startup.
+	// Deploy is called at each of deploy.Points, and at deploy.BeforeStart, by a job that deploys at startup.
 	Deploy func(point string) error
 	// SpillFile wraps the scratch file of each worker.
 	SpillFile func(spill.File) spill.File

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
@@ -62,6 +63,9 @@ type ruling struct {
 
 // NewGroup returns a Group that joins at the first Acquire, and whose roles end with ctx at the latest.
 func NewGroup(ctx context.Context, cfg *Config, sessionTimeout time.Duration) (*Group, error) {
+	if err := command.CheckMayProcess(cfg.Brokers); err != nil { // a member could take the source from the running instance
+		return nil, err
+	}
 	cl, err := kgo.NewClient(cfg.clientOptions()...)
 	if err != nil {
 		return nil, err

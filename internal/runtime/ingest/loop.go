@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
@@ -91,6 +92,9 @@ func (e sourceError) Unwrap() error { return e.error }
 
 // Run returns nil when ctx is done, or the first permanent error.
 func (l *Loop) Run(ctx context.Context) error {
+	if err := command.CheckMayProcess(l.Config.Brokers); err != nil {
+		return err
+	}
 	l.runID, l.warned = rand.Text(), map[string]bool{}
 	defer l.closeSource()
 	for {

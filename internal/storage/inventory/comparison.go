@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/sys/errclass"
 )
 
 // Facts is what Compare knows besides the inventory. Every field is optional. Maps are keyed by the stored topic names.
@@ -157,17 +158,29 @@ func (c *Comparison) Restored(p *graph.Plan, ids map[string]string) *Inventory {
 	return inv
 }
 
-// A RefusedError says that a topology cannot run on the existing state. Starting it again does not help.
-type RefusedError struct{ Err error }
+// A RefusedError says that a topology cannot run on the existing state. Starting it again does not help, unless the state is being
+// restored.
+type RefusedError struct {
+	Err       error
+	Restoring bool
+}
 
 func (e *RefusedError) Error() string { return e.Err.Error() }
 func (e *RefusedError) Unwrap() error { return e.Err }
 
+// Is gives the error its public class.
+func (e *RefusedError) Is(target error) bool {
+	if e.Restoring {
+		return target == errclass.ErrTryAgain
+	}
+	return target == errclass.ErrRefused
+}
+
 // Err returns a *RefusedError if the verdict is Refused.
-func (c *Comparison) Err() error { return refusal(c.Problems) }
+func (c *Comparison) Err() error { return c.refusal(c.Problems) }
 
 // StartErr returns a *RefusedError if the topology cannot start on the state as it is.
-func (c *Comparison) StartErr() error { return refusal(c.Obstacles()) }
+func (c *Comparison) StartErr() error { return c.refusal(c.Obstacles()) }
 
 // Obstacles lists the reasons why the topology cannot start on the state as it is, each with its remedy.
 func (c *Comparison) Obstacles() []string {
@@ -181,7 +194,7 @@ func (c *Comparison) Obstacles() []string {
 	return list
 }
 
-func refusal(problems []string) error {
+func (c *Comparison) refusal(problems []string) error {
 	if len(problems) == 0 {
 		return nil
 	}
@@ -189,5 +202,5 @@ func refusal(problems []string) error {
 	for _, p := range problems {
 		errs = append(errs, errors.New(p))
 	}
-	return &RefusedError{errors.Join(errs...)}
+	return &RefusedError{Err: errors.Join(errs...), Restoring: c.Next != nil && c.Next.Restoring != nil}
 }

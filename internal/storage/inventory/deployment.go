@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -39,6 +40,10 @@ type Deployment struct {
 	Added   []string `json:"added,omitempty"`  // what a rollback may drop; see Comparison.Added
 	// UndoneBackup is the Backup of the deployment that it rolls back, unless it has restored that.
 	UndoneBackup string `json:"undone_backup,omitempty"`
+	// Previous lists the other releases that had started when it completed.
+	Previous []string `json:"previous,omitempty"`
+	// Resumes lists the releases that may run again after this rollback, besides Release.
+	Resumes []string `json:"resumes,omitempty"`
 
 	// Stop asks all instances to leave the group and to wait. Whoever finds the lease expired may withdraw it; see Revoked.
 	Stop bool `json:"stop,omitempty"`
@@ -80,12 +85,18 @@ type SideRun struct {
 
 // ReleaseOf identifies a release by its build and its topology, which may depend on flags. p must not be expanded.
 func ReleaseOf(build string, p *graph.Plan) string {
-	parts := []any{build, p.Fingerprint(), Of(p, make([]int32, len(p.Subs))), OutlineOf(p)}
+	parts := []any{p.Fingerprint(), Of(p, make([]int32, len(p.Subs))), OutlineOf(p)}
 	for _, n := range p.Sagas() {
 		parts = append(parts, n.Saga.Steps, n.Saga.Pivot)
 	}
 	text, _ := json.Marshal(parts) // plain data cannot fail
-	return fmt.Sprintf("%.6x", sha256.Sum256(text))
+	return fmt.Sprintf("%.6x-%.4x", sha256.Sum256([]byte(build)), sha256.Sum256(text))
+}
+
+// SameTopology reports whether two releases differ at most in their build. The releases of an earlier Weir do not show that.
+func SameTopology(a, b string) bool {
+	_, topology, known := strings.Cut(a, "-")
+	return known && strings.HasSuffix(b, "-"+topology)
 }
 
 // ErrMustWait says that a deployment keeps an instance from running.
@@ -115,6 +126,10 @@ func withNames(list []string, more ...string) []string {
 	return list[max(len(list)-maxReleases, 0):]
 }
 
+func without(list []string, names ...string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(name string) bool { return slices.Contains(names, name) })
+}
+
 // IsHeldBy reports whether a process holds the lease of the deployment in progress.
 func (r Releases) IsHeldBy(holder string) bool {
 	return r.Deploying != nil && r.Deploying.Holder == holder
@@ -131,11 +146,12 @@ func (c *Control) Revoke() {
 // Complete records that the deployment in progress has succeeded. If it has stopped other releases, they stay stopped.
 func (r *Releases) Complete() {
 	d := *r.Deploying
+	d.Previous = without(r.Started, d.Release)
 	if d.Stop {
 		r.Replaced, r.Started = withNames(r.Replaced, r.Started...), nil
 	}
-	r.Replaced = slices.DeleteFunc(slices.Clone(r.Replaced), func(release string) bool { return release == d.Release })
-	r.RecordStart(d.Release)
+	running := append(slices.Clip(d.Resumes), d.Release)
+	r.Replaced, r.Started = without(r.Replaced, running...), withNames(r.Started, running...)
 	d.Lease, d.Stop, d.Step, d.Progress = Lease{}, false, "", ""
 	r.Deploying, r.Deployed = nil, &d
 }
