@@ -133,7 +133,7 @@ func TestInterruptedRewriteIsRolledBack(t *testing.T) {
 		_, err := w.try(counted, crashAt(restore.AfterDelete))
 		require.ErrorIs(t, err, errCrash)
 		id := w.inventory().Deploying.ID
-		w.refused(hourly(0, "out"), deploy.Options{}, "--rollback "+id+" --replay-outputs")
+		w.refusedOrIdle(hourly(0, "out"), deploy.Options{}, "--rollback "+id+" --replay-outputs")
 		w.stop()
 		w.deployWith(hourly(0, "out"), deploy.Options{Rollback: id, ReplayOutputs: true})
 		w.send("in", 120, "ann=4")

@@ -27,8 +27,8 @@ func TestRollbackDropsWhatTheDeploymentAdded(t *testing.T) {
 		id := w.deploy(withTotal.backfill("total", 1))
 		w.send("in", 1, "bob=5")
 		w.settle()
-		w.refused(accounts, deploy.Options{}, "add --rollback "+id)
-		w.refused(accounts, deploy.Options{Rollback: "another"}, "the last deployment is "+id)
+		w.refusedOrIdle(accounts, deploy.Options{}, "add --rollback "+id)
+		w.refusedOrIdle(accounts, deploy.Options{Rollback: "another"}, "the last deployment is "+id)
 
 		w.deployWith(accounts, deploy.Options{Rollback: id})
 		w.send("in", 2, "bob=5", "ann=30")

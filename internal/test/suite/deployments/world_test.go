@@ -58,6 +58,7 @@ func all(int64) string          { return "all" }
 // A world is a cluster with one application.
 type world struct {
 	t              *testing.T
+	form           form
 	cluster        *kfake.Cluster
 	addrs          []string
 	admin          *kadm.Client
@@ -72,10 +73,16 @@ type world struct {
 	run            *apptest.Run
 }
 
-// simulate runs a test in a new world.
+// simulate runs a test in a new world for each form of a deployment.
 func simulate(t *testing.T, test func(t *testing.T, w *world)) {
+	for _, f := range []form{byCommand, embedded} {
+		t.Run(string(f), func(t *testing.T) { simulateForm(t, f, test) })
+	}
+}
+
+func simulateForm(t *testing.T, f form, test func(t *testing.T, w *world)) {
 	kafkatest.Simulate(t, func(t *testing.T) {
-		w := &world{t: t, cluster: kafkatest.Fake(t), dir: t.TempDir(), dest: t.TempDir()}
+		w := &world{t: t, form: f, cluster: kafkatest.Fake(t), dir: t.TempDir(), dest: t.TempDir()}
 		w.addrs = w.cluster.ListenAddrs()
 		w.admin = kadm.NewClient(kafkatest.NewClient(t, w.addrs))
 		w.log.ShowOnFailure(t)
@@ -86,13 +93,17 @@ func simulate(t *testing.T, test func(t *testing.T, w *world)) {
 	})
 }
 
-func (w *world) build(r release) *stream.App {
+func (w *world) build(r release, changes ...func(*stream.Config)) *stream.App {
 	top := stream.New(app)
 	r(top)
-	built, err := top.Build(stream.Config{
+	cfg := stream.Config{
 		Brokers: w.addrs, Client: []kgo.Opt{kgo.Dialer(w.distance.Dial)}, StateDir: w.dir, Workers: 1, MemoryLimit: 32 << 20,
 		ID: w.id, Guarantee: w.guarantee, DropState: w.dropState, CommitInterval: w.commitInterval, Logger: w.log.Logger(),
-	})
+	}
+	for _, change := range changes {
+		change(&cfg)
+	}
+	built, err := top.Build(cfg)
 	require.NoError(w.t, err)
 	return built
 }
@@ -126,6 +137,9 @@ func (w *world) stop() {
 func (w *world) try(r release, o deploy.Options) (*inventory.Deployment, error) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), 5*timeout)
 	defer cancel()
+	if w.form == embedded {
+		return w.tryInRun(ctx, r, o)
+	}
 	o.Dest = w.dest
 	return deploy.Run(ctx, w.job(r), o)
 }
@@ -133,6 +147,9 @@ func (w *world) try(r release, o deploy.Options) (*inventory.Deployment, error) 
 // deployWith deploys and starts a release, and returns the ID of the deployment.
 func (w *world) deployWith(r release, o deploy.Options) string {
 	w.t.Helper()
+	if w.form == embedded {
+		return w.deployInRun(r, o)
+	}
 	done, err := w.try(r, o)
 	require.NoError(w.t, err)
 	require.NotNil(w.t, done, "nothing was deployed")
