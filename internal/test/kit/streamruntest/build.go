@@ -52,6 +52,11 @@ var BuildSQL = sync.OnceValues(func() (string, error) {
 	})
 })
 
+// Service builds the example of an embedding service, once for all tests, and returns its path.
+var Service = sync.OnceValues(func() (string, error) {
+	return buildOnce("service", func(path string) error { return buildProgram(path, module+"/examples/service") })
+})
+
 // Words builds the word count example as a job package, once for all tests, and returns its path.
 var Words = sync.OnceValues(func() (string, error) {
 	streamrun, err := Build()
