@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/weirstream/weir/internal/data/disk"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/serde"
 )
@@ -80,7 +81,7 @@ func (f *Failure) advice() string {
 		move    = "use another directory, " + restart
 	)
 	switch {
-	case errors.Is(f.Err, syscall.ENOSPC), errors.Is(f.Err, syscall.EDQUOT):
+	case disk.IsFull(f.Err):
 		return "the disk is full: free some space, " + after
 	case errors.Is(f.Err, fs.ErrPermission), errors.Is(f.Err, syscall.EROFS):
 		return "the directory is not writable; the application " + resumes + remedy.List("grant write access, "+restart, move)
@@ -200,7 +201,7 @@ func isOSError(err error) bool {
 // rewritten data goes to other sectors.
 func isUnreadable(err error) bool {
 	var path *fs.PathError
-	return errors.Is(err, syscall.EIO) && errors.As(err, &path) && strings.HasPrefix(path.Op, "read")
+	return disk.IsDeviceError(err) && errors.As(err, &path) && strings.HasPrefix(path.Op, "read")
 }
 
 // wait calls f, a Pebble call that may block on background work. It returns early if the database fails, because f

@@ -16,10 +16,11 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/program"
+	"github.com/weirstream/weir/internal/sys/process"
 )
 
 // platforms lists the supported build targets.
-var platforms = []string{"linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64"}
+var platforms = []string{"linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64", "windows/amd64"}
 
 func buildCommand() *cobra.Command {
 	var out string
@@ -94,7 +95,7 @@ func buildPackage(ctx context.Context, target, out string, chosen []string) (m *
 	binaries := map[string]string{}
 	for i, platform := range chosen {
 		goos, arch, _ := strings.Cut(platform, "/")
-		binaries[platform] = filepath.Join(dir, fmt.Sprint(i))
+		binaries[platform] = process.Executable(filepath.Join(dir, fmt.Sprint(i)))
 		if err := pkg.BuildFor(ctx, binaries[platform], goos, arch); err != nil {
 			return nil, "", err
 		}
@@ -102,7 +103,7 @@ func buildPackage(ctx context.Context, target, out string, chosen []string) (m *
 	// The job description comes from running the binary, which requires a build for the host platform.
 	native, ok := binaries[runtime.GOOS+"/"+runtime.GOARCH]
 	if !ok {
-		native = filepath.Join(dir, "here")
+		native = process.Executable(filepath.Join(dir, "here"))
 		if err := pkg.Build(ctx, native); err != nil {
 			return nil, "", err
 		}

@@ -3,7 +3,8 @@ package spill
 import (
 	"errors"
 	"fmt"
-	"syscall"
+
+	"github.com/weirstream/weir/internal/data/disk"
 )
 
 // Error is a failure of the scratch file. It is permanent: every later access to the pool's file returns it again.
@@ -19,7 +20,7 @@ func (e *Error) Unwrap() error { return e.Err }
 
 func (e *Error) Error() string {
 	remedy := "check the disk and the permissions of the directory, or set a writable state directory"
-	if errors.Is(e.Err, syscall.ENOSPC) || errors.Is(e.Err, syscall.EDQUOT) {
+	if disk.IsFull(e.Err) {
 		remedy = "the disk is full: free some space, enlarge the disk or raise the memory limit"
 	}
 	return fmt.Sprintf("the scratch file in %s, with %d bytes of records that wait for a slower upstream task, has failed: %v; "+

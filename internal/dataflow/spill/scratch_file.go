@@ -1,10 +1,11 @@
 package spill
 
 import (
-	"errors"
 	"io"
 	"math/bits"
 	"os"
+
+	"github.com/weirstream/weir/internal/data/disk"
 )
 
 // pageSize is the unit in which queues get file space. The file is sparse, so a short queue takes only the disk blocks that it has written.
@@ -144,17 +145,14 @@ func (f *scratchFile) shrink() {
 	_ = f.file.Truncate(int64(f.pages) * pageSize) // if this fails, the space is still reused
 }
 
-// open creates the file if necessary. It removes the name before the first write, so the system frees the space however the process ends.
+// open creates the file if necessary.
 func (f *scratchFile) open() error {
 	if f.file != nil || f.err != nil {
 		return f.err
 	}
-	file, err := os.CreateTemp(f.dir, "spill-")
+	file, err := disk.CreateScratch(f.dir, "spill-")
 	if err != nil {
 		return f.fail(err)
-	}
-	if err := os.Remove(file.Name()); err != nil {
-		return f.fail(errors.Join(err, file.Close()))
 	}
 	f.file = file
 	if f.wrap != nil {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/sys/process"
 )
 
 // Extension is the file name extension of job packages.
@@ -234,7 +235,7 @@ func (m *Manifest) Extract(file, dir, goos, arch string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	out := filepath.Join(dir, path.Base(m.Binaries[i].File))
+	out := process.Executable(filepath.Join(dir, path.Base(m.Binaries[i].File)))
 	to, err := os.OpenFile(out, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o755)
 	if err != nil {
 		return "", errors.Join(err, from.Close())

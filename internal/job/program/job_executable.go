@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/sys/process"
 )
 
 // Module is the path of the module that jobs import.
@@ -96,7 +97,7 @@ func (p *Program) open(ctx context.Context, target string, args []string) (err e
 		if err != nil {
 			return err
 		}
-		p.Path = filepath.Join(p.tempDir, pkg.Base())
+		p.Path = process.Executable(filepath.Join(p.tempDir, pkg.Base()))
 		if err := pkg.Build(ctx, p.Path); err != nil {
 			return err
 		}

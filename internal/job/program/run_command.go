@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/sys/process"
 )
 
 // Invocation is one run of a command inside a job binary.
@@ -43,7 +43,7 @@ func (p *Program) Run(ctx context.Context, in Invocation) error {
 	cmd := exec.CommandContext(ctx, p.Path, in.Flags...)
 	cmd.Env = append(p.Environ(in.Env...), command.Variable+"="+string(request))
 	cmd.Stdout, cmd.Stderr = in.Out, in.Err
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	process.InterruptOnCancel(cmd)
 	cmd.WaitDelay = interruptGrace
 	err = cmd.Run()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/uuid"
@@ -89,7 +90,8 @@ func openDirectory(files vfs.FS, path, app, instance string, workers int) (*dire
 	}
 	lock, err := d.fs.Lock(filepath.Join(path, "lock"))
 	var file *fs.PathError
-	if errors.As(err, &file) {
+	isDenied := runtime.GOOS == "windows" && errors.Is(err, fs.ErrPermission) // on Unix, this error can mean that the lock is held
+	if errors.As(err, &file) || isDenied {
 		return nil, state.AtDirectory(path, err)
 	} else if err != nil {
 		return nil, errclass.TryAgain(fmt.Errorf("state directory %s is in use by another process; each instance needs its own: %w", path, err))

@@ -35,7 +35,7 @@ func IsJob(target string) bool {
 
 // isPath reports whether target is a job by its form alone.
 func isPath(target string) bool {
-	return strings.HasSuffix(target, program.Extension) || strings.ContainsRune(target, filepath.Separator) || target == "." || target == ".."
+	return strings.HasSuffix(target, program.Extension) || strings.Contains(filepath.ToSlash(target), "/") || target == "." || target == ".."
 }
 
 // OneApp validates the arguments of a command that takes one application name or job.

@@ -2,7 +2,6 @@ package live
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"sync"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/internal/sys/process"
 )
 
 // terminalView is the full-screen live view. While it is open, standard output and standard error are redirected to its
@@ -124,11 +124,7 @@ func (m *liveModel) View() tea.View {
 
 // interrupt sends SIGINT to this process, because Ctrl-C raises no signal in raw mode. The first signal stops the job
 // and the second terminates the process.
-func interrupt() {
-	if self, err := os.FindProcess(os.Getpid()); err == nil {
-		_ = self.Signal(os.Interrupt)
-	}
-}
+func interrupt() { _ = process.InterruptSelf() }
 
 // A tailBuffer keeps the most recent lines written to it. It is safe for concurrent use.
 type tailBuffer struct {

@@ -12,13 +12,13 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
-	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/internal/job/program"
+	"github.com/weirstream/weir/internal/sys/process"
 )
 
 // A Supervisor runs the instances of a job.
@@ -111,7 +111,7 @@ func (s *Supervisor) runProcess(ctx context.Context, i *Instance) (cause exitCau
 	defer runtime.UnlockOSThread()
 	cmd := exec.Command(s.Program.Path, i.Args...)
 	cmd.Env = s.Program.Environ(i.Env...)
-	cmd.SysProcAttr = childProcAttr()
+	process.Supervise(cmd)
 	errOut := &lineWriter{w: s.ErrOut, prefix: s.label(i), hideStopped: s.Interactive}
 	cmd.Stdout, cmd.Stderr = &lineWriter{w: s.Out, prefix: s.label(i)}, errOut
 	cmd.WaitDelay = time.Second
@@ -131,32 +131,21 @@ func (s *Supervisor) runProcess(ctx context.Context, i *Instance) (cause exitCau
 	case killed:
 		return cause, fmt.Errorf("instance %d did not stop within %v and was killed; uncommitted records will be reprocessed",
 			i.Number, s.StopTimeout)
-	case err != nil && !isTerminated(err):
+	case err != nil && !process.WasTerminated(err): // a job installs its signal handler before it does any work
 		return cause, fmt.Errorf("instance %d did not stop cleanly: %w", i.Number, err)
 	}
 	s.Log.Info("stopped", "instance", i.Number)
 	return cause, nil
 }
 
-// isTerminated reports whether the process was killed by SIGTERM. That happens only before it installs its signal
-// handler, when it has done no work yet.
-func isTerminated(err error) bool {
-	var exit *exec.ExitError
-	if !errors.As(err, &exit) {
-		return false
-	}
-	status, ok := exit.Sys().(syscall.WaitStatus)
-	return ok && status.Signaled() && status.Signal() == syscall.SIGTERM
-}
-
-// stop sends SIGTERM to p when ctx is canceled, and kills p after StopTimeout. It returns early if p exits.
+// stop asks p to shut down when ctx is canceled, and kills p after StopTimeout. It returns early if p exits.
 func (s *Supervisor) stop(ctx context.Context, p *os.Process, ended <-chan struct{}) (killed bool) {
 	select {
 	case <-ended:
 		return false
 	case <-ctx.Done():
 	}
-	_ = p.Signal(syscall.SIGTERM) // the process may have just exited
+	_ = process.Terminate(p) // the process may have just exited
 	select {
 	case <-ended:
 		return false

@@ -1,0 +1,5 @@
+package process
+
+import "syscall"
+
+func terminateWithParent(attributes *syscall.SysProcAttr) { attributes.Pdeathsig = syscall.SIGTERM }
