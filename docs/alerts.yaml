@@ -4,14 +4,30 @@ groups:
     rules:
       - alert: WeirJobDown
         # An instance that has exited exports nothing, so the rule remembers the jobs of the last day. A backfill ends by design.
-        expr: max by (app) (max_over_time(weir_commits_total{app!~".+-fill-.+"}[1d])) unless on (app) weir_commits_total
+        # A stopped instance of an earlier Weir keeps its last count of tasks, but exports no lag.
+        expr: >-
+          max by (app) (max_over_time(weir_commits_total{app!~".+-fill-.+"}[1d]) or weir_run_failures_total)
+          unless on (app) (weir_tasks{state="running"} > 0 and on (app, instance_id) weir_lag_records)
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "no instance of {{ $labels.app }} is running"
-          description: "The last log line of an instance shows why it has exited."
+          summary: "no instance of {{ $labels.app }} is running a task"
+          description: "streamrun status shows whether a deployment has stopped the job. Otherwise see /readyz and the log of an instance."
+      - alert: WeirRunFails
+        expr: sum by (app) (increase(weir_run_failures_total[15m])) > 5
+        for: 15m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.app }} keeps failing and being restarted inside its service"
+          description: "The service gets the cause as the error of App.Run."
+      - alert: WeirWorkerStalled
+        expr: max by (app, instance_id) (weir_worker_stalled_seconds) > 300
+        labels: {severity: page}
+        annotations:
+          summary: "a worker of {{ $labels.app }} on {{ $labels.instance_id }} has made no progress for {{ $value }} seconds"
+          description: "A user function may be blocked. The worker's lag gauges are not updated meanwhile; streamrun lag has the true lag."
       - alert: WeirLagGrows
-        expr: sum by (app) (weir_lag_records) > 10000 and sum by (app) (deriv(weir_lag_records[10m])) > 0
+        expr: sum by (app) (max by (app, topic, partition) (weir_lag_records)) > 10000 and sum by (app) (deriv(weir_lag_records[10m])) > 0
         for: 10m
         labels: {severity: page}
         annotations:

@@ -34,7 +34,7 @@ func TestRegisteredMetricsMatchReference(t *testing.T) {
 	require.NoError(t, err)
 	for _, m := range All {
 		switch m.Name {
-		case "restores", "restore_remaining_records", "state_copies_ready", "state_disk_bytes", "refused_topics":
+		case "restores", "restore_remaining_records", "state_copies_ready", "state_disk_bytes", "refused_topics", "worker_stalled_seconds":
 			a.Func(m.Name, func() float64 { return 1 }) // normally registered by the engine
 		}
 	}
@@ -42,6 +42,7 @@ func TestRegisteredMetricsMatchReference(t *testing.T) {
 	for _, c := range a.registered {
 		c.Describe(descs)
 	}
+	newRunFailures("app").Describe(descs)
 	close(descs)
 	registered := map[string]string{}
 	for d := range descs {

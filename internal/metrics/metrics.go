@@ -147,6 +147,8 @@ type Worker struct {
 	name  string
 	names []string // operator names by node ID
 
+	assigned  prometheus.Gauge
+	running   prometheus.Gauge
 	spillFile prometheus.Gauge
 	spilled   int64 // the part of Spilled that this worker has added
 	last      time.Time
@@ -159,6 +161,7 @@ type Worker struct {
 func (a *App) Worker(name string, operators []string) *Worker {
 	return &Worker{
 		App: a, name: name, names: operators, used: map[string]usage{}, drops: map[flow.DropKey]int64{},
+		assigned: a.Tasks.WithLabelValues(name, "assigned"), running: a.Tasks.WithLabelValues(name, "running"),
 		spillFile: a.SpillFile.WithLabelValues(name),
 	}
 }
@@ -237,18 +240,22 @@ func (w *Worker) ObserveSpill(now, total int64) {
 	w.spilled = total
 }
 
+// ObserveTaskCounts is not rate-limited like Observe, because a worker's last call must take effect.
+func (w *Worker) ObserveTaskCounts(assigned, running int) {
+	w.assigned.Set(float64(assigned))
+	w.running.Set(float64(running))
+}
+
 // observeEvery is the minimum interval between gauge updates.
 const observeEvery = 500 * time.Millisecond
 
 // Observe sets the gauges of the worker's tasks.
-func (w *Worker) Observe(tasks []*task.Task, assigned int) {
+func (w *Worker) Observe(tasks []*task.Task) {
 	if now := time.Now(); now.Sub(w.last) < observeEvery {
 		return
 	} else {
 		w.last = now
 	}
-	w.Tasks.WithLabelValues(w.name, "assigned").Set(float64(assigned))
-	w.Tasks.WithLabelValues(w.name, "running").Set(float64(len(tasks)))
 	w.observeStores(tasks)
 	for _, t := range tasks {
 		w.observeOperators(t)
@@ -341,6 +348,13 @@ func (w *Worker) Stopped(t *task.Task) {
 		w.Idle.DeleteLabelValues(t.ID.String(), in.Topic)
 		w.Delay.DeleteLabelValues(t.ID.String(), in.Topic)
 		w.Lag.DeleteLabelValues(in.Topic, strconv.Itoa(int(in.Partition)))
+	}
+}
+
+// ForgetRound removes the gauges that nothing updates once the workers have stopped.
+func (a *App) ForgetRound() {
+	for _, g := range []*prometheus.GaugeVec{a.Cache, a.Unwritten, a.Format, a.GlobalRows, a.GlobalLag, a.DeadLettersOpen, a.DeadLetterAge} {
+		g.Reset()
 	}
 }
 

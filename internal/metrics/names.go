@@ -35,7 +35,8 @@ var All = []Metric{
 		"Dead letters not yet redriven, purged or superseded. One instance counts them for the application every 15 seconds."},
 	{"dead_letter_oldest_seconds", "gauge", []string{"topic"}, "Age of the oldest open dead letter; 0 if there is none."},
 	{"lag_records", "gauge", []string{"topic", "partition"},
-		"Consumer lag: offsets between the processing position and the partition's end offset as of the last fetch."},
+		"Consumer lag: offsets between the processing position and the partition's end offset as of the last fetch. While the group has " +
+			"no members, every waiting instance reports the lag of the committed offsets, so take the maximum per partition before a sum."},
 	{"task_watermark_seconds", "gauge", []string{"task"}, "The task's watermark: event time, in seconds since the epoch."},
 	{"input_watermark_seconds", "gauge", []string{"task", "topic"},
 		"Watermark of a task's input partition. The task's watermark is the minimum over inputs that are not idle. An input " +
@@ -58,6 +59,10 @@ var All = []Metric{
 	{"aborts_total", "counter", nil, "Commit intervals aborted because the commit failed or its outcome was unknown."},
 	{"client_rebuilds_total", "counter", nil, "Number of times a worker had to recreate its Kafka client."},
 	{"tasks", "gauge", []string{"worker", "state"}, "Number of tasks by state: assigned, or running (restored and processing)."},
+	{"worker_stalled_seconds", "gauge", nil,
+		"Longest time for which a worker has made no progress although the brokers respond, for example in a user function."},
+	{"run_failures_total", "counter", nil,
+		"Calls of Run that returned an error. Unlike the other metrics, it stays registered after Run, and has no instance_id."},
 	{"cache_bytes", "gauge", []string{"worker", "store"}, "Memory used by the cache of a state store."},
 	{"unwritten_rows", "gauge", []string{"worker", "store"}, "Committed rows not yet written to Pebble; replayed after a crash."},
 	{"lost_tails_total", "counter", []string{"topic"},
@@ -98,7 +103,7 @@ func Document(w io.Writer) error {
 	b.WriteString(`# Metrics
 
 Weir registers these Prometheus metrics with ` + "`Config.Metrics`" + `. A job started with ` + "`-http`" + ` serves them at /metrics.
-Every metric has the labels ` + "`app` and `instance_id`" + `.
+They have the labels ` + "`app` and `instance_id`" + `.
 
 See also the [alerting rules](../alerts.yaml), the [Grafana dashboard](../dashboard.json) and the
 [benchmark of a scrape](../../benchmarks/README.md#microbenchmarks). The tests check the rules and the dashboard with Prometheus's own code

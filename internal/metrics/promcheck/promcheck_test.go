@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/prometheus/model/rulefmt"
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/storage"
 )
 
 const (
@@ -80,10 +81,25 @@ var scenarios = map[string]scenario{
 	"WeirJobDown": {
 		bad: `weir_commits_total{app="a", instance_id="exited"} 0+9x10
 			weir_commits_total{app="a-fill-1", instance_id="finished"} 0+9x10
+			weir_tasks{app="a", instance_id="replaced-earlier-weir", state="running"} 6x30
+			weir_tasks{app="b", instance_id="i", state="running"} 1x30
+			weir_lag_records{app="b", instance_id="i"} 0x30
 			weir_commits_total{app="b", instance_id="i"} 0x30`,
 		good: `weir_commits_total{app="a", instance_id="replaced"} 0+9x10
+			weir_tasks{app="a", instance_id="idle", state="running"} _x10 1x20
+			weir_lag_records{app="a", instance_id="idle"} _x10 0x20
 			weir_commits_total{app="a", instance_id="idle"} _x10 0x20`,
 		labels: `{app="a"}`,
+	},
+	"WeirRunFails": {
+		bad:    `weir_run_failures_total{app="a"} 1+1x30`,
+		good:   `weir_run_failures_total{app="a"} 9x20 10x10`,
+		labels: `{app="a"}`,
+	},
+	"WeirWorkerStalled": {
+		bad:    `weir_worker_stalled_seconds{app="a", instance_id="i"} 0x20 0+60x10`,
+		good:   `weir_worker_stalled_seconds{app="a", instance_id="i"} 600x20 5x10`,
+		labels: `{app="a", instance_id="i"}`,
 	},
 	"WeirIngestIncomplete": {
 		bad:    `weir_ingest_problems{app="a", instance_id="i"} 0x20 1x10`,
@@ -240,7 +256,6 @@ func TestAlerts(t *testing.T) {
 	if len(list) != len(scenarios) {
 		t.Errorf("%d alerts, but %d scenarios", len(list), len(scenarios))
 	}
-	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1 << 20, Timeout: time.Minute, Parser: parser.NewParser(parser.Options{})})
 	for _, r := range list {
 		t.Run(r.Alert, func(t *testing.T) {
 			s, ok := scenarios[r.Alert]
@@ -249,21 +264,23 @@ func TestAlerts(t *testing.T) {
 			}
 			expr := "count by (" + strings.Join(labelNames(s.labels), ", ") + ") (" + r.Expr + ")"
 			for _, series := range []string{s.bad, cmp.Or(s.first, s.bad)} {
-				if got := eval(t, engine, series, expr); got != s.labels+" => 1 @[1800000]" {
+				if got := eval(t, load(t, series), expr, 30); got != s.labels+" => 1 @[1800000]" {
 					t.Errorf("alert should fire on %s, got %q", series, got)
 				}
 			}
-			if got := eval(t, engine, s.good, expr); got != "" {
+			if got := eval(t, load(t, s.good), expr, 30); got != "" {
 				t.Errorf("alert should not fire, got %q", got)
 			}
 		})
 	}
 }
 
-// eval evaluates an expression at minute 30 of the given series.
-func eval(t *testing.T, engine *promql.Engine, scenario, expr string) string {
+var engine = promql.NewEngine(promql.EngineOpts{MaxSamples: 1 << 20, Timeout: time.Minute, Parser: parser.NewParser(parser.Options{})})
+
+// eval evaluates an expression at one minute of the given series.
+func eval(t *testing.T, series storage.Queryable, expr string, minute int) string {
 	t.Helper()
-	q, err := engine.NewInstantQuery(t.Context(), load(t, scenario), nil, expr, time.UnixMilli(0).Add(30*time.Minute))
+	q, err := engine.NewInstantQuery(t.Context(), series, nil, expr, time.UnixMilli(0).Add(time.Duration(minute)*time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}

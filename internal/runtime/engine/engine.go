@@ -103,6 +103,7 @@ type Engine struct {
 	brokers *client.Capabilities
 	metrics *metrics.App
 	orphans *txn.OrphanFencer // nil without exactly-once
+	lag     *unattendedLag    // nil without a registry
 
 	deployment ownDeployment // belongs to the goroutine of Run
 
@@ -187,6 +188,9 @@ func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
 	defer func() {
 		e.queries.MarkStopped()
 		e.health.recordExit(ctx, err)
+		if err != nil && ctx.Err() == nil {
+			metrics.CountRunFailure(e.cfg.Metrics, e.declared.App)
+		}
 	}()
 	e.bounded = bounded
 	if err := e.prepare(ctx); err != nil {
@@ -272,7 +276,7 @@ func (e *Engine) process(ctx context.Context, end func(string, int32) int64) err
 	}
 }
 
-// resetRound releases the workers and global tables of a finished round.
+// resetRound releases the workers, global tables and gauges of a finished round.
 func (e *Engine) resetRound() {
 	e.workers.clear()
 	if e.globals != nil {
@@ -282,10 +286,14 @@ func (e *Engine) resetRound() {
 		}
 		e.globals = nil
 	}
+	e.standbys.Store(nil)
+	e.metrics.ForgetRound()
+	e.lag.resume()
 }
 
 // runWorkers runs the workers and background jobs of one round, until one of them fails or runCtx is done.
 func (e *Engine) runWorkers(runCtx context.Context, end func(string, int32) int64) error {
+	e.lag.suspend()
 	stay := e.keepMembership(runCtx)
 	working, flushed := e.local.flushBeforeStop(runCtx, e.bounded)
 	defer flushed()

@@ -61,7 +61,8 @@ func (h *health) setPhase(phase string) { h.phase.Store(phase) }
 type loopSample struct {
 	state  *worker.State
 	at     time.Time
-	warned bool // the current stall has been logged
+	stall  time.Duration // since at, as of the last sample
+	warned bool          // the current stall has been logged
 }
 
 // monitor samples the progress of the workers until ctx is done.
@@ -113,15 +114,27 @@ func (h *health) sample(ctx context.Context, cl *kgo.Client) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, i := range blocked {
-		switch t := &h.samples[i]; {
-		case brokersDown:
+		t := &h.samples[i]
+		if brokersDown {
 			t.at = now
-		case !t.warned && now.Sub(t.at) > cmp.Or(h.cfg.Replaced.StuckAfter/2, workerWarnAfter):
+		}
+		t.stall = now.Sub(t.at)
+		if !t.warned && t.stall > cmp.Or(h.cfg.Replaced.StuckAfter/2, workerWarnAfter) {
 			t.warned = true
 			h.cfg.Log.Warn("worker is making no progress; a user function may be blocked, or a partition may not be accepting writes",
 				"worker", workerName(h.cfg.Instance, i), "since", utc(t.at))
 		}
 	}
+}
+
+// longestStall returns for how long the slowest worker has made no progress.
+func (h *health) longestStall() (longest time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, t := range h.samples {
+		longest = max(longest, t.stall)
+	}
+	return longest
 }
 
 // recordRoundEnd notes that the workers have stopped, and that no others start for now.

@@ -115,6 +115,7 @@ func (e *Engine) logStopped() {
 // close releases all resources, and adds its errors to the result of the run. After a simulated crash it writes nothing to disk.
 func (e *Engine) close(result error, crashed bool) error {
 	errs := []error{e.deployment.finish(result)}
+	e.lag.suspend()
 	if e.globals != nil {
 		e.globals.Close()
 	}

@@ -44,6 +44,8 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 	if err := e.checkBrokers(ctx, conn); err != nil {
 		return err
 	}
+	e.lag = e.newUnattendedLag()
+	e.lag.resume()
 	if err := checkACLs(ctx, e.cfg, e.client); err != nil {
 		return err
 	}
@@ -128,6 +130,7 @@ func (e *Engine) expandPatterns(ctx context.Context) error {
 func (e *Engine) registerGauges() {
 	e.health.restoring.Replayed = func(store string, n int64) { e.metrics.Restored.WithLabelValues(store).Add(float64(n)) }
 	e.health.restoring.Lost = e.countTruncation
+	e.metrics.Func("worker_stalled_seconds", func() float64 { return e.health.longestStall().Seconds() })
 	e.metrics.Func("restores", func() float64 { return float64(e.health.restoring.Restores.Load()) })
 	e.metrics.Func("restore_remaining_records", func() float64 { return float64(e.health.restoring.Remaining.Load()) })
 	e.metrics.Func("state_copies_ready", func() float64 {

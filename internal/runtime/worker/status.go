@@ -86,6 +86,12 @@ func serdeWaitReason(id task.ID, err error) string {
 	return fmt.Sprintf("task %v to recover from a transient serde or service error: %v", id, err)
 }
 
+// setState keeps the readiness check and the task gauges in agreement.
+func (m *taskManager) setState(s *State) {
+	m.cfg.Metrics.ObserveTaskCounts(s.Tasks, s.Running)
+	m.status.state.Store(s)
+}
+
 // publishState publishes a new State snapshot and updates the task metrics.
 func (m *taskManager) publishState() {
 	s := State{
@@ -117,8 +123,8 @@ func (m *taskManager) publishState() {
 	if !s.Assigned {
 		s.WaitReason, s.Stuck = "the group", false
 	}
-	m.status.state.Store(&s)
-	m.cfg.Metrics.Observe(m.running, len(m.assigned))
+	m.setState(&s)
+	m.cfg.Metrics.Observe(m.running)
 	m.cfg.Metrics.ObserveSpill(m.lanes.Spilled(), m.lanes.SpilledTotal())
 	m.serveReports()
 }

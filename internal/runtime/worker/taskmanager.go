@@ -203,7 +203,7 @@ func (m *taskManager) dropAll() { m.drop(slices.Collect(maps.Keys(m.assigned))..
 // closeAll closes all tasks and waits for the background goroutines. Afterwards the database can be closed.
 func (m *taskManager) closeAll() {
 	m.status.assignment.Store(nil)
-	m.status.state.Store(&State{WaitReason: "the group"})
+	m.setState(&State{WaitReason: "the group"})
 	m.dropAll()
 	m.cancelCalls(nil)
 	m.background.Wait()

@@ -115,7 +115,7 @@ func slice(b *testing.B, t *task.Task, w *metrics.Worker, list []*kgo.Record, of
 	w.Written(map[string]int64{"out": sliceSize})
 	w.Committed(time.Millisecond)
 	w.Count(t)
-	w.Observe([]*task.Task{t}, 1)
+	w.Observe([]*task.Task{t})
 	return offset
 }
 

@@ -1,0 +1,2 @@
+// Package outages tests the metrics of instances that process nothing. Package promcheck evaluates the shipped alerts on the same scrapes.
+package outages
