@@ -245,9 +245,11 @@ and in denied_topics with --json. To detect them for a stopped application, spec
 		fmt.Fprintf(w, "tasks      %s\n", tasks)
 		fmt.Fprintf(w, "lag        %d offsets\n", app.Lag())
 		fmt.Fprintf(w, "watermark  %s (lowest committed watermark of all tasks)\n", cli.EventTime(app.Watermark()))
-		printDeployment(w, a)
+		deployment := printDeployment(w, a)
 		printFutureInputs(w, app.FutureInputs(time.Now()))
 		switch {
+		case len(app.Members) == 0 && deployment.Outage != "":
+			return fmt.Errorf("no instance is processing records\n%s\n%s", deployment.Outage, deployment.Remedy)
 		case len(app.Members) == 0:
 			return errors.New("no instance is running: start one with streamrun run")
 		case !strings.EqualFold(app.State, "Stable"):
@@ -259,13 +261,16 @@ and in denied_topics with --json. To detect them for a stopped application, spec
 	})
 }
 
-func printDeployment(w io.Writer, a *cli.Connection) {
+// printDeployment returns what it has printed, or zero.
+func printDeployment(w io.Writer, a *cli.Connection) inspect.Deployment {
 	switch d, err := inspect.LastDeployment(context.Background(), a.Client, a.App); {
 	case err != nil:
 		fmt.Fprintf(w, "deployment unknown: %v\n", err)
 	case d != nil:
 		fmt.Fprintf(w, "deployment %s (%s)\n", d.ID, d.Status)
+		return *d
 	}
+	return inspect.Deployment{}
 }
 
 func printFutureInputs(w io.Writer, inputs []inspect.Input) {

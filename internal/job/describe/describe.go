@@ -220,18 +220,18 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	case graph.Source, graph.Sink, graph.Global:
 		if n.Pattern != nil {
 			o.Topic = n.Pattern.Text
-			t.add(Topic{Name: o.Topic, Key: n.Key, Value: n.Value}, Pattern)
+			t.Add(Topic{Name: o.Topic, Key: n.Key, Value: n.Value}, Pattern)
 			break
 		}
 		if o.Topic = n.Topic; n.Topic != "" { // a routing sink chooses its topics at run time
-			t.add(Topic{Name: n.Topic, Key: n.Key, Value: n.Value}, kinds[n.Kind])
+			t.Add(Topic{Name: n.Topic, Key: n.Key, Value: n.Value}, kinds[n.Kind])
 		}
 	case graph.RepartitionSink, graph.RepartitionSource:
 		o.Topic = p.RepartitionTopic(n)
-		t.add(Topic{Name: o.Topic, Key: n.Key, Value: n.Value, Partitions: n.Partitions}, Repartition)
+		t.Add(Topic{Name: o.Topic, Key: n.Key, Value: n.Value, Partitions: n.Partitions}, Repartition)
 	case graph.Database:
 		o.Topic = p.ChangelogTopic(n)
-		t.add(Topic{Name: o.Topic, Key: n.Key, Value: n.Value}, DatabaseLog)
+		t.Add(Topic{Name: o.Topic, Key: n.Key, Value: n.Value}, DatabaseLog)
 	case graph.Stateful:
 		if n.Store != nil {
 			o.Store = store(t, p, n)
@@ -241,7 +241,7 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 		o.Watermarks = n.Reader.Strategy.String()
 	}
 	if n.Policy != nil && n.Policy.Action == flow.DeadLetter {
-		t.add(Topic{Name: n.Policy.Topic}, DeadLetter)
+		t.Add(Topic{Name: n.Policy.Topic}, DeadLetter)
 	}
 	return o
 }
@@ -251,12 +251,12 @@ func store(t *Topology, p *graph.Plan, n *graph.Node) *Store {
 		Name: n.Name, Kind: n.Store.Kind, Window: n.Window, TTL: n.Store.TTL, Key: n.Store.Key, Value: n.Store.Value,
 		Changelog: p.ChangelogTopic(n),
 	}
-	t.add(Topic{Name: s.Changelog, Key: s.Key, Value: s.Value}, Changelog)
+	t.Add(Topic{Name: s.Changelog, Key: s.Key, Value: s.Value}, Changelog)
 	return s
 }
 
-// add records that the topic has the given role.
-func (t *Topology) add(topic Topic, role string) {
+// Add records that the topic has the given role.
+func (t *Topology) Add(topic Topic, role string) {
 	i := slices.IndexFunc(t.Topics, func(o Topic) bool { return o.Name == topic.Name })
 	if i < 0 {
 		t.Topics, i = append(t.Topics, topic), len(t.Topics)

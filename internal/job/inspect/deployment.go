@@ -3,6 +3,7 @@ package inspect
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,20 +18,51 @@ type Deployment struct {
 	Complete bool   `json:"complete"`
 	Stopped  bool   `json:"stopped"` // the instances wait for it
 	Status   string `json:"status"`  // the last step and progress that it has reported
+
+	// Outage and Remedy explain a group without members. They are empty if no deployment keeps instances from running.
+	Outage string `json:"-"`
+	Remedy string `json:"-"`
+}
+
+// Inventory returns nil if the application has no inventory, or if it may not be read.
+func Inventory(ctx context.Context, cl *kgo.Client, app string) (*inventory.Inventory, error) {
+	inv, _, _, err := (&inventory.Log{Topic: inventory.TopicOf(app), Options: cl.Opts()}).Read(ctx)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return nil, nil
+	}
+	return inv, err
 }
 
 // LastDeployment returns nil if the application has had no deployment, or if its inventory may not be read.
 func LastDeployment(ctx context.Context, cl *kgo.Client, app string) (*Deployment, error) {
-	inv, _, _, err := (&inventory.Log{Topic: inventory.TopicOf(app), Options: cl.Opts()}).Read(ctx)
+	inv, err := Inventory(ctx, cl, app)
+	return DeploymentOf(inv), err
+}
+
+// DeploymentOf returns nil if inv is nil or records no deployment.
+func DeploymentOf(inv *inventory.Inventory) (d *Deployment) {
 	switch {
-	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.TopicAuthorizationFailed):
 	case inv == nil:
-		return nil, err
+		return nil
 	case inv.Deploying != nil:
-		d := inv.Deploying
-		return &Deployment{ID: d.ID, Stopped: d.Stop, Status: strings.TrimSuffix(d.Step+": "+d.Progress, ": ")}, nil
+		open := inv.Deploying
+		d = &Deployment{ID: open.ID, Stopped: open.Stop, Status: strings.TrimSuffix(open.Step+": "+open.Progress, ": ")}
 	case inv.Deployed != nil:
-		return &Deployment{ID: inv.Deployed.ID, Complete: true, Status: "complete"}, nil
+		d = &Deployment{ID: inv.Deployed.ID, Complete: true, Status: "complete"}
+	default:
+		return nil
 	}
-	return nil, nil
+	switch last := inv.Deployed; {
+	case d.Stopped:
+		d.Outage = fmt.Sprintf("Deployment %s has stopped the instances, and is not complete (%s).", d.ID, d.Status)
+		d.Remedy = "Wait while it makes progress. If its process has ended, run the same deployment again."
+	case last != nil && len(inv.Replaced) > 0:
+		d.Outage = fmt.Sprintf("Deployment %s is complete, but its release %s has not started or has stopped. Instances of the releases "+
+			"that were replaced stay idle.", last.ID, last.Release)
+		d.Remedy = "Start the deployed release, or read its log if it fails."
+		if last.Undoes == "" {
+			d.Remedy += fmt.Sprintf(" To go back, deploy the previous release with the setting rollback=%s.", last.ID)
+		}
+	}
+	return d
 }

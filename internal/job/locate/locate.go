@@ -13,6 +13,9 @@ import (
 // Command is the name of the job command. It reads a Request and prints a Result as JSON.
 const Command = "locate"
 
+// Path is the route of the query port that takes the parameters store and key, and responds with a Result.
+const Path = "/locate"
+
 // Request names a key of a store.
 type Request struct {
 	Store  string   `json:"store"`

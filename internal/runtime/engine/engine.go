@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/job/deploy"
+	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/metrics"
@@ -148,9 +149,17 @@ func New(cfg Config) *Engine {
 	e.patterns = &patternWatcher{cfg: &cfg, health: e.health, declared: cfg.Plan}
 	e.queries = queryservice.New(queryservice.Config{
 		App: cfg.Plan.App, Address: cfg.Queries, Log: cfg.Log, Errors: logged, Workers: e.workers, Standbys: e.standbys.Load,
-		Security: cfg.QueriesSecurity, Stores: cfg.QueriesStores, ClientLimit: cfg.QueriesClientLimit,
+		Security: cfg.QueriesSecurity, Stores: cfg.QueriesStores, ClientLimit: cfg.QueriesClientLimit, Describe: e.describe,
 	})
 	return e
+}
+
+func (e *Engine) describe() describe.Running {
+	guarantee := "at_least_once"
+	if e.cfg.ExactlyOnce {
+		guarantee = "exactly_once"
+	}
+	return describe.Running{Release: e.release(), Topology: describe.Of(e.declared, guarantee)}
 }
 
 // Router returns the router for interactive queries against the whole app. It may be used before Run.

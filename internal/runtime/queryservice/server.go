@@ -104,13 +104,13 @@ func (s *Service) Start(res Resources) (stop func(), err error) {
 	}, nil
 }
 
-// portHandler returns the handler of the query port: the JSON API, task activity, and the endpoint for forwarded queries.
+// portHandler returns the handler of the query port: the JSON API, the routes for streamrun, and the endpoint for forwarded queries.
 func (s *Service) portHandler(warn *warnings) http.Handler {
 	limit := cmp.Or(s.cfg.ClientLimit, defaultClientLimit)
 	forwarded := func(stores query.Holder) http.Handler {
 		return route.Handler(s.cfg.App, s.res.Instance, stores, maxConcurrentQueries)
 	}
-	api, mux := s.withTasks(s.Handler()), http.NewServeMux()
+	api, mux := s.withOperatorRoutes(s.Handler()), http.NewServeMux()
 	mux.Handle("/", &guard{
 		credentials: s.credentials, warnings: warn, active: map[string]*clientLoad{},
 		limit: limit, refuse: web.Refuse, clients: api, peers: api,

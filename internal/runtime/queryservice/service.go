@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -37,6 +38,7 @@ type Config struct {
 	Errors   *errorlog.Log // what the instance has logged; required with an Address
 	Workers  Workers
 	Standbys func() *standby.Manager // returns the current standby manager, or nil
+	Describe func() describe.Running // returns a description that the caller owns; required with an Address
 
 	Security    access.Config
 	Stores      []string // the stores that are exposed over HTTP; nil for all

@@ -15,7 +15,6 @@ import (
 
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
-	"github.com/weirstream/weir/internal/runtime/queryservice/web"
 )
 
 const (
@@ -116,12 +115,4 @@ func (t tasksRoute) fetch(ctx context.Context, m route.Member) (none activity.In
 		return none, fmt.Errorf("another instance responds at its address %s; check queries-address", m.Address)
 	}
 	return body.Instances[0], nil
-}
-
-// withTasks adds the /tasks route to api.
-func (s *Service) withTasks(api http.Handler) http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle("/", api)
-	mux.Handle("GET "+activity.Path, web.Tasks(newTasksRoute(s).serve))
-	return mux
 }

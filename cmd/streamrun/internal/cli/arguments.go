@@ -38,10 +38,14 @@ func isPath(target string) bool {
 	return strings.HasSuffix(target, program.Extension) || strings.Contains(filepath.ToSlash(target), "/") || target == "." || target == ".."
 }
 
+// ErrNoApp says that the APP|JOB argument is missing.
+var ErrNoApp = errors.New("missing argument: specify an application name, a .sql file, a .job package, " +
+	"a job binary or a Go package directory")
+
 // OneApp validates the arguments of a command that takes one application name or job.
 func OneApp(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
-		return errors.New("missing argument: specify an application name, a .sql file, a .job package, a job binary or a Go package directory")
+		return ErrNoApp
 	}
 	return OneJob(cmd, args)
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/sagas"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/inspect"
-	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
@@ -58,7 +57,7 @@ func (a *api) job(context.Context, url.Values) (any, error) {
 	}
 	return map[string]any{
 		"app": a.Topology.App, "guarantee": a.Topology.Guarantee, "stores": stores, "diagram": a.diagram,
-		"has_sagas": len(sagas.Of(a.Monitor)) > 0,
+		"has_sagas": len(sagas.Of(a.Monitor)) > 0, "version": a.Version(),
 	}, nil
 }
 
@@ -67,7 +66,8 @@ type liveResponse struct {
 	Top      *explain.Summary `json:"top"`
 	Why      *explain.Report  `json:"why"`
 	WhyError string           `json:"why_error,omitempty"`
-	Routes   []highlight      `json:"routes"` // by answer
+	Routes   []highlight      `json:"routes"`  // by answer
+	Version  string           `json:"version"` // of the topology
 }
 
 func (a *api) live(ctx context.Context, _ url.Values) (any, error) {
@@ -75,7 +75,7 @@ func (a *api) live(ctx context.Context, _ url.Values) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := liveResponse{Top: explain.Top(s), Routes: []highlight{}}
+	r := liveResponse{Top: explain.Top(s), Routes: []highlight{}, Version: a.Version()}
 	if r.Why, err = explain.Why(s, explain.Question{}); err != nil {
 		r.WhyError = err.Error()
 		return r, nil
@@ -137,6 +137,9 @@ type letter struct {
 
 // deadLetters returns the number of open dead letters, and the newest of them.
 func (a *api) deadLetters(ctx context.Context, _ url.Values) (any, error) {
+	if a.Coverage.Outline {
+		return map[string]any{"unknown": true}, nil
+	}
 	topics, open, letters := append([]string{}, a.Topology.With(describe.DeadLetter)...), 0, []letter{}
 	keepNewest := func() {
 		slices.SortStableFunc(letters, func(a, b letter) int { return cmp.Compare(b.FirstSeen, a.FirstSeen) })
@@ -197,12 +200,10 @@ func (a *api) stuckSagas(ctx context.Context, _ url.Values) (any, error) {
 	return map[string]any{"sagas": list, "more": more}, nil
 }
 
-// savepoints runs inside the job's binary, because only that may have the S3 driver.
-func (a *api) savepoints(ctx context.Context, _ url.Values) (any, error) {
+func (a *api) savepoints(ctx context.Context, _ url.Values) (_ any, err error) {
 	list := json.RawMessage("[]")
 	if a.savepointsAt != "" {
-		request := take.Request{Action: take.ActionList, Location: a.savepointsAt, JSON: true}
-		if err := a.Run(ctx, take.Command, request, &list); err != nil {
+		if list, err = a.Savepoints(ctx, a.savepointsAt); err != nil {
 			return nil, err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // Command returns the streamrun console command.
 func Command() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "console JOB [flags] [-- the job's own flags]",
+		Use:   "console APP|JOB [flags] [-- the job's own flags]",
 		Short: "Serve a read-only web page about a job",
 		Long: `console serves a web page with the live topology of a job: input and output rates, lag, watermark delay, the path
 that holds event time back, state sizes, errors, restarts, task skew, hot keys, row lookup, late records, dead letters,
@@ -20,10 +20,10 @@ stuck sagas and savepoints. Press Ctrl-C to stop.
 
 The page has no login and shows whatever this command's credentials can read, so it listens only on loopback. To use it
 from another machine, forward the port with ssh. Most figures need instances with --queries.
-` + monitor.QueryPortHelp + "\n\n" + cli.JobHelp,
-		Example: `  streamrun console clickstream.job --brokers localhost:9092
+` + monitor.QueryPortHelp + "\n\n" + monitor.TargetHelp,
+		Example: `  streamrun console clickstream --brokers localhost:9092
   streamrun console clickstream.job --brokers localhost:9092 --addr localhost:8070 --savepoints /var/backups/clickstream`,
-		Args: cli.OneJob,
+		Args: cli.OneApp,
 	}
 	flags := monitor.AddFlags(cmd)
 	address := cmd.Flags().String("addr", DefaultAddress, "listen on this loopback `host:port`; port 0 picks a free port")
@@ -37,7 +37,9 @@ from another machine, forward the port with ssh. Most figures need instances wit
 			return err
 		}
 		defer done()
-		server, err := Start(*address, Handler(m, *savepoints))
+		handler := follow(cmd.Context(), m, *savepoints)
+		defer handler.close()
+		server, err := Start(*address, handler)
 		if err != nil {
 			return cli.Failed(fmt.Errorf("%w; choose another --addr", err))
 		}

@@ -18,6 +18,9 @@ type Cause string
 // Causes.
 const (
 	NoOwner           Cause = "no_owner"
+	Deploying         Cause = "deploying"
+	ReleaseNotRunning Cause = "release_not_running"
+	Undescribed       Cause = "undescribed"
 	RestoreIncomplete Cause = "restore_incomplete"
 	OffsetsLost       Cause = "offsets_lost"
 	Restoring         Cause = "restoring"
@@ -49,7 +52,7 @@ func (c Cause) severity() string {
 	switch c {
 	case Advancing, Current, Closed, Closing:
 		return OK
-	case NoOwner, RestoreIncomplete, OffsetsLost, Failing, MissingTopic, AheadOfClock:
+	case NoOwner, Deploying, ReleaseNotRunning, RestoreIncomplete, OffsetsLost, Failing, MissingTopic, AheadOfClock:
 		return Problem
 	}
 	return Waiting
@@ -94,7 +97,9 @@ func (in input) String() string {
 
 // cannotStart returns the reason why starting a stopped job would fail.
 func (s *Snapshot) cannotStart() (f Finding, found bool) {
-	switch r := s.Restore; {
+	switch r, d := s.Restore, s.Deployment; {
+	case d != nil && d.Stopped: // a restore in progress is then a part of it
+		return finding(Deploying, d.Remedy, "%s", d.Outage), true
 	case r != nil:
 		return finding(RestoreIncomplete, "Wait for the restore to end. If it was interrupted, run streamrun restore again with the same "+
 			"arguments.", "The restore of savepoint %s from %s is in progress or was interrupted, so the job cannot start.",
@@ -116,6 +121,8 @@ func (s *Snapshot) notRunning(t task) (f Finding, found bool) {
 		reason = ": " + live.Reason
 	}
 	switch {
+	case s.Deployment != nil && s.Deployment.Outage != "":
+		return finding(ReleaseNotRunning, s.Deployment.Remedy, "%s", s.Deployment.Outage), true
 	case len(s.Group.Members) == 0:
 		return finding(NoOwner, "Start the job with streamrun run.", "No instance is running."), true
 	case !isOwned:

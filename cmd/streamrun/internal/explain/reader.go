@@ -68,7 +68,7 @@ func (r *Reader) Read(ctx context.Context) (*Snapshot, error) {
 	return s, nil
 }
 
-// readRestore sets s.Restore from the inventory.
+// readRestore sets s.Restore and s.Deployment from the inventory.
 func (r *Reader) readRestore(ctx context.Context, s *Snapshot) error {
 	log := inventory.Log{Topic: inventory.TopicOf(r.Topology.App), Options: r.Options}
 	details, err := r.Admin.ListTopics(ctx, log.Topic)
@@ -80,7 +80,7 @@ func (r *Reader) readRestore(ctx context.Context, s *Snapshot) error {
 	}
 	inv, _, _, err := log.Read(ctx)
 	if inv != nil {
-		s.Restore = inv.Restoring
+		s.Restore, s.Deployment = inv.Restoring, inspect.DeploymentOf(inv)
 	}
 	return err
 }

@@ -16,14 +16,16 @@ import (
 // Snapshot is the state of an application at one time.
 type Snapshot struct {
 	Topology   *describe.Topology
+	Coverage   Coverage
 	Now        time.Time
 	Group      inspect.App // only State and Members are used
 	Partitions []Partition // of all existing input topics, ordered by topic and number
 
 	// These are read only while no instance is running.
-	Restore               *inventory.Restore // that has begun and not completed
-	WrittenWithoutOffsets string             // an internal topic with records, if the group has no committed offsets
-	Unchecked             string             // why the two fields above may be incomplete
+	Deployment            *inspect.Deployment // the last one, if any
+	Restore               *inventory.Restore  // that has begun and not completed
+	WrittenWithoutOffsets string              // an internal topic with records, if the group has no committed offsets
+	Unchecked             string              // why the fields above may be incomplete
 
 	// Activity is nil if no query port could be reached. NoActivity then says why.
 	Activity   *activity.Group

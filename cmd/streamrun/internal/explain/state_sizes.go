@@ -47,3 +47,11 @@ func (sum *Summary) addStores(s *Snapshot, sub describe.Sub, tasks []task, summa
 		sum.Stores, sum.StateSize = append(sum.Stores, store), plus(sum.StateSize, store.Size)
 	}
 }
+
+// forgetStateSizes removes the totals, which would leave out hidden stores.
+func (sum *Summary) forgetStateSizes() {
+	sum.StateSize = nil
+	for i := range sum.Tasks {
+		sum.Tasks[i].StateSize = nil
+	}
+}

@@ -174,6 +174,9 @@ func Top(s *Snapshot) *Summary {
 		sum.addTopics(s, tasks)
 		sum.addStores(s, sub, tasks, sum.Tasks[first:])
 	}
+	if s.Coverage.Restricted {
+		sum.forgetStateSizes()
+	}
 	if lowest != watermark.Infinite {
 		sum.Watermark, sum.Delay = activity.Time(lowest), s.delay(lowest)
 	}
@@ -204,9 +207,13 @@ func (k KeyShare) rank() int {
 }
 
 func (s *Snapshot) warnings() []string {
-	list := []string{}
+	list := append([]string{}, s.Coverage.Notes...)
+	if d := s.Deployment; d != nil && d.Outage != "" {
+		list = append(list, d.Outage+" "+d.Remedy)
+	}
 	if s.Activity == nil {
-		if s.NoActivity != "" {
+		isNoted := slices.ContainsFunc(list, func(note string) bool { return strings.Contains(note, s.NoActivity) })
+		if s.NoActivity != "" && !isNoted {
 			list = append(list, "Rates and keys are unknown: "+s.NoActivity+".")
 		}
 		return list

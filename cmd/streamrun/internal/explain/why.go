@@ -43,7 +43,8 @@ type Row struct {
 // Report is the result of Why.
 type Report struct {
 	App     string   `json:"app"`
-	Answers []Answer `json:"answers"` // most severe first
+	Answers []Answer `json:"answers"`         // most severe first
+	Notes   []string `json:"notes,omitempty"` // limits of all answers
 }
 
 // Answer explains the results of one store, or of a sub-topology without stores.
@@ -123,12 +124,12 @@ var ErrOldJob = errors.New("the job was built with a version of Weir that does n
 // Why explains what delays the results that q selects.
 func Why(s *Snapshot, q Question) (*Report, error) {
 	for _, sub := range s.Topology.Subs {
-		if slices.ContainsFunc(sub.Readers(), func(o describe.Operator) bool { return o.Timing == nil }) {
+		if !s.Coverage.Outline && slices.ContainsFunc(sub.Readers(), func(o describe.Operator) bool { return o.Timing == nil }) {
 			return nil, ErrOldJob
 		}
 	}
 	s = s.indexed()
-	r := &Report{App: s.Topology.App}
+	r := &Report{App: s.Topology.App, Notes: s.Coverage.Notes}
 	if q.Store != "" {
 		st, err := s.store(q.Store)
 		if err != nil {
@@ -147,9 +148,11 @@ func Why(s *Snapshot, q Question) (*Report, error) {
 	}
 	for _, sub := range s.Topology.Subs {
 		if !slices.ContainsFunc(sub.Operators, func(o describe.Operator) bool { return o.Store != nil || o.Kind == "repartition-sink" }) {
-			r.Answers = append(r.Answers, s.explainRecords(s.tasks(sub), Answer{
-				Summary: fmt.Sprintf("The output for %s does not wait for the watermark.", strings.Join(sub.Reads(), ", ")),
-			}, nil))
+			summary := fmt.Sprintf("The output for %s does not wait for the watermark.", strings.Join(sub.Reads(), ", "))
+			if s.Coverage.mayLackStores() {
+				summary = fmt.Sprintf("The tasks that read %s have no known store.", strings.Join(sub.Reads(), ", "))
+			}
+			r.Answers = append(r.Answers, s.explainRecords(s.tasks(sub), Answer{Summary: summary}, nil))
 		}
 	}
 	slices.SortStableFunc(r.Answers, func(a, b Answer) int { return cmp.Compare(a.rank(), b.rank()) })
@@ -187,6 +190,9 @@ func (s *Snapshot) explainStore(st store, q Question) (Answer, error) {
 	a, tasks := Answer{Store: st.Declared()}, s.tasks(st.sub)
 	if remedy.IsSQL(st.Where) {
 		a.Where = st.Where
+	}
+	if s.Coverage.Outline {
+		return s.explainOutlined(st, tasks, q), nil
 	}
 	if k := q.Key; k != nil {
 		if a.Key = &k.Text; k.Partition >= 0 && int(k.Partition) < len(tasks) {

@@ -46,6 +46,8 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	return &Client{cfg: cfg, base: base}, err
 }
 
+var errRebalancing = errors.New("the consumer group is rebalancing")
+
 func (c *Client) connect(ctx context.Context) (*queryClient, error) {
 	client := *c.base
 	if c.cfg.At != "" {
@@ -64,7 +66,7 @@ func (c *Client) connect(ctx context.Context) (*queryClient, error) {
 	}
 	group := c.group.Load()
 	if group == nil {
-		return nil, errors.New("the consumer group is rebalancing")
+		return nil, errRebalancing
 	}
 	client.addresses, err = addressesOf(group, c.cfg.App)
 	return &client, err
@@ -80,7 +82,7 @@ func (c *Client) Activity(ctx context.Context) (*activity.Group, error) {
 	failure, err := client.queryOnce(ctx, activity.Path, nil, &group)
 	switch {
 	case failure.Code == "path":
-		return nil, errors.New("the instances run an older version of Weir, which does not report task activity")
+		return nil, c.missingRoute("report task activity")
 	case err != nil:
 		return nil, err
 	case group.App != c.cfg.App:

@@ -61,7 +61,7 @@ func addressesOf(group *route.Group, app string) (list []string, err error) {
 	}
 	if len(list) == 0 {
 		return nil, fmt.Errorf("no instance of application %s serves queries: start the instances with --queries, "+
-			"for example --queries :8090", app)
+			"for example --queries :8090, or set Config.Queries", app)
 	}
 	return list, nil
 }

@@ -44,10 +44,11 @@ func outputOf(app string) stream.Topic[string, int64] {
 }
 
 var releases = map[string]func(app string) *stream.Topology{
-	"hourly":      func(app string) *stream.Topology { return hourly(app, watermark.Bounded(0)) },
-	"hourly-idle": func(app string) *stream.Topology { return hourly(app, watermark.Bounded(0).Idle(time.Second)) },
-	"totals":      totals,
-	"combined":    combinedTotals,
+	"hourly":         func(app string) *stream.Topology { return hourly(app, watermark.Bounded(0)) },
+	"hourly-idle":    func(app string) *stream.Topology { return hourly(app, watermark.Bounded(0).Idle(time.Second)) },
+	"hourly-bounded": func(app string) *stream.Topology { return hourly(app, watermark.Bounded(time.Second)) },
+	"totals":         totals,
+	"combined":       combinedTotals,
 }
 
 // hourly sums payments per merchant and hour. Its lookup table stays empty.

@@ -59,9 +59,11 @@ type Monitor struct {
 	Topology *describe.Topology
 	Client   *kgo.Client
 	Queries  *get.Client
-	Run      Runner
+	Coverage explain.Coverage
 	// Interval is the time between the two readings of a first snapshot.
 	Interval time.Duration
+
+	run Runner // nil without a job binary
 
 	turn      chan struct{} // holds a token while a snapshot is taken, and guards the fields below
 	reader    explain.Reader
@@ -72,7 +74,7 @@ type Monitor struct {
 // New returns a Monitor with an Interval of one second.
 func New(top *describe.Topology, client *kgo.Client, queries *get.Client, run Runner) *Monitor {
 	return &Monitor{
-		Topology: top, Client: client, Queries: queries, Run: run, Interval: time.Second,
+		Topology: top, Client: client, Queries: queries, run: run, Interval: time.Second,
 		turn: make(chan struct{}, 1), reader: explain.Reader{Admin: kadm.NewClient(client), Options: client.Opts(), Topology: top},
 	}
 }
@@ -123,6 +125,7 @@ func (m *Monitor) read(ctx context.Context) (*explain.Snapshot, error) {
 	if s.Activity, err = m.Queries.Activity(ctx); err != nil {
 		s.NoActivity = oneLine(err)
 	}
+	s.Coverage = m.Coverage
 	s.Baseline = m.baselines.Next(s)
 	return s, nil
 }
@@ -148,7 +151,7 @@ func ParseTime(text string) (*int64, error) {
 	return new(at.UnixMilli()), nil
 }
 
-// Why answers a question. It asks the job's binary for the key's task, and a running instance for the key's rows.
+// Why answers a question. It asks the job's binary or an instance for the key's task, and an instance for the key's rows.
 func (m *Monitor) Why(ctx context.Context, q Question) (*explain.Report, error) {
 	s, err := m.Snapshot(ctx)
 	if err != nil {
@@ -157,12 +160,15 @@ func (m *Monitor) Why(ctx context.Context, q Question) (*explain.Report, error) 
 	if q.Key == nil {
 		return explain.Why(s, explain.Question{Store: q.Store})
 	}
+	if m.Coverage.Outline {
+		return explain.Why(s, explain.Question{Store: q.Store, Key: &explain.Key{Text: *q.Key}})
+	}
 	r := locate.Request{Store: q.Store, Key: get.KeyParameter(*q.Key)}
 	if r.Tasks, r.Topics, err = s.Layout(q.Store); err != nil {
 		return nil, err
 	}
-	var place locate.Result
-	if err := m.Run(ctx, locate.Command, r, &place); err != nil {
+	place, err := m.locate(ctx, r)
+	if err != nil {
 		return nil, err
 	}
 	if place.Error != "" {

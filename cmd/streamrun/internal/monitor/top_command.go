@@ -20,7 +20,7 @@ const maxInterval = 20 * time.Second
 // TopCommand returns the streamrun top command.
 func TopCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "top JOB [flags] [-- the job's own flags]",
+		Use:   "top APP|JOB [flags] [-- the job's own flags]",
 		Short: "Show rates, busy tasks, hot keys, join misses and late records",
 		Long: `top measures all instances of a running job, and prints the rate, busy time and lag of each task, the record that set
 each source watermark, the most frequent keys, joins that found no row, and the last late records.
@@ -30,10 +30,10 @@ lowest watermark, and then those with the most lag and busy time. --all and --js
 
 Tasks measure only from the first request until a minute after the last, so late records are those seen since then.
 Rates and keys need instances with --queries; lag and watermarks come from the brokers.
-` + QueryPortHelp + "\n\n" + cli.JobHelp,
-		Example: `  streamrun top clickstream.job --brokers localhost:9092
+` + QueryPortHelp + "\n\n" + TargetHelp,
+		Example: `  streamrun top clickstream --brokers localhost:9092
   streamrun top clickstream.job --brokers localhost:9092 --interval 10s --json`,
-		Args: cli.OneJob,
+		Args: cli.OneApp,
 	}
 	flags := AddFlags(cmd)
 	isJSON := cmd.Flags().Bool("json", false, "print the activity as JSON")

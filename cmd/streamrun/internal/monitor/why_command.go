@@ -16,7 +16,7 @@ import (
 // WhyCommand returns the streamrun why command.
 func WhyCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "why JOB [STORE [KEY [TIME]]] [flags] [-- the job's own flags]",
+		Use:   "why APP|JOB [STORE [KEY [TIME]]] [flags] [-- the job's own flags]",
 		Short: "Explain why a result has not been emitted, and what to do",
 		Long: `why follows the watermark of a state store upstream, through repartition topics, to the source partition that holds
 it back, and prints the cause with a remedy. Without STORE it does so for every store. With KEY it explains the oldest
@@ -26,8 +26,8 @@ Write KEY as for get. TIME is a time such as 2026-01-31T08:00:00Z, or millisecon
 
 why reads committed offsets and watermarks from the brokers, so it also works for a stopped job. If the instances
 have --queries, it adds the key's rows, and tells a restoring task from a lagging one.
-` + QueryPortHelp + "\n\n" + cli.JobHelp,
-		Example: `  streamrun why clickstream.job --brokers localhost:9092
+` + QueryPortHelp + "\n\n" + TargetHelp,
+		Example: `  streamrun why clickstream --brokers localhost:9092
   streamrun why clickstream.job views home 2026-03-02T11:59:00Z --brokers localhost:9092`,
 	}
 	flags := AddFlags(cmd)
@@ -68,7 +68,7 @@ have --queries, it adds the key's rows, and tells a restoring task from a laggin
 func parseQuestion(args []string) (q Question, err error) {
 	switch {
 	case len(args) == 0:
-		return q, errors.New("missing JOB argument: specify a .sql file, a .job package, a job binary or a Go package directory")
+		return q, cli.ErrNoApp
 	case len(args) > 4:
 		return q, fmt.Errorf("unexpected argument %q: quote keys that contain spaces, and put the job's own flags after --", args[4])
 	case len(args) > 1 && args[1] == "":
@@ -129,6 +129,9 @@ func printReport(w io.Writer, r *explain.Report) error {
 	}
 	if len(current) > 0 {
 		fmt.Fprintf(&b, "\nUp to date, and not waiting for the watermark: %s.\n", strings.Join(current, ", "))
+	}
+	for _, note := range r.Notes {
+		fmt.Fprintf(&b, "\nnote: %s\n", cli.EscapeControls(note))
 	}
 	_, err := io.WriteString(w, strings.TrimPrefix(b.String(), "\n"))
 	return err

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -39,6 +40,7 @@ type world struct {
 	app     string
 	release string
 	flags   []string // added to every command
+	byName  bool     // commands get the name of the application instead of its binary
 	sent    int
 }
 
@@ -81,6 +83,9 @@ func (w *world) send(records ...*kgo.Record) { kafkatest.Produce(w.t, w.addrs, r
 
 // arguments returns the command line of a command about the job.
 func (w *world) arguments(args ...string) []string {
+	if w.byName {
+		return slices.Concat([]string{w.app, "--brokers", strings.Join(w.addrs, ",")}, args, w.flags)
+	}
 	job, err := os.Executable()
 	require.NoError(w.t, err)
 	args = append(append([]string{job, "--brokers", strings.Join(w.addrs, ",")}, args...), w.flags...)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -64,7 +65,7 @@ func newSubcommand(use string, takesKey func() bool, run func(c *subcommand) err
 		}
 		defer done()
 		if c.sagas, err = selectSagas(Of(job), *name, takesKey()); err != nil {
-			return cli.Failed(err)
+			return cli.Failed(errors.New(strings.Join(append([]string{err.Error()}, job.Coverage.Notes...), "\n")))
 		}
 		if c.Flags().Changed("tenant") {
 			c.filter.tenant = tenant

@@ -69,7 +69,11 @@ async function refreshLive() {
     showFailure(error);
     return;
   }
-  const {top} = state.live;
+  const {top, version} = state.live;
+  if (version && version !== job.version) { // another release is running
+    location.reload();
+    return;
+  }
   state.history = [...state.history.slice(1 - historyLength), panels.trends(top)];
   document.querySelector('main').classList.remove('stale');
   if (!state.paused) showConnection('ok', 'Updated ', time(top.at, 'top.at', 'clock'));
@@ -88,6 +92,7 @@ async function load(id, request, render, isCurrent = () => true) {
 
 const refreshLists = () => Promise.all([
   load('letters', api('dead-letters'), result => {
+    if (result.unknown) return empty('The dead-letter topics are unknown');
     show(byId('letters-count'), result.open > 0 && el('span.pill.problem', count(result.open, 'open'), ' open'));
     return panels.letters(result);
   }),
@@ -180,7 +185,7 @@ async function start() {
   document.title = `${job.app} · Weir`;
   show(byId('app'), job.app);
   show(byId('guarantee'), job.guarantee.replaceAll('_', ' '));
-  byId('guarantee').hidden = false;
+  byId('guarantee').hidden = !job.guarantee;
   topology = new Topology(byId('topology'), job.diagram, selectStore);
   setUpLookup();
   poll(refreshLive, liveEvery);
