@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 )
@@ -29,4 +31,25 @@ func TestAppTranscript(t *testing.T) {
 	job, err := streamruntest.Words()
 	require.NoError(t, err)
 	streamruntest.Transcript(t, "app.txt", map[string]string{"BROKERS": strings.Join(addrs, ","), "NOBODY": kafkatest.ReservedAddress(t)}, job)
+}
+
+func TestStatusExplainsReleaseThatNeverStarted(t *testing.T) {
+	t.Parallel()
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	log := inventory.Log{Topic: inventory.TopicOf("shop"), Options: []kgo.Opt{kgo.SeedBrokers(addrs...)}}
+	kafkatest.CreateTopic(t, addrs, log.Topic, 1, nil)
+	kafkatest.CreateTopic(t, addrs, "orders", 1, nil)
+	var offsets kadm.Offsets
+	offsets.AddOffset("orders", 0, 0, -1)
+	require.NoError(t, kadm.NewClient(kafkatest.NewClient(t, addrs)).CommitAllOffsets(t.Context(), "shop", offsets))
+	_, _, err := log.Update(t.Context(), func(inv *inventory.Inventory) (*inventory.Inventory, error) {
+		next := inv.Match(nil)
+		next.Replaced, next.Deployed = []string{"old"}, &inventory.Deployment{ID: "first", Release: "new"}
+		return next, nil
+	})
+	require.NoError(t, err)
+	var out strings.Builder
+	require.Equal(t, 1, run(t.Context(), []string{"status", "shop", "--brokers", addrs[0]}, &out, &out))
+	require.Contains(t, out.String(), "its release new has not started")
+	require.Contains(t, out.String(), "rollback=first")
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/sink/dlq"
+	"github.com/weirstream/weir/internal/sys/process"
 )
 
 type editFlags struct {
@@ -135,7 +135,7 @@ func runEditor(cmd *cobra.Command, value []byte) ([]byte, error) {
 	if err := os.WriteFile(file, value, 0o600); err != nil {
 		return nil, err
 	}
-	edit := exec.CommandContext(cmd.Context(), "sh", "-c", name+` "$1"`, "sh", file)
+	edit := process.Shell(cmd.Context(), name, file)
 	edit.Stdin, edit.Stdout, edit.Stderr = os.Stdin, os.Stdout, os.Stderr
 	if err := edit.Run(); err != nil {
 		return nil, fmt.Errorf("the editor %s failed, and nothing was changed: %w", name, err)

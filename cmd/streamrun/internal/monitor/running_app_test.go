@@ -1,7 +1,6 @@
 package monitor_test
 
 import (
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -18,7 +17,6 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/explain"
 	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
 	"github.com/weirstream/weir/internal/storage/inventory"
-	"github.com/weirstream/weir/internal/sys/port"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
@@ -64,6 +62,7 @@ func TestServiceWithoutQueryPort(t *testing.T) {
 	})
 	require.NoError(t, err)
 	run := apptest.Start(t, app.Run)
+	kafkatest.Eventually(t, timeout, app.Ready)
 	out := w.awaitWhyText("Its slowest source is "+w.app+"-payments partition 2, which is at", "hourly", "ann")
 	require.Contains(t, out, "set Config.Queries")
 	require.Contains(t, out, "about the whole store")
@@ -112,9 +111,7 @@ func TestMixedReleases(t *testing.T) {
 func TestDescriptionRespectsAuthenticationAndStoreAllowList(t *testing.T) {
 	const token = "0123456789abcdef0123456789abcdef"
 	w := newService(t)
-	number, err := port.Reserve()
-	require.NoError(t, err)
-	address := fmt.Sprint("127.0.0.1:", number)
+	address := kafkatest.ReservedAddress(t)
 	w.release = "combined"
 	w.start("a", func(c *stream.Config) {
 		c.Queries, c.QueriesSecurity.Tokens, c.QueriesStores = address, []string{token}, []string{"totals"}

@@ -195,9 +195,9 @@ func TestInstanceWithoutBrokersIsVisible(t *testing.T) {
 func TestHostRetriesWithSameRegistry(t *testing.T) {
 	h := newHost(t, newCluster(t), "a")
 	h.send(1)
-	h.output = "missing"
-	require.ErrorContains(t, h.start().Wait(), "missing")
-	h.output, h.process = "counts", func(string) (string, error) { return "", errors.New("out of tea") }
+	h.cfg.StateDir = "outages_test.go" // fails before the instance has an ID or metrics
+	require.ErrorContains(t, h.start().Wait(), "not a directory")
+	h.cfg.StateDir, h.process = t.TempDir(), func(string) (string, error) { return "", errors.New("out of tea") }
 	require.ErrorContains(t, h.start().Wait(), "out of tea")
 	h.awaitState("failed")
 	h.process = accept
