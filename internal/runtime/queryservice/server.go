@@ -86,7 +86,7 @@ func (s *Service) Start(res Resources) (stop func(), err error) {
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, WriteTimeout: time.Minute,
 		IdleTimeout: time.Minute, MaxHeaderBytes: maxURLBytes, ErrorLog: slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelDebug),
 	}
-	s.cfg.Log.Info("serving interactive queries", "at", listener.Addr(), "others_ask_at", s.address,
+	s.cfg.Log.Info("serving interactive queries", "at", listener.Addr().String(), "others_ask_at", s.address,
 		"tls", s.cfg.Security.ServesTLS(), "authentication", s.cfg.Security.Authenticates())
 	warnOfWeakSecurity(&s.cfg, listener.Addr().String())
 	go func() {

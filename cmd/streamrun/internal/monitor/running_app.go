@@ -74,15 +74,18 @@ func (m *Monitor) Current(ctx context.Context) *Monitor {
 		return m
 	}
 	next, err := openApp(ctx, m.Topology.App, m.Client, m.Queries)
-	if err != nil || next.Version() == m.Version() || (next.Coverage.Outline && !m.Coverage.Outline) {
+	if err != nil || (next.Coverage.Outline && !m.Coverage.Outline) {
+		return m
+	}
+	if next.Version() == m.Version() && slices.Equal(next.Coverage.Notes, m.Coverage.Notes) {
 		return m
 	}
 	return next
 }
 
-// Version identifies the topology and its coverage.
+// Version identifies the topology.
 func (m *Monitor) Version() string {
-	text, _ := json.Marshal([]any{m.Topology, m.Coverage}) // plain data cannot fail
+	text, _ := json.Marshal(m.Topology) // plain data cannot fail
 	return fmt.Sprintf("%.6x", sha256.Sum256(text))
 }
 
