@@ -13,6 +13,7 @@ type Aggregate[V, A any] struct {
 	merge    func(into *A, other A)
 	clone    func(A) A      // nil if assignment makes an independent copy
 	fields   func(*A) []any // pointers to the fields that it writes; nil if it writes all of A
+	names    []string       // of the function that writes each of those fields; they are stored
 	inverse  bool           // values can be removed
 	commutes bool           // the order of the values does not matter
 	err      error          // set if the definition is invalid
@@ -71,7 +72,7 @@ func newWithUpdater[V, X, A any](u updater[V, A], d Definition[V, X, A]) Aggrega
 	}
 	return withPool(Aggregate[V, A]{
 		open:  func() step[V, A] { return &definitionStep[V, X, A]{def: d, updater: u} },
-		merge: d.Merge, clone: d.Clone, inverse: d.TakeOut != nil,
+		merge: d.Merge, clone: d.Clone, inverse: d.TakeOut != nil, names: []string{"custom"},
 	})
 }
 
@@ -81,6 +82,11 @@ func invalid[V, A any](err error) Aggregate[V, A] { return Aggregate[V, A]{err: 
 // commutative marks an aggregate whose result does not depend on the order of its values.
 func commutative[V, A any](a Aggregate[V, A]) Aggregate[V, A] {
 	a.commutes = true
+	return a
+}
+
+func named[V, A any](name string, a Aggregate[V, A]) Aggregate[V, A] {
+	a.names = []string{name}
 	return a
 }
 
@@ -124,6 +130,16 @@ func (g Aggregate[V, A]) Inverse() bool { return g.inverse }
 
 // Commutes reports whether the result is known to be the same for any order of the values, apart from rounding and overflow.
 func (g Aggregate[V, A]) Commutes() bool { return g.commutes }
+
+// Functions returns the name of the function, such as "sum", that writes each part of a, by a pointer to that part. The engine calls it
+// to detect that a release has changed one.
+func (g Aggregate[V, A]) Functions(a *A) map[any]string {
+	functions, parts := map[any]string{}, g.writtenFields(a)
+	for i, name := range g.names {
+		functions[parts[i]] = name
+	}
+	return functions
+}
 
 // Remove subtracts the previously added value v from the accumulator a and returns the updated accumulator. Call it
 // only if [Aggregate.Inverse] returns true.

@@ -29,6 +29,7 @@ func Into[V, S, A any](field func(*S) *A, a Aggregate[V, A]) Aggregate[V, S] {
 			}
 			return a.fields(field(s))
 		},
+		names:    a.names,
 		inverse:  a.inverse,
 		commutes: a.commutes,
 	}
@@ -60,6 +61,7 @@ func All[V, S any](parts ...Aggregate[V, S]) Aggregate[V, S] {
 	}
 	g := Aggregate[V, S]{inverse: true, commutes: true}
 	for _, p := range parts {
+		g.names = append(g.names, p.names...)
 		g.inverse = g.inverse && p.inverse
 		g.commutes = g.commutes && p.commutes
 	}

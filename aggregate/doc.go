@@ -17,8 +17,8 @@
 //		aggregate.Into(func(c *Customer) *aggregate.Pick[int64] { return &c.Largest }, aggregate.Max(Order.Amount)),
 //	)
 //
-// A field may be added in a later version; it starts empty in existing rows. If a function fails or a sum overflows,
-// the value changes none of the fields.
+// A field may be added in a later version; it starts empty in existing rows, so a grouped table needs a backfill. If a
+// function fails or a sum overflows, the value changes none of the fields.
 //
 // All aggregates can be merged, so they work with overlapping windows and sessions. Grouped tables also need to remove
 // values, which [Count], [Sum] and [Average] support.

@@ -18,7 +18,7 @@ func Collect[V, T any](n int, f func(V) T) Aggregate[V, List[T]] {
 	if err := validateLimit(n, f == nil); err != nil {
 		return invalid[V, List[T]](err)
 	}
-	return New(Definition[V, T, List[T]]{
+	return named("collect", New(Definition[V, T, List[T]]{
 		Take: func(_ *List[T], v V, _ int64) T { return f(v) },
 		Put: func(l *List[T], t T) {
 			truncate(&l.Values, &l.Dropped, n)
@@ -34,7 +34,7 @@ func Collect[V, T any](n int, f func(V) T) Aggregate[V, List[T]] {
 			l.Values = append(slices.Clip(l.Values), other.Values[:take]...)
 			l.Dropped += other.Dropped + int64(len(other.Values)-take)
 		},
-	})
+	}))
 }
 
 // truncate applies the limit to values that were stored under a higher one.
@@ -91,7 +91,7 @@ func Top[V, T any, N cmp.Ordered](n int, f func(V) T, score func(V) N) Aggregate
 		places = append(append(places, r.Places[:i]...), p)
 		r.Places = append(places, r.Places[i:min(len(r.Places), n-1)]...)
 	}
-	return New(Definition[V, Place[T, N], Ranking[T, N]]{
+	return named("top", New(Definition[V, Place[T, N], Ranking[T, N]]{
 		Take: func(_ *Ranking[T, N], v V, _ int64) Place[T, N] { return Place[T, N]{f(v), score(v)} },
 		Put:  put,
 		Merge: func(r *Ranking[T, N], other Ranking[T, N]) {
@@ -101,5 +101,5 @@ func Top[V, T any, N cmp.Ordered](n int, f func(V) T, score func(V) N) Aggregate
 			}
 			r.Dropped += other.Dropped
 		},
-	})
+	}))
 }

@@ -20,28 +20,28 @@ func (p Pick[T]) Get() T { return p.Value }
 // First returns an aggregate that keeps the result of f for the record with the earliest event time. On a tie, the
 // first to arrive wins.
 func First[V, T any](f func(V) T) Aggregate[V, Pick[T]] {
-	return pickBy(f, nil, func(old, p Pick[T]) bool { return p.Time.Before(old.Time) })
+	return named("first", pickBy(f, nil, func(old, p Pick[T]) bool { return p.Time.Before(old.Time) }))
 }
 
 // Last returns an aggregate that keeps the result of f for the record with the latest event time. On a tie, the last to
 // arrive wins.
 func Last[V, T any](f func(V) T) Aggregate[V, Pick[T]] {
-	return pickBy(f, nil, func(old, p Pick[T]) bool { return !p.Time.Before(old.Time) })
+	return named("last", pickBy(f, nil, func(old, p Pick[T]) bool { return !p.Time.Before(old.Time) }))
 }
 
 // Min returns an aggregate that keeps the smallest result of f. On a tie, the earliest event time wins. NaN is ignored,
 // so Found is false if all results are NaN.
 func Min[V any, N cmp.Ordered](f func(V) N) Aggregate[V, Pick[N]] {
-	return commutative(pickBy(f, isNaN[N], func(old, p Pick[N]) bool {
+	return named("min", commutative(pickBy(f, isNaN[N], func(old, p Pick[N]) bool {
 		return p.Value < old.Value || p.Value == old.Value && p.Time.Before(old.Time)
-	}))
+	})))
 }
 
 // Max returns an aggregate that keeps the largest result of f. On a tie, the earliest event time wins. NaN is ignored.
 func Max[V any, N cmp.Ordered](f func(V) N) Aggregate[V, Pick[N]] {
-	return commutative(pickBy(f, isNaN[N], func(old, p Pick[N]) bool {
+	return named("max", commutative(pickBy(f, isNaN[N], func(old, p Pick[N]) bool {
 		return p.Value > old.Value || p.Value == old.Value && p.Time.Before(old.Time)
-	}))
+	})))
 }
 
 func isNaN[N cmp.Ordered](n N) bool { return n != n }

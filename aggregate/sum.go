@@ -12,7 +12,7 @@ type Number interface {
 
 // Count returns an aggregate that counts values.
 func Count[V any]() Aggregate[V, int64] {
-	return Sum(func(V) int64 { return 1 })
+	return named("count", Sum(func(V) int64 { return 1 }))
 }
 
 // Sum returns an aggregate that sums the results of f.
@@ -29,12 +29,12 @@ func Sum[V any, N Number](f func(V) N) Aggregate[V, N] {
 	if f == nil {
 		return invalid[V, N](errNil)
 	}
-	return commutative(newWithUpdater(sumUpdater(f), Definition[V, N, N]{
+	return named("sum", commutative(newWithUpdater(sumUpdater(f), Definition[V, N, N]{
 		Take:    func(sum *N, v V, _ int64) N { return checkedAdd(*sum, f(v)) },
 		TakeOut: func(sum *N, v V) N { return checkedSub(*sum, f(v)) },
 		Put:     func(sum *N, n N) { *sum = n },
 		Merge:   func(sum *N, other N) { *sum = checkedAdd(*sum, other) },
-	}))
+	})))
 }
 
 // checkedAdd returns a+b and panics on integer overflow. Floats never trip the check, because comparisons with NaN are
@@ -75,12 +75,12 @@ func Average[V any, N Number](f func(V) N) Aggregate[V, Mean] {
 	if f == nil {
 		return invalid[V, Mean](errNil)
 	}
-	return commutative(newWithUpdater(meanUpdater(f), Definition[V, Mean, Mean]{
+	return named("average", commutative(newWithUpdater(meanUpdater(f), Definition[V, Mean, Mean]{
 		Take:    func(_ *Mean, v V, _ int64) Mean { return Mean{float64(f(v)), 1} },
 		TakeOut: func(_ *Mean, v V) Mean { return Mean{-float64(f(v)), -1} },
 		Put:     (*Mean).add,
 		Merge:   (*Mean).add,
-	}))
+	})))
 }
 
 func (m *Mean) add(other Mean) { m.Sum, m.Count = m.Sum+other.Sum, m.Count+other.Count }

@@ -2,6 +2,8 @@ package stream
 
 import (
 	"errors"
+	"fmt"
+	"reflect"
 
 	"github.com/weirstream/weir/aggregate"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -94,11 +96,32 @@ func foldOf[V, A any](a aggregate.Aggregate[V, A], merge func(A, A) A) operator.
 	}
 }
 
-// checkAggregate records a build error on n if a is invalid.
+// checkAggregate records a build error on n if a is invalid, and its functions otherwise.
 func checkAggregate[V, A any](top *Topology, n *graph.Node, a aggregate.Aggregate[V, A]) {
 	if err := a.Err(); err != nil {
 		top.graph.Fail(n, err)
+		return
 	}
+	top.recordAggregates(n, typeOf[A](), func(accumulator any) map[any]string { return a.Functions(accumulator.(*A)) })
+}
+
+// recordAggregates makes Build set n.Aggregates, when the serde of the accumulator is known.
+func (top *Topology) recordAggregates(n *graph.Node, t *goType, functions func(accumulator any) map[any]string) {
+	top.graph.AfterCheck = append(top.graph.AfterCheck, func() (err error) {
+		defer func() {
+			if p := recover(); p != nil {
+				err = fmt.Errorf("%s: %s %s: the field function passed to Into panicked on a zero %v: %v", n.Where, n.Op, n.Name, t.Type, p)
+			}
+		}()
+		accumulator, encoded := reflect.New(t.Type), top.keySerde(t).shape()
+		n.Aggregates = map[string]string{}
+		for part, name := range functions(accumulator.Interface()) {
+			if path, ok := encoded.PathOf(accumulator.Elem(), reflect.ValueOf(part)); ok {
+				n.Aggregates[path] = name
+			}
+		}
+		return nil
+	})
 }
 
 // declareAggregate checks a, and notes whether the rows of n depend on the order of its records.

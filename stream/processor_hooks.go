@@ -11,3 +11,13 @@ func (c *processorCall) Placement(topic, key string) (ofKey, ofTask int32, err e
 	}
 	return flow.Murmur2.Place(flow.View(key), t.Partitions), task.Partition, nil
 }
+
+// SkipsWindow implements callhooks.Call.
+func (c *processorCall) SkipsWindow(ms int64) bool {
+	start, ok := c.Context.Env.Starts[c.node.ID]
+	if !ok || ms >= start.Input {
+		return false
+	}
+	c.SendSideOutput(dropper(int32(c.node.ID), c.node.Policy, flow.Partial, nil))
+	return true
+}

@@ -21,10 +21,22 @@ func (top *Topology) Renamed(from, to string) { top.graph.Rename(from, to) }
 //
 // With fields, name is an operator whose values no longer have those fields. A field is given by its encoded name, as in "Note" or
 // "Lines[].Price", after the state variable or join side if there is one: "total.Sum", "left.Note". The name of a state variable
-// or timer alone drops all of it. A row loses the field when it is next written.
+// or timer alone drops all of it. A row loses the field when it is next written or restored, and the name can be used again only
+// after a restore.
 //
 // The call can be removed once the version that has it has run.
 func (top *Topology) Dropped(name string, fields ...string) { top.graph.Drop(name, fields) }
+
+// DroppedBefore declares that the state store called name may lose what it has of the records before t. Without it, a backfill with
+// [Since] is refused if it would replace rows that include earlier records. The call has no other effect.
+func (top *Topology) DroppedBefore(name string, t time.Time) { top.graph.DropBefore(name, t) }
+
+// FromNow declares that zero is the right value of a new field in the existing rows of the table called name, as when its input gains the
+// field at the same time. Without it, a new field of a [Topology.Table], of an aggregate or ranking of a table, or of a foreign-key join
+// needs a [Topology.Backfill]. The field is given as for [Topology.Dropped].
+//
+// The call can be removed once the version that has it has run.
+func (top *Topology) FromNow(name, field string) { top.graph.FromNow(name, field) }
 
 // Backfill declares that a new or corrected state store, or a new sink, gets the contents that it would have had if this topology had
 // run from the start. name is that of a store, a sink topic or a database sink. The stores and the new sinks downstream are filled with
@@ -45,5 +57,6 @@ func (top *Topology) Backfill(name string, revision int, opts ...BackfillOption)
 type BackfillOption struct{ since time.Time }
 
 // Since makes a backfill read its streams from the first record with a Kafka timestamp at or after t, so that older records may have
-// been deleted. Windows that begin before t are not emitted; sessions and joins lack the earlier records. Tables are read whole.
+// been deleted. Windows, sessions and unmatched records of joins that may depend on earlier records are not emitted. Tables are read
+// whole. A deployed store that includes earlier records also needs [Topology.DroppedBefore].
 func Since(t time.Time) BackfillOption { return BackfillOption{t} }

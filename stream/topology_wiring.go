@@ -110,6 +110,8 @@ func requireFuncs(top *Topology, n *graph.Node, functions ...any) {
 	for _, f := range functions {
 		if v := reflect.ValueOf(f); v.Kind() == reflect.Func && v.IsNil() {
 			top.graph.Fail(n, errNilFunction)
+		} else if v.Kind() == reflect.Func {
+			n.RecordFunction(v)
 		}
 	}
 }

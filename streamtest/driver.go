@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/globaltable"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -32,8 +33,9 @@ type Driver struct {
 	log    *slog.Logger
 	now    int64 // simulated wall clock, in ms since the epoch
 
-	basePlan *graph.Plan      // the plan before topic patterns are expanded
-	matched  map[int][]string // matched topics, by pattern node
+	basePlan *graph.Plan          // the plan before topic patterns are expanded
+	restored *inventory.Inventory // as the last Restore has left it, or nil
+	matched  map[int][]string     // matched topics, by pattern node
 
 	globals     []*globaltable.Table              // nil while the app is down
 	writers     map[int]map[int32]*databaseWriter // database writers by node and partition; nil while the app is down
@@ -253,7 +255,7 @@ func (d *Driver) stepLimit() int {
 // A Drop identifies a counter of dropped records by operator and reason; see [Driver.Drops].
 type Drop struct {
 	Operator string // operator name, or the topic name for a source
-	Reason   string // late, null_key, null_value, undecodable, failed, too_large, future, past, no_time, duplicate, older or unmatched
+	Reason   string // as in the metric weir_records_dropped_total, such as late, null_key, undecodable, failed or duplicate
 }
 
 // Drops commits and returns the number of records dropped since New, by operator and reason. A late record counts once

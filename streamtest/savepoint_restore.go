@@ -1,6 +1,7 @@
 package streamtest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -70,6 +71,7 @@ type restore struct {
 	plan   *graph.Plan
 	layout *layout
 
+	stored  *inventory.Inventory
 	rows    rows.Restore
 	records map[string][]rows.Record // by internal topic
 	offsets map[topicPartition]committed
@@ -126,8 +128,8 @@ func (r *restore) saveOffsets() error {
 // compare matches the saved topics with those of the next topology.
 func (r *restore) compare() error {
 	old := r.d.layout
-	stored := inventory.New(old.plan, old.taskCounts(), nil)
-	facts := inventory.Facts{Savepoint: true, Partitions: map[string]int32{}, Empty: map[string]bool{}}
+	stored := cmp.Or(r.d.restored, inventory.New(old.plan, old.taskCounts(), nil))
+	facts := inventory.Facts{Savepoint: true, Positions: r.rows.Offsets, Partitions: map[string]int32{}, Empty: map[string]bool{}}
 	for _, n := range old.plan.Nodes {
 		topic := old.savedTopic(n)
 		if topic == "" {
@@ -140,9 +142,13 @@ func (r *restore) compare() error {
 	comparison := inventory.Compare(r.plan, r.layout.taskCounts(), stored, facts)
 	for _, c := range comparison.Changes {
 		if c.Topic != "" && c.Stored != "" && c.Role != inventory.DatabaseLog {
-			r.rows.Saved[c.Topic] = rows.Saved{Topic: stored.Topics[c.Stored], Partitions: c.FromPartitions, Migrate: c.Migrate}
+			r.rows.Saved[c.Topic] = rows.Saved{Topic: stored.Topics[c.Stored], Partitions: c.FromPartitions, Migrate: c.Migrate, Erase: c.Erase}
+		}
+		if c.Action == inventory.Orphaned && c.Role == inventory.Repartition && !facts.Empty[c.Stored] {
+			return fmt.Errorf("the job no longer has repartition %s, which has unprocessed records; %w", c.Name, rows.ErrNotDrained)
 		}
 	}
+	r.stored = comparison.Restored(r.plan, nil)
 	return comparison.Err()
 }
 
@@ -298,7 +304,7 @@ func (r *restore) apply() {
 		delete(b.topics, d.layout.savedTopic(n))
 	}
 	d.top, d.opts, d.plan, d.basePlan = r.top, r.opts, r.plan, r.plan
-	d.layout = newLayout(d.plan, &d.opts)
+	d.layout, d.restored = newLayout(d.plan, &d.opts), r.stored
 	b.describe, b.committed = d.layout.topic, r.offsets
 	for name, t := range b.topics {
 		if described := d.layout.topic(name); described != nil {

@@ -46,7 +46,7 @@ func (w *worker) openTask(id task.ID) error {
 	t, err := task.New(task.Config{
 		ID: id, Plan: d.plan, Out: w.out, Now: func() int64 { return d.now }, Sleep: d.backOff, Upstream: d.layout.upstream,
 		Lease:      func(n *graph.Node) (*state.Partition, error) { return d.lease(n, id.Partition) },
-		Partitions: partitions, Committed: offsets, Ends: ends, CloseStep: d.opts.closeStep,
+		Partitions: partitions, Committed: offsets, Ends: ends, CloseStep: d.opts.closeStep, Starts: d.restored.Starts(),
 		Life: w.ctx, Async: d.executor, Globals: d.globalsByNode(), Log: d.log, Launch: w.launch, Random: d.callRng.Uint64,
 		ExactBackoff: true, Order: task.OrderConfig{Format: func() int { return d.opts.format }, SimulatedClock: true},
 	})

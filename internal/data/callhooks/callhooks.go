@@ -11,6 +11,10 @@ type Call interface {
 	// ShrinkInput hides the value of the input record, and its headers if they exceed 64 KiB, from the operators that receive the latest
 	// side output. MapDurable would store them for dead letters, in one row with the output.
 	ShrinkInput()
+
+	// SkipsWindow reports whether a window that begins at the event time ms precedes the input of the processor's store. If so, it counts
+	// the record as dropped.
+	SkipsWindow(ms int64) bool
 }
 
 // Key is the context key under which a stream.Context returns its Call.

@@ -9,6 +9,8 @@ var (
 	sqlLocation = regexp.MustCompile(`(?i)\.sql(:\d+)*$`)
 	goCall      = regexp.MustCompile(`(declare )?(top\.)?\b(Backfill|Renamed|Dropped)\(("[^()]*)\)`)
 	goMigration = regexp.MustCompile(`to keep the data, declare Topology\.Migrate.*? with this one`)
+	goHistory   = regexp.MustCompile(`declare top\.DroppedBefore\(.*\)`)
+	goSince     = regexp.MustCompile(`time\.UnixMilli\(-?\d+\), which is `)
 	goIdle      = regexp.MustCompile(`(\S+\.Idle, as in )?(stream\.Watermarks\()?watermark\.Bounded\([^()]*\)\.Idle\([^()]*\)+`)
 	goOnly      = regexp.MustCompile(` To let (it|event time) follow the clock.*AdvanceWhenIdle[^.]*\.`) // has no equivalent in SQL
 	goPhrases   = strings.NewReplacer(
@@ -57,6 +59,7 @@ func At(where, text string) string {
 		return text
 	}
 	text = goMigration.ReplaceAllString(text, "to keep the state, revert the change")
+	text = goSince.ReplaceAllString(goHistory.ReplaceAllString(text, renameView), "")
 	text = goIdle.ReplaceAllString(goOnly.ReplaceAllString(text, ""), "the table option idle = '30 seconds'")
 	text = goCall.ReplaceAllStringFunc(text, func(call string) string {
 		m := goCall.FindStringSubmatch(call)

@@ -19,6 +19,7 @@ const (
 	Reordered        // the fields of an object are written in another order
 	Omitted          // the zero value used to be omitted and is now written, or the reverse
 	Uncertain        // a name conflict affects the field, and the stored shape does not show whether it did before
+	Returned         // the field was dropped, so only the rows that have not been written since have a value
 )
 
 // A Difference is one change of one field.
@@ -46,6 +47,8 @@ func (d Difference) String() string {
 		return what + " is read through an alias and written under another name"
 	case Omitted:
 		return what + " differs in whether its zero value is omitted"
+	case Returned:
+		return what + " was dropped and is back"
 	case Uncertain:
 		return what + " is affected by a name conflict, which may be new"
 	}
@@ -108,6 +111,8 @@ func compare(path string, stored, current Field) (list []Difference) {
 		switch {
 		case i < 0 && !was.Dropped:
 			list = append(list, Difference{Path: at, Change: Removed})
+		case i >= 0 && was.Dropped && was.Kind == current.Fields[i].Kind:
+			list, order = append(list, Difference{Path: at, Change: Returned}), append(order, i)
 		case i >= 0 && current.Fields[i].Name != was.Name && indexOf(stored.Fields, current.Fields[i].Name) < 0:
 			list = append(list, Difference{Path: at, Change: Aliased})
 			fallthrough

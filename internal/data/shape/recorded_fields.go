@@ -11,7 +11,7 @@ import (
 
 // recordedFields lists the fields of a struct for Shape.Fields, with those of embedded structs in their place.
 //
-// These rules are a stored format: other releases compare their result, and the ID of a migration is a hash of it. They only
+// These rules are a stored format: other releases compare their result. They only
 // approximate the encodings. Of several fields with one name they keep one, even if JSON writes another or none.
 func (w *walker) recordedFields(t reflect.Type, outer []reflect.Type) (list []Field) {
 	taken := func(f Field) bool { return slices.ContainsFunc(list, func(o Field) bool { return o.Name == f.Name }) }

@@ -73,8 +73,8 @@ func Of(t reflect.Type, s any) Shape {
 	return shape
 }
 
-// ForMigration returns s as the shape that a migration reads. It compares as s does, but its JSON lacks Exact, because the hash
-// of that JSON identifies the migration in every release.
+// ForMigration returns s as the shape that a migration reads. The migration declares that the stored values have this type, so
+// Compare finds nothing Uncertain in it.
 func (s Shape) ForMigration() Shape {
 	s.Exact, s.unrecorded = nil, s.Exact
 	return s

@@ -110,10 +110,11 @@ const (
 	Past                       // its timestamp is older than the destination topic accepts
 	EditConflict               // an edit is invalid, or did not find the row as it expected
 	Unmatched                  // it refers to something that a processor does not know
+	Partial                    // its window began before the input of the store
 )
 
 var reasons = [...]string{"late", "null_key", "null_value", "undecodable", "failed", "too_large", "future", "no_time", "duplicate",
-	"older", "past", "edit_conflict", "unmatched"}
+	"older", "past", "edit_conflict", "unmatched", "partial_window"}
 
 // String returns the reason's metric label value.
 func (r Reason) String() string { return reasons[r] }

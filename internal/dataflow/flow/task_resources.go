@@ -29,6 +29,7 @@ type Env struct {
 	Sleep func(ms int64) error // backs off between retries; an error fails the task
 
 	Delays      map[int]int64     // by node: lag of its input watermark behind the task's, in ms
+	Starts      map[int]Start     // by node, for the open stores that lack earlier input
 	Synchronous map[int]bool      // nodes that must not buffer records
 	Drops       map[DropKey]int64 // records dropped since the last commit
 	Misses      []int64           // by node: lookups without a row since the last commit
@@ -273,4 +274,10 @@ type Source interface {
 	// Read decodes a record and forwards it. If it did, accepted is true, and ms is the time to which the
 	// partition has advanced: MinInt64 for a record without an event time.
 	Read(c *Context, rec *kgo.Record) (ms int64, accepted bool)
+}
+
+// A Start says where the input of a store begins, in event time.
+type Start struct {
+	Input        int64 // earlier records may be missing
+	PartialUntil int64 // a record from this time on shares no window with those
 }

@@ -17,6 +17,8 @@ type Selection struct {
 	Existing map[int]bool // stores, sinks and repartition sinks of the deployed release, whether or not they run
 	Retimed  map[int]bool // sources, stores and repartition sinks whose watermark is derived otherwise than in the deployed release
 	Since    time.Time    // see Backfill
+	// Skipped holds, for deployed stores that began late, the frontier up to which they have emitted nothing.
+	Skipped map[int]int64
 
 	plan      *Plan
 	receivers map[*Node][]*Node // see Plan.receivers

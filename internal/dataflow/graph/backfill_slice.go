@@ -3,16 +3,16 @@ package graph
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/watermark"
 )
 
 // A Slice relates the plan of a side run to the plan that it was cut from.
 type Slice struct {
 	flow.Backfill
-	Whole *Plan
-	Since time.Time // see Backfill
+	Whole  *Plan
+	Starts map[string]int64 // Selection.InputStart by the name of the store, unless its input is complete
 	// Tables holds the copied table of Whole that each added source feeds, by the source's ID.
 	Tables map[int]*Node
 }
@@ -24,7 +24,12 @@ type Slice struct {
 func (s *Selection) Slice(app string, layout *Layout, copyReader func(table *Node) *Reader) *Plan {
 	whole := s.plan
 	p := &Plan{App: app, Names: slices.Clone(whole.Names), subs: make([]*Sub, len(whole.Nodes))}
-	p.Slice = &Slice{Whole: whole, Since: s.Since, Tables: map[int]*Node{}}
+	p.Slice = &Slice{Whole: whole, Starts: map[string]int64{}, Tables: map[int]*Node{}}
+	for _, n := range filter(s.Nodes(s.Runs), (*Node).IsHistory) {
+		if start := s.InputStart(n); start != watermark.None {
+			p.Slice.Starts[n.Name] = start
+		}
+	}
 	p.Slice.Backfill = flow.Backfill{App: whole.App, Runs: s.Runs, Copied: s.Copied, Deployed: s.deployed()}
 	for _, n := range whole.Nodes {
 		p.Nodes = append(p.Nodes, s.sliceNode(n, layout))

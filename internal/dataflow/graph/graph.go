@@ -126,15 +126,19 @@ type Node struct {
 	Editor *Editor             // set on an editable table
 	Saga   *sagadef.Definition // set on the processor that coordinates a saga
 
-	Backfill Backfill // zero unless one is declared
+	Backfill      Backfill  // zero unless one is declared
+	DroppedBefore time.Time // see Graph.DropBefore
+	FromNow       []string  // see Graph.FromNow
 	// OpenTable creates the operator of a table without windows, for a task in which no parent does. It is nil for other nodes.
 	OpenTable func(t *flow.Env) error
 
 	// Stored types, for the inventory.
 	Types      []StoredType // of the rows, or of the records in the node's internal topic
 	Migrations []Migration
-	Signature  string // how the data is computed; empty unless declared
-	Derived    bool   // see Graph.Derive
+	Signature  string            // how the data is computed; empty unless declared
+	Derived    bool              // see Graph.Derive
+	Aggregates map[string]string // the functions of Summarize, by the encoded path of their field
+	Functions  []string          // the names of the user's functions, except for function literals
 
 	Rows RowAccess // how savepoints read, convert and move the node's rows
 

@@ -399,6 +399,12 @@ func (op *Join[K, L, R, O]) emitUnmatched(c *flow.Context, row *storehooks.JoinR
 	if err != nil {
 		return err
 	}
+	if start, ok := c.Env.Starts[op.Node()]; ok {
+		if earliest, _ := op.window.Range(r.Value.side, r.Start); earliest < start.Input { // its match may precede the store's input
+			c.Drop(op.Spec.Node, flow.Partial)
+			return nil
+		}
+	}
 	carried := op.window.Alone(r.Value.side, r.Start, op.outputLag)
 	unmatched := func(c *flow.Context, k K, w joinRecord[L, R]) {
 		o, ok := call(c, op.Policy, op.Spec.Node, func(w *joinRecord[L, R]) O {

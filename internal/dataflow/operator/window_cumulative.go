@@ -100,9 +100,9 @@ func (op *cumulative[K, V, P, A]) push(c *flow.Context, k K, v V) {
 	fired := max(op.fired(c), op.store.Progress().Closed)
 	step, begin := op.steps.First(c.Time), op.window.Start(c.Time)
 	if closed := max(c.Carried, fired); op.steps.Late(step, closed) { // late for at least its earliest window
-		c.Drop(op.Spec.Node, flow.Late)
+		dropFromClosedWindow(c, op.Spec.Node)
 		if step = op.firstOpen(begin, closed); op.window.Start(step) != begin {
-			if op.Late != nil {
+			if op.Late != nil && !inPartialWindow(c, op.Spec.Node) {
 				op.Late(c, k, v)
 			}
 			return

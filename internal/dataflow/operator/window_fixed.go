@@ -56,7 +56,7 @@ func (op *windowed[K, V, A]) push(c *flow.Context, k K, v V) {
 		start := next
 		next = op.fixed.Next(start)
 		if op.fixed.Late(start, c.Carried) || op.store.Closed(start) || op.fixed.Late(start, fired) {
-			c.Drop(op.Spec.Node, flow.Late)
+			dropFromClosedWindow(c, op.Spec.Node)
 			continue
 		}
 		accepted = true
@@ -76,7 +76,7 @@ func (op *windowed[K, V, A]) push(c *flow.Context, k K, v V) {
 		clear(op.staged)
 		op.staged = op.staged[:0]
 	}
-	if !accepted && op.Late != nil {
+	if !accepted && op.Late != nil && !inPartialWindow(c, op.Spec.Node) {
 		op.Late(c, k, v)
 	}
 }

@@ -62,12 +62,12 @@ func (op *sliced[K, V, A]) push(c *flow.Context, k K, v V) {
 	// Windows close in order, so a late record misses its earliest ones.
 	start, missed, closed := op.fixed.First(c.Time), int64(0), max(c.Carried, op.fired(c))
 	for start <= c.Time && (op.fixed.Late(start, closed) || op.store.Closed(start)) {
-		c.Drop(op.Spec.Node, flow.Late)
+		dropFromClosedWindow(c, op.Spec.Node)
 		start = op.fixed.Next(start)
 		missed++
 	}
 	if start > c.Time {
-		if op.Late != nil {
+		if op.Late != nil && !inPartialWindow(c, op.Spec.Node) {
 			op.Late(c, k, v)
 		}
 		return

@@ -29,6 +29,8 @@ func Session[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Session) (flow.
 	if err != nil {
 		return nil, err
 	}
+	s.Updates, s.Final = withoutPartialSessions(t, s.Node, s.Updates), withoutPartialSessions(t, s.Node, s.Final)
+	s.Changes = withoutPartialSessions(t, s.Node, s.Changes)
 	op := &session[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, window: w}
 	op.reportedDeadline = store.Deadline()
 	t.Provide(op.Node(), sessionView(store, w, op.expiryWatermark))

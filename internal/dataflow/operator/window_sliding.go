@@ -111,9 +111,9 @@ func (op *sliding[K, V, P, A]) push(c *flow.Context, k K, v V) {
 	closed := max(c.Carried, fired)
 	from := max(c.Time, op.window.FirstOpen(closed))
 	if from > c.Time { // late for at least the window that ends at its timestamp
-		c.Drop(op.Spec.Node, flow.Late)
+		dropFromClosedWindow(c, op.Spec.Node)
 		if op.window.Late(c.Time, closed) {
-			if op.Late != nil {
+			if op.Late != nil && !inPartialWindow(c, op.Spec.Node) {
 				op.Late(c, k, v)
 			}
 			return

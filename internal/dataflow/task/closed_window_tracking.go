@@ -64,6 +64,25 @@ func resumeFrontier(committed []checkpoint.Offset, n *graph.Node, fired int64) f
 	return frontier{state.Progress{Closed: fired}, watermark.None}
 }
 
+// skipPartialWindows makes the windows that begin before the input of a store count as closed, so that they are never emitted. Operators
+// whose windows have no fixed bounds do that themselves, by flow.Env.Starts.
+func (t *Task) skipPartialWindows(n *graph.Node, resumed *frontier) {
+	start, beginsLate := t.cfg.Starts[n.Name]
+	if s := t.cfg.Plan.Slice; s != nil {
+		start, beginsLate = s.Starts[n.Name]
+	}
+	if !beginsLate {
+		return
+	}
+	if t.flow.Starts == nil {
+		t.flow.Starts = map[int]flow.Start{}
+	}
+	t.flow.Starts[n.ID] = flow.Start{Input: start, PartialUntil: n.PartialUntil(start)}
+	if closed, ok := n.LastPartialClose(start); ok && closed > resumed.Closed {
+		resumed.Progress = state.Progress{Closed: closed}
+	}
+}
+
 // committedFired returns the watermark up to which every store of a stage has closed what is due. After a grace period was
 // shortened, that is less than the committed fired: otherwise the finals that are now overdue would be late downstream.
 func committedFired(committed []checkpoint.Offset, sub *graph.Sub, stage int, fired int64) int64 {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
 )
 
 // A Limit confines one input of a task. Unlike the end of a bounded run, it closes no window, and it can move.
@@ -116,15 +115,6 @@ func (t *Task) updateStageFloors() {
 		}
 		if len(floors) > 0 {
 			s.floor = slices.Min(floors)
-		}
-	}
-}
-
-// skipPartialWindows makes the windows that begin before the input of a side run count as closed, so that they are never emitted.
-func (t *Task) skipPartialWindows(n *graph.Node, resumed *frontier) {
-	if s := t.cfg.Plan.Slice; s != nil && !s.Since.IsZero() {
-		if closed, ok := n.LastPartialClose(s.Since.UnixMilli()); ok && closed > resumed.Closed {
-			resumed.Progress = state.Progress{Closed: closed}
 		}
 	}
 }

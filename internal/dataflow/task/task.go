@@ -39,6 +39,8 @@ type Config struct {
 	// Ends are the end offsets of the inputs when the task opened, in the same order. Restored wall-clock timers wait
 	// until the task has reached them; they do not wait if Ends is nil.
 	Ends []int64
+	// Starts holds the event time from which a store has all its input, by name. It omits the stores that lack none.
+	Starts map[string]int64
 	// Pause makes Step return after the current record. Any goroutine may set it.
 	Pause *atomic.Bool
 	// CloseStep overrides the CloseStep constant if it is not 0.

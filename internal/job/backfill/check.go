@@ -1,13 +1,11 @@
 package backfill
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,7 +14,6 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/topics"
@@ -28,6 +25,7 @@ type checker struct {
 	comparison *inventory.Comparison
 	selection  *graph.Selection
 	committed  kadm.OffsetResponses
+	expired    []expiredSource
 }
 
 // Check refuses the backfill of a comparison, if it has one, unless its input is complete and its sinks are empty. Once the side run has
@@ -61,14 +59,13 @@ func Check(ctx context.Context, k *topics.Manager, c *inventory.Comparison) (err
 			return err
 		}
 	}
+	ch.refuseExpired()
 	return nil
 }
 
 func (ch *checker) refuse(format string, args ...any) {
 	ch.comparison.Refuse("cannot backfill: " + ch.Plan.Advice(fmt.Sprintf(format, args...)))
 }
-
-const startEmpty = "remove the Backfill call, and start with empty state"
 
 func (ch *checker) checkSource(ctx context.Context, n *graph.Node) error {
 	s := ch.selection
@@ -84,42 +81,9 @@ func (ch *checker) checkSource(ctx context.Context, n *graph.Node) error {
 	switch policy := configs["cleanup.policy"]; {
 	case strings.Contains(policy, "compact") && !s.NeedsOnlyLatest(n):
 		ch.refuse("topic %s is compacted, but a stream or a lookup needs all its records"+remedy.List(
-			"derive the new results from a table of that topic, with GroupBy, Join or JoinForeign", startEmpty), n.Topic)
+			"derive the new results from a table of that topic, with GroupBy, Join or JoinForeign", inventory.NoBackfillRemedy), n.Topic)
 	case policy != "compact":
 		return ch.checkRetained(ctx, n)
-	}
-	return nil
-}
-
-// checkRetained refuses a source that has lost records which the side run would read.
-func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
-	starts, err := ch.Admin.ListStartOffsets(ctx, n.Topic)
-	from, firsts := ch.selection.StartOf(n), starts
-	if err == nil && !from.IsZero() {
-		firsts, err = ch.Admin.ListOffsetsAfterMilli(ctx, from.UnixMilli(), n.Topic)
-	}
-	if err := cmp.Or(err, starts.Error(), firsts.Error()); err != nil {
-		return fmt.Errorf("cannot list the offsets of topic %s: %w", n.Topic, err)
-	}
-	var lost []string
-	for p := range int32(len(starts[n.Topic])) {
-		start, first := starts[n.Topic][p].Offset, firsts[n.Topic][p].Offset
-		if o, ok := ch.committed.Lookup(n.Topic, p); ok && o.At >= 0 && first > max(o.At, start) {
-			ch.refuse("the application has not reached %s in %v; choose an earlier time for Since",
-				from.UTC().Format(time.RFC3339), client.Partition(n.Topic, p))
-		}
-		// An older record shows that none after the start was deleted. For an empty partition, only the retention can.
-		isEmpty, retention := firsts[n.Topic][p].Timestamp < 0, ch.Catalog.Known(n.Topic).RetentionMs
-		expiredEarlier := isEmpty && !from.IsZero() && retention != flow.Forever && time.Since(from).Milliseconds() < retention
-		if start > 0 && first <= start && !expiredEarlier {
-			lost = append(lost, fmt.Sprintf("partition %d at offset %d", p, start))
-		}
-	}
-	if len(lost) > 0 {
-		ch.refuse("topic %s has deleted old records, and now starts in %s"+remedy.List(
-			"for a stream, pass stream.Since to Backfill, with a time within the retention and after the first record of each partition",
-			startEmpty,
-		), n.Topic, strings.Join(lost[:min(len(lost), maxListed)], ", "))
 	}
 	return nil
 }

@@ -110,10 +110,12 @@ func (g *merger) checkFrontiers() error {
 			continue
 		}
 		t, _ := g.side.Manifest.Topic(g.slice.ChangelogTopic(n))
+		initial := initialFrontier(s, n)
 		for p := range t.Partitions() {
 			want, isTracked := frontierOf(g.whole, g.live, n, p)
-			want.Closed = max(want.Closed, initialFrontier(s, n))
-			if got, ok := frontierOf(g.slice, g.reached, n, p); isTracked && got.Closed != want.Closed && (ok || want.Closed > watermark.None) {
+			got, ok := frontierOf(g.slice, g.reached, n, p)
+			want.Closed, got.Closed = max(want.Closed, initial), max(got.Closed, initial)
+			if isTracked && got.Closed != want.Closed && (ok || want.Closed > watermark.None) {
 				return fmt.Errorf("%w: partition %d of store %s has closed up to %d ms instead of %d; deploy again",
 					ErrMismatch, p, n.Declared(), got.Closed, want.Closed)
 			}
@@ -127,12 +129,19 @@ func sharesFrontier(s *graph.Selection, n *graph.Node) bool {
 	return s.Existing[n.ID] && n.FiresResults()
 }
 
-// initialFrontier returns what counts as closed in a store when the side run starts.
+// initialFrontier returns how far a store has skipped partial windows, in the side run or in the application. At most one of the two has
+// emitted any result before that, so their frontiers may differ below it.
 func initialFrontier(s *graph.Selection, store *graph.Node) int64 {
-	if partial, ok := store.LastPartialClose(s.Since.UnixMilli()); ok && !s.Since.IsZero() {
-		return partial - store.Grace
+	frontier, ok := s.Skipped[store.ID]
+	if !ok {
+		frontier = watermark.None
 	}
-	return watermark.None
+	if start := s.InputStart(store); start != watermark.None {
+		if partial, ok := store.LastPartialClose(start); ok {
+			frontier = max(frontier, partial-store.Grace)
+		}
+	}
+	return frontier
 }
 
 // frontierOf returns the latest frontier of a store that the inputs of its task have.
@@ -243,7 +252,7 @@ func (g *merger) mergeEventTime(meta *checkpoint.Meta, n *graph.Node, inputs []i
 
 // mergeOutline tells the restore that the sinks have been filled, and that the filled stores have read the inputs of the new release.
 func (g *merger) mergeOutline() {
-	outline := &inventory.Outline{Sinks: g.comparison.Next.Outline.Sinks}
+	outline := &inventory.Outline{Sinks: g.comparison.Next.Outline.Sinks, Bounds: g.manifest.Inventory.Outline.Bounds}
 	for _, sub := range g.whole.Subs {
 		var filled inventory.SubOutline
 		for _, n := range sub.Stores {

@@ -108,7 +108,11 @@ func Compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 	if err != nil {
 		return r, err
 	}
-	r.Savepoint, r.Comparison = sp.Manifest.ID, inventory.Compare(plan, layout.Tasks, sp.Manifest.Inventory, factsOf(sp.Manifest))
+	facts, err := sp.Facts(ctx)
+	if err != nil {
+		return r, err
+	}
+	r.Savepoint, r.Comparison = sp.Manifest.ID, inventory.Compare(plan, layout.Tasks, sp.Manifest.Inventory, facts)
 	r.FixedSources = layout.FixedSources(plan)
 	sagas, err := sagacheck.Saved(ctx, sp, r.Comparison)
 	if err == nil && k != nil && r.Verdict != inventory.Refused {
@@ -163,22 +167,6 @@ func savedLayout(p *graph.Plan, m *savepoint.Manifest) (*graph.Plan, *topics.Lay
 		err = fmt.Errorf("cannot derive the task counts from the savepoint; pass --brokers to read them from the source topics: %w", err)
 	}
 	return p, l, err
-}
-
-// factsOf describes the data of a savepoint.
-func factsOf(m *savepoint.Manifest) inventory.Facts {
-	f := inventory.Facts{App: m.App, Savepoint: true, Partitions: map[string]int32{}, Bytes: map[string]int64{}, Empty: map[string]bool{}}
-	for _, name := range m.Inventory.Names() {
-		t, _ := m.Topic(name)
-		records := int64(0)
-		f.Partitions[name], f.Bytes[name] = t.Partitions(), 0
-		for _, file := range m.FilesOf(name) {
-			records += file.Records
-			f.Bytes[name] += file.RawBytes
-		}
-		f.Empty[name] = records == 0 || m.Drained && t.Role == inventory.Repartition
-	}
-	return f
 }
 
 // connectTimeout is how long a command waits for a broker to respond.

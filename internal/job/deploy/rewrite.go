@@ -151,6 +151,9 @@ func (d *deployment) staysInPlace(store inventory.Change) bool {
 	if store.Action != inventory.Kept && store.Action != inventory.Renamed {
 		return false
 	}
+	if d.undone != nil && !store.Erase.IsZero() { // the next release may add the same names again
+		return false
+	}
 	plan, join := d.topics.Plan, store.Node.Rows.ForeignJoin
 	renumbered := join != nil && slices.ContainsFunc(d.comparison.Changes, func(c inventory.Change) bool {
 		return c.Action == inventory.Rekeyed && c.Node.Rows.ForeignJoin == join

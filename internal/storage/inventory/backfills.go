@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -27,10 +28,21 @@ func (c *comparer) backfillRemedy(n *graph.Node) string {
 		stores = c.plan.BackfillRoots(n, usable)
 	}
 	var calls []string
+	var since time.Time
+	if c.Backfill != nil && !remedy.IsSQL(n.Where) { // the calls of one release must agree
+		since = c.Backfill.Since
+	}
 	for _, store := range stores {
-		calls = append(calls, fmt.Sprintf("top.Backfill(%q, %d)", store.Declared(), c.entryOf(store).Revision+1))
+		calls = append(calls, backfillCall(store, c.entryOf(store).Revision+1, since))
 	}
 	return remedy.At(n.Where, "declare "+strings.Join(calls, " and ")+` and run "streamrun deploy"`)
+}
+
+func backfillCall(store *graph.Node, revision int, since time.Time) string {
+	if since.IsZero() {
+		return fmt.Sprintf("top.Backfill(%q, %d)", store.Declared(), revision)
+	}
+	return fmt.Sprintf("top.Backfill(%q, %d, stream.Since(time.UnixMilli(%d)))", store.Declared(), revision, since.UnixMilli())
 }
 
 // offerBackfill adds a remedy to the refusal of a store whose rows a backfill could replace.
@@ -85,6 +97,7 @@ func (c *comparer) selectBackfill() {
 	c.Backfill = c.plan.Select(pending, existing, func(n *graph.Node) bool {
 		return outline != nil && outline.Timing[timingKey(n)] == c.plan.Timing(n)
 	})
+	c.Backfill.Skipped, c.historyLossOf = c.skippedWindows(), c.historyLoss
 	for _, n := range pending {
 		c.Backfills = append(c.Backfills, fmt.Sprintf("%s has yet to be filled for revision %d", subjectOf(n), n.Backfill.Revision))
 		if n.IsSink() && existing[n.ID] {
@@ -145,6 +158,7 @@ func (c *comparer) checkBackfill() {
 			c.checkViewInputs(n, n)
 		}
 	}
+	c.checkLostHistory()
 	c.describeBackfill()
 }
 
@@ -165,7 +179,7 @@ func (c *comparer) checkReplayable(n *graph.Node) {
 	if obstacle := replayObstacle(n); obstacle != "" {
 		c.refuseBackfill("%s %s, so it cannot process old records again"+remedy.List(
 			"derive the new results from a deployed table downstream of it",
-			"remove the Backfill call, and start with empty state",
+			NoBackfillRemedy,
 		), subjectOf(n), obstacle)
 	}
 }

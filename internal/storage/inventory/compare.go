@@ -15,7 +15,7 @@ import (
 )
 
 // Compare determines what the topology p does with the state that stored describes, which is nil if there is none. tasks holds the
-// task count of each sub-topology. It is a pure function; "streamrun plan", startup and restore all decide by it.
+// task count of each sub-topology. It is a pure function; plan, doctor, startup and restore all decide by it.
 func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparison {
 	c := newComparer(p.App, stored, f)
 	c.plan, c.nodes, c.drops = p, nodesOf(p), slices.Concat(p.Dropped, f.Drop)
@@ -29,15 +29,17 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 		c.compareTopic(name, want[name], partitions)
 	}
 	c.compareViews()
+	c.compareHistories()
+	c.Next.Outline = OutlineOf(p).Continuing(c.stored.Outline)
 	c.compareOrphans()
 	c.checkBackfill()
-	c.Next.Outline = OutlineOf(p).Continuing(c.stored.Outline)
 	if !f.Savepoint {
 		c.Next.Edits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.stored.Edits, p.EditTopics()))))
 		c.Next.Aliases = AliasesOf(p)
 		c.Next.releaseReservations()
 		c.checkRestoreMark()
 		c.compareStructure(p)
+		c.compareFilledSinks()
 		c.compareOffsets(p, tasks)
 	}
 	return c.finish()
@@ -208,13 +210,17 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 		if t.Stamp != nil {
 			change.compareOperation(*t, stored)
 			change.compareSides(*t, stored)
+			change.compareAggregates(*t, stored)
 			c.compareTimers(change, *t, stored)
+			c.compareVariables(change, *t, stored)
 		}
 	}
 	if stored.Unused != nil && t.Role == Changelog {
 		change.note("unused since %s, so it lacks the records processed since", stored.Unused.Format(unusedLayout))
 	}
+	c.compareWriters(change, *t, stored)
 	t.carryOver(stored, empty)
+	c.trackDropped(change, t)
 }
 
 func (c *comparer) comparePartitions(change *Change) {
@@ -230,6 +236,7 @@ func (c *comparer) comparePartitions(change *Change) {
 // compareOrphans judges the stored topics that the topology does not use.
 func (c *comparer) compareOrphans() {
 	used := slices.Clone(c.Changes)
+	addsTopic := slices.ContainsFunc(used, func(u Change) bool { return u.Action == StartsEmpty })
 	addsStore := slices.ContainsFunc(used, func(u Change) bool { return u.Role == Changelog && u.Action == StartsEmpty })
 	for _, name := range c.stored.Names() {
 		if slices.ContainsFunc(used, func(u Change) bool {
@@ -250,7 +257,7 @@ func (c *comparer) compareOrphans() {
 		case c.facts.Empty[name]:
 			change.note("empty")
 		case t.Role != Changelog:
-			change.note("records that are still unprocessed are skipped")
+			c.compareUnprocessed(&change, t, addsTopic)
 		case c.facts.Savepoint:
 			change.refuse("the savepoint has rows of store %s, which the topology does not have"+remedy.List(
 				`if it was renamed, declare top.Renamed(%[1]q, "new-name")`,
@@ -268,6 +275,28 @@ func (c *comparer) compareOrphans() {
 			c.stopFirst("%s is removed", change.subject())
 		}
 		c.Changes = append(c.Changes, change)
+	}
+}
+
+// compareUnprocessed refuses to abandon records that a remaining store or sink has yet to receive. A backfill drains the topic itself.
+func (c *comparer) compareUnprocessed(orphan *Change, stored Topic, addsTopic bool) {
+	abandonedEarlier := stored.Unused != nil || (c.stored.Outline == nil && !addsTopic)
+	switch unprocessed := c.facts.Unprocessed[orphan.Stored]; {
+	case unprocessed && c.facts.Savepoint:
+		orphan.refuse("the savepoint has records of %s %s that may be unprocessed, and the job no longer has it"+remedy.List(
+			"use a drained savepoint",
+			"add --drop %[2]s",
+		), orphan.Role, orphan.Name)
+	case abandonedEarlier || stored.Role != Repartition || !c.stored.Outline.FeedsAnyOf(orphan.Stored, c.Next.Outline):
+		orphan.note("records that are still unprocessed are skipped")
+	case unprocessed && c.Backfill == nil:
+		orphan.refuse("%s is not in the topology, but its topic %s has unprocessed records, which would be lost"+remedy.List(
+			`start the previous version, and run "streamrun deploy", which drains the topic`,
+			`if it was renamed, declare top.Renamed(%[3]q, "new-name")`,
+			"to give them up, %[4]s",
+		), orphan.subject(), orphan.Stored, orphan.Name, dropRemedy(orphan.Name, ""))
+	default:
+		orphan.note("must be drained")
 	}
 }
 

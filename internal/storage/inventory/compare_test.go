@@ -90,7 +90,7 @@ func rewrittenByEarlierWeir(inv *Inventory) *Inventory {
 	inv = inv.clone()
 	inv.Structure, inv.Aliases, inv.Adopted = "", "", nil
 	for name, t := range inv.Topics {
-		t.Partitions, t.Grace, t.Shapes, t.KeyShapes, t.Migrations, t.Stamp = 0, 0, nil, nil, nil, nil
+		t.Partitions, t.Grace, t.Shapes, t.KeyShapes, t.Coverage, t.Stamp = 0, 0, nil, nil, nil, nil
 		inv.Topics[name] = t
 	}
 	return inv
@@ -106,11 +106,11 @@ func TestCompareVerdicts(t *testing.T) {
 		text    string
 	}{
 		"unchanged":                 {version{}, Facts{}, Rolling, Kept, ""},
-		"added field":               {storing[noted](), Facts{}, Rolling, Kept, "adds field Note"},
+		"added field":               {storing[noted](), Facts{}, StopFirst, Kept, "adds field Note"},
 		"renamed field":             {storing[total](), Facts{}, Refused, Incompatible, `top.Dropped("balances", "Cents")`},
-		"renamed field, no rows":    {storing[total](), empty, Rolling, Kept, ""},
-		"dropped field":             {storing[total](dropsCents), Facts{}, Rolling, Kept, "drops field Cents"},
-		"field dropped by operator": {storing[total](), Facts{Drop: []string{"balances:Cents"}}, Rolling, Kept, "drops field Cents"},
+		"renamed field, no rows":    {storing[total](), empty, StopFirst, Kept, ""},
+		"dropped field":             {storing[total](dropsCents), Facts{}, StopFirst, Kept, "drops field Cents"},
+		"field dropped by operator": {storing[total](), Facts{Drop: []string{"balances:Cents"}}, StopFirst, Kept, "drops field Cents"},
 		"retyped field":             {storing[struct{ Cents string }](dropsCents), Facts{}, Refused, Incompatible, "now text but was integer"},
 		"migrated":                  {storing[total](migratesCents), Facts{}, NeedsRestore, Migrated, "job.go:1"},
 		"migrated to more fields":   {storing[noted](migratesCents), Facts{}, NeedsRestore, Migrated, "job.go:1"},

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -21,14 +22,17 @@ type Facts struct {
 	Partitions map[string]int32
 	Bytes      map[string]int64
 	Empty      map[string]bool // topics known to have no rows or unprocessed records
+	// Unprocessed holds the repartition topics and database logs with records that no running release will process.
+	Unprocessed map[string]bool
+	InPlace     []string // the changelogs that the restore of a savepoint does not write
 
 	// Stateless says that a release without internal topics has run: the group has offsets, but the inventory has no entries.
 	Stateless bool
-	// StatelessInputs lists the topics of which that release has read records. They take the place of Inventory.Inputs.
-	StatelessInputs []string
-	// Unrecorded says that a release with internal topics has run, but the inventory has no entries. Only plans and deployments with a
-	// backfill determine it: an application that may not use an inventory must keep starting.
+	// Unrecorded says that a release with internal topics has run, but the inventory has no entries, so a declared backfill is due.
 	Unrecorded bool
+
+	// Positions holds the committed offsets of all topics, also of former sources. It is needed only if a store is new or returns.
+	Positions []checkpoint.Offset
 
 	Offsets []checkpoint.Offset // the group's committed offsets; nil if they were not read
 	Ends    map[string][]int64  // end offsets of changelogs, by partition; an absent changelog is taken to have been written
@@ -82,6 +86,9 @@ type Change struct {
 	ToPartitions   int32 `json:"to_partitions,omitempty"`
 	Bytes          int64 `json:"bytes"` // -1 if unknown
 
+	// Start says where the input of a history begins: at a time, at the "first record", or "unknown". It is empty for other topics.
+	Start string `json:"start,omitempty"`
+
 	Notes    []string `json:"notes,omitempty"`
 	Problems []string `json:"problems,omitempty"` // why the topology is refused
 
@@ -89,6 +96,9 @@ type Change struct {
 	Migrate []graph.Migration `json:"-"` // must run on the stored values, also if Action is Rekeyed
 	// UnlessEmpty lists stored topics that the verdict takes to hold data, besides Stored. Facts.Empty may change it.
 	UnlessEmpty []string `json:"-"`
+	Erase       Erasure  `json:"-"` // a restore that writes the topic must do so
+
+	newFields []string // zero in the stored values
 }
 
 func (c *Change) note(format string, args ...any) {
@@ -130,6 +140,8 @@ type Comparison struct {
 	Added []string `json:"-"`
 	// Backfill describes the side run, if a declared backfill has yet to run.
 	Backfill *graph.Selection `json:"-"`
+
+	historyLossOf func(*graph.Selection) (stores, consent string) // set with Backfill; see comparer.historyLoss
 }
 
 // RequireRestore adds a reason for NeedsRestore that Compare cannot see. A refusal or a backfill takes precedence.
@@ -186,7 +198,10 @@ func (c *Comparison) StartErr() error { return c.refusal(c.Obstacles()) }
 func (c *Comparison) Obstacles() []string {
 	list := append([]string(nil), c.Problems...)
 	for _, reason := range c.Restores {
-		list = append(list, reason+"; to keep the state, "+RestoreRemedy)
+		if !strings.Contains(reason, RestoreRemedy) {
+			reason += "; to keep the state, " + RestoreRemedy
+		}
+		list = append(list, reason)
 	}
 	for _, reason := range c.Backfills {
 		list = append(list, reason+`; run "streamrun deploy", or start the job with the setting deploy`)

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -15,9 +16,10 @@ func (c *Comparison) WriteText(w io.Writer) {
 	} else {
 		var text strings.Builder
 		table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(table, "NAME\tROLE\tACTION\tSIZE\tDETAILS")
+		fmt.Fprintln(table, "NAME\tROLE\tACTION\tSIZE\tSTART\tDETAILS")
 		for _, change := range c.Changes {
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", change.Name, change.Role, change.Action, change.size(), strings.Join(change.Notes, "; "))
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", change.Name, change.Role, change.Action, change.size(), cmp.Or(change.Start, "-"),
+				strings.Join(change.Notes, "; "))
 		}
 		_ = table.Flush() // a strings.Builder cannot fail
 		for line := range strings.Lines(text.String()) {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/shape"
-	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
 // certain returns a copy of shapes in which each is known to be exact.
@@ -71,13 +70,11 @@ func (c *comparer) judgeField(change *Change, d shape.Difference) {
 	switch {
 	case d.Change == shape.Added:
 		change.note("adds field %s", d.Path)
-		if effect := effectOfNewField(change.Node); effect != "" {
-			c.Warnings = append(c.Warnings,
-				fmt.Sprintf("%s: field %s is new, and %s, %s", change.subject(), d.Path, effect, c.backfillRemedy(change.Node)))
-		}
+		change.newFields = append(change.newFields, d.Path)
+	case d.Change == shape.Returned && change.Role == Changelog: // other records are not updated, so an old value is still right
+		change.refuseReturn(d.String(), "give it another encoded name")
 	case d.Change == shape.Aliased:
 		change.note("renames field %s", d.Path)
-		c.stopFirst("%s: %v, which the previous version cannot read", change.subject(), d)
 	case !d.Loses():
 	case d.Change == shape.Retyped && change.Role != DatabaseLog:
 		others := append(keep[1:], "to give up the field's values, rename it and declare Topology.Dropped for the old name")
@@ -94,21 +91,6 @@ func (c *comparer) judgeField(change *Change, d shape.Difference) {
 	}
 }
 
-// effectOfNewField says why a zero may be wrong in a store that must match its input, or returns "". It is no reason to refuse: zero is
-// right if the input gains the field too, and Weir cannot see how a field is computed.
-func effectOfNewField(n *graph.Node) string {
-	switch {
-	case n == nil:
-	case n.MirrorsTopic():
-		return "stays zero in each existing row until its key gets another record; if the topic already has the field"
-	case n.Rows.Wrapper == graph.GroupWrapper:
-		return "lacks the rows that are already in its group, but subtracts them when they change; unless they contribute nothing to it"
-	case n.Rows.ForeignJoin != nil && n.Rows.ForeignJoin.Result == n.ID, n.Rows.Ranking != nil && n.Rows.Ranking.Result == n.ID:
-		return "stays zero in each existing row until one of its inputs changes; to compute it for all rows"
-	}
-	return ""
-}
-
 // noteAdditions adds to Comparison.Added what an entry has beyond the stored one.
 func (c *comparer) noteAdditions(name string, t, stored Topic) {
 	if name = cmp.Or(t.Store, name); stored.Role == "" || stored.Unused != nil {
@@ -116,12 +98,12 @@ func (c *comparer) noteAdditions(name string, t, stored Topic) {
 		return
 	}
 	for _, piece := range slices.Sorted(maps.Keys(t.Pieces)) {
-		if _, had := stored.Pieces[piece]; !had {
+		if was, had := stored.Pieces[piece]; !had || (was.Dropped && !t.Pieces[piece].Dropped) {
 			c.Added = append(c.Added, dropEntry(name, piece))
 		}
 	}
 	for _, part := range slices.Sorted(maps.Keys(stored.Shapes)) {
-		for _, d := range shape.Compare(stored.Shapes[part], t.Shapes[part]) {
+		for _, d := range shape.Compare(stored.Shapes[part].Present(), t.Shapes[part].Present()) {
 			if d.Change == shape.Added {
 				c.Added = append(c.Added, dropEntry(name, shape.Join(part, d.Path)))
 			}

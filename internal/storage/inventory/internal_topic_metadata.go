@@ -83,12 +83,13 @@ type Topic struct {
 	Store  string           `json:"store,omitempty"`
 	Kind   string           `json:"kind,omitempty"`
 	Window string           `json:"window,omitempty"`
-	Pieces map[string]Piece `json:"pieces,omitempty"` // every state variable ever declared
+	Pieces map[string]Piece `json:"pieces,omitempty"` // every state variable that may have rows
 	// Partitions is the task count. It is 0 if the entry was last written by a version that records neither it, Grace nor shapes.
-	Partitions int32  `json:"partitions,omitempty"`
-	Grace      int64  `json:"grace,omitempty"` // in ms
-	Stamp      *Stamp `json:"stamp,omitempty"`
-	Revision   int    `json:"revision,omitempty"` // of the last backfill
+	Partitions int32     `json:"partitions,omitempty"`
+	Grace      int64     `json:"grace,omitempty"` // in ms
+	Stamp      *Stamp    `json:"stamp,omitempty"`
+	Revision   int       `json:"revision,omitempty"` // of the last backfill
+	Coverage   *Coverage `json:"coverage,omitempty"` // of a history; nil if it is unknown
 
 	Key   string `json:"key,omitempty"` // encodings
 	Value string `json:"value,omitempty"`
@@ -100,8 +101,6 @@ type Topic struct {
 	KeyShapes map[string]shape.Shape `json:"key_shapes,omitempty"`
 	// ExactShapes says that the writer of the entry knew shape.Shape.Exact, so a shape without it has no name conflict.
 	ExactShapes bool `json:"exact_shapes,omitempty"`
-	// Migrations identifies the migrations that the stored values no longer need.
-	Migrations []string `json:"migrations,omitempty"`
 
 	// Set for repartition topics: the upstream source topics and the number of writing tasks, which is 0 if it depends
 	// on pattern matches.
@@ -111,6 +110,8 @@ type Topic struct {
 
 	// Unused is when a topology that does not use the topic first ran.
 	Unused *time.Time `json:"unused,omitempty"`
+	// Missed lists the topics that were read while a store was unused, and that are no longer among Inventory.Inputs.
+	Missed []string `json:"missed,omitempty"`
 }
 
 // isTracked reports whether a version of Weir that refuses to abandon state wrote the entry of a changelog.
@@ -120,6 +121,7 @@ func (t Topic) isTracked() bool { return t.Partitions > 0 }
 type Piece struct {
 	Kind     string `json:"kind"`
 	Encoding string `json:"encoding"`
+	Dropped  bool   `json:"dropped,omitempty"` // it is no longer declared, but may have rows
 }
 
 // The roles of internal topics.

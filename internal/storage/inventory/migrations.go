@@ -1,8 +1,6 @@
 package inventory
 
 import (
-	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,15 +15,14 @@ import (
 // whose two types have the same shape, so values that have exactly the old one are not converted yet.
 //
 // Otherwise the old type may still be able to read the values, because it shares a nested struct with the new type, and that struct
-// has gained a field. If the migration only removes fields, the old type can even read its results. Topic.Migrations then tells
-// whether it has run, unless the same release changes the old type and with it the ID.
+// has gained a field. The fields that the migration removes then tell whether it has run. If it removes none, the release is refused.
 
 // A fit says how the old type of a migration matches the stored values.
 type fit int
 
 const (
 	notNeeded fit = iota
-	ambiguous     // it can read them, but may already have converted them under another ID
+	ambiguous     // it can read them, but may already have converted them
 	readable
 	exact
 )
@@ -55,6 +52,8 @@ func (c *Change) pendingMigrations(t, stored Topic) (pending []graph.Migration) 
 					"if it has run, remove the call",
 					"otherwise, give the old type exactly the fields of the deployed version, in nested structs too",
 				), c.subject(), candidates[0].Where)
+		case len(candidates) == 1 && c.Role == Changelog && readsDropped(candidates[0].From, stored.Shapes[part]):
+			c.refuseReturn("the old type of the migration at "+candidates[0].Where+" has a field that was dropped", "remove it from that type")
 		default:
 			pending = append(pending, candidates...)
 		}
@@ -63,36 +62,29 @@ func (c *Change) pendingMigrations(t, stored Topic) (pending []graph.Migration) 
 }
 
 func fitOf(m graph.Migration, t, stored Topic) fit {
-	was, recorded := stored.Shapes[m.Part]
-	is := t.Shapes[m.Part]
+	all, recorded := stored.Shapes[m.Part]
+	was, is := all.Present(), t.Shapes[m.Part]
 	switch {
 	case recorded && shape.SameRecorded(was, m.From):
 		return exact
-	case slices.Contains(stored.Migrations, migrationID(m)):
-		return notNeeded
 	case !recorded && stored.Shapes == nil && stored.mayHaveEncoding(m.Part, m.From.Encoding):
 		return readable
-	case !recorded || was.Encoding != m.From.Encoding:
+	case !recorded || was.Encoding != m.From.Encoding || shape.SameRecorded(was, is):
 		return notNeeded
-	case sameFields(was, m.From) && sameFields(was, is) && ranOtherMigration(m.Part, t, stored):
+	case sameFields(was, m.From) && sameFields(was, is):
 		return ambiguous
 	case sameFields(was, m.From):
 		return exact
-	case sameFields(was, is) || slices.ContainsFunc(shape.Compare(was, m.From), shape.Difference.Loses):
+	case sameFields(was, is) || !canRead(m.From, was) || lacksRemovedField(was, m.From, is):
 		return notNeeded
-	case !ranOtherMigration(m.Part, t, stored):
+	case !canRead(is, was):
 		return readable
-	case lacksRemovedField(was, m.From, is):
-		return notNeeded
 	}
 	return ambiguous
 }
 
-// ranOtherMigration reports whether the stored values of a part have passed a migration with an ID that t does not have.
-func ranOtherMigration(part string, t, stored Topic) bool {
-	return slices.ContainsFunc(stored.Migrations, func(id string) bool {
-		return id[:max(strings.LastIndex(id, "."), 0)] == part && !slices.Contains(t.Migrations, id)
-	})
+func canRead(reader, stored shape.Shape) bool {
+	return reader.Encoding == stored.Encoding && !slices.ContainsFunc(shape.Compare(stored, reader), shape.Difference.Loses)
 }
 
 // lacksRemovedField reports whether the stored values are already without a field that a migration removes.
@@ -102,12 +94,6 @@ func lacksRemovedField(stored, from, to shape.Shape) bool {
 		return d.Change == shape.Added &&
 			slices.ContainsFunc(removals, func(r shape.Difference) bool { return r.Change == shape.Removed && r.Path == d.Path })
 	})
-}
-
-// migrationID identifies a migration by what it reads. Go type names and the new type may change while it stays declared.
-func migrationID(m graph.Migration) string {
-	from, _ := json.Marshal(m.From) // cannot fail: strings and booleans
-	return shape.Join(m.Part, fmt.Sprintf("%.8x", sha256.Sum256(from)))
 }
 
 // mayHaveEncoding reports whether a part can have the encoding, for an entry that was recorded without shapes.

@@ -68,6 +68,6 @@ func TestRemediesOfAnAmbiguousMigration(t *testing.T) {
 	stored := migrating[annotated[name], bare[name]]().deploy(t)
 	err := migrating[bare[titled], rated[titled]]().compare(t, stored, Facts{}).Err()
 	require.ErrorContains(t, err, "cannot tell whether the migration at job.go:1 has run")
-	require.Equal(t, Rolling, storing[rated[titled]]().compare(t, stored, Facts{}).Verdict)
+	require.Equal(t, StopFirst, storing[rated[titled]]().compare(t, stored, Facts{}).Verdict)
 	require.Equal(t, NeedsRestore, migrating[bare[name], rated[titled]]().compare(t, stored, Facts{}).Verdict)
 }

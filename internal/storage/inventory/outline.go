@@ -16,6 +16,8 @@ type Outline struct {
 	Sinks map[string]int `json:"sinks,omitempty"`
 	// Timing holds graph.Plan.Timing by timingKey.
 	Timing map[string]string `json:"timing,omitempty"`
+	// Bounds holds the watermark bound of each source topic, in ms.
+	Bounds map[string]int64 `json:"bounds,omitempty"`
 }
 
 // A SubOutline lists the topics of one sub-topology.
@@ -42,6 +44,9 @@ func OutlineOf(p *graph.Plan) *Outline {
 	for _, n := range p.Nodes {
 		if key := timingKey(n); key != "" {
 			put(&o.Timing, key, p.Timing(n))
+		}
+		if n.Kind == graph.Source {
+			put(&o.Bounds, n.Topic, n.Reader.Strategy.BoundMs())
 		}
 		if n.IsSink() {
 			put(&o.Sinks, sinkKey(n), n.Backfill.Revision)
@@ -77,6 +82,16 @@ func (o *Outline) sink(key string) (revision int, ok bool) {
 		revision, ok = o.Sinks[key]
 	}
 	return revision, ok
+}
+
+// boundOf returns the watermark bound with which a source was read, or its present one if that is unknown. o may be nil.
+func (o *Outline) boundOf(source *graph.Node) int64 {
+	if o != nil {
+		if ms, ok := o.Bounds[source.Topic]; ok {
+			return ms
+		}
+	}
+	return source.Reader.Strategy.BoundMs()
 }
 
 // Continuing raises the revisions of the sinks to those of an earlier outline, which may be nil, and returns o.

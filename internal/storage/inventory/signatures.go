@@ -38,8 +38,7 @@ func (c *comparer) compareSignature(change *Change, stored Topic) (refused bool)
 	switch n := change.Node; {
 	case !stored.isRedefined(n):
 		return false
-	case c.facts.Empty[change.Stored]: // the deployed version must not add any
-		c.stopFirst("%s has another signature", change.subject())
+	case c.facts.Empty[change.Stored]:
 		return false
 	case change.Role == Repartition:
 		change.refuse(problem, change.subject(), stored.redefinition(n), "unprocessed records", remedy.List(

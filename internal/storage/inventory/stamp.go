@@ -1,8 +1,10 @@
 package inventory
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -18,10 +20,19 @@ type Stamp struct {
 	Order   string   `json:"order,omitempty"`   // of a ranking; see graph.Ranking
 	Sides   []string `json:"sides,omitempty"`   // of a stream-stream join; see graph.Node.JoinSides
 	Timers  []string `json:"timers,omitempty"`  // those that the processor declares; Topic.Pieces also has all earlier ones
+
+	// Of a join whose Sides are equal; see graph.Node.JoinBranches.
+	Branches    []string `json:"branches,omitempty"`
+	FirstBranch string   `json:"first_branch,omitempty"`
+
+	Aggregates map[string]string `json:"aggregates,omitempty"` // see graph.Node
 }
 
 func stampOf(n *graph.Node) *Stamp {
-	s := &Stamp{Op: n.Op.Name, Sides: n.JoinSides()}
+	s := &Stamp{Op: n.Op.Name, Sides: n.JoinSides(), Aggregates: n.Aggregates}
+	if n.Signature == "" { // otherwise that tells the inputs apart
+		s.Branches, s.FirstBranch = n.JoinBranches()
+	}
 	if n.MirrorsTopic() { // a table keeps its rows when it is rewritten with ToTable, to get a TTL for example
 		s.Op = graph.OpToTable.Name
 	}
@@ -59,16 +70,72 @@ func (c *Change) migratesRows() bool {
 	return slices.ContainsFunc(c.Migrate, func(m graph.Migration) bool { return m.Part == "" })
 }
 
-// compareSides refuses a join whose inputs have changed places. The types do not show that if both have the same one.
+// continues reports whether s computes rows as was does, as far as both say.
+func (s *Stamp) continues(was *Stamp) bool {
+	sameLineage := s.Lineage == was.Lineage || s.Lineage == "" || was.Lineage == ""
+	return s.Op == was.Op && s.Order == was.Order && sameLineage && s.exchangedSides(was) == "" && s.changedAggregate(was) == ""
+}
+
+// exchangedSides says how the inputs of a join have changed places, or returns "". The types do not show that if both have the same one.
+func (s *Stamp) exchangedSides(was *Stamp) string {
+	for _, names := range [][2][]string{{s.Sides, was.Sides}, {s.Branches, was.Branches}} {
+		switch now, before := names[0], names[1]; {
+		case len(before) != 2 || before[0] == before[1]:
+		case slices.Equal(now, before):
+			return ""
+		case slices.Equal(now, []string{before[1], before[0]}):
+			return fmt.Sprintf("the left input is now %s but was %s", before[1], before[0])
+		}
+	}
+	if s.FirstBranch != "" && was.FirstBranch != "" && s.FirstBranch != was.FirstBranch {
+		return fmt.Sprintf("the input that is declared first is now the %s one but was the %s one", s.FirstBranch, was.FirstBranch)
+	}
+	return ""
+}
+
+// compareSides refuses a join whose inputs have changed places.
 func (c *Change) compareSides(t, stored Topic) {
 	if stored.Stamp == nil || len(stored.Stamp.Sides) != 2 {
 		return
 	}
-	if left, right := stored.Stamp.Sides[0], stored.Stamp.Sides[1]; left != right && slices.Equal(t.Stamp.Sides, []string{right, left}) {
-		c.refuse("%s: the left input is now %s but was %s, so stored records would be joined with their own stream"+remedy.List(
+	if exchange := t.Stamp.exchangedSides(stored.Stamp); exchange != "" {
+		c.refuse("%s: %s, so stored records would be joined with their own stream"+remedy.List(
 			"to keep the state, revert the change",
 			emptyRemedy,
-		), c.subject(), right, left)
+		), c.subject(), exchange)
+	}
+}
+
+// changedAggregate describes a field that another function of Summarize has computed, or returns "".
+func (s *Stamp) changedAggregate(was *Stamp) string {
+	for _, path := range slices.Sorted(maps.Keys(s.Aggregates)) {
+		if before, ok := was.Aggregates[path]; ok && before != s.Aggregates[path] {
+			return fmt.Sprintf("%s is now %s but was %s", strings.TrimSpace("the aggregate "+path), s.Aggregates[path], before)
+		}
+	}
+	return ""
+}
+
+// compareAggregates refuses to continue the result of one function of Summarize with another, unless a migration converts it.
+func (c *Change) compareAggregates(t, stored Topic) {
+	if stored.Stamp == nil || len(stored.Stamp.Aggregates) == 0 || len(c.Migrate) > 0 {
+		return
+	}
+	if change := t.Stamp.changedAggregate(stored.Stamp); change != "" {
+		advice := remedy.List("to keep the state, revert the change", emptyRemedy)
+		if c.Node.IsView() { // it cannot start empty
+			advice = "; to keep the state, revert the change"
+		}
+		c.refuse("%s: %s, so the stored rows would mean something else%s", c.subject(), change, advice)
+	}
+	if len(t.Stamp.Aggregates) <= len(stored.Stamp.Aggregates) && t.Shapes[""].Fields == nil { // only a Go name may have changed
+		return
+	}
+	for _, path := range slices.Sorted(maps.Keys(t.Stamp.Aggregates)) { // a field is also new if nothing has computed it so far
+		isNew := func(field string) bool { return strings.HasPrefix(path+".", field+".") }
+		if _, had := stored.Stamp.Aggregates[path]; !had && !slices.ContainsFunc(c.newFields, isNew) {
+			c.newFields = append(c.newFields, path)
+		}
 	}
 }
 

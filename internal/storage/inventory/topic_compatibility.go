@@ -3,7 +3,6 @@ package inventory
 import (
 	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/shape"
@@ -86,7 +85,7 @@ func (t Topic) migrated(stored Topic, migrations []graph.Migration) Topic {
 		_, isVariable := t.Pieces[m.Part]
 		for name, was := range stored.Pieces {
 			if is, ok := t.Pieces[name]; ok && (name == m.Part || !isVariable) {
-				stored.Pieces[name] = Piece{was.Kind, is.Encoding}
+				stored.Pieces[name] = Piece{was.Kind, is.Encoding, was.Dropped}
 			}
 		}
 	}
@@ -95,8 +94,7 @@ func (t Topic) migrated(stored Topic, migrations []graph.Migration) Topic {
 
 // carryOver copies the fields of the stored entry that outlive a topology change. empty says that the topic has no data.
 func (t *Topic) carryOver(stored Topic, empty bool) {
-	t.Unused, t.Revision = stored.Unused, max(t.Revision, stored.Revision)
-	t.Migrations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.Migrations, stored.Migrations))))
+	t.Unused, t.Missed, t.Revision = stored.Unused, stored.Missed, max(t.Revision, stored.Revision)
 	if !empty && t.Shapes != nil {
 		shapes := map[string]shape.Shape{}
 		for part, s := range t.Shapes {

@@ -15,7 +15,7 @@ func (inv *Inventory) RecordUsage(
 ) (next *Inventory, unused, reused []string) {
 	next = inv.clone()
 	if inputs != nil {
-		next.Inputs = slices.Sorted(slices.Values(inputs))
+		next.setInputs(slices.Sorted(slices.Values(inputs)))
 	}
 	for _, name := range next.Names() {
 		t := next.Topics[name]
@@ -23,7 +23,7 @@ func (inv *Inventory) RecordUsage(
 		switch {
 		case used && t.Unused != nil:
 			reused = append(reused, name)
-			t.Unused = nil
+			t.Unused, t.Missed = nil, nil
 		case !used && !exists(name):
 			delete(next.Topics, name)
 			continue
@@ -47,8 +47,22 @@ func (inv *Inventory) UsageDiffers(want map[string]Topic) bool {
 	return false
 }
 
-// ForgetFormerInputs removes the inputs that p does not read. An unused table whose topic is listed counts as having missed records.
-func (inv *Inventory) ForgetFormerInputs(p *graph.Plan) {
-	read := inputsOf(p)
-	inv.Inputs = slices.DeleteFunc(slices.Clone(inv.Inputs), func(topic string) bool { return !slices.Contains(read, topic) })
+// WithoutFormerInputs returns a copy without the inputs that p does not read. It must precede the RecordUsage that marks the stores which
+// p drops, because an unused store whose topic is listed counts as having missed records.
+func (inv *Inventory) WithoutFormerInputs(p *graph.Plan) *Inventory {
+	next, read := inv.clone(), inputsOf(p)
+	next.setInputs(slices.DeleteFunc(slices.Clone(next.Inputs), func(topic string) bool { return !slices.Contains(read, topic) }))
+	return next
+}
+
+// setInputs replaces Inputs. The stores that are already unused have missed the records of those that go.
+func (inv *Inventory) setInputs(inputs []string) {
+	former := slices.DeleteFunc(slices.Clone(inv.Inputs), func(topic string) bool { return slices.Contains(inputs, topic) })
+	for name, t := range inv.Topics {
+		if t.Unused != nil && t.Role == Changelog {
+			t.Missed = slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.Missed, former))))
+			inv.Topics[name] = t
+		}
+	}
+	inv.Inputs = inputs
 }

@@ -23,7 +23,7 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 				Value: n.Store.Value, Partitions: tasks[i], Grace: n.Grace, Stamp: stampOf(n), Revision: n.Backfill.Revision,
 			}
 			for name, piece := range n.Store.Pieces {
-				put(&t.Pieces, name, Piece{piece.Kind, piece.Encoding})
+				put(&t.Pieces, name, Piece{Kind: piece.Kind, Encoding: piece.Encoding})
 			}
 			topics[p.ChangelogTopic(n)] = t.withTypes(n)
 		}
@@ -52,7 +52,7 @@ func New(p *graph.Plan, tasks []int32, ids map[string]string) *Inventory {
 // fromTopics is like New for the given entries, which it modifies.
 func fromTopics(p *graph.Plan, topics map[string]Topic, ids map[string]string) *Inventory {
 	for name, t := range topics {
-		t.ID, t.Unused = ids[name], nil
+		t.ID, t.Unused, t.Missed = ids[name], nil, nil
 		topics[name] = t
 	}
 	return &Inventory{
@@ -60,7 +60,7 @@ func fromTopics(p *graph.Plan, topics map[string]Topic, ids map[string]string) *
 	}
 }
 
-// withTypes adds the signature, shapes and migrations of a node. Shapes without fields say no more than the encodings do.
+// withTypes adds the signature and shapes of a node. Shapes without fields say no more than the encodings do.
 func (t Topic) withTypes(n *graph.Node) Topic {
 	for _, typ := range n.Types {
 		if !typ.Key {
@@ -71,10 +71,6 @@ func (t Topic) withTypes(n *graph.Node) Topic {
 	}
 	t.Signature = signatureOf(n)
 	t.ExactShapes = len(t.Shapes)+len(t.KeyShapes) > 0
-	for _, m := range n.Migrations {
-		t.Migrations = append(t.Migrations, migrationID(m))
-	}
-	slices.Sort(t.Migrations)
 	return t
 }
 

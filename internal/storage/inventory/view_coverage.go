@@ -32,10 +32,37 @@ func (c *comparer) compareViews() {
 		case change.Action == Incompatible, change.Action == Backfilled:
 		case change.Node.IsView():
 			c.compareView(change)
+			c.compareNewFields(change)
 		case change.Node.IsTopicTable():
 			c.compareTopicTable(change)
+			c.compareNewFields(change)
 		}
 	}
+}
+
+// compareNewFields refuses a field that is zero in existing rows although their input may give it another value. Weir cannot see how a
+// field is computed, so only the user can say that zero is right.
+func (c *comparer) compareNewFields(store *Change) {
+	effect, unless := effectOfNewField(store.Node)
+	for _, field := range store.newFields {
+		if effect != "" && !slices.Contains(store.Node.FromNow, field) && !c.isDiscarded(store) {
+			store.refuseIncomplete("%s: field %s is new, and %s%s", store.subject(), field, effect,
+				remedy.List(c.fillRemedy(store), fmt.Sprintf("if %s, declare top.FromNow(%q, %q)", unless, store.Name, field)))
+		}
+	}
+}
+
+// effectOfNewField says why a zero may be wrong in a store, and when it is not. The result of a join or ranking stands for its parts.
+func effectOfNewField(n *graph.Node) (effect, unless string) {
+	switch {
+	case n.MirrorsTopic():
+		return "would stay zero in each existing row until its key gets another record", "no record that was read has the field"
+	case n.Rows.Wrapper == graph.GroupWrapper:
+		return "would lack the rows that are already in its group, but subtract them when they change", "they contribute nothing to it"
+	case n.Rows.ForeignJoin != nil && n.Rows.ForeignJoin.Result == n.ID, n.Rows.Ranking != nil && n.Rows.Ranking.Result == n.ID:
+		return "would stay zero in each existing row until one of its inputs changes", "zero is right for those rows"
+	}
+	return "", ""
 }
 
 func (c *comparer) compareView(view *Change) {
@@ -105,14 +132,14 @@ func (c *comparer) interruption(view *Change) string {
 
 func sameTime(a, b *time.Time) bool { return a != nil && b != nil && a.Equal(*b) }
 
-// compareTopicTable refuses a table whose topic the application has read without it. A source is not read again for a new consumer.
+// compareTopicTable refuses a table whose topic the application has read without it.
 func (c *comparer) compareTopicTable(table *Change) {
 	if table.Node.Derived {
 		c.compareDerivedTable(table)
 		return
 	}
 	source, _, _ := c.plan.KeySource(table.Node)
-	if (c.isNew(table) || c.storedEntry(table).Unused != nil) && slices.Contains(c.stored.Inputs, source.Topic) && !c.isDiscarded(table) {
+	if c.hasMissed(table, source.Topic) && !c.isDiscarded(table) {
 		table.refuseIncomplete("%s would lack the rows that the application has already read from topic %s"+remedy.List(
 			"if the table had another name, declare top.Renamed to keep its rows",
 			c.fillRemedy(table),
@@ -140,9 +167,9 @@ func (c *comparer) compareDerivedTable(table *Change) {
 			fill += "; " + AdoptRemedy
 		}
 	}
-	read := slices.Concat(c.stored.Inputs, c.facts.StatelessInputs)
 	for _, source := range c.plan.Upstream(n) {
-		if source.Kind == graph.Source && !source.ServesEdits() && slices.Contains(read, source.Topic) {
+		lacksRows := c.hasMissed(table, source.Topic) || (stored.isRedefined(n) && c.hasRead(source.Topic))
+		if source.Kind == graph.Source && !source.ServesEdits() && lacksRows {
 			table.refuseIncomplete("%s %s would lack the rows that the application has already read from topic %s%s",
 				table.subject(), cause, source.Topic, remedy.List(fill, keep))
 			return

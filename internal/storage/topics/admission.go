@@ -56,7 +56,8 @@ func (k *Manager) reserveTopics(ctx context.Context, l *Layout, facts inventory.
 }
 
 // Admit records the topology in the inventory if Prepare has not. It must be called when the group has accepted the instance, before
-// any task opens, and is safe for concurrent use. It keeps the facts of Prepare, because the instance now counts as a running member.
+// any task opens, and is safe for concurrent use. It keeps the facts of Prepare, because the instance now counts as a running member,
+// except for the progress of the deployed release, which has stopped only now.
 func (k *Manager) Admit(ctx context.Context) error {
 	a := &k.admission
 	defer a.lock()()
@@ -64,7 +65,12 @@ func (k *Manager) Admit(ctx context.Context) error {
 		return nil
 	}
 	err := k.tolerateDenial(client.Retry(ctx, k.Log, func() error {
-		_, _, err := k.Inventory.Update(ctx, k.recordTopology(a.layout, a.facts))
+		stopped := func(context.Context) (bool, error) { return false, nil }
+		if err := k.gatherProgress(ctx, a.layout, k.current, stopped, &a.facts); err != nil {
+			return err
+		}
+		recorded, _, err := k.Inventory.Update(ctx, k.recordTopology(a.layout, a.facts))
+		a.layout.Starts = recorded.Starts()
 		return err
 	}))
 	if err == nil {

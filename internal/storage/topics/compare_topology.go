@@ -25,7 +25,7 @@ func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := k.compareLayout(ctx, l, has)
+	c, _, err := k.decide(ctx, l, has, true)
 	if err != nil || c.Verdict != inventory.NeedsRestore {
 		return c, err
 	}
@@ -34,23 +34,17 @@ func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
 	if err != nil || maps.Equal(restored.Counts, l.Counts) {
 		return c, err
 	}
-	return k.compareLayout(ctx, restored, has)
+	c, _, err = k.decide(ctx, restored, has, true)
+	return c, err
 }
 
-func (k *Manager) compareLayout(ctx context.Context, l *Layout, has *inventory.Inventory) (*inventory.Comparison, error) {
-	facts, err := k.gatherFacts(ctx, l, has, true)
+// decide compares the topology with the state in Kafka, for plans, deployments, the doctor and startup. all is as for gatherFacts.
+func (k *Manager) decide(
+	ctx context.Context, l *Layout, has *inventory.Inventory, all bool,
+) (*inventory.Comparison, inventory.Facts, error) {
+	facts, err := k.gatherFacts(ctx, l, has, all)
 	if err != nil {
-		return nil, err
-	}
-	if err := k.gatherStateless(ctx, l, has, &facts); err != nil {
-		return nil, err
-	}
-	if k.Plan.HasBackfills() && len(has.Names()) == 0 && !facts.Stateless {
-		offsets, err := k.groupOffsets(ctx)
-		if err != nil {
-			return nil, err
-		}
-		facts.Unrecorded = len(offsets) > 0
+		return nil, facts, err
 	}
 	c := inventory.Compare(k.Plan, l.Tasks, has, facts)
 	l.Added = k.added(has)
@@ -59,7 +53,7 @@ func (k *Manager) compareLayout(ctx context.Context, l *Layout, has *inventory.I
 		c.RequireRestore(refused.Error()) // a restore commits the watermarks with the offsets of the new inputs
 		err = nil
 	}
-	return c, err
+	return c, facts, err
 }
 
 // ReadInventory returns the current inventory, or nil if there is none.
@@ -77,11 +71,16 @@ func (k *Manager) ReadInventory(ctx context.Context) (has *inventory.Inventory, 
 // gatherFacts reads what inventory.Compare needs from the brokers. Unless all is set, it leaves out what cannot change whether
 // the topology may start, and the partition counts, which Prepare checks along with the topic configs.
 func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inventory, all bool) (f inventory.Facts, err error) {
+	// Positions are read first: another instance of this topology creates its topics before it commits, so they cannot count as new.
+	if err := k.gatherProgress(ctx, l, has, k.HasMembers, &f); err != nil {
+		return f, err
+	}
 	names := slices.Sorted(maps.Keys(inventory.Of(k.Plan, l.Tasks)))
 	if err := k.Catalog.Load(ctx, slices.Concat(names, k.Plan.EditTopics())...); err != nil {
 		return f, err
 	}
 	f.IDs = k.topicIDs(l)
+	k.gatherUnrecorded(ctx, has, all, &f)
 	if err := k.gatherOffsets(ctx, l, &f); err != nil {
 		return f, err
 	}
@@ -107,42 +106,6 @@ func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inv
 		}
 	}
 	return f, nil
-}
-
-// gatherStateless determines whether a release without internal topics has run, and which topics it has read. Only the group's offsets
-// show that. A failure to fetch them must not count as "never ran": the topology would record itself, and its tables would start empty.
-func (k *Manager) gatherStateless(ctx context.Context, l *Layout, has *inventory.Inventory, f *inventory.Facts) error {
-	if len(has.Names()) > 0 || len(inventory.Of(k.Plan, l.Tasks)) == 0 && !k.Plan.HasBackfills() {
-		return nil
-	}
-	for name := range k.topicIDs(l) {
-		if has == nil || !slices.Contains(has.Reserved, name) { // the inventory may be lost or inaccessible
-			return nil
-		}
-	}
-	offsets, err := k.groupOffsets(ctx)
-	if err != nil {
-		return err
-	}
-	for _, o := range offsets.Sorted() {
-		if o.At > 0 {
-			f.StatelessInputs = append(f.StatelessInputs, o.Topic)
-		}
-	}
-	f.Stateless, f.StatelessInputs = len(offsets) > 0, slices.Compact(f.StatelessInputs)
-	return nil
-}
-
-// groupOffsets returns all committed offsets of the application. There are none if it has never run.
-func (k *Manager) groupOffsets(ctx context.Context) (offsets kadm.OffsetResponses, _ error) {
-	err := client.Retry(ctx, k.Log, func() (err error) { // a new cluster has no group coordinator yet
-		offsets, err = k.Admin.FetchOffsets(ctx, k.Plan.App)
-		return errors.Join(err, offsets.Error())
-	})
-	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return nil, fmt.Errorf("cannot fetch the committed offsets of consumer group %s: %w", k.Plan.App, err)
-	}
-	return offsets, nil
 }
 
 // emptyUnrecorded tells which of the existing topics are empty and missing from the inventory. An administrator has created them for

@@ -10,7 +10,6 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // Inspect returns all problems that Prepare would find with the topics of the plan, whose patterns must be expanded. It changes
@@ -50,7 +49,11 @@ func (k *Manager) Inspect(ctx context.Context) (problems []Problem, _ error) {
 			return problems, err
 		}
 	}
-	found, err := k.inspectInventory(ctx, layout, countsAreKnown)
+	found, err := k.inspectInventory(ctx, layout)
+	if problems = append(problems, found...); err != nil || !countsAreKnown {
+		return problems, err
+	}
+	found, err = k.inspectTopology(ctx, layout)
 	return append(problems, found...), err
 }
 
@@ -91,8 +94,8 @@ func (k *Manager) inspectTopic(ctx context.Context, w topicSpec, countIsKnown bo
 	return append(problems, w.configProblems(has)...), nil
 }
 
-// inspectInventory judges the inventory topic, and the topology against its contents.
-func (k *Manager) inspectInventory(ctx context.Context, l *Layout, countsAreKnown bool) ([]Problem, error) {
+// inspectInventory judges the inventory topic.
+func (k *Manager) inspectInventory(ctx context.Context, l *Layout) ([]Problem, error) {
 	if k.Inventory == nil {
 		return nil, nil
 	}
@@ -111,24 +114,33 @@ func (k *Manager) inspectInventory(ctx context.Context, l *Layout, countsAreKnow
 		p.Warning, p.Text = true, p.Text+"; without it, only instances with local state detect incompatible topology changes"
 		return []Problem{p}, nil
 	}
-	problems, err := k.inspectTopic(ctx, w, true)
-	if err != nil || t == nil || !countsAreKnown {
-		return problems, err
+	return k.inspectTopic(ctx, w, true)
+}
+
+// inspectTopology judges the topology against the application's state, as startup does.
+func (k *Manager) inspectTopology(ctx context.Context, l *Layout) (problems []Problem, _ error) {
+	if k.Inventory == nil || len(k.reservedNameProblems()) > 0 {
+		return nil, nil
 	}
-	has, _, _, err := k.Inventory.Read(ctx)
+	has, err := k.ReadInventory(ctx)
 	if denied(err) {
-		return append(problems, Problem{Topic: w.name, Kind: Inventory, Warning: true, Text: err.Error(),
-			Fix: "grant Read and Write on the topic"}), nil
+		problems = append(problems, Problem{Topic: k.Inventory.Topic, Kind: Inventory, Warning: true, Text: err.Error(),
+			Fix: "grant Read and Write on the topic"})
+	} else if err != nil {
+		return nil, err
 	}
+	if has == nil { // a request for the offsets would make a new cluster create its offsets topic
+		groups, _ := k.Admin.ListGroups(ctx) // other checks report brokers that do not respond
+		if _, hasRun := groups[k.Plan.App]; !hasRun {
+			return problems, nil
+		}
+	}
+	c, _, err := k.decide(ctx, l, has, false)
 	if err != nil {
 		return problems, err
 	}
-	facts, err := k.gatherFacts(ctx, l, has, false)
-	if err != nil {
-		return problems, err
-	}
-	for _, text := range inventory.Compare(k.Plan, l.Tasks, has, facts).Obstacles() {
-		problems = append(problems, Problem{Topic: w.name, Kind: Inventory, Text: text})
+	for _, text := range c.Obstacles() {
+		problems = append(problems, Problem{Topic: k.Inventory.Topic, Kind: Inventory, Text: text})
 	}
 	return problems, nil
 }

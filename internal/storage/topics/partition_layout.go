@@ -20,6 +20,7 @@ type Layout struct {
 	Restored   []string // the IDs of the topics that the last restore wrote
 
 	LogIDs map[string]string // see inventory.Inventory
+	Starts map[string]int64  // see inventory.Inventory.Starts; valid once Manager.Admit has returned
 }
 
 // Partitions is the number of partitions of a topic.

@@ -17,47 +17,36 @@ func (k *Manager) checkTopology(ctx context.Context, l *Layout) (inventory.Verdi
 	if k.Inventory == nil {
 		return inventory.Rolling, inventory.Facts{}, nil
 	}
-	has, facts, c, err := k.compareAtStartup(ctx, l)
+	facts, c, err := k.compareAtStartup(ctx, l)
 	if err == nil {
 		err = c.StartErr()
 	}
 	if err != nil {
 		return "", facts, err
 	}
-	l.Added = k.added(has)
-	if err := CheckReplacedInputs(ctx, k.Client, k.Plan, l, false); err != nil {
-		return "", facts, err
-	}
 	for _, warning := range c.Warnings {
 		k.Log.Warn(warning)
 	}
-	k.resume = c.Resume
+	k.resume, l.Starts = c.Resume, c.Next.Starts()
 	return c.Verdict, facts, k.checkLocalState()
 }
 
 // compareAtStartup compares the topology with the inventory. The facts are read later than the inventory, so they may include rows
 // that another instance of this topology has written since it recorded itself. A refusal therefore stands only if the entries of the
 // inventory are still the same.
-func (k *Manager) compareAtStartup(
-	ctx context.Context, l *Layout,
-) (has *inventory.Inventory, facts inventory.Facts, c *inventory.Comparison, _ error) {
+func (k *Manager) compareAtStartup(ctx context.Context, l *Layout) (facts inventory.Facts, c *inventory.Comparison, _ error) {
+	var has *inventory.Inventory
 	for {
 		latest, err := k.readableInventory(ctx)
 		if latest.MustWait(k.Release) {
 			err = inventory.ErrMustWait
 		}
 		if err != nil || c != nil && latest.SameTopics(has) {
-			return has, facts, c, err
+			return facts, c, err
 		}
 		has = latest
-		if facts, err = k.gatherFacts(ctx, l, has, false); err != nil {
-			return has, facts, nil, err
-		}
-		if err := k.gatherStateless(ctx, l, has, &facts); err != nil {
-			return has, facts, nil, err
-		}
-		if c = inventory.Compare(k.Plan, l.Tasks, has, facts); c.StartErr() == nil {
-			return has, facts, c, nil
+		if c, facts, err = k.decide(ctx, l, has, false); err != nil || c.StartErr() == nil {
+			return facts, c, err
 		}
 	}
 }
@@ -108,7 +97,7 @@ func (k *Manager) updateAtStartup(ctx context.Context, l *Layout, change invento
 			return err
 		})
 		if l.Added = k.added(k.current); k.current != nil {
-			l.LogIDs = k.current.LogIDs
+			l.LogIDs, l.Starts = k.current.LogIDs, k.current.Starts()
 			if l.Generation = k.current.Generation; k.current.Restored != nil {
 				l.Restored = k.current.Restored.Created
 			}

@@ -70,7 +70,7 @@ func (k *Manager) writeUsage(ctx context.Context, l *Layout, inputs []string) er
 		if inputs != nil {
 			next.Structure = inventory.StructureOf(k.Plan)
 		} else if len(l) > 0 {
-			next.ForgetFormerInputs(k.Plan)
+			next, _, _ = has.WithoutFormerInputs(k.Plan).RecordUsage(want, nil, exists, time.Now())
 		}
 		if len(l)+len(b) > 0 { // both are empty when Update reads back its own write
 			unused, reused = l, b

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/callhooks"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 	"github.com/weirstream/weir/streamsql/internal/value"
@@ -96,7 +97,11 @@ func (c closer) admit(ctx *context, row value.Row, isFirst bool) bool {
 	if c.closing == nil {
 		return true
 	}
-	at := time.UnixMilli(plan.FloorDiv(row[c.closing.Slot].Micros(), 1000) + c.closing.AfterMs)
+	bound := plan.FloorDiv(row[c.closing.Slot].Micros(), 1000)
+	if isFirst && callhooks.Of(ctx).SkipsWindow(bound+c.closing.FromMs) {
+		return false
+	}
+	at := time.UnixMilli(bound + c.closing.AfterMs)
 	if !at.After(ctx.Closed()) {
 		ctx.Drop(stream.DropLate, nil)
 		return false

@@ -69,6 +69,7 @@ func (r Relation) closing(exprs []*expr.Expr) (int, clock) {
 // A Closing says when the state of a key that includes a window bound is complete, and is removed.
 type Closing struct {
 	Slot    int   // of the bound in the input row
+	FromMs  int64 // the earliest event time of the key's rows is the bound plus this
 	AfterMs int64 // the key closes when the watermark reaches the bound plus this
 	Final   bool  // the result is emitted only then
 
@@ -91,7 +92,7 @@ func (c *Common) closeBy(in Relation, key, columns []*expr.Expr, onClose bool) *
 		return nil
 	}
 	// If all rows of a key have one event time, they are final results themselves, and there is nothing to report before the close.
-	closing := &Closing{AfterMs: by.max + 1, Final: onClose || by.min == by.max, bound: key[i]}
+	closing := &Closing{FromMs: by.min, AfterMs: by.max + 1, Final: onClose || by.min == by.max, bound: key[i]}
 	if !closing.Final {
 		return closing
 	}

@@ -130,19 +130,20 @@ func (v sample) emptyInputs() (list []string) {
 
 // dropReasons explains each reason for dropping records. Reasons that are part of normal operation have no remedy.
 var dropReasons = map[string]struct{ symptom, remedy string }{
-	"late":          {"arrived after the window closed", ""},
-	"duplicate":     {"duplicate record", ""},
-	"older":         {"older than the stored value", ""},
-	"null_key":      {"null key", "Assign a key with SelectKey, or filter these records out."},
-	"null_value":    {"null value", "If null values are expected, filter them out."},
-	"undecodable":   {"deserialization failed", "Check that the topic's serde matches the producer's format."},
-	"failed":        {"a user function failed", "Use stream.DeadLetter to capture the failed records and their errors."},
-	"too_large":     {"record exceeds the topic's size limit", "Raise the topic's max.message.bytes."},
-	"future":        {"timestamp is too far in the future", "Check the producers' clocks."},
-	"past":          {"timestamp is older than the topic accepts", "Raise the topic's message.timestamp.before.max.ms."},
-	"edit_conflict": {"an edit conflicts with the stored row", "List them with streamrun state conflicts JOB STORE."},
-	"no_time":       {"no event time could be extracted", "Check the function passed to Timestamps."},
-	"unmatched":     {"refers to nothing in the processor's state", "Check the log, and that the input topics are co-partitioned."},
+	"late":           {"arrived after the window closed", ""},
+	"duplicate":      {"duplicate record", ""},
+	"older":          {"older than the stored value", ""},
+	"partial_window": {"partial window", "Their windows began before the store was added. Backfill it to get those results."},
+	"null_key":       {"null key", "Assign a key with SelectKey, or filter these records out."},
+	"null_value":     {"null value", "If null values are expected, filter them out."},
+	"undecodable":    {"deserialization failed", "Check that the topic's serde matches the producer's format."},
+	"failed":         {"a user function failed", "Use stream.DeadLetter to capture the failed records and their errors."},
+	"too_large":      {"record exceeds the topic's size limit", "Raise the topic's max.message.bytes."},
+	"future":         {"timestamp is too far in the future", "Check the producers' clocks."},
+	"past":           {"timestamp is older than the topic accepts", "Raise the topic's message.timestamp.before.max.ms."},
+	"edit_conflict":  {"an edit conflicts with the stored row", "List them with streamrun state conflicts JOB STORE."},
+	"no_time":        {"no event time could be extracted", "Check the function passed to Timestamps."},
+	"unmatched":      {"refers to nothing in the processor's state", "Check the log, and that the input topics are co-partitioned."},
 }
 
 // state returns a one-word status and a short explanation.

@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -38,49 +37,24 @@ func (c *topicCopy) savedRecords() (n int64) {
 
 // compareTopology matches the job's stores and internal topics with the saved ones.
 func (r *restore) compareTopology(ctx context.Context) error {
-	facts := inventory.Facts{
-		App: r.manifest.App, Savepoint: true, Drop: r.droppedState(),
-		Partitions: map[string]int32{}, Bytes: map[string]int64{}, Empty: map[string]bool{},
+	facts, err := r.saved.Facts(ctx)
+	if err != nil {
+		return err
 	}
-	for _, t := range r.manifest.Topics {
-		facts.Partitions[t.Name], facts.Empty[t.Name] = t.Partitions(), t.Role != ""
-		if r.manifest.IsInPlace(t.Name) {
-			facts.Empty[t.Name] = slices.Equal(r.target.starts[t.Name], t.Ends)
-		}
-		for _, f := range r.manifest.FilesOf(t.Name) {
-			found := f.Records > 0
-			if found && t.Role == inventory.Repartition {
-				var err error
-				if found, err = r.hasDataRecords(ctx, f); err != nil {
-					return err
-				}
-			}
-			facts.Bytes[t.Name], facts.Empty[t.Name] = facts.Bytes[t.Name]+f.RawBytes, facts.Empty[t.Name] && !found
-		}
+	facts.Drop = r.droppedState()
+	for _, name := range facts.InPlace {
+		t, _ := r.manifest.Topic(name)
+		facts.Empty[name] = slices.Equal(r.target.starts[name], t.Ends)
 	}
 	r.comparison = inventory.Compare(r.plan, r.layout.Tasks, r.manifest.Inventory, facts)
 	r.checkDrops()
 	for _, problem := range r.comparison.Problems {
 		r.report.refuse("%s", problem)
 	}
-	for _, c := range r.comparison.Changes {
-		if _, isSaved := r.manifest.Topic(c.Stored); isSaved && c.Action == inventory.Orphaned && !facts.Empty[c.Stored] {
-			r.report.refuse("the savepoint has records of %s %s that may be unprocessed, and the job no longer has it"+remedy.List(
-				"use a drained savepoint",
-				"add --drop %[2]s",
-			), c.Role, c.Name)
-		}
+	if limit := r.opts.Watermark; limit != nil {
+		r.comparison.Next.LimitStarts(limit.UnixMilli())
 	}
 	return r.report.err()
-}
-
-// hasDataRecords reports whether a file of a repartition topic holds more than watermark records.
-func (r *restore) hasDataRecords(ctx context.Context, f savepoint.File) (found bool, _ error) {
-	err := r.saved.Read(ctx, f, func(rec savepoint.Record) error {
-		found = found || !flow.IsWatermarkRecord(rec.Headers)
-		return nil
-	})
-	return found, err
 }
 
 // storedName returns the saved topic that an internal topic of the job continues, or "".
@@ -123,6 +97,7 @@ func (r *restore) planCopies(ctx context.Context) error {
 		})
 		r.rows.Saved[c.Topic] = rows.Saved{
 			Topic: r.manifest.Inventory.Topics[t.Name], Partitions: t.Partitions(), CheckPlacement: hasNewInput, Migrate: c.Migrate,
+			Erase: c.Erase,
 		}
 		r.copies = append(r.copies, copied)
 	}

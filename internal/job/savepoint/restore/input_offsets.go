@@ -333,7 +333,7 @@ func (r *restore) firstUnread(ctx context.Context, t savepoint.Topic, f savepoin
 	case at.kind == atOffset:
 		return at.offset, nil
 	}
-	found, err := r.hasDataRecords(ctx, f)
+	found, err := r.saved.HasDataRecords(ctx, f)
 	if found {
 		r.report.refuse("the savepoint has no offset for %v, which holds records"+remedy.List(
 			"if the application had no lag when it stopped, add the line %s,%d,end to --sources FILE",

@@ -30,6 +30,7 @@ type Saved struct {
 	Topic      inventory.Topic
 	Partitions int32
 	Migrate    []graph.Migration // the migrations that apply to its values
+	Erase      inventory.Erasure
 	// CheckPlacement requests a check that each row is in the partition of its key even if the count stays the same.
 	CheckPlacement bool
 }
@@ -58,6 +59,7 @@ type Converter struct {
 	checks     bool    // the partition of each row is computed and checked
 	renumbered bool    // the node is part of a foreign-key join of which any task count changes
 	dropped    map[string]bool
+	erased     map[string]graph.RowCodec // by part: encodes values again, without their dropped fields
 	place      placer
 	left       placer // foreign-key subscribers: places left keys; nil if the left table keeps its count
 
@@ -100,13 +102,13 @@ func (r *Restore) Converter(topic string) (*Converter, error) {
 		c.closed = append(c.closed, closedTo(p, n, r.Offsets, partition))
 	}
 	c.earliest, c.dropped = slices.Min(c.closed), r.droppedVariables(n, saved.Topic)
-	return c, nil
+	return c, c.prepareErasure()
 }
 
 // IsVerbatim reports whether the converter is that of a store, and emits each open row unchanged, to the partition that it came from.
 func (c *Converter) IsVerbatim() bool {
 	drops := slices.Contains(slices.Collect(maps.Values(c.dropped)), true)
-	return c.node.Kind == graph.Stateful && !c.checks && !c.renumbered && !drops && len(c.saved.Migrate) == 0
+	return c.node.Kind == graph.Stateful && !c.checks && !c.renumbered && !drops && len(c.saved.Migrate)+len(c.erased) == 0
 }
 
 // partitions returns the new partition count of a store or repartition source.

@@ -21,13 +21,13 @@ func (c *Converter) migrateRow(k rowKey, value []byte) ([]byte, error) {
 			), source.Twin.Declared())
 		}
 	}
-	if len(c.saved.Migrate) == 0 {
+	if len(c.saved.Migrate)+len(c.erased) == 0 {
 		return value, nil
 	}
 	return rewriteRow(c.node, k, value, c.migrate)
 }
 
-// migrate is the visitor that applies the migrations.
+// migrate is the visitor that applies the migrations, and erases dropped fields.
 func (c *Converter) migrate(v item) ([]byte, error) {
 	for _, m := range c.saved.Migrate {
 		if m.Part != v.of.Part || v.deleted {
@@ -39,7 +39,29 @@ func (c *Converter) migrate(v item) ([]byte, error) {
 		}
 		return value, nil
 	}
-	return v.value, nil
+	codec, erases := c.erased[v.of.Part]
+	if !erases || v.deleted {
+		return v.value, nil
+	}
+	value, err := codec.Decode(v.value)
+	if err != nil {
+		return nil, fmt.Errorf("cannot decode the value to erase its dropped fields: %w", err)
+	}
+	return codec.Encode(value)
+}
+
+// prepareErasure makes the converter leave out the data that this or an earlier release has dropped.
+func (c *Converter) prepareErasure() (err error) {
+	for _, variable := range c.saved.Erase.Variables {
+		c.dropped[variable] = true
+	}
+	c.erased = map[string]graph.RowCodec{}
+	for _, part := range c.saved.Erase.Parts {
+		if c.erased[part], err = c.node.Rows.Value(part).Open(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func callMigration(m graph.Migration, old []byte) (value []byte, err error) {

@@ -102,7 +102,7 @@ func TestSignedAndDerivedStoresDecideTheVerdict(t *testing.T) {
 		text    string
 	}{
 		"same":              {base(), base(), nil, rolling, ""},
-		"first signature":   {generate("sums", ""), base(), nil, rolling, ""},
+		"first signature":   {generate("sums", ""), base(), nil, stop, ""},
 		"changed":           {base(), generate("sums", "b"), nil, refused, "store sums at job.sql:7 is now defined as `b` but was as `a`"},
 		"removed":           {base(), generate("sums", ""), nil, refused, "add CALL backfill('sums', 1); and run"},
 		"long":              {generate("sums", long+"a"), generate("sums", long+"b"), nil, refused, "sha256"},

@@ -58,8 +58,8 @@ func TestRenamedFieldKeepsItsValue(t *testing.T) {
 	require.Regexp(t, `balances +changelog +migrated`, b.streamrun(4, "field-migrated", "plan", b.job))
 	require.Contains(t, b.refused("field-migrated"), "streamrun restore")
 
-	for _, version := range []string{"field-tagged", "field-dropped"} {
-		b.streamrun(0, version, "plan", b.job)
+	for i, version := range []string{"field-tagged", "field-dropped"} {
+		b.streamrun([]inventory.Verdict{inventory.Rolling, inventory.StopFirst}[i].ExitCode(), version, "plan", b.job)
 		b.transact()
 		b.run(version)
 	}

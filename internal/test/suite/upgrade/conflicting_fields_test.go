@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"testing"
@@ -104,11 +103,11 @@ func TestAlreadyHiddenFieldSurvivesUpgrade(t *testing.T) {
 }
 
 // Under another ID, a migration that has already run could be pending again.
-func TestMigrationFromHiddenFieldKeepsItsID(t *testing.T) {
+func TestMigrationFromHiddenFieldIsNotDueAtARestart(t *testing.T) {
 	t.Parallel()
 	top := jsonTotals(func(s *sale) *int64 { return &s.Cents })
 	top.Use(serde.JSON[audited]())
 	top.Migrate("totals", func(a audited) (sale, error) { return sale{a.Customer, a.Cents}, nil })
-	stored := inventoryOf(t, startTotals(t, top), "shop").Topics["shop-totals-changelog"]
-	require.Equal(t, []string{fmt.Sprintf("%.8x", sha256.Sum256([]byte(auditedIn5542c78c)))}, stored.Migrations)
+	_, err := run(t, startTotals(t, top), top, t.TempDir())
+	require.NoError(t, err)
 }

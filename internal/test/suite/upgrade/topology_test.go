@@ -264,8 +264,7 @@ func TestWithoutInventory(t *testing.T) {
 	}
 }
 
-// Restoring a store's old name warns about the records it missed. Renaming a repartition topic warns about unprocessed
-// records in the old topic.
+// What drop-state gives up is still warned of: the records that a returning store has missed, and those in a replaced repartition topic.
 func TestRenamingWarnsOfMissedRecords(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, orders.Name, 1, nil)
@@ -274,7 +273,9 @@ func TestRenamingWarnsOfMissedRecords(t *testing.T) {
 	again := func(s shop, n int64) string {
 		t.Helper()
 		produce(t, addrs, []*kgo.Record{amount("orders", n, 1)})
-		log, err := run(t, addrs, s.topology(), dir, func(c *stream.Config) { c.DropState = []string{"renamed", "c", "d"} }) // for the rollbacks
+		log, err := run(t, addrs, s.topology(), dir, func(c *stream.Config) {
+			c.DropState = []string{"renamed", "c", "d", "amounts", "hourly", "by-customer"}
+		})
 		require.NoError(t, err)
 		return log
 	}

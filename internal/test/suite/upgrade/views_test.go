@@ -2,15 +2,12 @@ package upgrade
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/aggregate"
-	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/serde"
@@ -151,53 +148,21 @@ func TestTableAddedForATopicThatWasRead(t *testing.T) {
 	require.Equal(t, "5", b.run(func(top *stream.Topology) { counted(top); sum(top.Stream(orders).ToTable("recent")) }))
 }
 
-func TestFieldAddedToATableWarns(t *testing.T) {
+func TestFieldAddedToATable(t *testing.T) {
 	b := newBank(t)
 	produce(t, b.addrs, []*kgo.Record{{Topic: orders.Name, Key: []byte("total"), Value: []byte(`{"Amount":1,"Note":"rush"}`)}})
 	b.run(func(top *stream.Topology) { top.Table(stream.NewTopic(orders.Name, serde.String, serde.JSON[order]())) })
 	withNote := func(top *stream.Topology) {
 		top.Table(stream.NewTopic(orders.Name, serde.String, serde.JSON[noted]())).Updates().Map(func(n noted) string { return n.Note }).To(sums)
 	}
-	const warning = `store orders: field Note is new, and stays zero in each existing row.*top\.Backfill\(`
-	top, plan := stream.New("shop"), &strings.Builder{}
-	withNote(top)
-	require.NoError(t, changeplan.Run(t.Context(), commandJob(t, b.addrs, top, plan), changeplan.Options{}))
-	require.Regexp(t, warning, plan.String())
-	log, err := b.deploy(withNote)
-	require.NoError(t, err)
-	require.Regexp(t, warning, log)
+	b.refuses(withNote, `if no record that was read has the field, declare top.FromNow("orders", "Note")`)
+	b.run(func(top *stream.Topology) { withNote(top); top.FromNow("orders", "Note") })
+	b.run(withNote)
 	b.reset()
 	require.Equal(t, "rush", b.run(withNote))
 }
 
-func TestFieldAddedToATableAggregateWarns(t *testing.T) {
-	type counted struct{ Rows int64 }
-	type totaled struct{ Rows, Sum int64 }
-	grouped := func(top *stream.Topology) stream.GroupedTable[string, int64] {
-		return top.Table(orders).GroupBy("all", func(int64) string { return "total" })
-	}
-	b := newBank(t)
-	b.set(orders, "ann", 100)
-	b.set(orders, "bob", 5)
-	b.run(func(top *stream.Topology) {
-		grouped(top).Summarize("total", aggregate.Into(func(c *counted) *int64 { return &c.Rows }, aggregate.Count[int64]())).Queried()
-	})
-	withSum := func(top *stream.Topology) {
-		grouped(top).Summarize("total", aggregate.All(
-			aggregate.Into(func(s *totaled) *int64 { return &s.Rows }, aggregate.Count[int64]()),
-			aggregate.Into(func(s *totaled) *int64 { return &s.Sum }, aggregate.Sum(func(n int64) int64 { return n })),
-		)).Updates().Map(func(s totaled) string { return fmt.Sprint(s.Sum) }).To(sums)
-	}
-	b.set(orders, "ann", 30)
-	log, err := b.deploy(withSum)
-	require.NoError(t, err)
-	require.Equal(t, "-70", last(t, b.addrs)["total"])
-	require.Contains(t, log, "store total: field Sum is new, and lacks the rows that are already in its group")
-	b.reset()
-	require.Equal(t, "35", b.run(withSum))
-}
-
-func TestFieldAddedToAForeignKeyJoinWarns(t *testing.T) {
+func TestFieldAddedToAForeignKeyJoin(t *testing.T) {
 	b := newBank(t)
 	b.set(orders, "ann", 100)
 	b.set(more, "rate", 2)
@@ -205,10 +170,9 @@ func TestFieldAddedToAForeignKeyJoinWarns(t *testing.T) {
 	b.run(func(top *stream.Topology) {
 		top.Table(orders).JoinForeign("joined", top.Table(more), rate, func(l, r int64) order { return priced(l * r) }).Queried()
 	})
-	log, err := b.deploy(func(top *stream.Topology) {
+	withNote := func(top *stream.Topology) {
 		top.Table(orders).JoinForeign("joined", top.Table(more), rate, func(l, r int64) noted { return annotated(l * r) }).Queried()
-	})
-	require.NoError(t, err)
-	require.Equal(t, 1, strings.Count(log, "field Note is new"), log)
-	require.Contains(t, log, "store joined: field Note is new, and stays zero in each existing row until one of its inputs changes")
+	}
+	b.refuses(withNote, `declare top.FromNow("joined", "Note")`)
+	b.run(func(top *stream.Topology) { withNote(top); top.FromNow("joined", "Note") })
 }

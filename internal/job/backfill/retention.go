@@ -1,0 +1,98 @@
+package backfill
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/inventory"
+)
+
+// An expiredSource has lost records that the side run would read.
+type expiredSource struct {
+	node       *graph.Node
+	partitions []string  // where each now starts
+	whole      time.Time // it provably has all records from this time on; zero if there is no such time
+}
+
+// checkRetained notes a source that has lost records which the side run would read.
+func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
+	starts, err := ch.Admin.ListStartOffsets(ctx, n.Topic)
+	from, firsts := ch.selection.StartOf(n), starts
+	if err == nil && !from.IsZero() {
+		firsts, err = ch.Admin.ListOffsetsAfterMilli(ctx, from.UnixMilli(), n.Topic)
+	}
+	if err := cmp.Or(err, starts.Error(), firsts.Error()); err != nil {
+		return fmt.Errorf("cannot list the offsets of topic %s: %w", n.Topic, err)
+	}
+	var lost []string
+	for p := range int32(len(starts[n.Topic])) {
+		start, first := starts[n.Topic][p].Offset, firsts[n.Topic][p].Offset
+		if o, ok := ch.committed.Lookup(n.Topic, p); ok && o.At >= 0 && first > max(o.At, start) {
+			ch.refuse("the application has not reached %s in %v; choose an earlier time for Since",
+				from.UTC().Format(time.RFC3339), client.Partition(n.Topic, p))
+		}
+		// An older record shows that none after the start was deleted. For an empty partition, only the retention can.
+		isEmpty, retention := firsts[n.Topic][p].Timestamp < 0, ch.Catalog.Known(n.Topic).RetentionMs
+		expiredEarlier := isEmpty && !from.IsZero() && retention != flow.Forever && time.Since(from).Milliseconds() < retention
+		if start > 0 && first <= start && !expiredEarlier {
+			lost = append(lost, fmt.Sprintf("partition %d at offset %d", p, start))
+		}
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	whole, err := ch.wholeSince(ctx, n.Topic, starts)
+	ch.expired = append(ch.expired, expiredSource{n, lost[:min(len(lost), maxListed)], whole})
+	return err
+}
+
+// wholeSince returns a time that checkRetained accepts for a topic, or zero.
+func (ch *checker) wholeSince(ctx context.Context, topic string, starts kadm.ListedOffsets) (time.Time, error) {
+	oldest, err := ch.Admin.ListOffsetsAfterMilli(ctx, 0, topic)
+	if err := cmp.Or(err, oldest.Error()); err != nil {
+		return time.Time{}, fmt.Errorf("cannot list the offsets of topic %s: %w", topic, err)
+	}
+	since, retention := int64(0), ch.Catalog.Known(topic).RetentionMs
+	for p, first := range oldest[topic] {
+		switch {
+		case starts[topic][p].Offset == 0:
+		case first.Timestamp >= 0:
+			since = max(since, first.Timestamp+1)
+		case retention == flow.Forever:
+			return time.Time{}, nil
+		default: // a tenth of the retention is left to deploy the release
+			since = max(since, time.Now().UnixMilli()-retention/10*9)
+		}
+	}
+	return time.UnixMilli(since), nil
+}
+
+// refuseExpired refuses all expired sources at once, because a backfill has one start. It offers Since only if that applies to them all.
+func (ch *checker) refuseExpired() {
+	if len(ch.expired) == 0 {
+		return
+	}
+	since := slices.MaxFunc(ch.expired, func(a, b expiredSource) int { return a.whole.Compare(b.whole) }).whole
+	var causes []string
+	helps := true
+	for _, e := range ch.expired {
+		causes = append(causes, fmt.Sprintf("topic %s has deleted old records, and now starts in %s", e.node.Topic,
+			strings.Join(e.partitions, ", ")))
+		helps = helps && !e.whole.IsZero() && ch.selection.WithSince(since).StartOf(e.node).Equal(since)
+	}
+	advice := "; " + inventory.NoBackfillRemedy
+	if helps {
+		advice = remedy.List(inventory.NoBackfillRemedy, ch.comparison.SinceRemedy(since))
+	}
+	ch.refuse("%s%s", strings.Join(causes, "; "), advice)
+}

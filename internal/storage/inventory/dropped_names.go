@@ -1,0 +1,75 @@
+package inventory
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/data/shape"
+)
+
+// A dropped field stays in a row until that is written, and a dropped state variable or timer keeps all its rows. The inventory therefore
+// remembers their names, and refuses them until a restore has erased the data.
+
+// An Erasure lists the dropped data that the rows of a store may still have.
+type Erasure struct {
+	Parts     []string // see graph.StoredType; their values lose the dropped fields when they are encoded again
+	Variables []string // including timers
+}
+
+// IsZero reports whether there is nothing to erase.
+func (e Erasure) IsZero() bool { return len(e.Parts)+len(e.Variables) == 0 }
+
+func (c *Change) refuseReturn(what, avoid string) {
+	c.refuse("%s: %s, so some keys would have its old value and others none%s", c.subject(), what, remedy.List(avoid,
+		`to erase the old values, first run "streamrun savepoint take" and "streamrun restore" with the deployed version`))
+}
+
+func readsDropped(reader, stored shape.Shape) bool {
+	return slices.ContainsFunc(shape.Compare(stored, reader), func(d shape.Difference) bool { return d.Change == shape.Returned })
+}
+
+// compareVariables refuses a state variable or timer that returns to its old rows. A schedule has none that matter.
+func (c *comparer) compareVariables(change *Change, t, stored Topic) {
+	for _, name := range t.variables() {
+		isLeftOut := c.facts.Savepoint && slices.Contains(c.facts.Drop, dropEntry(change.Name, name))
+		if stored.Pieces[name].Dropped && !isLeftOut {
+			change.refuseReturn(stored.Pieces[name].Kind+" "+name+" was dropped and is back", "give it another name")
+		}
+	}
+}
+
+// variables lists the state variables and timers that the writer of a processor's entry has declared. The entry must have a stamp.
+func (t Topic) variables() []string {
+	return slices.Concat(slices.Sorted(maps.Keys(t.Shapes)), t.Stamp.Timers)
+}
+
+// trackDropped marks the dropped names in the next entry of a store, or removes them from it if a restore erases their data.
+func (c *comparer) trackDropped(change *Change, next *Topic) {
+	n := change.Node
+	if n == nil || change.Role != Changelog {
+		return
+	}
+	erases := c.facts.Savepoint && !slices.Contains(c.facts.InPlace, change.Stored)
+	for _, part := range slices.Sorted(maps.Keys(next.Shapes)) {
+		if !next.Shapes[part].HasDropped() {
+			continue
+		}
+		change.Erase.Parts = append(change.Erase.Parts, part)
+		if erases {
+			next.Shapes[part] = next.Shapes[part].Present()
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(next.Pieces)) {
+		if _, declared := n.Store.Pieces[name]; declared || !n.IsProcessor() {
+			continue
+		}
+		change.Erase.Variables = append(change.Erase.Variables, name)
+		piece := next.Pieces[name]
+		piece.Dropped = true
+		next.Pieces[name] = piece
+		if erases {
+			delete(next.Pieces, name)
+		}
+	}
+}

@@ -1,0 +1,156 @@
+package inventory
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/watermark"
+)
+
+// Coverage says which part of its input a history (see graph.Node.IsHistory) has received. Both times are in ms, and watermark.None for
+// a store that has received all. They differ if the partitions of its sources were not equally far when it began, or if it has a gap.
+//
+// Versions of Weir that do not know coverage erase it. The store then counts as having all its input.
+type Coverage struct {
+	Start  int64 `json:"start"`  // it lacks no record from this time on, and skips the windows that begin earlier
+	Oldest int64 `json:"oldest"` // it includes no earlier record, except for late ones
+}
+
+// coverage returns the entry's coverage, or what an unknown one counts as.
+func (t Topic) coverage() Coverage {
+	return *cmp.Or(t.Coverage, &Coverage{watermark.None, watermark.None})
+}
+
+// Starts returns Coverage.Start by the name of the store, for those that lack earlier input. inv may be nil.
+func (inv *Inventory) Starts() (starts map[string]int64) {
+	for _, t := range inv.clone().Topics {
+		if start := t.coverage().Start; start != watermark.None {
+			put(&starts, t.Store, start)
+		}
+	}
+	return starts
+}
+
+// LimitStarts lowers the starts to a watermark at which a restore resumes. A wrong timestamp may have put them far into the future.
+func (inv *Inventory) LimitStarts(ms int64) {
+	for name, t := range inv.Topics {
+		if t.Coverage != nil {
+			t.Coverage = &Coverage{min(t.Coverage.Start, ms), min(t.Coverage.Oldest, ms)}
+			inv.Topics[name] = t
+		}
+	}
+}
+
+// compareHistories records the coverage of each history, and refuses one that returns with a gap. It follows compareViews.
+func (c *comparer) compareHistories() {
+	for i := range c.Changes {
+		change := &c.Changes[i]
+		if !change.Node.IsHistory() {
+			continue
+		}
+		next := c.Next.Topics[change.Topic]
+		next.Coverage = c.coverageOf(change)
+		c.Next.Topics[change.Topic], change.Start = next, next.Coverage.describe()
+		if c.hasGap(change) && len(change.Problems) == 0 && c.holdsData(change, change) && !c.dropped(change, "") {
+			change.refuseIncomplete("%s was dropped, and its old rows lack the records processed since %s%s", change.subject(),
+				c.storedEntry(change).Unused.Format(unusedLayout),
+				remedy.List("to start with empty state, give it another name", "to continue with the old rows, set drop-state to "+change.Name))
+			c.offerBackfill(change, c.storedEntry(change))
+		}
+	}
+}
+
+func (v *Coverage) describe() string {
+	switch {
+	case v == nil:
+		return "unknown"
+	case max(v.Start, v.Oldest) == watermark.None:
+		return "first record"
+	}
+	return formatTime(max(v.Start, v.Oldest))
+}
+
+func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }
+
+// millis converts the start of a source, which is zero for its first record.
+func millis(t time.Time) int64 {
+	if t.IsZero() {
+		return watermark.None
+	}
+	return t.UnixMilli()
+}
+
+// hasGap reports whether a store returns after a release that has read its input without it.
+func (c *comparer) hasGap(store *Change) bool {
+	return store.Action != Backfilled && !c.isNew(store) &&
+		slices.ContainsFunc(c.plan.RecordSources(store.Node), func(source *graph.Node) bool { return c.hasMissed(store, source.Topic) })
+}
+
+// hasMissed reports whether the application has read a topic without a store. Offsets outlive both the releases that have committed
+// them and their stores, and a source is not read again for a new consumer.
+func (c *comparer) hasMissed(store *Change, topic string) bool {
+	if c.isNew(store) {
+		return c.hasRead(topic)
+	}
+	stored := c.storedEntry(store)
+	return stored.Unused != nil && slices.Contains(slices.Concat(c.stored.Inputs, stored.Missed), topic)
+}
+
+// hasRead ignores offsets that an operator has set to say where the application begins.
+func (c *comparer) hasRead(topic string) bool {
+	return slices.Contains(c.stored.Inputs, topic) ||
+		slices.ContainsFunc(c.facts.Positions, func(o checkpoint.Offset) bool { return o.Topic == topic && o.Offset > 0 && hasMeta(o) })
+}
+
+// coverageOf returns the coverage that a history has once the topology runs, or nil if that is unknown.
+func (c *comparer) coverageOf(store *Change) *Coverage {
+	n, stored := store.Node, c.storedEntry(store)
+	switch {
+	case store.Action == Backfilled:
+		oldest, _ := sourceStarts(c.Backfill, n)
+		return &Coverage{c.Backfill.InputStart(n), oldest}
+	case c.isNew(store):
+		return &Coverage{c.plan.InputStart(n, c.begins), c.position(n).Oldest}
+	case c.hasGap(store):
+		return &Coverage{c.plan.InputStart(n, c.begins), stored.coverage().Oldest}
+	}
+	return stored.Coverage
+}
+
+// begins returns the event time from which a store receives all records of its sources.
+func (c *comparer) begins(n *graph.Node) int64 {
+	store := c.changeOf(n)
+	switch start := c.storedEntry(store).coverage().Start; {
+	case store.Action == Backfilled:
+		return c.Backfill.InputStart(n)
+	case c.isNew(store) || c.hasGap(store):
+		return max(start, c.position(n).Start) // instances that have read different offsets must agree in the end
+	default:
+		return start
+	}
+}
+
+// position returns the coverage of a store that begins at the committed offsets. A watermark would not do for its start: the fastest
+// partition has passed it, and each has read records up to its bound ahead.
+func (c *comparer) position(store *graph.Node) Coverage {
+	at := Coverage{Start: watermark.None, Oldest: math.MaxInt64}
+	for _, source := range c.plan.RecordSources(store) {
+		isRead := false
+		for _, o := range c.facts.Positions {
+			if o.Topic == source.Topic && o.Offset > 0 && o.Meta.Partition != watermark.None {
+				at.Start = max(at.Start, flow.Shift(o.Meta.Partition, c.stored.Outline.boundOf(source)+1))
+				at.Oldest, isRead = min(at.Oldest, o.Meta.Partition), true
+			}
+		}
+		if !isRead {
+			at.Oldest = min(at.Oldest, millis(source.Reader.From))
+		}
+	}
+	return at
+}

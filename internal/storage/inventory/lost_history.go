@@ -1,0 +1,115 @@
+package inventory
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/watermark"
+)
+
+// sourceStarts returns the earliest and the latest time from which a side run reads the sources of a store.
+func sourceStarts(s *graph.Selection, store *graph.Node) (earliest, latest int64) {
+	var starts []int64
+	for _, source := range s.Sources(store) {
+		starts = append(starts, millis(s.StartOf(source)))
+	}
+	if len(starts) == 0 {
+		return watermark.None, watermark.None
+	}
+	return slices.Min(starts), slices.Max(starts)
+}
+
+// lostHistory returns the time before which a side run would lack records that a deployed store includes, and whether that changes
+// results without the user's consent.
+func (c *comparer) lostHistory(s *graph.Selection, n *graph.Node) (before int64, lost bool) {
+	if !n.IsHistory() || !s.Existing[n.ID] || s.Copied[n.ID] {
+		return 0, false
+	}
+	store, start := c.changeOf(n), s.InputStart(n)
+	stored := c.storedEntry(store).coverage()
+	if _, before = sourceStarts(s, n); start > stored.Start { // a window is skipped even if its source is read whole
+		before = max(before, millis(s.Since))
+	}
+	switch {
+	case before <= stored.Oldest, c.facts.Empty[store.Stored]:
+		return before, false
+	case !s.Filled[n.ID]: // it keeps its rows, but new receivers would get results that contradict them
+		return before, !n.PassesRecords() && !n.ClosesRows()
+	}
+	return before, before > millis(n.DroppedBefore) && !c.hasClosed(store, n.PartialUntil(max(before, start)))
+}
+
+// hasClosed reports whether every task of a store has closed the windows that end by a time. A session may have begun at any time.
+func (c *comparer) hasClosed(store *Change, end int64) bool {
+	n, ends := store.Node, c.facts.Ends[store.Topic]
+	if !n.ClosesRows() || n.Rows.Keys == graph.SessionKeys || len(ends) == 0 {
+		return false
+	}
+	open := slices.Clone(ends) // 0 for a partition without open windows
+	isPast := func(f checkpoint.Frontier) bool { return f.Store == flow.StoreHash(n.Name) && f.Closed >= end }
+	for _, o := range c.facts.Offsets {
+		if int(o.Partition) < len(open) && slices.ContainsFunc(o.Meta.Frontiers, isPast) {
+			open[o.Partition] = 0
+		}
+	}
+	return slices.Max(open) == 0
+}
+
+// historyLoss names the stores whose history a side run would discard, and the declarations that allow it. Both may be empty.
+func (c *comparer) historyLoss(s *graph.Selection) (stores, consent string) {
+	var subjects, calls, fills []string
+	for _, n := range s.Nodes(s.Runs) {
+		before, lost := c.lostHistory(s, n)
+		if !lost {
+			continue
+		}
+		subjects = append(subjects, subjectOf(n))
+		calls = append(calls, fmt.Sprintf("top.DroppedBefore(%q, time.UnixMilli(%d))", n.Declared(), before))
+		if !s.Filled[n.ID] {
+			fills = append(fills, backfillCall(n, c.entryOf(n).Revision+1, s.Since))
+		}
+	}
+	if len(subjects) == 0 {
+		return "", ""
+	}
+	return strings.Join(subjects, " and "), "declare " + strings.Join(append(calls, fills...), " and ")
+}
+
+// checkLostHistory refuses a backfill that begins later than a deployed store on its way.
+func (c *comparer) checkLostHistory() {
+	if stores, consent := c.historyLoss(c.Backfill); stores != "" {
+		c.refuseBackfill("it begins after records that are part of %s, so results would lose them%s", stores, remedy.List(
+			NoBackfillRemedy, "if the sources still have those records, begin earlier", "to give them up, "+consent))
+	}
+}
+
+// NoBackfillRemedy is the alternative to a backfill that cannot run.
+const NoBackfillRemedy = "remove the Backfill call, so that deployed stores keep their rows and new ones start empty"
+
+// SinceRemedy says how to make the backfill begin at t, and what that gives up.
+func (c *Comparison) SinceRemedy(t time.Time) string {
+	text := fmt.Sprintf("pass stream.Since to Backfill, with time.UnixMilli(%d), which is %s", t.UnixMilli(), formatTime(t.UnixMilli()))
+	if stores, consent := c.historyLossOf(c.Backfill.WithSince(t)); stores != "" {
+		return fmt.Sprintf("to give up the earlier records that are part of %s, %s, and %s", stores, text, consent)
+	}
+	return text
+}
+
+// skippedWindows returns the value of graph.Selection.Skipped.
+func (c *comparer) skippedWindows() (skipped map[int]int64) {
+	skipped = map[int]int64{}
+	for _, n := range c.Backfill.Nodes(c.Backfill.Existing) {
+		if start := c.entryOf(n).coverage().Start; start != watermark.None {
+			if closed, ok := n.LastPartialClose(start); ok {
+				skipped[n.ID] = closed - n.Grace
+			}
+		}
+	}
+	return skipped
+}

@@ -1,0 +1,54 @@
+package inventory
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/internal/data/shape"
+)
+
+// A release can roll only if an instance of the deployed one could still restart, and take over a task, after the new one has recorded
+// itself and written rows. So whatever the comparison checks must be equal in both, also in a topic that is empty so far.
+
+// compareWriters requires a stop if the deployed release would refuse the entry t. It ignores what that release has not recorded.
+func (c *comparer) compareWriters(change *Change, t, stored Topic) {
+	differs := func(what any) {
+		c.stopFirst("%s: %v, so the deployed version could not use its data", change.subject(), what)
+	}
+	for _, part := range slices.Sorted(maps.Keys(t.Shapes)) {
+		for _, d := range shape.Compare(stored.Shapes[part], t.Shapes[part]) {
+			d.Path = shape.Join(part, d.Path)
+			if d.Loses() || d.Change == shape.Added || d.Change == shape.Returned || d.Change == shape.Aliased {
+				differs(d)
+			}
+		}
+	}
+	for _, part := range slices.Sorted(maps.Keys(t.KeyShapes)) {
+		if slices.ContainsFunc(shape.Compare(stored.KeyShapes[part], t.KeyShapes[part]), isCertain) {
+			differs("the key type has changed")
+		}
+	}
+	switch {
+	case t.Signature != stored.Signature:
+		differs("it has another signature")
+	case t.Stamp == nil || stored.Stamp == nil:
+	case change.Node.IsProcessor() && !slices.Equal(t.variables(), stored.variables()):
+		differs("it has other state variables or timers")
+	case !t.Stamp.continues(stored.Stamp):
+		differs("it is computed in another way")
+	}
+}
+
+func isCertain(d shape.Difference) bool { return d.Change != shape.Uncertain }
+
+// compareFilledSinks requires a stop if a backfilled sink is removed. The deployed release would find its backfill due again.
+func (c *comparer) compareFilledSinks() {
+	if c.stored.Outline == nil {
+		return
+	}
+	for _, key := range slices.Sorted(maps.Keys(c.stored.Outline.Sinks)) {
+		if _, stays := c.Next.Outline.sink(key); !stays && c.stored.Outline.Sinks[key] > 0 {
+			c.stopFirst("the backfilled sink %s is removed", key)
+		}
+	}
+}
