@@ -213,7 +213,7 @@ func (d *DB) Checkpoint() error {
 	if committed == h.flushed.Load() && h.firstFailure() == nil {
 		return nil
 	}
-	if err := h.wait(pebbleOf(d).Flush); err != nil {
+	if err := h.flush(pebbleOf(d).AsyncFlush); err != nil {
 		return err
 	}
 	h.flushed.Store(committed) // if a concurrent call has stored more, this costs one more flush
@@ -238,7 +238,7 @@ func (d *DB) Close() error {
 	d.releaseAll()
 	var err error
 	if d.health.firstFailure() == nil {
-		err = d.health.wait(pebbleOf(d).Flush)
+		err = d.health.flush(pebbleOf(d).AsyncFlush)
 	}
 	d.health.closing.Store(true)
 	return errors.Join(err, d.stop(), d.unlock())

@@ -213,6 +213,22 @@ func (h *health) wait(f func() error) error {
 	return h.run(f)
 }
 
+// flush starts a flush and waits for it. Pebble's own Flush would keep its goroutine, and the database, forever after a failure.
+func (h *health) flush(start func() (done <-chan struct{}, _ error)) error {
+	return h.wait(func() error {
+		done, err := start()
+		if err != nil {
+			return err
+		}
+		select {
+		case <-done:
+			return nil
+		case <-h.failed:
+			return h.firstFailure()
+		}
+	})
+}
+
 func (h *health) run(f func() error) error {
 	done := make(chan error, 1)
 	go func() {

@@ -70,7 +70,7 @@ func (d *DB) excise(keys pebble.KeyRange) error {
 	}
 	err := d.health.wait(func() error { return pebbleOf(d).Excise(context.Background(), keys) })
 	if err == nil {
-		err = d.health.wait(pebbleOf(d).Flush)
+		err = d.health.flush(pebbleOf(d).AsyncFlush)
 	}
 	return errors.Join(err, d.stop())
 }
