@@ -43,7 +43,8 @@ func serviceBinary(t *testing.T) string {
 
 func (i *instance) launch(release string, env ...string) {
 	env = append(env, "WEIR_STATE_DIR="+i.dir, "WEIR_QUERIES="+i.queries, "WEIR_WORKERS=1")
-	i.Process = streamruntest.Launch(i.t, exec.Command("env", append(env, serviceBinary(i.t), "-listen", i.api, "-admin", i.admin, release)...))
+	args := append(env, serviceBinary(i.t), "-listen", i.api, "-admin", i.admin, release)
+	i.Process = streamruntest.Launch(i.t, exec.Command("env", args...))
 }
 
 func (i *instance) restart(release string, env ...string) {
