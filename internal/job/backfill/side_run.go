@@ -119,7 +119,7 @@ func (r *Run) Start(ctx context.Context, dir string, report func(text string)) e
 		return err
 	}
 	r.dir, r.progress.report, r.ended = dir, report, make(chan struct{})
-	r.instance = r.job.NewSideRun(r.slice, filepath.Join(dir, r.slice.App), r.pacer)
+	r.instance = r.job.NewSideRun(r.slice, r.job.FS, filepath.Join(dir, r.slice.App), r.pacer)
 	var running context.Context
 	running, r.cancel = context.WithCancel(ctx)
 	go func() {

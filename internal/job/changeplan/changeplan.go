@@ -91,6 +91,9 @@ func Compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 		if r, err = CompareWithKafka(ctx, k); err != nil {
 			return r, err
 		}
+		if err := CheckInFlight(ctx, job, k, r.Comparison); err != nil {
+			return r, err
+		}
 		return r, new(sagacheck.Checker).Check(ctx, k, r.Comparison)
 	}
 	sp, err := savepoint.Open(ctx, from)

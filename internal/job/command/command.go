@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -36,9 +37,11 @@ type Job struct {
 	RepartitionFormat   int // of a side run
 	OrderWait           time.Duration
 
+	FS vfs.FS // for scratch databases; nil selects the default
+
 	Release string // see inventory.ReleaseOf
 	// NewSideRun returns an instance with the job's settings that runs a slice of the topology, with its state in dir.
-	NewSideRun func(slice *graph.Plan, dir string, pacer task.Pacer) SideRun
+	NewSideRun func(slice *graph.Plan, files vfs.FS, dir string, pacer task.Pacer) SideRun
 
 	Out      io.Writer // results
 	Progress io.Writer // progress and warnings

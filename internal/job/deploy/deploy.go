@@ -15,6 +15,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/weirstream/weir/internal/job/backfill"
 	"github.com/weirstream/weir/internal/job/changeplan"
@@ -135,46 +138,55 @@ func (d *deployment) execute(ctx context.Context) (err error) {
 	if err := d.openScratch(); err != nil {
 		return err
 	}
-	defer func() { d.closeScratch(err == nil) }()
+	defer func() { d.closeScratch(err) }()
 	switch {
 	case d.opts.ReplayOutputs:
 		return d.restoreBackup(ctx)
 	case d.control.Restoring != nil:
 		return d.restoreHandover(ctx, d.control.Restoring.Location)
 	}
-	return d.replace(ctx)
+	guarded, files, release := reserveDisk(ctx, cmp.Or(d.job.FS, vfs.Default), d.dir)
+	d.job.FS = files
+	handover, err := d.replace(guarded)
+	release() // the rest needs no more space, and must not be interrupted
+	switch cause := context.Cause(guarded); {
+	case err != nil && errors.Is(cause, errNoSpace):
+		return cause
+	case err != nil:
+		return err
+	case handover == "":
+		return d.lease.complete(ctx)
+	}
+	return d.restoreHandover(ctx, handover)
 }
 
 // maxStops limits how often one attempt stops the application to find a cut.
 const maxStops = 3
 
-// replace performs steps 2 to 4.
-func (d *deployment) replace(ctx context.Context) error {
+// replace performs steps 2 to 4, except for the restore. It returns the location of the handover, or "" if the release needs none.
+func (d *deployment) replace(ctx context.Context) (handover string, _ error) {
 	d.comparison.WriteText(d.job.Out)
 	if d.mustStop() {
 		if err := d.leaveGroup(ctx); err != nil {
-			return err
+			return "", err
 		}
 	}
 	if err := d.startSideRun(ctx); err != nil {
-		return err
+		return "", err
 	} else if d.side != nil {
 		defer d.side.Stop()
 	}
-	if err := d.prepare(ctx); err != nil {
-		return err
-	}
-	if !d.mustStop() {
-		return d.lease.complete(ctx)
+	if err := d.prepare(ctx); err != nil || !d.mustStop() {
+		return "", err
 	}
 	for stops := 1; ; stops++ {
-		err := d.stopAndRewrite(ctx)
+		handover, err := d.stopAndSave(ctx)
 		if !errors.Is(err, errNoCut) || stops == maxStops {
-			return err
+			return handover, err
 		}
 		d.report(ctx, "prepare", fmt.Sprintf("%v; resuming the deployed release to try again", err))
 		if err := d.resume(ctx); err != nil {
-			return err
+			return "", err
 		}
 	}
 }
@@ -193,7 +205,7 @@ func (d *deployment) mustRewrite() bool {
 
 // mustDrain reports whether records in flight would be counted twice, misplaced, or missed by a store or sink that stays.
 func (d *deployment) mustDrain() bool {
-	return d.side != nil || slices.ContainsFunc(d.comparison.Changes, func(c inventory.Change) bool {
+	return d.comparison.Backfill != nil || slices.ContainsFunc(d.comparison.Changes, func(c inventory.Change) bool {
 		return c.Action == inventory.Rekeyed ||
 			c.Role == inventory.Repartition && c.Topic == "" && d.deployed.FeedsAnyOf(c.Stored, d.comparison.Next.Outline)
 	})

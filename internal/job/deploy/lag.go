@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
@@ -27,36 +28,46 @@ const (
 	maxLagWait = 10 * time.Minute
 )
 
-// awaitLowLag waits until a drain would be short: the sources are paused for all of it.
-func (d *deployment) awaitLowLag(ctx context.Context) error {
+// checkDrainable finds an application that cannot be drained before a backfill has taken hours, and has written to its sinks. The plan
+// misses one that keeps crashing, or has just stopped, because its group still has members.
+func (d *deployment) checkDrainable(ctx context.Context) error {
+	if running, err := d.awaitLowLag(ctx); err != nil || running {
+		return err
+	}
+	err := d.retry(ctx, func() error { return changeplan.RefuseInFlight(ctx, d.quietJob(), d.comparison) })
+	return cmp.Or(err, d.comparison.Err())
+}
+
+// awaitLowLag waits until a drain would be short: the sources are paused for all of it. It reports false if it has found the
+// application stopped instead.
+func (d *deployment) awaitLowLag(ctx context.Context) (running bool, _ error) {
 	inv, err := d.topics.ReadInventory(ctx)
 	if err != nil || !d.mustDrain() {
-		return err
+		return true, err
 	}
 	names := slices.DeleteFunc(inv.Names(), func(name string) bool {
 		return inv.Topics[name].Role != inventory.Repartition || inv.Topics[name].Unused != nil
 	})
 	for began, previous := time.Now(), maxLag; ; {
+		if err := d.retry(ctx, func() (err error) { running, err = d.topics.HasMembers(ctx); return err }); err != nil || !running {
+			return false, err
+		}
 		var lag time.Duration
 		var slowest client.TopicPartition
 		err := d.retry(ctx, func() (err error) { lag, slowest, err = d.measureLag(ctx, names); return err })
 		if err != nil || lag < lowLag || lag >= previous && lag < maxLag {
-			return err
+			return true, err
 		}
 		if previous = lag; time.Since(began) > maxLagWait {
-			return fmt.Errorf("%v is still at least %v behind after %v, so the application cannot be drained; streamrun why shows the reason",
-				slowest, lag.Round(time.Second), maxLagWait)
+			return true, fmt.Errorf("%v is still at least %v behind after %v, so the application cannot be drained; streamrun why shows the "+
+				"reason. If it keeps failing, %s", slowest, lag.Round(time.Second), maxLagWait, changeplan.DrainRemedy)
 		}
 		d.report(ctx, "prepare", fmt.Sprintf("waiting for the deployed release to catch up with %v", slowest))
 	}
 }
 
-// measureLag returns how long the application takes to process the present records of some topics, up to about maxLag. It returns 0 if the
-// application is stopped.
+// measureLag returns how long the application takes to process the present records of some topics, up to about maxLag.
 func (d *deployment) measureLag(ctx context.Context, names []string) (lag time.Duration, slowest client.TopicPartition, _ error) {
-	if running, err := d.topics.HasMembers(ctx); err != nil || !running {
-		return 0, slowest, err
-	}
 	ends, err := topicio.List(ctx, d.topics.Client, topicio.HighWatermark, names...)
 	for began := time.Now(); err == nil && len(ends) > 0 && lag < maxLag; err = cmp.Or(err, sleep.For(ctx, pollInterval)) {
 		lag, slowest = time.Since(began), slices.Collect(maps.Keys(ends))[0]

@@ -77,6 +77,9 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 	if err := d.sagas.Check(ctx, d.topics, d.comparison); err != nil {
 		return false, err
 	}
+	if err := changeplan.CheckInFlight(ctx, d.quietJob(), d.topics, d.comparison); err != nil {
+		return false, err
+	}
 	switch refused := d.comparison.Verdict == inventory.Refused; {
 	case refused && d.undone != nil:
 		return false, fmt.Errorf("%w\n%s", d.comparison.Err(), replayRemedy)

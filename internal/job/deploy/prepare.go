@@ -29,6 +29,9 @@ func (d *deployment) startSideRun(ctx context.Context) error {
 	if c.Backfill == nil {
 		return nil
 	}
+	if err := d.checkDrainable(ctx); err != nil {
+		return err
+	}
 	side, err := backfill.New(ctx, &d.job, d.topics, c)
 	if err != nil {
 		return err
@@ -119,7 +122,7 @@ func (d *deployment) takeOptions() take.Options {
 // rehearse runs the checks and conversions of step 4 on the running application, so that a row that cannot be migrated stops nothing.
 func (d *deployment) rehearse(ctx context.Context) error {
 	d.report(ctx, "prepare", "checking the conversion of the state")
-	if err := d.awaitLowLag(ctx); err != nil {
+	if _, err := d.awaitLowLag(ctx); err != nil {
 		return err
 	}
 	handover, err := d.writeHandover(ctx, d.dir)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/job/backfill"
+	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -17,13 +18,13 @@ import (
 // errNoCut reports that the application has stopped at a point from which it cannot be handed over.
 var errNoCut = errors.New("the deployed release has not stopped at a consistent point")
 
-// stopAndRewrite performs steps 3 and 4.
-func (d *deployment) stopAndRewrite(ctx context.Context) error {
-	if err := d.awaitLowLag(ctx); err != nil {
-		return err
+// stopAndSave performs step 3, and writes the handover if there is to be one.
+func (d *deployment) stopAndSave(ctx context.Context) (location string, _ error) {
+	if _, err := d.awaitLowLag(ctx); err != nil {
+		return "", err
 	}
 	if err := d.follow(ctx); err != nil {
-		return err
+		return "", err
 	}
 	wasRunning, err := d.drainAndStop(ctx)
 	if err == nil {
@@ -32,26 +33,17 @@ func (d *deployment) stopAndRewrite(ctx context.Context) error {
 	if err == nil && !d.job.ExactlyOnce {
 		err = d.backUp(ctx)
 	}
-	if err != nil {
-		return err
-	}
-	if !d.mustRewrite() {
-		return d.lease.complete(ctx)
+	if err != nil || !d.mustRewrite() {
+		return "", err
 	}
 	d.report(ctx, "rewrite", "saving the stores that change")
 	handover, err := d.writeHandover(ctx, d.opts.Dest)
 	if wasRunning && (errors.Is(err, take.ErrNotDrained) || errors.Is(err, backfill.ErrMismatch)) {
-		return fmt.Errorf("%w: %w", errNoCut, err)
+		return "", fmt.Errorf("%w: %w", errNoCut, err)
 	} else if err != nil {
-		return err
+		return "", err
 	}
-	if err := d.reach(AfterHandover); err != nil {
-		return err
-	}
-	if d.side != nil {
-		d.side.Stop()
-	}
-	return d.restoreHandover(ctx, handover.Location)
+	return handover.Location, d.reach(AfterHandover)
 }
 
 // confirmPlan compares again, now that the state is at rest. A store may have got its first rows or an edit, a saga may have
@@ -117,8 +109,8 @@ func (d *deployment) cut(ctx context.Context) (*savepoint.Savepoint, error) {
 	}
 	cut, err := take.Take(ctx, d.quietJob(), opts)
 	if errors.Is(err, take.ErrNotDrained) || err == nil && hasQueuedEdits(cut.Manifest) {
-		err = fmt.Errorf("application %s is %w: this release cannot take over its records in flight or queued edits; deploy while the "+
-			"deployed release runs", d.job.Plan.App, take.ErrNotDrained)
+		err = fmt.Errorf("application %s is %w: this release cannot take over its records in flight or queued edits; %s",
+			d.job.Plan.App, take.ErrNotDrained, changeplan.DrainRemedy)
 		if d.undone != nil {
 			err = fmt.Errorf("%w\n%s", err, replayRemedy)
 		}

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,18 +14,22 @@ const trashName = "deploy.trash"
 func (d *deployment) openScratch() (err error) {
 	if d.opts.Dir != "" {
 		d.dir = filepath.Join(d.opts.Dir, "deploy-"+d.job.Plan.App)
-	} else if d.dir, err = os.MkdirTemp("", "weir-deploy-"); err != nil {
+		err = os.MkdirAll(d.dir, 0o700)
+	} else {
+		d.dir, err = os.MkdirTemp("", "weir-deploy-")
+	}
+	if err != nil {
 		return fmt.Errorf("cannot create a scratch directory; set state-dir or TMPDIR: %w", err)
 	}
 	return nil
 }
 
 // closeScratch ignores errors, by which only space is lost.
-func (d *deployment) closeScratch(completed bool) {
-	if d.opts.Dir != "" && !completed { // the next attempt uses the copies
+func (d *deployment) closeScratch(outcome error) {
+	if d.opts.Dir != "" && outcome != nil && !errors.Is(outcome, errNoSpace) { // the next attempt uses the copies
 		return
 	}
-	if trash := filepath.Join(d.opts.Dir, trashName); d.opts.Dir != "" && d.opts.LeaveTrash {
+	if trash := filepath.Join(d.opts.Dir, trashName); d.opts.Dir != "" && d.opts.LeaveTrash && outcome == nil {
 		_ = os.MkdirAll(trash, 0o700)
 		_ = os.Rename(d.dir, filepath.Join(trash, d.lease.current().ID))
 	}

@@ -5,6 +5,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/job/command"
@@ -15,7 +17,7 @@ import (
 func (e *Engine) CommandJob() *command.Job {
 	return &command.Job{
 		Plan: e.declared, Client: e.clientOptions(), ExactlyOnce: e.cfg.ExactlyOnce, TransactionTimeout: e.cfg.TransactionTimeout,
-		Replication: e.cfg.Replication, InternalTopicConfig: e.cfg.InternalTopicConfig, Log: e.cfg.Log,
+		Replication: e.cfg.Replication, InternalTopicConfig: e.cfg.InternalTopicConfig, Log: e.cfg.Log, FS: e.cfg.Replaced.FS,
 		Release: e.release(), NewSideRun: e.newSideRun, RepartitionFormat: e.cfg.RepartitionFormat, OrderWait: e.cfg.OrderWait,
 	}
 }
@@ -24,9 +26,10 @@ func (e *Engine) CommandJob() *command.Job {
 const sideRunCommitInterval = 100 * time.Millisecond
 
 // newSideRun gives every side run the same instance ID, so that it fences its predecessor at once.
-func (e *Engine) newSideRun(slice *graph.Plan, dir string, pacer task.Pacer) command.SideRun {
+func (e *Engine) newSideRun(slice *graph.Plan, files vfs.FS, dir string, pacer task.Pacer) command.SideRun {
 	cfg := *e.cfg
 	cfg.Plan, cfg.StateDir, cfg.Pacer, cfg.Instance, cfg.ExactlyOnce = slice, dir, pacer, "backfill", true
+	cfg.Replaced.FS = files
 	cfg.OrderWait = 0 // a side run has no live input
 	cfg.CommitInterval, cfg.Log = min(cfg.CommitInterval, sideRunCommitInterval), command.WarningsOnly(cfg.Log.With("side_run", slice.App))
 	cfg.Standbys, cfg.Queries, cfg.Metrics, cfg.Tracer, cfg.Deploy.Dest = 0, nil, nil, nil, ""

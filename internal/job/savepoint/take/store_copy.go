@@ -29,7 +29,7 @@ type storeCopy struct {
 }
 
 func openStoreCopy(t *taker, s *subject, dir string) (*storeCopy, error) {
-	db, err := state.Open(state.Options{Dir: dir, MemoryLimit: pebbleBytes, Logger: t.job.Log, Owned: true})
+	db, err := state.Open(state.Options{Dir: dir, FS: t.job.FS, MemoryLimit: pebbleBytes, Logger: t.job.Log, Owned: true})
 	if err != nil {
 		return nil, err
 	}

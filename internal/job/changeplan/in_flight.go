@@ -1,0 +1,35 @@
+package changeplan
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/savepoint/take"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/topics"
+)
+
+// DrainRemedy says how to get rid of records in flight. Only the topology that wrote them can bring them to its sinks.
+const DrainRemedy = "start the deployed topology, without any new Backfill call, and deploy this release while that runs; if a record " +
+	"stops it, first correct only the function that fails, or give that a dead-letter topic"
+
+// CheckInFlight refuses a backfill if the application is stopped with records in flight. The side run could never reach its position.
+func CheckInFlight(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.Comparison) error {
+	if c.Verdict != inventory.NeedsBackfill {
+		return nil
+	}
+	if running, err := k.HasMembers(ctx); err != nil || running {
+		return err
+	}
+	return RefuseInFlight(ctx, job, c)
+}
+
+// RefuseInFlight is CheckInFlight for an application that is known to have stopped.
+func RefuseInFlight(ctx context.Context, job *command.Job, c *inventory.Comparison) error {
+	found, err := take.FindInFlight(ctx, job)
+	if found != "" {
+		c.Refuse(job.Plan.Advice(fmt.Sprintf("cannot backfill: the application is stopped, and %s; %s", found, DrainRemedy)))
+	}
+	return err
+}
