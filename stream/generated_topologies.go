@@ -26,7 +26,7 @@ func (top *Topology) Signature(name, text string) { top.graph.Sign(name, text) }
 func (top *Topology) Derived(name string) { top.graph.Derive(name) }
 
 // ComputedOutput declares that the records of Emit and Delete are computed from the processor's state, and so have no origin, like the
-// updates of a table. If one fails downstream, its dead letter cannot be redriven, which would apply the input to the state twice.
+// updates of a table. If one fails downstream, its dead letter cannot be redriven, because later output may have superseded it.
 func (op *Operator) ComputedOutput() { op.computed = true }
 
 // withoutOrigin detaches the records that it passes to next from the input record.

@@ -64,7 +64,7 @@ func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.D
 		if err != nil {
 			return nil, err
 		}
-		return gated(s.h.at, n, op.Push), nil
+		return gated(t, s.h.at, n, 0, op.Push), nil
 	})
 	n.Use() // no consumer is required, since the store can be queried
 	return VersionedTable[K, V]{h: handle[K, V]{top: top, at: &outlet[K, V]{node: n}}, retention: retention, build: build}

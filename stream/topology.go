@@ -37,10 +37,12 @@ type source struct {
 // New returns an empty topology. Unless Config.ID is set, name is the application ID, which prefixes the consumer
 // group, internal topics and transactional IDs.
 func New(name string) *Topology {
-	return &Topology{graph: graph.New(name), serdes: map[reflect.Type]any{}, sources: map[string]source{},
+	top := &Topology{graph: graph.New(name), serdes: map[reflect.Type]any{}, sources: map[string]source{},
 		tables: map[string]any{}, globals: map[string]source{}, sides: map[*graph.Node]any{},
 		streams: map[string][]*declaration{}, tableDecls: map[*graph.Node]*declaration{}, sinkValues: map[string]any{},
 		windowKeys: map[reflect.Type]func() (any, error){}}
+	top.graph.Codec = top.reflectedSerde
+	return top
 }
 
 // Stream reads topic t as a stream of events.

@@ -80,13 +80,14 @@ func attach[K, V any](o *outlet[K, V], n *graph.Node, build func(t *flow.Env) (f
 func attachInput[K, V, Op any](
 	o *outlet[K, V], n *graph.Node, build func(t *flow.Env) (Op, error), push func(Op) flow.Push[K, V],
 ) {
+	port := nextPort(n, o.node, o.consumers)
 	o.consumers = append(o.consumers, n)
 	o.next = append(o.next, func(t *flow.Env) (flow.Push[K, V], error) {
 		op, err := flow.Memo(t, n.ID, func() (Op, error) { return build(t) })
 		if err != nil {
 			return nil, err
 		}
-		return gated(o, n, push(op)), nil
+		return gated(t, o, n, port, push(op)), nil
 	})
 }
 

@@ -102,7 +102,7 @@ var noTimestamp = time.UnixMilli(-1)
 func (d *Driver) send(r *kgo.Record) {
 	d.t.Helper()
 	d.subscribeIfMatched(r.Topic)
-	if !d.layout.reads(r.Topic) {
+	if !d.layout.reads(r.Topic) && !flow.IsRedriven(r) { // a dead letter may come from a repartition topic
 		d.t.Fatalf("streamtest: the topology does not read topic %s", r.Topic)
 	}
 	topic, err := d.broker.topic(r.Topic)

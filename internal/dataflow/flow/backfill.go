@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
@@ -20,6 +21,7 @@ type Backfill struct {
 	Deployed  map[int]bool    // operators whose dead letters the application has already written
 	Compacted map[string]bool // source topics
 	Failures  *Failures
+	History   History // of App
 }
 
 // Omits reports whether a node receives no records from its parents.
@@ -84,17 +86,47 @@ func (c *Context) failureKey(node int) string {
 	return c.Env.Names[node] + " " + idOf(c.Source, "")
 }
 
-// recordFailure adds the current record to the failures of a side run.
-func (c *Context) recordFailure(node int32, cause error) {
+// outputKey is the failureKey of one of several outputs of a record.
+func outputKey(failureKey string, s *FailureSite) string {
+	if s.Part|s.Via == 0 {
+		return failureKey
+	}
+	return fmt.Sprintln(failureKey, "output", s.Part, s.Via)
+}
+
+// headerFailedRecord holds FailedRecords with one record, as JSON, on an entry of Failures.
+const headerFailedRecord = "weir.failed-record"
+
+// FailedRecordOf returns the record that an entry of Failures stands for, if the application may have a dead letter of it.
+func FailedRecordOf(entry *kgo.Record) (f FailedRecords, ok bool) {
+	err := json.Unmarshal(lastValue(entry, headerFailedRecord), &f)
+	return f, err == nil
+}
+
+// recordFailure adds the current record to the failures of a side run. f may be nil.
+func (c *Context) recordFailure(node int32, f *Failure, cause error) {
 	if !slices.Contains(c.Env.failedAt, int(node)) {
 		c.Env.failedAt = append(c.Env.failedAt, int(node))
 	}
+	key := c.failureKey(int(node))
+	var headers []kgo.RecordHeader
+	if f != nil && c.Env.Backfill.Deployed[int(node)] {
+		topic := c.Env.ownersTopic(c.Source.Topic)
+		internal := topic != c.Source.Topic
+		record, output := f.RecordID(c.Source.Partition, internal)
+		// The side run may compute other bytes than the application, and the other record of a pair may arrive second.
+		value, _ := json.Marshal(FailedRecords{topic, f.FailureSite, []string{record + output}, internal || f.Pair != 0})
+		headers = []kgo.RecordHeader{{Key: headerFailedRecord, Value: value}}
+	}
 	failure := &RecordError{Operator: c.Env.Names[node], Where: c.Where(), Err: cause}
-	c.addFailureEntry(c.failureKey(int(node)), truncate(failure.Error(), maxError))
+	c.addFailureEntry(key, truncate(failure.Error(), maxError), headers...)
+	if f != nil && outputKey(key, &f.FailureSite) != key {
+		c.addFailureEntry(outputKey(key, &f.FailureSite), "")
+	}
 }
 
-// addFailureEntry adds an entry to Failures. text describes a failure, and is empty for a copy that has passed.
-func (c *Context) addFailureEntry(key, text string) {
+// addFailureEntry adds an entry to Failures. text describes a failure, and is empty for all but one entry of each.
+func (c *Context) addFailureEntry(key, text string, headers ...kgo.RecordHeader) {
 	failures := c.Env.Backfill.Failures
 	topic, err := c.Env.Out.Topic(failures.Topic)
 	switch {
@@ -103,38 +135,29 @@ func (c *Context) addFailureEntry(key, text string) {
 	case failures.Add(key) > MaxFailures:
 		c.Fail(fmt.Errorf("more than %d records have failed in the backfill; fix the cause and raise the revision: %s", MaxFailures, text))
 	default:
-		c.Env.Out.Send(topic, 0, []byte(key), []byte(text), c.Env.Now(), nil)
+		c.Env.Out.Send(topic, 0, []byte(key), []byte(text), c.Env.Now(), headers)
 	}
 }
 
-// OnceEach wraps a source of a side run, so that a redriven record is processed only if its original has failed; see Failures.
-type OnceEach struct{ Source }
-
-// TimeOf implements Source. A redriven record is old, so it goes first.
-func (s OnceEach) TimeOf(rec *kgo.Record) int64 {
-	if slices.ContainsFunc(rec.Headers, isRoute) {
-		return math.MinInt64
-	}
-	return s.Source.TimeOf(rec)
-}
-
-// Read implements Source.
-func (s OnceEach) Read(c *Context, rec *kgo.Record) (int64, bool) {
-	c.Source = rec
-	route, failures := c.Route(), c.Env.Backfill.Failures
-	if route == nil || c.ReplacesItsOriginal() {
-		return s.Source.Read(c, rec)
+// redriveInSideRun processes the current record only if its original has failed; see Failures.
+func (c *Context) redriveInSideRun(source Source, route *Route) (int64, bool) {
+	failures := c.Env.Backfill.Failures
+	if c.ReplacesItsOriginal() {
+		return c.follow(source, route)
 	}
 	for _, node := range slices.Sorted(maps.Keys(route.Path)) {
 		failed := c.failureKey(node)
 		passed := fmt.Sprintln(failed, route.Site.Part, route.Site.Via, route.Site.Pair)
-		passedHere := fmt.Sprint(passed, rec.Offset)
+		passedHere := fmt.Sprint(passed, c.Source.Offset)
+		if route.Exact[node] || route.Start >= 0 {
+			failed = outputKey(failed, &route.Site.FailureSite)
+		}
 		if !route.Open[node] || !failures.has(failed) || failures.has(passed) && !failures.has(passedHere) {
 			continue
 		}
 		c.Env.failedAt = nil
-		ms, accepted := s.Source.Read(c, rec)
-		if c.Err == nil && !slices.Contains(c.Env.failedAt, node) {
+		ms, accepted := c.follow(source, route)
+		if c.Err == nil && !slices.Contains(c.Env.failedAt, node) && !slices.ContainsFunc(c.Env.failedAt, route.precedes) {
 			c.addFailureEntry(passedHere, "")
 			c.addFailureEntry(passed, "")
 		}

@@ -3,6 +3,7 @@ package flow
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -34,42 +35,85 @@ const (
 	maxStack = 16 << 10
 )
 
-// deadLetter writes the source record to a dead-letter topic, with the failure details in headers. A computed result
-// has no source record, so its store key is written without a value. The timestamp is the failure time rather than the
-// event time, so that retention does not delete dead letters of old events early.
+// A letter is a dead letter without its route.
+type letter struct {
+	topic, operator string
+	partition       int32 // of the source
+	key, value      []byte
+	headers         []kgo.RecordHeader
+	cause           error
+}
+
+// deadLetter writes the source record to a dead-letter topic, with the failure details in headers.
 func (c *Context) deadLetter(topic string, node int32, reason Reason, err error, attempts int) {
+	failure := c.failureAt(node)
 	if b := c.Env.Backfill; b != nil {
-		if c.recordFailure(node, err); b.Deployed[int(node)] {
+		if c.recordFailure(node, failure, err); b.Deployed[int(node)] {
 			return
 		}
 	}
-	t, terr := c.Env.Out.Topic(topic)
-	if terr != nil {
-		c.Fail(fmt.Errorf("dead-letter topic of operator %s: %w", c.Env.Names[node], terr))
+	if route := c.Route(); route != nil {
+		route.continueIn(failure, node, err)
+	}
+	l := c.newLetter(topic, c.Env.Names[node], reason, err, attempts)
+	if failure != nil && len(failure.Repeats) > 0 {
+		c.holdLetter(l, *failure)
 		return
 	}
-	key, value, headers := c.RawKey, []byte(nil), c.Headers
-	partition := c.Env.Partition % t.Partitions
+	c.sendLetter(l, failure)
+}
+
+// newLetter returns the dead letter of the current record. A computed result has no source record, so it gets its store key and no value.
+func (c *Context) newLetter(topic, operator string, reason Reason, err error, attempts int) letter {
+	l := letter{topic: topic, operator: operator, partition: c.Env.Partition, key: c.RawKey, headers: c.Headers, cause: err}
 	if r := c.Source; r != nil {
-		key, value, headers = r.Key, r.Value, r.Headers
-		partition = r.Partition % t.Partitions
+		l.partition, l.key, l.value, l.headers = r.Partition, r.Key, r.Value, r.Headers
+	}
+	l.headers = c.deadLetterHeaders(l.headers, operator, reason, err, attempts, c.Env.Now())
+	return l
+}
+
+// sendLetter writes a dead letter. failure may be nil. The timestamp is the failure time rather than the event time, so that retention
+// does not delete dead letters of old events early.
+func (c *Context) sendLetter(l letter, failure *Failure) {
+	t, err := c.Env.Out.Topic(l.topic)
+	if err != nil {
+		c.Fail(fmt.Errorf("dead-letter topic of operator %s: %w", l.operator, err))
+		return
+	}
+	if failure != nil {
+		l.headers = c.withRoute(t, l, *failure)
 	}
 	now := c.Env.Now()
-	letter := c.deadLetterHeaders(headers, node, reason, err, attempts, now)
-	letter = c.fitRoute(t, key, value, letter)
-	if rejection := t.CheckRecord(key, value, letter, now, now); rejection != nil {
-		c.Fail(&RecordError{Operator: c.Env.Names[node], Where: c.Where(), Err: fmt.Errorf(
-			"dead letter %s (original error: %w)", rejection.Text, err)})
+	if rejection := t.CheckRecord(l.key, l.value, l.headers, now, now); rejection != nil {
+		c.Fail(&RecordError{Operator: l.operator, Where: c.Where(), Err: fmt.Errorf(
+			"dead letter %s (original error: %w)", rejection.Text, l.cause)})
 		return
 	}
-	c.Env.DeadLetters[topic]++
-	c.Env.Out.Send(t, partition, key, value, now, letter)
+	c.Env.DeadLetters[l.topic]++
+	c.Env.Out.Send(t, l.partition%t.Partitions, l.key, l.value, now, l.headers)
+}
+
+// withRoute returns the headers of a letter with as much of its route as fits: a redrive that needs consent is better than a stopped job.
+func (c *Context) withRoute(t *Topic, l letter, f Failure) []kgo.RecordHeader {
+	at := slices.IndexFunc(l.headers, func(h kgo.RecordHeader) bool { return h.Key == HeaderTime })
+	headers := slices.Insert(slices.Clone(l.headers), at, kgo.RecordHeader{Key: HeaderRoute, Value: []byte(f.Encode())})
+	switch {
+	case t.MaxBytes <= 0 || RecordSize(l.key, l.value, headers) <= int(t.MaxBytes):
+		return headers
+	case f.Input != nil:
+		return c.withRoute(t, l, f.withoutInput("the input of the failed operator exceeds max.message.bytes of topic "+t.Name))
+	case RecordSize(l.key, l.value, l.headers) <= int(t.MaxBytes):
+		c.Env.Log.Warn("dead letter is too large, so the header that records its path through the topology was omitted and a "+
+			"redrive will rely on the operator name; raise max.message.bytes of the dead-letter topic", "topic", t.Name, "record", c.Where())
+	}
+	return l.headers
 }
 
 // deadLetterHeaders returns the record's headers plus the failure details. A redriven record keeps its attempt count
 // and first-seen time.
 func (c *Context) deadLetterHeaders(
-	original []kgo.RecordHeader, node int32, reason Reason, err error, attempts int, now int64,
+	original []kgo.RecordHeader, operator string, reason Reason, err error, attempts int, now int64,
 ) []kgo.RecordHeader {
 	headers := make([]kgo.RecordHeader, 0, len(original)+12)
 	firstSeen, origin := strconv.FormatInt(now, 10), ""
@@ -90,7 +134,7 @@ func (c *Context) deadLetterHeaders(
 	}
 	add := func(key, value string) { headers = append(headers, kgo.RecordHeader{Key: key, Value: []byte(value)}) }
 	add(HeaderApp, c.Env.owner())
-	add(HeaderOperator, c.Env.Names[node])
+	add(HeaderOperator, operator)
 	add(HeaderReason, reason.String())
 	add(HeaderError, truncate(err.Error(), maxError))
 	add(HeaderAttempts, strconv.Itoa(attempts))
@@ -100,9 +144,6 @@ func (c *Context) deadLetterHeaders(
 		add(HeaderTopic, c.Env.ownersTopic(r.Topic))
 		add(HeaderPartition, strconv.Itoa(int(r.Partition)))
 		add(HeaderOffset, strconv.FormatInt(r.Offset, 10))
-		if c.Env.Router != nil {
-			add(HeaderRoute, c.failureSite(node).Encode())
-		}
 	}
 	add(HeaderTime, strconv.FormatInt(at, 10))
 	if !c.Window.IsZero() {

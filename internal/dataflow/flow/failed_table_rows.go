@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/window"
 )
 
 // headerMarks is the last header of a stored table row that has failure marks. Its value is a JSON array of them.
@@ -47,8 +49,13 @@ type markState struct {
 	seen bool
 	key  string // of the last marked row that was read
 
-	replaced   []failureMark // of the old row of the current change
-	evaluating bool          // a failure of the running function will be marked
+	// Operators downstream of ByWindow have no key in the encoding of the window store; see SelectWindowedRow.
+	window    window.Span
+	windowKey []byte
+
+	replaced   []failureMark   // of the old row of the current change
+	outer      [][]failureMark // of the changes that have caused it
+	evaluating bool            // a failure of the running function will be marked
 }
 
 // StoreMarks registers the store of the table at node.
@@ -75,10 +82,22 @@ func WithoutMarks(headers []kgo.RecordHeader) []kgo.RecordHeader {
 // NoteMarks records that a row with failure marks was read.
 func (c *Context) NoteMarks(key []byte) { c.Env.marks.seen, c.Env.marks.key = true, string(key) }
 
+// SelectWindowedRow notes the row of a windowed table that is being changed or looked up. Marks in window stores refer to it.
+func (c *Context) SelectWindowedRow(w window.Span, key []byte) {
+	s := &c.Env.marks
+	s.window, s.windowKey = w, append(s.windowKey[:0], key...)
+}
+
+// WindowedRow returns the arguments of the last SelectWindowedRow.
+func (c *Context) WindowedRow() (window.Span, []byte) {
+	return c.Env.marks.window, c.Env.marks.windowKey
+}
+
 // BeginMarkedChange makes the marks of a replaced row visible until EndMarkedChange.
 func (c *Context) BeginMarkedChange(key []byte, old []kgo.RecordHeader) {
 	c.NoteMarks(key)
-	c.Env.marks.replaced = c.decodeMarks(old)
+	s := &c.Env.marks
+	s.outer, s.replaced = append(s.outer, s.replaced), c.decodeMarks(old)
 }
 
 // EndMarkedChange keeps the marks of the operators that the change did not reach.
@@ -88,7 +107,8 @@ func (c *Context) EndMarkedChange(key []byte) {
 			c.mark(node, key, "")
 		}
 	}
-	c.Env.marks.replaced = nil
+	s, last := &c.Env.marks, len(c.Env.marks.outer)-1
+	s.replaced, s.outer = s.outer[last], s.outer[:last]
 }
 
 // IsMarked reports whether the function of node failed for the current row of key.
@@ -128,7 +148,7 @@ func (c *Context) recordID() string {
 
 func (c *Context) findMark(node int, key []byte, remove bool) bool {
 	s := &c.Env.marks
-	if s.key != string(key) {
+	if s.key != string(key) && s.key != string(s.windowKey) {
 		return false
 	}
 	ofNode := func(m failureMark) bool { return c.markedNode(m) == node }

@@ -109,3 +109,6 @@ func ForwardedHeaders(headers []kgo.RecordHeader) []kgo.RecordHeader {
 
 // PartOf returns the Context.Part of the i-th output of a record whose own Part is part.
 func PartOf(part uint64, i int) uint64 { return part*0x9E3779B97F4A7C15 + uint64(i) + 1 }
+
+// WholeOf is the inverse of PartOf. Its factor is the inverse of that one, modulo 2^64.
+func WholeOf(part uint64, i int) uint64 { return (part - uint64(i) - 1) * 0xF1DE83E19937733D }

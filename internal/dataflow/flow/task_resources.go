@@ -49,8 +49,13 @@ type Env struct {
 	routes routeCache
 	marks  markState
 
+	History            History
+	resumePoints       map[portKey]*ResumePoint
+	entered            *ResumePoint // the innermost one on the call stack
+	lastRedriveWarning string
+
 	Backfill *Backfill // nil unless the task belongs to a side run
-	failedAt []int     // in a side run: the nodes that have rejected a record; see OnceEach
+	failedAt []int     // in a side run: the nodes that have rejected a record; see Failures
 
 	Globals map[int]Global // global tables, by node
 

@@ -1,8 +1,13 @@
 package graph
 
 import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/serdehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
@@ -10,10 +15,10 @@ import (
 func (n *Node) Forks() bool { return n.emitsMany() || n.Rejoins() }
 
 // Rejoins reports whether a node is a Merge or cogroup that one record can reach through several inputs.
-func (n *Node) Rejoins() bool {
-	if !n.merges() {
-		return false
-	}
+func (n *Node) Rejoins() bool { return n.merges() && n.hasSeveralWays() }
+
+// hasSeveralWays reports whether one record can reach n on several paths.
+func (n *Node) hasSeveralWays() bool {
 	for up, paths := range n.upstreamPaths() {
 		if paths > 1 && !up.isEitherOr() {
 			return true
@@ -22,153 +27,118 @@ func (n *Node) Rejoins() bool {
 	return false
 }
 
-// A flowGraph holds the nodes that the records of one topic can reach within a task, and the edges that they take.
-type flowGraph struct {
-	nodes             []*Node // in the order of their IDs
-	parents, children map[*Node][]*Node
-}
-
-func (p *Plan) flowFrom(topic string) flowGraph {
-	return p.flowFromNodes(filter(p.Nodes, func(n *Node) bool {
-		return (n.Kind == Source || n.Kind == RepartitionSource) && p.TopicOf(n) == topic
-	})...)
-}
-
-func (p *Plan) flowFromNodes(sources ...*Node) flowGraph {
-	g := flowGraph{parents: map[*Node][]*Node{}, children: map[*Node][]*Node{}}
-	for _, n := range p.Nodes {
-		for _, parent := range n.recordParents() {
-			g.children[parent] = append(g.children[parent], n)
+// unrepeatable names the operators upstream of a failure whose output cannot be computed again without changing their state. A guard or a
+// table can repeat its output. So can a join or a store with late records, if the dead letter tells which of its records is meant.
+func unrepeatable(upstream []*Node, failed ...*Node) (names []string) {
+	inputsFrom := func(n *Node) int {
+		return len(filter(n.Parents, func(up *Node) bool { return slices.Contains(upstream, up) }))
+	}
+	rejoins := slices.ContainsFunc(upstream, func(n *Node) bool { return n.merges() && inputsFrom(n) > 1 })
+	joins := filter(slices.Concat(upstream, failed), (*Node).isStreamJoin)
+	for _, n := range joins {
+		bothSides := n.Parents[0] != n.Parents[1] && inputsFrom(n) > 1 && n.hasSeveralWays()
+		ambiguous := slices.Contains(upstream, n) && (len(joins) > 1 || rejoins)
+		if bothSides || ambiguous {
+			names = append(names, n.Declared())
 		}
 	}
-	g.nodes = closure(sources, g.childrenOf)
-	for _, n := range g.nodes {
-		for _, child := range g.children[n] {
-			g.parents[child] = append(g.parents[child], n)
-		}
-	}
-	return g
-}
-
-func (g flowGraph) childrenOf(n *Node) []*Node { return g.children[n] }
-func (g flowGraph) parentsOf(n *Node) []*Node  { return g.parents[n] }
-
-// upstream returns the nodes that lead to targets, without the targets and anything downstream of one.
-func (g flowGraph) upstream(targets ...*Node) []*Node {
-	downstream := idSet(closure(targets, g.childrenOf))
-	return filter(closure(targets, g.parentsOf), func(n *Node) bool { return !downstream[n.ID] })
-}
-
-// stableName identifies a node across edits of the topology. It is empty for a node with a generated name.
-func (n *Node) stableName() string {
-	switch {
-	case n.Named:
-		return n.Op.Name + " " + n.Name
-	case n.Kind == Sink:
-		return n.Op.Name
-	}
-	return ""
-}
-
-// feeds returns the nearest stable names at or downstream of n.
-func (g flowGraph) feeds(n *Node) (names []string) {
-	closure([]*Node{n}, func(n *Node) []*Node {
-		if name := n.stableName(); name != "" {
-			names = append(names, name)
-			return nil
-		}
-		return g.children[n]
-	})
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-func (g flowGraph) candidates(site flow.FailureSite) []*Node {
-	return filter(g.nodes, func(n *Node) bool { return n.Op.Name == site.Op && slices.Equal(g.feeds(n), site.Feeds) })
-}
-
-// guards returns the names of the guards that must let a record pass again for it to reach targets. A guard upstream of
-// a windowed aggregate that already includes the record is not among them.
-func (g flowGraph) guards(targets ...*Node) (names []string) {
-	upstream := g.upstream(targets...)
-	isLate := func(n *Node) bool { return n.Properties().Input == LateRecords && slices.Contains(upstream, n) }
-	aggregates := filter(upstream, func(n *Node) bool {
-		return n.isTable() && !n.isPlainTable() && !slices.ContainsFunc(g.children[n], isLate)
-	})
-	closed := idSet(closure(aggregates, g.parentsOf))
 	for _, n := range upstream {
-		if !closed[n.ID] {
-			names = append(names, n.guardName()...)
+		switch p := n.Properties(); {
+		case p.State == UserState, len(n.SharedStores) > 0:
+			names = append(names, n.Declared())
+		case p.Input == LateRecords && rejoins:
+			names = append(names, cmp.Or(n.LateOf, n.Parents[0]).Declared())
 		}
 	}
 	return names
 }
 
-// guardName names the guard whose accepted records leave through n, if there is one.
-func (n *Node) guardName() []string {
-	switch {
-	case n.isGuard() && !n.isEitherOr():
-		return []string{n.Name}
-	case n.Properties().Input == Accepted:
-		return []string{n.Parents[0].Name}
+// SavesInput implements flow.Router. Every task asks for every edge, so the result is cached.
+func (p *Plan) SavesInput(node int) bool {
+	saves, ok := p.savesInput.Load(node)
+	if !ok {
+		saves = p.needsResumePoint(p.Nodes[node])
+		p.savesInput.Store(node, saves)
 	}
-	return nil
+	return saves.(bool)
 }
 
-// FailureSite implements flow.Router.
-func (p *Plan) FailureSite(topic string, node int) flow.FailureSite {
-	g, n := p.flowFrom(topic), p.Nodes[node]
-	site := g.siteOf(p.App, n)
-	site.Guards, site.Forks = g.guards(n), len(filter(g.upstream(n), (*Node).Forks))
-	return site
+// needsResumePoint reports whether a dead letter may need the input of n. A table or a cogroup also saves it for the operators that
+// follow, whose own input has an internal type.
+func (p *Plan) needsResumePoint(n *Node) bool {
+	isCogroup := func(n *Node) bool { return n.merges() && n.Properties().Output == OneEach }
+	failing := []*Node{n}
+	if n.isTable() || isCogroup(n) {
+		failing = p.flowFromNodes(n).nodes
+	}
+	if deadLetterTopic(failing) == "" || slices.ContainsFunc(n.Parents, isCogroup) {
+		return false
+	}
+	upstream := p.flowFromNodes(p.SubOf(n).Sources...).upstream(n)
+	if isCogroup(n) {
+		upstream = append(upstream, n)
+	}
+	return len(unrepeatable(upstream, n)) > 0
 }
 
-func (g flowGraph) siteOf(app string, n *Node) flow.FailureSite {
-	site := flow.FailureSite{App: app, Operator: n.Name, Op: n.Op.Name, Feeds: g.feeds(n)}
-	candidates := g.candidates(site)
-	site.Index, site.Count = slices.Index(candidates, n), len(candidates)
-	return site
-}
+// A CodecFunc returns the serde that a topology uses for a type in state stores.
+type CodecFunc func(reflect.Type) (serdehooks.Codec, error)
 
-// targets finds the failed operator or, if it was replaced, the operators that it fed.
-func (g flowGraph) targets(site flow.FailureSite) (targets []*Node) {
-	if site.Op == "" {
-		return filter(g.nodes, func(n *Node) bool { return n.Name == site.Operator })
-	}
-	if candidates := g.candidates(site); len(candidates) == site.Count && site.Index >= 0 && site.Index < len(candidates) {
-		return []*Node{candidates[site.Index]}
-	}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(site.Feeds))) {
-		fed := filter(g.nodes, func(n *Node) bool { return n.stableName() == name })
-		if len(fed) == 0 {
-			return nil
+// Codec implements flow.Router.
+func (p *Plan) Codec(t reflect.Type) (serdehooks.Codec, error) { return p.codec(t) }
+
+// deadLetterTopic returns the topic of the first of nodes that has a dead-letter policy, or "".
+func deadLetterTopic(nodes []*Node) string {
+	for _, n := range nodes {
+		if n.Policy != nil && n.Policy.Action == flow.DeadLetter {
+			return n.Policy.Topic
 		}
-		targets = append(targets, fed...)
 	}
-	return targets
+	return ""
 }
 
 // RouteTo implements flow.Router.
-func (p *Plan) RouteTo(topic string, site flow.FailureSite) *flow.Route {
+func (p *Plan) RouteTo(topic string, site flow.FailureSite, from *flow.FailureSite) *flow.Route {
 	g := p.flowFrom(topic)
 	targets := g.targets(site)
-	r := &flow.Route{Site: site, Fork: -1, Unresolved: len(targets) == 0}
-	guards := site.Guards
-	if site.Op == "" {
-		guards = g.guards(targets...)
-	}
-	r.Guards = idSet(filter(g.nodes, func(n *Node) bool {
-		// If nothing is known about the failure, a duplicate is better than a lost record.
-		return n.isGuard() && (slices.Contains(guards, n.Name) || r.Unresolved && site.Op == "")
-	}))
-	if r.Unresolved {
+	r := &flow.Route{Site: flow.Failure{FailureSite: site}, Start: -1, Fork: -1, Overwrites: g.feedsOnlyTables()}
+	r.ReturnTo = deadLetterTopic(slices.Concat(targets, g.nodes, p.Nodes))
+	if len(targets) == 0 {
+		r.Doubt = fmt.Sprintf("operator %s is no longer in the topology, so every branch would receive the record again", site.Operator)
 		r.Path, r.Open = idSet(g.nodes), idSet(g.nodes)
+		// If nothing is known about the failure, a duplicate is better than a lost record.
+		r.Applied = idSet(filter(g.nodes, func(n *Node) bool { return n.isGuard() && (site.Op == "" || slices.Contains(site.Guards, n.Name)) }))
 		return r
 	}
+	r.Targets, r.Policy = slices.Sorted(maps.Keys(idSet(targets))), targets[0].Policy
+	way := closure(targets, g.parentsOf)
+	r.Waits = slices.ContainsFunc(way, func(n *Node) bool { return n.Properties().Calls == DurableCalls })
+	if from != nil {
+		if start := g.find(*from); slices.Contains(way, start) {
+			r.Start, g = start.ID, p.flowFromNodes(start)
+		}
+	}
 	upstream := g.upstream(targets...)
-	r.Path, r.Policy = idSet(slices.Concat(upstream, targets)), targets[0].Policy
-	g.selectApplied(r, upstream, targets)
-	g.selectPart(r, upstream, targets)
+	selectApplied(r, upstream, targets)
+	if r.Start < 0 {
+		g.selectPart(r, upstream, targets)
+	}
+	g.selectPath(r, upstream, targets)
+	return r
+}
+
+// feedsOnlyTables reports whether a repeated record of the topic changes nothing.
+func (g flowGraph) feedsOnlyTables() bool {
+	ends := func(n *Node) bool { return n.Kind == Stateful || len(g.children[n]) == 0 }
+	reached := closure(g.nodes[:min(len(g.nodes), 1)], func(n *Node) []*Node {
+		return filter(g.children[n], func(*Node) bool { return !ends(n) })
+	})
+	return !slices.ContainsFunc(reached, func(n *Node) bool { return ends(n) && !n.keepsLatest() })
+}
+
+// selectPath determines the edges that the record may take.
+func (g flowGraph) selectPath(r *flow.Route, upstream, targets []*Node) {
+	r.Path = idSet(slices.Concat(upstream, targets))
 	var otherwise []*Node
 	for _, n := range upstream {
 		switch {
@@ -182,44 +152,70 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite) *flow.Route {
 	r.Path, r.Otherwise = idSet(slices.Concat(upstream, targets)), idSet(otherwise)
 	r.Open = idSet(closure(slices.Concat(targets, otherwise), func(n *Node) []*Node {
 		// Each declaration of a topic decodes the record, and fails, on its own.
-		return filter(g.children[n], func(child *Node) bool { return child.Redeclared == nil || site.Op == "" })
+		return filter(g.children[n], func(child *Node) bool { return child.Redeclared == nil || r.Site.Op == "" })
 	}))
-	return r
-}
-
-// combinesRecords reports whether a node's output for a record may depend on the records that it has stored.
-func (n *Node) combinesRecords() bool {
-	return n.Kind == Stateful && !n.isGuard() && !n.MakesCalls()
-}
-
-// selectApplied finds the stateful operators that processed the record before it failed. A plain table emits its current
-// row instead of applying the record again.
-func (g flowGraph) selectApplied(r *flow.Route, upstream, targets []*Node) {
-	r.Applied = idSet(filter(upstream, func(n *Node) bool { return n.isPlainTable() || n.Rows.Ranking != nil }))
-	// A target other than the failed operator is downstream of the failure, and has not seen the record.
-	failed := filter(targets, func(n *Node) bool {
-		return n.isStreamJoin() && n.Name == r.Site.Operator && (r.Site.Pair != 0 || r.Site.Op == "")
-	})
-	passed := slices.Concat(upstream, failed)
-	if joins := filter(passed, (*Node).isStreamJoin); len(joins) == 1 && r.Site.Pair != 0 {
-		r.Applied[joins[0].ID] = true
+	onTrail := map[int]bool{}
+	for step := range r.Trail {
+		onTrail[step.Node] = true
 	}
-	for _, n := range passed {
-		exact := r.Applied[n.ID] && (n.isStreamJoin() || r.Site.Marked)
-		if n.combinesRecords() && !exact {
-			r.Inexact = append(r.Inexact, n.Name)
+	for _, n := range upstream {
+		switch {
+		case r.Trail != nil && !onTrail[n.ID]:
+			delete(r.Path, n.ID)
+		case n.LateOf != nil: // that store emits the late records, although it is not their parent
+			r.Path[n.LateOf.ID] = true
 		}
 	}
 }
 
+// selectApplied finds the stateful operators that processed the record before it failed. They repeat their output, and keep their state.
+func selectApplied(r *flow.Route, upstream, targets []*Node) {
+	guards := r.Site.Guards
+	if r.Site.Op == "" {
+		guards = guardNames(upstream)
+	}
+	// A target other than the failed operator is downstream of the failure, and has not seen the record.
+	failed := filter(targets, func(n *Node) bool {
+		return n.isStreamJoin() && n.Name == r.Site.Operator && (r.Site.Pair != 0 || r.Site.Op == "")
+	})
+	repeats, passed := unrepeatable(upstream, failed...), slices.Concat(upstream, failed)
+	knowsPair := r.Site.Pair != 0 && len(filter(passed, (*Node).isStreamJoin)) == 1
+	r.Applied = map[int]bool{}
+	for _, n := range passed {
+		switch {
+		case n.isGuard():
+			r.Applied[n.ID] = slices.Contains(guards, n.Name)
+		case n.isStreamJoin() && knowsPair:
+			r.Applied[n.ID] = true
+		case n.isStreamJoin() && !slices.Contains(repeats, n.Declared()):
+			repeats = append(repeats, n.Declared())
+		case n.isTable() || n.Rows.Ranking != nil:
+			r.Applied[n.ID] = true
+			if !r.Site.Marked {
+				r.Unmarked = append(r.Unmarked, n.Declared())
+			}
+		}
+	}
+	if len(repeats) > 0 {
+		r.Doubt = flow.RepeatDoubt(repeats)
+	}
+}
+
 // selectPart restricts a route to the one output of its forks that failed, if that output can be identified: the forks
-// must be the same, and their outputs must not depend on state.
+// must be the same, and their outputs must not depend on state. A table needs no restriction, because it applies none again.
 func (g flowGraph) selectPart(r *flow.Route, upstream, targets []*Node) {
 	forks := filter(upstream, (*Node).Forks)
-	if len(forks) == 0 || len(forks) != r.Site.Forks ||
-		slices.ContainsFunc(upstream, func(n *Node) bool {
-			return n.combinesRecords() && !(n.isStreamJoin() && r.Applied[n.ID])
-		}) {
+	sameForks := len(forks) == r.Site.Forks && len(targets) <= max(len(r.Site.Feeds), 1)
+	if r.Doubt != "" || (sameForks && len(forks) == 0) {
+		return
+	}
+	if sameForks {
+		r.Trail = g.trailTo(targets, r.Site.FailureSite)
+	}
+	if r.Trail == nil {
+		if !slices.ContainsFunc(upstream, (*Node).isTable) {
+			r.Doubt = "the output that failed cannot be told from the record's other outputs, which would be repeated"
+		}
 		return
 	}
 	undecided := closure(forks, g.parentsOf)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -27,7 +28,9 @@ type Plan struct {
 	Dropped          []string             // stores ("name") and fields ("name:field") that may be abandoned
 	ResumeWatermarks map[string]time.Time // for tasks whose offsets have no metadata, by task ID such as "0_1", or AllTasks
 
-	subs []*Sub // by node ID
+	subs       []*Sub // by node ID
+	codec      CodecFunc
+	savesInput *sync.Map // by node ID; see SavesInput
 }
 
 // AllTasks is the key in Plan.ResumeWatermarks for the tasks that have no entry of their own.
@@ -86,7 +89,7 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 	if len(g.Nodes) == 0 {
 		errs = append(errs, errors.New("the topology is empty: add a source"))
 	}
-	p := &Plan{App: app, Nodes: g.Nodes}
+	p := &Plan{App: app, Nodes: g.Nodes, codec: g.Codec, savesInput: &sync.Map{}}
 	for _, n := range g.Nodes {
 		if n.Policy == nil || n.Policy == g.defaultPolicy {
 			n.Policy = defaultPolicy

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -104,6 +105,7 @@ func (g *Graph) Writable(topic string) error {
 // may be reading it.
 func (p *Plan) Expand(topics map[int][]string) *Plan {
 	next := &Plan{App: p.App, Names: slices.Clone(p.Names), Dropped: p.Dropped, ResumeWatermarks: p.ResumeWatermarks}
+	next.codec, next.savesInput = p.codec, &sync.Map{}
 	for _, n := range p.Nodes {
 		copied := *n
 		next.Nodes = append(next.Nodes, &copied)

@@ -1,13 +1,6 @@
 package operator
 
-import (
-	"errors"
-
-	"github.com/weirstream/weir/internal/dataflow/flow"
-)
-
-var errPartMissing = errors.New("cannot retry only the failed output of a dead-lettered record, because the record no longer " +
-	"produces that output; redrive the new dead letter to process all outputs, or purge it")
+import "github.com/weirstream/weir/internal/dataflow/flow"
 
 // Gate keeps redriven records off the edge between two nodes, unless it is on their route.
 //
@@ -23,7 +16,7 @@ func Gate[K, V any](from, to int, next flow.Push[K, V]) flow.Push[K, V] {
 		default:
 			route.Matched, route.Blocked = false, false
 			if next(c, k, v); route.Blocked && !route.Matched && c.Err == nil {
-				c.Reject(route.Policy, int32(to), flow.Failed, errPartMissing, 1)
+				c.Reject(route.Policy, int32(to), flow.Failed, flow.ErrPartMissing, 1)
 			}
 		}
 	}
@@ -39,4 +32,20 @@ func Via[K, V any](input int, next flow.Push[K, V]) flow.Push[K, V] {
 		next(c, k, v)
 		c.Via = via
 	}
+}
+
+// Resumable makes an input of a node a flow.ResumePoint.
+//
+//go:noinline
+func Resumable[K, V any](t *flow.Env, node, port int, next flow.Push[K, V]) flow.Push[K, V] {
+	point := new(flow.ResumePoint)
+	push := func(c *flow.Context, k K, v V) {
+		outer := point.Enter(c)
+		next(c, k, v)
+		if point.Leave(c, outer) {
+			point.Save(c, k, v)
+		}
+	}
+	t.AddResumePoint(node, port, point, push)
+	return push
 }

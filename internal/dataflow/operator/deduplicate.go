@@ -114,7 +114,7 @@ func (op *deduplicate[K, V, ID]) push(c *flow.Context, k K, v V) {
 
 // drop discards a record, unless it passed before, failed downstream and is now redriven.
 func (op *deduplicate[K, V, ID]) drop(c *flow.Context, k K, v V, reason flow.Reason) {
-	if c.Readmits(op.Spec.Node) {
+	if c.Replays(op.Spec.Node) {
 		op.user.Next(c, k, v)
 		return
 	}

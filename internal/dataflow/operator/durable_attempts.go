@@ -124,11 +124,20 @@ func (op *durable) settle(c *flow.Context, a *attempt) error {
 	case a.undecodable:
 		c.Reject(op.policy, op.node, flow.Undecodable, a.err, p.retries.attempts)
 	default:
-		c.Reject(op.policy, op.node, flow.Failed, a.err, p.retries.attempts)
+		op.reject(c, a)
 	}
 	saved.Err = c.Err
 	*c = saved
 	return op.finish(a)
+}
+
+// reject applies the error policy to a failed call. It decodes the input again, because the call may have changed its copy.
+func (op *durable) reject(c *flow.Context, a *attempt) {
+	if k, v, err := op.inspect(c.RawKey, a.value, c.Deleted); err == nil {
+		c.RejectInput(op.policy, op.node, k, v, a.err, a.pending.retries.attempts)
+		return
+	}
+	c.Reject(op.policy, op.node, flow.Failed, a.err, a.pending.retries.attempts)
 }
 
 // backoff counts a failed attempt, and returns the wait before the next one unless there is none. Transient errors do not

@@ -66,8 +66,6 @@ func (m multiSource) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 		ms, accepted := rec.Timestamp.UnixMilli(), false
 		if route == nil || d.onRoute(route) {
 			ms, accepted = d.Source.Read(c, rec)
-		} else if s, ok := d.Source.(interface{ skip() }); ok {
-			s.skip()
 		}
 		switch {
 		case c.Err != nil: // only a record that has had no effect may be put back and read again
@@ -84,6 +82,3 @@ func (m multiSource) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	}
 	return min(lowest, math.MaxInt64-1-m[0].Bound) + m[0].Bound, true
 }
-
-// skip forgets the value that TimeOf decoded, since the record's memory will be reused.
-func (s *Source[K, V]) skip() { s.peeked = nil }

@@ -74,7 +74,10 @@ func (s *Source[K, V]) peekTime(rec *kgo.Record) (ms int64) {
 	if rec.Value != nil && k.err == nil {
 		v.value, v.err = s.Value.Decode(s.Schemas.Value(rec))
 	}
-	switch s.peeked = rec; {
+	if !flow.IsRedriven(rec) { // Read may not receive such a record, whose memory is then reused
+		s.peeked = rec
+	}
+	switch {
 	case k.err != nil || v.err != nil:
 		if flow.IsTransient(cmp.Or(k.err, v.err)) {
 			ms = watermark.None + 1

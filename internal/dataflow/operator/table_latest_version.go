@@ -45,7 +45,7 @@ func (op *latestVersion[K, V]) push(c *flow.Context, k K, v V) {
 		return
 	}
 	existed = op.isLive(c, r, existed)
-	if existed && (version < r.Value || version == r.Value && !c.Readmits(op.Spec.Node)) {
+	if existed && (version < r.Value || version == r.Value && !c.Replays(op.Spec.Node)) {
 		op.user.Stale(c, k, v)
 		return
 	}

@@ -38,6 +38,7 @@ func Windowed[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Fixed) (flow.P
 	}
 	op := &windowed[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, fixed: w}
 	op.reportedDeadline = store.Deadline()
+	t.StoreMarks(op.Node(), fixedMarks(store, w))
 	t.Provide(op.Node(), fixedView(store, w, op.expiryWatermark))
 	if op.initGuard(); !s.Fold.IgnoresValue {
 		op.copyValue = ArgumentCopier[V]()
@@ -49,6 +50,10 @@ func Windowed[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Fixed) (flow.P
 func (op *windowed[K, V, A]) push(c *flow.Context, k K, v V) {
 	key, ok := op.requireKeyAndValue(c, k)
 	if !ok {
+		return
+	}
+	if op.Changes != nil && c.Replays(op.Spec.Node) {
+		op.replay(c, k, key)
 		return
 	}
 	accepted, fired := false, op.fired(c)

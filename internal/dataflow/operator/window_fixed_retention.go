@@ -51,9 +51,9 @@ func (op *retention[K, A]) ownHeaders(r *state.Row[A]) error {
 }
 
 // forward passes a change downstream. The row must already be updated.
-func (op *retention[K, A]) forward(c *flow.Context, k K, ch Change[A]) {
+func (op *retention[K, A]) forward(c *flow.Context, k K, key []byte, ch Change[A]) {
 	if op.Changes != nil && c.Err == nil {
-		op.Changes(c, k, ch)
+		emitChange(c, op.Changes, k, key, ch)
 	}
 }
 
@@ -79,6 +79,7 @@ func KeepFixed[K, A any](t *flow.Env, s Spec[K, A, A], w window.Fixed) (flow.Pus
 		return nil, err
 	}
 	op := &retainedWindows[K, A]{retention: newRetention(s, store), store: store, fixed: w}
+	t.StoreMarks(op.Node(), fixedMarks(store, w))
 	t.Provide(op.Node(), fixedView(store, w, op.expiryWatermark))
 	t.Register(op)
 	return op.push, nil
@@ -89,15 +90,18 @@ func (op *retainedWindows[K, A]) push(c *flow.Context, k K, ch Change[A]) {
 	if !ok {
 		return
 	}
-	r, _, err := op.store.Upsert(c.Window.StartMs(), key)
+	r, existed, err := op.store.Upsert(c.Window.StartMs(), key)
 	if err != nil {
 		c.Fail(err)
 		return
 	}
+	if existed && flow.HasMarks(r.Headers) {
+		ch.Old.Headers = r.Headers
+	}
 	op.put(r, ch.New)
 	op.store.Touch(r)
 	op.lowerDeadline(c, op.fixed.ClosesAt(r.Start))
-	op.forward(c, k, ch)
+	op.forward(c, k, key, ch)
 }
 
 // Fire implements flow.Stateful. It deletes rows whose retention has ended.

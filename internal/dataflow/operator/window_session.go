@@ -33,6 +33,7 @@ func Session[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Session) (flow.
 	s.Changes = withoutPartialSessions(t, s.Node, s.Changes)
 	op := &session[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, window: w}
 	op.reportedDeadline = store.Deadline()
+	t.StoreMarks(op.Node(), sessionMarks(store))
 	t.Provide(op.Node(), sessionView(store, w, op.expiryWatermark))
 	op.initGuard()
 	t.Register(op)
@@ -50,6 +51,10 @@ func (op *session[K, V, A]) push(c *flow.Context, k K, v V) {
 		return
 	}
 	touched := op.touched(sessions, c.Time)
+	if op.Changes != nil && c.Replays(op.Spec.Node) {
+		op.replay(c, k, key, touched)
+		return
+	}
 	if op.isLate(c, sessions, touched) {
 		c.Drop(op.Spec.Node, flow.Late)
 		if op.Late != nil {

@@ -26,6 +26,7 @@ func KeepSessions[K, A any](t *flow.Env, s Spec[K, A, A], w window.Session) (flo
 		return nil, err
 	}
 	op := &retainedSessions[K, A]{retention: newRetention(s, store), store: store, window: w}
+	t.StoreMarks(op.Node(), sessionMarks(store))
 	t.Provide(op.Node(), sessionView(store, w, op.expiryWatermark))
 	t.Register(op)
 	return op.push, nil
@@ -43,6 +44,9 @@ func (op *retainedSessions[K, A]) push(c *flow.Context, k K, ch Change[A]) {
 	}
 	first, last := c.Window.StartMs(), c.Window.EndMs()-1
 	r := rowOf(of, first, last)
+	if r != nil && flow.HasMarks(r.Headers) {
+		ch.Old.Headers = r.Headers
+	}
 	switch {
 	case !ch.New.Present:
 		if r != nil { // nil if the session predates this store
@@ -56,7 +60,7 @@ func (op *retainedSessions[K, A]) push(c *flow.Context, k K, ch Change[A]) {
 		op.store.Touch(r)
 		op.lowerDeadline(c, op.window.ClosesAt(last))
 	}
-	op.forward(c, k, ch)
+	op.forward(c, k, key, ch)
 }
 
 // rowOf returns the row of the session [first, last], or nil.

@@ -41,7 +41,13 @@ func ByWindowView[K, V any](t *flow.Env, node int, keys serde.Serde[K], s Visibi
 			c.Fail(fmt.Errorf("operator %s: cannot encode a windowed key: %w", t.Names[node], err))
 			return Entry[V]{}
 		}
-		return view(c, k.Span, buf)
+		c.SelectWindowedRow(k.Span, buf)
+		row := view(c, k.Span, buf)
+		if flow.HasMarks(row.Headers) {
+			c.NoteMarks(buf)
+			row.Headers = flow.WithoutMarks(row.Headers)
+		}
+		return row
 	}
 }
 
@@ -93,6 +99,7 @@ func sessionView[A any](store *state.Session[A], w window.Session, now func(*flo
 func (b *base[K, V, A]) reportWindowChange[_ onDemand](c *flow.Context, k K, key []byte, w window.Span, ms int64, ch Change[A]) {
 	time, span := c.Time, c.Window
 	c.Time, c.Window = ms, w
+	c.SelectWindowedRow(w, key)
 	emitChange(c, b.Changes, k, key, ch)
 	c.Time, c.Window = time, span
 }

@@ -50,7 +50,7 @@ func (t *Task) HoldSources(hold bool) {
 
 // joinSideRun prepares a task of a side run, before it resumes.
 func (t *Task) joinSideRun(s *graph.Slice) {
-	t.flow.Backfill, t.flow.Router = &s.Backfill, s.Whole
+	t.flow.Backfill, t.flow.Router, t.flow.History = &s.Backfill, s.Whole, s.History
 	t.flow.IdempotencyScheme = func(node int) *flow.IdempotencyScheme { return s.Whole.IdempotencyScheme(s.Whole.Nodes[node]) }
 	t.loadLimits()
 }

@@ -191,7 +191,13 @@ func (t *Task) read(in *Input, r *kgo.Record) bool {
 		t.ctx.Carried = in.own.Watermark()
 	}
 	t.ctx.Span = t.cfg.Trace.Process(r)
-	ms, accepted := in.source.Read(&t.ctx, r)
+	var ms int64
+	var accepted bool
+	if flow.IsRedriven(r) {
+		ms, accepted = t.ctx.Redrive(in.source, int32(in.node), r)
+	} else {
+		ms, accepted = in.source.Read(&t.ctx, r)
+	}
 	t.endSpan()
 	if t.ctx.Err != nil && !accepted && t.retryIfTransient(in) {
 		return false

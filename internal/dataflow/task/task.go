@@ -61,6 +61,8 @@ type Config struct {
 	AtLeastOnce bool
 	// ExactBackoff disables jitter, so that tests can predict the simulated clock.
 	ExactBackoff bool
+	// History is that of the application's inventory.
+	History flow.History
 	// Globals holds the instance's global tables, by node.
 	Globals map[int]flow.Global
 	// Pacer is set if Plan is that of a side run.
@@ -186,7 +188,7 @@ func New(cfg Config) (*Task, error) {
 	t.flow = flow.NewEnv(cfg.ID.Sub, cfg.ID.Partition, cfg.Out, cfg.Plan.Names, t.openStore)
 	t.flow.Trace, t.flow.Calls = cfg.Trace, cfg.Calls
 	t.flow.App, t.flow.Now, t.flow.Sleep, t.flow.Delays = cfg.Plan.App, cfg.Now, cfg.Sleep, t.sub.Delays
-	t.flow.Synchronous, t.flow.Router = t.sub.Synchronous, cfg.Plan
+	t.flow.Synchronous, t.flow.Router, t.flow.History = t.sub.Synchronous, cfg.Plan, cfg.History
 	t.flow.IdempotencyScheme = func(node int) *flow.IdempotencyScheme { return cfg.Plan.IdempotencyScheme(cfg.Plan.Nodes[node]) }
 	if cfg.Life != nil {
 		t.flow.Life = cfg.Life
@@ -261,9 +263,6 @@ func (t *Task) openSources() error {
 		source, err := n.Reader.Open(t.flow)
 		if err != nil {
 			return fmt.Errorf("task %v: %w", t.ID, err)
-		}
-		if t.flow.Backfill != nil && n.Kind == graph.Source {
-			source = flow.OnceEach{Source: source}
 		}
 		t.inputs[i].source = source
 		i++

@@ -53,6 +53,9 @@ func (r *Run) Merge(ctx context.Context, out *savepoint.Savepoint, m *savepoint.
 		return err
 	}
 	g.mergeOutline()
+	if err := g.mergeHistory(ctx); err != nil {
+		return err
+	}
 	return r.warnOfFailures(ctx)
 }
 

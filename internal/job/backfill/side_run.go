@@ -83,6 +83,7 @@ func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.
 	app := r.record.App
 	r.slice = c.Backfill.Slice(app, whole.Of(k.Plan), rows.CopyReader)
 	r.slice.Slice.Failures = &flow.Failures{Topic: app + "-failures-changelog"} // no topic pattern matches that suffix
+	r.slice.Slice.History = c.Next.History
 	layout, err := (&topics.Manager{Client: k.Client, Admin: k.Admin, Catalog: k.Catalog, Plan: r.slice, Log: k.Log}).InitialLayout(ctx)
 	if err != nil {
 		return nil, err
@@ -166,7 +167,7 @@ func (r *Run) warnOfFailures(ctx context.Context) error {
 	var first []string
 	count := 0
 	err := r.eachFailure(ctx, func(rec *kgo.Record) {
-		if len(rec.Value) == 0 { // a redriven copy that has passed
+		if len(rec.Value) == 0 { // see flow.Failures
 			return
 		}
 		if count++; count <= maxListed {

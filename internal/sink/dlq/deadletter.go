@@ -118,8 +118,8 @@ func (l *Letter) Correlation() string {
 	return ""
 }
 
-// parse decodes a dead letter. It tolerates missing or invalid headers, because other producers may write to the topic.
-func parse(r *kgo.Record) *Letter {
+// Parse decodes a dead letter. It tolerates missing or invalid headers, because other producers may write to the topic.
+func Parse(r *kgo.Record) *Letter {
 	l := &Letter{ID: ID{r.Partition, r.Offset}, Key: r.Key, Value: r.Value, FirstSeen: r.Timestamp}
 	var from Origin
 	number := func(h kgo.RecordHeader) int64 {

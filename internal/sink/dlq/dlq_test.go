@@ -106,13 +106,13 @@ func TestRedriveIsIdempotent(t *testing.T) {
 			require.Equal(t, fmt.Sprint("v", i), string(r.Value))
 			require.EqualValues(t, i, r.Timestamp.UnixMilli())
 			require.Equal(t, "w", r.Headers[0].Key, "the record's own headers come first")
-			l := parse(r)
+			l := Parse(r)
 			require.Equal(t, 2, l.Attempts)
 			require.EqualValues(t, 1000*i, l.FirstSeen.UnixMilli())
 			require.Equal(t, fmt.Sprint("c", i), l.Correlation())
 			require.Equal(t, flow.HeaderOrigin, r.Headers[len(r.Headers)-1].Key, "the origin header must be last")
 			require.Equal(t, flow.PlaceOf("in", int32(p), int64(i), int64(i)), l.First)
-			edited := parse(l.Edit("dead", nil, nil, time.UnixMilli(1)))
+			edited := Parse(l.Edit("dead", nil, nil, time.UnixMilli(1)))
 			require.Equal(t, l.First, edited.First)
 		}
 	}

@@ -19,7 +19,7 @@ func FuzzDeadLetter(f *testing.F) {
 			key, value, _ := bytes.Cut(line, []byte("="))
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(key), Value: value})
 		}
-		require.NotEmpty(t, parse(r).Origin.String())
+		require.NotEmpty(t, Parse(r).Origin.String())
 		counts := tally{lastTracked: 3, untracked: 5}
 		counts.read(r)
 		require.True(t, 0 <= counts.untracked && counts.untracked <= 6, "%d open dead letters", counts.untracked)

@@ -94,7 +94,7 @@ func (t *Topic) Each(ctx context.Context, f func(*Letter) error) error {
 		if _, isMark := header(r, markHeader); isMark {
 			return nil
 		}
-		l := parse(r)
+		l := Parse(r)
 		l.Status = t.status(l.ID)
 		return f(l)
 	})

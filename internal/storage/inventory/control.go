@@ -3,6 +3,8 @@ package inventory
 import (
 	"slices"
 	"time"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
 // Control holds the fields through which savepoints, restores and deployments coordinate with running instances.
@@ -13,6 +15,8 @@ type Control struct {
 	Restoring *Restore `json:"restoring,omitempty"`
 	// Restored is the last restore that completed.
 	Restored *Restore `json:"restored,omitempty"`
+	// History tells which dead letters the restores and backfills have made obsolete.
+	History flow.History `json:"history,omitempty"`
 	// Pause is set while a savepoint is being taken. It remains if that process is killed, and then has no further effect.
 	Pause *Pause `json:"pause,omitempty"`
 

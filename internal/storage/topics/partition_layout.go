@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
@@ -18,6 +19,8 @@ type Layout struct {
 
 	Generation int64    // of the inventory at startup; see inventory.Control
 	Restored   []string // the IDs of the topics that the last restore wrote
+
+	History flow.History // see inventory.Control
 
 	LogIDs map[string]string // see inventory.Inventory
 	Starts map[string]int64  // see inventory.Inventory.Starts; valid once Manager.Admit has returned

@@ -97,7 +97,7 @@ func (k *Manager) updateAtStartup(ctx context.Context, l *Layout, change invento
 			return err
 		})
 		if l.Added = k.added(k.current); k.current != nil {
-			l.LogIDs, l.Starts = k.current.LogIDs, k.current.Starts()
+			l.LogIDs, l.Starts, l.History = k.current.LogIDs, k.current.Starts(), k.current.History
 			if l.Generation = k.current.Generation; k.current.Restored != nil {
 				l.Restored = k.current.Restored.Created
 			}

@@ -77,3 +77,38 @@ func TestDLQDryRunDoesNotFenceRedrive(t *testing.T) {
 	require.ErrorContains(t, dlqCommand("purge", "dead", "--all"), "this action cannot be undone")
 	require.NoError(t, a.Commit(t.Context()))
 }
+
+func TestRedriveThatMayRepeatNeedsAFlag(t *testing.T) {
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	kafkatest.CreateTopic(t, addrs, "in", 1, map[string]string{"max.message.bytes": "2000", "retention.ms": "-1"})
+	kafkatest.CreateTopic(t, addrs, "dead", 1, nil)
+	large := flow.Failure{Digest: flow.Digest("", "v"), Input: &flow.SavedInput{Headers: []kgo.RecordHeader{{Value: make([]byte, 2000)}}}}
+	for _, route := range []string{`{"format":2}`, `{"doubt":"sums would apply the record again"}`, "", large.Encode()} {
+		l := dlq.Letter{App: "app", Operator: "try-map-3", Origin: &dlq.Origin{Topic: "in", Time: time.Now()}, Route: route}
+		kafkatest.Produce(t, addrs, l.Edit("dead", nil, []byte("v"), time.Now()))
+	}
+	run := func(args ...string) (string, error) {
+		var out strings.Builder
+		cmd := Command()
+		cmd.SetArgs(append(args, "--brokers", strings.Join(addrs, ",")))
+		cmd.SetOut(&out)
+		cmd.SetErr(&out)
+		err := cmd.ExecuteContext(t.Context())
+		return out.String(), err
+	}
+	out, err := run("redrive", "dead", "--all")
+	require.ErrorContains(t, err, "2 dead letters were skipped: pass --allow-repeats")
+	for _, text := range []string{"0:1 may take effect twice: sums would", "it has no route", "leaves out the", "1 dead letter was"} {
+		require.Contains(t, out, text)
+	}
+	out, err = run("show", "dead", "0:1")
+	require.NoError(t, err)
+	require.Contains(t, out, "may take effect twice: sums would")
+
+	out, err = run("redrive", "dead", "--all", "--allow-repeats")
+	require.NoError(t, err)
+	require.Equal(t, "3 dead letters were redriven\n", out)
+	for i, r := range kafkatest.ReadAll(t, addrs, "in", kgo.ReadCommitted())[0] {
+		require.Equal(t, i > 0, strings.Contains(dlq.Parse(r).Route, `"forced":true`))
+	}
+}

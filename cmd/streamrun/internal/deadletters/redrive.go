@@ -9,11 +9,19 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
+// A redriver is one run of the redrive command.
+type redriver struct {
+	*selection
+	allowRepeats bool
+	doubtful     int // dead letters that were skipped for lack of that flag
+}
+
 func redriveCommand() *cobra.Command {
-	var d *selection
+	d := &redriver{}
 	var all, dry bool
 	cmd := &cobra.Command{
 		Use:   "redrive TOPIC",
@@ -22,8 +30,9 @@ func redriveCommand() *cobra.Command {
 transaction. Repeating or resuming a redrive therefore creates no duplicates. If a record fails again, its new dead
 letter continues the attempt count and keeps the first-seen time.
 
-A redriven record takes only the path from its source to the operator that failed. Other branches do not process
-it again.
+A redriven record takes effect once: it resumes at the operator that failed, and other branches do not process it
+again. If that cannot be guaranteed, the dead letter stays open and the command exits with 1, unless you pass
+--allow-repeats. If only the job can tell, it returns the record as a new dead letter that gives the reason.
 
 A dead letter is skipped and reported if its source topic no longer exists, if it is too large for that topic, or
 if it is a computed result that has no source record.
@@ -34,25 +43,34 @@ if it is a computed result that has no source record.
 		Args: oneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return d.withSelection(cmd, args[0], all, func(name string) error {
+				run := d.redrive
 				if dry {
-					return d.dryRun(cmd, name)
+					run = d.dryRun
 				}
-				return d.redrive(cmd, name)
+				if err := run(cmd, name); err != nil || d.doubtful == 0 {
+					return err
+				}
+				return fmt.Errorf("%s skipped: pass --%s to accept repeated effects, or use purge",
+					formatCountWithVerb(d.doubtful), flow.ForceFlag)
 			})
 		},
 	}
-	d = addFilter(cmd)
+	d.selection = addFilter(cmd)
 	cmd.Flags().BoolVar(&all, "all", false, "redrive all open dead letters")
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "print what would be redriven without writing anything")
+	cmd.Flags().BoolVar(&d.allowRepeats, flow.ForceFlag, false, "also redrive records that may take effect twice")
 	return cmd
 }
 
 // eachRedriven calls f with each selected dead letter and the record that redrives it. Dead letters that cannot be
 // redriven are reported on standard error.
-func (d *selection) eachRedriven(cmd *cobra.Command, topic *dlq.Topic, f func(*dlq.Letter, *kgo.Record) error) error {
+func (d *redriver) eachRedriven(cmd *cobra.Command, topic *dlq.Topic, f func(*dlq.Letter, *kgo.Record) error) error {
 	return topic.Each(cmd.Context(), func(l *dlq.Letter) error {
 		if !d.filter.Match(l) {
 			return nil
+		}
+		if d.allowRepeats {
+			l.Force()
 		}
 		r, err := topic.Redrive(l)
 		var skipped *dlq.RedriveError
@@ -63,12 +81,17 @@ func (d *selection) eachRedriven(cmd *cobra.Command, topic *dlq.Topic, f func(*d
 		if err != nil {
 			return err
 		}
+		if doubt := l.Doubt(); doubt != "" && !d.allowRepeats {
+			d.doubtful++
+			fmt.Fprintf(cmd.ErrOrStderr(), "skipped: dead letter %v may take effect twice: %s\n", l.ID, doubt)
+			return nil
+		}
 		return f(l, r)
 	})
 }
 
 // dryRun prints what redrive would do. It only reads, so it does not fence a concurrent redrive.
-func (d *selection) dryRun(cmd *cobra.Command, name string) error {
+func (d *redriver) dryRun(cmd *cobra.Command, name string) error {
 	topic, err := dlq.Open(cmd.Context(), d.Client, name)
 	if err != nil {
 		return err
@@ -89,7 +112,7 @@ func (d *selection) dryRun(cmd *cobra.Command, name string) error {
 	return nil
 }
 
-func (d *selection) redrive(cmd *cobra.Command, name string) error {
+func (d *redriver) redrive(cmd *cobra.Command, name string) error {
 	ctx := cmd.Context()
 	a, err := dlq.Begin(ctx, d.Client, name, dlq.Redriven)
 	if err != nil {

@@ -62,6 +62,9 @@ func showLetter(w io.Writer, l *dlq.Letter) {
 	line("operator", "%s", l.Operator)
 	line("reason", "%s", l.Reason)
 	line("error", "%s", cli.Indent(l.Error, 12))
+	if doubt := l.Doubt(); doubt != "" {
+		line("redrive", "may take effect twice: %s", cli.Indent(doubt, 12))
+	}
 	line("attempts", "%d", l.Attempts)
 	line("first seen", "%s", l.FirstSeen.UTC().Format(time.RFC3339Nano))
 	if !l.Edited.IsZero() {

@@ -20,7 +20,7 @@ func FuzzRedriveRoute(f *testing.F) {
 	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
 		var site flow.FailureSite
 		if json.Unmarshal(data, &site) == nil {
-			require.True(t, plan.RouteTo("in", site).Path[source.ID])
+			require.True(t, plan.RouteTo("in", site, nil).Path[source.ID])
 		}
 	}, []byte(plan.FailureSite("in", mapper.ID).Encode()), []byte(`{"op":"map","feeds":["sink"],"count":1,"index":99,"forks":-1}`))
 }

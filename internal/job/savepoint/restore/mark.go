@@ -186,7 +186,7 @@ func (r *restore) commit(ctx context.Context) error {
 		}
 		done := *inv.Restoring
 		done.Created = slices.Sorted(maps.Values(ids))
-		restored.Control = inventory.Control{Generation: inv.Generation, Restored: &done}
+		restored.Control = inventory.Control{Generation: inv.Generation, Restored: &done, History: r.history(inv.History)}
 		restored.FilledDatabases = inv.FilledDatabases
 		if r.opts.Holder != "" {
 			if !inv.IsHeldBy(r.opts.Holder) {

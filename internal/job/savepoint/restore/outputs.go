@@ -76,7 +76,8 @@ func sum(offsets []int64) (total int64) {
 func (r *restore) noteLimits() {
 	has := func(f func(*graph.Node) bool) bool { return slices.ContainsFunc(r.plan.Nodes, f) }
 	if !r.hasNothingNew(&r.target) && has(func(n *graph.Node) bool { return n.Policy != nil && n.Policy.Action == flow.DeadLetter }) {
-		r.report.note("Records that became dead letters after the savepoint are read again. If they were redriven, they are processed twice.")
+		r.report.note("Records that became dead letters after the savepoint are read again, and get new dead letters if they fail. " +
+			"Redrives of the earlier ones are dropped, and those to repartition topics since the savepoint are undone.")
 	}
 	if has((*graph.Node).HasWallClockTimers) {
 		r.report.note("Wall-clock timers that fell due since %s fire as soon as the application starts.",

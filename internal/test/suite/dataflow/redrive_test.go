@@ -157,8 +157,8 @@ func TestRedriveAfterTopologyChange(t *testing.T) {
 	before := streamtest.New(t, paymentJob(&service{}), streamtest.Partitions(1))
 	before.Send(left, "k", "a!", at(1))
 	letters := before.Received(dead)
-	require.Contains(t, letters[0].Headers, kgo.RecordHeader{Key: "weir.dlq.route",
-		Value: []byte(`{"app":"app","operator":"try-map-3","op":"try-map","feeds":["sink out"],"count":1,"guards":["seen"]}`)})
+	require.Contains(t, string(letters[0].Headers.Get("weir.dlq.route")),
+		`{"app":"app","operator":"try-map-3","op":"try-map","feeds":["sink out"],"count":1,"guards":["seen"],`)
 	for sink, audited := range map[string]int{out.Name: 1, "renamed": 2} {
 		top, in := withDeadLetters()
 		in.Map(same).Map(same).TryMap((&service{fixed: true}).call).To(audit) // takes over the generated name
@@ -167,6 +167,12 @@ func TestRedriveAfterTopologyChange(t *testing.T) {
 		d.Send(left, "k", "a!", at(1))
 		require.Len(t, d.Values(newTopic(sink)), 1)
 		redrive(d, letters)
+		returned := openLetters(d)
+		require.Len(t, returned, audited-1, "only a forced redrive takes every branch")
+		for _, l := range returned {
+			l.Force()
+		}
+		sendLetters(d, returned)
 		require.Equal(t, []string{"a!"}, d.Values(newTopic(sink)))
 		require.Len(t, d.Values(audit), audited)
 	}

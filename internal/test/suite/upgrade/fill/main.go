@@ -6,7 +6,7 @@
 //	(cd /tmp/old && go run ./internal/test/suite/upgrade/fill payments /tmp/data)
 //	tar -C /tmp/data -czf internal/test/suite/upgrade/testdata/535911c-payments.tar.gz broker state
 //
-// For 877448d, delete job/payments.go from the copy and use the job "numbers".
+// For 877448d, delete job/payments.go and job/letters.go from the copy and use the job "numbers".
 //
 // Further arguments are a command to run on the stopped job. For COMMIT-savepoint.tar.gz, append this, and archive broker and savepoints:
 //
@@ -33,7 +33,7 @@ import (
 
 func main() {
 	if len(os.Args) < 3 || job.Jobs[os.Args[1]].Topology == nil {
-		log.Fatal("usage: fill numbers|payments DIRECTORY [COMMAND ...]")
+		log.Fatal("usage: fill numbers|payments|letters DIRECTORY [COMMAND ...]")
 	}
 	if err := fill(job.Jobs[os.Args[1]], os.Args[2], os.Args[3:]); err != nil {
 		log.Fatal(err)

@@ -1,0 +1,182 @@
+package flow
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A History lists the restores and backfills that have led to the state of an application, oldest first. Each begins an epoch, and a dead
+// letter names the epoch in which it was written. From that, a task can tell whether the failed record has been processed again since.
+// The inventory stores it, and so does every savepoint. The first epoch has the empty ID, and no entry.
+type History []Epoch
+
+// An Epoch begins with a restore or a backfill.
+type Epoch struct {
+	ID       string `json:"id"`
+	Previous string `json:"previous,omitempty"` // the epoch whose state it continues
+	BeganMs  int64  `json:"began_ms"`           // only for dead letters that name no epoch
+
+	Abandoned []string `json:"abandoned,omitempty"` // the epochs whose state the restore has discarded
+	Compacted []string `json:"compacted,omitempty"` // the sources in which a redriven record may have replaced its original
+	Rewind    *Rewind  `json:"rewind,omitempty"`    // nil if all of Previous was kept
+	Filled    *Filled  `json:"filled,omitempty"`
+}
+
+// A Rewind says which records of the previous epoch are processed again. The maps hold offsets by topic and partition, with 0 for the rest.
+type Rewind struct {
+	From map[string][]int64 `json:"from,omitempty"`
+	// Unsure ends the range after From of which the savepoint includes some records, because an ordered topic is not read by offset.
+	Unsure map[string][]int64 `json:"unsure,omitempty"`
+}
+
+// Filled says which stores and sinks a backfill has given all earlier records to, except those that failed in it.
+type Filled struct {
+	Names  []string        `json:"names"`
+	Copied []string        `json:"copied,omitempty"` // tables that it took as they were
+	Failed []FailedRecords `json:"failed,omitempty"`
+}
+
+// FailedRecords lists the records of a topic that failed at one operator in a backfill.
+type FailedRecords struct {
+	Topic   string      `json:"topic"`
+	Site    FailureSite `json:"site"`
+	Records []string    `json:"records,omitempty"` // see Failure.RecordID
+	Partial bool        `json:"partial,omitempty"` // a record that is not listed may have failed too
+}
+
+// RecordID identifies a failure at one operator, in the application and in a side run. Their offsets differ in an internal topic.
+func (f *Failure) RecordID(partition int32, internal bool) (record, output string) {
+	if f.Part|f.Via|f.Pair != 0 {
+		output = fmt.Sprintf("%x.%x.%x", f.Part, f.Via, f.Pair)
+	}
+	if internal {
+		return fmt.Sprintf("%x/", f.Digest), output
+	}
+	return fmt.Sprintf("%d:%d/", partition, f.Offset), output
+}
+
+// Limits of a History, which shares one Kafka record with the rest of the inventory.
+const (
+	maxHistoryBytes = 64 << 10
+	maxAbandoned    = 64
+)
+
+// Current returns the ID of the last epoch.
+func (h History) Current() string {
+	if len(h) == 0 {
+		return ""
+	}
+	return h[len(h)-1].ID
+}
+
+// With returns h with a further epoch, and without the oldest ones if it is too large. replaced is the history that the application had.
+func (h History) With(next Epoch, replaced History) History {
+	next.Previous = h.Current()
+	for _, e := range replaced {
+		next.Abandoned = slices.Concat(next.Abandoned, e.Abandoned, []string{e.ID})
+	}
+	next.Abandoned = slices.DeleteFunc(next.Abandoned, func(id string) bool {
+		_, kept := h.after(id)
+		return kept || h.abandoning(id) != nil
+	})
+	next.Abandoned = next.Abandoned[max(len(next.Abandoned)-maxAbandoned, 0):]
+	for h = append(slices.Clip(h), next); len(h) > 1; h = h[1:] {
+		if text, _ := json.Marshal(h); len(text) <= maxHistoryBytes { // plain data cannot fail
+			break
+		}
+	}
+	return h
+}
+
+// after returns the epochs that follow id, if that is in the history.
+func (h History) after(id string) (later History, found bool) {
+	if i := slices.IndexFunc(h, func(e Epoch) bool { return e.Previous == id }); i >= 0 {
+		return h[i:], true
+	}
+	return nil, id == h.Current()
+}
+
+// abandoning returns the epoch that has discarded the state of id, or nil.
+func (h History) abandoning(id string) *Epoch {
+	if i := slices.IndexFunc(h, func(e Epoch) bool { return slices.Contains(e.Abandoned, id) }); i >= 0 {
+		return &h[i]
+	}
+	return nil
+}
+
+// applyHistory restricts the route of the current record to what restores and backfills have left to do.
+func (c *Context) applyHistory(r *Route) {
+	if r.Site.Format == 0 {
+		c.inferEpoch(&r.Site)
+	}
+	later, found := c.Env.History.after(r.Site.Epoch)
+	switch abandoning := c.Env.History.abandoning(r.Site.Epoch); {
+	case len(later) > 0 && later[0].Rewind != nil:
+		c.applyRewind(r, &later[0])
+	case found:
+	case abandoning != nil:
+		c.settle(r, abandoning)
+	default:
+		r.Doubt = "the inventory does not say whether a restore, a reset or a backfill has processed the record again"
+	}
+	var backfills []*Filled
+	for _, e := range later {
+		if e.Filled != nil {
+			backfills = append(backfills, e.Filled)
+		}
+	}
+	if len(backfills) > 0 && !r.Settled && c.Env.Backfill == nil { // a side run starts with empty stores
+		c.Env.Router.ExcludeFilled(c.Source.Topic, c.Source.Partition, r, backfills)
+	}
+}
+
+// inferEpoch completes a failure of an earlier format from the other headers of the current record.
+func (c *Context) inferEpoch(f *Failure) {
+	rec := c.Source
+	f.Offset, f.Digest = c.originalOffset(), Digest(rec.Key, rec.Value)
+	firstSeen, _ := strconv.ParseInt(string(lastValue(rec, HeaderFirstSeen)), 10, 64)
+	for _, e := range c.Env.History {
+		if e.BeganMs < firstSeen {
+			f.Epoch = e.ID
+		}
+	}
+}
+
+// originalOffset returns the offset in HeaderOrigin; see PlaceOf.
+func (c *Context) originalOffset() int64 {
+	_, position, _ := strings.Cut(string(lastValue(c.Source, HeaderOrigin)), ":")
+	number, _, _ := strings.Cut(position, " ")
+	offset, _ := strconv.ParseInt(number, 10, 64)
+	return offset
+}
+
+func (c *Context) applyRewind(r *Route, e *Epoch) {
+	offsetIn := func(offsets map[string][]int64) int64 {
+		if list := offsets[c.Source.Topic]; int(c.Source.Partition) < len(list) {
+			return list[c.Source.Partition]
+		}
+		return 0
+	}
+	from := offsetIn(e.Rewind.From)
+	switch offset := r.Site.Offset; {
+	case r.Site.SideRun:
+	case offset >= max(from, offsetIn(e.Rewind.Unsure)):
+		c.settle(r, e)
+	case offset >= from || r.Waits:
+		r.Doubt = "the record may have been in flight in a savepoint that was restored since"
+	}
+}
+
+// settle handles a record whose original the restore of an epoch has read again, unless compaction had removed it.
+func (c *Context) settle(r *Route, e *Epoch) {
+	switch {
+	case !slices.Contains(e.Compacted, c.Source.Topic):
+		r.Settled = true
+	case !r.Overwrites:
+		r.Doubt = cmp.Or(r.Doubt, "a restore has read the record again, unless compaction had removed it")
+	}
+}
