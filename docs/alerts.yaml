@@ -121,7 +121,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.operator }} of {{ $labels.app }} dropped {{ $value }} records: {{ $labels.reason }}"
-          description: "Give the stream a dead-letter topic to keep them."
+          description: "Give the stream a dead-letter topic to keep them. A new store has partial windows only at first."
       - alert: WeirCallsPending
         expr: max by (app, operator) (weir_pending_call_oldest_seconds) > 3600
         labels: {severity: warn}

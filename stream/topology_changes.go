@@ -22,7 +22,7 @@ func (top *Topology) Renamed(from, to string) { top.graph.Rename(from, to) }
 // With fields, name is an operator whose values no longer have those fields. A field is given by its encoded name, as in "Note" or
 // "Lines[].Price", after the state variable or join side if there is one: "total.Sum", "left.Note". The name of a state variable
 // or timer alone drops all of it. A row loses the field when it is next written or restored, and the name can be used again only
-// after a restore.
+// after a restore. A former source topic in the place of a field lets a backfill discard what the store has of its records.
 //
 // The call can be removed once the version that has it has run.
 func (top *Topology) Dropped(name string, fields ...string) { top.graph.Drop(name, fields) }

@@ -100,6 +100,17 @@ func TestFilterOfAnUpdatingWindowCannotChange(t *testing.T) {
 	require.ErrorContains(t, j.Fails(func() { j.Restore(topology(t, query+` HAVING count(*) > 5`)) }), "v-window")
 }
 
+func TestAddedWindowSkipsTheOneThatHasBegun(t *testing.T) {
+	const first = `CREATE MATERIALIZED VIEW a AS SELECT count(*) FROM events;`
+	j := start(t, topology(t, first))
+	j.event("events", 1, 1000)
+	j.Restore(topology(t, first+view+`SELECT window_start, sum(n) FROM `+seconds+` GROUP BY window_start`))
+	j.event("events", 20, 1500)
+	require.Empty(t, j.latest())
+	j.event("events", 300, 600_000)
+	require.Contains(t, fmt.Sprint(j.latest()), `"sum":300`)
+}
+
 func TestExchangingLookalikesIsRefused(t *testing.T) {
 	const counts = `CREATE VIEW pos AS SELECT k, count(*) FROM events WHERE n > 0 GROUP BY k;
 		CREATE VIEW neg AS SELECT k, count(*) FROM events WHERE n < 0 GROUP BY k;`

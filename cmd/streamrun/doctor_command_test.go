@@ -102,6 +102,8 @@ func recordChangingRequests(cluster *kfake.Cluster) func() []string {
 			harmless = true
 		case *kmsg.MetadataRequest:
 			harmless = !r.AllowAutoTopicCreation
+		case *kmsg.ListGroupsRequest: // unlike other requests about a group, it looks up no coordinator
+			harmless = true
 		case *kmsg.CreateTopicsRequest:
 			harmless = r.ValidateOnly
 		case *kmsg.HeartbeatRequest:

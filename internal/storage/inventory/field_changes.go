@@ -56,7 +56,10 @@ func (c *comparer) compareValues(change *Change, t, stored Topic) {
 		default:
 			for _, d := range shape.Compare(was, is) {
 				d.Path = shape.Join(part, d.Path)
-				c.judgeField(change, d)
+				// A version of Weir without stamps had to drop fields of Weir's own types, which return with the next upgrade.
+				if d.Change != shape.Returned || stored.Stamp != nil {
+					c.judgeField(change, d)
+				}
 			}
 		}
 	}

@@ -55,7 +55,7 @@ func (c *comparer) compareHistories() {
 			continue
 		}
 		next := c.Next.Topics[change.Topic]
-		next.Coverage = c.coverageOf(change)
+		next.Coverage, next.Sources = c.coverageOf(change), c.sourcesOf(change)
 		c.Next.Topics[change.Topic], change.Start = next, next.Coverage.describe()
 		if c.hasGap(change) && len(change.Problems) == 0 && c.holdsData(change, change) && !c.dropped(change, "") {
 			change.refuseIncomplete("%s was dropped, and its old rows lack the records processed since %s%s", change.subject(),

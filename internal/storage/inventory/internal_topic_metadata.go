@@ -90,6 +90,8 @@ type Topic struct {
 	Stamp      *Stamp    `json:"stamp,omitempty"`
 	Revision   int       `json:"revision,omitempty"` // of the last backfill
 	Coverage   *Coverage `json:"coverage,omitempty"` // of a history; nil if it is unknown
+	// Sources holds the named topics whose records a history includes. The value is false if a topic was replaced by one without them.
+	Sources map[string]bool `json:"sources,omitempty"`
 
 	Key   string `json:"key,omitempty"` // encodings
 	Value string `json:"value,omitempty"`

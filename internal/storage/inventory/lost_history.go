@@ -81,11 +81,16 @@ func (c *comparer) historyLoss(s *graph.Selection) (stores, consent string) {
 	return strings.Join(subjects, " and "), "declare " + strings.Join(append(calls, fills...), " and ")
 }
 
-// checkLostHistory refuses a backfill that begins later than a deployed store on its way.
+// checkLostHistory refuses a backfill that begins later than a deployed store on its way, or lacks one of its sources.
 func (c *comparer) checkLostHistory() {
 	if stores, consent := c.historyLoss(c.Backfill); stores != "" {
 		c.refuseBackfill("it begins after records that are part of %s, so results would lose them%s", stores, remedy.List(
 			NoBackfillRemedy, "if the sources still have those records, begin earlier", "to give them up, "+consent))
+	}
+	for _, n := range c.Backfill.Nodes(c.Backfill.Filled) {
+		if n.IsHistory() && c.Backfill.Existing[n.ID] {
+			c.checkFormerSources(c.changeOf(n))
+		}
 	}
 }
 

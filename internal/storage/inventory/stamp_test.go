@@ -52,3 +52,9 @@ func TestTimersOfAnInventoryWithoutStamps(t *testing.T) {
 	require.ErrorContains(t, withTimers().compare(t, stored, Facts{}).Err(), "set drop-state to balances:due")
 	require.NoError(t, withTimers().compare(t, stored, Facts{Drop: []string{"balances:due"}}).StartErr())
 }
+
+func TestFieldReturnsAfterAVersionWithoutStamps(t *testing.T) {
+	stored := version{}.compare(t, storing[noted]().deploy(t), Facts{Drop: []string{"balances:Note"}}).Next
+	require.ErrorContains(t, storing[noted]().compare(t, stored, Facts{}).Err(), "field Note was dropped and is back")
+	require.NoError(t, storing[noted]().compare(t, withoutStamps(stored), Facts{}).StartErr())
+}

@@ -268,6 +268,9 @@ func (r *restore) checkLastRecord(in *input, s sourcePartition, offset int64) {
 			r.report.note("At the savepoint, %v, ended %d offsets after the last processed record. Unless those are transaction "+
 				"markers, their records must be in the new topic too.", s.TopicPartition, lag)
 		}
+		if s.saved.Offset > 0 {
+			r.comparison.Next.ReplaceSource(s.Topic)
+		}
 		r.checkNotCopied(s)
 		return
 	}

@@ -7,12 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/job/deploy"
+	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/stream"
 )
 
 func TestSinceDiscardsHistoryOnlyWithConsent(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		w.send("in", 0, "ann=4400")
 		w.settle()
@@ -42,7 +44,7 @@ func TestSinceNeedsNoConsentForClosedWindows(t *testing.T) {
 	since := func(minute time.Duration) release {
 		return hourly(0, "out").backfill("hourly", 1, stream.Since(morning.Add(minute*time.Minute)))
 	}
-	simulate(t, func(t *testing.T, w *world) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
 		w.start(hourly(0, "out"))
 		w.send("in", 10, "ann=1")
 		w.send("in", 70, "ann=2")
@@ -64,7 +66,10 @@ func TestAddedStoreSkipsTheWindowsThatHaveBegun(t *testing.T) {
 	}{
 		"started":  {func(w *world) { w.start(next) }, nil},
 		"deployed": {func(w *world) { w.deploy(next) }, nil},
-		"restored": {func(w *world) { w.deploy(next.and(paymentCounts)); w.restoreAndStart(next.and(paymentCounts)) }, nil},
+		"restored": {func(w *world) {
+			w.deploy(next.and(paymentCounts))
+			w.restoreAndStart(next.and(paymentCounts), restore.Options{})
+		}, nil},
 		"filled later": {func(w *world) {
 			w.deploy(next)
 			w.send("in", 75, clockKey(0)+"=0", clockKey(1)+"=0")
@@ -73,7 +78,7 @@ func TestAddedStoreSkipsTheWindowsThatHaveBegun(t *testing.T) {
 		}, []string{"60-120=6"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(t *testing.T, w *world) {
+			simulateForm(t, byCommand, func(t *testing.T, w *world) {
 				w.start(balances(1))
 				w.send("in", 10, clockKey(0)+"=1")
 				w.send("in", 70, clockKey(1)+"=2")
@@ -91,7 +96,7 @@ func TestAddedStoreSkipsTheWindowsThatHaveBegun(t *testing.T) {
 }
 
 func TestStartWithoutAnInventoryDoesNotSkipABackfill(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
 		w.start(balances(100))
 		w.send("in", 0, "ann=1")
 		w.settle()
@@ -104,4 +109,38 @@ func TestStartWithoutAnInventoryDoesNotSkipABackfill(t *testing.T) {
 		w.send("in", 1, "ann=2")
 		w.hasRows("out", "ann=3")
 	})
+}
+
+func TestBackfillDiscardsAFormerSourceOnlyWithConsent(t *testing.T) {
+	sumOf := func(source string) release {
+		return func(top *stream.Topology) {
+			top.Stream(topic(source)).GroupBy("all", all).Reduce("total", add).Updates().To(topic("out"))
+		}
+	}
+	for source, replace := range map[string]func(*world){
+		"other": func(w *world) { w.deploy(sumOf("other")) },
+		"in": func(w *world) {
+			w.restoreAndStart(sumOf("in"), restore.Options{Sources: restore.SourcesAtStart, ReplayOutputs: true}, func() {
+				_, err := w.admin.DeleteTopic(w.t.Context(), "in")
+				require.NoError(w.t, err)
+				kafkatest.CreateTopic(w.t, w.addrs, "in", partitions, nil)
+			})
+		},
+	} {
+		t.Run(source, func(t *testing.T) {
+			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+				w.start(sumOf("in"))
+				w.send("in", 0, "ann=100")
+				w.settle()
+				replace(w)
+				w.send(source, 1, "ann=20")
+				w.hasRows("out", "all=120")
+				next := sumOf(source).backfill("total", 1)
+				w.deploy(next.following(w.remedy(next, "would lose the records that it has from topic in", "top.Dropped")))
+				w.deploy(sumOf(source).backfill("total", 2))
+				w.send(source, 2, "ann=3")
+				w.hasRows("out", "all=23")
+			})
+		})
+	}
 }

@@ -76,12 +76,16 @@ func (r release) rebuilt() release {
 }
 
 // restoreAndStart stops the job, restores a savepoint of its state, and starts it again.
-func (w *world) restoreAndStart(r release) {
+func (w *world) restoreAndStart(r release, o restore.Options, beforeRestore ...func()) {
 	w.t.Helper()
 	w.stopAndLeave()
 	saved, err := take.Take(w.t.Context(), w.job(r), take.Options{Dest: w.dest, Dir: w.t.TempDir()})
 	require.NoError(w.t, err)
-	require.NoError(w.t, restore.Run(w.t.Context(), w.job(r), restore.Options{Savepoint: saved.Location, Execute: true, Backup: w.dest}))
+	for _, step := range beforeRestore {
+		step()
+	}
+	o.Savepoint, o.Execute, o.Backup = saved.Location, true, w.dest
+	require.NoError(w.t, restore.Run(w.t.Context(), w.job(r), o))
 	w.start(r)
 }
 

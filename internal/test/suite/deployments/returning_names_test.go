@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/job/deploy"
+	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -12,7 +13,7 @@ func TestTableDoesNotReturnToOffsetsThatOutlivedIt(t *testing.T) {
 	lookups := balances(1).and(func(top *stream.Topology) {
 		top.Stream(topic("in")).JoinTable(top.Table(topic("other")), add).To(topic("new"))
 	})
-	simulate(t, func(t *testing.T, w *world) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		w.send("other", 0, "ann=100")
 		id := w.deploy(lookups)
@@ -64,7 +65,7 @@ func TestDroppedNameReturnsOnlyAfterItWasErased(t *testing.T) {
 	} {
 		for _, how := range []string{"rollback", "restore", "backfill"} {
 			t.Run(kind+" "+how, func(t *testing.T) {
-				simulate(t, func(t *testing.T, w *world) {
+				simulateForm(t, byCommand, func(t *testing.T, w *world) {
 					w.start(c.without)
 					id, again, want := w.deploy(c.with), c.with.rebuilt(), []string{"ann=1", "bob=1"}
 					w.send("in", 0, "ann=100", "bob=100")
@@ -80,7 +81,7 @@ func TestDroppedNameReturnsOnlyAfterItWasErased(t *testing.T) {
 					switch how {
 					case "restore":
 						w.remedy(again, "Bonus was dropped and is back", `"streamrun restore" with the deployed version`)
-						w.restoreAndStart(without)
+						w.restoreAndStart(without, restore.Options{})
 					case "backfill":
 						again, want = again.following(w.remedy(again, "Bonus was dropped and is back", "top.Backfill")), []string{"ann=101", "bob=106"}
 					}
@@ -96,7 +97,7 @@ func TestDroppedNameReturnsOnlyAfterItWasErased(t *testing.T) {
 // The release that has read the store's input without it is not the last one.
 func TestDroppedStoreDoesNotReturnWithAGap(t *testing.T) {
 	var other release = func(top *stream.Topology) { top.Table(topic("other")) }
-	simulate(t, func(t *testing.T, w *world) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
 		for _, r := range []release{other.and(balances(1)), other.rebuilt().following(`top.Dropped("balances")`), other} {
 			w.start(r)
 			w.send("in", 0, "ann=100")
@@ -119,7 +120,7 @@ func TestMigrationRunsAgainAfterGoingBack(t *testing.T) {
 			Aggregate("accounts", func() after { return after{} }, func(a after, n int64) after { return after{a.Sum + n, a.Tenfold + 10*n} }).
 			Updates().Map(func(a after) int64 { return a.Tenfold }).To(topic("out"))
 	}
-	simulate(t, func(t *testing.T, w *world) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
 		w.start(sumOnly)
 		w.send("in", 0, "ann=100")
 		w.settle()

@@ -1,0 +1,203 @@
+package deployments
+
+import (
+	"fmt"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+// The kinds of branches in a generated release. Topic "in" is a stream that expires, and "other" a compacted table.
+const (
+	totalBranch  = iota // the sum of each key of the stream
+	hourlyBranch        // the sum of each hour of the stream
+	lookupBranch        // the stream joined with the table
+	viewBranch          // the sum of the table
+	branchKinds
+)
+
+// A branch leads from the sources to one sink. It keeps its names while it is off, so that they return.
+type branch struct {
+	on          bool
+	store, sink string
+	factor      int64 // multiplies the records of the stream
+	bonus       bool  // a total has a second field
+}
+
+// A program is the source code of a generated release.
+type program struct {
+	marker    string // a sink that tells it from all other releases
+	branches  [branchKinds]branch
+	revisions map[string]int // by store
+	since     time.Time
+	calls     string // other declarations, as printed
+}
+
+func (p program) stores() (names []string) {
+	for kind, b := range p.branches {
+		if b.on && kind != lookupBranch {
+			names = append(names, b.store)
+		}
+	}
+	if p.branches[lookupBranch].on || p.branches[viewBranch].on {
+		names = append(names, "other")
+	}
+	return names
+}
+
+func (p program) release() release {
+	return release(func(top *stream.Topology) {
+		in := top.Stream(topic("in"))
+		in.GroupByKey().Count("records").Updates().To(topic(p.marker))
+		for kind, b := range p.branches {
+			if b.on {
+				b.build(top, kind, in).To(topic(b.sink))
+			}
+		}
+		for _, store := range p.stores() {
+			if revision := p.revisions[store]; revision > 0 {
+				top.Backfill(store, revision, stream.Since(p.since))
+			}
+		}
+	}).following(p.calls)
+}
+
+type (
+	plainTotal struct{ Sum int64 }
+	bonusTotal struct{ Sum, Bonus int64 }
+)
+
+func (t bonusTotal) number() int64 { return t.Sum + 1_000_000*t.Bonus }
+
+func (b branch) build(top *stream.Topology, kind int, in stream.Stream[string, int64]) stream.Stream[string, int64] {
+	if kind == viewBranch {
+		return top.Table(topic("other")).GroupBy(b.store+"-groups", all).Reduce(b.store, add, subtract).Updates()
+	}
+	switch in = in.Map(func(n int64) int64 { return b.factor * n }); {
+	case kind == lookupBranch:
+		return in.JoinTable(top.Table(topic("other")), add)
+	case kind == hourlyBranch:
+		return in.GroupBy(b.store+"-groups", all).Windowed(window.Tumbling(time.Hour)).Reduce(b.store, add).Final().SelectKeyRecord(bounds)
+	case b.bonus:
+		return in.GroupByKey().Aggregate(b.store, func() (t bonusTotal) { return },
+			func(t bonusTotal, n int64) bonusTotal { return bonusTotal{t.Sum + n, t.Bonus + n} }).Updates().Map(bonusTotal.number)
+	}
+	return in.GroupByKey().Aggregate(b.store, func() (t plainTotal) { return },
+		func(t plainTotal, n int64) plainTotal { return plainTotal{t.Sum + n} }).Updates().Map(func(t plainTotal) int64 { return t.Sum })
+}
+
+type streamRecord struct {
+	key    string
+	value  int64
+	minute int
+}
+
+// An oracle computes the sinks of a sequence of releases. It forgets no input, and reads nothing from the job.
+type oracle struct {
+	running program
+	filled  map[string]int // the revisions of the running stores
+	stream  []streamRecord
+	table   map[string]int64
+
+	totals    map[string]bonusTotal
+	hours     map[int]int64 // the open window, by its first minute
+	firstHour int           // windows that begin before this minute are partial
+	oldest    int           // the first minute that the totals include
+
+	rows    map[string]map[string]int64 // by sink of updates
+	records map[string][]string         // by other sink
+}
+
+func (o *oracle) setRow(sink, key string, n int64) {
+	if o.rows[sink] == nil {
+		o.rows[sink] = map[string]int64{}
+	}
+	o.rows[sink][key] = n
+}
+
+// process gives a record of the stream to a branch. If its sink is empty, the results go nowhere.
+func (o *oracle) process(kind int, b branch, r streamRecord) {
+	switch n := b.factor * r.value; kind {
+	case totalBranch:
+		t := o.totals[r.key]
+		if t.Sum += n; b.bonus {
+			t.Bonus += n
+		}
+		o.totals[r.key], o.oldest = t, min(o.oldest, r.minute)
+		o.setRow(b.sink, r.key, t.number())
+	case hourlyBranch:
+		for start, sum := range o.hours {
+			if start+60 <= r.minute {
+				o.records[b.sink] = append(o.records[b.sink], fmt.Sprintf("%d-%d=%d", start, start+60, sum))
+				delete(o.hours, start)
+			}
+		}
+		if start := r.minute / 60 * 60; start >= o.firstHour {
+			o.hours[start] += n
+		}
+	case lookupBranch:
+		if row, ok := o.table[r.key]; ok {
+			o.records[b.sink] = append(o.records[b.sink], fmt.Sprint(r.key, "=", n+row))
+		}
+	case viewBranch:
+		sum := int64(0)
+		for _, row := range o.table {
+			sum += row
+		}
+		o.setRow(b.sink, "all", sum)
+	}
+}
+
+// restart empties the store of a history, whose input then begins at a minute. It reports whether that loses earlier records.
+func (o *oracle) restart(kind, minute int) (loses bool) {
+	if kind == totalBranch {
+		loses, o.totals, o.oldest = o.oldest < minute, map[string]bonusTotal{}, math.MaxInt
+		return loses
+	}
+	for start := range o.hours {
+		loses = start < minute
+	}
+	o.hours, o.firstHour = map[int]int64{}, minute
+	return loses
+}
+
+// deploy makes a release current. A rollback lowers the revisions to its own.
+func (o *oracle) deploy(t *testing.T, next program, isRollback bool) {
+	filled, from := map[string]int{}, max(int(math.Ceil(next.since.Sub(morning).Minutes())), 0)
+	for _, kind := range []int{totalBranch, hourlyBranch} {
+		was, is := o.running.branches[kind], next.branches[kind]
+		continues, revision := was.on && was.store == is.store, next.revisions[is.store]
+		switch {
+		case !is.on:
+			continue
+		case revision > o.filled[is.store]:
+			if o.restart(kind, from) && continues {
+				require.Contains(t, next.calls, fmt.Sprintf("DroppedBefore(%q", is.store), "history is lost without consent")
+			}
+			if was.on && was.sink == is.sink {
+				is.sink = ""
+			}
+			for _, r := range o.stream {
+				if r.minute >= from {
+					o.process(kind, is, r)
+				}
+			}
+		case !continues:
+			o.restart(kind, o.stream[len(o.stream)-1].minute+1)
+		}
+		if filled[is.store] = revision; !isRollback {
+			filled[is.store] = max(revision, o.filled[is.store])
+		}
+	}
+	for key, total := range o.totals {
+		if !next.branches[totalBranch].bonus {
+			o.totals[key] = bonusTotal{Sum: total.Sum}
+		}
+	}
+	o.running, o.filled = next, filled
+}
