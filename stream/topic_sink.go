@@ -48,7 +48,7 @@ func checkWindow(n *graph.Node) error {
 }
 
 func openSink[K, V any](task *flow.Env, n *graph.Node, t Topic[K, V]) (flow.Push[K, V], error) {
-	topic, err := task.Out.Topic(t.Name)
+	topic, err := task.SinkTopic(t.Name)
 	if err != nil {
 		return nil, fmt.Errorf("cannot open the output topic of sink %s: %w", n.Name, err)
 	}

@@ -40,7 +40,7 @@ func (top *Topology) FromNow(name, field string) { top.graph.FromNow(name, field
 
 // Backfill declares that a new or corrected state store, or a new sink, gets the contents that it would have had if this topology had
 // run from the start. name is that of a store, a sink topic or a database sink. The stores and the new sinks downstream are filled with
-// it. Other stores keep their rows, and existing sinks receive nothing for the past.
+// it. Other stores keep their rows, and existing sinks receive nothing for the past, except with [CorrectSinks].
 //
 // "streamrun deploy" performs the backfill while the deployed release keeps running. Until then, this topology does not start on
 // existing state. revision starts at 1; raise it to fill a store again. Once it is deployed, the call has no further effect, and may
@@ -48,15 +48,40 @@ func (top *Topology) FromNow(name, field string) { top.graph.FromNow(name, field
 func (top *Topology) Backfill(name string, revision int, opts ...BackfillOption) {
 	b := graph.Backfill{Name: name, Revision: revision}
 	for _, opt := range opts {
-		b.Since = opt.since
+		if opt.others == nil {
+			b.Since = opt.since
+		} else {
+			b.BackfillOptions = b.With(*opt.others)
+		}
 	}
 	top.graph.Backfill(b)
 }
 
-// BackfillOption is an option of [Topology.Backfill].
-type BackfillOption struct{ since time.Time }
+// BackfillOption is an option of [Topology.Backfill]. The backfills of one release run together, and share all options but [Since].
+type BackfillOption struct {
+	since  time.Time
+	others *graph.BackfillOptions
+}
 
 // Since makes a backfill read its streams from the first record with a Kafka timestamp at or after t, so that older records may have
 // been deleted. Windows, sessions and unmatched records of joins that may depend on earlier records are not emitted. Tables are read
 // whole. A deployed store that includes earlier records also needs [Topology.DroppedBefore].
-func Since(t time.Time) BackfillOption { return BackfillOption{t} }
+func Since(t time.Time) BackfillOption { return BackfillOption{since: t} }
+
+// CurrentRows lets the old records of a backfill look up the present rows of a table or global table, instead of the rows of their time.
+// Use it if compaction has removed those. A record can then get another result than it had, or none if its row was deleted.
+func CurrentRows(table string) BackfillOption {
+	return BackfillOption{others: &graph.BackfillOptions{CurrentRows: []string{table}}}
+}
+
+// RepeatCalls lets a backfill make the calls of [Stream.MapAsync] again for all old records. Their results may differ from the first ones.
+func RepeatCalls() BackfillOption {
+	return BackfillOption{others: &graph.BackfillOptions{RepeatCalls: true}}
+}
+
+// CorrectSinks makes a backfill correct the existing sink topics that it names or feeds, if they receive the Updates of a table without
+// windows. Before any later update, each gets an upsert for every row that differs, and a tombstone for every other key in the topic.
+// The application must therefore be the only writer of these topics.
+func CorrectSinks() BackfillOption {
+	return BackfillOption{others: &graph.BackfillOptions{CorrectSinks: true}}
+}

@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -17,9 +18,10 @@ import (
 type Backfill struct {
 	App       string // failure marks, dead letters and routes name this application, because they outlive the side run
 	Runs      map[int]bool
-	Copied    map[int]bool    // tables that receive their rows from the application's changelog, not from their parents
-	Deployed  map[int]bool    // operators whose dead letters the application has already written
-	Compacted map[string]bool // source topics
+	Copied    map[int]bool      // tables that receive their rows from the application's changelog, not from their parents
+	Deployed  map[int]bool      // operators whose dead letters the application has already written
+	Compacted map[string]bool   // source topics
+	Staging   map[string]string // the topics that take the place of corrected sink topics
 	Failures  *Failures
 	History   History // of App
 }
@@ -27,6 +29,14 @@ type Backfill struct {
 // Omits reports whether a node receives no records from its parents.
 func (t *Env) Omits(node int) bool {
 	return t.Backfill != nil && (!t.Backfill.Runs[node] || t.Backfill.Copied[node])
+}
+
+// SinkTopic returns the topic to which a sink writes.
+func (t *Env) SinkTopic(name string) (*Topic, error) {
+	if t.Backfill != nil {
+		name = cmp.Or(t.Backfill.Staging[name], name)
+	}
+	return t.Out.Topic(name)
 }
 
 // owner returns the ID of the application that the task's results belong to.

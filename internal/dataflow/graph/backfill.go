@@ -12,6 +12,21 @@ type Backfill struct {
 	Revision int
 	Since    time.Time // earlier input is left out; zero if all is needed
 	Where    string    // file:line of the DSL call
+	BackfillOptions
+}
+
+// BackfillOptions apply to the whole side run, whichever of its declarations has them. Package stream documents them.
+type BackfillOptions struct {
+	CurrentRows  []string // names of tables
+	RepeatCalls  bool
+	CorrectSinks bool
+}
+
+// With returns the options of both.
+func (o BackfillOptions) With(more BackfillOptions) BackfillOptions {
+	return BackfillOptions{
+		slices.Concat(o.CurrentRows, more.CurrentRows), o.RepeatCalls || more.RepeatCalls, o.CorrectSinks || more.CorrectSinks,
+	}
 }
 
 // Backfill adds a declaration, which Build attaches to the nodes that it names.
@@ -39,6 +54,12 @@ func (g *Graph) resolveBackfills() (errs []error) {
 		}
 		for _, n := range named {
 			n.Backfill = b
+		}
+		for _, table := range b.CurrentRows {
+			if !slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.hasCurrentRows() && n.HasName(table) }) {
+				errs = append(errs, fmt.Errorf("%s: CurrentRows(%q): the topology has no global table, and no table without windows or "+
+					"versions, with this name", b.Where, table))
+			}
 		}
 	}
 	return errs

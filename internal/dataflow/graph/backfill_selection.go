@@ -17,10 +17,12 @@ type Selection struct {
 	Existing map[int]bool // stores, sinks and repartition sinks of the deployed release, whether or not they run
 	Retimed  map[int]bool // sources, stores and repartition sinks whose watermark is derived otherwise than in the deployed release
 	Since    time.Time    // see Backfill
+	Options  BackfillOptions
 	// Skipped holds, for deployed stores that began late, the frontier up to which they have emitted nothing.
 	Skipped map[int]int64
 
 	plan      *Plan
+	declared  []*Node
 	receivers map[*Node][]*Node // see Plan.receivers
 	needsPast map[int]bool      // the nodes that feed a table which is looked up or read by Changes; its changelog lacks earlier rows
 }
@@ -28,7 +30,20 @@ type Selection struct {
 // Select determines the side run that fills the declared nodes. existing becomes Selection.Existing. sameTiming reports whether an
 // existing node has the Timing that it was deployed with.
 func (p *Plan) Select(declared []*Node, existing map[int]bool, sameTiming func(*Node) bool) *Selection {
-	s := &Selection{Filled: idSet(declared), Existing: existing, Since: declared[0].Backfill.Since, plan: p, receivers: p.receivers()}
+	var options BackfillOptions
+	for _, n := range declared {
+		options = options.With(n.Backfill.BackfillOptions)
+	}
+	s := p.selectWith(declared, existing, options)
+	s.findRetimed(sameTiming)
+	return s
+}
+
+func (p *Plan) selectWith(declared []*Node, existing map[int]bool, options BackfillOptions) *Selection {
+	s := &Selection{
+		Filled: idSet(declared), Existing: existing, Since: declared[0].Backfill.Since, Options: options,
+		plan: p, declared: declared, receivers: p.receivers(),
+	}
 	s.fill(declared, func(n *Node) bool { return !existing[n.ID] || n.Derived || !p.FoldsUpdates(n) })
 	for size := -1; size != len(s.Filled)+len(s.needsPast); {
 		size = len(s.Filled) + len(s.needsPast)
@@ -37,17 +52,16 @@ func (p *Plan) Select(declared []*Node, existing map[int]bool, sameTiming func(*
 		// A new store on the way must be kept too: what the side run derives from its rows would otherwise be retracted wrongly, or never.
 		s.fill(filter(runs, func(n *Node) bool { return n.Kind == Stateful && !existing[n.ID] }),
 			func(n *Node) bool { return !existing[n.ID] || n.IsView() })
-		var tables []*Node
+		var past []*Node
 		for _, n := range runs {
 			if n.LookupTable != nil {
-				tables = append(tables, n.LookupTable)
+				past = append(past, s.pastOfLookup(n.LookupTable)...)
 			} else if n.emitsEachChange() && s.needsEveryChange(n) {
-				tables = append(tables, n.Parents[0])
+				past = append(past, closure(n.Parents[:1], p.suppliers)...)
 			}
 		}
-		s.needsPast = idSet(closure(tables, p.suppliers))
+		s.needsPast = idSet(past)
 	}
-	s.findRetimed(sameTiming)
 	return s
 }
 
@@ -89,12 +103,17 @@ func (s *Selection) Nodes(set map[int]bool) []*Node {
 	return filter(s.plan.Nodes, func(n *Node) bool { return set[n.ID] })
 }
 
-// fill adds the stores and the new sinks downstream of from to Filled, as far as the stores on the way follow.
+// fill adds the stores and the new or corrected sinks downstream of from to Filled, as far as the stores on the way follow.
 func (s *Selection) fill(from []*Node, follows func(store *Node) bool) {
 	reached := closure(from, func(n *Node) []*Node {
 		return filter(s.receivers[n], func(to *Node) bool { return to.Kind != Stateful || follows(to) })
 	})
 	maps.Copy(s.Filled, idSet(filter(reached, func(n *Node) bool { return n.Kind == Stateful || n.IsSink() && !s.Existing[n.ID] })))
+	for _, sink := range filter(reached, s.mayCorrect) { // the rows of the topic's other sinks would count as obsolete
+		if s.Existing[sink.ID] {
+			maps.Copy(s.Filled, idSet(s.plan.sinksOf(sink.Topic)))
+		}
+	}
 }
 
 // FoldsUpdates reports whether the rows of a store depend on the intermediate updates of a table. Those depend on when commits happened,

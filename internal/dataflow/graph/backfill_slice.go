@@ -1,6 +1,7 @@
 package graph
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -31,11 +32,16 @@ func (s *Selection) Slice(app string, layout *Layout, copyReader func(table *Nod
 		}
 	}
 	p.Slice.Backfill = flow.Backfill{App: whole.App, Runs: s.Runs, Copied: s.Copied, Deployed: s.deployed()}
+	p.Slice.Staging = map[string]string{}
+	for i, topic := range slices.Sorted(maps.Keys(s.Corrected())) {
+		p.Slice.Staging[topic] = fmt.Sprintf("%s-staged.%d-changelog", app, i) // no topic pattern matches that suffix
+	}
 	for _, n := range whole.Nodes {
 		p.Nodes = append(p.Nodes, s.sliceNode(n, layout))
 	}
+	p.Globals = p.running(whole.Globals)
 	for _, n := range p.Nodes {
-		n.Parents, n.SharedStores = p.running(n.Parents), p.running(n.SharedStores)
+		n.Parents, n.SharedStores, n.Globals = p.running(n.Parents), p.running(n.SharedStores), p.running(n.Globals)
 		if n.Twin != nil {
 			n.Twin = p.Nodes[n.Twin.ID]
 		}
@@ -67,7 +73,8 @@ func (s *Selection) deployed() map[int]bool {
 func (s *Selection) sliceNode(n *Node, layout *Layout) *Node {
 	// The result of a foreign-key join opens the store of sequence numbers too, which stays empty if the result is copied.
 	opensWithCopy := n.Rows.Keys == SeenKeys && s.Copied[n.Rows.ForeignJoin.Result]
-	if !s.Runs[n.ID] && !opensWithCopy {
+	isLookedUp := n.Kind == Global && slices.ContainsFunc(s.Nodes(s.Runs), func(user *Node) bool { return slices.Contains(user.Globals, n) })
+	if !s.Runs[n.ID] && !opensWithCopy && !isLookedUp {
 		return &Node{ID: n.ID, Kind: Omitted, Op: opOmitted, Name: n.Name}
 	}
 	c := *n

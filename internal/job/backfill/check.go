@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/topics"
@@ -46,6 +47,8 @@ func Check(ctx context.Context, k *topics.Manager, c *inventory.Comparison) (err
 		switch err = nil; {
 		case n.Editor != nil && s.Existing[n.ID] && !s.Copied[n.ID]:
 			err = ch.checkEdits(ctx, n)
+		case s.Corrects(n):
+			err = ch.checkCorrectedSink(ctx, n)
 		case begun:
 		case n.Kind == graph.Source:
 			err = ch.checkSource(ctx, n)
@@ -78,14 +81,20 @@ func (ch *checker) checkSource(ctx context.Context, n *graph.Node) error {
 	if err != nil {
 		return fmt.Errorf("a backfill must know whether topic %s is compacted; grant DescribeConfigs on it: %w", n.Topic, err)
 	}
-	switch policy := configs["cleanup.policy"]; {
-	case strings.Contains(policy, "compact") && !s.NeedsOnlyLatest(n):
-		ch.refuse("topic %s is compacted, but a stream or a lookup needs all its records"+remedy.List(
-			"derive the new results from a table of that topic, with GroupBy, Join or JoinForeign", inventory.NoBackfillRemedy), n.Topic)
-	case policy != "compact":
-		return ch.checkRetained(ctx, n)
+	policy := configs["cleanup.policy"]
+	if policy == "compact" && s.NeedsOnlyLatest(n) {
+		return nil
 	}
-	return nil
+	if isCompacted(ch.Manager, n.Topic) && !s.NeedsOnlyLatest(n) {
+		past := &compactedPast{topics: ch.Manager, selection: s, source: n}
+		if loss, err := past.findLoss(ctx, func(client.TopicPartition) int64 { return math.MaxInt64 }); err != nil {
+			return err
+		} else if loss != "" {
+			ch.refuse("%s", loss)
+			return nil
+		}
+	}
+	return ch.checkRetained(ctx, n)
 }
 
 // maxListed limits the partitions and failed records that a message names.

@@ -56,6 +56,9 @@ func (r *Run) Merge(ctx context.Context, out *savepoint.Savepoint, m *savepoint.
 	if err := g.mergeHistory(ctx); err != nil {
 		return err
 	}
+	if err := g.addCorrections(ctx); err != nil {
+		return err
+	}
 	return r.warnOfFailures(ctx)
 }
 

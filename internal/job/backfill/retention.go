@@ -51,6 +51,11 @@ func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
 	if len(lost) == 0 {
 		return nil
 	}
+	if tables, s := ch.selection.WithCurrentRows(n); !s.Runs[n.ID] && inventory.CurrentRowsRemedy(tables) != nil { // only lookups need it
+		ch.refuse("topic %s has deleted old records, and now starts in %s%s", n.Topic, lost[0],
+			remedy.List(inventory.NoBackfillRemedy, inventory.CurrentRowsRemedy(tables)...))
+		return nil
+	}
 	whole, err := ch.wholeSince(ctx, n.Topic, starts)
 	ch.expired = append(ch.expired, expiredSource{n, lost[:min(len(lost), maxListed)], whole})
 	return err

@@ -48,6 +48,9 @@ func (r *Run) round(ctx context.Context) (reading time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
+	if err := r.loadCurrentRows(ctx, pos); err != nil {
+		return 0, err
+	}
 	r.pacer.move(func(in input, l *task.Limit) {
 		l.Ceiling, l.Continues = r.ceilingOf(pos, in), false
 		if in.node.Kind == graph.Source {
@@ -65,7 +68,7 @@ func (r *Run) round(ctx context.Context) (reading time.Duration, err error) {
 	if err := r.raiseWatermarks(ctx, pos); err != nil {
 		return 0, err
 	}
-	if err := r.checkTombstones(); err != nil {
+	if err := errors.Join(r.checkCompactedPasts(ctx, pos), r.followSinks(ctx), r.checkTombstones()); err != nil {
 		return 0, err
 	}
 	r.record.Read = pos.at.UTC()
@@ -80,6 +83,33 @@ func (r *Run) announceRound(ctx context.Context) error {
 	}
 	r.pacer.move(func(_ input, l *task.Limit) { l.Continues = true })
 	return r.settle(ctx)
+}
+
+// loadCurrentRows brings the tables of CurrentRows to a position ahead of the streams. In event-time order, a record would miss a row
+// whose only remaining version is later.
+func (r *Run) loadCurrentRows(ctx context.Context, pos *position) error {
+	first := map[*graph.Node]bool{}
+	for _, n := range r.slice.Nodes {
+		whole := r.slice.Slice.Tables[n.ID]
+		if whole == nil {
+			whole = r.topics.Plan.Nodes[n.ID]
+		}
+		if n.Kind == graph.Source && r.selection.LoadsCurrentRows(whole) {
+			first[n] = true
+		}
+	}
+	if len(first) == 0 {
+		return nil
+	}
+	r.pacer.move(func(in input, l *task.Limit) {
+		if l.Continues = false; first[in.node] {
+			l.Offset = pos.limitOf(in.TopicPartition)
+		}
+	})
+	if err := r.settle(ctx); err != nil {
+		return err
+	}
+	return r.announceRound(ctx)
 }
 
 // raiseWatermarks is step 3 of a round.

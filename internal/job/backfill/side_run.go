@@ -8,7 +8,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -23,6 +22,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/topics"
+	"github.com/weirstream/weir/state"
 )
 
 // A Run is a side run. Its methods belong to one goroutine.
@@ -34,6 +34,7 @@ type Run struct {
 	slice      *graph.Plan
 	layout     *topics.Layout // of the slice
 	pacer      *pacer
+	pasts      []*compactedPast
 	record     inventory.SideRun
 
 	// Set by Start.
@@ -43,6 +44,10 @@ type Run struct {
 	cancel   context.CancelFunc
 	ended    chan struct{}
 	failure  error // of the instance; valid once ended is closed
+
+	// Set by Start if sinks are corrected.
+	corrections []*sinkCorrection
+	copies      *state.DB
 }
 
 // keyOf identifies what the side run of a comparison computes. It stays the same if only functions change, so that a side run can continue
@@ -54,6 +59,9 @@ func keyOf(p *graph.Plan, c *inventory.Comparison) string {
 		if n.Named {
 			identity = append(identity, n.Op.Name, n.Name, n.Backfill.Revision, s.Filled[n.ID], s.Copied[n.ID], s.Retimed[n.ID],
 				entries[p.ChangelogTopic(n)], n.Types, c.Next.Topics[p.ChangelogTopic(n)].Partitions)
+		}
+		if s.UsesCurrentRows(n) || s.Corrects(n) {
+			identity = append(identity, "option")
 		}
 		if n.Kind == graph.RepartitionSink && !s.Existing[n.ID] { // its partition count may follow that of a source
 			identity = append(identity, n.Partitions, c.Next.Topics[p.RepartitionTopic(n)].Writers)
@@ -94,13 +102,22 @@ func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.
 		if n.Kind == graph.Database {
 			r.record.Databases = append(r.record.Databases, n.Name)
 		}
-		if configs, _ := k.Catalog.Configs(n.Topic); n.Kind == graph.Source && strings.Contains(configs["cleanup.policy"], "compact") {
+		switch {
+		case n.Kind != graph.Source || !isCompacted(k, n.Topic):
+		case r.isCopy(n) || r.selection.NeedsOnlyLatest(k.Plan.Nodes[n.ID]):
 			r.slice.Slice.Compacted[n.Topic] = true
+		default:
+			r.pasts = append(r.pasts, &compactedPast{topics: k, selection: r.selection, source: k.Plan.Nodes[n.ID]})
 		}
 	}
 	r.record.Topics = slices.Sorted(maps.Keys(inventory.Of(r.slice, layout.Tasks)))
-	r.record.Topics = append(r.record.Topics, inventory.TopicOf(app), r.slice.Slice.Failures.Topic)
+	r.record.Topics = slices.Concat(r.record.Topics, []string{inventory.TopicOf(app)}, r.keyedTopics())
 	return r, r.checkTombstones()
+}
+
+// keyedTopics lists the topics of the side run that its instance does not create.
+func (r *Run) keyedTopics() []string {
+	return append(slices.Sorted(maps.Values(r.slice.Slice.Staging)), r.slice.Slice.Failures.Topic)
 }
 
 // isOrdered reports whether the side run writes ordered topics.
@@ -116,8 +133,10 @@ func (r *Run) Record() *inventory.SideRun { return new(r.record) }
 // Stop.
 func (r *Run) Start(ctx context.Context, dir string, report func(text string)) error {
 	failures := r.slice.Slice.Failures
-	if err := r.retry(ctx, func() error { return r.topics.CreateKeyed(ctx, failures.Topic) }); err != nil {
-		return err
+	for _, topic := range r.keyedTopics() {
+		if err := r.retry(ctx, func() error { return r.topics.CreateKeyed(ctx, topic) }); err != nil {
+			return err
+		}
 	}
 	r.dir, r.progress.report, r.ended = dir, report, make(chan struct{})
 	r.instance = r.job.NewSideRun(r.slice, r.job.FS, filepath.Join(dir, r.slice.App), r.pacer)
@@ -132,16 +151,22 @@ func (r *Run) Start(ctx context.Context, dir string, report func(text string)) e
 	if err == nil {
 		err = r.eachFailure(ctx, func(rec *kgo.Record) { failures.Add(string(rec.Key)) })
 	}
+	if err == nil {
+		err = r.startCorrections(ctx)
+	}
 	if err != nil {
 		r.Stop()
 	}
 	return err
 }
 
-// Stop ends the instance of the side run, and keeps its state. It may be called again.
+// Stop ends the instance of the side run, and keeps its state.
 func (r *Run) Stop() {
 	r.cancel()
 	<-r.ended
+	if r.copies != nil {
+		_ = r.copies.Close() // they are never read again
+	}
 }
 
 func (r *Run) eachFailure(ctx context.Context, visit func(*kgo.Record)) error {

@@ -200,7 +200,7 @@ func (d *deployment) mustStop() bool {
 func (d *deployment) mustRewrite() bool {
 	c := d.comparison
 	return c.Verdict == inventory.NeedsRestore || c.Verdict == inventory.NeedsBackfill ||
-		d.undone != nil && len(c.AppliedDrops)+len(d.undoneRevisions()) > 0
+		d.undone != nil && len(c.AppliedDrops)+len(d.undoneRevisions())+len(d.undoneCorrections()) > 0
 }
 
 // mustDrain reports whether records in flight would be counted twice, misplaced, or missed by a store or sink that stays.

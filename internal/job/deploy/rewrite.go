@@ -123,6 +123,9 @@ func (d *deployment) cut(ctx context.Context) (*savepoint.Savepoint, error) {
 		entry.Revision = revision
 		cut.Manifest.Inventory.Topics[topic] = entry
 	}
+	for topic, revision := range d.undoneCorrections() {
+		cut.Manifest.Inventory.Outline.Sinks[topic] = revision
+	}
 	for _, topic := range replaced {
 		cut.Manifest.Remove(topic)
 	}

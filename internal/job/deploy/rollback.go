@@ -89,6 +89,17 @@ func (d *deployment) undoneRevisions() map[string]int {
 	return lower
 }
 
+// undoneCorrections is undoneRevisions for sinks, by topic.
+func (d *deployment) undoneCorrections() map[string]int {
+	lower := map[string]int{}
+	for _, n := range d.topics.Plan.Nodes {
+		if d.undone != nil && d.deployed != nil && d.topics.Plan.CanCorrect(n) && d.deployed.Sinks[n.Topic] > n.Backfill.Revision {
+			lower[n.Topic] = n.Backfill.Revision
+		}
+	}
+	return lower
+}
+
 // restoreBackup is the rollback that returns to the state from before a deployment.
 func (d *deployment) restoreBackup(ctx context.Context) error {
 	opts := restore.Options{Savepoint: d.undone.Backup, Backup: d.opts.Dest, Again: true, ReplayOutputs: true, ReplayInto: d.opts.ReplayInto}

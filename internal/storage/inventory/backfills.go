@@ -48,7 +48,7 @@ func backfillCall(store *graph.Node, revision int, since time.Time) string {
 // offerBackfill adds a remedy to the refusal of a store whose rows a backfill could replace.
 func (c *comparer) offerBackfill(change *Change, stored Topic) {
 	if change.Node == nil || change.Role != Changelog || stored.Role != Changelog || stored.Format > state.Format || c.facts.Savepoint ||
-		slices.ContainsFunc(c.plan.Upstream(change.Node), func(n *graph.Node) bool { return replayObstacle(n) != "" }) {
+		slices.ContainsFunc(c.plan.Upstream(change.Node), dependsOnThePresent) {
 		return
 	}
 	last := &change.Problems[len(change.Problems)-1]
@@ -97,13 +97,11 @@ func (c *comparer) selectBackfill() {
 	c.Backfill = c.plan.Select(pending, existing, func(n *graph.Node) bool {
 		return outline != nil && outline.Timing[timingKey(n)] == c.plan.Timing(n)
 	})
+	c.StoredKeyOf = func(store *graph.Node) string { return c.entryOf(store).Key }
 	c.Backfill.Skipped, c.historyLossOf = c.skippedWindows(), c.historyLoss
 	for _, n := range pending {
 		c.Backfills = append(c.Backfills, fmt.Sprintf("%s has yet to be filled for revision %d", subjectOf(n), n.Backfill.Revision))
-		if n.IsSink() && existing[n.ID] {
-			c.refuseBackfill("the deployed release already writes %s, which would receive its results twice; write the past to a new sink, "+
-				"or remove the call at %s", subjectOf(n), n.Backfill.Where)
-		}
+		c.checkDeclaredSinks(n)
 		if first := pending[0].Backfill; !n.Backfill.Since.Equal(first.Since) {
 			c.refuseBackfill("the calls at %s and %s have different Since times; deploy them one after the other", first.Where, n.Backfill.Where)
 		}
@@ -154,7 +152,7 @@ func (c *comparer) checkBackfill() {
 		if n.Kind == graph.Stateful && s.Existing[n.ID] {
 			c.checkHeldUpdates(n)
 		}
-		if n.IsView() && s.Filled[n.ID] {
+		if n.IsView() && s.Filled[n.ID] || s.Corrects(n) {
 			c.checkViewInputs(n, n)
 		}
 	}
@@ -162,26 +160,9 @@ func (c *comparer) checkBackfill() {
 	c.describeBackfill()
 }
 
-// replayObstacle says why an operator would not give its earlier results again, or returns "".
-func replayObstacle(n *graph.Node) string {
-	switch {
-	case n.MakesCalls():
-		return "makes external calls"
-	case n.HasWallClockTimers():
-		return "has wall-clock timers"
-	case len(n.Globals) > 0:
-		return "reads a global table, whose past is not kept"
-	}
-	return ""
-}
-
-func (c *comparer) checkReplayable(n *graph.Node) {
-	if obstacle := replayObstacle(n); obstacle != "" {
-		c.refuseBackfill("%s %s, so it cannot process old records again"+remedy.List(
-			"derive the new results from a deployed table downstream of it",
-			NoBackfillRemedy,
-		), subjectOf(n), obstacle)
-	}
+// dependsOnThePresent reports whether an operator may not give its earlier results again.
+func dependsOnThePresent(n *graph.Node) bool {
+	return n.MakesCalls() || n.HasWallClockTimers() || len(n.Globals) > 0
 }
 
 // checkContinuity refuses a second change to deployed state that the side run must read, or must meet at the cut.
@@ -248,9 +229,11 @@ func (c *comparer) checkViewInputs(view, of *graph.Node) {
 // describeBackfill says what else the side run does, and what it leaves out.
 func (c *comparer) describeBackfill() {
 	s := c.Backfill
-	var functions, sinks, stale []string
+	var functions, sinks, corrected, stale []string
 	for _, n := range s.Nodes(s.Runs) {
 		switch {
+		case s.Corrects(n):
+			corrected = append(corrected, n.Declared())
 		case n.IsSink():
 			sinks = append(sinks, n.Declared())
 		case s.Copied[n.ID]:
@@ -276,6 +259,8 @@ func (c *comparer) describeBackfill() {
 	}
 	for heading, names := range map[string][]string{
 		"these new sinks receive all past results: ":                                      sinks,
+		"these existing sinks are corrected, and lose all keys of other writers: ":        corrected,
+		"old records look up the current rows of these tables: ":                          s.Options.CurrentRows,
 		"these existing sinks and stores receive no corrections for the past: ":           stale,
 		"the functions at these lines run again for old records, with any side effects: ": functions,
 	} {

@@ -140,6 +140,8 @@ type Comparison struct {
 	Added []string `json:"-"`
 	// Backfill describes the side run, if a declared backfill has yet to run.
 	Backfill *graph.Selection `json:"-"`
+	// StoredKeyOf returns the deployed key encoding of a store. It is set together with Backfill.
+	StoredKeyOf func(*graph.Node) string `json:"-"`
 
 	historyLossOf func(*graph.Selection) (stores, consent string) // set with Backfill; see comparer.historyLoss
 }

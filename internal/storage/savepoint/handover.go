@@ -2,6 +2,7 @@ package savepoint
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"slices"
@@ -14,10 +15,34 @@ type Handover struct {
 	// Committed holds the group's offsets at the cut. Those of the manifest differ after a backfill.
 	Committed []Offset `json:"committed"`
 	Backup    string   `json:"backup,omitempty"` // location of a complete savepoint from before the deployment
+	// Corrections has one file for each sink topic that a backfill corrects. Its keys are those of PlacedKey.
+	Corrections []File `json:"corrections,omitempty"`
 }
 
-// handoverFormat is the format of a savepoint with a Handover.
-const handoverFormat = 2
+// The formats of a savepoint with a Handover, and of one that also has corrections.
+const (
+	handoverFormat    = 2
+	correctionsFormat = 3
+)
+
+// Corrections returns Handover.Corrections, or nil for another savepoint.
+func (m *Manifest) Corrections() []File {
+	if m.Handover == nil {
+		return nil
+	}
+	return m.Handover.Corrections
+}
+
+// PlacedKey returns a key behind the number of its partition.
+func PlacedKey(partition int32, key []byte) []byte {
+	return append(binary.AppendUvarint(nil, uint64(partition)), key...)
+}
+
+// SplitPlacedKey is the inverse of PlacedKey.
+func SplitPlacedKey(placed []byte) (partition int32, key []byte) {
+	number, size := binary.Uvarint(placed)
+	return int32(number), placed[max(size, 0):]
+}
 
 // IsInPlace reports whether the savepoint leaves the rows of a changelog in Kafka.
 func (m *Manifest) IsInPlace(topic string) bool {
@@ -25,7 +50,10 @@ func (m *Manifest) IsInPlace(topic string) bool {
 }
 
 func (m *Manifest) format() int {
-	if m.Handover != nil {
+	switch {
+	case len(m.Corrections()) > 0:
+		return correctionsFormat
+	case m.Handover != nil:
 		return handoverFormat
 	}
 	return Format

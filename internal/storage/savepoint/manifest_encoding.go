@@ -67,8 +67,8 @@ func decodeManifest(text []byte) (*Manifest, error) {
 	var e envelope
 	err := json.Unmarshal(text, &e)
 	switch {
-	case e.Format > handoverFormat: // before err: a newer format may give the other fields other types
-		return nil, fmt.Errorf("%w (format %d; this version reads up to %d); upgrade Weir", ErrNewer, e.Format, handoverFormat)
+	case e.Format > correctionsFormat: // before err: a newer format may give the other fields other types
+		return nil, fmt.Errorf("%w (format %d; this version reads up to %d); upgrade Weir", ErrNewer, e.Format, correctionsFormat)
 	case err != nil:
 		return nil, corrupt(err)
 	case e.Format < 1 || len(e.Savepoint) == 0:
@@ -146,6 +146,11 @@ func (m *Manifest) validateOffsets(topics map[string]Topic) error {
 
 // validateFiles checks that each partition of each internal topic has exactly one file, in partition order.
 func (m *Manifest) validateFiles(topics map[string]Topic) error {
+	for _, f := range m.Corrections() {
+		if t, ok := topics[f.Topic]; !ok || t.Role != "" {
+			return fmt.Errorf("a file of corrections belongs to %.80q, which is not a sink topic of the savepoint", f.Topic)
+		}
+	}
 	count := map[string]int32{}
 	for _, f := range m.Files {
 		switch {

@@ -194,7 +194,7 @@ func TestOpenExplainsUnusableLocations(t *testing.T) {
 	require.ErrorContains(t, verify(t, "s3://bucket/x"), `import _ "github.com/weirstream/weir/s3"`)
 	require.ErrorContains(t, verify(t, "gs://bucket/x"), `scheme "gs"`)
 
-	require.NoError(t, os.WriteFile(manifest, []byte(`{"format": 3, "sha256": ["changed"]}`), 0o600))
+	require.NoError(t, os.WriteFile(manifest, []byte(`{"format": 4, "sha256": ["changed"]}`), 0o600))
 	require.ErrorIs(t, verify(t, s.Location), ErrNewer)
 	require.NoError(t, os.Remove(manifest))
 	require.ErrorIs(t, verify(t, s.Location), ErrIncomplete)

@@ -51,7 +51,7 @@ func (j *Job) declareBackfill(owner *plan.Owner, name string) {
 
 func (j *Job) backfill(name string, d plan.Declaration) {
 	j.locate(d.At)
-	j.top.Backfill(name, d.Revision, stream.Since(d.Since))
+	j.top.Backfill(name, d.Revision, stream.Since(d.Since), stream.CorrectSinks())
 }
 
 // declareByStoreName passes on the declarations that do not name a table or view.

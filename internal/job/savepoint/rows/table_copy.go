@@ -29,3 +29,9 @@ func CopyReader(table *graph.Node) *graph.Reader {
 		return &operator.CopySource{Table: int32(table.ID), Parse: parse}, table.OpenTable(t)
 	}}
 }
+
+// IsRowKey reports whether a key in the changelog of a table is that of one of its rows.
+func IsRowKey(table *graph.Node, key []byte) bool {
+	k, err := parseKey(table, key)
+	return err == nil && !k.auxiliary
+}

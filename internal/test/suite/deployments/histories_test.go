@@ -135,11 +135,17 @@ func TestSinceLeavesOutWindowsThatBeginEarlier(t *testing.T) {
 	}
 }
 
-func TestStreamOfACompactedTopicIsRefused(t *testing.T) {
+func TestStreamOfACompactedTopicIsRefusedOnceItHasLostRecords(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		kafkatest.SetTopicConfigs(t, w.addrs, "in", map[string]string{"cleanup.policy": "compact"})
 		w.start(balances(100))
-		w.refused(balances(1).backfill("balances", 1), deploy.Options{}, "topic in is compacted")
+		for minute := range 3 {
+			w.send("in", minute, "ann=1")
+		}
+		w.settle()
+		w.deploy(balances(10).backfill("balances", 1))
+		w.cluster.Compact()
+		w.refused(balances(1).backfill("balances", 2), deploy.Options{}, "topic in is compacted and has lost offset 0")
 	})
 }
 

@@ -104,11 +104,13 @@ func TestPrintedRemediesBackfillNewAndChangedViews(t *testing.T) {
 	s.change(500)
 	job := s.start(s.file(shopSQL))
 	s.awaitViews(job)
-	check := func(topic string, factor int) {
+	check := func(topic string, factor, firstCustomer int) {
 		for range 2 { // the second round retracts backfilled rows
 			spent, podium, loyalty := map[int]int{}, map[int]int{}, map[int]int{}
 			for _, o := range s.orders {
-				spent[o.customer] += factor * o.amount
+				if o.customer >= firstCustomer {
+					spent[o.customer] += factor * o.amount
+				}
 			}
 			for region, orders := range s.best() {
 				for _, o := range orders {
@@ -126,13 +128,17 @@ func TestPrintedRemediesBackfillNewAndChangedViews(t *testing.T) {
 		}
 	}
 	job = s.deployWithRemedy(job, shopSQL+addedViews)
-	check("spent", 1)
+	check("spent", 1, 0)
 
 	double := strings.NewReplacer("customer, sum(amount)", "customer, sum(2 * amount)", "APP-spent", "APP-doubled")
 	changed := shopSQL + double.Replace(addedViews)
 	require.Regexp(t, `store spent-\w+ at shop.sql:10 is now defined as`, s.run(1, "run", s.file(changed), "--state-dir", t.TempDir()))
 	job = s.deployWithRemedy(job, changed)
-	check("doubled", 2)
+	check("doubled", 2, 0)
+
+	filter := strings.NewReplacer("sum(2 * amount) AS n FROM orders", "sum(3 * amount) AS n FROM orders WHERE customer >= 5")
+	job = s.deployWithRemedy(job, filter.Replace(changed))
+	check("doubled", 3, 5) // the same topic
 }
 
 // lookupSQL has no internal topics, and so no inventory. It reads customers without storing them in a task.

@@ -1,0 +1,43 @@
+package graph
+
+import "slices"
+
+// CanCorrect reports whether the topic of a sink holds a table, so that only the last record of each key counts. Every sink of that topic
+// must write the updates of a table without windows, under the table's keys and in the partitions that those determine.
+func (p *Plan) CanCorrect(sink *Node) bool {
+	return sink.Kind == Sink && sink.Topic != "" && !slices.ContainsFunc(p.sinksOf(sink.Topic), func(n *Node) bool {
+		return n.CustomPartitioner != nil || n.Partitioner != sink.Partitioner || n.Partitioner.IsInner() || !n.Parents[0].carriesRows()
+	})
+}
+
+func (p *Plan) sinksOf(topic string) []*Node {
+	return filter(p.Nodes, func(n *Node) bool { return n.Kind == Sink && n.Topic == topic })
+}
+
+// carriesRows reports whether the records of n are the updates of such a table.
+func (n *Node) carriesRows() bool {
+	if n.FromUpdates {
+		return !slices.ContainsFunc(n.InputStores(), func(table *Node) bool { return table.OpenTable == nil })
+	}
+	out := n.Properties().Output
+	keepsKeys := out == Itself || out == OneEach || out == AtMostOne || out == OneBranch
+	return n.Kind == Stateless && keepsKeys && len(n.Parents) == 1 && n.Parents[0].carriesRows()
+}
+
+// Corrects reports whether n is an existing sink that receives the differences between its topic and the results of the side run.
+func (s *Selection) Corrects(n *Node) bool {
+	return s.Existing[n.ID] && s.Filled[n.ID] && s.mayCorrect(n)
+}
+
+func (s *Selection) mayCorrect(n *Node) bool {
+	return s.Options.CorrectSinks && n.IsSink() && s.plan.CanCorrect(n)
+}
+
+// Corrected returns those sinks, by topic.
+func (s *Selection) Corrected() map[string][]*Node {
+	sinks := map[string][]*Node{}
+	for _, n := range filter(s.plan.Nodes, s.Corrects) {
+		sinks[n.Topic] = append(sinks[n.Topic], n)
+	}
+	return sinks
+}

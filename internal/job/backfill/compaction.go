@@ -1,0 +1,101 @@
+package backfill
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/kafka/topicio"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/topics"
+)
+
+// A compactedPast is a compacted source of which the side run needs every record. Compaction leaves a gap in the offsets for each record
+// that it removes, and never closes one. A range without gaps was therefore whole whenever it was read before.
+type compactedPast struct {
+	topics    *topics.Manager
+	selection *graph.Selection
+	source    *graph.Node
+	verified  map[client.TopicPartition]int64 // nil before the first check
+}
+
+func policyOf(k *topics.Manager, topic string) string {
+	configs, _ := k.Catalog.Configs(topic) // Check has reported an error
+	return configs["cleanup.policy"]
+}
+
+func isCompacted(k *topics.Manager, topic string) bool {
+	return strings.Contains(policyOf(k, topic), "compact")
+}
+
+// findLoss checks the records since its last call, up to limit. It describes a loss with its remedies, or returns "".
+func (c *compactedPast) findLoss(ctx context.Context, limit func(client.TopicPartition) int64) (string, error) {
+	ranges, err := topicio.Bounds(ctx, c.topics.Client, topicio.HighWatermark, c.source.Topic)
+	if err == nil && c.verified == nil {
+		c.verified, err = c.starts(ctx)
+	}
+	if err != nil {
+		return "", err
+	}
+	for p, r := range ranges {
+		// Some brokers advance the log start offset instead of leaving a gap there. With retention, other checks report that.
+		if first := max(c.verified[p], 0); r.From > first && policyOf(c.topics, p.Topic) == "compact" {
+			return c.describeLoss(p, first), nil
+		}
+		from := min(max(r.From, c.verified[p]), r.To)
+		ranges[p] = topicio.Range{From: from, To: max(from, min(r.To, limit(p)))}
+	}
+	gap, err := topicio.FindMissing(ctx, c.topics.Inventory.Options, ranges)
+	if err != nil {
+		return "", fmt.Errorf("cannot check whether compaction has removed records of topic %s: %w", c.source.Topic, err)
+	} else if gap != nil {
+		return c.describeLoss(gap.TopicPartition, gap.Offset), nil
+	}
+	for p, r := range ranges {
+		c.verified[p] = r.To
+	}
+	return "", nil
+}
+
+// starts includes the record before the first one that is read: if that is gone, it may have been the first.
+func (c *compactedPast) starts(ctx context.Context) (map[client.TopicPartition]int64, error) {
+	starts, from := map[client.TopicPartition]int64{}, c.selection.StartOf(c.source)
+	if from.IsZero() {
+		return starts, nil
+	}
+	firsts, err := c.topics.Admin.ListOffsetsAfterMilli(ctx, from.UnixMilli(), c.source.Topic)
+	if err := cmp.Or(err, firsts.Error()); err != nil {
+		return nil, fmt.Errorf("cannot list the offsets of topic %s: %w", c.source.Topic, err)
+	}
+	for p, first := range firsts[c.source.Topic] {
+		starts[client.Partition(c.source.Topic, p)] = first.Offset - 1
+	}
+	return starts, nil
+}
+
+func (c *compactedPast) describeLoss(p client.TopicPartition, offset int64) string {
+	var list []string
+	if tables, s := c.selection.WithCurrentRows(c.source); !s.Runs[c.source.ID] || s.NeedsOnlyLatest(c.source) {
+		list = inventory.CurrentRowsRemedy(tables)
+	}
+	list = append(list, "derive the new results from a table of that topic, with GroupBy, Join or JoinForeign", inventory.NoBackfillRemedy)
+	return fmt.Sprintf("topic %s is compacted and has lost offset %d of partition %d, but a stream or a lookup needs all its records%s",
+		p.Topic, offset, p.Partition, remedy.List(list[0], list[1:]...))
+}
+
+// checkCompactedPasts fails if compaction may have been faster than the round that has led to a position.
+func (r *Run) checkCompactedPasts(ctx context.Context, pos *position) error {
+	for _, past := range r.pasts {
+		var loss string
+		if err := r.retry(ctx, func() (err error) { loss, err = past.findLoss(ctx, pos.limitOf); return err }); err != nil {
+			return err
+		} else if loss != "" {
+			return &inventory.RefusedError{Err: fmt.Errorf("cannot backfill: %s", r.topics.Plan.Advice(loss))}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package backfill
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/kafka/topicio"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/state"
+)
+
+// correctionMemory is the budget of the database in which sinks are compared.
+const correctionMemory = 32 << 20
+
+// hasKeysOf reports whether the deployed release has a table, with the keys encoded as in a sink.
+func hasKeysOf(c *inventory.Comparison, table, sink *graph.Node) bool {
+	return c.Backfill.Existing[table.ID] && c.StoredKeyOf(table) == sink.Key
+}
+
+// checkCorrectedSink refuses to correct a sink whose obsolete rows cannot all be found.
+func (ch *checker) checkCorrectedSink(ctx context.Context, sink *graph.Node) error {
+	starts, err := topicio.List(ctx, ch.Client, topicio.LogStart, sink.Topic)
+	if err != nil || slices.Max(slices.Collect(maps.Values(starts))) == 0 {
+		return err
+	}
+	if !slices.ContainsFunc(sink.InputStores(), func(table *graph.Node) bool { return hasKeysOf(ch.comparison, table, sink) }) {
+		ch.refuse("sink topic %s has deleted old records, and no deployed table has its keys in their encoding, so its consumers could keep "+
+			"obsolete rows; write to a new topic", sink.Topic)
+	}
+	return nil
+}
+
+// startCorrections sets r.corrections. It reads each sink once, so that a missing permission shows before the side run.
+func (r *Run) startCorrections(ctx context.Context) (err error) {
+	corrected := r.selection.Corrected()
+	if len(corrected) == 0 {
+		return nil
+	}
+	dir := filepath.Join(r.dir, "corrections")
+	if err := os.RemoveAll(dir); err != nil { // the copies of an earlier attempt may have missed tombstones
+		return err
+	}
+	if r.copies, err = state.Open(state.Options{Dir: dir, FS: r.job.FS, MemoryLimit: correctionMemory, Logger: r.job.Log}); err != nil {
+		return err
+	}
+	for _, topic := range slices.Sorted(maps.Keys(corrected)) {
+		c, err := r.openSinkCorrection(r.copies, corrected[topic])
+		if err != nil {
+			return err
+		}
+		r.corrections = append(r.corrections, c)
+	}
+	return r.followSinks(ctx)
+}
+
+func (r *Run) followSinks(ctx context.Context) error {
+	for _, c := range r.corrections {
+		if err := r.retry(ctx, func() error { return c.catchUp(ctx, r.topics.Client, r.job.Client) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addCorrections adds the differences to the handover. Its restore writes them, so they precede every later update.
+func (g *merger) addCorrections(ctx context.Context) error {
+	for _, c := range g.corrections {
+		file, err := g.out.WriteFile(ctx, c.topic.Name, 0, c.differences)
+		if err != nil {
+			return fmt.Errorf("cannot correct sink topic %s: %w", c.topic.Name, err)
+		}
+		g.manifest.Handover.Corrections = append(g.manifest.Handover.Corrections, file)
+		g.progress.report(fmt.Sprintf("sink topic %s receives %d corrections", c.topic.Name, file.Records))
+	}
+	return nil
+}

@@ -1,0 +1,167 @@
+package backfill
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/savepoint/rows"
+	"github.com/weirstream/weir/internal/storage/savepoint"
+	"github.com/weirstream/weir/state"
+)
+
+// A sinkCorrection finds the differences between an existing sink topic and what the new release would have written there.
+//
+// It compares topics, not stores: a changed Filter or Map has no store, and the new binary cannot compute what the old one made of a row.
+// The side run writes the sink's records to a staging topic, and both topics are copied in every round, so that little is left for the
+// stop. Retention may have deleted a row from the sink that its consumers still have. Every such key is in a deployed table, so the
+// changelogs of those are copied too.
+//
+// All copies use keys with their partition in the sink; see savepoint.PlacedKey.
+type sinkCorrection struct {
+	topic       *flow.Topic
+	partitioner flow.Partitioner
+
+	wanted    *topicCopy      // holds a savepoint.Record
+	published *topicCopy      // holds the digest of the value, or an empty row for a tombstone
+	deployed  []*topicCopy    // hold empty rows
+	latest    map[int32]int64 // the highest timestamp in each partition of the sink
+}
+
+// openSinkCorrection takes all sinks of one topic.
+func (r *Run) openSinkCorrection(db *state.DB, sinks []*graph.Node) (_ *sinkCorrection, err error) {
+	name := sinks[0].Topic
+	c := &sinkCorrection{partitioner: sinks[0].Partitioner, latest: map[int32]int64{}}
+	if c.topic, err = r.topics.Catalog.Topic(name); err != nil {
+		return nil, err
+	}
+	open := func(topic string, convert func(*kgo.Record) (state.Change, bool)) *topicCopy {
+		copied, failure := openTopicCopy(db, fmt.Sprintln(name, topic, len(c.deployed)), topic, convert)
+		err = errors.Join(err, failure)
+		return copied
+	}
+	c.wanted, c.published = open(r.slice.Slice.Staging[name], c.convertWanted), open(name, c.convertPublished)
+	for _, sink := range sinks {
+		for _, table := range sink.InputStores() {
+			if hasKeysOf(r.comparison, table, sink) {
+				c.deployed = append(c.deployed, open(r.topics.Plan.ChangelogTopic(table), func(rec *kgo.Record) (state.Change, bool) {
+					return state.Change{Key: string(c.place(rec.Key)), Value: rec.Value[:0]}, rows.IsRowKey(table, rec.Key)
+				}))
+			}
+		}
+	}
+	return c, err
+}
+
+func (c *sinkCorrection) place(key []byte) []byte {
+	return savepoint.PlacedKey(c.partitioner.Place(key, c.topic.Partitions), key)
+}
+
+func (c *sinkCorrection) convertWanted(r *kgo.Record) (state.Change, bool) {
+	change := state.Change{Key: string(c.place(r.Key))}
+	if r.Value != nil { // plain data cannot fail
+		change.Value, _ = msgpack.Marshal(savepoint.Record{Timestamp: r.Timestamp.UnixMilli(), Value: r.Value, Headers: r.Headers})
+	}
+	return change, true
+}
+
+func (c *sinkCorrection) convertPublished(r *kgo.Record) (state.Change, bool) {
+	c.latest[r.Partition] = max(c.latest[r.Partition], r.Timestamp.UnixMilli())
+	change := state.Change{Key: string(savepoint.PlacedKey(r.Partition, r.Key)), Value: []byte{}}
+	if r.Value != nil {
+		change.Value = digest(r.Value)
+	}
+	return change, r.Key != nil
+}
+
+func digest(value []byte) []byte {
+	sum := sha256.Sum256(value)
+	return sum[:16]
+}
+
+func (c *sinkCorrection) catchUp(ctx context.Context, admin *kgo.Client, options []kgo.Opt) error {
+	err := errors.Join(c.wanted.catchUp(ctx, admin, options), c.published.catchUp(ctx, admin, options))
+	if err == nil && len(c.published.next) != int(c.topic.Partitions) {
+		return fmt.Errorf("sink topic %s has gained partitions during the backfill; deploy again", c.topic.Name)
+	}
+	for _, table := range c.deployed {
+		if err == nil && c.published.partial {
+			err = table.catchUp(ctx, admin, options)
+		}
+	}
+	return err
+}
+
+// differences calls add for each upsert and tombstone. It fails for a record that the topic would reject, which must not be found once
+// the state is being rewritten.
+func (c *sinkCorrection) differences(add func(savepoint.Record) error) error {
+	emit := func(placed []byte, r savepoint.Record) error {
+		partition, key := savepoint.SplitPlacedKey(placed)
+		now := time.Now().UnixMilli()
+		if rejection := c.topic.CheckRecord(key, r.Value, r.Headers, now, now); rejection != nil {
+			return fmt.Errorf("the correction of key %s %w; raise that limit, and deploy again", flow.Text(key), rejection)
+		}
+		// With this time it is neither late for the topic's consumers, nor does it advance their watermarks as the clock would.
+		if r.Key, r.Timestamp = placed, max(r.Timestamp, c.latest[partition]); r.Timestamp == 0 {
+			r.Timestamp = now
+		}
+		return add(r)
+	}
+	err := c.wanted.each(func(placed, row []byte) error {
+		var r savepoint.Record
+		if err := msgpack.Unmarshal(row, &r); err != nil {
+			return err
+		}
+		r.Value = flow.Bytes(r.Value)
+		same := false
+		_, err := c.published.Get(placed, func(published []byte) error { same = bytes.Equal(published, digest(r.Value)); return nil })
+		if err != nil || same {
+			return err
+		}
+		return emit(placed, r)
+	})
+	if err != nil {
+		return err
+	}
+	return c.eachPublishedKey(func(placed []byte) error {
+		_, key := savepoint.SplitPlacedKey(placed) // it may be in another partition, if the topic has grown
+		if isWanted, err := c.wanted.has(c.place(key)); err != nil || isWanted {
+			return err
+		}
+		return emit(placed, savepoint.Record{})
+	})
+}
+
+// eachPublishedKey visits the keys for which a consumer may have a row.
+func (c *sinkCorrection) eachPublishedKey(visit func(placed []byte) error) error {
+	err := c.published.each(func(placed, row []byte) error {
+		if len(row) == 0 {
+			return nil
+		}
+		return visit(placed)
+	})
+	visited := []*topicCopy{c.published}
+	for _, table := range c.deployed {
+		if err != nil {
+			return err
+		}
+		err = table.each(func(placed, _ []byte) error {
+			for _, earlier := range visited {
+				if found, err := earlier.has(placed); err != nil || found {
+					return err
+				}
+			}
+			return visit(placed)
+		})
+		visited = append(visited, table)
+	}
+	return err
+}

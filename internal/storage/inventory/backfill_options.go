@@ -1,0 +1,62 @@
+package inventory
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
+// CurrentRowsRemedy says how to let old records look up the present rows of some tables. It is empty for SQL, which has no such option.
+func CurrentRowsRemedy(tables []*graph.Node) []string {
+	if len(tables) == 0 || remedy.IsSQL(tables[0].Where) {
+		return nil
+	}
+	var options []string
+	for _, table := range tables {
+		options = append(options, fmt.Sprintf("stream.CurrentRows(%q)", table.Declared()))
+	}
+	return []string{"to let old records see today's rows, pass " + strings.Join(options, " and ") + " to Backfill"}
+}
+
+// checkReplayable refuses an operator that would not give its earlier results again, unless the release accepts other ones.
+func (c *comparer) checkReplayable(n *graph.Node) {
+	s := c.Backfill
+	refuse := func(obstacle string, remedies ...string) {
+		remedies = append(remedies, "derive the new results from a deployed table downstream of it", NoBackfillRemedy)
+		c.refuseBackfill("%s %s, so it cannot process old records as it did%s", subjectOf(n), obstacle, remedy.List(remedies[0], remedies[1:]...))
+	}
+	switch globals := slices.DeleteFunc(slices.Clone(n.Globals), s.UsesCurrentRows); {
+	case n.HasWallClockTimers():
+		refuse("has wall-clock timers")
+	case n.Properties().Calls == graph.DurableCalls: // the deployed release has queued records that the side run would count too
+		refuse("makes external calls from a queue")
+	case n.MakesCalls() && !s.Options.RepeatCalls:
+		refuse("makes external calls", "to make them again for all old records, pass stream.RepeatCalls() to Backfill")
+	case len(globals) > 0:
+		refuse("reads a global table, whose past is not kept", CurrentRowsRemedy(globals)...)
+	}
+}
+
+const correctable = "only a topic that receives the Updates of a table without windows, with the same keys and a built-in partitioner, " +
+	"can be corrected"
+
+// checkDeclaredSinks refuses a declaration that asks for the past of an existing sink, if that cannot be given.
+func (c *comparer) checkDeclaredSinks(declared *graph.Node) {
+	s, call := c.Backfill, declared.Backfill
+	isExistingSink := declared.IsSink() && s.Existing[declared.ID]
+	switch unfilled := slices.DeleteFunc(s.Unfilled(declared), func(n *graph.Node) bool { return !n.IsSink() }); {
+	case isExistingSink && !s.Corrects(declared):
+		remedies := []string{"write the past to a new sink", "remove the call at " + call.Where}
+		if c.plan.CanCorrect(declared) {
+			remedies = append(remedies, "to write only the differences, pass stream.CorrectSinks() to Backfill")
+		}
+		c.refuseBackfill("the deployed release already writes %s, which would receive its results twice%s",
+			subjectOf(declared), remedy.List(remedies[0], remedies[1:]...))
+	case call.CorrectSinks && declared.Signature == "" && len(s.Corrected()) == 0 && len(unfilled) > 0: // generated code always asks
+		c.refuseBackfill("%s, and %s is none; remove CorrectSinks at %s, and write the past to a new sink",
+			correctable, subjectOf(unfilled[0]), call.Where)
+	}
+}

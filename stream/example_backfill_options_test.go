@@ -1,0 +1,36 @@
+package stream_test
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+func ExampleCorrectSinks() {
+	top := stream.New("bank")
+	top.Stream(stream.NewTopic("payments", serde.String, serde.Int64)).
+		Filter(func(cents int64) bool { return cents > 0 }). // new in this release
+		GroupByKey().Reduce("balances", func(a, b int64) int64 { return a + b }).
+		Updates().To(stream.NewTopic("accounts", serde.String, serde.Int64))
+	top.Backfill("balances", 1, stream.CorrectSinks())
+
+	_, err := top.Build(stream.Config{Brokers: []string{"localhost:9092"}, StateDir: "state", Deploy: "/backups"})
+	fmt.Println(err)
+	// Output: <nil>
+}
+
+func ExampleCurrentRows() {
+	top := stream.New("shop")
+	countries := top.Table(stream.NewTopic("customers", serde.String, serde.String))
+	top.Stream(stream.NewTopic("orders", serde.String, serde.Int64)).
+		JoinTable(countries, func(_ int64, country string) string { return country }).
+		GroupBy("by-country", stream.Identity).Windowed(window.Tumbling(time.Hour)).Count("hourly").Queried()
+	top.Backfill("hourly", 1, stream.CurrentRows("customers"))
+
+	_, err := top.Build(stream.Config{Brokers: []string{"localhost:9092"}, StateDir: "state", Deploy: "/backups"})
+	fmt.Println(err)
+	// Output: <nil>
+}
