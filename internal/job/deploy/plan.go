@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/topics"
 )
 
 func refusef(format string, args ...any) error {
@@ -86,7 +88,21 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 	case refused:
 		return false, d.comparison.Err()
 	}
-	return true, d.checkStoppable(ctx)
+	return true, errors.Join(d.checkStoppable(ctx), d.checkTopics(ctx))
+}
+
+// checkTopics keeps a release from stopping the deployed one, if it could not start for want of a topic.
+func (d *deployment) checkTopics(ctx context.Context) error {
+	if !d.mustStop() {
+		return nil
+	}
+	problems, err := d.topics.Inspect(ctx)
+	for _, p := range problems {
+		if !p.Warning && (p.Kind == topics.MissingTopic || p.Kind == topics.Creation) {
+			err = errors.Join(err, fmt.Errorf("the release could not start: %s; %s", p.Text, p.Fix))
+		}
+	}
+	return err
 }
 
 // checkStoppable refuses to begin if the running instances would ignore the request to stop.

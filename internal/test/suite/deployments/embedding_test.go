@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -163,6 +164,20 @@ func TestReleaseThatCannotStartStopsNothing(t *testing.T) {
 		require.ErrorContains(t, err, "incompatible schema")
 		w.send("in", 0, "ann=100")
 		w.hasRecords("out", "ann=100")
+	})
+}
+
+func TestReleaseWithAMissingTopicStopsNothing(t *testing.T) {
+	next := balances(1).and(func(top *stream.Topology) { top.Table(topic("other")).Updates().To(topic("absent")) })
+	simulate(t, func(t *testing.T, w *world) {
+		w.start(balances(1))
+		w.settle()
+		_, err := w.try(next, deploy.Options{})
+		require.ErrorContains(t, err, "topic absent does not exist")
+		w.send("in", 0, "ann=100")
+		w.hasRecords("out", "ann=100")
+		kafkatest.CreateTopic(t, w.addrs, "absent", 1, nil)
+		w.deploy(next)
 	})
 }
 

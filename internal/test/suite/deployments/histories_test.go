@@ -273,6 +273,9 @@ func TestProgressOfABackfillIsPublished(t *testing.T) {
 		require.NoError(t, err, last().Status)
 		require.InDelta(t, (200-read)/10, left, 1)
 		require.NoError(t, process.Wait())
-		require.Equal(t, &inspect.Deployment{ID: w.inventory().Deployed.ID, Complete: true, Status: "complete"}, last())
+		done := last()
+		require.Contains(t, done.Outage, "has not started")
+		done.Outage, done.Remedy = "", ""
+		require.Equal(t, &inspect.Deployment{ID: w.inventory().Deployed.ID, Complete: true, Status: "complete"}, done)
 	})
 }
