@@ -94,6 +94,9 @@ func openDirectory(files vfs.FS, path, app, instance string, workers int) (*dire
 	if errors.As(err, &file) || isDenied {
 		return nil, state.AtDirectory(path, err)
 	} else if err != nil {
+		if _, err := d.load(app); errors.Is(err, errclass.ErrRefused) { // waiting for another app's lock would not help
+			return nil, state.AtDirectory(path, err)
+		}
 		return nil, errclass.TryAgain(fmt.Errorf("state directory %s is in use by another process; each instance needs its own: %w", path, err))
 	}
 	d.lock = lock
@@ -103,24 +106,33 @@ func openDirectory(files vfs.FS, path, app, instance string, workers int) (*dire
 	return d, nil
 }
 
-func (d *directory) identify(app, instance string, workers int) error {
-	var stored instanceRecord
+// load reads instance.json, which must not belong to another app. It needs no lock, because save replaces the file atomically.
+func (d *directory) load(app string) (stored instanceRecord, _ error) {
 	f, err := d.fs.Open(filepath.Join(d.path, instanceFile))
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 	case err != nil:
-		return err
+		return stored, err
 	default:
 		b, err := io.ReadAll(f)
 		if err := errors.Join(err, f.Close()); err != nil {
-			return err
+			return stored, err
 		}
 		if err := json.Unmarshal(b, &stored); err != nil { // a power failure can truncate the file
 			stored, d.recordErr = instanceRecord{}, fmt.Errorf("%s: %w", instanceFile, err)
 		}
 	}
 	if stored.App != "" && stored.App != app {
-		return fmt.Errorf("the directory contains the state of app %s, but this app is %s; each app needs its own directory", stored.App, app)
+		return stored, errclass.Refused(fmt.Errorf("the directory contains the state of app %s, but this app is %s; each app needs its own "+
+			"directory", stored.App, app))
+	}
+	return stored, nil
+}
+
+func (d *directory) identify(app, instance string, workers int) error {
+	stored, err := d.load(app)
+	if err != nil {
+		return err
 	}
 	d.owned, d.stableID = stored.App != "", instance != "" || stored.Instance != ""
 	switch {

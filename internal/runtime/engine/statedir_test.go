@@ -12,7 +12,22 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/query/activity"
+	"github.com/weirstream/weir/internal/sys/errclass"
 )
+
+// Two apps of one service get the same directory from FromEnv.
+func TestDirectoryOfAnotherAppIsRefusedEvenIfLocked(t *testing.T) {
+	path := t.TempDir()
+	d, err := openDirectory(nil, path, "shop", "", 1)
+	require.NoError(t, err)
+	_, err = openDirectory(nil, path, "shop", "", 1)
+	require.ErrorIs(t, err, errclass.ErrTryAgain)
+	_, err = openDirectory(nil, path, "audit", "", 1)
+	require.ErrorIs(t, err, errclass.ErrRefused)
+	require.NoError(t, d.close())
+	_, err = openDirectory(nil, path, "audit", "", 1)
+	require.ErrorIs(t, err, errclass.ErrRefused)
+}
 
 // A power failure can truncate instance.json. The instance then gets a new ID and no longer assumes that it owns the
 // state.
