@@ -49,7 +49,11 @@ func (e *Engine) awaitDeployment(ctx context.Context) error {
 func (w *deploymentWait) follow(ctx context.Context) (err error) {
 	e := w.engine
 	for err = w.tail.Sync(ctx); err == nil; err = w.tail.PollFor(ctx, deploymentCheckInterval) {
-		switch inv, _ := w.tail.Current(); {
+		inv, _ := w.tail.Current()
+		if inv.MustWait(e.release()) {
+			e.queries.PublishDeployed(e.cfg.Plan, inv)
+		}
+		switch {
 		case !inv.MustWait(e.release()) && w.replaced && w.hasRun(): // its checks of the topics and the inventory are outdated
 			return fmt.Errorf("%w: its release is back after another one has run; start the instance again", errRestored)
 		case !inv.MustWait(e.release()):

@@ -24,6 +24,9 @@ func (e *Engine) deploy(ctx context.Context) (err error) {
 	if opts.Dest == "" {
 		return nil
 	}
+	if err := e.queries.CheckPort(); err != nil {
+		return err
+	}
 	e.health.setPhase("for its deployment")
 	opts.Dir, opts.Instance, opts.AtStartup, opts.LeaveTrash = e.cfg.StateDir, e.cfg.Instance, true, true
 	if hook := e.cfg.Replaced.Deploy; hook != nil {

@@ -96,7 +96,7 @@ type Engine struct {
 	release      func() string    // see inventory.ReleaseOf
 	restoreSlots *changelog.Slots // limits the consumers that restore tasks
 
-	// Set once by prepare, before any worker starts.
+	// Set once at startup, before any worker starts.
 	bounded bool
 	client  *kgo.Client  // for metadata and admin requests
 	admin   *kadm.Client // wraps client
@@ -205,7 +205,6 @@ func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
 	if err := e.prepare(ctx); err != nil {
 		return e.close(outcome(ctx, bounded, err), false)
 	}
-	e.catalog.LimitTo(e.client)
 	crashed := false
 	defer func() { err = e.close(err, crashed) }()
 	stopServing, err := e.queries.Start(queryservice.Resources{
@@ -216,6 +215,10 @@ func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
 		return err
 	}
 	defer stopServing()
+	if err := e.prepareFirstRound(ctx); err != nil {
+		return outcome(ctx, bounded, err)
+	}
+	e.catalog.LimitTo(e.client)
 	var ends kadm.ListedOffsets
 	if bounded {
 		if ends, err = inputEnds(ctx, e.cfg, e.ends()); err != nil {
@@ -312,6 +315,7 @@ func (e *Engine) runWorkers(runCtx context.Context, end func(string, int32) int6
 	databases := e.newDatabases()
 	control := e.newInventoryWatch()
 	warnOfManyWorkers(e.cfg, e.layout.Tasks)
+	e.queries.Publish(e.cfg.Plan, e.layout) // first, because a query of a local task needs the layout
 	e.workers.start(e.cfg.Workers, func(i int) *worker.Worker {
 		cfg := e.workerConfig(i, end)
 		cfg.KeepMembership, cfg.Control = stay, control
@@ -325,7 +329,6 @@ func (e *Engine) runWorkers(runCtx context.Context, end func(string, int32) int6
 		g.Go(func() error { return w.Run(ctx) })
 		return w
 	})
-	e.queries.Publish(e.cfg.Plan, e.layout)
 	if standbys != nil {
 		g.Go(func() error { return standbys.Run(ctx) })
 	}

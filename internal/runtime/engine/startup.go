@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
-// prepare runs the one-time startup steps that precede the workers.
+// prepare runs the one-time startup steps that precede the query service.
 func (e *Engine) prepare(ctx context.Context) (err error) {
 	e.health.setPhase("for its state directory")
 	if err := e.local.lockDirectory(); err != nil {
@@ -60,9 +60,11 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 	}
 	e.health.setPhase("for its topics")
 	e.catalog = client.NewCatalog(e.admin)
-	if err := e.local.openDB(e.memory.pebble); err != nil {
-		return err
-	}
+	return e.local.openDB(e.memory.pebble)
+}
+
+// prepareFirstRound runs the remaining steps before the workers. A replaced instance waits in it, and forwards queries meanwhile.
+func (e *Engine) prepareFirstRound(ctx context.Context) error {
 	if err := e.prepareTopics(ctx); err != nil {
 		return err
 	}
@@ -73,7 +75,7 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 	e.registerGauges()
 	e.health.setPhase("for transactions of a previous run to be aborted")
 	if e.cfg.ExactlyOnce {
-		e.orphans = &txn.OrphanFencer{Client: cl, Group: e.cfg.Plan.App, Topics: internalTopics(e.cfg.Plan)}
+		e.orphans = &txn.OrphanFencer{Client: e.client, Group: e.cfg.Plan.App, Topics: internalTopics(e.cfg.Plan)}
 		e.orphans.RecordMembers(ctx)
 	}
 	return e.fenceUnusedWorkers(ctx)

@@ -17,7 +17,8 @@ func (e exposedStores) hides(name string) bool {
 	if e.cfg.Stores == nil || slices.Contains(e.cfg.Stores, name) {
 		return false
 	}
-	s, err := e.Service.Store(name)
+	all, _ := e.Service.Stores() // after an error, no store is found
+	s, err := findStore(all, name)
 	return err != nil || !slices.Contains(e.cfg.Stores, s.Name) && !slices.Contains(e.cfg.Stores, cmp.Or(s.Declared, s.Name))
 }
 
@@ -31,7 +32,13 @@ func (e exposedStores) Stores() ([]query.Store, error) {
 }
 
 // Store implements query.Stores. A store that is not exposed looks like one that does not exist.
-func (e exposedStores) Store(name string) (query.Store, error) { return findStore(e, name) }
+func (e exposedStores) Store(name string) (query.Store, error) {
+	stores, err := e.Stores()
+	if err != nil {
+		return query.Store{}, err
+	}
+	return findStore(stores, name)
+}
 
 // QueryPartition implements query.Holder, for forwarded queries without a peer token. Any client could have sent them.
 func (e exposedStores) QueryPartition(ctx context.Context, partition int32, r query.Request) (query.Result, error) {

@@ -15,25 +15,36 @@ var (
 	_ query.Stores = (*Service)(nil)
 )
 
-// Stores implements query.Stores.
-func (s *Service) Stores() ([]query.Store, error) {
+func (s *Service) published() (*topology, error) {
 	if s.stopped.Load() {
 		return nil, query.ErrStopped
 	}
 	if t := s.topology.Load(); t != nil {
-		return t.stores, nil
+		return t, nil
 	}
 	return nil, fmt.Errorf("%w: the app is starting", query.ErrNotReady)
 }
 
-// Store implements query.Stores.
-func (s *Service) Store(name string) (query.Store, error) { return findStore(s, name) }
+// Stores implements query.Stores.
+func (s *Service) Stores() ([]query.Store, error) {
+	t, err := s.published()
+	if err != nil {
+		return nil, err
+	}
+	return t.stores, nil
+}
 
-func findStore(in query.Stores, name string) (query.Store, error) {
-	stores, err := in.Stores()
+// Store implements query.Stores.
+func (s *Service) Store(name string) (query.Store, error) {
+	t, err := s.published()
 	if err != nil {
 		return query.Store{}, err
 	}
+	store, err := findStore(t.stores, name)
+	return store, cmp.Or(err, t.unavailable[store.Name])
+}
+
+func findStore(stores []query.Store, name string) (query.Store, error) {
 	var names []string
 	for _, store := range stores {
 		if store.Name == name || store.Declared != "" && store.Declared == name {

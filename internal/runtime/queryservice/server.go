@@ -56,6 +56,30 @@ func (s *Service) LoadCredentials() (warning string, err error) {
 	return warning, nil
 }
 
+// listen opens the query port. The warning is that of LoadCredentials.
+func (s *Service) listen() (listener net.Listener, warning string, err error) {
+	if warning, err = s.LoadCredentials(); err != nil {
+		return nil, "", err
+	}
+	if listener, err = net.Listen("tcp", s.cfg.Address.Listen); err != nil {
+		return nil, "", fmt.Errorf("cannot listen for queries on %s; choose another address (Config.Queries, -queries or WEIR_QUERIES): %w",
+			s.cfg.Address.Listen, err)
+	}
+	return listener, warning, nil
+}
+
+// CheckPort returns the error that Start would return now. It closes the port again, because clients would wait on one that is not served.
+func (s *Service) CheckPort() error {
+	if s.cfg.Address == nil {
+		return nil
+	}
+	listener, _, err := s.listen()
+	if err != nil {
+		return err
+	}
+	return listener.Close()
+}
+
 // Start attaches the instance's resources and, if Config.Address is set, serves HTTP clients and other instances until
 // stop is called. It must be called once, before Publish.
 func (s *Service) Start(res Resources) (stop func(), err error) {
@@ -64,17 +88,12 @@ func (s *Service) Start(res Resources) (stop func(), err error) {
 	if s.cfg.Address == nil {
 		return s.router.Close, nil
 	}
-	warning, err := s.LoadCredentials()
+	listener, warning, err := s.listen()
 	if err != nil {
 		return nil, err
 	}
 	if warning != "" {
 		s.cfg.Log.Warn(warning)
-	}
-	listener, err := net.Listen("tcp", s.cfg.Address.Listen)
-	if err != nil {
-		return nil, fmt.Errorf("cannot listen for queries on %s; choose another address (Config.Queries, -queries or WEIR_QUERIES): %w",
-			s.cfg.Address.Listen, err)
 	}
 	s.address = s.cfg.Address.Advertised(listener.Addr())
 	warn := &warnings{to: s.cfg.Log, last: map[string]time.Time{}}

@@ -89,8 +89,10 @@ type Service struct {
 // topology is an immutable snapshot of the running plan. It is replaced when the topics that match a pattern change.
 type topology struct {
 	plan   *graph.Plan
-	layout *topics.Layout
+	layout *topics.Layout // nil until the instance can have tasks
 	stores []query.Store
+
+	unavailable map[string]error // by store; see PublishDeployed
 }
 
 // New creates a Service. Its stores report query.ErrNotReady until Publish is called.

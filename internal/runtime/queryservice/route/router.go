@@ -153,7 +153,13 @@ func (r *Router) try(ctx context.Context, since time.Time, s query.Store, partit
 	if gerr != nil {
 		return query.Result{}, fmt.Errorf("%w: %w", errNoGroup, gerr)
 	}
-	t := assignor.Task{Sub: int32(s.Sub), Partition: partition}
+	now, serr := r.cfg.Stores.Store(s.Name) // a query can outlast a deployment
+	if serr != nil {
+		return query.Result{}, serr
+	} else if now.Partitions != s.Partitions {
+		return query.Result{}, fmt.Errorf("%w: its partition count has changed during the query", query.ErrNotReady)
+	}
+	t := assignor.Task{Sub: int32(now.Sub), Partition: partition}
 	owner, isOwned := group.owners[t]
 	cause := err
 	if !isOwned && !opening {
