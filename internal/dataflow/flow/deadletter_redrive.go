@@ -73,6 +73,7 @@ func (r *Route) continueIn(f *Failure, node int32, cause error) {
 		f.Doubt = "the record's other outputs would be repeated"
 	case r.precedes(int(node)): // the other consumers of node have had the record
 		f.FailureSite, f.Window = r.Site.FailureSite, r.Site.Window
+		r.Matched = true // the output is not missing, but in this dead letter
 		if r.Start >= 0 {
 			f.Input = r.Site.Input
 		}

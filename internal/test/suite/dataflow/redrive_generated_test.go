@@ -189,6 +189,9 @@ func TestGeneratedRedrives(t *testing.T) {
 					d.CrashAndWipe()
 				}
 				letters := openLetters(d)
+				for _, l := range letters {
+					require.Empty(t, l.Doubt())
+				}
 				j.random.Shuffle(len(letters), func(a, b int) { letters[a], letters[b] = letters[b], letters[a] })
 				d.Backlog(func() {
 					for _, key := range generatedKeys {

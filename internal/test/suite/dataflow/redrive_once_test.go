@@ -198,3 +198,19 @@ func TestRedriveAfterASinkWasRenamed(t *testing.T) {
 	require.Equal(t, []string{"a!"}, d.Values(third))
 	require.Equal(t, []string{"a!"}, d.Values(audit))
 }
+
+func TestRedriveThatFailsOnTheWayKeepsItsRoute(t *testing.T) {
+	early, late := service{fixed: true}, service{}
+	top, in := withDeadLetters()
+	parts := in.FlatMap(words).TryMap(early.call).FlatMap(words)
+	parts.To(audit)
+	parts.TryMap(late.call).To(out)
+	d := streamtest.New(t, top, streamtest.Partitions(1))
+	d.Send(left, "k", "a b!", at(1))
+	early.fixed, late.fixed = false, true
+	sendLetters(d, openLetters(d))
+	early.fixed = true
+	sendLetters(d, openLetters(d))
+	require.Equal(t, []string{"a", "b!"}, d.Values(out))
+	require.Equal(t, []string{"a", "b!"}, d.Values(audit))
+}
