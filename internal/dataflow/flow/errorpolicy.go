@@ -79,7 +79,12 @@ func (c *Context) Reject(p *Policy, node int32, reason Reason, err error, attemp
 // the record.
 func (c *Context) Try(p *Policy, node int32, f func() error) bool {
 	for attempt := 1; ; attempt++ {
-		err := c.attempt(node, f)
+		var err error
+		if c.Env.Watch == nil { // saves a frame with a deferred call for each record
+			err = catchPanic(f)
+		} else {
+			err = c.timedAttempt(node, f)
+		}
 		if err == nil {
 			return true
 		}
@@ -110,11 +115,9 @@ func isStateError(err error) bool {
 	return errors.As(err, &failed)
 }
 
-// attempt calls the user code in f once, converting a panic to an error.
-func (c *Context) attempt(node int32, f func() error) error {
-	if c.Env.Watch != nil {
-		defer c.Env.Watch.Time(node)()
-	}
+// timedAttempt calls the user code in f once, converting a panic to an error.
+func (c *Context) timedAttempt(node int32, f func() error) error {
+	defer c.Env.Watch.Time(node)()
 	return catchPanic(f)
 }
 
