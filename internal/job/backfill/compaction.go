@@ -61,13 +61,13 @@ func (c *compactedPast) findLoss(ctx context.Context, limit func(client.TopicPar
 	return "", nil
 }
 
-// starts includes the record before the first one that is read: if that is gone, it may have been the first.
+// starts includes the last record before proofTime: if that is gone, it may have been one that is needed.
 func (c *compactedPast) starts(ctx context.Context) (map[client.TopicPartition]int64, error) {
 	starts, from := map[client.TopicPartition]int64{}, c.selection.StartOf(c.source)
 	if from.IsZero() {
 		return starts, nil
 	}
-	firsts, err := c.topics.Admin.ListOffsetsAfterMilli(ctx, from.UnixMilli(), c.source.Topic)
+	firsts, err := c.topics.Admin.ListOffsetsAfterMilli(ctx, proofTime(c.source, from), c.source.Topic)
 	if err := cmp.Or(err, firsts.Error()); err != nil {
 		return nil, fmt.Errorf("cannot list the offsets of topic %s: %w", c.source.Topic, err)
 	}

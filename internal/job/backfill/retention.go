@@ -24,14 +24,23 @@ type expiredSource struct {
 	whole      time.Time // it provably has all records from this time on; zero if there is no such time
 }
 
+// proofTime returns the time in ms below which a record of a source proves that none before it is from start on. Records may be out of
+// order by the bound of the watermark.
+func proofTime(source *graph.Node, start time.Time) int64 {
+	return max(start.UnixMilli()-source.Reader.Strategy.BoundMs(), 0)
+}
+
 // checkRetained notes a source that has lost records which the side run would read.
 func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
 	starts, err := ch.Admin.ListStartOffsets(ctx, n.Topic)
-	from, firsts := ch.selection.StartOf(n), starts
+	from, firsts, proofs := ch.selection.StartOf(n), starts, starts
 	if err == nil && !from.IsZero() {
 		firsts, err = ch.Admin.ListOffsetsAfterMilli(ctx, from.UnixMilli(), n.Topic)
 	}
-	if err := cmp.Or(err, starts.Error(), firsts.Error()); err != nil {
+	if err == nil && !from.IsZero() {
+		proofs, err = ch.Admin.ListOffsetsAfterMilli(ctx, proofTime(n, from), n.Topic)
+	}
+	if err := cmp.Or(err, starts.Error(), firsts.Error(), proofs.Error()); err != nil {
 		return fmt.Errorf("cannot list the offsets of topic %s: %w", n.Topic, err)
 	}
 	var lost []string
@@ -42,9 +51,10 @@ func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
 				from.UTC().Format(time.RFC3339), client.Partition(n.Topic, p))
 		}
 		// An older record shows that none after the start was deleted. For an empty partition, only the retention can.
-		isEmpty, retention := firsts[n.Topic][p].Timestamp < 0, ch.Catalog.Known(n.Topic).RetentionMs
+		proof := proofs[n.Topic][p]
+		isEmpty, retention := proof.Timestamp < 0, ch.Catalog.Known(n.Topic).RetentionMs
 		expiredEarlier := isEmpty && !from.IsZero() && retention != flow.Forever && time.Since(from).Milliseconds() < retention
-		if start > 0 && first <= start && !expiredEarlier {
+		if start > 0 && proof.Offset <= start && !expiredEarlier {
 			lost = append(lost, fmt.Sprintf("partition %d at offset %d", p, start))
 		}
 	}
@@ -56,13 +66,14 @@ func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
 			remedy.List(inventory.NoBackfillRemedy, inventory.CurrentRowsRemedy(tables)...))
 		return nil
 	}
-	whole, err := ch.wholeSince(ctx, n.Topic, starts)
+	whole, err := ch.wholeSince(ctx, n, starts)
 	ch.expired = append(ch.expired, expiredSource{n, lost[:min(len(lost), maxListed)], whole})
 	return err
 }
 
-// wholeSince returns a time that checkRetained accepts for a topic, or zero.
-func (ch *checker) wholeSince(ctx context.Context, topic string, starts kadm.ListedOffsets) (time.Time, error) {
+// wholeSince returns a time that checkRetained accepts for a source, or zero.
+func (ch *checker) wholeSince(ctx context.Context, source *graph.Node, starts kadm.ListedOffsets) (time.Time, error) {
+	topic := source.Topic
 	oldest, err := ch.Admin.ListOffsetsAfterMilli(ctx, 0, topic)
 	if err := cmp.Or(err, oldest.Error()); err != nil {
 		return time.Time{}, fmt.Errorf("cannot list the offsets of topic %s: %w", topic, err)
@@ -72,7 +83,7 @@ func (ch *checker) wholeSince(ctx context.Context, topic string, starts kadm.Lis
 		switch {
 		case starts[topic][p].Offset == 0:
 		case first.Timestamp >= 0:
-			since = max(since, first.Timestamp+1)
+			since = max(since, first.Timestamp+source.Reader.Strategy.BoundMs()+1)
 		case retention == flow.Forever:
 			return time.Time{}, nil
 		default: // a tenth of the retention is left to deploy the release
