@@ -21,6 +21,27 @@ func CurrentRowsRemedy(tables []*graph.Node) []string {
 	return []string{"to let old records see today's rows, pass " + strings.Join(options, " and ") + " to Backfill"}
 }
 
+// neededOptions continues the advice to backfill some stores with the options that checkReplayable would ask for. It may be empty.
+func (c *comparer) neededOptions(stores []*graph.Node) string {
+	existing := map[int]bool{}
+	for _, n := range c.plan.Nodes {
+		_, existing[n.ID] = c.deployed(n)
+	}
+	s := c.plan.Select(stores, existing, func(*graph.Node) bool { return true })
+	runs := s.Nodes(s.Runs)
+	globals := slices.DeleteFunc(slices.Clone(c.plan.Globals), func(table *graph.Node) bool {
+		return !slices.ContainsFunc(runs, func(n *graph.Node) bool { return slices.Contains(n.Globals, table) })
+	})
+	options := CurrentRowsRemedy(globals)
+	if slices.ContainsFunc(runs, func(n *graph.Node) bool { return n.Properties().Calls == graph.AsyncCalls }) {
+		options = append(options, "to repeat the external calls for all old records, pass stream.RepeatCalls() to Backfill")
+	}
+	if len(options) == 0 {
+		return ""
+	}
+	return "; also, " + strings.Join(options, ", and ")
+}
+
 // checkReplayable refuses an operator that would not give its earlier results again, unless the release accepts other ones.
 func (c *comparer) checkReplayable(n *graph.Node) {
 	s := c.Backfill
@@ -40,7 +61,7 @@ func (c *comparer) checkReplayable(n *graph.Node) {
 	}
 }
 
-const correctable = "only a topic that receives the Updates of a table without windows, with the same keys and a built-in partitioner, " +
+const correctable = "only a topic that receives all Updates of a table without windows, with the same keys and a built-in partitioner, " +
 	"can be corrected"
 
 // checkDeclaredSinks refuses a declaration that asks for the past of an existing sink, if that cannot be given.

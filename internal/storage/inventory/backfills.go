@@ -35,7 +35,7 @@ func (c *comparer) backfillRemedy(n *graph.Node) string {
 	for _, store := range stores {
 		calls = append(calls, backfillCall(store, c.entryOf(store).Revision+1, since))
 	}
-	return remedy.At(n.Where, "declare "+strings.Join(calls, " and ")+` and run "streamrun deploy"`)
+	return remedy.At(n.Where, "declare "+strings.Join(calls, " and ")+` and run "streamrun deploy"`) + c.neededOptions(append(stores, n))
 }
 
 func backfillCall(store *graph.Node, revision int, since time.Time) string {
@@ -48,7 +48,7 @@ func backfillCall(store *graph.Node, revision int, since time.Time) string {
 // offerBackfill adds a remedy to the refusal of a store whose rows a backfill could replace.
 func (c *comparer) offerBackfill(change *Change, stored Topic) {
 	if change.Node == nil || change.Role != Changelog || stored.Role != Changelog || stored.Format > state.Format || c.facts.Savepoint ||
-		slices.ContainsFunc(c.plan.Upstream(change.Node), dependsOnThePresent) {
+		slices.ContainsFunc(c.plan.Upstream(change.Node), hasPendingWork) {
 		return
 	}
 	last := &change.Problems[len(change.Problems)-1]
@@ -160,9 +160,9 @@ func (c *comparer) checkBackfill() {
 	c.describeBackfill()
 }
 
-// dependsOnThePresent reports whether an operator may not give its earlier results again.
-func dependsOnThePresent(n *graph.Node) bool {
-	return n.MakesCalls() || n.HasWallClockTimers() || len(n.Globals) > 0
+// hasPendingWork reports whether checkReplayable refuses an operator whatever the options are.
+func hasPendingWork(n *graph.Node) bool {
+	return n.Properties().Calls == graph.DurableCalls || n.HasWallClockTimers()
 }
 
 // checkContinuity refuses a second change to deployed state that the side run must read, or must meet at the cut.

@@ -158,3 +158,23 @@ func TestCallsAreRepeatedOnlyOnRequest(t *testing.T) {
 		require.EqualValues(t, 4+3, calls.Load())
 	})
 }
+
+func TestAdviceToBackfillNamesTheOptionsThatItNeeds(t *testing.T) {
+	priced := func(top *stream.Topology) numbers {
+		return top.Stream(topic("in")).JoinGlobal(top.GlobalTable(topic("other")), all, multiply).
+			MapAsync(1, func(_ context.Context, n int64) (int64, error) { return n, nil })
+	}
+	next := release(func(top *stream.Topology) { priced(top).GroupByKey().Reduce("sums", add).Updates().To(topic("out")) })
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		w.send("other", 0, "all=10")
+		w.start(func(top *stream.Topology) { priced(top).GroupByKey().Count("sums").Updates().To(topic("out")) })
+		w.send("in", 0, "ann=2")
+		w.settle()
+		remedy := w.remedy(next, "the operation is now reduce", `top.Backfill("sums", 1)`)
+		require.Contains(t, remedy, `stream.CurrentRows("other")`)
+		require.Contains(t, remedy, "stream.RepeatCalls()")
+		w.deploy(next.backfill("sums", 1, stream.CurrentRows("other"), stream.RepeatCalls()))
+		w.send("in", 1, "ann=1")
+		w.hasRows("out", "ann=30")
+	})
+}
