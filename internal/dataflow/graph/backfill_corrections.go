@@ -14,14 +14,15 @@ func (p *Plan) sinksOf(topic string) []*Node {
 	return filter(p.Nodes, func(n *Node) bool { return n.Kind == Sink && n.Topic == topic })
 }
 
-// carriesRows reports whether the records of n are the updates of such a table.
+// carriesRows reports whether the records of n are the updates of such a table. After an operator that omits some, such as a filter that
+// selects alerts, the last record of a key depends on intermediate updates. The side run has other ones, and would delete valid records.
 func (n *Node) carriesRows() bool {
 	if n.FromUpdates {
 		return !slices.ContainsFunc(n.InputStores(), func(table *Node) bool { return table.OpenTable == nil })
 	}
 	out := n.Properties().Output
-	keepsKeys := out == Itself || out == OneEach || out == AtMostOne || out == OneBranch
-	return n.Kind == Stateless && keepsKeys && len(n.Parents) == 1 && n.Parents[0].carriesRows()
+	oneEach := out == Itself || out == OneEach
+	return n.Kind == Stateless && oneEach && len(n.Parents) == 1 && n.Parents[0].carriesRows()
 }
 
 // Corrects reports whether n is an existing sink that receives the differences between its topic and the results of the side run.

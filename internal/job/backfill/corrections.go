@@ -35,6 +35,24 @@ func (ch *checker) checkCorrectedSink(ctx context.Context, sink *graph.Node) err
 	return nil
 }
 
+// createStaging creates the topic that takes the place of a sink. It must accept every record that the sink does: a row that the error
+// policy skipped would count as obsolete, and be deleted from the sink.
+func (r *Run) createStaging(ctx context.Context, name, sinkName string) error {
+	sink, err := r.topics.Catalog.Topic(sinkName)
+	if err != nil {
+		return err
+	}
+	if err := r.topics.CreateKeyed(ctx, name, sink.MaxBytes); err != nil {
+		return err
+	}
+	staging, err := r.topics.Catalog.Topic(name)
+	if err == nil && staging.MaxBytes < sink.MaxBytes {
+		return fmt.Errorf("topic %s must hold the rows of sink topic %s, but accepts only %d bytes; raise its max.message.bytes to %d, "+
+			"and deploy again", name, sinkName, staging.MaxBytes, sink.MaxBytes)
+	}
+	return err
+}
+
 // startCorrections sets r.corrections. It reads each sink once, so that a missing permission shows before the side run.
 func (r *Run) startCorrections(ctx context.Context) (err error) {
 	corrected := r.selection.Corrected()

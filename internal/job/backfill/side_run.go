@@ -133,8 +133,11 @@ func (r *Run) Record() *inventory.SideRun { return new(r.record) }
 // Stop.
 func (r *Run) Start(ctx context.Context, dir string, report func(text string)) error {
 	failures := r.slice.Slice.Failures
-	for _, topic := range r.keyedTopics() {
-		if err := r.retry(ctx, func() error { return r.topics.CreateKeyed(ctx, topic) }); err != nil {
+	if err := r.retry(ctx, func() error { return r.topics.CreateKeyed(ctx, failures.Topic, 0) }); err != nil {
+		return err
+	}
+	for sink, staging := range r.slice.Slice.Staging {
+		if err := r.retry(ctx, func() error { return r.createStaging(ctx, staging, sink) }); err != nil {
 			return err
 		}
 	}

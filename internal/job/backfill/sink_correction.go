@@ -115,7 +115,18 @@ func (c *sinkCorrection) differences(add func(savepoint.Record) error) error {
 		}
 		return add(r)
 	}
-	err := c.wanted.each(func(placed, row []byte) error {
+	// Tombstones come first: if the encoding of the keys has changed, a consumer may decode an old and a new one to the same key.
+	err := c.eachPublishedKey(func(placed []byte) error {
+		_, key := savepoint.SplitPlacedKey(placed) // it may be in another partition, if the topic has grown
+		if isWanted, err := c.wanted.has(c.place(key)); err != nil || isWanted {
+			return err
+		}
+		return emit(placed, savepoint.Record{})
+	})
+	if err != nil {
+		return err
+	}
+	return c.wanted.each(func(placed, row []byte) error {
 		var r savepoint.Record
 		if err := msgpack.Unmarshal(row, &r); err != nil {
 			return err
@@ -127,16 +138,6 @@ func (c *sinkCorrection) differences(add func(savepoint.Record) error) error {
 			return err
 		}
 		return emit(placed, r)
-	})
-	if err != nil {
-		return err
-	}
-	return c.eachPublishedKey(func(placed []byte) error {
-		_, key := savepoint.SplitPlacedKey(placed) // it may be in another partition, if the topic has grown
-		if isWanted, err := c.wanted.has(c.place(key)); err != nil || isWanted {
-			return err
-		}
-		return emit(placed, savepoint.Record{})
 	})
 }
 

@@ -87,9 +87,11 @@ func (k *Manager) CreateInventory(ctx context.Context) error {
 	})
 }
 
-// CreateKeyed creates a compacted topic with one partition, unless it exists.
-func (k *Manager) CreateKeyed(ctx context.Context, name string) error {
-	return k.create(ctx, k.spec(name, 1, compactedLog))
+// CreateKeyed creates a compacted topic with one partition, unless it exists. It accepts records of maxBytes, if the brokers allow that.
+func (k *Manager) CreateKeyed(ctx context.Context, name string, maxBytes int32) error {
+	w := k.spec(name, 1, compactedLog)
+	w.sourceBytes = int64(maxBytes)
+	return k.create(ctx, w)
 }
 
 // DeleteByID deletes topics and waits until no broker lists them. A topic that was created again under the same name is spared,

@@ -3,12 +3,14 @@ package deployments
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -134,5 +136,64 @@ func TestSinksThatCannotBeCorrectedAreRefused(t *testing.T) {
 		w.refused(deployed.backfill("failed", 1, stream.CorrectSinks()), deploy.Options{}, "write to a new topic")
 		w.deploy(hourly(0, "out").and(quoted("new")).backfill("new", 1, stream.CorrectSinks()))
 		w.hasRows("new", `"ann"=1`)
+	})
+}
+
+func TestCorrectionLeavesFilteredUpdatesAlone(t *testing.T) {
+	alerts := release(func(top *stream.Topology) {
+		updates := top.Stream(topic("in")).GroupByKey().Reduce("balances", add).Updates()
+		updates.To(topic("out"))
+		updates.Filter(func(n int64) bool { return n < 0 }).To(topic("new"))
+	})
+	simulateForm(t, byCommand, func(_ *testing.T, w *world) {
+		w.start(alerts)
+		w.send("in", 0, "ann=-5")
+		w.settle()
+		w.send("in", 1, "ann=10")
+		w.settle()
+		w.deploy(alerts.backfill("balances", 1, stream.CorrectSinks()))
+		w.hasRecords("new", "ann=-5")
+	})
+}
+
+func TestCorrectionKeepsARowAboveTheDefaultSizeLimit(t *testing.T) {
+	padded := release(func(top *stream.Topology) {
+		top.Table(topic("in"), stream.OnError(stream.DeadLetter("failed"))).Updates().
+			Map(func(n int64) string { return strings.Repeat("x", int(n)) }).To(stream.NewTopic("out", serde.String, serde.String))
+	})
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		raised := map[string]string{"max.message.bytes": "3000000"}
+		kafkatest.SetTopicConfigs(t, w.addrs, "out", raised)
+		w.start(padded)
+		w.send("in", 0, "ann=2000000")
+		w.settle()
+		w.deploy(padded.backfill("out", 1, stream.CorrectSinks()))
+		require.Len(t, w.read("out"), 1)
+
+		next := padded.backfill("out", 2, stream.CorrectSinks())
+		job := w.job(next)
+		job.InternalTopicConfig = map[string]string{"max.message.bytes": "1000000"}
+		_, err := deploy.Run(t.Context(), job, deploy.Options{Dest: w.dest})
+		require.ErrorContains(t, err, "raise its max.message.bytes to 3000000")
+		kafkatest.SetTopicConfigs(t, w.addrs, w.inventory().SideRun.App+"-staged.0-changelog", raised)
+		w.deploy(next)
+		require.Len(t, w.read("out"), 1)
+	})
+}
+
+func TestTombstoneOfAnOldKeyEncodingPrecedesTheRow(t *testing.T) {
+	writing := func(keys serde.Serde[string]) release {
+		return func(top *stream.Topology) {
+			top.Table(topic("in")).Updates().To(stream.NewTopic("single", keys, serde.JSON[int64]()))
+		}
+	}
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		kafkatest.CreateTopic(t, w.addrs, "single", 1, map[string]string{"retention.ms": "-1"})
+		w.start(writing(serde.String))
+		w.send("in", 0, "ann=1")
+		w.settle()
+		w.deploy(writing(serde.JSON[string]()).backfill("single", 1, stream.CorrectSinks()))
+		w.hasRecords("single", "ann=1", "ann=", `"ann"=1`)
+		require.Nil(t, w.read("single")[1].Value)
 	})
 }
