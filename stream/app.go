@@ -38,10 +38,9 @@ type App struct {
 	name    string
 	top     *Topology
 	plan    *graph.Plan
-	brokers []string
 	started atomic.Bool
 
-	commandJob func() *command.Job // nil in package streamtest
+	onKafka *engine.Engine // the same as engine, except in package streamtest, where it is nil
 }
 
 // Build validates the topology and the configuration and returns an App that is ready to run. It opens no connections
@@ -84,9 +83,7 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 		QueriesSecurity: access.Config(cfg.QueriesSecurity), QueriesStores: exposed,
 		QueriesClientLimit: cfg.QueriesClientLimit, Deploy: deployment,
 	})
-	return &App{
-		log: cfg.Logger, name: name, top: top, plan: plan, brokers: cfg.Brokers, engine: e, router: e.Router(), commandJob: e.CommandJob,
-	}, nil
+	return &App{log: cfg.Logger, name: name, top: top, plan: plan, engine: e, router: e.Router(), onKafka: e}, nil
 }
 
 // check validates the configuration and returns all problems as one joined error.
@@ -225,7 +222,7 @@ func (a *App) run(ctx context.Context, toEnd bool) error {
 		return errAlreadyRun
 	}
 	a.log.Info("starting", "app", a.name, "weir", version.Weir())
-	if err := command.CheckMayProcess(a.brokers); err != nil {
+	if err := command.CheckMayProcess(a.onKafka.Brokers()); err != nil {
 		return err
 	}
 	return remedy.Error(a.plan.SQLLocation(), a.engine.Run(ctx, toEnd))

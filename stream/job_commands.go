@@ -89,7 +89,7 @@ func (top *Topology) commandJob(cfg Config) (*command.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	job := app.commandJob()
+	job := app.onKafka.CommandJob()
 	if offline {
 		job.Client = nil
 	}

@@ -25,10 +25,10 @@ var errNoCluster = errors.New("the App of a streamtest.Driver has no cluster; cr
 // Plan compares the app's topology with the application's state in Kafka, like "streamrun plan". It changes nothing, and may be called
 // whether or not the app runs. For a refused release, it returns the plan together with an error that matches [ErrRefused].
 func (a *App) Plan(ctx context.Context) (Plan, error) {
-	if a.commandJob == nil {
+	if a.onKafka == nil {
 		return Plan{}, errNoCluster
 	}
-	r, err := changeplan.Compare(ctx, a.commandJob().Logged("plan"), "")
+	r, err := changeplan.Compare(ctx, a.onKafka.CommandJob().Logged("plan"), "")
 	if err != nil {
 		return Plan{}, err
 	}
@@ -44,12 +44,12 @@ func (a *App) Plan(ctx context.Context) (Plan, error) {
 // See docs/operations/savepoints.md.
 func (a *App) Savepoint(ctx context.Context, dest string) (location string, err error) {
 	switch {
-	case a.commandJob == nil:
+	case a.onKafka == nil:
 		return "", errNoCluster
 	case dest == "":
 		return "", errclass.Refused(errors.New("the destination of a savepoint is empty: give a directory or URL"))
 	}
-	saved, err := take.Take(ctx, a.commandJob().Logged("savepoint"), take.Options{Dest: dest})
+	saved, err := take.Take(ctx, a.onKafka.CommandJob().Logged("savepoint"), take.Options{Dest: dest})
 	if err != nil {
 		return "", err
 	}

@@ -28,6 +28,6 @@ func init() {
 	sagadef.Declare = func(topology any, processor string, d *sagadef.Definition) {
 		topology.(*Topology).graph.DeclareSaga(processor, d)
 	}
-	hooks.JobOf = func(app any) *command.Job { return app.(*App).commandJob() }
+	hooks.JobOf = func(app any) *command.Job { return app.(*App).onKafka.CommandJob() }
 	hooks.Override = func(cfg any, r hooks.Replacements) { cfg.(*Config).testHooks = r }
 }

@@ -162,6 +162,9 @@ func (e *Engine) describe() describe.Running {
 	return describe.Running{Release: e.release(), Topology: describe.Of(e.declared, guarantee)}
 }
 
+// Brokers returns the bootstrap brokers.
+func (e *Engine) Brokers() []string { return e.cfg.Brokers }
+
 // Router returns the router for interactive queries against the whole app. It may be used before Run.
 func (e *Engine) Router() query.Router { return e.queries.Router() }
 
