@@ -16,7 +16,7 @@ import (
 //go:noinline
 func gated[K, V any](t *flow.Env, from *outlet[K, V], n *graph.Node, port int, push flow.Push[K, V]) flow.Push[K, V] {
 	if !operator.IsChange[V]() && t.Router.SavesInput(n.ID) {
-		push = operator.Resumable(t, n.ID, port, push)
+		push = operator.Resumable(t, n.ID, port, readsOnly(n), push)
 	}
 	if n.Rejoins() {
 		push = operator.Via(port, push)

@@ -14,6 +14,7 @@ import (
 	"reflect"
 	"sync"
 
+	"github.com/weirstream/weir/internal/data/serdehooks"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -34,6 +35,7 @@ type Sealed[T any] struct {
 //
 // If the subject has been erased, the error wraps [ErrErased] and is [stream.Permanent]. No error contains the value or the subject.
 func Seal[T any](ctx context.Context, k Keys, subject string, v T) (Sealed[T], error) {
+	serdehooks.NotePersonalData()
 	codec, err := codecOf[T]()
 	if err != nil {
 		return Sealed[T]{}, err
@@ -59,6 +61,7 @@ func Seal[T any](ctx context.Context, k Keys, subject string, v T) (Sealed[T], e
 // Nothing else counts as erased. An unknown key ([ErrUnknownKey]) or corrupt data is a [stream.Permanent] error, and an unavailable key
 // store is a [stream.Temporary] one.
 func (s Sealed[T]) Open(ctx context.Context, k Keys) (v T, erased bool, err error) {
+	serdehooks.NotePersonalData()
 	if s.KeyID == "" && len(s.Data) == 0 {
 		return v, false, nil
 	}

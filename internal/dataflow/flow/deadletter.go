@@ -33,6 +33,7 @@ const (
 const (
 	maxError = 4 << 10
 	maxStack = 16 << 10
+	maxBrief = 256 // of each, in a dead letter that would otherwise be too large
 )
 
 // A letter is a dead letter without its route.
@@ -84,6 +85,9 @@ func (c *Context) sendLetter(l letter, failure *Failure) {
 	if failure != nil {
 		l.headers = c.withRoute(t, l, *failure)
 	}
+	if !l.fits(t, l.headers) {
+		l.headers = withBriefError(l.headers)
+	}
 	now := c.Env.Now()
 	if rejection := t.CheckRecord(l.key, l.value, l.headers, now, now); rejection != nil {
 		c.Fail(&RecordError{Operator: l.operator, Where: c.Where(), Err: fmt.Errorf(
@@ -99,15 +103,30 @@ func (c *Context) withRoute(t *Topic, l letter, f Failure) []kgo.RecordHeader {
 	at := slices.IndexFunc(l.headers, func(h kgo.RecordHeader) bool { return h.Key == HeaderTime })
 	headers := slices.Insert(slices.Clone(l.headers), at, kgo.RecordHeader{Key: HeaderRoute, Value: []byte(f.Encode())})
 	switch {
-	case t.MaxBytes <= 0 || RecordSize(l.key, l.value, headers) <= int(t.MaxBytes):
+	case l.fits(t, withBriefError(headers)):
 		return headers
 	case f.Input != nil:
 		return c.withRoute(t, l, f.withoutInput("the input of the failed operator exceeds max.message.bytes of topic "+t.Name))
-	case RecordSize(l.key, l.value, l.headers) <= int(t.MaxBytes):
+	case l.fits(t, withBriefError(l.headers)):
 		c.Env.Log.Warn("dead letter is too large, so the header that records its path through the topology was omitted and a "+
 			"redrive will rely on the operator name; raise max.message.bytes of the dead-letter topic", "topic", t.Name, "record", c.Where())
 	}
 	return l.headers
+}
+
+func (l letter) fits(t *Topic, headers []kgo.RecordHeader) bool {
+	return t.MaxBytes <= 0 || RecordSize(l.key, l.value, headers) <= int(t.MaxBytes)
+}
+
+// withBriefError returns a copy of headers with only the start of the error and the stack trace, which a redrive does not need.
+func withBriefError(headers []kgo.RecordHeader) []kgo.RecordHeader {
+	headers = slices.Clone(headers)
+	for i, h := range headers {
+		if h.Key == HeaderError || h.Key == HeaderStack {
+			headers[i].Value = []byte(truncate(string(h.Value), maxBrief))
+		}
+	}
+	return headers
 }
 
 // deadLetterHeaders returns the record's headers plus the failure details. A redriven record keeps its attempt count

@@ -11,10 +11,15 @@ import (
 
 // A History lists the restores and backfills that have led to the state of an application, oldest first. Each begins an epoch, and a dead
 // letter names the epoch in which it was written. From that, a task can tell whether the failed record has been processed again since.
-// The inventory stores it, and so does every savepoint. The first epoch has the empty ID, and no entry.
+// The inventory stores it, and so does every savepoint. Without NewHistory, the first epoch has the empty ID and no entry.
 type History []Epoch
 
-// An Epoch begins with a restore or a backfill.
+// NewHistory returns the history of an application that has no offsets. It continues no epoch, because dead letters outlive a reset.
+func NewHistory(id string, nowMs int64) History {
+	return History{{ID: id, Previous: "none", BeganMs: nowMs}}
+}
+
+// An Epoch begins with the first start, a restore or a backfill.
 type Epoch struct {
 	ID       string `json:"id"`
 	Previous string `json:"previous,omitempty"` // the epoch whose state it continues
@@ -121,7 +126,7 @@ func (c *Context) applyHistory(r *Route) {
 	case abandoning != nil:
 		c.settle(r, abandoning)
 	default:
-		r.Doubt = "the inventory does not say whether a restore, a reset or a backfill has processed the record again"
+		r.doubtOriginal("the inventory does not say whether a restore, a reset or a backfill has processed the record again")
 	}
 	var backfills []*Filled
 	for _, e := range later {
@@ -130,6 +135,7 @@ func (c *Context) applyHistory(r *Route) {
 		}
 	}
 	if len(backfills) > 0 && !r.Settled && c.Env.Backfill == nil { // a side run starts with empty stores
+		r.Original = c.originalOffset()
 		c.Env.Router.ExcludeFilled(c.Source.Topic, c.Source.Partition, r, backfills)
 	}
 }
@@ -173,10 +179,18 @@ func (c *Context) applyRewind(r *Route, e *Epoch) {
 
 // settle handles a record whose original the restore of an epoch has read again, unless compaction had removed it.
 func (c *Context) settle(r *Route, e *Epoch) {
-	switch {
-	case !slices.Contains(e.Compacted, c.Source.Topic):
-		r.Settled = true
-	case !r.Overwrites:
-		r.Doubt = cmp.Or(r.Doubt, "a restore has read the record again, unless compaction had removed it")
+	if slices.Contains(e.Compacted, c.Source.Topic) {
+		r.doubtOriginal("a restore has read the record again, unless compaction had removed it")
+		return
+	}
+	r.Settled = true
+}
+
+// doubtOriginal handles a record whose original the state may or may not include. A table can take the record in either case. But one that
+// had accepted the original cannot tell a row that it has not read again from one that was deleted since.
+func (r *Route) doubtOriginal(reason string) {
+	r.MayLackOriginal = true
+	if !r.Overwrites || r.Site.Marked {
+		r.Doubt = cmp.Or(r.Doubt, reason)
 	}
 }

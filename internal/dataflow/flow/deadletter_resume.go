@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/serdehooks"
 	"github.com/weirstream/weir/internal/data/shape"
 	"github.com/weirstream/weir/window"
 )
@@ -31,7 +32,7 @@ type savedValue struct {
 }
 
 // A ResumePoint is an input of an operator at which a redrive can begin. It holds the dead letters of a record until the operator has
-// returned, and only then encodes the record. One that succeeds is therefore neither copied nor encoded.
+// returned, and only then encodes the record. One that succeeds is therefore never encoded.
 type ResumePoint struct {
 	push   reflect.Value // a Push; calling it by reflection saves generic code
 	node   int32
@@ -124,6 +125,9 @@ func (c *Context) holdLetter(l letter, f Failure) {
 }
 
 func (c *Context) saveValue(t reflect.Type, v any) (*savedValue, error) {
+	if serdehooks.SawPersonalData() {
+		return nil, errors.New("the program uses package shred, so it may hold personal data that is not sealed")
+	}
 	codec, err := c.Env.Router.Codec(t)
 	if err != nil {
 		return nil, err

@@ -34,6 +34,9 @@ type Route struct {
 	Settled bool   // the application has processed the original again, so the record is dropped
 	Doubt   string // why the record may repeat an effect; empty if it cannot
 
+	Original        int64 // for Router.ExcludeFilled: the offset of the record before any redrive
+	MayLackOriginal bool  // the state was rebuilt from a topic that may have lost that record
+
 	Path      map[int]bool // the failed operator and the nodes that lead to it
 	Open      map[int]bool // nodes whose output is not restricted
 	Otherwise map[int]bool // the unused outputs of either-or operators on the path

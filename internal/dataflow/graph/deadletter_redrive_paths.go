@@ -97,6 +97,9 @@ func deadLetterTopic(nodes []*Node) string {
 	return ""
 }
 
+// HasDeadLetters reports whether any operator has a dead-letter policy.
+func (p *Plan) HasDeadLetters() bool { return deadLetterTopic(p.Nodes) != "" }
+
 // RouteTo implements flow.Router.
 func (p *Plan) RouteTo(topic string, site flow.FailureSite, from *flow.FailureSite) *flow.Route {
 	g := p.flowFrom(topic)

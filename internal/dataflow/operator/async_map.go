@@ -71,6 +71,9 @@ func (m MapAsync[K, V, U]) Open(t *flow.Env) flow.Push[K, V] {
 		noStore: noStore{node: int(m.Node)}, user: m, exec: t.Async(), task: t, synchronous: t.Synchronous[int(m.Node)],
 		last: map[string]*pending[K, V, U]{}, retry: retryCopier[V](m.Policy),
 	}
+	if t.Router != nil && t.Router.SavesInput(int(m.Node)) { // a dead letter needs the value as it was before the call
+		op.retry = ArgumentCopier[V]()
+	}
 	t.Register(op)
 	return op.push
 }

@@ -1,6 +1,9 @@
 package operator
 
-import "github.com/weirstream/weir/internal/dataflow/flow"
+import (
+	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+)
 
 // Gate keeps redriven records off the edge between two nodes, unless it is on their route.
 //
@@ -34,16 +37,24 @@ func Via[K, V any](input int, next flow.Push[K, V]) flow.Push[K, V] {
 	}
 }
 
-// Resumable makes an input of a node a flow.ResumePoint.
+// Resumable makes an input of a node a flow.ResumePoint. Unless the node only reads values, it may change one before it fails.
 //
 //go:noinline
-func Resumable[K, V any](t *flow.Env, node, port int, next flow.Push[K, V]) flow.Push[K, V] {
+func Resumable[K, V any](t *flow.Env, node, port int, readsOnly bool, next flow.Push[K, V]) flow.Push[K, V] {
 	point := new(flow.ResumePoint)
+	var copyValue deepcopy.Func[V]
+	if !readsOnly {
+		copyValue = ArgumentCopier[V]()
+	}
 	push := func(c *flow.Context, k K, v V) {
+		unchanged := v
+		if !c.Deleted {
+			unchanged = copyValue.Of(v)
+		}
 		outer := point.Enter(c)
 		next(c, k, v)
 		if point.Leave(c, outer) {
-			point.Save(c, k, v)
+			point.Save(c, k, unchanged)
 		}
 	}
 	t.AddResumePoint(node, port, point, push)

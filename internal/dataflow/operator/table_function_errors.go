@@ -81,6 +81,8 @@ func (op *table[K, V]) rewrites(c *flow.Context, key []byte) bool {
 		return false
 	case r == nil && c.Deleted:
 		return false
+	case c.Route().MayLackOriginal && c.Route().Site.Forced && (r == nil || r.Time <= c.Time):
+		return true
 	case r == nil && c.ReplacesItsOriginal(), r != nil && (c.MarkedByRecord(op.Node(), key) || !c.Route().Site.Marked && r.Time <= c.Time):
 		return true
 	}

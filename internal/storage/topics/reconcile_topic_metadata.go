@@ -81,6 +81,7 @@ func (k *Manager) recordTopology(l *Layout, facts inventory.Facts) inventoryChan
 		}
 		c := inventory.Compare(k.Plan, l.Tasks, has, facts)
 		c.Next.RecordStart(k.Release)
+		k.beginHistory(has, c.Next, facts)
 		return c.Next, c.StartErr()
 	}
 }

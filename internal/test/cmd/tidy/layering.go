@@ -40,7 +40,7 @@ var sharedInternals = map[string][]string{
 	"internal/data/nullkeys":   {"bridge"},
 	"internal/data/remedy":     {"serde", "registry", "event", "bridge"},
 	"internal/data/sagadef":    {"event"},
-	"internal/data/serdehooks": {"serde"},
+	"internal/data/serdehooks": {"serde", "event"},
 	"internal/kafka/client":    {"bridge"},
 	"internal/runtime/ingest":  {"bridge"},
 }

@@ -212,6 +212,7 @@ func TestRedriveBothFormatsOnEmbeddedBroker(t *testing.T) {
 	letters, err := dlq.Open(t.Context(), kafkatest.NewClient(t, addrs), dead.Name)
 	require.NoError(t, err)
 	require.NoError(t, letters.Each(t.Context(), func(l *dlq.Letter) error {
+		l.FirstSeen = time.Now() // a letter from before the first start would be from before a reset
 		r, err := letters.Redrive(l)
 		if err == nil && l.ID.Offset != 1 { // the old letter stands in for that one
 			kafkatest.Produce(t, addrs, r)
