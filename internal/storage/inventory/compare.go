@@ -142,7 +142,8 @@ func (c *comparer) compareTopic(name string, t Topic, partitions int32) {
 		c.describeData(&change, from)
 		c.compareContents(&change, &t, stored)
 	}
-	if t.Role != DatabaseLog && (len(c.stored.Inputs) > 0 || c.facts.Stateless) && (!recorded || stored.Unused != nil) {
+	isDeployed := len(c.stored.Inputs) > 0 || c.stored.Outline != nil || c.facts.Stateless
+	if t.Role != DatabaseLog && isDeployed && (!recorded || stored.Unused != nil) {
 		c.stopFirst("%s is not part of the deployed version", change.subject())
 	}
 	if len(change.Migrate) == 0 { // the fields of a new type hold the old values, so a rollback must not drop them
@@ -309,7 +310,11 @@ func (c *comparer) checkRestoreMark() {
 
 // compareStructure finds changes that the consumer group would reject while the deployed version runs.
 func (c *comparer) compareStructure(p *graph.Plan) {
-	if c.stored.Inputs == nil {
+	const otherTasks = "the sub-topologies have other inputs or stores, or another order"
+	if c.stored.Inputs == nil { // the deployed version has yet to commit all its offsets
+		if was := c.stored.Outline; was != nil && len(c.Reasons) == 0 && !was.hasTasksOf(p) {
+			c.stopFirst(otherTasks)
+		}
 		return
 	}
 	inputs, external := inputsOf(p), func(topic string) bool { return c.nodes[topic] == nil && c.stored.Topics[topic].Role == "" }
@@ -328,7 +333,7 @@ func (c *comparer) compareStructure(p *graph.Plan) {
 		}
 	}
 	if len(c.Reasons) == 0 && c.stored.Structure != "" && c.stored.Structure != StructureOf(p) {
-		c.stopFirst("the sub-topologies have other inputs or stores, or another order")
+		c.stopFirst(otherTasks)
 	}
 	if len(c.Reasons) == 0 && c.stored.Aliases != "" && c.stored.Aliases != c.Next.Aliases {
 		c.stopFirst("the field aliases are now %s but were %s", c.Next.Aliases, c.stored.Aliases)

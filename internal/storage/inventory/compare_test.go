@@ -223,3 +223,11 @@ func TestRestoreRaisesLayoutAndStopsStartup(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, stored.Control, version{}.compare(t, decoded, Facts{}).Next.Control)
 }
+
+func TestCompareBeforeTheInputsAreRecorded(t *testing.T) {
+	stored := version{}.compare(t, nil, Facts{}).Next
+	otherInput := version{change: func(_ *graph.Graph, n *graph.Node) { n.Parents[0].Topic = "other" }}
+	require.Equal(t, Rolling, version{}.compare(t, stored, Facts{}).Verdict)
+	require.Equal(t, StopFirst, version{stores: []string{"balances", "other"}}.compare(t, stored, Facts{}).Verdict)
+	require.Equal(t, StopFirst, otherInput.compare(t, stored, Facts{}).Verdict)
+}

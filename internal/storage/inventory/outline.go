@@ -103,6 +103,14 @@ func (o *Outline) Continuing(earlier *Outline) *Outline {
 	return o
 }
 
+// hasTasksOf reports whether the sub-topologies of p have the same stores and inputs. The topics of a pattern may come and go.
+func (o *Outline) hasTasksOf(p *graph.Plan) bool {
+	return slices.EqualFunc(o.Subs, p.Subs, func(was SubOutline, is *graph.Sub) bool {
+		hasMoved := func(n *graph.Node) bool { return !slices.Contains(was.Changelogs, p.ChangelogTopic(n)) }
+		return !slices.ContainsFunc(is.Stores, hasMoved) && (p.ReadsPattern(is) || slices.Equal(was.Inputs, sourceTopics(p, is)))
+	})
+}
+
 // InputsOf returns the topics that the task of a changelog reads, or nil if they are unknown. o may be nil.
 func (o *Outline) InputsOf(changelog string) []string {
 	if o != nil {
