@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -15,15 +16,19 @@ func TestTableDoesNotReturnToOffsetsThatOutlivedIt(t *testing.T) {
 	})
 	simulateForm(t, byCommand, func(t *testing.T, w *world) {
 		w.start(balances(1))
-		w.send("other", 0, "ann=100")
+		w.send("other", 0, clockKey(0)+"=100")
 		id := w.deploy(lookups)
 		w.settle()
 		w.deployWith(balances(1), deploy.Options{Rollback: id})
-		w.send("other", 1, "bob=200")
+		kafkatest.SetTopicConfigs(t, w.addrs, "other", map[string]string{"cleanup.policy": "compact"})
+		for range 3 { // compaction moves the start of this partition past its offset
+			w.send("other", 1, clockKey(1)+"=200")
+		}
+		w.cluster.Compact()
 		again := lookups.rebuilt()
 		w.deploy(again.following(w.remedy(again, "already read from topic other", "top.Backfill")))
-		w.send("in", 2, "ann=1", "bob=2")
-		w.hasRecords("new", "ann=101", "bob=202")
+		w.send("in", 2, clockKey(0)+"=1", clockKey(1)+"=2")
+		w.hasRecords("new", clockKey(0)+"=101", clockKey(1)+"=202")
 	})
 }
 

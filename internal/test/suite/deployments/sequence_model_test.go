@@ -1,8 +1,12 @@
 package deployments
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,8 +29,11 @@ const (
 type branch struct {
 	on          bool
 	store, sink string
-	factor      int64 // multiplies the records of the stream
-	bonus       bool  // a total has a second field
+	factor      int64        // multiplies the records of the stream
+	bonus       bool         // a total has a second field
+	calls       bool         // the stream passes MapAsync
+	global      bool         // the stream looks up a constant in a global table
+	outage      *atomic.Bool // records become dead letters while it is set; may be nil
 }
 
 // A program is the source code of a generated release.
@@ -35,7 +42,9 @@ type program struct {
 	branches  [branchKinds]branch
 	revisions map[string]int // by store
 	since     time.Time
-	calls     string // other declarations, as printed
+	options   []stream.BackfillOption // others, from remedies
+	corrects  bool                    // the backfill of the total corrects its sink
+	calls     string                  // other declarations, as printed
 }
 
 func (p program) stores() (names []string) {
@@ -52,7 +61,8 @@ func (p program) stores() (names []string) {
 
 func (p program) release() release {
 	return release(func(top *stream.Topology) {
-		in := top.Stream(topic("in"))
+		in := top.Stream(topic("in"), stream.OnError(stream.DeadLetter("failed")))
+		top.GlobalTable(topic("new")).Queried()
 		in.GroupByKey().Count("records").Updates().To(topic(p.marker))
 		for kind, b := range p.branches {
 			if b.on {
@@ -60,8 +70,12 @@ func (p program) release() release {
 			}
 		}
 		for _, store := range p.stores() {
+			options := append(slices.Clip(p.options), stream.Since(p.since))
+			if p.corrects && store == p.branches[totalBranch].store {
+				options = append(options, stream.CorrectSinks())
+			}
 			if revision := p.revisions[store]; revision > 0 {
-				top.Backfill(store, revision, stream.Since(p.since))
+				top.Backfill(store, revision, options...)
 			}
 		}
 	}).following(p.calls)
@@ -74,21 +88,34 @@ type (
 
 func (t bonusTotal) number() int64 { return t.Sum + 1_000_000*t.Bonus }
 
+func (b branch) scale(n int64) (int64, error) {
+	if b.outage != nil && b.outage.Load() {
+		return 0, errors.New("out of service")
+	}
+	return b.factor * n, nil
+}
+
 func (b branch) build(top *stream.Topology, kind int, in stream.Stream[string, int64]) stream.Stream[string, int64] {
 	if kind == viewBranch {
 		return top.Table(topic("other")).GroupBy(b.store+"-groups", all).Reduce(b.store, add, subtract).Updates()
 	}
-	switch in = in.Map(func(n int64) int64 { return b.factor * n }); {
+	if b.calls {
+		in = in.MapAsync(2, func(_ context.Context, n int64) (int64, error) { return n, nil })
+	}
+	if b.global {
+		in = in.JoinGlobal(top.GlobalTable(topic("new")), all, add)
+	}
+	switch in = in.TryMap(b.scale); {
 	case kind == lookupBranch:
 		return in.JoinTable(top.Table(topic("other")), add)
 	case kind == hourlyBranch:
 		return in.GroupBy(b.store+"-groups", all).Windowed(window.Tumbling(time.Hour)).Reduce(b.store, add).Final().SelectKeyRecord(bounds)
 	case b.bonus:
 		return in.GroupByKey().Aggregate(b.store, func() (t bonusTotal) { return },
-			func(t bonusTotal, n int64) bonusTotal { return bonusTotal{t.Sum + n, t.Bonus + n} }).Updates().Map(bonusTotal.number)
+			func(t bonusTotal, n int64) bonusTotal { return bonusTotal{t.Sum + n, t.Bonus + n} }).Map(bonusTotal.number).Updates()
 	}
 	return in.GroupByKey().Aggregate(b.store, func() (t plainTotal) { return },
-		func(t plainTotal, n int64) plainTotal { return plainTotal{t.Sum + n} }).Updates().Map(func(t plainTotal) int64 { return t.Sum })
+		func(t plainTotal, n int64) plainTotal { return plainTotal{t.Sum + n} }).Map(func(t plainTotal) int64 { return t.Sum }).Updates()
 }
 
 type streamRecord struct {
@@ -179,7 +206,9 @@ func (o *oracle) deploy(t *testing.T, next program, isRollback bool) {
 			if o.restart(kind, from) && continues {
 				require.Contains(t, next.calls, fmt.Sprintf("DroppedBefore(%q", is.store), "history is lost without consent")
 			}
-			if was.on && was.sink == is.sink {
+			if next.corrects && kind == totalBranch {
+				delete(o.rows, is.sink)
+			} else if was.on && was.sink == is.sink {
 				is.sink = ""
 			}
 			for _, r := range o.stream {

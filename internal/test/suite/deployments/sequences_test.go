@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/stream"
 )
 
 var sequenceCount = flag.Int("sequences", 3, "number of generated sequences of deployments")
@@ -32,6 +34,7 @@ type sequence struct {
 	oracle   oracle
 	names    int
 	minute   int
+	outage   atomic.Bool
 	outcomes map[string]int
 }
 
@@ -58,8 +61,10 @@ func (s *sequence) play() {
 	kafkatest.SetTopicConfigs(s.t, s.addrs, "other", map[string]string{"cleanup.policy": "compact"})
 	first := program{marker: s.newTopic(), revisions: map[string]int{}}
 	for kind := range first.branches {
-		first.branches[kind] = branch{store: s.newName(), sink: s.newTopic(), factor: 1}
+		first.branches[kind] = branch{store: s.newName(), sink: s.newTopic(), factor: 1, calls: s.rng.IntN(4) == 0, global: s.rng.IntN(4) == 0}
 	}
+	first.branches[totalBranch].outage = &s.outage
+	s.send("new", 0, "all=0")
 	s.oracle = oracle{running: first, table: map[string]int64{}, rows: map[string]map[string]int64{}, records: map[string][]string{}}
 	s.start(first.release())
 	s.feed()
@@ -92,6 +97,7 @@ func (s *sequence) newTopic() string {
 // edited returns the next release. It does not know which edits are safe.
 func (s *sequence) edited(p program) program {
 	p.marker, p.calls, p.revisions = s.newTopic(), "", maps.Clone(p.revisions)
+	p.options, p.corrects = nil, s.rng.IntN(2) == 0
 	for range 1 + s.rng.IntN(3) {
 		switch b, edit := &p.branches[s.rng.IntN(branchKinds)], s.rng.IntN(8); {
 		case !b.on || edit < 2:
@@ -111,7 +117,7 @@ func (s *sequence) edited(p program) program {
 	return p
 }
 
-// feed changes the table, and then extends the stream in both partitions. Older input may then be deleted.
+// feed changes the table, and then extends the stream in both partitions. It redrives what has failed, and may delete older input.
 func (s *sequence) feed() {
 	o, key := &s.oracle, func() string { return fmt.Sprint("k", s.rng.IntN(4)) }
 	older, err := s.admin.ListEndOffsets(s.t.Context(), "in")
@@ -121,6 +127,7 @@ func (s *sequence) feed() {
 	o.table[changed] = int64(1000 * (s.minute + 1))
 	s.send("other", s.minute, deleted, fmt.Sprint(changed, "=", o.table[changed]))
 	s.settle()
+	s.outage.Store(s.rng.IntN(4) == 0)
 	for range 2 {
 		s.minute += 1 + s.rng.IntN(40)
 		for _, key := range []string{key(), clockKey(0), clockKey(1)} {
@@ -135,6 +142,11 @@ func (s *sequence) feed() {
 		}
 	}
 	s.settle()
+	if s.outage.Swap(false) {
+		s.redrive(nil)
+		s.settle()
+		s.deleteRecords("failed")
+	}
 	if s.rng.IntN(4) == 0 {
 		_, err := s.admin.DeleteRecords(s.t.Context(), older.Offsets())
 		require.NoError(s.t, err)
@@ -162,7 +174,7 @@ func (s *sequence) check() {
 
 var (
 	generatedName = regexp.MustCompile(`\bn\d{3}\b`)
-	particulars   = regexp.MustCompile(`(?s)[,;].*| (and store )?n\d{3}| since .*`)
+	particulars   = regexp.MustCompile(`(?s)[,;].*| (and store )?n\d{3}| since .*| at \S+`)
 )
 
 // attempt deploys and starts a release. It returns the ID of the deployment, or the first reason of the refusal with its remedies.
@@ -205,7 +217,11 @@ func (s *sequence) follow(p *program, subject, choice string) (followed bool) {
 	case strings.Contains(choice, "remove the Backfill call"):
 		clear(p.revisions)
 	case strings.Contains(choice, "give it another name"):
-		p.branches[i].store = s.newName()
+		p.branches[i].store, p.calls = s.newName(), "" // they may name the store; those that are needed are printed again
+	case strings.Contains(choice, "stream.RepeatCalls()"):
+		p.options = append(p.options, stream.RepeatCalls())
+	case strings.Contains(choice, `stream.CurrentRows("new")`):
+		p.options = append(p.options, stream.CurrentRows("new"))
 	case strings.Contains(choice, "write to another topic"):
 		p.branches[i].sink = s.newTopic()
 	case strings.Contains(choice, "with the deployed version"):
