@@ -43,6 +43,7 @@ func (r *Run) Merge(ctx context.Context, out *savepoint.Savepoint, m *savepoint.
 	defer func() { _ = side.Delete(ctx) }() // its directory is removed in the end
 	g := &merger{Run: r, whole: r.topics.Plan, side: side, out: out, manifest: m}
 	g.live, g.reached = offsetsByPartition(m.Handover.Committed), offsetsByPartition(side.Manifest.Offsets)
+	maps.DeleteFunc(g.live, func(p client.TopicPartition, _ savepoint.Offset) bool { return r.hasObsoleteOffsets(p.Topic) })
 	if err := errors.Join(g.checkSources(), g.checkFrontiers()); err != nil {
 		return err
 	}
@@ -99,23 +100,12 @@ func (g *merger) checkSources() error {
 		if g.isCopy(in.node) {
 			want.Offset, isRead = t.Ends[in.Partition], true
 		}
-		got := g.reached[in.TopicPartition].Offset
-		if isRead && got > want.Offset && g.returnsForBackfill(in) { // the side run has begun after the offset that an earlier release left
-			want.Offset, want.Epoch = got, -1
-			g.live[in.TopicPartition] = want
-		}
-		if isRead && got != want.Offset {
+		if got := g.reached[in.TopicPartition].Offset; isRead && got != want.Offset {
 			return fmt.Errorf("%w: it is at offset %d of %v, instead of %d; if offsets were reset, raise the revision of Backfill",
 				ErrMismatch, got, in.TopicPartition, want.Offset)
 		}
 	}
 	return nil
-}
-
-// returnsForBackfill reports whether an input is a source that the deployed release does not read, and that feeds only what is filled.
-func (g *merger) returnsForBackfill(in input) bool {
-	return in.node.Kind == graph.Source && !g.isCopy(in.node) && !g.manifest.Inventory.Knows(in.Topic) &&
-		len(g.selection.Unfilled(g.whole.Nodes[in.node.ID])) == 0
 }
 
 // checkFrontiers verifies that a store which both applications have has closed the same windows in both. Each of its sinks is written

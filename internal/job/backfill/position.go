@@ -43,6 +43,7 @@ func (r *Run) readPosition(ctx context.Context) (*position, error) {
 			return nil, fmt.Errorf("cannot read the committed offsets of consumer group %s: %w", whole.App, err)
 		}
 	}
+	maps.DeleteFunc(pos.offsets, func(p client.TopicPartition, _ checkpoint.Offset) bool { return r.hasObsoleteOffsets(p.Topic) })
 	// The markers of a commit may reach a changelog after its offsets have become stable, so its limit is the high watermark.
 	ends, err := r.listOffsets(ctx, topicio.HighWatermark, func(n *graph.Node) bool { return r.isCopy(n) })
 	if err == nil {
@@ -53,6 +54,15 @@ func (r *Run) readPosition(ctx context.Context) (*position, error) {
 	}
 	maps.Copy(pos.ends, ends)
 	return pos, nil
+}
+
+// hasObsoleteOffsets reports whether the deployed release does not read a source, and all that it feeds is filled. It then counts as a
+// new input: the offsets of an earlier release may have expired, and would hide the later rows of a table from lookups.
+func (r *Run) hasObsoleteOffsets(topic string) bool {
+	s := r.selection
+	return !r.comparison.Next.Knows(topic) && slices.ContainsFunc(s.Nodes(s.Runs), func(n *graph.Node) bool {
+		return n.Kind == graph.Source && n.Topic == topic && len(s.Unfilled(n)) == 0
+	})
 }
 
 func (r *Run) isCopy(source *graph.Node) bool { return r.slice.Slice.Tables[source.ID] != nil }

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -57,6 +58,7 @@ func (c *comparer) compareHistories() {
 		next := c.Next.Topics[change.Topic]
 		next.Coverage, next.Sources = c.coverageOf(change), c.sourcesOf(change)
 		c.Next.Topics[change.Topic], change.Start = next, next.Coverage.describe()
+		c.compareNewSources(change)
 		if c.hasGap(change) && len(change.Problems) == 0 && c.holdsData(change, change) && !c.dropped(change, "") {
 			change.refuseIncomplete("%s was dropped, and its old rows lack the records processed since %s%s", change.subject(),
 				c.storedEntry(change).Unused.Format(unusedLayout),
@@ -153,4 +155,19 @@ func (c *comparer) position(store *graph.Node) Coverage {
 		}
 	}
 	return at
+}
+
+// compareNewSources refuses to give open windows the rest of a topic that the application has been reading without them.
+func (c *comparer) compareNewSources(store *Change) {
+	n, included := store.Node, c.storedEntry(store).Sources
+	if !n.ClosesRows() || included == nil || store.Action == Backfilled || len(store.Problems) > 0 || c.isNew(store) {
+		return
+	}
+	for _, source := range c.plan.RecordSources(n) {
+		if _, had := included[source.Topic]; !had && !source.Matched && c.hasRead(source.Topic) && !slices.Contains(n.FromNow, source.Topic) {
+			store.refuseIncomplete("%s gains topic %s as an input, but its open windows would lack the records already read from it%s",
+				store.subject(), source.Topic,
+				remedy.List(emptyRemedy, fmt.Sprintf("to accept that, declare top.FromNow(%q, %q)", store.Name, source.Topic)))
+		}
+	}
 }

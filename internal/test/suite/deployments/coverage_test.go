@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
 )
 
 func TestSinceDiscardsHistoryOnlyWithConsent(t *testing.T) {
@@ -143,4 +144,23 @@ func TestBackfillDiscardsAFormerSourceOnlyWithConsent(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestWindowGainsATopicThatWasReadOnlyWithConsent(t *testing.T) {
+	sums := func(merges bool) release {
+		return func(top *stream.Topology) {
+			in, other := top.Stream(topic("in")), top.Stream(topic("other"))
+			if other.To(topic("new")); merges {
+				in = in.Merge(other)
+			}
+			in.GroupByKey().Windowed(window.Tumbling(time.Hour)).Reduce("hourly", add).Final().SelectKeyRecord(bounds).To(topic("out"))
+		}
+	}
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		w.start(sums(false))
+		w.send("other", 0, "ann=200")
+		w.settle()
+		w.deploy(sums(true).following(w.remedy(sums(true), "gains topic other", "top.FromNow")))
+		w.start(sums(true))
+	})
 }

@@ -19,6 +19,7 @@ import (
 
 var (
 	printedCall  = regexp.MustCompile(`top\.(\w+)\("(.*?)"(?:, (?:"(.*?)"|(?:time\.UnixMilli\()?(\d+)))?`)
+	printedDrop  = regexp.MustCompile(`pass --drop (\S+)`)
 	printedSince = regexp.MustCompile(`stream\.Since(?: to Backfill, with |\()time\.UnixMilli\((\d+)\)`)
 )
 
@@ -85,7 +86,13 @@ func (w *world) restoreAndStart(r release, o restore.Options, beforeRestore ...f
 		step()
 	}
 	o.Savepoint, o.Execute, o.Backup = saved.Location, true, w.dest
-	require.NoError(w.t, restore.Run(w.t.Context(), w.job(r), o))
+	if err := restore.Run(w.t.Context(), w.job(r), o); err != nil { // it asks before it deletes a store that an earlier release has dropped
+		for _, flag := range printedDrop.FindAllStringSubmatch(err.Error(), -1) {
+			o.Drop = append(o.Drop, flag[1])
+		}
+		require.NotEmpty(w.t, o.Drop, "%v", err)
+		require.NoError(w.t, restore.Run(w.t.Context(), w.job(r), o))
+	}
 	w.start(r)
 }
 

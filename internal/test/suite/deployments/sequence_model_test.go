@@ -31,20 +31,25 @@ type branch struct {
 	store, sink string
 	factor      int64        // multiplies the records of the stream
 	bonus       bool         // a total has a second field
+	looksUp     bool         // the stream is joined with the table
+	renamed     bool         // the store is declared with renameSuffix
 	calls       bool         // the stream passes MapAsync
 	global      bool         // the stream looks up a constant in a global table
 	outage      *atomic.Bool // records become dead letters while it is set; may be nil
 }
 
+const renameSuffix = "-renamed"
+
 // A program is the source code of a generated release.
 type program struct {
-	marker    string // a sink that tells it from all other releases
-	branches  [branchKinds]branch
-	revisions map[string]int // by store
-	since     time.Time
-	options   []stream.BackfillOption // others, from remedies
-	corrects  bool                    // the backfill of the total corrects its sink
-	calls     string                  // other declarations, as printed
+	marker      string // a sink that tells it from all other releases
+	branches    [branchKinds]branch
+	revisions   map[string]int // by store
+	since       time.Time
+	options     []stream.BackfillOption // others, from remedies
+	currentRows bool                    // they include CurrentRows for the table
+	corrects    bool                    // the backfill of the total corrects its sink
+	calls       string                  // other declarations, as printed
 }
 
 func (p program) stores() (names []string) {
@@ -53,7 +58,7 @@ func (p program) stores() (names []string) {
 			names = append(names, b.store)
 		}
 	}
-	if p.branches[lookupBranch].on || p.branches[viewBranch].on {
+	if p.branches[viewBranch].on || slices.ContainsFunc(p.branches[:], func(b branch) bool { return b.on && b.looksUp }) {
 		names = append(names, "other")
 	}
 	return names
@@ -96,8 +101,16 @@ func (b branch) scale(n int64) (int64, error) {
 }
 
 func (b branch) build(top *stream.Topology, kind int, in stream.Stream[string, int64]) stream.Stream[string, int64] {
+	name := b.store
+	if b.renamed && kind != lookupBranch {
+		name += renameSuffix
+		top.Renamed(b.store, name)
+	}
 	if kind == viewBranch {
-		return top.Table(topic("other")).GroupBy(b.store+"-groups", all).Reduce(b.store, add, subtract).Updates()
+		return top.Table(topic("other")).GroupBy(b.store+"-groups", all).Reduce(name, add, subtract).Updates()
+	}
+	if b.looksUp {
+		in = in.JoinTable(top.Table(topic("other")), add)
 	}
 	if b.calls {
 		in = in.MapAsync(2, func(_ context.Context, n int64) (int64, error) { return n, nil })
@@ -107,14 +120,14 @@ func (b branch) build(top *stream.Topology, kind int, in stream.Stream[string, i
 	}
 	switch in = in.TryMap(b.scale); {
 	case kind == lookupBranch:
-		return in.JoinTable(top.Table(topic("other")), add)
+		return in
 	case kind == hourlyBranch:
-		return in.GroupBy(b.store+"-groups", all).Windowed(window.Tumbling(time.Hour)).Reduce(b.store, add).Final().SelectKeyRecord(bounds)
+		return in.GroupBy(b.store+"-groups", all).Windowed(window.Tumbling(time.Hour)).Reduce(name, add).Final().SelectKeyRecord(bounds)
 	case b.bonus:
-		return in.GroupByKey().Aggregate(b.store, func() (t bonusTotal) { return },
+		return in.GroupByKey().Aggregate(name, func() (t bonusTotal) { return },
 			func(t bonusTotal, n int64) bonusTotal { return bonusTotal{t.Sum + n, t.Bonus + n} }).Map(bonusTotal.number).Updates()
 	}
-	return in.GroupByKey().Aggregate(b.store, func() (t plainTotal) { return },
+	return in.GroupByKey().Aggregate(name, func() (t plainTotal) { return },
 		func(t plainTotal, n int64) plainTotal { return plainTotal{t.Sum + n} }).Map(func(t plainTotal) int64 { return t.Sum }).Updates()
 }
 
@@ -122,6 +135,7 @@ type streamRecord struct {
 	key    string
 	value  int64
 	minute int
+	row    int64 // of its key in the table at that time, or 0
 }
 
 // An oracle computes the sinks of a sequence of releases. It forgets no input, and reads nothing from the job.
@@ -129,6 +143,7 @@ type oracle struct {
 	running program
 	filled  map[string]int // the revisions of the running stores
 	stream  []streamRecord
+	unread  int // the first minute after the stream
 	table   map[string]int64
 
 	totals    map[string]bonusTotal
@@ -149,6 +164,11 @@ func (o *oracle) setRow(sink, key string, n int64) {
 
 // process gives a record of the stream to a branch. If its sink is empty, the results go nowhere.
 func (o *oracle) process(kind int, b branch, r streamRecord) {
+	if b.looksUp && r.row == 0 {
+		return
+	} else if b.looksUp {
+		r.value += r.row
+	}
 	switch n := b.factor * r.value; kind {
 	case totalBranch:
 		t := o.totals[r.key]
@@ -168,9 +188,7 @@ func (o *oracle) process(kind int, b branch, r streamRecord) {
 			o.hours[start] += n
 		}
 	case lookupBranch:
-		if row, ok := o.table[r.key]; ok {
-			o.records[b.sink] = append(o.records[b.sink], fmt.Sprint(r.key, "=", n+row))
-		}
+		o.records[b.sink] = append(o.records[b.sink], fmt.Sprint(r.key, "=", n))
 	case viewBranch:
 		sum := int64(0)
 		for _, row := range o.table {
@@ -204,7 +222,7 @@ func (o *oracle) deploy(t *testing.T, next program, isRollback bool) {
 			continue
 		case revision > o.filled[is.store]:
 			if o.restart(kind, from) && continues {
-				require.Contains(t, next.calls, fmt.Sprintf("DroppedBefore(%q", is.store), "history is lost without consent")
+				require.Contains(t, next.calls, `DroppedBefore("`+is.store, "history is lost without consent")
 			}
 			if next.corrects && kind == totalBranch {
 				delete(o.rows, is.sink)
@@ -212,12 +230,15 @@ func (o *oracle) deploy(t *testing.T, next program, isRollback bool) {
 				is.sink = ""
 			}
 			for _, r := range o.stream {
+				if next.currentRows {
+					r.row = o.table[r.key]
+				}
 				if r.minute >= from {
 					o.process(kind, is, r)
 				}
 			}
 		case !continues:
-			o.restart(kind, o.stream[len(o.stream)-1].minute+1)
+			o.restart(kind, o.unread)
 		}
 		if filled[is.store] = revision; !isRollback {
 			filled[is.store] = max(revision, o.filled[is.store])

@@ -1,6 +1,7 @@
 package deployments
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -23,9 +24,15 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-var sequenceCount = flag.Int("sequences", 3, "number of generated sequences of deployments")
+var (
+	sequenceCount = flag.Uint64("sequences", 4, "number of generated sequences of deployments")
+	firstSequence = flag.Uint64("sequences.first", 0, "seed of the first sequence")
+	maxReleases   = flag.Int("sequences.releases", 6, "most releases in a sequence, after its first")
+)
 
-const releasesPerSequence = 8
+var crashPoints = []restore.Point{
+	deploy.AfterFollow, deploy.AfterSavepoint, deploy.AfterStop, deploy.AfterHandover, restore.AfterMark, restore.AfterRows,
+}
 
 // A sequence deploys random releases while retention and compaction remove input.
 type sequence struct {
@@ -41,7 +48,7 @@ type sequence struct {
 // Every accepted release equals the oracle in its sinks, and the printed remedies lead to an accepted release.
 func TestSequencesOnExpiringTopics(t *testing.T) {
 	outcomes := map[string]int{}
-	for seed := range uint64(*sequenceCount) {
+	for seed := *firstSequence; seed < *firstSequence+*sequenceCount; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulateForm(t, byCommand, func(_ *testing.T, w *world) {
 				(&sequence{world: w, rng: rand.New(rand.NewPCG(seed, 0)), outcomes: outcomes}).play()
@@ -53,7 +60,7 @@ func TestSequencesOnExpiringTopics(t *testing.T) {
 		attempts += n
 	}
 	for _, outcome := range slices.Sorted(maps.Keys(outcomes)) {
-		t.Logf("%5.1f%% of %d attempts: %s", 100*float64(outcomes[outcome])/float64(attempts), attempts, outcome)
+		t.Logf("%5d, %4.1f%% of %d attempts: %s", outcomes[outcome], 100*float64(outcomes[outcome])/float64(attempts), attempts, outcome)
 	}
 }
 
@@ -61,16 +68,20 @@ func (s *sequence) play() {
 	kafkatest.SetTopicConfigs(s.t, s.addrs, "other", map[string]string{"cleanup.policy": "compact"})
 	first := program{marker: s.newTopic(), revisions: map[string]int{}}
 	for kind := range first.branches {
-		first.branches[kind] = branch{store: s.newName(), sink: s.newTopic(), factor: 1, calls: s.rng.IntN(4) == 0, global: s.rng.IntN(4) == 0}
+		first.branches[kind] = branch{
+			on: s.rng.IntN(2) == 0, store: s.newName(), sink: s.newTopic(), factor: 1, calls: s.rng.IntN(4) == 0, global: s.rng.IntN(4) == 0,
+		}
 	}
+	first.branches[lookupBranch].looksUp, first.branches[totalBranch].looksUp = true, s.rng.IntN(2) == 0
 	first.branches[totalBranch].outage = &s.outage
 	s.send("new", 0, "all=0")
-	s.oracle = oracle{running: first, table: map[string]int64{}, rows: map[string]map[string]int64{}, records: map[string][]string{}}
+	s.oracle = oracle{table: map[string]int64{}, rows: map[string]map[string]int64{}, records: map[string][]string{}}
+	s.oracle.deploy(s.t, first, false)
 	s.start(first.release())
 	s.feed()
 	var previous program
 	undoable := ""
-	for range releasesPerSequence {
+	for range 1 + s.rng.IntN(*maxReleases) {
 		if undoable != "" && s.rng.IntN(4) == 0 {
 			_, _ = s.attempt(previous, undoable) // a binary cannot follow remedies, so after a refusal the deployed one continues
 			undoable = ""
@@ -97,7 +108,7 @@ func (s *sequence) newTopic() string {
 // edited returns the next release. It does not know which edits are safe.
 func (s *sequence) edited(p program) program {
 	p.marker, p.calls, p.revisions = s.newTopic(), "", maps.Clone(p.revisions)
-	p.options, p.corrects = nil, s.rng.IntN(2) == 0
+	p.options, p.currentRows, p.corrects = nil, false, s.rng.IntN(2) == 0
 	for range 1 + s.rng.IntN(3) {
 		switch b, edit := &p.branches[s.rng.IntN(branchKinds)], s.rng.IntN(8); {
 		case !b.on || edit < 2:
@@ -105,7 +116,7 @@ func (s *sequence) edited(p program) program {
 		case edit < 4:
 			p.branches[totalBranch].bonus = !p.branches[totalBranch].bonus
 		case edit == 4:
-			b.factor++
+			b.factor, b.renamed = b.factor+1, !b.renamed
 		default:
 			b.factor++
 			p.revisions[b.store]++
@@ -122,6 +133,7 @@ func (s *sequence) feed() {
 	o, key := &s.oracle, func() string { return fmt.Sprint("k", s.rng.IntN(4)) }
 	older, err := s.admin.ListEndOffsets(s.t.Context(), "in")
 	require.NoError(s.t, err)
+	s.minute++
 	deleted, changed := key(), key()
 	delete(o.table, deleted)
 	o.table[changed] = int64(1000 * (s.minute + 1))
@@ -131,9 +143,9 @@ func (s *sequence) feed() {
 	for range 2 {
 		s.minute += 1 + s.rng.IntN(40)
 		for _, key := range []string{key(), clockKey(0), clockKey(1)} {
-			r := streamRecord{key, 1 + s.rng.Int64N(9), s.minute}
+			r := streamRecord{key, 1 + s.rng.Int64N(9), s.minute, o.table[key]}
 			s.send("in", r.minute, fmt.Sprint(r.key, "=", r.value))
-			o.stream = append(o.stream, r)
+			o.stream, o.unread = append(o.stream, r), r.minute+1
 			for kind, b := range o.running.branches {
 				if b.on {
 					o.process(kind, b, r)
@@ -174,15 +186,24 @@ func (s *sequence) check() {
 
 var (
 	generatedName = regexp.MustCompile(`\bn\d{3}\b`)
-	particulars   = regexp.MustCompile(`(?s)[,;].*| (and store )?n\d{3}| since .*| at \S+`)
+	particulars   = regexp.MustCompile(`(?s)[,;].*| (and store )?n\d{3}(-renamed)?| since .*| at \S+`)
 )
 
 // attempt deploys and starts a release. It returns the ID of the deployment, or the first reason of the refusal with its remedies.
 func (s *sequence) attempt(p program, rollback string) (id, refusal string) {
-	done, err := s.try(p.release(), deploy.Options{Rollback: rollback})
+	before, options := s.inventory(), deploy.Options{}
+	if s.rng.IntN(5) == 0 {
+		options = crashAt(crashPoints[s.rng.IntN(len(crashPoints))])
+	}
+	options.Rollback = rollback
+	done, err := s.try(p.release(), options)
+	if errors.Is(err, errCrash) {
+		done, err = s.try(p.release(), deploy.Options{Rollback: rollback})
+	}
 	fmt.Fprintf(&s.log, "attempt at minute %d: %+v, rollback %q: %v\n", s.minute, p, rollback, err)
 	if err != nil {
 		require.ErrorAs(s.t, err, new(*inventory.RefusedError))
+		require.Equal(s.t, before, s.inventory(), "a refusal has changed the inventory")
 		refusal = remedy.Lines(err.Error())[0]
 		s.outcomes["refused: "+particulars.ReplaceAllString(refusal, "")]++
 		return "", refusal
@@ -218,29 +239,34 @@ func (s *sequence) follow(p *program, subject, choice string) (followed bool) {
 		clear(p.revisions)
 	case strings.Contains(choice, "give it another name"):
 		p.branches[i].store, p.calls = s.newName(), "" // they may name the store; those that are needed are printed again
-	case strings.Contains(choice, "stream.RepeatCalls()"):
-		p.options = append(p.options, stream.RepeatCalls())
-	case strings.Contains(choice, `stream.CurrentRows("new")`):
-		p.options = append(p.options, stream.CurrentRows("new"))
 	case strings.Contains(choice, "write to another topic"):
 		p.branches[i].sink = s.newTopic()
 	case strings.Contains(choice, "with the deployed version"):
 		s.restoreAndStart(s.oracle.running.release(), restore.Options{})
+		s.settle()
 	default:
 		return p.declare(choice)
 	}
 	return true
 }
 
-// declare adds the declarations that a remedy prints, and reports whether it has any. No store is ever renamed.
+// declare adds the declarations that a remedy prints, and reports whether it has any. Every rename is already declared.
 func (p *program) declare(choice string) (found bool) {
+	if strings.Contains(choice, "stream.RepeatCalls()") {
+		p.options, found = append(p.options, stream.RepeatCalls()), true
+	}
+	for _, table := range []string{"new", "other"} {
+		if strings.Contains(choice, fmt.Sprintf("stream.CurrentRows(%q)", table)) {
+			p.options, p.currentRows, found = append(p.options, stream.CurrentRows(table)), p.currentRows || table == "other", true
+		}
+	}
 	if since := sinceIn(choice); !since.IsZero() {
 		p.since, found = since, true
 	}
 	for _, call := range printedCall.FindAllStringSubmatch(choice, -1) {
 		switch call[1] {
 		case "Backfill":
-			p.revisions[call[2]], found = int(number(call[4])), true
+			p.revisions[strings.TrimSuffix(call[2], renameSuffix)], found = int(number(call[4])), true
 		case "Dropped", "DroppedBefore":
 			p.calls, found = p.calls+call[0]+") ", true
 		}
