@@ -42,9 +42,19 @@ type Report struct {
 	FixedSources []string `json:"fixed_sources,omitempty"` // the job stops if one of these topics gains partitions
 }
 
-// WriteText prints the comparison, and a note on the fixed sources.
+// WriteText prints the comparison, and notes on what it cannot check.
 func (r Report) WriteText(w io.Writer) {
 	r.Comparison.WriteText(w)
+	var views []string
+	for _, c := range r.Changes { // the functions of a store with a signature are compared
+		if c.Node != nil && c.Node.IsView() && c.Node.Signature == "" && (c.Action == inventory.Kept || c.Action == inventory.Renamed) {
+			views = append(views, c.Name)
+		}
+	}
+	if len(views) > 0 {
+		fmt.Fprintf(w, "\nNote: Go functions cannot be compared. If one that feeds %s has changed, backfill that store.\n",
+			strings.Join(views, " or "))
+	}
 	if len(r.FixedSources) > 0 {
 		fmt.Fprintf(w, "\nNote: adding partitions to %s stops the job. A Repartition upstream of the state avoids that.\n",
 			strings.Join(r.FixedSources, " or "))

@@ -147,3 +147,26 @@ func TestBackfillOfChangesHasEveryChange(t *testing.T) {
 		w.hasRecords("new", "ann=-10", "ann=5", "ann=1")
 	})
 }
+
+func TestNewTableOfAnExpiredTopicStartsFromNow(t *testing.T) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		w.start(balances(1))
+		w.send("in", 0, "ann=100")
+		w.settle()
+		w.deleteRecords("in")
+		latest := balances(1).and(func(top *stream.Topology) { top.Table(topic("in")).Updates().To(topic("new")) })
+		w.refused(latest.backfill("in", 1), deploy.Options{}, "read table in with Stream and ToTable")
+		w.deploy(balances(1).and(func(top *stream.Topology) { top.Stream(topic("in")).ToTable("latest").Updates().To(topic("new")) }))
+		w.send("in", 1, "bob=5")
+		w.hasRows("new", "bob=5")
+	})
+}
+
+func TestPlanNamesTheViewsWhoseFunctionsItTrusts(t *testing.T) {
+	simulateForm(t, embedded, func(t *testing.T, w *world) {
+		w.start(withTotal)
+		plan, err := w.app.Plan(t.Context())
+		require.NoError(t, err)
+		require.Contains(t, plan.Report, "If one that feeds total has changed, backfill that store")
+	})
+}
