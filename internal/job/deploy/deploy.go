@@ -145,7 +145,11 @@ func (d *deployment) execute(ctx context.Context) (err error) {
 	case d.control.Restoring != nil:
 		return d.restoreHandover(ctx, d.control.Restoring.Location)
 	}
-	guarded, files, release := reserveDisk(ctx, cmp.Or(d.job.FS, vfs.Default), d.dir)
+	live := d.opts.Dir
+	if d.opts.AtStartup { // the directory is this instance's own
+		live = ""
+	}
+	guarded, files, release := reserveDisk(ctx, cmp.Or(d.job.FS, vfs.Default), d.dir, live)
 	d.job.FS = files
 	handover, err := d.replace(guarded)
 	release() // the rest needs no more space, and must not be interrupted

@@ -27,7 +27,8 @@ const (
 var errNoSpace = errors.New("the deployment has stopped, so as not to fill the disk")
 
 // A diskReserve keeps the scratch space from filling its disk, which usually also holds the state of a running instance. Half of the
-// space that is free without the scratch files stays free, up to maxReserve. It is safe for concurrent use.
+// space that is free without the scratch files stays free, and as much as a compaction of that state may write, up to maxReserve. It is safe
+// for concurrent use.
 //
 // The Pebble databases write through it, because they flush their memtables even after the work was canceled. All other files are
 // written by steps that end with their context, so it suffices to watch the free space for those.
@@ -39,13 +40,15 @@ type diskReserve struct {
 }
 
 // reserveDisk returns a context that ends with errNoSpace when the reserve is reached. A file system that does not report its free space
-// has no reserve.
-func reserveDisk(ctx context.Context, files vfs.FS, dir string) (_ context.Context, _ vfs.FS, release func()) {
+// has no reserve. live is the directory with the state of running instances and with dir, or "".
+func reserveDisk(ctx context.Context, files vfs.FS, dir, live string) (_ context.Context, _ vfs.FS, release func()) {
 	usage, err := files.GetDiskUsage(dir)
 	if err != nil || usage.TotalBytes == 0 {
 		return ctx, files, func() {}
 	}
-	r := &diskReserve{FS: files, dir: dir, bytes: min((usage.AvailBytes+sizeOf(dir))/2, maxReserve)}
+	scratch := sizeOf(dir)
+	state := max(sizeOf(live), scratch) - scratch
+	r := &diskReserve{FS: files, dir: dir, bytes: min(max((usage.AvailBytes+scratch)/2, state), maxReserve)}
 	ctx, r.reached = context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -45,7 +46,7 @@ func (d *smallDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 
 func TestBackfillLeavesDiskSpaceToTheRunningJob(t *testing.T) {
 	const rows = 8000
-	for _, kiB := range []int64{100, 1000} { // it runs out in different steps
+	for kiB, liveKiB := range map[int64]int64{100: 0, 1000: 0, 20_000: 9900} { // it runs out in different steps
 		t.Run(fmt.Sprint(kiB), func(t *testing.T) {
 			simulateForm(t, byCommand, func(t *testing.T, w *world) {
 				w.start(accounts)
@@ -56,6 +57,7 @@ func TestBackfillLeavesDiskSpaceToTheRunningJob(t *testing.T) {
 				w.send("in", 0, records...)
 				w.settle()
 				next, disk := withTotal.backfill("total", 1), &smallDisk{FS: vfs.Default, dir: t.TempDir(), size: kiB << 10}
+				require.NoError(t, os.WriteFile(filepath.Join(disk.dir, "state"), make([]byte, liveKiB<<10), 0o600))
 				job := w.job(next)
 				job.FS = disk
 				_, err := deploy.Run(t.Context(), job, deploy.Options{Dest: w.dest, Dir: disk.dir})
