@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -35,6 +36,8 @@ type branch struct {
 	renamed     bool         // the store is declared with renameSuffix
 	calls       bool         // the stream passes MapAsync
 	global      bool         // the stream looks up a constant in a global table
+	copies      bool         // a view sums a copy of the table
+	laterSink   string       // replaces sink in the next release
 	outage      *atomic.Bool // records become dead letters while it is set; may be nil
 }
 
@@ -50,6 +53,8 @@ type program struct {
 	currentRows bool                    // they include CurrentRows for the table
 	corrects    bool                    // the backfill of the total corrects its sink
 	calls       string                  // other declarations, as printed
+	dropState   []string
+	migrates    bool // the total drops its second field by Migrate
 }
 
 func (p program) stores() (names []string) {
@@ -73,6 +78,9 @@ func (p program) release() release {
 			if b.on {
 				b.build(top, kind, in).To(topic(b.sink))
 			}
+		}
+		if p.migrates {
+			top.Migrate(p.branches[totalBranch].name(), func(t bonusTotal) (plainTotal, error) { return plainTotal{t.Sum}, nil })
 		}
 		for _, store := range p.stores() {
 			options := append(slices.Clip(p.options), stream.Since(p.since))
@@ -100,14 +108,24 @@ func (b branch) scale(n int64) (int64, error) {
 	return b.factor * n, nil
 }
 
+func (b branch) name() string {
+	if b.renamed {
+		return b.store + renameSuffix
+	}
+	return b.store
+}
+
 func (b branch) build(top *stream.Topology, kind int, in stream.Stream[string, int64]) stream.Stream[string, int64] {
-	name := b.store
+	name := b.name()
 	if b.renamed && kind != lookupBranch {
-		name += renameSuffix
 		top.Renamed(b.store, name)
 	}
 	if kind == viewBranch {
-		return top.Table(topic("other")).GroupBy(b.store+"-groups", all).Reduce(name, add, subtract).Updates()
+		table := top.Table(topic("other"))
+		if b.copies {
+			table = table.Updates().ToTable(b.store + "-copy")
+		}
+		return table.GroupBy(b.store+"-groups", all).Reduce(name, add, subtract).Updates()
 	}
 	if b.looksUp {
 		in = in.JoinTable(top.Table(topic("other")), add)
@@ -145,6 +163,8 @@ type oracle struct {
 	stream  []streamRecord
 	unread  int // the first minute after the stream
 	table   map[string]int64
+	copied  map[string]int64 // the rows that the view sums
+	retired map[string]retiredStore
 
 	totals    map[string]bonusTotal
 	hours     map[int]int64 // the open window, by its first minute
@@ -153,6 +173,12 @@ type oracle struct {
 
 	rows    map[string]map[string]int64 // by sink of updates
 	records map[string][]string         // by other sink
+}
+
+// A retiredStore is what a history held when it last ran.
+type retiredStore struct {
+	totals           map[string]bonusTotal
+	oldest, revision int
 }
 
 func (o *oracle) setRow(sink, key string, n int64) {
@@ -191,7 +217,7 @@ func (o *oracle) process(kind int, b branch, r streamRecord) {
 		o.records[b.sink] = append(o.records[b.sink], fmt.Sprint(r.key, "=", n))
 	case viewBranch:
 		sum := int64(0)
-		for _, row := range o.table {
+		for _, row := range o.copied {
 			sum += row
 		}
 		o.setRow(b.sink, "all", sum)
@@ -217,6 +243,9 @@ func (o *oracle) deploy(t *testing.T, next program, isRollback bool) {
 	for _, kind := range []int{totalBranch, hourlyBranch} {
 		was, is := o.running.branches[kind], next.branches[kind]
 		continues, revision := was.on && was.store == is.store, next.revisions[is.store]
+		if was.on {
+			o.retired[was.store] = retiredStore{o.totals, o.oldest, o.filled[was.store]}
+		}
 		switch {
 		case !is.on:
 			continue
@@ -239,15 +268,43 @@ func (o *oracle) deploy(t *testing.T, next program, isRollback bool) {
 			}
 		case !continues:
 			o.restart(kind, o.unread)
+			o.resume(kind, is, next.dropState)
 		}
 		if filled[is.store] = revision; !isRollback {
 			filled[is.store] = max(revision, o.filled[is.store])
 		}
 	}
 	for key, total := range o.totals {
-		if !next.branches[totalBranch].bonus {
+		if b := next.branches[totalBranch]; b.on && !b.bonus {
 			o.totals[key] = bonusTotal{Sum: total.Sum}
 		}
 	}
+	o.deployView(next, filled, isRollback)
 	o.running, o.filled = next, filled
+}
+
+// resume gives a returning history its old rows, if the release asks for them. Its open windows are partial.
+func (o *oracle) resume(kind int, b branch, dropState []string) {
+	if old := o.retired[b.store]; slices.Contains(dropState, b.name()) {
+		if o.filled[b.store] = old.revision; kind == totalBranch {
+			o.totals, o.oldest = old.totals, old.oldest
+		}
+	}
+}
+
+// deployView determines the rows of the view. A new copy lacks those of a deployed table, unless that is filled again.
+func (o *oracle) deployView(next program, filled map[string]int, isRollback bool) {
+	const table = "other"
+	was, is := o.running.branches[viewBranch], next.branches[viewBranch]
+	switch {
+	case !is.copies, !slices.Contains(o.running.stores(), table), next.revisions[table] > o.filled[table]:
+		o.copied = maps.Clone(o.table)
+	case !was.copies || was.store != is.store:
+		o.copied = map[string]int64{}
+	}
+	if slices.Contains(next.stores(), table) {
+		if filled[table] = next.revisions[table]; !isRollback {
+			filled[table] = max(filled[table], o.filled[table])
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package deployments
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -76,6 +77,7 @@ func (s *sequence) play() {
 	first.branches[totalBranch].outage = &s.outage
 	s.send("new", 0, "all=0")
 	s.oracle = oracle{table: map[string]int64{}, rows: map[string]map[string]int64{}, records: map[string][]string{}}
+	s.oracle.retired = map[string]retiredStore{}
 	s.oracle.deploy(s.t, first, false)
 	s.start(first.release())
 	s.feed()
@@ -83,6 +85,7 @@ func (s *sequence) play() {
 	undoable := ""
 	for range 1 + s.rng.IntN(*maxReleases) {
 		if undoable != "" && s.rng.IntN(4) == 0 {
+			previous.dropState = nil
 			_, _ = s.attempt(previous, undoable) // a binary cannot follow remedies, so after a refusal the deployed one continues
 			undoable = ""
 		} else {
@@ -109,6 +112,13 @@ func (s *sequence) newTopic() string {
 func (s *sequence) edited(p program) program {
 	p.marker, p.calls, p.revisions = s.newTopic(), "", maps.Clone(p.revisions)
 	p.options, p.currentRows, p.corrects = nil, false, s.rng.IntN(2) == 0
+	p.dropState, p.migrates = nil, false
+	for kind := range p.branches {
+		b := &p.branches[kind]
+		if b.sink, b.laterSink = cmp.Or(b.laterSink, b.sink), ""; b.copies { // the oracle follows a copy through one release
+			b.copies, b.store, b.sink = false, s.newName(), s.newTopic()
+		}
+	}
 	for range 1 + s.rng.IntN(3) {
 		switch b, edit := &p.branches[s.rng.IntN(branchKinds)], s.rng.IntN(8); {
 		case !b.on || edit < 2:
@@ -137,6 +147,8 @@ func (s *sequence) feed() {
 	deleted, changed := key(), key()
 	delete(o.table, deleted)
 	o.table[changed] = int64(1000 * (s.minute + 1))
+	delete(o.copied, deleted)
+	o.copied[changed] = o.table[changed]
 	s.send("other", s.minute, deleted, fmt.Sprint(changed, "=", o.table[changed]))
 	s.settle()
 	s.outage.Store(s.rng.IntN(4) == 0)
@@ -195,7 +207,8 @@ func (s *sequence) attempt(p program, rollback string) (id, refusal string) {
 	if s.rng.IntN(5) == 0 {
 		options = crashAt(crashPoints[s.rng.IntN(len(crashPoints))])
 	}
-	options.Rollback = rollback
+	options.Rollback, s.dropState = rollback, p.dropState
+	defer func() { s.dropState = nil }()
 	done, err := s.try(p.release(), options)
 	if errors.Is(err, errCrash) {
 		done, err = s.try(p.release(), deploy.Options{Rollback: rollback})
@@ -244,11 +257,37 @@ func (s *sequence) follow(p *program, subject, choice string) (followed bool) {
 	case strings.Contains(choice, "with the deployed version"):
 		s.restoreAndStart(s.oracle.running.release(), restore.Options{})
 		s.settle()
-	default:
-		return p.declare(choice)
+	case strings.Contains(choice, "add the sink in a later release"):
+		p.branches[i].sink, p.branches[i].laterSink = s.newTopic(), subject
+	case strings.Contains(choice, "delete its records"):
+		s.deleteRecords(subject)
+		delete(s.oracle.rows, subject)
+		delete(s.oracle.records, subject)
+	case strings.Contains(choice, "begin earlier"):
+		p.since = time.Time{}
+	case strings.Contains(choice, "revert the change"):
+		marker := p.marker
+		*p = s.oracle.running
+		p.marker, p.calls, p.dropState, p.revisions = marker, "", nil, maps.Clone(p.revisions)
+	case strings.Contains(choice, "derive it from a copy"):
+		p.branches[i].copies = true
+	case strings.Contains(choice, "declare Topology.Migrate"):
+		p.migrates = true
+	case printedDropState.MatchString(choice) && (!strings.Contains(choice, "top.Dropped") || s.rng.IntN(2) == 0):
+		p.dropState = append(p.dropState, printedDropState.FindStringSubmatch(choice)[1])
+	case !p.declare(choice):
+		require.Regexp(s.t, notFollowed, choice, "a remedy is not tested")
+		return false
 	}
 	return true
 }
+
+var (
+	printedDropState = regexp.MustCompile(`set drop-state to (\S+)`)
+	// notFollowed matches the cause of a refusal, the remedies for a rename, which is always declared, and those that need other code.
+	notFollowed = regexp.MustCompile(
+		`do one of these:$|was renamed|had another name|derive the new results|another encoded name|use Stream and ToTable`)
+)
 
 // declare adds the declarations that a remedy prints, and reports whether it has any. Every rename is already declared.
 func (p *program) declare(choice string) (found bool) {
