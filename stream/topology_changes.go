@@ -35,7 +35,8 @@ func (top *Topology) DroppedBefore(name string, t time.Time) { top.graph.DropBef
 // field at the same time. Without it, a new field of a [Topology.Table], of an aggregate or ranking of a table, or of a foreign-key join
 // needs a [Topology.Backfill]. The field is given as for [Topology.Dropped].
 //
-// For a window store, field is a topic that the job already reads, and that becomes its input. The open windows lack its earlier records.
+// For a window store, field is a topic that becomes its input, and whose earlier records the job has read without it, or retention has
+// deleted. The first windows lack those records.
 //
 // The call can be removed once the version that has it has run.
 func (top *Topology) FromNow(name, field string) { top.graph.FromNow(name, field) }

@@ -59,6 +59,7 @@ func (c *comparer) compareHistories() {
 		next.Coverage, next.Sources = c.coverageOf(change), c.sourcesOf(change)
 		c.Next.Topics[change.Topic], change.Start = next, next.Coverage.describe()
 		c.compareNewSources(change)
+		c.compareExpiredSources(change)
 		if c.hasGap(change) && len(change.Problems) == 0 && c.holdsData(change, change) && !c.dropped(change, "") {
 			change.refuseIncomplete("%s was dropped, and its old rows lack the records processed since %s%s", change.subject(),
 				c.storedEntry(change).Unused.Format(unusedLayout),
@@ -155,6 +156,27 @@ func (c *comparer) position(store *graph.Node) Coverage {
 		}
 	}
 	return at
+}
+
+// compareExpiredSources refuses new windows on a new source whose start is gone. It cannot skip the partial ones by itself, because nothing
+// says which event times the deleted records had.
+func (c *comparer) compareExpiredSources(store *Change) {
+	n := store.Node
+	if !n.ClosesRows() || store.Action == Backfilled || len(store.Problems) > 0 || !c.isNew(store) {
+		return
+	}
+	for _, source := range c.plan.RecordSources(n) {
+		if !c.facts.Expired[source.Topic] || !source.Reader.From.IsZero() || slices.Contains(n.FromNow, source.Topic) {
+			continue
+		}
+		skip := "to skip them, " + c.backfillRemedy(n) + ", which prints a start time to add"
+		advice := "; " + skip
+		if !remedy.IsSQL(n.Where) {
+			advice = remedy.List(skip, fmt.Sprintf("to accept that, declare top.FromNow(%q, %q)", store.Name, source.Topic))
+		}
+		store.refuseIncomplete("%s reads the new source %s, which has deleted old records, so its first windows may be partial%s",
+			store.subject(), source.Topic, advice)
+	}
 }
 
 // compareNewSources refuses to give open windows the rest of a topic that the application has been reading without them.

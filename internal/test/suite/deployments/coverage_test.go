@@ -164,3 +164,27 @@ func TestWindowGainsATopicThatWasReadOnlyWithConsent(t *testing.T) {
 		w.start(sums(true))
 	})
 }
+
+func TestWindowsOnANewSourceThatHasExpiredNeedAStart(t *testing.T) {
+	var deployed release = func(top *stream.Topology) { top.Table(topic("other")).Updates().To(topic("out")) }
+	next := deployed.and(hourly(0, "new"))
+	for choice, want := range map[string][]string{"to skip them": {"60-120=4"}, "to accept that": {"0-60=2", "60-120=4"}} {
+		t.Run(choice, func(t *testing.T) {
+			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+				w.start(deployed)
+				w.send("in", 0, "ann=1")
+				w.deleteRecords("in")
+				w.send("in", 30, "ann=2")
+				w.send("in", 60, "ann=4")
+				w.settle()
+				calls := w.remedy(next, "first windows may be partial", choice)
+				if choice == "to skip them" {
+					calls += w.remedy(next.following(calls), "has deleted old records", "stream.Since")
+				}
+				w.deploy(next.following(calls))
+				w.send("in", 120, "ann=8")
+				w.hasRecords("new", want...)
+			})
+		})
+	}
+}
