@@ -158,13 +158,14 @@ type streamRecord struct {
 
 // An oracle computes the sinks of a sequence of releases. It forgets no input, and reads nothing from the job.
 type oracle struct {
-	running program
-	filled  map[string]int // the revisions of the running stores
-	stream  []streamRecord
-	unread  int // the first minute after the stream
-	table   map[string]int64
-	copied  map[string]int64 // the rows that the view sums
-	retired map[string]retiredStore
+	running   program
+	filled    map[string]int // the revisions of the running stores
+	stream    []streamRecord
+	unread    int // the first minute after the stream
+	table     map[string]int64
+	copied    map[string]int64 // the rows that the view sums
+	tableRead map[string]int64 // table, when a release last had it
+	retired   map[string]retiredStore
 
 	totals    map[string]bonusTotal
 	hours     map[int]int64 // the open window, by its first minute
@@ -292,19 +293,23 @@ func (o *oracle) resume(kind int, b branch, dropState []string) {
 	}
 }
 
-// deployView determines the rows of the view. A new copy lacks those of a deployed table, unless that is filled again.
+// deployView determines the rows of the view. A new copy has only those that the table has yet to read, unless that is filled.
 func (o *oracle) deployView(next program, filled map[string]int, isRollback bool) {
 	const table = "other"
-	was, is := o.running.branches[viewBranch], next.branches[viewBranch]
-	switch {
-	case !is.copies, !slices.Contains(o.running.stores(), table), next.revisions[table] > o.filled[table]:
+	was, is, total := o.running.branches[viewBranch], next.branches[viewBranch], next.branches[totalBranch]
+	hasRun, isFilled := slices.Contains(o.running.stores(), table), next.revisions[table] > o.filled[table]
+	if hasRun {
+		o.retired[table], o.tableRead = retiredStore{revision: o.filled[table]}, maps.Clone(o.table)
+	} else if total.on && total.looksUp && next.revisions[total.store] > o.filled[total.store] { // it is a new store upstream
+		isFilled = true
+	}
+	if !is.copies || isFilled || !was.copies || was.store != is.store {
 		o.copied = maps.Clone(o.table)
-	case !was.copies || was.store != is.store:
-		o.copied = map[string]int64{}
+		maps.DeleteFunc(o.copied, func(key string, row int64) bool { return is.copies && !isFilled && o.tableRead[key] == row })
 	}
 	if slices.Contains(next.stores(), table) {
-		if filled[table] = next.revisions[table]; !isRollback {
-			filled[table] = max(filled[table], o.filled[table])
+		if filled[table] = next.revisions[table]; !isRollback && !isFilled {
+			filled[table] = o.retired[table].revision
 		}
 	}
 }
