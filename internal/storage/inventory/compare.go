@@ -30,6 +30,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 	}
 	c.compareViews()
 	c.compareHistories()
+	c.compareReturningSources()
 	c.Next.Outline = OutlineOf(p).Continuing(c.stored.Outline)
 	c.compareOrphans()
 	c.checkBackfill()

@@ -33,8 +33,7 @@ type Facts struct {
 
 	// Positions holds the committed offsets of all topics, also of former sources. It is needed only if a store is new or returns.
 	Positions []checkpoint.Offset
-	// Expired holds the sources without Positions that have deleted records. It is empty for an application that has not run.
-	Expired map[string]bool
+	Losses    map[string]Loss // of the sources that the deployed release does not read
 
 	Offsets []checkpoint.Offset // the group's committed offsets; nil if they were not read
 	Ends    map[string][]int64  // end offsets of changelogs, by partition; an absent changelog is taken to have been written

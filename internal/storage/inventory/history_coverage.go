@@ -166,7 +166,7 @@ func (c *comparer) compareExpiredSources(store *Change) {
 		return
 	}
 	for _, source := range c.plan.RecordSources(n) {
-		if !c.facts.Expired[source.Topic] || !source.Reader.From.IsZero() || slices.Contains(n.FromNow, source.Topic) {
+		if c.facts.Losses[source.Topic] != LostStart || !source.Reader.From.IsZero() || slices.Contains(n.FromNow, source.Topic) {
 			continue
 		}
 		skip := "to skip them, " + c.backfillRemedy(n) + ", which prints a start time to add"

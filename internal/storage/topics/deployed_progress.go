@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
@@ -39,33 +38,14 @@ func (k *Manager) gatherProgress(
 			}
 		}
 	}
-	if deployed < len(want) || (deployed == 0 && k.Plan.HasBackfills()) {
+	added := k.addedSources(has)
+	if deployed < len(want) || (deployed == 0 && k.Plan.HasBackfills()) || len(added) > 0 {
 		f.Positions, err = k.groupOffsets(ctx)
 	}
-	if err == nil && has != nil && has.Outline != nil && len(f.Positions) > 0 {
-		f.Expired, err = k.expiredNewSources(ctx, f.Positions)
+	if err != nil || len(f.Positions) == 0 {
+		return err
 	}
-	return err
-}
-
-// expiredNewSources returns inventory.Facts.Expired.
-func (k *Manager) expiredNewSources(ctx context.Context, positions []checkpoint.Offset) (map[string]bool, error) {
-	var added []string
-	for _, n := range k.Plan.Nodes {
-		isRead := func(o checkpoint.Offset) bool { return o.Topic == n.Topic && o.Offset >= 0 }
-		if n.Kind == graph.Source && !n.ServesEdits() && !n.Matched && !slices.ContainsFunc(positions, isRead) {
-			added = append(added, n.Topic)
-		}
-	}
-	starts, err := topicio.List(ctx, k.Client, topicio.LogStart, added...)
-	if err != nil {
-		return nil, fmt.Errorf("cannot check whether the new sources have deleted records: %w", err)
-	}
-	expired := map[string]bool{}
-	for p, start := range starts {
-		expired[p.Topic] = expired[p.Topic] || start > 0
-	}
-	return expired, nil
+	return k.gatherLosses(ctx, added, f)
 }
 
 // groupOffsets returns all committed offsets of the application. There are none if it has never run. A failure must not count as that:

@@ -2,16 +2,12 @@ package tombstones
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
@@ -33,7 +29,7 @@ func WarnAtRestart(ctx context.Context, k *topics.Manager, opts []kgo.Opt) {
 		if !policy.known || !policy.compacts || len(stores) == 0 {
 			continue
 		}
-		overdue, err := overdueAtRestart(limited, k, n.Topic, policy.retention)
+		overdue, err := k.Overdue(limited, n.Topic, policy.retention)
 		if err != nil && ctx.Err() == nil {
 			k.Log.Info("cannot check a compacted source for expired tombstones", "topic", n.Topic, "error", err)
 		}
@@ -49,37 +45,6 @@ func WarnAtRestart(ctx context.Context, k *topics.Manager, opts []kgo.Opt) {
 			"delete.retention.ms, rows that were deleted meanwhile stay for good: write their tombstones again, or run streamrun reset",
 			"topic", n.Topic, "stores", declaredNames(stores), "delete_retention", policy.retention, "because", evidence)
 	}
-}
-
-// overdueAtRestart returns the unread offsets of a topic that precede its first record younger than retention.
-func overdueAtRestart(ctx context.Context, k *topics.Manager, topic string, retention time.Duration) (topicio.Ranges, error) {
-	cutoff := time.Now().Add(-retention).UnixMilli()
-	if cutoff <= 0 { // tombstones are kept forever
-		return nil, nil
-	}
-	var partitions []int32
-	for p := range k.Catalog.Known(topic).Partitions {
-		partitions = append(partitions, p)
-	}
-	committed, err := client.CommittedSoFar(ctx, k.Client, k.Catalog, k.Plan.App, map[string][]int32{topic: partitions})
-	if errors.Is(err, kerr.GroupIDNotFound) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-	partitions = slices.DeleteFunc(partitions, func(p int32) bool { return committed[topic][p].Offset <= 0 }) // they gave no rows
-	if len(partitions) == 0 {
-		return nil, nil
-	}
-	recent, err := k.Admin.ListOffsetsAfterMilli(ctx, cutoff, topic) // the end offset if there is no such record
-	if err = errors.Join(err, recent.Error()); err != nil {
-		return nil, err
-	}
-	overdue := topicio.Ranges{}
-	for _, p := range partitions {
-		overdue[client.Partition(topic, p)] = topicio.Range{From: committed[topic][p].Offset, To: recent[topic][p].Offset}
-	}
-	return overdue, nil
 }
 
 func declaredNames(stores []*graph.Node) (names []string) {

@@ -3,6 +3,8 @@ package deployments
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
@@ -138,5 +140,43 @@ func TestMigrationRunsAgainAfterGoingBack(t *testing.T) {
 		w.deploy(next.rebuilt())
 		w.send("in", 2, "ann=3")
 		w.hasRows("out", "ann=1230")
+	})
+}
+
+func TestTableDoesNotReturnAfterItsTombstonesHaveExpired(t *testing.T) {
+	var joined release = func(top *stream.Topology) { balances(1)(top); lookups["table"](top).To(topic("new")) }
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		kafkatest.SetTopicConfigs(t, w.addrs, "other", map[string]string{"cleanup.policy": "compact"})
+		w.start(joined)
+		w.send("other", 0, clockKey(0)+"=1", clockKey(1)+"=1", "ann=10")
+		w.settle()
+		w.deploy(balances(1).and(func(top *stream.Topology) { top.Dropped("other") }))
+		w.send("other", 1, "ann")
+		w.send("other", 2, "bob=2", "cy=2", "dan=2", "eve=2")
+		w.cluster.Compact()
+		w.deploy(joined.rebuilt().following(w.remedy(joined.rebuilt(), "would miss changes", "top.Backfill")))
+		w.send("in", 3, "ann=1", "bob=3")
+		w.hasRecords("new", "bob=6")
+	})
+}
+
+func TestSourceDoesNotReturnToExpiredOffsets(t *testing.T) {
+	forwarding := balances(1).and(func(top *stream.Topology) { top.Stream(topic("other")).To(topic("new")) })
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		w.start(forwarding)
+		w.send("other", 0, "ann=1")
+		w.settle()
+		w.deploy(balances(1))
+		w.send("other", 1, "ann=2")
+		w.deleteRecords("other")
+		w.send("other", 2, "ann=3")
+		w.settle()
+		w.refused(forwarding.rebuilt(), deploy.Options{}, "streamrun restore --accept-gap")
+		w.stop()
+		location, err := w.app.Savepoint(t.Context(), w.dest)
+		require.NoError(t, err)
+		require.NoError(t, restore.Run(t.Context(), w.job(forwarding), restore.Options{Savepoint: location, Execute: true, AcceptGap: true}))
+		w.start(forwarding)
+		w.hasRecords("new", "ann=1", "ann=3")
 	})
 }
