@@ -27,8 +27,8 @@ const (
 var errNoSpace = errors.New("the deployment has stopped, so as not to fill the disk")
 
 // A diskReserve keeps the scratch space from filling its disk, which usually also holds the state of a running instance. Half of the
-// space that is free without the scratch files stays free, and as much as a compaction of that state may write, up to maxReserve. It is safe
-// for concurrent use.
+// space that is free without the scratch files stays free, and as much as a compaction of that state may write, up to maxReserve.
+// It is safe for concurrent use.
 //
 // The Pebble databases write through it, because they flush their memtables even after the work was canceled. All other files are
 // written by steps that end with their context, so it suffices to watch the free space for those.
