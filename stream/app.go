@@ -40,7 +40,14 @@ type App struct {
 	plan    *graph.Plan
 	started atomic.Bool
 
-	onKafka *engine.Engine // the same as engine, except in package streamtest, where it is nil
+	onKafka kafkaEngine // the same as engine, except in package streamtest, where it is nil
+}
+
+// kafkaEngine is an interface because a field of the engine's type would make every package that uses an App compile the generic types
+// within the engine.
+type kafkaEngine interface {
+	Brokers() []string
+	CommandJob() *command.Job
 }
 
 // Build validates the topology and the configuration and returns an App that is ready to run. It opens no connections
