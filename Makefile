@@ -136,7 +136,7 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	WEIR_TESTS=integration go test -count=1 -v -run '^TestSkewedBacklog' ./internal/test/suite/lanes -lanes.backlog 10
 	go test -timeout 8h -count=1 -run '^TestGeneratedAtLeastOnce$$' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
 	go test -timeout 8h -count=1 -run '^TestDeployments$$' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
-	go test -timeout 8h -count=1 -v -run '^TestSequences' ./internal/test/suite/deployments -sequences 5000
+	GOMEMLIMIT=2GiB go test -timeout 8h -count=1 -v -run '^TestSequences' ./internal/test/suite/deployments -sequences 5000
 	go test -timeout 2h -count=1 ./streamsql/internal/test/querygen -queries 1000 -all-variants -edge-rows 400
 	go run ./internal/test/cmd/mistakes -generated -seeds $(CHAOS_CASES)
 	go run ./internal/test/cmd/mistakes -stamps -seeds $(CHAOS_CASES)
