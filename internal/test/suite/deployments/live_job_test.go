@@ -114,3 +114,22 @@ func TestRecordsInFlightAreRefusedBeforeTheSideRun(t *testing.T) {
 		})
 	}
 }
+
+// The plan finds the group with a member.
+func TestJobThatIsAboutToCrashIsRefusedBeforeTheSideRun(t *testing.T) {
+	slowly := func(n int64) int64 { <-time.After(8 * time.Second); return n }
+	var failing release = func(top *stream.Topology) {
+		top.Stream(topic("in")).Repartition("again").Map(slowly).TryMap(rejecting(13)).To(topic("out"))
+	}
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		w.start(failing)
+		w.send("in", 0, "ann=13")
+		w.settle()
+		topics := w.topics()
+		_, err := w.try(failing.and(paymentCounts), deploy.Options{})
+		require.ErrorContains(t, w.run.Wait(), "rejected")
+		require.ErrorIs(t, err, stream.ErrRefused)
+		require.ErrorContains(t, err, "has unprocessed records")
+		require.Equal(t, topics, w.topics())
+	})
+}
