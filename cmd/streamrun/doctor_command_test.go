@@ -143,8 +143,10 @@ func TestDoctorReportsAllTopicProblemsWithReadOnlyRequests(t *testing.T) {
 	r.requireFinding(describe.CheckTopics, describe.Warning, "LogAppendTime")
 	r.requireFinding(describe.CheckPartitioning, describe.Error, "customers has 3, orders has 2")
 	r.requireFinding(describe.CheckClock, describe.Warning, "topic customers")
+	require.Contains(t, r.check(describe.CheckTopics).Summary, "--compression snappy")
 
-	r = runDoctor(t, job, addrs, "--", "-pattern", "cust.*")
+	r = runDoctor(t, job, addrs, "--compression", "lz4", "--", "-pattern", "cust.*")
+	require.Empty(t, r.check(describe.CheckTopics).Summary)
 	r.requireFinding(describe.CheckTopics, describe.Error, "topic joined does not exist")
 	require.Equal(t, describe.OK, r.check(describe.CheckPartitioning).Status, r.text)
 	r = runDoctor(t, job, addrs, "--", "-pattern", "none.*")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/data/remedy"
@@ -166,6 +167,22 @@ func (d *doctor) checkTopics(ctx context.Context) {
 	cfg.Log = slog.New(warningCollector{configs})
 	warnOfLogAppendTime(&cfg, d.catalog)
 	warnOfReplays(cfg.Plan, d.catalog.Known, cfg.Log)
+	configs.Summary = d.compressionAdvice()
+}
+
+// compressionAdvice recommends a codec if the job has internal topics and the settings choose none. It is not a warning, because the
+// default is correct, and some services accept nothing else.
+func (d *doctor) compressionAdvice() string {
+	codecs, _ := d.client.OptValue(kgo.ProducerBatchCompression).([]kgo.CompressionCodec)
+	if len(codecs) > 0 || d.client.OptValue(kgo.WithCompressor) != nil {
+		return ""
+	}
+	for _, sub := range d.cfg.Plan.Subs {
+		if len(sub.Stores)+len(sub.Repartitions) > 0 {
+			return "written uncompressed; --compression snappy can halve the bytes for about 10% more CPU time"
+		}
+	}
+	return ""
 }
 
 // isMissing reports whether a source topic does not exist and startup would not create it.
