@@ -155,11 +155,11 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 pauses: ## measure task downtime when instances are stopped, killed or added (ARGS="-state 1g" for large state)
 	@go run ./benchmarks/downtime $(ARGS)
 
-bench-realistic: ## compare Weir with Kafka Streams on JSON, Avro and Protobuf jobs (about 75 minutes; ARGS="-only map,join"); prints JSON lines
+bench-realistic: ## compare Weir with Kafka Streams on JSON, Avro and Protobuf jobs (about 105 minutes; ARGS="-only map,join"); prints JSON lines
 	@$(AS_PACKAGED) go run ./benchmarks/realistic $(ARGS)
 
-bench-short: ## as bench-realistic, with the four JSON jobs and without the floor (about 35 minutes)
-	@$(AS_PACKAGED) go run ./benchmarks/realistic -only map,aggregate,enrich,join -sys weir,kstreams,kstreams-tuned $(ARGS)
+bench-short: ## as bench-realistic, with the six JSON jobs and without the floor (about 60 minutes)
+	@$(AS_PACKAGED) go run ./benchmarks/realistic -only map,aggregate,enrich,join,summarize,join-evicted -sys weir,kstreams,kstreams-tuned $(ARGS)
 
 bench-latency: ## measure exactly-once latency beside Kafka Streams and a bare loop (about 25 minutes; ARGS="-only saga"); prints JSON lines
 	@$(AS_PACKAGED) go run ./benchmarks/latency $(ARGS)

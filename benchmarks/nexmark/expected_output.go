@@ -184,29 +184,25 @@ func answer12(a *answers, e Events) {
 }
 
 func answer15(a *answers, e Events) {
-	type day struct {
-		bids              [4]int64 // total, then by price range
-		bidders, auctions map[int64]bool
+	type member struct {
+		counter int
+		id      int64
 	}
-	days := map[int64]*day{}
+	days, seen := map[int64][]int64{}, map[int64]map[member]bool{}
 	eachBid(e, func(b Bid) {
-		d := days[floor(b.Time, 60_000)]
-		if d == nil {
-			d = &day{bidders: map[int64]bool{}, auctions: map[int64]bool{}}
-			days[floor(b.Time, 60_000)] = d
+		start := floor(b.Time, 60_000)
+		if days[start] == nil {
+			days[start], seen[start] = make([]int64, 12), map[member]bool{}
 		}
-		d.bids[0]++
-		switch {
-		case b.Price < 10_000:
-			d.bids[1]++
-		case b.Price < 1_000_000:
-			d.bids[2]++
-		default:
-			d.bids[3]++
+		for _, i := range ranks(b.Price) {
+			days[start][i]++
+			seen[start][member{4 + i, b.Bidder}], seen[start][member{8 + i, b.Auction}] = true, true
 		}
-		d.bidders[b.Bidder], d.auctions[b.Auction] = true, true
 	})
-	for start, d := range days {
-		a.last(encodeInts(start), encodeInts(d.bids[0], d.bids[1], d.bids[2], d.bids[3], int64(len(d.bidders)), int64(len(d.auctions))))
+	for start, counts := range days {
+		for m := range seen[start] {
+			counts[m.counter]++
+		}
+		a.last(encodeInts(start), encodeInts(counts...))
 	}
 }

@@ -290,14 +290,15 @@ func q15(top *stream.Topology, t *topics) {
 	perBidder := byDay("bidders-by-day", byBidder(top, t).
 		GroupByKey().
 		Windowed(days).
-		Aggregate("per-bidder", func() Day { return Day{Bidders: 1} }, countBid).
-		Final())
+		Aggregate("per-bidder", func() Day { return Day{} }, countBid).
+		Final().
+		Map(func(d Day) Day { return d.markDistinct(d, Bidders) }))
 	perAuction := byDay("auctions-by-day", bidsOf(top, t).
 		GroupByKey().
 		Windowed(days).
-		Count("per-auction").
+		Aggregate("per-auction", func() Day { return Day{} }, countBid).
 		Final().
-		Map(func(int64) Day { return Day{Auctions: 1} }))
+		Map(func(d Day) Day { return Day{}.markDistinct(d, Auctions) }))
 	perBidder.Merge(perAuction).
 		GroupByKey().
 		Reduce("days", Day.plus).

@@ -4,20 +4,28 @@ package nexmark
 // and output values.
 type Pair [2]int64
 
-// A Day is the output of Nexmark query 15 for one day: the number of bids, the number of bids in each of three price ranges,
-// and the numbers of distinct bidders and distinct auctions.
-type Day [6]int64
+// A Day is the output of Nexmark query 15 for one day: the numbers of bids, of distinct bidders and of distinct auctions, each in total
+// and in three price ranges.
+type Day [12]int64
 
-// Indexes into a Day: total bids, bids by price range (below 10,000 cents, below 1,000,000, and the rest), distinct
-// bidders and distinct auctions.
+// Indexes into a Day: total bids, and bids by price range (below 10,000 cents, below 1,000,000, and the rest). The same four counts of
+// distinct bidders and distinct auctions start at Bidders and Auctions.
 const (
 	Bids = iota
 	Low
 	Middle
 	High
 	Bidders
-	Auctions
+	Auctions = 2 * Bidders
 )
+
+// markDistinct sets the four counters starting at index at to 1 for each price range in which e has bids.
+func (d Day) markDistinct(e Day, at int) Day {
+	for i := range priceCounters {
+		d[at+i] = min(1, e[i])
+	}
+	return d
+}
 
 // plus merges two partial counts.
 func (d Day) plus(e Day) Day {
@@ -41,7 +49,7 @@ func rank(price int64) int {
 // PairSerde serializes a [Pair] as two big-endian int64 values. Decoding fails unless the input is exactly 16 bytes.
 type PairSerde struct{}
 
-// DaySerde serializes a [Day], the daily bid statistics of Nexmark query 15, as six big-endian int64 values.
+// DaySerde serializes a [Day], the daily bid statistics of Nexmark query 15, as twelve big-endian int64 values.
 type DaySerde struct{}
 
 // Append implements serde.Serde.

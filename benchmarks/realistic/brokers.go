@@ -44,7 +44,7 @@ func (b *brokers) cluster() cluster {
 
 func launchBrokers(nodes int, version string, program *java.Program) (b *brokers, err error) {
 	b = &brokers{}
-	if b.Cluster, b.pids, err = measure.Cluster(nodes, kafkatest.Version(version)); err != nil {
+	if b.Cluster, b.pids, err = measure.Cluster(nodes, append(measure.KeepSegments(), kafkatest.Version(version))...); err != nil {
 		return nil, err
 	}
 	if err := b.startCounter(program); err != nil {

@@ -14,7 +14,7 @@ const (
 	chartWidth  = 860.0
 	labelsWidth = 225.0
 	panelGap    = 14.0
-	valueWidth  = 28.0 // the room for the number after the longest bar
+	valueWidth  = 58.0 // the room for the numbers after the longest bar
 	rowsTop     = 92.0
 	rowHeight   = 38.0
 	barHeight   = 13.0
@@ -80,6 +80,7 @@ func (c *chart) draw() {
 			c.add(`<rect class="%s" x="%d" y="32" width="12" height="12"/><text x="%d" y="43">%s</text>`, chartSystems[i], x, x+18, legend)
 		}
 	}
+	c.add(`<text x="360" y="43">in parentheses: with the CPU time of the brokers</text>`)
 	for row, w := range c.workloads {
 		c.add(`<text y="%g">%s</text>`, rowsTop+rowHeight*float64(row)+barHeight+5, w.title)
 	}
@@ -103,7 +104,8 @@ func (c *chart) drawPanel(load string, left, unit, bottom float64) {
 				continue
 			}
 			c.add(`<rect class="%s" x="%.1f" y="%g" width="%.1f" height="%g"/>`, system, left, y, ratio*unit, barHeight)
-			c.add(`<text class="value" x="%.1f" y="%g">%.1f</text>`, left+max(ratio, 1)*unit+4, y+barHeight-2, ratio)
+			total := c.set.ratioOf(cell{w.name, load, system}, totalCPU)
+			c.add(`<text class="value" x="%.1f" y="%g">%.1f (%.1f)</text>`, left+max(ratio, 1)*unit+4, y+barHeight-2, ratio, total)
 		}
 	}
 	c.add(`<line x1="%.1f" x2="%.1[1]f" y1="%g" y2="%g"/>`, left+unit, rowsTop-6, bottom-4)

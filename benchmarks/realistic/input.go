@@ -75,7 +75,7 @@ func newInputs(w workload, s settings) (inputs []*input) {
 // newInput generates the input of one application. Event time is simulated, and ends before the current time.
 func newInput(w workload, s settings, loads []string) *input {
 	span := time.Duration(s.inputRecords(w)) * time.Second / eventRate
-	in := &input{source: w.source(), generator: newGenerator(), batcher: newBatcher()}
+	in := &input{source: w.source(s), generator: newGenerator(), batcher: newBatcher()}
 	in.eventTime = time.Now().Add(-span - windowSize).Truncate(windowSize)
 	if slices.Contains(w.topics, customersTopic) {
 		in.addTable()

@@ -28,7 +28,7 @@ func (r *run) load(ctx context.Context, p *phase) (result, error) {
 		if err := sleepUntil(ctx, time.Now().Add(r.settleTime(r.workload))); err != nil {
 			return result{}, err
 		}
-		return r.metered(p, func() error { return sleepUntil(ctx, time.Now().Add(r.idle)) })
+		return r.metered(ctx, p, func() error { return sleepUntil(ctx, time.Now().Add(r.idle)) })
 	}
 	return r.backlog(ctx, p)
 }
@@ -44,7 +44,7 @@ func (r *run) warmUpCommits(ctx context.Context, p *phase) error {
 		start = start.Add(-r.jitWarmUp)
 	}
 	r.reader.begin(p, start, r.jitWarmUp)
-	res, err := r.metered(p, func() error { return r.sender.pace(ctx, p, start) })
+	res, err := r.metered(ctx, p, func() error { return r.sender.pace(ctx, p, start) })
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (r *run) backlog(ctx context.Context, p *phase) (result, error) {
 	if (r.workload.writesState || p.load == tableLoad) && r.system != floor {
 		writes = r.writeDelay
 	}
-	res, err := r.metered(p, func() (err error) {
+	res, err := r.metered(ctx, p, func() (err error) {
 		if err := r.sender.release(ctx); err != nil {
 			return err
 		}
@@ -116,7 +116,7 @@ func (r *run) steadyLoad(ctx context.Context, p *phase) (result, error) {
 		return result{}, err
 	}
 	end := start.Add(r.settleTime(r.workload) + r.steadyTime(r.workload, p.rate))
-	res, err := r.metered(p, func() error { return errors.Join(<-sent, sleepUntil(ctx, end)) })
+	res, err := r.metered(ctx, p, func() error { return errors.Join(<-sent, sleepUntil(ctx, end)) })
 	if err != nil {
 		return res, err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -26,9 +27,18 @@ func (r *run) sample() (s sample, err error) {
 	return s, err
 }
 
+// storedBytes returns the size of the application's internal topics and of its output.
+func (r *run) storedBytes(ctx context.Context) (internal, output int64, err error) {
+	return measure.StoredBytes(ctx, r.admin, r.id, r.id+"."+outputTopic, r.sender.topicNames())
+}
+
 // metered returns the cost of the time that do takes.
-func (r *run) metered(p *phase, do func() error) (result, error) {
+func (r *run) metered(ctx context.Context, p *phase, do func() error) (result, error) {
 	if err := r.profile(p.load); err != nil {
+		return result{}, err
+	}
+	internalBefore, outputBefore, err := r.storedBytes(ctx)
+	if err != nil {
 		return result{}, err
 	}
 	requestsBefore, err := r.cluster.requests()
@@ -44,6 +54,8 @@ func (r *run) metered(p *phase, do func() error) (result, error) {
 		return res, err
 	}
 	requestsAfter, err := r.cluster.requests()
+	internal, output, sizeErr := r.storedBytes(ctx)
+	res.InternalBytes, res.OutputBytes = internal-internalBefore, output-outputBefore
 	res.Seconds = after.at.Sub(before.at).Seconds()
 	res.CPUSeconds, res.CompilerSeconds = (after.job - before.job).Seconds(), (after.compiler - before.compiler).Seconds()
 	res.BrokerSeconds = (after.broker - before.broker).Seconds()
@@ -62,5 +74,5 @@ func (r *run) metered(p *phase, do func() error) (result, error) {
 		}
 	}
 	res.Commits, res.Nodes = res.Requests["EndTxn"], r.nodes
-	return res, errors.Join(beforeErr, afterErr, err, r.profile(""))
+	return res, errors.Join(beforeErr, afterErr, err, sizeErr, r.profile(""))
 }

@@ -24,6 +24,8 @@ type result struct {
 	MicrosPerRecord float64          `json:"us_per_rec"`
 	CompilerSeconds float64          `json:"jit_cpu_s,omitempty"`
 	BrokerSeconds   float64          `json:"broker_cpu_s"`
+	InternalBytes   int64            `json:"internal_bytes"`
+	OutputBytes     int64            `json:"output_bytes"`
 	P50Ms           float64          `json:"p50_ms,omitempty"`
 	P99Ms           float64          `json:"p99_ms,omitempty"`
 	SendDelayMs     float64          `json:"send_delay_ms,omitempty"`
@@ -105,12 +107,15 @@ func (s resultSet) behind(c cell) bool {
 }
 
 // ratio returns a system's CPU time divided by Weir's, or NaN unless both were measured and kept up with the load.
-func (s resultSet) ratio(c cell) float64 {
+func (s resultSet) ratio(c cell) float64 { return s.ratioOf(c, jobCPU) }
+
+// ratioOf is ratio for any figure.
+func (s resultSet) ratioOf(c cell, figure func(result) float64) float64 {
 	own := cell{c.workload, c.load, weir}
 	if s.behind(c) || s.behind(own) {
 		return math.NaN()
 	}
-	return s.median(c, jobCPU) / s.median(own, jobCPU)
+	return s.median(c, figure) / s.median(own, figure)
 }
 
 // ratios returns all of a system's ratios under load, in ascending order.
@@ -157,6 +162,12 @@ func (s resultSet) systems() []string {
 
 func jobCPU(r result) float64    { return r.perRecord(r.CPUSeconds) }
 func brokerCPU(r result) float64 { return r.perRecord(r.BrokerSeconds) }
+func totalCPU(r result) float64  { return jobCPU(r) + brokerCPU(r) }
+
+// bytesWritten returns the bytes per input record in all topics that the job writes.
+func bytesWritten(r result) float64 {
+	return float64(r.InternalBytes+r.OutputBytes) / float64(r.Records)
+}
 
 // perRecord converts CPU seconds to microseconds per record or, when idle, to milliseconds per second.
 func (r result) perRecord(seconds float64) float64 {

@@ -14,7 +14,10 @@ import (
 )
 
 func measured(system, load string, micros float64) result {
-	return result{System: system, Workload: "map", Load: load, Records: 1e6, Seconds: 2, CPUSeconds: micros, OK: true}
+	return result{
+		System: system, Workload: "map", Load: load, Records: 1e6, Seconds: 2, CPUSeconds: micros, BrokerSeconds: 4,
+		InternalBytes: 30e6, OutputBytes: 5e6, OK: true,
+	}
 }
 
 func resultFile(t *testing.T, results ...result) string {
@@ -48,6 +51,7 @@ func TestReportMergesFilesAndOmitsRatiosOfFailedOrOverloadedRuns(t *testing.T) {
 |  | 20,000/s | 10.0 | 50.0 (behind) |  |
 |  | 500/s | 80.0 | failed |  |
 `)
+	require.Contains(t, tables.String(), "| Map | backlog | 4.0 + 4.0, 35 B | 12.0 + 4.0, 35 B | 2.0 |")
 
 	path := filepath.Join(t.TempDir(), "chart.svg")
 	require.NoError(t, writeChart(path, set))
@@ -58,7 +62,7 @@ func TestReportMergesFilesAndOmitsRatiosOfFailedOrOverloadedRuns(t *testing.T) {
 	}
 	require.NoError(t, xml.Unmarshal(svg, &parsed))
 	require.NotContains(t, string(svg), "%!", "a formatting error")
-	require.Subset(t, parsed.Texts, []string{"Map", "backlog", "3.0"})
+	require.Subset(t, parsed.Texts, []string{"Map", "backlog", "3.0 (2.0)"})
 	require.ErrorContains(t, writeChart(path, resultSet{}), "-merge")
 }
 

@@ -18,7 +18,7 @@ import (
 )
 
 func TestGoJobsProduceTheExpectedOutput(t *testing.T) {
-	tier.Integration(t, "builds the jobs and runs twenty processes")
+	tier.Integration(t, "builds the jobs and runs each in several processes")
 	args := strings.Fields("-jit-warmup 100ms -warmup 500 -n 500 -loads backlog,500 -settle 0s -write-delay 0s -steady 100ms")
 	s, err := parseSettings(flag.NewFlagSet("", flag.ContinueOnError), args)
 	require.NoError(t, err)
@@ -38,6 +38,7 @@ func TestGoJobsProduceTheExpectedOutput(t *testing.T) {
 				require.Len(t, results, 2)
 				require.Equal(t, 500, results[0].Records)
 				require.Positive(t, results[0].CPUSeconds)
+				require.Positive(t, results[0].OutputBytes)
 				require.Positive(t, results[1].P50Ms)
 			}
 		})

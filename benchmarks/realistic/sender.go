@@ -81,13 +81,16 @@ func (s *sender) hold(ctx context.Context, p *phase) error {
 	return nil
 }
 
-func (s *sender) findLeaders(ctx context.Context) error {
-	var names []string
+func (s *sender) topicNames() (names []string) {
 	for _, topic := range s.topics {
 		names = append(names, s.id+"."+topic)
 	}
+	return names
+}
+
+func (s *sender) findLeaders(ctx context.Context) error {
 	return wait.For(ctx, stallTimeout, func() (err error) { // the broker that responds may not know new topics yet
-		if s.leaders, err = kadm.NewClient(s.client).ListTopics(ctx, names...); err != nil {
+		if s.leaders, err = kadm.NewClient(s.client).ListTopics(ctx, s.topicNames()...); err != nil {
 			return err
 		}
 		return s.leaders.Error()

@@ -24,7 +24,7 @@ type settings struct {
 	settle, steady, idle, brokerWarmUp     time.Duration
 	writeDelay, compactionCycle, jitWarmUp time.Duration
 
-	memoryMiB                   int64
+	memoryMiB, smallMemoryMiB   int64
 	commitInterval              time.Duration
 	compression, kafka          string
 	weirFlags, kstreamsSettings string
@@ -54,6 +54,7 @@ func parseSettings(flags *flag.FlagSet, args []string) (s settings, err error) {
 	flags.DurationVar(&s.brokerWarmUp, "broker-warmup", 15*time.Second, "time for which the broker is warmed up")
 	flags.DurationVar(&s.jitWarmUp, "jit-warmup", time.Minute, "time for which Kafka Streams first commits as often as it can")
 	flags.Int64Var(&s.memoryMiB, "memory", 512, "Weir's MemoryLimit and the JVM's heap, in `MiB`")
+	flags.Int64Var(&s.smallMemoryMiB, "small-memory", 128, "Weir's MemoryLimit in "+evictedJoin+", in `MiB`")
 	flags.DurationVar(&s.commitInterval, "commit-interval", 100*time.Millisecond, "commit interval of all systems")
 	flags.StringVar(&s.compression, "compression", "none", "producer compression of all systems: none, snappy, lz4 or zstd")
 	flags.StringVar(&s.kafka, "kafka", "", "Kafka `version` of the broker, such as 3.9.2")

@@ -70,7 +70,11 @@ func (b *bench) goCommand(system string, w workload, id string) (*exec.Cmd, erro
 	if system == weirBase {
 		binary = b.baseBinary
 	}
-	own := []string{"-state-dir", b.stateDir(), "-workers", "1", "-memory-limit", fmt.Sprintf("%dMiB", b.memoryMiB)}
+	limit := b.memoryMiB
+	if w.name == evictedJoin {
+		limit = b.smallMemoryMiB
+	}
+	own := []string{"-state-dir", b.stateDir(), "-workers", "1", "-memory-limit", fmt.Sprintf("%dMiB", limit)}
 	return exec.Command(binary, slices.Concat(args, shared, own, strings.Fields(b.weirFlags))...), nil
 }
 

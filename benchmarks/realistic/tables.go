@@ -24,14 +24,10 @@ type column struct {
 
 // writeTables writes the results as Markdown.
 func writeTables(w io.Writer, s resultSet) {
-	cpu := s.perSystem(func(c cell) string { return measure.Formatted(s.median(c, jobCPU)) })
-	for _, system := range s.systems() {
-		if title, ok := ratioTitles[system]; ok {
-			ratio := func(workload, load string) string { return measure.Formatted(s.ratio(cell{workload, load, system})) }
-			cpu = append(cpu, column{title, ratio})
-		}
-	}
-	s.writeTable(w, "CPU time of the process, in µs per record (idle: ms per second). Ratios are the other system's time over Weir's.", cpu)
+	s.writeTable(w, "CPU time of the process, in µs per record (idle: ms per second). Ratios are the other system's time over Weir's.",
+		append(s.perSystem(func(c cell) string { return measure.Formatted(s.median(c, jobCPU)) }), s.ratioColumns(jobCPU)...))
+	s.writeTable(w, "CPU time of the process + that of the brokers, in the same units, and bytes written per record. Ratios are of the sums.",
+		append(s.perSystem(s.totalCostText), s.ratioColumns(totalCPU)...))
 	s.writeTable(w, "End-to-end latency in ms: p50 / p99.", s.perSystem(func(c cell) string {
 		p50, p99 := s.median(c, func(r result) float64 { return r.P50Ms }), s.median(c, func(r result) float64 { return r.P99Ms })
 		if p50 > 0 {
@@ -39,8 +35,6 @@ func writeTables(w io.Writer, s resultSet) {
 		}
 		return ""
 	}))
-	s.writeTable(w, "CPU time of the brokers, in µs per record (idle: ms per second).",
-		s.perSystem(func(c cell) string { return measure.Formatted(s.median(c, brokerCPU)) }))
 	s.writeTable(w, "Peak resident memory, in MiB.",
 		s.perSystem(func(c cell) string {
 			return measure.Formatted(s.median(c, func(r result) float64 { return r.PeakMiB }))
@@ -54,6 +48,30 @@ func writeTables(w io.Writer, s resultSet) {
 		return fmt.Sprintf("%.1f at %.1f/s", cpu, s.median(c, func(r result) float64 { return float64(r.Commits) / r.Seconds }))
 	}))
 	s.writeSummary(w)
+}
+
+// ratioColumns returns a column for each measured system that Weir is compared with.
+func (s resultSet) ratioColumns(figure func(result) float64) (columns []column) {
+	for _, system := range s.systems() {
+		if title, ok := ratioTitles[system]; ok {
+			ratio := func(workload, load string) string {
+				return measure.Formatted(s.ratioOf(cell{workload, load, system}, figure))
+			}
+			columns = append(columns, column{title, ratio})
+		}
+	}
+	return columns
+}
+
+func (s resultSet) totalCostText(c cell) string {
+	if len(s[c]) == 0 {
+		return ""
+	}
+	text := measure.Formatted(s.median(c, jobCPU)) + " + " + measure.Formatted(s.median(c, brokerCPU))
+	if written := s.median(c, bytesWritten); c.load != idleLoad && written > 0 {
+		text += fmt.Sprintf(", %.0f B", written)
+	}
+	return text
 }
 
 // writeSummary writes the geometric mean of each system's ratios, which varies far less between runs than any one of them.

@@ -4,8 +4,9 @@ import "time"
 
 // The jobs use the same windows.
 const (
-	windowSize = time.Minute
-	joinWithin = 10 * time.Second
+	windowSize        = time.Minute
+	joinWithin        = 10 * time.Second
+	evictedJoinWithin = 2 * time.Minute
 )
 
 // Input and output topics have the application ID and a dot as their prefix.
@@ -23,18 +24,24 @@ type workload struct {
 	topics      []string
 	schema      string // file in kstreams/ with the schema of the orders; empty for JSON
 	writesState bool   // every order changes a store
-	source      func() source
+	source      func(settings) source
 }
 
+// evictedJoin is the workload that Weir runs with -small-memory.
+const evictedJoin = "join-evicted"
+
 var workloads = []workload{
-	{"map", "Map", []string{ordersTopic}, "", false, func() source { return &mapSource{} }},
-	{"aggregate", "Windowed aggregate", []string{ordersTopic}, "", true, func() source { return newAggregateSource(jsonFormat) }},
-	{"enrich", "Table enrichment", []string{ordersTopic, customersTopic}, "", false, func() source { return &enrichSource{} }},
-	{"join", "Stream join", []string{ordersTopic, paymentsTopic}, "", true, func() source { return &joinSource{} }},
+	{"map", "Map", []string{ordersTopic}, "", false, func(settings) source { return &mapSource{} }},
+	{"aggregate", "Windowed aggregate", []string{ordersTopic}, "", true, func(settings) source { return newAggregateSource(jsonFormat) }},
+	{"enrich", "Table enrichment", []string{ordersTopic, customersTopic}, "", false, func(settings) source { return &enrichSource{} }},
+	{"join", "Stream join", []string{ordersTopic, paymentsTopic}, "", true, newJoinSource},
+	{"summarize", "Mergeable windowed aggregate", []string{ordersTopic}, "", true,
+		func(settings) source { return newAggregateSource(jsonFormat) }},
+	{evictedJoin, "Stream join, evicted matches", []string{ordersTopic, paymentsTopic}, "", true, newEvictedJoinSource},
 	{"aggregate-avro", "Windowed aggregate, Avro", []string{ordersTopic}, "src/main/avro/order.avsc", true,
-		func() source { return newAggregateSource(avroFormat) }},
+		func(settings) source { return newAggregateSource(avroFormat) }},
 	{"aggregate-protobuf", "Windowed aggregate, Protobuf", []string{ordersTopic}, "src/main/proto/orders.proto", true,
-		func() source { return newAggregateSource(protobufFormat) }},
+		func(settings) source { return newAggregateSource(protobufFormat) }},
 }
 
 // An event is an input record.
@@ -79,32 +86,43 @@ func (s *enrichSource) next(g *generator, n int32, ms int64) (event, bool) {
 	return event{ordersTopic, o.customer, s.value}, true
 }
 
-// openOrders is the number of orders that wait for their payment. Each payment is for a random one.
-const openOrders = 100
-
 // joinSource alternates between orders and payments, both keyed by order ID. One payment in ten is for an unknown order, which
 // leaves one order in ten unpaid.
 type joinSource struct {
 	expectedRecords
-	open          []order
-	value, output []byte
+	within time.Duration
+	// An order is recent until maxRecent others have followed it. Then it is one of maxOpen, and each payment is for a random one of those.
+	recent, open       []order
+	maxRecent, maxOpen int
+	value, output      []byte
+}
+
+func newJoinSource(settings) source { return &joinSource{within: joinWithin, maxOpen: 100} }
+
+// newEvictedJoinSource delays each payment by at least 100,000 orders, or by less if the warm-up is too short for that.
+func newEvictedJoinSource(s settings) source {
+	delay := min(100_000, s.warmUp/4)
+	return &joinSource{within: evictedJoinWithin, maxRecent: delay, maxOpen: delay/2 + 1}
 }
 
 func (s *joinSource) next(g *generator, n int32, ms int64) (event, bool) {
-	if len(s.open) < openOrders {
+	if len(s.open) < s.maxOpen {
 		o := g.order(ms)
-		s.open, s.value = append(s.open, o), o.appendJSON(s.value[:0], 0)
+		s.recent, s.value = append(s.recent, o), o.appendJSON(s.value[:0], 0)
+		if len(s.recent) > s.maxRecent {
+			s.open, s.recent = append(s.open, s.recent[0]), s.recent[1:]
+		}
 		return event{ordersTopic, o.id, s.value}, false
 	}
-	i := g.random.IntN(openOrders)
+	i := g.random.IntN(s.maxOpen)
 	o := s.open[i]
-	s.open[i], s.open = s.open[openOrders-1], s.open[:openOrders-1]
+	s.open[i], s.open = s.open[s.maxOpen-1], s.open[:s.maxOpen-1]
 	known := g.random.IntN(10) > 0
 	if !known {
 		o.id = g.id()
 	}
 	s.value = g.appendPaymentJSON(s.value[:0], o, ms)
-	matches := known && ms-o.placed <= joinWithin.Milliseconds()
+	matches := known && ms-o.placed <= s.within.Milliseconds()
 	if matches {
 		s.output = o.appendJSON(append(s.output[:0], `{"order":`...), 0)
 		s.output = append(append(append(s.output, `,"payment":`...), s.value...), '}')

@@ -74,7 +74,7 @@ func (b *bench) flinkScript(q query, id string) (script string) {
 
 func (b *bench) flinkInterval() string { return fmt.Sprint(b.commitInterval.Milliseconds(), "ms") }
 
-// flinkJVM runs all Flink jobs, so that the engine's code stays compiled.
+// flinkJVM runs all jobs of one Flink configuration, so that the engine's code stays compiled.
 type flinkJVM struct {
 	*proc.Child
 	commands io.Writer
@@ -82,7 +82,7 @@ type flinkJVM struct {
 
 func (f flinkJVM) alive() bool { return f.Child != nil && f.Alive() }
 
-func (b *bench) launchFlink(ctx context.Context) error {
+func (b *bench) launchFlink(ctx context.Context, system string) error {
 	source, err := fs.Sub(files, "flink")
 	if err != nil {
 		return err
@@ -103,21 +103,27 @@ func (b *bench) launchFlink(ctx context.Context) error {
 	} {
 		settings = append(settings, name+"=127.0.0.1")
 	}
+	jvm, heap := b.flink[system], "2g"
+	if system == flinkHeap {
+		heap = "6g"
+		settings = append(settings, "state.backend.type=hashmap", "execution.checkpointing.interval=10s")
+	}
 	cmd := program.Command([]string{
-		"-Xms2g", "-Xmx2g", "-XX:+UseSerialGC", measure.FixedCompilerThreads, "-Djava.io.tmpdir=" + b.dir,
+		"-Xms" + heap, "-Xmx" + heap, "-XX:+UseSerialGC", measure.FixedCompilerThreads, "-Djava.io.tmpdir=" + b.dir,
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "--add-opens=java.base/java.util=ALL-UNNAMED",
 	}, "weir.FlinkSql", append(settings, strings.Fields(b.flinkSettings)...)...)
 	cmd.Env = measure.JobEnv()
-	if b.flink.commands, err = cmd.StdinPipe(); err != nil {
+	if jvm.commands, err = cmd.StdinPipe(); err != nil {
 		return err
 	}
-	b.flink.Child, err = proc.Start(cmd)
+	jvm.Child, err = proc.Start(cmd)
 	return err
 }
 
-func (b *bench) startFlink(ctx context.Context, q query, id string) (*job, error) {
-	if !b.flink.alive() {
-		if err := b.launchFlink(ctx); err != nil {
+func (b *bench) startFlink(ctx context.Context, system string, q query, id string) (*job, error) {
+	jvm := b.flink[system]
+	if !jvm.alive() {
+		if err := b.launchFlink(ctx, system); err != nil {
 			return nil, err
 		}
 	}
@@ -125,12 +131,12 @@ func (b *bench) startFlink(ctx context.Context, q query, id string) (*job, error
 	if err := os.WriteFile(path, []byte(b.flinkScript(q, id)), 0o600); err != nil {
 		return nil, err
 	}
-	_, err := fmt.Fprintln(b.flink.commands, path)
-	return &job{b.flink.Child, func() error {
-		if _, err := fmt.Fprintln(b.flink.commands); err != nil {
+	_, err := fmt.Fprintln(jvm.commands, path)
+	return &job{jvm.Child, func() error {
+		if _, err := fmt.Fprintln(jvm.commands); err != nil {
 			return err
 		}
-		return wait.For(b.flink.Running, time.Minute, wait.Condition("Flink to cancel the job", func() bool {
+		return wait.For(jvm.Running, time.Minute, wait.Condition("Flink to cancel the job", func() bool {
 			_, err := os.Stat(path)
 			return os.IsNotExist(err)
 		}))

@@ -3,6 +3,9 @@ package main
 import (
 	"encoding/json"
 	"errors"
+	"io"
+	"iter"
+	"math"
 	"strconv"
 	"time"
 
@@ -40,19 +43,47 @@ func eventsFor(q query, n int, now time.Time) nexmark.Events {
 	return events
 }
 
-// generate encodes the query's input. It ends with bids and auctions that close all windows, and have negative IDs.
-func generate(q query, events nexmark.Events) (input []event, err error) {
+// A queryInput is the input of one query, for all systems.
+type queryInput struct {
+	nexmark.Events
+	warmUp, backlog iter.Seq[event]
+}
+
+func (s settings) inputOf(q query, measured int) queryInput {
+	events := eventsFor(q, s.warmUp+measured, time.Now())
+	split := events.Base + int64(eventsFor(q, s.warmUp, time.Now()).N)*1000/int64(events.Rate)
+	return queryInput{events, between(q, events, 0, split), between(q, events, split, math.MaxInt64)}
+}
+
+// between returns the query's input from the first record whose time is at least from, up to the first whose time is at least to. It
+// is encoded on demand, because a long run has gigabytes.
+func between(q query, events nexmark.Events, from, to int64) iter.Seq[event] {
+	return func(yield func(event) bool) {
+		latest := int64(math.MinInt64)
+		_ = generate(q, events, func(e event) error { // the rows are always valid JSON
+			latest = max(latest, e.millis)
+			if latest >= to || (latest >= from && !yield(e)) {
+				return io.EOF
+			}
+			return nil
+		})
+	}
+}
+
+// generate encodes the query's input, until visit fails. It ends with bids and auctions that close all windows, and have negative IDs.
+func generate(q query, events nexmark.Events, visit func(event) error) (err error) {
 	reads := map[string]bool{}
 	for _, t := range q.tables() {
 		reads[t.topic] = true
 	}
+	var failed error
 	add := func(topic string, key, millis int64, row any) error {
-		if !reads[topic] {
-			return nil
+		if !reads[topic] || failed != nil {
+			return failed
 		}
 		value, err := json.Marshal(row)
-		input = append(input, event{topic, strconv.AppendInt(nil, key, 10), value, millis})
-		return err
+		failed = errors.Join(err, visit(event{topic, strconv.AppendInt(nil, key, 10), value, millis}))
+		return failed
 	}
 	visitor := nexmark.Visitor{
 		Person:  func(p nexmark.Person) error { return add("persons", p.ID, p.Time, p) },
@@ -71,5 +102,5 @@ func generate(q query, events nexmark.Events) (input []event, err error) {
 	for _, b := range events.Closing(0) {
 		err = errors.Join(err, visitor.Auction(nexmark.Auction{ID: b.Auction, Seller: b.Bidder, Category: -1, Time: b.Time}), visitor.Bid(b))
 	}
-	return input, err
+	return err
 }

@@ -25,24 +25,28 @@ import (
 )
 
 const (
-	weirSQL  = "sql"
-	weirDSL  = "dsl"
-	flinkSQL = "flink"
+	weirSQL   = "sql"
+	weirDSL   = "dsl"
+	flinkSQL  = "flink"
+	flinkHeap = "flink-heap"
 )
+
+var systems = []string{weirSQL, weirDSL, flinkSQL, flinkHeap}
 
 type settings struct {
 	only, systems, profiles, flinkSettings          string
 	events, warmUp, reps, memoryMiB, smallMemoryMiB int
-	commitInterval, timeout                         time.Duration
+	commitInterval, duration, timeout               time.Duration
 }
 
 type bench struct {
 	settings
-	addr, dir string
-	admin     *kadm.Client
-	flink     flinkJVM
-	runs      int
-	results   []result
+	addr, dir  string
+	admin      *kadm.Client
+	brokerPids []int
+	flink      map[string]*flinkJVM // by system
+	runs       int
+	results    []result
 }
 
 func main() {
@@ -52,7 +56,7 @@ func main() {
 	}
 	s, err := parseFlags()
 	if err == nil {
-		err = (&bench{settings: s}).runAll()
+		err = (&bench{settings: s, flink: map[string]*flinkJVM{flinkSQL: {}, flinkHeap: {}}}).runAll()
 	}
 	if err != nil {
 		log.Fatal(err)
@@ -68,22 +72,23 @@ func parseFlags() (s settings, err error) {
 	// With the generator's hot persons, q23 writes over a hundred rows per bid.
 	usual := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "q23" })
 	flag.StringVar(&s.only, "only", strings.Join(usual, ","), "queries and memory cases")
-	flag.StringVar(&s.systems, "sys", "sql,dsl,flink", "systems")
-	flag.IntVar(&s.events, "n", 400_000, "measured events")
+	flag.StringVar(&s.systems, "sys", strings.Join(systems, ","), "systems")
+	flag.IntVar(&s.events, "n", 400_000, "measured events, at least")
+	flag.DurationVar(&s.duration, "duration", time.Minute, "give a query with state a backlog that takes Flink about this long")
 	flag.IntVar(&s.warmUp, "warmup", 200_000, "events that each job processes before the measurement")
 	flag.IntVar(&s.reps, "reps", 1, "repetitions of each query")
 	flag.IntVar(&s.memoryMiB, "memory", 512, "Weir's MemoryLimit for the queries, in MiB")
 	flag.IntVar(&s.smallMemoryMiB, "small-memory", 128, "MemoryLimit of the memory cases, in MiB")
-	flag.DurationVar(&s.commitInterval, "commit-interval", time.Second, "Weir's commit interval and Flink's checkpoint interval")
+	flag.DurationVar(&s.commitInterval, "commit-interval", time.Second, "Weir's commit interval and flink's checkpoint interval")
 	flag.DurationVar(&s.timeout, "timeout", 10*time.Minute, "longest time for a backlog")
-	flag.StringVar(&s.flinkSettings, "flink-settings", "", "further settings, such as state.backend.type=hashmap, separated by spaces")
+	flag.StringVar(&s.flinkSettings, "flink-settings", "", "further settings, such as pipeline.object-reuse=false, separated by spaces")
 	flag.StringVar(&s.profiles, "cpuprofile", "", "existing `directory` for CPU profiles of Weir's runs")
 	flag.Parse()
 	if flag.NArg() > 0 || min(s.events, s.warmUp) < 20_000 || s.reps < 1 {
 		return s, errors.New("-n and -warmup must be at least 20000, -reps at least 1, and there are no arguments besides flags")
 	}
 	return s, errors.Join(measure.Among("query", names, measure.List(s.only)...),
-		measure.Among("system", []string{weirSQL, weirDSL, flinkSQL}, measure.List(s.systems)...))
+		measure.Among("system", systems, measure.List(s.systems)...))
 }
 
 func (b *bench) runAll() (err error) {
@@ -93,17 +98,19 @@ func (b *bench) runAll() (err error) {
 		return err
 	}
 	defer os.RemoveAll(b.dir)
-	cluster, _, err := measure.Cluster(1)
+	cluster, pids, err := measure.Cluster(1, measure.KeepSegments()...)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	b.addr = cluster.Nodes[0].Addr()
+	b.addr, b.brokerPids = cluster.Nodes[0].Addr(), pids
 	if b.admin, err = kadm.NewOptClient(kgo.SeedBrokers(b.addr), kgo.MetadataMinAge(10*time.Millisecond)); err != nil {
 		return err
 	}
 	defer b.admin.Close()
-	defer func() { b.flink.Kill() }()
+	for _, jvm := range b.flink {
+		defer func() { jvm.Kill() }()
+	}
 	for _, name := range measure.List(b.only) {
 		if ctx.Err() != nil {
 			break
@@ -114,7 +121,7 @@ func (b *bench) runAll() (err error) {
 			err = errors.Join(err, b.measureMemory(ctx, name))
 		}
 	}
-	writeTable(os.Stderr, b.results)
+	writeTables(os.Stderr, b.results)
 	return errors.Join(err, ctx.Err())
 }
 
@@ -123,18 +130,15 @@ func (b *bench) newID(name string) string {
 	return fmt.Sprint(name, "-", b.runs)
 }
 
-func (b *bench) measureQuery(ctx context.Context, q query) error {
-	events := eventsFor(q, b.warmUp+b.events, time.Now())
-	input, err := generate(q, events)
-	if err != nil {
-		return err
-	}
+func (b *bench) measureQuery(ctx context.Context, q query) (err error) {
+	input := b.inputOf(q, max(b.events, int(statefulRates[q.baseName()]*b.duration.Seconds())))
 	dsl, hasDSL := nexmark.Named(q.name)
-	ofSQL := sync.OnceValue(func() *verifier { return sqlVerifier(q, events) })
+	ofSQL := sync.OnceValue(func() *verifier { return sqlVerifier(q, input.Events) })
 	for _, system := range measure.RunOrder(measure.List(b.systems), b.reps) {
-		if system == flinkSQL && !b.flink.alive() {
+		if jvm := b.flink[system]; jvm != nil && !jvm.alive() {
 			// A new JVM has the whole engine to compile, so its first run does not count.
-			if res, failure := b.runQuery(ctx, q, system, input, ofSQL()); failure != nil {
+			short := b.inputOf(q, b.events)
+			if res, failure := b.runQuery(ctx, q, system, short, sqlVerifier(q, short.Events)); failure != nil {
 				err = errors.Join(err, b.record(res, failure))
 				continue
 			}
@@ -142,32 +146,32 @@ func (b *bench) measureQuery(ctx context.Context, q query) error {
 		if system != weirDSL {
 			err = errors.Join(err, b.record(b.runQuery(ctx, q, system, input, ofSQL())))
 		} else if hasDSL {
-			err = errors.Join(err, b.record(b.runQuery(ctx, q, system, input, dslVerifier(dsl, events))))
+			err = errors.Join(err, b.record(b.runQuery(ctx, q, system, input, dslVerifier(dsl, input.Events))))
 		}
 	}
 	return err
 }
 
-func (b *bench) runQuery(ctx context.Context, q query, system string, input []event, v *verifier) (result, error) {
-	id, split := b.newID(q.name+"-"+system), len(input)*b.warmUp/(b.warmUp+b.events)
+func (b *bench) runQuery(ctx context.Context, q query, system string, input queryInput, v *verifier) (result, error) {
+	id := b.newID(q.name + "-" + system)
 	var topics []string
 	for _, t := range q.tables() {
 		topics = append(topics, t.topic)
 	}
 	start := func() (*job, error) {
 		// A global table must be complete before the job starts.
-		if err := b.send(ctx, id, slices.Values(input[:split]), atOnce); err != nil {
+		if err := b.send(ctx, id, input.warmUp, atOnce); err != nil {
 			return nil, err
 		}
 		switch system {
-		case flinkSQL:
-			return b.startFlink(ctx, q, id)
+		case flinkSQL, flinkHeap:
+			return b.startFlink(ctx, system, q, id)
 		case weirDSL:
 			return b.startWeir(q.name+" "+id, id, b.memoryMiB)
 		}
 		return b.startWeir(q.script(id), id, b.memoryMiB)
 	}
 	res := result{Query: q.name, System: system}
-	err := b.withRun(ctx, id, topics, start, func(r *run) error { return r.measure(ctx, input[split:], v, &res) })
+	err := b.withRun(ctx, id, topics, start, func(r *run) error { return r.measure(ctx, input.backlog, v, &res) })
 	return res, err
 }

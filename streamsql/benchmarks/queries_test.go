@@ -1,6 +1,7 @@
 package main
 
 import (
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -19,11 +20,9 @@ import (
 var testEvents = nexmark.Events{N: 2500, Base: time.Date(2026, 5, 1, 18, 59, 0, 0, time.UTC).UnixMilli(), Rate: 20}
 
 func outputOf(t *testing.T, top *stream.Topology, q query, events nexmark.Events) (output []message) {
-	input, err := generate(q, events)
-	require.NoError(t, err)
 	d := streamtest.New(t, top, streamtest.Partitions(partitions), streamtest.CommitEvery(100), streamtest.CrashEvery(1500))
 	partitioner := kgo.StickyKeyPartitioner(nil).ForTopic("")
-	for _, e := range input {
+	for e := range between(q, events, 0, math.MaxInt64) {
 		r := e.record("test")
 		d.SendBytes(r.Topic, partitioner.Partition(r, partitions), r.Key, r.Value, r.Timestamp)
 	}
@@ -61,10 +60,8 @@ func TestDSLQueriesGiveExpectedRowsOnJSON(t *testing.T) {
 }
 
 func TestVerifierRejectsWrongOutput(t *testing.T) {
-	input, err := generate(named("q0"), testEvents)
-	require.NoError(t, err)
 	var right []message
-	for _, e := range input {
+	for e := range between(named("q0"), testEvents, 0, math.MaxInt64) {
 		right = append(right, message{e.value, e.value})
 	}
 	with := func(m message) []message { return append(slices.Clone(right), m) }

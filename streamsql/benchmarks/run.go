@@ -29,6 +29,7 @@ type run struct {
 	*bench
 	*job
 	id     string
+	inputs []string // the names of the input topics
 	output *outputReader
 }
 
@@ -43,6 +44,9 @@ func (b *bench) withRun(ctx context.Context, id string, inputs []string, start f
 		}
 	}
 	r := &run{bench: b, id: id}
+	for _, topic := range inputs {
+		r.inputs = append(r.inputs, id+"-"+topic)
+	}
 	if r.job, err = start(); err != nil {
 		return err
 	}
@@ -128,14 +132,40 @@ func (r *run) finish(ctx context.Context, check func([]message) error) error {
 	return errors.Join(r.stop(), wait.For(ctx, timeout, verify))
 }
 
+// A sample holds what a run has used so far.
+type sample struct {
+	job, compiler, broker time.Duration
+	internal, output      int64 // bytes
+}
+
+func (r *run) sample(ctx context.Context) (s sample, err error) {
+	var jobErr, brokerErr error
+	s.job, s.compiler, jobErr = proc.SplitCPU(r.Pid())
+	s.broker, brokerErr = measure.BrokerCPU(r.brokerPids)
+	s.internal, s.output, err = r.storedBytes(ctx)
+	return s, errors.Join(jobErr, brokerErr, err)
+}
+
+func (r *run) storedBytes(ctx context.Context) (internal, output int64, err error) {
+	return measure.StoredBytes(ctx, r.admin, r.id+"-", r.id+"-out", r.inputs)
+}
+
 // measure waits for the warm-up to end, and records the cost of the backlog.
-func (r *run) measure(ctx context.Context, backlog []event, v *verifier, res *result) error {
+func (r *run) measure(ctx context.Context, backlog iter.Seq[event], v *verifier, res *result) error {
 	if err := r.catchUp(ctx); err != nil {
 		return err
 	}
-	var before, compilerBefore time.Duration
-	err := r.send(ctx, r.id, slices.Values(backlog), func() (err error) {
-		before, compilerBefore, err = proc.SplitCPU(r.Pid())
+	counted := func(yield func(event) bool) {
+		backlog(func(e event) bool {
+			res.Records++
+			return yield(e)
+		})
+	}
+	var before sample
+	var start time.Time
+	err := r.send(ctx, r.id, counted, func() (err error) {
+		before, err = r.sample(ctx)
+		start = time.Now()
 		return err
 	})
 	if err == nil {
@@ -144,15 +174,19 @@ func (r *run) measure(ctx context.Context, backlog []event, v *verifier, res *re
 	if err != nil {
 		return err
 	}
-	after, compilerAfter, err := proc.SplitCPU(r.Pid())
+	res.Seconds = time.Since(start).Seconds()
+	after, err := r.sample(ctx)
 	if err = errors.Join(err, r.finish(ctx, v.check)); err != nil {
 		return err
 	}
-	if after = max(after, r.output.cpuAtLastRecord()); !r.Alive() {
+	after.job = max(after.job, r.output.cpuAtLastRecord())
+	if !r.Alive() {
 		// Weir writes state some seconds after its commit, so its time includes the shutdown.
-		after = r.Cmd.ProcessState.UserTime() + r.Cmd.ProcessState.SystemTime()
+		after.job = r.Cmd.ProcessState.UserTime() + r.Cmd.ProcessState.SystemTime()
 	}
-	res.Records, res.CPUSeconds, res.CompilerSeconds = len(backlog), (after - before).Seconds(), (compilerAfter - compilerBefore).Seconds()
-	res.PerCPUSecond = float64(res.Records) / res.CPUSeconds
-	return nil
+	after.internal, after.output, err = r.storedBytes(ctx)
+	res.CPUSeconds, res.CompilerSeconds = (after.job - before.job).Seconds(), (after.compiler - before.compiler).Seconds()
+	res.BrokerSeconds, res.PerCPUSecond = (after.broker - before.broker).Seconds(), float64(res.Records)/res.CPUSeconds
+	res.InternalBytes, res.OutputBytes = after.internal-before.internal, after.output-before.output
+	return err
 }

@@ -28,7 +28,7 @@ func (j job) loop(emit emitFunc) (floorLoop, error) {
 		return floorLoop{topics: []string{j.topic("orders")}, process: func(r *kgo.Record) {
 			emit(r.Key, encode(priced(decode(orders, r))), r.Timestamp)
 		}}, nil
-	case "aggregate":
+	case "aggregate", "summarize":
 		return jsonAggregation().loop(j, emit), nil
 	case "aggregate-avro":
 		return avroAggregation(j).loop(j, emit), nil
@@ -36,7 +36,7 @@ func (j job) loop(emit emitFunc) (floorLoop, error) {
 		return protobufAggregation(j).loop(j, emit), nil
 	case "enrich":
 		return j.enrichLoop(emit), nil
-	case "join":
+	case "join", "join-evicted":
 		return j.joinLoop(emit), nil
 	}
 	return floorLoop{}, fmt.Errorf("unknown workload %q", j.workload)
@@ -136,7 +136,7 @@ func (j job) joinLoop(emit emitFunc) floorLoop {
 			return
 		}
 		delete(waiting, string(r.Key))
-		if pair.Payment.Paid-pair.Order.Placed <= joinWithin.Milliseconds() {
+		if pair.Payment.Paid-pair.Order.Placed <= j.joinWithin().Milliseconds() {
 			emit(r.Key, encode(*pair), r.Timestamp)
 		}
 	}}

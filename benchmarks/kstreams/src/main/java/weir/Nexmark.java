@@ -52,18 +52,6 @@ abstract class Nexmark {
     record Pair(long first, long second) { }
 
     /** Daily counters: total bids, bids by price range, distinct bidders and distinct auctions. */
-    record Day(long bids, long low, long middle, long high, long bidders, long auctions) {
-        Day plus(Day d) {
-            return new Day(bids + d.bids, low + d.low, middle + d.middle, high + d.high, bidders + d.bidders, auctions + d.auctions);
-        }
-
-        Day plus(Bid b) {
-            boolean isLow = b.price < 10_000;
-            boolean isHigh = b.price >= 1_000_000;
-            return new Day(bids + 1, low + (isLow ? 1 : 0), middle + (isLow || isHigh ? 0 : 1), high + (isHigh ? 1 : 0), bidders, auctions);
-        }
-    }
-
     private static final Serde<Person> PERSON = serde(p -> size(16, p.name, p.email, p.city, p.state),
         (p, b) -> texts(b.putLong(p.id).putLong(p.time), p.name, p.email, p.city, p.state),
         b -> new Person(b.getLong(), b.getLong(), text(b), text(b), text(b), text(b)));
@@ -76,9 +64,11 @@ abstract class Nexmark {
         b -> new Bid(b.getLong(), b.getLong(), b.getLong(), b.getLong(), text(b)));
     static final Serde<Pair> PAIR = serde(p -> 16,
         (p, b) -> b.putLong(p.first).putLong(p.second), b -> new Pair(b.getLong(), b.getLong()));
-    private static final Serde<Day> DAYS = serde(d -> 48,
-        (d, b) -> b.putLong(d.bids).putLong(d.low).putLong(d.middle).putLong(d.high).putLong(d.bidders).putLong(d.auctions),
-        b -> new Day(b.getLong(), b.getLong(), b.getLong(), b.getLong(), b.getLong(), b.getLong()));
+    static final Serde<long[]> NUMBERS = serde(n -> 8 * n.length, (n, b) -> b.asLongBuffer().put(n), b -> {
+        long[] n = new long[b.remaining() / 8];
+        b.asLongBuffer().get(n);
+        return n;
+    });
 
     final StreamsBuilder builder = new StreamsBuilder();
     final String prefix;
@@ -224,29 +214,53 @@ abstract class Nexmark {
 
     private void q15() {
         TimeWindows days = TimeWindows.ofSizeAndGrace(DAY, GRACE);
-        KStream<Long, Day> perBidder = byDay("bidders-by-day", byBidder()
+        KStream<Long, long[]> perBidder = byDay("bidders-by-day", byBidder()
             .groupByKey(Grouped.with(LONG, BID))
             .windowedBy(days)
             .emitStrategy(EmitStrategy.onWindowClose())
-            .aggregate(() -> new Day(0, 0, 0, 0, 1, 0), (k, b, d) -> d.plus(b), windows("per-bidder", DAYS, DAY))
-            .toStream());
-        KStream<Long, Day> perAuction = byDay("auctions-by-day", bids()
-            .groupByKey(Grouped.with(LONG, BID))
-            .windowedBy(days)
-            .emitStrategy(EmitStrategy.onWindowClose())
-            .count(windows("per-auction", LONG, DAY))
+            .aggregate(() -> new long[12], (k, b, d) -> counted(d, b.price), windows("per-bidder", NUMBERS, DAY))
             .toStream()
-            .mapValues(n -> new Day(0, 0, 0, 0, 0, 1)));
+            .mapValues(d -> different(d.clone(), d, 4)));
+        KStream<Long, long[]> perAuction = byDay("auctions-by-day", bids()
+            .groupByKey(Grouped.with(LONG, BID))
+            .windowedBy(days)
+            .emitStrategy(EmitStrategy.onWindowClose())
+            .aggregate(() -> new long[12], (k, b, d) -> counted(d, b.price), windows("per-auction", NUMBERS, DAY))
+            .toStream()
+            .mapValues(d -> different(new long[12], d, 8)));
         perBidder.merge(perAuction)
-            .groupByKey(Grouped.with(LONG, DAYS))
-            .reduce(Day::plus, stored("days", DAYS))
+            .groupByKey(Grouped.with(LONG, NUMBERS))
+            .reduce(Nexmark::plus, stored("days", NUMBERS))
             .toStream()
-            .to(out, Produced.with(LONG, DAYS));
+            .to(out, Produced.with(LONG, NUMBERS));
     }
 
-    private static KStream<Long, Day> byDay(String name, KStream<Windowed<Long>, Day> of) {
+    /** Returns a copy with the total and the price range's counter incremented. */
+    static long[] counted(long[] old, long price) {
+        long[] r = old.clone();
+        r[0]++;
+        r[price < 10_000 ? 1 : price < 1_000_000 ? 2 : 3]++;
+        return r;
+    }
+
+    static long[] different(long[] r, long[] bids, int at) {
+        for (int i = 0; i < 4; i++) {
+            r[at + i] = Math.min(1, bids[i]);
+        }
+        return r;
+    }
+
+    private static long[] plus(long[] a, long[] b) {
+        long[] r = a.clone();
+        for (int i = 0; i < r.length; i++) {
+            r[i] += b[i];
+        }
+        return r;
+    }
+
+    private static KStream<Long, long[]> byDay(String name, KStream<Windowed<Long>, long[]> of) {
         return of.selectKey((k, d) -> k.window().start())
-            .repartition(Repartitioned.with(LONG, DAYS).withName(name).withNumberOfPartitions(4));
+            .repartition(Repartitioned.with(LONG, NUMBERS).withName(name).withNumberOfPartitions(4));
     }
 
     static <V> Materialized<Long, V, KeyValueStore<Bytes, byte[]>> stored(String name, Serde<V> values) {

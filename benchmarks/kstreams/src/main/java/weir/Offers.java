@@ -99,11 +99,6 @@ final class Offers extends Nexmark {
     private static final Serde<InChannel> IN_CHANNEL = serde(k -> size(8, k.channel),
         (k, b) -> texts(b.putLong(k.number), k.channel), b -> new InChannel(b.getLong(), text(b)));
     /** Encodes the counters of queries 16 and 17, which nexmark/queries_statistics.go documents. */
-    private static final Serde<long[]> NUMBERS = serde(n -> 8 * n.length, (n, b) -> b.asLongBuffer().put(n), b -> {
-        long[] n = new long[b.remaining() / 8];
-        b.asLongBuffer().get(n);
-        return n;
-    });
 
     Offers(String prefix, String out) {
         super(prefix, out);
@@ -246,21 +241,6 @@ final class Offers extends Nexmark {
             .toStream()
             .map((k, r) -> KeyValue.pair(new InChannel(k.window().start(), k.key().channel), report.apply(r)))
             .repartition(Repartitioned.with(IN_CHANNEL, NUMBERS).withName(who + "s-by-day").withNumberOfPartitions(4));
-    }
-
-    /** Returns a copy with the total and the price range's counter incremented. */
-    private static long[] counted(long[] old, long price) {
-        long[] r = old.clone();
-        r[0]++;
-        r[price < 10_000 ? 1 : price < 1_000_000 ? 2 : 3]++;
-        return r;
-    }
-
-    private static long[] different(long[] r, long[] bids, int at) {
-        for (int i = 0; i < 4; i++) {
-            r[at + i] = Math.min(1, bids[i]);
-        }
-        return r;
     }
 
     private static long[] sum(long[] a, long[] b) {

@@ -43,7 +43,7 @@ public final class Orders {
     private static final Serde<String> STRING = Serdes.String();
     private static final Duration WINDOW = Duration.ofMinutes(1);
     private static final Duration WINDOW_GRACE = Duration.ofMinutes(2);
-    private static final JoinWindows JOIN = JoinWindows.ofTimeDifferenceAndGrace(Duration.ofSeconds(10), Duration.ofMinutes(1));
+    private static final Duration JOIN_GRACE = Duration.ofMinutes(1);
 
     private final StreamsBuilder builder = new StreamsBuilder();
     private final String id;
@@ -99,7 +99,7 @@ public final class Orders {
                     return o;
                 })
                 .to(id + ".out", Produced.with(STRING, orders));
-            case "aggregate" -> aggregate(orders, Formats.json(Revenue.class), o -> o.customer, Revenue::new, (r, o) -> {
+            case "aggregate", "summarize" -> aggregate(orders, Formats.json(Revenue.class), o -> o.customer, Revenue::new, (r, o) -> {
                 r.orders++;
                 r.total += total(o);
                 return r;
@@ -117,10 +117,12 @@ public final class Orders {
             case "enrich" -> stream("orders", orders)
                 .join(builder.table(id + ".customers", Consumed.with(STRING, Formats.json(Customer.class))), EnrichedOrder::new)
                 .to(id + ".out", Produced.with(STRING, Formats.json(EnrichedOrder.class)));
-            case "join" -> {
+            case "join", "join-evicted" -> {
+                Duration within = workload.equals("join") ? Duration.ofSeconds(10) : Duration.ofMinutes(2);
+                JoinWindows windows = JoinWindows.ofTimeDifferenceAndGrace(within, JOIN_GRACE);
                 Serde<Payment> payments = Formats.json(Payment.class);
                 stream("orders", orders)
-                    .join(stream("payments", payments), PaidOrder::new, JOIN, StreamJoined.with(STRING, orders, payments))
+                    .join(stream("payments", payments), PaidOrder::new, windows, StreamJoined.with(STRING, orders, payments))
                     .to(id + ".out", Produced.with(STRING, Formats.json(PaidOrder.class)));
             }
             default -> throw new IllegalArgumentException("unknown workload " + workload);
