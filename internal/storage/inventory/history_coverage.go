@@ -105,10 +105,13 @@ func (c *comparer) hasMissed(store *Change, topic string) bool {
 	return stored.Unused != nil && slices.Contains(slices.Concat(c.stored.Inputs, stored.Missed), topic)
 }
 
-// hasRead ignores offsets that an operator has set to say where the application begins.
+// hasRead ignores offsets that an operator has set to say where the application begins. An input without records counts, because the
+// deployed release may still read some. That does not apply to a savepoint.
 func (c *comparer) hasRead(topic string) bool {
-	return slices.Contains(c.stored.Inputs, topic) ||
-		slices.ContainsFunc(c.facts.Positions, func(o checkpoint.Offset) bool { return o.Topic == topic && o.Offset > 0 && hasMeta(o) })
+	isInput := slices.Contains(c.stored.Inputs, topic)
+	return isInput && !c.facts.Savepoint || slices.ContainsFunc(c.facts.Positions, func(o checkpoint.Offset) bool {
+		return o.Topic == topic && o.Offset > 0 && (isInput || hasMeta(o))
+	})
 }
 
 // coverageOf returns the coverage that a history has once the topology runs, or nil if that is unknown.
