@@ -16,6 +16,7 @@ type Aggregate[V, A any] struct {
 	names    []string       // of the function that writes each of those fields; they are stored
 	inverse  bool           // values can be removed
 	commutes bool           // the order of the values does not matter
+	exact    bool           // see Definition.Exact
 	err      error          // set if the definition is invalid
 }
 
@@ -54,6 +55,9 @@ type Definition[V, X, A any] struct {
 	Merge func(into *A, other A)
 	// Clone returns a copy that Put and Merge can modify without affecting a. Leave it nil if assignment is enough.
 	Clone func(a A) A
+	// Exact declares that any order and grouping of the values gives the same result, as for a set but not for a float sum. The repartition
+	// before the aggregation can then send partial aggregates instead of records.
+	Exact bool
 }
 
 var (
@@ -72,7 +76,7 @@ func newWithUpdater[V, X, A any](u updater[V, A], d Definition[V, X, A]) Aggrega
 	}
 	return withPool(Aggregate[V, A]{
 		open:  func() step[V, A] { return &definitionStep[V, X, A]{def: d, updater: u} },
-		merge: d.Merge, clone: d.Clone, inverse: d.TakeOut != nil, names: []string{"custom"},
+		merge: d.Merge, clone: d.Clone, inverse: d.TakeOut != nil, commutes: d.Exact, exact: d.Exact, names: []string{"custom"},
 	})
 }
 
@@ -82,6 +86,12 @@ func invalid[V, A any](err error) Aggregate[V, A] { return Aggregate[V, A]{err: 
 // commutative marks an aggregate whose result does not depend on the order of its values.
 func commutative[V, A any](a Aggregate[V, A]) Aggregate[V, A] {
 	a.commutes = true
+	return a
+}
+
+// exact marks an aggregate as Definition.Exact does.
+func exact[V, A any](a Aggregate[V, A]) Aggregate[V, A] {
+	a.commutes, a.exact = true, true
 	return a
 }
 
@@ -130,6 +140,9 @@ func (g Aggregate[V, A]) Inverse() bool { return g.inverse }
 
 // Commutes reports whether the result is known to be the same for any order of the values, apart from rounding and overflow.
 func (g Aggregate[V, A]) Commutes() bool { return g.commutes }
+
+// Exact reports whether the result is known to be the same for any order and grouping of the values, apart from overflow.
+func (g Aggregate[V, A]) Exact() bool { return g.exact }
 
 // Functions returns the name of the function, such as "sum", that writes each part of a, by a pointer to that part. The engine calls it
 // to detect that a release has changed one.

@@ -32,6 +32,7 @@ func Into[V, S, A any](field func(*S) *A, a Aggregate[V, A]) Aggregate[V, S] {
 		names:    a.names,
 		inverse:  a.inverse,
 		commutes: a.commutes,
+		exact:    a.exact,
 	}
 	if a.clone != nil {
 		g.clone = func(s S) S {
@@ -59,11 +60,12 @@ func All[V, S any](parts ...Aggregate[V, S]) Aggregate[V, S] {
 	if err := validateParts(parts); err != nil {
 		return invalid[V, S](err)
 	}
-	g := Aggregate[V, S]{inverse: true, commutes: true}
+	g := Aggregate[V, S]{inverse: true, commutes: true, exact: true}
 	for _, p := range parts {
 		g.names = append(g.names, p.names...)
 		g.inverse = g.inverse && p.inverse
 		g.commutes = g.commutes && p.commutes
+		g.exact = g.exact && p.exact
 	}
 	g.open = func() step[V, S] {
 		steps := make(steps[V, S], len(parts))

@@ -32,14 +32,14 @@ func Last[V, T any](f func(V) T) Aggregate[V, Pick[T]] {
 // Min returns an aggregate that keeps the smallest result of f. On a tie, the earliest event time wins. NaN is ignored,
 // so Found is false if all results are NaN.
 func Min[V any, N cmp.Ordered](f func(V) N) Aggregate[V, Pick[N]] {
-	return named("min", commutative(pickBy(f, isNaN[N], func(old, p Pick[N]) bool {
+	return named("min", exact(pickBy(f, isNaN[N], func(old, p Pick[N]) bool {
 		return p.Value < old.Value || p.Value == old.Value && p.Time.Before(old.Time)
 	})))
 }
 
 // Max returns an aggregate that keeps the largest result of f. On a tie, the earliest event time wins. NaN is ignored.
 func Max[V any, N cmp.Ordered](f func(V) N) Aggregate[V, Pick[N]] {
-	return named("max", commutative(pickBy(f, isNaN[N], func(old, p Pick[N]) bool {
+	return named("max", exact(pickBy(f, isNaN[N], func(old, p Pick[N]) bool {
 		return p.Value > old.Value || p.Value == old.Value && p.Time.Before(old.Time)
 	})))
 }

@@ -34,6 +34,7 @@ func Sum[V any, N Number](f func(V) N) Aggregate[V, N] {
 		TakeOut: func(sum *N, v V) N { return checkedSub(*sum, f(v)) },
 		Put:     func(sum *N, n N) { *sum = n },
 		Merge:   func(sum *N, other N) { *sum = checkedAdd(*sum, other) },
+		Exact:   N(1)/2 == 0, // only for integers
 	})))
 }
 

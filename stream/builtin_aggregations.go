@@ -19,7 +19,9 @@ var errNoInverse = errors.New("this aggregate function cannot be used on a table
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (g Grouped[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) Table[K, A] {
-	t := aggregateByKey(g.from, graph.OpAggregate, name, foldOf(a, nil), opts)
+	fold := foldOf(a, a.Merge)
+	t := aggregateByKey(g.from, graph.OpAggregate, name, fold, opts)
+	offerCombining[K](g.from.top, t.out.node, fold, mergeKind(a.Exact()))
 	declareAggregate(g.from.top, t.out.node, a)
 	return t
 }
@@ -29,7 +31,9 @@ func (g Grouped[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A]
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (w Windowed[K, V]) Summarize[A any](name string, a aggregate.Aggregate[V, A], opts ...state.Option) WindowedTable[K, A] {
-	t := aggregateWindows(w, graph.OpAggregate, name, foldOf(a, a.Merge), operator.Sliced[K, V, A], opts)
+	fold := foldOf(a, a.Merge)
+	t := aggregateWindows(w, graph.OpAggregate, name, fold, operator.Sliced[K, V, A], opts)
+	offerCombining[K](w.h.top, t.out.node, fold, mergeKind(a.Exact()))
 	declareAggregate(w.h.top, t.out.node, a)
 	return t
 }
@@ -91,8 +95,7 @@ func empty[A any]() (a A) { return a }
 func foldOf[V, A any](a aggregate.Aggregate[V, A], merge func(A, A) A) operator.Fold[V, A] {
 	return operator.Fold[V, A]{
 		Add:   func(sum A, v V, ms int64, _ bool) A { return a.Add(sum, v, ms) },
-		Merge: merge,
-		Zero:  empty[A],
+		Merge: merge, Combine: merge, Zero: empty[A], Atomic: true,
 	}
 }
 

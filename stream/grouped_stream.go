@@ -40,7 +40,10 @@ func (s Stream[K, V]) GroupByRecord[K2 any](name string, key func(Record[K, V]) 
 // Count counts the records of each key in the state store called name. Records with a null key or value are dropped and
 // reported in metrics.
 func (g Grouped[K, V]) Count[_ OnDemand](name string, opts ...state.Option) Table[K, int64] {
-	return aggregateByKey(g.from, graph.OpCount, name, countOf[V](), opts)
+	fold := countOf[V]()
+	t := aggregateByKey(g.from, graph.OpCount, name, fold, opts)
+	offerCombining[K](g.from.top, t.out.node, fold, graph.UnfailingMerge)
+	return t
 }
 
 // Reduce combines the values of each key with f, which receives the current aggregate and the new value. It returns a
@@ -82,12 +85,12 @@ func (g Grouped[K, V]) Sessions[_ OnDemand](w window.Session) Sessions[K, V] {
 func countOf[V any]() operator.Fold[V, int64] {
 	return operator.Fold[V, int64]{
 		Add:   func(n int64, _ V, _ int64, _ bool) int64 { return n + 1 },
-		Merge: func(a, b int64) int64 { return a + b },
-		Zero:  func() int64 { return 0 },
-
-		IgnoresValue: true,
+		Merge: addCounts, Combine: addCounts, Zero: zeroCount, IgnoresValue: true,
 	}
 }
+
+func addCounts(a, b int64) int64 { return a + b }
+func zeroCount() int64           { return 0 }
 
 func reduceOf[V any](f func(V, V) V) operator.Fold[V, V] {
 	first := deepcopy.For[V]() // upstream may return one constant for all records
@@ -111,7 +114,7 @@ func aggregateOf[V, A any](zero func() A, add func(A, V) A, merge func(A, A) A) 
 			}
 			return add(a, v)
 		},
-		Merge: merge,
+		Merge: merge, Combine: merge,
 	}
 	if merge != nil {
 		fold.Zero = zero
@@ -163,6 +166,7 @@ func operatorSpec[K, V, A any](top *Topology, t *flow.Env, n *graph.Node, fold o
 	value, verr := valueSerdeOf[A](top)
 	return operator.Spec[K, V, A]{
 		Node: int32(n.ID), Policy: n.Policy, Descriptor: *n.Store, Key: key, Value: value, Fold: fold, Delay: t.Delays[n.ID],
+		PartialID: n.PartialID(),
 	}, errors.Join(kerr, verr)
 }
 

@@ -42,6 +42,9 @@ func repartitionAs[K, V any](
 		if r.skipsUnchanged {
 			sink.Skip = operator.Unchanged(value)
 		}
+		if open, ok := r.combiner().(combinerOpener[K, V]); ok {
+			return open(task, out.Combined, sink), nil
+		}
 		return sink.Push, nil
 	})
 	back := &outlet[K, V]{node: in}
@@ -55,7 +58,7 @@ func repartitionAs[K, V any](
 		raw := s.top.matchesStateEncoding(r.key, key)
 		key, value = sourceSerdes(in, key, value, raw)
 		source := &operator.RepartitionSource[K, V]{Node: int32(in.ID), Key: key, Value: value, Raw: raw, Next: next}
-		return withDecodePolicy(source, in, wrapper), nil
+		return operator.WithPartials(withDecodePolicy(source, in, wrapper), int32(in.ID), raw, out.ValueMerger), nil
 	}
 	return handle[K, V]{top: s.top, at: back}
 }
@@ -108,6 +111,14 @@ func (r *repartitionTopic) check(out *graph.Node) error {
 	}
 	// Record.Window is not written to the topic, so checkWindow applies here as it does to sinks.
 	return errors.Join(kerr, verr, checkCustomPartitioner(out.CustomPartitioner, r.want), checkWindow(out))
+}
+
+// combiner returns the graph.Node.OpenCombiner of the aggregation for which the sink combines, or nil.
+func (r *repartitionTopic) combiner() any {
+	if target := r.source.Twin.Combined; target != nil {
+		return r.top.graph.Nodes[target.Node].OpenCombiner
+	}
+	return nil
 }
 
 func (r *repartitionTopic) openTopic(task *flow.Env) (*flow.Topic, error) {

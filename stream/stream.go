@@ -192,6 +192,6 @@ func (s Stream[K, V]) Split[_ OnDemand](take func(V) bool) (taken, rest Stream[K
 // OnError sets the error policy of all downstream operators and sinks.
 func (s Stream[K, V]) OnError[_ OnDemand](p ErrorPolicy) Stream[K, V] {
 	h := addStateless(s.h, graph.OpOnError, nil, func(_ int32, _ *flow.Policy, next flow.Push[K, V]) flow.Push[K, V] { return next })
-	h.at.node.Policy = &p.p
+	h.at.node.Policy, h.at.node.SetsPolicy = &p.p, true
 	return Stream[K, V]{h}
 }

@@ -45,9 +45,26 @@ func (s spans) ancestry(span tracetest.SpanStub) (names []string) {
 	return names
 }
 
+// linkedOrders returns the last two ancestors of each span to which span, or a producer among its ancestors, links.
+func (s spans) linkedOrders(span tracetest.SpanStub) (list [][]string) {
+	for ; span.Name != ""; span = s[span.Parent.SpanID()] {
+		for _, link := range span.Links {
+			if names := s.ancestry(s[link.SpanContext.SpanID()]); span.SpanKind == trace.SpanKindProducer {
+				list = append(list, names[len(names)-2:])
+			}
+		}
+	}
+	return list
+}
+
 // TestTraces sends orders through a repartition topic and a window to a sink. The parent and links of each result must
 // lead to exactly the orders that it aggregates, and it must carry their correlation IDs.
 func TestTraces(t *testing.T) {
+	t.Run("records", func(t *testing.T) { testTraces(t, 1) })
+	t.Run("partial aggregates", func(t *testing.T) { testTraces(t, 2) })
+}
+
+func testTraces(t *testing.T, format int) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	for _, topic := range []string{"orders", "per-hour", "dead"} {
 		kafkatest.CreateTopic(t, addrs, topic, 1, nil)
@@ -71,7 +88,7 @@ func TestTraces(t *testing.T) {
 	top.Stream(stream.NewTopic("orders", serde.String, serde.JSON[string]()), stream.OnError(stream.DeadLetter("dead"))).
 		GroupBy("by-customer", stream.Identity).Windowed(window.Tumbling(time.Hour)).Count("counts").Final().
 		MapRecord(func(r stream.Record[string, int64]) int64 { return r.Value }).To(perHour)
-	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Tracer: provider})
+	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Tracer: provider, RepartitionFormat: format})
 	require.NoError(t, err)
 	require.NoError(t, app.RunUntilEnd(t.Context()))
 
@@ -98,10 +115,11 @@ func TestTraces(t *testing.T) {
 		require.Equal(t, trace.SpanKindProducer, created.SpanKind)
 		ids := orders[string(r.Key)]
 		require.Equal(t, wantAncestry(ids[len(ids)-1]), exported.ancestry(created), "the last order is the parent")
-		require.Len(t, created.Links, len(ids)-1)
-		for i, link := range created.Links {
-			require.Equal(t, wantAncestry(ids[i])[1:], exported.ancestry(exported[link.SpanContext.SpanID()]), "the others are linked")
+		var want [][]string
+		for _, id := range ids[:len(ids)-1] {
+			want = append(want, wantAncestry(id)[3:])
 		}
+		require.Equal(t, want, exported.linkedOrders(created), "the others are linked")
 	}
 	require.Equal(t, map[string][]string{"ann": {"a", "c"}, "bob": {"b"}}, orders)
 

@@ -27,7 +27,10 @@ type lateOutlet[K, V any] struct {
 
 // Count counts the records of each key and window in the state store called name.
 func (w Windowed[K, V]) Count[_ OnDemand](name string, opts ...state.Option) WindowedTable[K, int64] {
-	return aggregateWindows(w, graph.OpCount, name, countOf[V](), operator.Sliced[K, V, int64], opts)
+	fold := countOf[V]()
+	t := aggregateWindows(w, graph.OpCount, name, fold, operator.Sliced[K, V, int64], opts)
+	offerCombining[K](w.h.top, t.out.node, fold, graph.UnfailingMerge)
+	return t
 }
 
 // Reduce combines the values of each key and window. f receives the current aggregate and the new value.
@@ -53,13 +56,16 @@ func (w Windowed[K, V]) Aggregate[A any](name string, zero func() A, add func(A,
 // a multiple of the advance interval.
 //
 // zero returns an empty aggregate; merging with it must change nothing. merge combines two partial aggregates in
-// event-time order (not arrival order), and may modify and return either argument.
+// event-time order (not arrival order), and may modify and return either argument. With [Topology.AnyOrder], it
+// also combines like [Windowed.AggregateCombined].
 //
 // The aggregation keeps its state in the state store called name, which opts configure.
 func (w Windowed[K, V]) AggregateMerged[A any](
 	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
 ) WindowedTable[K, A] {
-	t := aggregateWindows(w, graph.OpAggregate, name, aggregateOf(zero, add, merge), operator.Sliced[K, V, A], opts)
+	fold := aggregateOf(zero, add, merge)
+	t := aggregateWindows(w, graph.OpAggregate, name, fold, operator.Sliced[K, V, A], opts)
+	offerCombining[K](w.h.top, t.out.node, fold, graph.ExactMerge)
 	requireFuncs(w.h.top, t.out.node, zero, add, merge)
 	return t
 }

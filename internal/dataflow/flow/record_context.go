@@ -52,7 +52,7 @@ type Context struct {
 
 // Drop counts a record dropped at node for reason r.
 func (c *Context) Drop(node int32, r Reason) {
-	c.Env.Drops[DropKey{node, r}]++
+	c.Env.Drops[DropKey{node, r}] += c.Env.Partials.recordsAt(node)
 	if o := c.Env.Observer; o != nil && r == Late {
 		o.Late(c, node)
 	}

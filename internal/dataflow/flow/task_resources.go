@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
@@ -78,6 +79,9 @@ type Env struct {
 	// Stamp returns the encoded repartition.Stamp with which a sink sends the current record, or nil. It is valid until the next call.
 	Stamp func(c *Context, sink int32) []byte
 
+	Partials        Partials
+	ForcedCombining func() planhooks.Combining // nil except in tests
+
 	Observer Observer // nil unless the task is measuring its activity
 
 	Watch   *Stopwatch    // times user functions; nil unless the task is slow
@@ -108,6 +112,7 @@ func NewEnv(sub, partition int32, out Output, names []string, open OpenStore) *E
 		Launch: func(call func()) { call() }, Random: rand.Uint64,
 		BeforeExpiry: func(*Context, int, string, int64) error { return nil },
 		Stamp:        func(*Context, int32) []byte { return nil }, Misses: make([]int64, len(names)),
+		Partials: Partials{Mergers: map[PartialID]PartialMerger{}},
 	}
 }
 

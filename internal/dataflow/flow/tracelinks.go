@@ -35,7 +35,16 @@ func Linked(row, record []kgo.RecordHeader) []kgo.RecordHeader {
 	if ids+spans == 0 {
 		return record
 	}
-	skipIDs, skipSpans := ids-(MaxLinks-1), spans-(MaxLinks-1)
+	ownIDs, ownSpans := 0, 0 // several, if the record is an aggregate too
+	for i := range record {
+		switch h := &record[i]; {
+		case isNewID(h, nil):
+			ownIDs++
+		case isNewSpan(h, nil):
+			ownSpans++
+		}
+	}
+	skipIDs, skipSpans := ids+max(ownIDs, 1)-MaxLinks, spans+max(ownSpans, 1)-MaxLinks
 	list := make([]kgo.RecordHeader, 0, ids+spans+len(record))
 	for i := range row {
 		switch h := &row[i]; {

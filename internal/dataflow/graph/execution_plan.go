@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
@@ -27,6 +28,8 @@ type Plan struct {
 	// Decisions about existing state, from the topology and the settings.
 	Dropped          []string             // stores ("name") and fields ("name:field") that may be abandoned
 	ResumeWatermarks map[string]time.Time // for tasks whose offsets have no metadata, by task ID such as "0_1", or AllTasks
+
+	ForcedCombining func() planhooks.Combining // nil except in tests
 
 	subs       []*Sub // by node ID
 	codec      CodecFunc
@@ -89,7 +92,7 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 	if len(g.Nodes) == 0 {
 		errs = append(errs, errors.New("the topology is empty: add a source"))
 	}
-	p := &Plan{App: app, Nodes: g.Nodes, codec: g.Codec, savesInput: &sync.Map{}}
+	p := &Plan{App: app, Nodes: g.Nodes, ForcedCombining: g.ForcedCombining, codec: g.Codec, savesInput: &sync.Map{}}
 	for _, n := range g.Nodes {
 		if n.Policy == nil || n.Policy == g.defaultPolicy {
 			n.Policy = defaultPolicy
@@ -348,6 +351,7 @@ func (p *Plan) split() {
 	p.assignStages()
 	p.findBounds()
 	p.markOrder()
+	p.markCombining()
 }
 
 // inherit computes the watermark lag and flush dependencies of n, visiting its parents first.
@@ -387,7 +391,7 @@ func (s *Sub) inherit(n *Node) {
 		if parent.FromUpdates {
 			s.flushBefore(n.ID, parent.Parents[0].ID)
 		}
-		if parent.Buffers() {
+		if parent.Buffers() || parent.Combines {
 			s.flushBefore(n.ID, parent.ID)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/query"
@@ -28,11 +29,13 @@ type Graph struct {
 	AfterCheck []func() error // called by Build after the nodes are checked and renamed
 	Codec      CodecFunc
 
+	ForcedCombining func() planhooks.Combining // nil except in tests
+
 	errs          []error
 	names         map[string]*Node
 	defaultPolicy *flow.Policy // set by the last Build
 
-	redeclared int // nodes added by Redeclare and AddEdits
+	redeclared int // nodes added by Redeclare, AddEdits and AddCombine
 
 	renames   []rename
 	drops     []drop
@@ -88,6 +91,20 @@ type Node struct {
 	AnyOrder    bool  // the function of an aggregation or processor does not depend on the order of its records
 	Triggered   bool  // a processor that implements a global window
 	FromUpdates bool  // an Output that emits changed rows at each commit
+	Combines    bool  // it folds records until the next commit; see Graph.AddCombine
+	SetsPolicy  bool  // it does nothing but change the error policy
+
+	// Partial aggregates, for stores.
+	Merges           MergeKind
+	OpenCombiner     any // a typed function that makes a repartition sink combine for this aggregation
+	coalescesChanges bool
+
+	// Partial aggregates, for repartition sinks. The planner sets these.
+	Combined    *flow.PartialTarget // nil unless it combines
+	NotCombined string              // the reason, if it feeds an aggregation
+	ValueMerger *flow.PartialTarget // its reader, if that has a ValueMerge
+
+	PartialSink *Node // set on a node that Combines for a ValueMerge; not valid in a derived plan
 
 	// Topic, for sources, sinks and both ends of a repartition topic.
 	Topic             string // for a repartition topic, without the app's prefix

@@ -79,6 +79,8 @@ func (p *Plan) noIdempotencyReason(upstream map[*Node]int) string {
 		case paths == 0:
 		case paths > 1 && !n.isEitherOr():
 			return "one record can reach this operator by several paths from " + where
+		case n.Combines:
+			return "the output of " + where + " depends on the times of commits"
 		case n.isRoot(), n.MakesCalls(), n.Kind != Stateful && !n.emitsMany():
 		case n.Kind == Stateful && (!n.isGuard() || len(n.roots()) > 1):
 			return "the output of " + where + " depends on other records, which may differ on reprocessing"

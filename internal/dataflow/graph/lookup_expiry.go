@@ -80,10 +80,10 @@ func (s *Sub) FiresAfter(n *Node) []*Node {
 // of it, and the expiring tables that they look up, together with everything downstream of those.
 func (s *Sub) WaitsFor(from *Node) map[int]bool { return idSet(s.waiting([]*Node{from})) }
 
-// WaitsForUpdates is like WaitsFor, for the changes that table holds for its update stream. It returns nil if none of the nodes
-// uses event time, or stamps its records with a watermark.
+// WaitsForUpdates is like WaitsFor, for the changes that table holds for its update stream, or the records that it Combines. It returns
+// nil if none of the nodes uses event time, or stamps its records with a watermark.
 func (s *Sub) WaitsForUpdates(table *Node) map[int]bool {
-	nodes := s.waiting(filter(s.children[table.ID], func(n *Node) bool { return n.FromUpdates }))
+	nodes := s.waiting(filter(s.children[table.ID], func(n *Node) bool { return n.FromUpdates || table.Combines }))
 	needsWatermark := func(n *Node) bool { return !n.ignoresWatermark() || n.Kind == RepartitionSink && n.Ordered }
 	if !slices.ContainsFunc(nodes, needsWatermark) {
 		return nil

@@ -58,6 +58,9 @@ var (
 	OpRest       = define("rest", OneStream, Itself, NoState, Untimed, Forwards, NoCalls, Keeps, Relays)
 )
 
+// OpCombine folds records without a store.
+var OpCombine = define("combine", OneStream, Computed, NoState, Untimed, Forwards, NoCalls, Keeps, Relays)
+
 // Operators against duplicate and out-of-order records, with their branches.
 var (
 	OpDeduplicate   = define("deduplicate", OneStream, AtMostOne, Guard, Judges, Forwards, NoCalls, Keeps, Depends)

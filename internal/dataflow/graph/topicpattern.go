@@ -105,6 +105,7 @@ func (g *Graph) Writable(topic string) error {
 // may be reading it.
 func (p *Plan) Expand(topics map[int][]string) *Plan {
 	next := &Plan{App: p.App, Names: slices.Clone(p.Names), Dropped: p.Dropped, ResumeWatermarks: p.ResumeWatermarks}
+	next.ForcedCombining = p.ForcedCombining
 	next.codec, next.savesInput = p.codec, &sync.Map{}
 	for _, n := range p.Nodes {
 		copied := *n

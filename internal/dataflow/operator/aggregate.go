@@ -22,7 +22,9 @@ func Aggregate[K, V, A any](t *flow.Env, s Spec[K, V, A]) (flow.Push[K, V], erro
 	op.provide(t)
 	op.initGuard()
 	t.Register(op)
-	return op.push, nil
+	push := op.push
+	op.acceptPartials(t, push)
+	return push, nil
 }
 
 // openKeyValue opens the store of an operator.

@@ -94,7 +94,11 @@ func (s *Sink[K, V]) partition(c *flow.Context, k K, v V, key []byte) (partition
 func (s *Sink[K, V]) send(c *flow.Context, partition int32, key, value []byte, ms int64) {
 	headers := c.Env.Trace.Create(s.Topic.Name, partition, s.Schemas.Remove(c.Headers))
 	if s.Internal {
-		c.Env.Out.SendCarried(s.Topic, partition, key, value, c.Time, c.Carried, c.Env.Stamp(c, s.Node), headers)
+		stamp := c.Env.Partials.Sending
+		if stamp == nil {
+			stamp = c.Env.Stamp(c, s.Node)
+		}
+		c.Env.Out.SendCarried(s.Topic, partition, key, value, c.Time, c.Carried, stamp, headers)
 		return
 	}
 	c.Env.Out.Send(s.Topic, partition, key, value, ms, headers)

@@ -37,7 +37,7 @@ func mayBeFiredEarly(c *flow.Context) bool {
 		return c.Bounded
 	}
 	r := c.Source
-	return len(r.Headers) > 0 && r.Headers[0].Key == flow.CarriedHeader && isRepartitionTopic(c, r.Topic)
+	return len(r.Headers) > 0 && (r.Headers[0].Key == flow.CarriedHeader || flow.IsPartial(r.Headers)) && isRepartitionTopic(c, r.Topic)
 }
 
 func isRepartitionTopic(c *flow.Context, topic string) bool {

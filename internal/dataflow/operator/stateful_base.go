@@ -17,6 +17,10 @@ type Fold[V, A any] struct {
 	Add func(a A, v V, ms int64, existed bool) A
 	// Merge combines the aggregates of two sessions or window slices; a is the earlier one.
 	Merge func(a, b A) A
+	// Combine adds the partial aggregate b to a. It is nil if there are none.
+	Combine func(a, b A) A
+	// Atomic is set if a failed Add leaves a unchanged.
+	Atomic bool
 	// Zero returns the identity of Merge. If it is nil, windows cannot be sliced.
 	Zero func() A
 	// IgnoresValue is set for counts, which need no copies of values.
@@ -32,6 +36,7 @@ type Spec[K, V, A any] struct {
 	Value      serde.Serde[A]
 	Fold       Fold[V, A]
 	Delay      int64 // lag of the input watermark behind the task's, in ms
+	PartialID  flow.PartialID
 
 	Updates flow.Push[K, A] // each output is nil if it has no consumer
 	Changes flow.Push[K, Change[A]]

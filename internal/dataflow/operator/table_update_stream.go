@@ -18,12 +18,11 @@ type UpdatesSpec[K, V any] struct {
 	Next   flow.Push[K, V]
 }
 
-// updates buffers the changes of a table that has no store, and emits the latest value of each row at commit. The
-// buffer need not be durable, because reprocessing after an abort rebuilds it.
+// updates buffers the changes of a table that has no store, and emits the latest value of each row at commit.
 type updates[K, V any] struct {
 	base   base[K, V, V]
 	values valueComparer[V]
-	rows   map[string]int // index into dirty, by encoded key
+	buffer *updateBuffer
 	dirty  []updated[K, V]
 }
 
@@ -42,10 +41,11 @@ type updated[K, V any] struct {
 // Updates creates a task's operator that converts table changes to an update stream.
 func Updates[K, V any](t *flow.Env, s UpdatesSpec[K, V]) flow.Push[K, Change[V]] {
 	op := &updates[K, V]{
-		values: valueComparer[V]{serde: s.Value}, rows: map[string]int{},
-		base: base[K, V, V]{Spec: Spec[K, V, V]{Node: s.Node, Policy: s.Policy, Key: s.Key, Updates: s.Next}},
+		values: valueComparer[V]{serde: s.Value},
+		base:   base[K, V, V]{Spec: Spec[K, V, V]{Node: s.Node, Policy: s.Policy, Key: s.Key, Updates: s.Next}},
 	}
-	t.Register(&updateBuffer{noStore{node: int(s.Node)}, op.flush, op.emitUpdate, op.rows})
+	op.buffer = &updateBuffer{newCommitBuffer(s.Node, &op.dirty), op.flush, op.emitUpdate}
+	t.Register(op.buffer)
 	return op.push
 }
 
@@ -55,7 +55,7 @@ func (op *updates[K, V]) push(c *flow.Context, k K, ch Change[V]) {
 		return
 	}
 	ch.New.Headers = op.base.intern(ch.New.Headers)
-	if i, ok := op.rows[string(key)]; ok {
+	if i, ok := op.buffer.find(key); ok {
 		u := &op.dirty[i]
 		if u.emitted {
 			u.old, u.emitted = ch.Old, false
@@ -66,8 +66,7 @@ func (op *updates[K, V]) push(c *flow.Context, k K, ch Change[V]) {
 		u.latest, u.time = ch.New, c.Time
 		return
 	}
-	op.rows[string(key)] = len(op.dirty)
-	op.dirty = append(op.dirty, updated[K, V]{key: string(key), k: k, old: ch.Old, latest: ch.New, time: c.Time})
+	op.dirty = append(op.dirty, updated[K, V]{key: op.buffer.insert(key), k: k, old: ch.Old, latest: ch.New, time: c.Time})
 }
 
 func (op *updates[K, V]) flush(c *flow.Context, watermark int64) error {
@@ -76,14 +75,12 @@ func (op *updates[K, V]) flush(c *flow.Context, watermark int64) error {
 			return err
 		}
 	}
-	clear(op.rows)
-	clear(op.dirty)
-	op.dirty = op.dirty[:0]
+	op.buffer.reset()
 	return nil
 }
 
 func (op *updates[K, V]) emitUpdate(c *flow.Context, key string, expiresAt, watermark int64) error {
-	i, ok := op.rows[key]
+	i, ok := op.buffer.index[key]
 	// A row is deleted some time after it has expired. If the other side of a join has changed in between, that pair was never true.
 	if !ok || op.dirty[i].time >= expiresAt {
 		return nil
@@ -109,13 +106,12 @@ func (op *updates[K, V]) emit(c *flow.Context, u *updated[K, V], watermark int64
 	return op.base.emit(c, op.base.Updates, u.key, r, ms, min(watermark, ms), window.Span{}, !u.latest.Present)
 }
 
-// updateBuffer is the flow.Stateful of an updates operator. It is a separate type, so that the methods of noStore are not compiled for
-// each record type.
+// updateBuffer is the flow.Stateful of an updates operator. It is a separate type, so that the methods of commitBuffer are not compiled
+// for each record type.
 type updateBuffer struct {
-	noStore
+	commitBuffer
 	flush      func(c *flow.Context, watermark int64) error
 	emitUpdate func(c *flow.Context, key string, expiresAt, watermark int64) error
-	rows       map[string]int
 }
 
 // Flush implements flow.Stateful.
@@ -125,6 +121,3 @@ func (b *updateBuffer) Flush(c *flow.Context, _, watermark int64) error { return
 func (b *updateBuffer) EmitUpdate(c *flow.Context, key string, expiresAt, watermark int64) error {
 	return b.emitUpdate(c, key, expiresAt, watermark)
 }
-
-// Dirty implements flow.Stateful.
-func (b *updateBuffer) Dirty() int { return len(b.rows) }

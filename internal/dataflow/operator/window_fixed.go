@@ -44,7 +44,9 @@ func Windowed[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Fixed) (flow.P
 		op.copyValue = ArgumentCopier[V]()
 	}
 	t.Register(op)
-	return op.push, nil
+	push := op.push
+	op.acceptPartials(t, push)
+	return push, nil
 }
 
 func (op *windowed[K, V, A]) push(c *flow.Context, k K, v V) {

@@ -36,7 +36,9 @@ func Sliced[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Fixed) (flow.Pus
 	op.complete = storehooks.ContainSlicePanics(store).(func(*state.Row[A]) error)
 	op.initGuard()
 	t.Register(op)
-	return op.push, nil
+	push := op.push
+	op.acceptPartials(t, push)
+	return push, nil
 }
 
 // mergeStored is Merge for a second argument that stays in the store.

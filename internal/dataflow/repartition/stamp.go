@@ -12,7 +12,7 @@ import (
 
 // A Stamp is what a data record of an ordered topic tells about its writer. It is encoded as
 //
-//	flags      byte; none is defined
+//	flags      byte; 0, unlike in a flow.PartialStamp
 //	writer     uvarint
 //	order time varint, minus the Kafka timestamp
 //	watermark  varint, subtracted from the Kafka timestamp
@@ -31,9 +31,9 @@ func (s Stamp) Append(dst []byte, ms int64) []byte {
 	return binary.AppendVarint(binary.AppendVarint(dst, s.Order-ms), ms-s.Watermark)
 }
 
-// IsStamped reports whether r is a data record of format 2.
+// IsStamped reports whether r is a data record with a Stamp.
 func IsStamped(r *kgo.Record) bool {
-	return len(r.Headers) > 0 && r.Headers[0].Key == flow.StampedHeader
+	return len(r.Headers) > 0 && r.Headers[0].Key == flow.StampedHeader && !flow.IsPartial(r.Headers)
 }
 
 // parseStamp returns the stamp of a record for which IsStamped holds, and the header that it would have in format 1.

@@ -83,8 +83,13 @@ type meteredSource struct {
 // Read implements flow.Source.
 func (s *meteredSource) Read(c *flow.Context, r *kgo.Record) (int64, bool) {
 	p := s.meter.current
-	p.records[s.input]++
-	p.keys[s.input].observe(r.Key)
+	if partial, _, ok := flow.ParsePartial(r.Headers); ok && s.meter.task.inputs[s.input].Internal {
+		p.records[s.input] += partial.Records
+		p.keys[s.input].add(r.Key, partial.Records) // a sample could miss the few that stand for most records
+	} else {
+		p.records[s.input]++
+		p.keys[s.input].observe(r.Key)
+	}
 	return s.Source.Read(c, r)
 }
 

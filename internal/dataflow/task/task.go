@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/watermark"
 )
@@ -206,6 +207,8 @@ func New(cfg Config) (*Task, error) {
 		t.flow.Random = cfg.Random
 	}
 	t.flow.Globals, t.flow.AtLeastOnce, t.flow.ExactBackoff = cfg.Globals, cfg.AtLeastOnce, cfg.ExactBackoff
+	t.flow.ForcedCombining, t.flow.Partials.Dropped = cfg.Plan.ForcedCombining, cfg.Plan.Dropped
+	t.flow.Partials.Allowed = func() bool { return t.order.negotiated >= repartition.OrderedFormat }
 	t.ctx.Env = t.flow
 	if cfg.Plan.Slice != nil {
 		t.joinSideRun(cfg.Plan.Slice)

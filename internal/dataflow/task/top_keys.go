@@ -34,9 +34,12 @@ type topKeys struct {
 func (t *topKeys) observe(key []byte) {
 	// The sampling rate falls gradually, so that one sample never stands for more than 1/exactKeys of the records.
 	weight := int64(min(1+t.seen/exactKeys, sampleOneIn))
-	if t.seen++; weight > 1 && rand.N(weight) != 0 {
-		return
+	if t.seen++; weight == 1 || rand.N(weight) == 0 {
+		t.add(key, weight)
 	}
+}
+
+func (t *topKeys) add(key []byte, weight int64) {
 	hash, least := maphash.Bytes(keySeed, key), 0
 	for i := range t.counters {
 		c := &t.counters[i]

@@ -11,7 +11,7 @@ import (
 //
 //   - MapDurable holds it until a call returns, which may take hours. The nodes that wait for it must not fire meanwhile. The
 //     task's own watermark keeps advancing, so that windows upstream of the operator and on other branches still close.
-//   - Updates holds a change until the next flush. The nodes that wait for it may fire at any time, because firing flushes it
+//   - Updates, like Combine, holds it until a flush. The nodes that wait for it may fire at any time, because firing flushes it
 //     first. But as long as it holds a change, they must not count as having fired just because they had nothing to fire.
 
 // A watermarkLimit limits the watermark at which the nodes that wait for the same operators fire, judge records, commit and

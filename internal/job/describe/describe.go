@@ -57,6 +57,10 @@ type Operator struct {
 	Rekeyed bool `json:"rekeyed,omitempty"`
 	// Feedback marks the source of a repartition topic that leads back to its own writer, and is therefore never ordered.
 	Feedback bool `json:"feedback,omitempty"`
+	// CombinesFor names the store whose partial aggregates a repartition sink sends. NotCombined says why one that feeds an aggregation
+	// sends none.
+	CombinesFor string `json:"combines_for,omitempty"`
+	NotCombined string `json:"not_combined,omitempty"`
 	// Timing is set for stores and for both ends of topics that carry a watermark, except by older job binaries.
 	Timing *Timing `json:"timing,omitempty"`
 	// Signature says how the data of a store or repartition topic is computed, if the topology declares that.
@@ -205,7 +209,7 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	o := Operator{
 		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op.Name, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
 		LooksUp: n.LooksUp(), Timing: timing(p, n), Saga: sagaOf(n.Saga), Signature: n.Signature, Stated: n.Properties(),
-		Rekeyed: n.Kind == graph.Sink && n.KeyChanged, Feedback: n.Feedback,
+		Rekeyed: n.Kind == graph.Sink && n.KeyChanged, Feedback: n.Feedback, CombinesFor: combinesFor(p, n), NotCombined: n.NotCombined,
 	}
 	if n.Declared() != n.Name {
 		o.Renamed = n.Declared()

@@ -43,6 +43,7 @@ func (t *Topology) Text(w io.Writer) error {
 		}
 	}
 	t.writeOrder(w)
+	t.writeCombining(w)
 	fmt.Fprintln(w, "\ntopics")
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	for _, topic := range t.Topics {

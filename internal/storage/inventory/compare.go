@@ -28,6 +28,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 		}
 		c.compareTopic(name, want[name], partitions)
 	}
+	c.comparePartials()
 	c.compareViews()
 	c.compareHistories()
 	c.compareReturningSources()

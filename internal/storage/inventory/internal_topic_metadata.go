@@ -109,6 +109,8 @@ type Topic struct {
 	From    []string `json:"from,omitempty"`
 	Writers int32    `json:"writers,omitempty"`
 	Placed  string   `json:"placed,omitempty"` // name of the custom partitioner, if any
+	// Partials is nil if the entry was last written by a version that cannot read partial aggregates.
+	Partials *Partials `json:"partials,omitempty"`
 
 	// Unused is when a topology that does not use the topic first ran.
 	Unused *time.Time `json:"unused,omitempty"`

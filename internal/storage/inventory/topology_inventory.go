@@ -31,7 +31,7 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 			topics[p.ChangelogTopic(n)] = Topic{Format: state.Format, Role: DatabaseLog, Store: n.Name, Key: n.Key, Value: n.Value}.withTypes(n)
 		}
 		for _, n := range s.Repartitions {
-			t := Topic{Format: state.Format, Role: Repartition, Key: n.Key, Value: n.Value, From: sourceTopics(p, s)}
+			t := Topic{Format: state.Format, Role: Repartition, Key: n.Key, Value: n.Value, From: sourceTopics(p, s), Partials: partialsOf(p, n)}
 			if !p.ReadsPattern(s) {
 				t.Writers = tasks[i]
 			}

@@ -69,6 +69,9 @@ func (k *Manager) Admit(ctx context.Context) error {
 		if err := k.gatherProgress(ctx, a.layout, k.current, stopped, &a.facts); err != nil {
 			return err
 		}
+		if err := k.gatherUndrained(ctx, a.layout, k.current, stopped, &a.facts); err != nil {
+			return err
+		}
 		recorded, _, err := k.Inventory.Update(ctx, k.recordTopology(a.layout, a.facts))
 		a.layout.Starts = recorded.Starts()
 		return err

@@ -105,7 +105,26 @@ func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inv
 			}
 		}
 	}
-	return f, nil
+	return f, k.gatherUndrained(ctx, l, has, k.HasMembers, &f)
+}
+
+// gatherUndrained finds unprocessed records in the topics that the topology keeps, but needs drained.
+func (k *Manager) gatherUndrained(
+	ctx context.Context, l *Layout, has *inventory.Inventory, isRunning func(context.Context) (bool, error), f *inventory.Facts,
+) error {
+	for _, change := range inventory.Compare(k.Plan, l.Tasks, has, *f).Changes {
+		if !change.MustDrain {
+			continue
+		}
+		running, err := isRunning(ctx)
+		if err == nil && !running {
+			f.Unprocessed[change.Stored], err = k.hasUnprocessed(ctx, change.Stored)
+		}
+		if err != nil {
+			return fmt.Errorf("cannot check whether repartition topic %s has unprocessed records: %w", change.Stored, err)
+		}
+	}
+	return nil
 }
 
 // emptyUnrecorded tells which of the existing topics are empty and missing from the inventory. An administrator has created them for

@@ -63,6 +63,9 @@ type Converter struct {
 	place      placer
 	left       placer // foreign-key subscribers: places left keys; nil if the left table keeps its count
 
+	// mergers holds the partial aggregates that the job can read from a repartition topic, with a codec if they have fields to erase.
+	mergers map[flow.PartialID]*graph.RowCodec
+
 	mu        sync.Mutex
 	misplaced []string
 	perTask   map[string]taskRow // by row key: the rows that Finish writes to every partition
@@ -91,7 +94,7 @@ func (r *Restore) Converter(topic string) (*Converter, error) {
 		}
 	}
 	if n.Kind == graph.RepartitionSource {
-		return c, nil
+		return c, c.findMergers()
 	}
 	if n.Rows.Keys == graph.UndeclaredKeys {
 		return nil, errNoRule(n)

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 )
 
@@ -26,8 +27,16 @@ func (c *Converter) convertInFlight(rec Record) (out Record, to targets, err err
 		}
 		return rec, only(rec.Partition), nil
 	}
+	partial, _, isPartial := flow.ParsePartial(rec.Headers)
+	isFor := func(store *graph.Node) bool { return store.Kind == graph.Stateful && partial.IsFor(store.Name) }
+	if isPartial && !slices.ContainsFunc(r.Plan.Nodes, isFor) { // the restore drops its store
+		return rec, to, nil
+	}
+	erasing, isMerged := c.mergers[partial.PartialID]
 	var reason string
 	switch {
+	case isPartial && !isMerged:
+		reason = "it is a partial aggregate whose store has changed"
 	case r.Capped:
 		reason = "it carries a watermark that cannot be lowered"
 	case c.renumbered:
@@ -46,14 +55,38 @@ func (c *Converter) convertInFlight(rec Record) (out Record, to targets, err err
 		rec.Headers = slices.Clone(rec.Headers)
 		repartition.ToFormat1(&kgo.Record{Headers: rec.Headers})
 	}
-	if len(c.saved.Migrate) > 0 && rec.Value != nil {
-		if rec.Value, err = rewrite(&n.Rows, n.Rows.Values[0], rec.Value, c.migrate); err != nil {
-			return rec, to, err
-		}
+	switch {
+	case isPartial && erasing != nil:
+		rec.Value, err = eraseFields(*erasing, rec.Value)
+	case !isPartial && len(c.saved.Migrate) > 0 && rec.Value != nil:
+		rec.Value, err = rewrite(&n.Rows, n.Rows.Values[0], rec.Value, c.migrate)
+	}
+	if err != nil {
+		return rec, to, err
 	}
 	if c.from == c.to || rec.Key == nil {
 		return rec, only(rec.Partition), nil
 	}
 	to, err = c.move(rec.Key, rec)
 	return rec, to, err
+}
+
+// findMergers prepares the conversion of partial aggregates. A Migrate function is written for whole rows, so it cannot convert them.
+func (c *Converter) findMergers() error {
+	r := c.restore
+	c.mergers = map[flow.PartialID]*graph.RowCodec{}
+	for _, store := range r.Plan.Mergers(c.node) {
+		saved := r.Saved[r.Plan.ChangelogTopic(store)]
+		if len(saved.Migrate) > 0 {
+			continue
+		}
+		if c.mergers[store.PartialID()] = nil; slices.Contains(saved.Erase.Parts, "") {
+			codec, err := store.Rows.Value("").Open()
+			if err != nil {
+				return err
+			}
+			c.mergers[store.PartialID()] = &codec
+		}
+	}
+	return nil
 }

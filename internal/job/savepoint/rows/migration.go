@@ -43,7 +43,11 @@ func (c *Converter) migrate(v item) ([]byte, error) {
 	if !erases || v.deleted {
 		return v.value, nil
 	}
-	value, err := codec.Decode(v.value)
+	return eraseFields(codec, v.value)
+}
+
+func eraseFields(codec graph.RowCodec, stored []byte) ([]byte, error) {
+	value, err := codec.Decode(stored)
 	if err != nil {
 		return nil, fmt.Errorf("cannot decode the value to erase its dropped fields: %w", err)
 	}

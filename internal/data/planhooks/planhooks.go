@@ -1,0 +1,26 @@
+// Package planhooks lets Weir's own modules make declarations that stream.Topology does not export. Package stream sets the functions,
+// whose first argument is a *stream.Topology.
+package planhooks
+
+var (
+	// CoalesceChanges declares that the readers of the Changes of an aggregation need neither each intermediate row nor their order, so its
+	// repartition can combine.
+	CoalesceChanges func(topology any, aggregation string)
+
+	// MergeValues declares that the Combine directly before the repartition of a processor emits partial aggregates, one per accumulator,
+	// which only a processor with the same name and signature understands. If the repartition cannot combine, every value passes.
+	MergeValues func(topology any, processor string)
+
+	// ForceCombining is for tests. Each buffer calls mode whenever it is empty, possibly on several goroutines at once.
+	ForceCombining func(topology any, mode func() Combining)
+)
+
+// Combining says how a buffer treats records.
+type Combining uint8
+
+// The modes of combining.
+const (
+	Buffered Combining = iota // it folds the records of each key until the commit
+	Single                    // it folds and emits each record on its own
+	Off                       // it forwards records unchanged, or else works like Single
+)

@@ -1,0 +1,68 @@
+package stream
+
+import (
+	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/state"
+)
+
+// AggregateCombined is [Grouped.Aggregate] with a merge function, which lets the repartition before it send one partial aggregate per key
+// and commit instead of each record. Count and Summarize do that too. "streamrun describe" says whether a repartition combines.
+//
+// The call declares that the result is the same for any order and grouping of the values, and that merging with zero() changes nothing.
+// merge may modify and return either argument. The store is that of Aggregate, so a deployed job can switch between them.
+func (g Grouped[K, V]) AggregateCombined[A any](
+	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
+) Table[K, A] {
+	fold := aggregateOf(zero, add, merge)
+	t := aggregateByKey(g.from, graph.OpAggregate, name, fold, opts)
+	requireFuncs(g.from.top, t.out.node, zero, add, merge)
+	t.out.node.AnyOrder = true
+	offerCombining[K](g.from.top, t.out.node, fold, graph.ExactMerge)
+	return t
+}
+
+// AggregateCombined is [Windowed.Aggregate] with a merge function; see [Grouped.AggregateCombined].
+func (w Windowed[K, V]) AggregateCombined[A any](
+	name string, zero func() A, add func(A, V) A, merge func(A, A) A, opts ...state.Option,
+) WindowedTable[K, A] {
+	fold := aggregateOf(zero, add, merge)
+	t := aggregateWindows(w, graph.OpAggregate, name, fold, nil, opts)
+	requireFuncs(w.h.top, t.out.node, zero, add, merge)
+	t.out.node.AnyOrder = true
+	offerCombining[K](w.h.top, t.out.node, fold, graph.ExactMerge)
+	return t
+}
+
+// A combinerOpener turns the sink of a repartition into one that combines; see graph.Node.OpenCombiner.
+type combinerOpener[K, V any] = func(*flow.Env, *flow.PartialTarget, *operator.Sink[K, V]) flow.Push[K, V]
+
+// offerCombining lets the planner combine before the aggregation n, which has fixed windows or none.
+//
+//go:noinline
+func offerCombining[K, V, A any](top *Topology, n *graph.Node, fold operator.Fold[V, A], kind graph.MergeKind) {
+	n.Merges = kind
+	n.OpenCombiner = func(t *flow.Env, target *flow.PartialTarget, raw *operator.Sink[K, V]) flow.Push[K, V] {
+		spec := operator.PartialSpec{Target: target, Atomic: fold.Atomic}
+		if n.Rows.Keys == graph.WindowKeys {
+			spec.Windows = &n.Rows.Fixed
+		}
+		value, _ := valueSerdeOf[A](top)
+		return operator.CombiningSink(t, spec, raw, fold.Add, value)
+	}
+}
+
+func mergeKind(isExact bool) graph.MergeKind {
+	if isExact {
+		return graph.ExactMerge
+	}
+	return graph.InexactMerge
+}
+
+func init() {
+	planhooks.CoalesceChanges = func(top any, name string) { top.(*Topology).graph.CoalesceChanges(name) }
+	planhooks.MergeValues = func(top any, name string) { top.(*Topology).graph.MergeValues(name) }
+	planhooks.ForceCombining = func(top any, mode func() planhooks.Combining) { top.(*Topology).graph.ForcedCombining = mode }
+}
