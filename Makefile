@@ -131,6 +131,7 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	go test -timeout 2h -count=1 -run '^TestAcceptedReleases' ./streamtest -release.sequences $(CHAOS_CASES)
 	go test -timeout 2h -count=1 -v -run '^TestStreamtest$$' ./internal/test/kit/topogen -cases $(CHAOS_CASES)
 	go test -timeout 4h -count=1 -v -run '^TestGenerated$$' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
+	go test -timeout 4h -count=1 -run '^TestGeneratedCombining$$' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
 	go test -timeout 2h -count=1 -v -run '^TestOrdered' ./internal/test/kit/topogen -cases $(CHAOS_CASES)
 	go test -timeout 8h -count=1 -run '^TestOrdered' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
 	WEIR_TESTS=integration go test -count=1 -v -run '^TestSkewedBacklog' ./internal/test/suite/lanes -lanes.backlog 10

@@ -33,7 +33,7 @@ var (
 // A Sum aggregates the payments of a window.
 type Sum = aggregate.Aggregate[Payment, int64]
 
-// Plain aggregates all payments of a merchant in one task.
+// Plain keeps a merchant's total in one task. If the sum combines, that task receives only partial sums.
 func Plain(payments stream.Stream[string, Payment], sum Sum, size, advance time.Duration) stream.Stream[string, Total] {
 	return payments.GroupBy("by-merchant", func(p Payment) string { return p.Merchant }).
 		Windowed(window.Hopping(size, advance)).Summarize("revenue", sum).Final().MapRecord(total)

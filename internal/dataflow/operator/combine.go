@@ -1,8 +1,6 @@
 package operator
 
 import (
-	"encoding/binary"
-
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -37,7 +35,7 @@ type combiner[K, V, A any] struct {
 	copyKey deepcopy.Func[K] // it may point into a value that Add changes
 }
 
-// Combine creates a task's operator that folds the values of each key and window until the next flush.
+// Combine creates a task's operator that folds the values of each key until the next flush.
 func Combine[K, V, A any](t *flow.Env, s CombineSpec[K, V, A]) flow.Push[K, V] {
 	op := &combiner[K, V, A]{CombineSpec: s, copyKey: deepcopy.For[K]()}
 	op.buffer = newFoldBuffer(t, s.Node, &op.rows, s.Target)
@@ -79,10 +77,6 @@ func (op *combiner[K, V, A]) push(c *flow.Context, k K, v V) {
 		rejectUnencodableKey(c, op.Policy, op.Node, err)
 		return
 	}
-	keyBytes := len(b.key)
-	b.key = binary.AppendVarint(binary.AppendVarint(b.key, c.Window.StartMs()), c.Window.EndMs())
-	b.key = append(b.key, byte(len(b.key)-keyBytes))
-
 	c.Operator = op.Node
 	passes := c.Deleted || op.Passes != nil && op.Passes(v, c.Carried)
 	if passes || c.Route() != nil { // a redriven record needs its origin, which has its route
@@ -92,8 +86,11 @@ func (op *combiner[K, V, A]) push(c *flow.Context, k K, v V) {
 	if c.Env.Watch != nil {
 		defer c.Env.Watch.Time(op.Node)()
 	}
-	i := b.rowOf(keyBytes)
+	i := b.rowOf(len(b.key))
 	r := &op.rows[i]
+	if r.window != c.Window {
+		b.emitRow(c, i)
+	}
 	if r.records == 0 {
 		r.k = op.copyKey.Of(k)
 	}

@@ -106,6 +106,7 @@ func (a App) Topology() *stream.Topology {
 		Case: a.c, top: stream.New(a.Name),
 		streams: map[int]records{}, tables: map[int]table{}, globals: map[int]stream.GlobalTable[string, int64]{},
 	}
+	b.Combining.force(b.top, b.Seed)
 	if a.Partitions > 0 {
 		b.resized = append(b.resized, stream.Partitions(a.Partitions))
 	}

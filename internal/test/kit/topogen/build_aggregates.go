@@ -40,6 +40,9 @@ const (
 	byAggregate
 )
 
+// declaresMerge reports whether an aggregate that could use Aggregate uses AggregateCombined.
+func (n node) declaresMerge() bool { return !n.Folds() && !n.is(0, 3) }
+
 func (n node) method() method {
 	switch {
 	case n.Counts() && n.is(0, 2):
@@ -132,6 +135,9 @@ func fixedAggregate(n node, w stream.Windowed[string, int64]) windowed {
 	case byMerging:
 		return w.AggregateMerged(n.name, zero, n.Add, add)
 	}
+	if n.declaresMerge() {
+		return w.AggregateCombined(n.name, zero, n.Add, add)
+	}
 	return w.Aggregate(n.name, zero, n.Add)
 }
 
@@ -183,6 +189,9 @@ func tableAggregate(n node, g grouped) table {
 		return g.Reduce(n.name, n.Add, n.ttl()...)
 	case bySummarize:
 		return g.Summarize(n.name, builtInSum, n.ttl()...)
+	}
+	if n.declaresMerge() {
+		return g.AggregateCombined(n.name, zero, n.Add, add, n.ttl()...)
 	}
 	return g.Aggregate(n.name, zero, n.Add, n.ttl()...)
 }

@@ -113,6 +113,8 @@ func (b *builder) moved(n node, s records) records {
 		return s.MapAsyncRecord(3, func(_ context.Context, r record) (int64, error) { return batch.Mapped(r.Value), nil })
 	case n.Op == batch.MapAsync:
 		return s.MapAsync(3, func(_ context.Context, v int64) (int64, error) { return batch.Mapped(v), nil })
+	case n.is(3, 5): // it may delay records in the same ways as MapDurable
+		return heldUntilCommit(s)
 	}
 	var tried sync.Map
 	return s.OnError(stream.Fail().Retry(100, RetryWait)).MapDurable(n.name, 4, func(ctx context.Context, r record) (int64, error) {

@@ -31,6 +31,7 @@ type Conditions struct {
 	Commits       time.Duration // the commit interval; 0 is the default
 	Seed          uint64        // for the remaining choices of a run
 	Format        int           // the repartition format; 0 is the default
+	Combining     Combining
 
 	// For an Ordered job.
 	Peers     int           // further instances

@@ -45,6 +45,18 @@ func TestStreamtest(t *testing.T) {
 	}
 }
 
+func TestCombiningInStreamtest(t *testing.T) {
+	run := func(c Case, want batch.Result) error { return runInStreamtest(t, c, want) }
+	for i := range uint64(cmp.Or(*cases, tier.Size(40, 200))) {
+		c := GenerateCombining(*firstSeed + i)
+		want, err := c.Expect()
+		require.NoError(t, err)
+		if err := run(c, want); err != nil {
+			t.Errorf("seed %d: %s", *firstSeed+i, Report(c, err, run))
+		}
+	}
+}
+
 func TestOrderedInStreamtest(t *testing.T) {
 	run := func(c Case, want batch.Result) error { return runInStreamtest(t, c, want) }
 	for i := range uint64(cmp.Or(*cases, tier.Size(60, 300))) {

@@ -48,6 +48,10 @@ func TestGenerated(t *testing.T) {
 	}
 }
 
+func TestGeneratedCombining(t *testing.T) {
+	forSeeds(t, tier.Size(15, 60), func(t *testing.T, seed uint64) { runCase(t, topogen.GenerateCombining(seed), (*caseRun).runOneRelease) })
+}
+
 // TestRegressions runs the cases that the generator has found. Their numbers in the order of their names stand in for seeds.
 func TestRegressions(t *testing.T) {
 	names := slices.Sorted(maps.Keys(topogen.Regressions))

@@ -6,8 +6,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os/exec"
 	"strconv"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -16,10 +18,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 	"github.com/weirstream/weir/internal/test/suite/upgrade/rekeyed"
+	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -30,18 +34,22 @@ func TestReleasedJobRollsToFormat2AndBack(t *testing.T) {
 	addrs := kafkatest.Shared(t).Addrs()
 	kafkatest.CreateTopic(t, addrs, rekeyed.In, rekeyedPartitions, nil)
 	kafkatest.CreateTopic(t, addrs, rekeyed.Out, 1, nil)
+	kafkatest.CreateTopic(t, addrs, rekeyed.Counts, 1, nil)
+	dirs, partials := map[string]string{"a": t.TempDir(), "b": t.TempDir()}, &partialCounter{}
 	binary := build(t, cmp.Or(*release, "c6150998"), "rekeyed/instance")
 	const released = 0
 	start := func(instance string, format int) (stop func()) {
 		if format == released {
-			p := streamruntest.Launch(t, exec.Command(binary, "-brokers", addrs[0], "-instance", instance, "-workers", "1"))
+			p := streamruntest.Launch(t, exec.Command(binary, "-brokers", addrs[0], "-instance", instance, "-workers", "1",
+				"-state-dir", dirs[instance]))
 			p.AwaitOutput(t, &p.Err, `msg="task (runs|started)"`)
 			return func() { require.NoError(t, p.Stop(t, syscall.SIGTERM)) }
 		}
 		log := &apptest.Log{}
 		log.ShowOnFailure(t)
 		app, err := rekeyed.Topology().Build(stream.Config{
-			Brokers: addrs, Instance: instance, Workers: 1, RepartitionFormat: format, Logger: log.Logger(),
+			Brokers: addrs, Instance: instance, Workers: 1, RepartitionFormat: format, Logger: log.Logger(), StateDir: dirs[instance],
+			Client: []kgo.Opt{kgo.WithHooks(partials)},
 		})
 		require.NoError(t, err)
 		run := apptest.Start(t, app.Run)
@@ -65,9 +73,37 @@ func TestReleasedJobRollsToFormat2AndBack(t *testing.T) {
 		stops[step.instance]()
 		stops[step.instance] = start(step.instance, step.format)
 		awaitCommitsInFormat(t, addrs, step.group)
+		if step.format == 2 {
+			require.Equal(t, step.group == 2, partials.Load() > 0, "partial aggregates need the whole group")
+		}
 	}
 	load.Stop()
 	requireRekeyedOnce(t, addrs, sent)
+	requireCountedOnce(t, addrs, sent)
+}
+
+type partialCounter struct{ atomic.Int64 }
+
+func (n *partialCounter) OnProduceRecordBuffered(r *kgo.Record) {
+	if flow.IsPartial(r.Headers) {
+		n.Add(1)
+	}
+}
+
+func requireCountedOnce(t *testing.T, addrs []string, sent int) {
+	want, got := map[string]int64{}, map[string]int64{}
+	for n := range sent {
+		want[strconv.Itoa(n%10)]++
+	}
+	kafkatest.Eventually(t, time.Minute, func() error {
+		for _, r := range kafkatest.ReadAll(t, addrs, rekeyed.Counts, kgo.ReadCommitted())[0] {
+			got[string(r.Key)], _ = serde.Int64.Decode(r.Value)
+		}
+		if !maps.Equal(want, got) {
+			return fmt.Errorf("the counts are %v, not %v", got, want)
+		}
+		return nil
+	})
 }
 
 // awaitCommitsInFormat waits until every input has advanced, and has the offset metadata of a format.
@@ -76,11 +112,12 @@ func awaitCommitsInFormat(t *testing.T, addrs []string, format int) {
 	before := kafkatest.CommittedOffsets(t, addrs, rekeyed.App)
 	kafkatest.Eventually(t, time.Minute, func() error {
 		now := kafkatest.CommittedOffsets(t, addrs, rekeyed.App)
-		for _, topic := range []string{rekeyed.In, rekeyed.Repartition} {
+		for _, topic := range []string{rekeyed.In, rekeyed.Repartition, rekeyed.Combined} {
 			for p := range int32(rekeyedPartitions) {
 				meta, err := checkpoint.DecodeMeta(now[topic][p].Metadata)
 				require.NoError(t, err)
-				if isOrdered := meta.Order != ""; now[topic][p].At <= before[topic][p].At || isOrdered != (format == 2) {
+				isOrdered := format == 2 && topic != rekeyed.Combined
+				if now[topic][p].At <= before[topic][p].At || isOrdered != (meta.Order != "") {
 					return fmt.Errorf("%s, partition %d, has not advanced in format %d", topic, p, format)
 				}
 			}
