@@ -114,22 +114,36 @@ func TestPartialSumMayOverflowIfTheTotalDoesNot(t *testing.T) {
 	require.Equal(t, map[string]int64{"a": 5}, d.Latest(out))
 }
 
-func TestPartialThatIsTooLargeIsReplacedByItsRecords(t *testing.T) {
+func TestOverlappingWindowsDoNotShareAPartial(t *testing.T) {
 	type set = map[int64]bool
 	top := job(func(_ *stream.Topology, s amounts) {
 		s.GroupByKey().Windowed(window.Hopping(20*time.Minute, 10*time.Minute)).AggregateCombined("seen", func() set { return set{} },
 			func(s set, v int64) set { s[v] = true; return s }, func(a, b set) set { maps.Copy(a, b); return a }).
 			Final().MapRecord(func(r stream.Record[string, set]) int64 { return int64(len(r.Value)) }).To(out)
 	})
-	d := streamtest.New(t, top, streamtest.Partitions(1), streamtest.MaxMessageBytes(2000))
-	d.Send(in, "a", -1, minute(5)) // its two windows must not share the set
-	d.Backlog(func() {
-		for i := range int64(1000) {
-			d.Send(in, "a", i, minute(15))
-		}
-		d.Finish() // so that the large rows never reach the changelog
+	d := streamtest.New(t, top, streamtest.Partitions(1), streamtest.CommitEvery(100))
+	for v, m := range []int64{5, 15, 16} {
+		d.Send(in, "a", int64(v), minute(m))
+	}
+	d.Finish()
+	require.Equal(t, []int64{1, 3, 2}, d.Values(out))
+}
+
+func TestPartialThatIsTooLargeIsReplacedByItsRecords(t *testing.T) {
+	tally := func(_ *stream.Topology, s amounts) {
+		s.GroupByKey().AggregateCombined("tally", func() string { return "" },
+			func(a string, _ int64) string { return a + "||||||||||" }, func(a, b string) string { return a + b }).
+			Updates().Map(func(a string) int64 { return int64(len(a)) }).To(out)
+	}
+	kafkatest.Simulate(t, func(t *testing.T) {
+		c := newCluster(t)
+		require.NoError(t, c.run(job(tally)))
+		kafkatest.SetTopicConfigs(t, c.addrs, repartition, map[string]string{"max.message.bytes": "2000"})
+		c.send(1000, 1)
+		require.NoError(t, c.run(job(tally)))
+		require.Equal(t, map[string]int64{"shop0": 10_000}, c.latest(out.Name))
+		c.log.Await(t, "cannot send a partial aggregate of tally")
 	})
-	require.Equal(t, []int64{1, 1001, 1000}, d.Values(out))
 }
 
 func TestCombineEmitsOncePerKeyAndCommit(t *testing.T) {
