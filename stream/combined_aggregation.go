@@ -63,6 +63,8 @@ func mergeKind(isExact bool) graph.MergeKind {
 
 func init() {
 	planhooks.CoalesceChanges = func(top any, name string) { top.(*Topology).graph.CoalesceChanges(name) }
+	planhooks.NeverFails = func(top any, name string) { top.(*Topology).graph.NeverFails(name) }
+	planhooks.SingleWriter = func(top any, name string) { top.(*Topology).graph.SingleWriter(name) }
 	planhooks.MergeValues = func(top any, name string) { top.(*Topology).graph.MergeValues(name) }
 	planhooks.ForceCombining = func(top any, mode func() planhooks.Combining) { top.(*Topology).graph.ForcedCombining = mode }
 }

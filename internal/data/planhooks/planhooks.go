@@ -7,6 +7,13 @@ var (
 	// repartition can combine.
 	CoalesceChanges func(topology any, aggregation string)
 
+	// NeverFails declares that an exact aggregation can neither fail to add nor to merge, so it can combine under any error policy.
+	NeverFails func(topology any, aggregation string)
+
+	// SingleWriter declares that a ToTable receives all records of a key from one task, and that the last of them is the same for any order
+	// of that task's input. The table then makes no task ordered.
+	SingleWriter func(topology any, table string)
+
 	// MergeValues declares that the Combine directly before the repartition of a processor emits partial aggregates, one per accumulator,
 	// which only a processor with the same name and signature understands. If the repartition cannot combine, every value passes.
 	MergeValues func(topology any, processor string)

@@ -48,6 +48,20 @@ func (g *Graph) CoalesceChanges(name string) {
 	})
 }
 
+// NeverFails implements planhooks.NeverFails.
+func (g *Graph) NeverFails(name string) {
+	g.declareAfterCheck(name, func(table *Node) {
+		if table.Merges == ExactMerge {
+			table.Merges = UnfailingMerge
+		}
+	})
+}
+
+// SingleWriter implements planhooks.SingleWriter.
+func (g *Graph) SingleWriter(name string) {
+	g.declareAfterCheck(name, func(table *Node) { table.AnyOrder = true })
+}
+
 // MergeValues implements planhooks.MergeValues.
 func (g *Graph) MergeValues(name string) {
 	g.declareAfterCheck(name, func(processor *Node) {
@@ -147,7 +161,7 @@ func (p *Plan) obstacleToCombining(sink, store *Node, readers []*Node) string {
 		return name + " has a TTL"
 	case store.Merges == InexactMerge || store.Properties().Order != Commutes:
 		return "the result of " + name + " may depend on the order or the grouping of its records, as a float sum does"
-	case store.Merges != UnfailingMerge && continues(store), !isAggregation && continues(sink):
+	case store.Merges != UnfailingMerge && continues(store):
 		return "the error policy of " + name + " handles single records, but a failed merge has many"
 	case sink.CustomPartitioner != nil:
 		return "its partitioner needs each record"

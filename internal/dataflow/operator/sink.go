@@ -36,7 +36,11 @@ func (s *Sink[K, V]) Push(c *flow.Context, k K, v V) {
 	}
 	ms, rejection := s.checkLimits(c, s.Topic, key, value)
 	if rejection != nil {
-		rejectOutput(c, s.Policy, s.Node, key, rejection)
+		policy := s.Policy
+		if c.Env.Partials.Sending != nil { // the policy is for single records, to which the partialSender falls back
+			policy = stopPolicy
+		}
+		rejectOutput(c, policy, s.Node, key, rejection)
 		return
 	}
 	partition, ok := s.partition(c, k, v, key)

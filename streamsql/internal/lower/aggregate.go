@@ -4,6 +4,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/operator"
 	"github.com/weirstream/weir/streamsql/internal/plan"
@@ -12,24 +13,35 @@ import (
 
 type accumulator = operator.Accumulator
 
-// aggregate returns every change of an aggregate, with failures among them.
+// aggregate returns the changes of an aggregate, with failures among them.
 func (j *Job) aggregate(n *plan.Aggregate) changes {
 	g := operator.NewAggregation(n)
 	switch {
 	case n.NeedsProcessor():
-		return process(j, n.Info(), j.keyed(n.Info(), n.Inputs[0], "input"), operator.NewGroup(n))
+		if canCombine(n.Info()) {
+			planhooks.MergeValues(j.top, n.Name)
+		}
+		return settled(n, process(j, n.Info(), combined(j, n.Info(), operator.LocalGroup(n)), operator.NewGroup(n)))
 	case n.Windows == nil:
-		return stream.Changes(j.groupTable(n)).FlatMap(func(c stream.Change[accumulator]) iter.Seq[change] {
+		return settled(n, stream.Changes(j.groupTable(n)).FlatMap(func(c stream.Change[accumulator]) iter.Seq[change] {
 			return g.Results(orZero(c.Old), orZero(c.New), window.Span{})
-		})
+		}))
 	case n.Final:
 		return results(n, j.windowTable(n).Final())
 	}
-	return stream.Changes(stream.ByWindow(j.windowTable(n))).
+	s := stream.Changes(stream.ByWindow(j.windowTable(n))).
 		FlatMapRecord(func(r stream.Record[window.Key[string], stream.Change[accumulator]]) iter.Seq[change] {
 			return g.Results(orZero(r.Value.Old), orZero(r.Value.New), r.Key.Span)
-		}).
-		SelectKeyRecord(func(r stream.Record[window.Key[string], change]) string { return r.Key.Key })
+		})
+	return settled(n, s).SelectKeyRecord(func(r stream.Record[window.Key[string], change]) string { return r.Key.Key })
+}
+
+// settled reduces the changes of an aggregate to one per group and commit.
+func settled[K any](n *plan.Aggregate, s stream.Stream[K, change]) stream.Stream[K, change] {
+	if n.AppendOnly {
+		return s
+	}
+	return s.Combine(operator.SettleRow)
 }
 
 // results turns accumulators into rows, without retractions.
@@ -42,7 +54,7 @@ func (j *Job) groupTable(n *plan.Aggregate) stream.Table[string, accumulator] {
 	defer j.locate(n.At)
 	return memoized(&j.groups, n, func() stream.Table[string, accumulator] {
 		defer j.declareStore(n.Info(), n.Name, n.StoreSignature())
-		j.top.AnyOrder(n.Name)
+		j.allowCombining(n)
 		return j.keyed(n.Info(), n.Inputs[0], "input").GroupByKey().Summarize(n.Name, operator.NewAggregation(n).Summary())
 	})
 }
@@ -55,10 +67,16 @@ func (j *Job) windowTable(n *plan.Aggregate) stream.WindowedTable[string, accumu
 		if w.Session {
 			return grouped.Sessions(window.Gap(millis(w.Size))).Summarize(n.Name, summary)
 		}
-		j.top.AnyOrder(n.Name)
+		j.allowCombining(n)
 		fixed := window.Hopping(millis(w.Size), millis(w.Advance)).Offset(millis(plan.FloorMod(w.Offset+n.ShiftMs, w.Advance)))
 		return grouped.Windowed(fixed).Summarize(n.Name, summary)
 	})
+}
+
+// allowCombining lets the engine combine the input of an aggregation. Its failures arise only when results are computed.
+func (j *Job) allowCombining(n *plan.Aggregate) {
+	planhooks.CoalesceChanges(j.top, n.Name)
+	planhooks.NeverFails(j.top, n.Name)
 }
 
 func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }

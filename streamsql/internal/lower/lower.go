@@ -1,4 +1,4 @@
-// Package lower adds the operators of a SQL plan to a topology, through Weir's public API.
+// Package lower adds the operators of a SQL plan to a topology, through Weir's public API and package planhooks.
 //
 // Deployed jobs depend on the stores and repartition topics that this package adds for a plan, and on their names.
 package lower
@@ -95,11 +95,7 @@ func (j *Job) changesOf(node plan.Node) changes {
 		case *plan.Aggregate:
 			s = j.aggregate(n)
 		case *plan.Top:
-			if s = j.keyed(n.Info(), n.Inputs[0], "input"); n.Ties {
-				s = process(j, n.Info(), s, operator.NewRank(n))
-			} else {
-				s = process(j, n.Info(), s, operator.NewTop(n))
-			}
+			s = j.topN(n)
 		case *plan.Join:
 			s = j.join(n)
 		}
@@ -136,6 +132,20 @@ func (j *Job) keyed(n *plan.Common, in plan.Input, role string) changes {
 	return j.repartition(n, j.project(n, in).SelectKey(keyOf), in, role)
 }
 
+// canCombine reports whether the only input of n is append-only, and passes through a repartition.
+func canCombine(n *plan.Common) bool {
+	return n.Inputs[0].From.Info().AppendOnly && !n.Inputs[0].HasKeyAlready(n.Owner)
+}
+
+// combined is keyed for a node with one input. If it canCombine, each writer of its repartition applies a combiner.
+func combined[A any](j *Job, n *plan.Common, open func() stream.Combiner[change, A]) changes {
+	in := n.Inputs[0]
+	if !canCombine(n) {
+		return j.keyed(n, in, "input")
+	}
+	return j.repartition(n, j.project(n, in).SelectKey(keyOf).Combine(open), in, "input")
+}
+
 func (j *Job) repartition(n *plan.Common, s changes, in plan.Input, role string) changes {
 	name := n.Name + "-" + role
 	s = s.Repartition(name, stream.Partitions(n.Owner.Partitions))
@@ -143,10 +153,12 @@ func (j *Job) repartition(n *plan.Common, s changes, in plan.Input, role string)
 	return s
 }
 
-// process adds the processor of n. It reports failed rows in its output, so a failed call means that its state is wrong.
+// process adds the processor of n. It reports failed rows in its output, so a failed call means that its state is wrong. Its result
+// depends only on which rows are present, and a retraction comes from the task that sent the row, so it needs no order among tasks.
 func process[P stream.Processor[string, change, change]](j *Job, n *plan.Common, s changes, declare func(*stream.Operator) P) changes {
 	s = s.OnError(stream.Fail()).Process(n.Name, declare)
 	j.declareStore(n, n.Name, n.StoreSignature())
+	j.top.AnyOrder(n.Name)
 	if slices.ContainsFunc(n.Inputs, func(in plan.Input) bool { return !in.From.Info().AppendOnly }) {
 		j.top.Derived(n.Name)
 	}

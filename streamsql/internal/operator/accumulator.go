@@ -23,21 +23,37 @@ func (a Accumulator) MarshalJSON() ([]byte, error) { return value.Row(a).Marshal
 // An Aggregation updates and reads the accumulators of a [plan.Aggregate].
 type Aggregation struct {
 	node    *plan.Aggregate
-	offsets []int // of the state of each call, and of the number of rows
+	offsets []int   // of the state of each call, and of the number of rows
+	plain   []int   // the calls without DISTINCT
+	sets    [][]int // the other calls, by their set; a set of more than maxMembers is listed in parts
 }
+
+// maxMembers is the number of calls that a bit mask can select.
+const maxMembers = 64
 
 // NewAggregation returns the Aggregation of a node.
 func NewAggregation(node *plan.Aggregate) *Aggregation {
-	g := &Aggregation{node, []int{len(node.KeySlots)}}
+	g := &Aggregation{node: node, offsets: []int{len(node.KeySlots)}}
+	latest := map[int]int{} // by Call.Set, an index into g.sets
 	for i, call := range node.Calls {
 		g.offsets = append(g.offsets, g.offsets[i]+call.Width)
+		switch {
+		case !call.Distinct:
+			g.plain = append(g.plain, i)
+		case call.Member%maxMembers == 0:
+			latest[call.Set], g.sets = len(g.sets), append(g.sets, []int{i})
+		default:
+			g.sets[latest[call.Set]] = append(g.sets[latest[call.Set]], i)
+		}
 	}
 	return g
 }
 
+func (g *Aggregation) empty() Accumulator { return make(Accumulator, g.offsets[len(g.node.Calls)]+1) }
+
 // start returns the empty accumulator for the group of a row.
 func (g *Aggregation) start(row value.Row) Accumulator {
-	a := make(Accumulator, g.offsets[len(g.node.Calls)]+1)
+	a := g.empty()
 	for i, slot := range g.node.KeySlots {
 		a[i] = row[slot]
 	}
@@ -48,31 +64,50 @@ func (g *Aggregation) state(a Accumulator, call int) []value.Value {
 	return a[g.offsets[call]:g.offsets[call+1]]
 }
 
+// addPlain adds an inserted row to the calls without DISTINCT.
+func (g *Aggregation) addPlain(a Accumulator, row value.Row) {
+	for _, i := range g.plain {
+		if call := &g.node.Calls[i]; !row[call.Slot].IsNull() {
+			call.Add(g.state(a, i), row[call.Slot])
+		}
+	}
+}
+
+func (g *Aggregation) mergePlain(into, other Accumulator) {
+	for _, i := range g.plain {
+		g.node.Calls[i].Merge(g.state(into, i), g.state(other, i))
+	}
+}
+
+// membersWith returns the value of a row for one of g.sets, and a bit for each of its calls whose FILTER accepts the row.
+func (g *Aggregation) membersWith(set []int, row value.Row) (v value.Value, members uint64) {
+	for bit, i := range set {
+		if arg := row[g.node.Calls[i].Slot]; !arg.IsNull() {
+			v, members = arg, members|1<<bit
+		}
+	}
+	return v, members
+}
+
 // Summary returns the aggregate for append-only input without DISTINCT.
 func (g *Aggregation) Summary() aggregate.Aggregate[Change, Accumulator] {
-	calls := g.node.Calls
 	return aggregate.New(aggregate.Definition[Change, value.Row, Accumulator]{
 		Take: func(_ *Accumulator, c Change, _ int64) value.Row { return c.New },
 		Put: func(a *Accumulator, row value.Row) {
 			if len(*a) == 0 {
 				*a = g.start(row)
 			}
-			for i := range calls {
-				if v := row[calls[i].Slot]; !v.IsNull() {
-					calls[i].Add(g.state(*a, i), v)
-				}
-			}
+			g.addPlain(*a, row)
 		},
 		Merge: func(into *Accumulator, other Accumulator) {
 			if len(*into) == 0 {
 				*into = other.DeepCopy()
 			} else if len(other) > 0 {
-				for i := range calls {
-					calls[i].Merge(g.state(*into, i), g.state(other, i))
-				}
+				g.mergePlain(*into, other)
 			}
 		},
 		Clone: Accumulator.DeepCopy,
+		Exact: true, // even sums of doubles are, and only a result can overflow
 	})
 }
 

@@ -21,11 +21,13 @@ import (
 // An update is one Change for as long as both rows have the same key, so that no commit shows the row as missing.
 type Change struct {
 	Old, New value.Row
+	partial  *partial // further rows of the group of New, between LocalGroup and Group
 
 	// These last only until the next operator, and are not stored.
-	Key  string
-	Side int   // of a join
-	Err  error // a row has failed; Old and New are nil
+	Key     string
+	Side    int      // of a join
+	Err     error    // a row has failed; Old and New are nil
+	ranking *ranking // stands for the changes of a numbered top N, between Top and SettleRanking
 }
 
 // DeepCopy tells the engine that a Change needs no copying.
@@ -33,6 +35,9 @@ func (c Change) DeepCopy() Change { return c }
 
 // MarshalJSON shows a stored row in queries and exports.
 func (c Change) MarshalJSON() ([]byte, error) {
+	if c.partial != nil {
+		return json.Marshal(map[string]value.Row{"new": c.New, "partial": value.Row(c.partial.states)})
+	}
 	if c.Old == nil && c.New != nil {
 		return json.Marshal(c.New)
 	}

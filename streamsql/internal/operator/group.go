@@ -2,6 +2,7 @@ package operator
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -52,15 +53,12 @@ func (g *Group) Process(ctx *context, r record) error {
 	case !g.isFinal():
 		before, _ = g.result(a, window.Span{})
 	}
-	for i := range g.node.Calls {
-		removed, added := valueAt(c.Old, g.node.Calls[i].Slot), valueAt(c.New, g.node.Calls[i].Slot)
-		if value.Identical(removed, added) {
-			continue
-		}
-		g.add(a, i, added) // first, so that a new extreme saves the search for the next value
-		if err := g.remove(a, i, removed); err != nil {
-			return err
-		}
+	apply := g.insert
+	if g.updating {
+		apply = g.replace
+	}
+	if err := apply(a, c); err != nil {
+		return err
 	}
 	// Without GROUP BY, there is a result even for no rows.
 	if g.updating && countRows(a, c) == 0 && len(g.node.KeySlots) > 0 {
@@ -72,6 +70,80 @@ func (g *Group) Process(ctx *context, r record) error {
 	if !g.isFinal() {
 		after, err := g.result(a, window.Span{})
 		emit(ctx, before, after, err)
+	}
+	return nil
+}
+
+// insert applies a change of append-only input.
+func (g *Group) insert(a Accumulator, c Change) error {
+	g.addPlain(a, c.New)
+	for _, set := range g.sets {
+		if v, members := g.membersWith(set, c.New); members != 0 {
+			g.insertDistinct(a, set, v, members)
+		}
+	}
+	if c.partial == nil {
+		return nil
+	}
+	if len(c.partial.states) != len(a) {
+		return errMalformed
+	}
+	g.mergePlain(a, c.partial.states)
+	for _, d := range c.partial.distinct {
+		if d.set >= len(g.sets) {
+			return errMalformed
+		}
+		g.insertDistinct(a, g.sets[d.set], d.v, d.members)
+	}
+	return nil
+}
+
+// insertDistinct adds a value to some calls of a set, unless they have it. Nothing is retracted, so repetitions are not counted.
+func (g *Group) insertDistinct(a Accumulator, set []int, v value.Value, members uint64) {
+	key := setKey(&g.node.Calls[set[0]], v)
+	element, _ := g.values.Get(key)
+	var list []entry
+	for bit, i := range slices.Backward(set) {
+		call := &g.node.Calls[i]
+		if members&(1<<bit) == 0 || entryOf(element, call).Count > 0 {
+			continue
+		}
+		if list == nil {
+			list = withRoomFor(element, call)
+		}
+		list[call.Member] = firstEntry(call, v)
+		call.Add(g.state(a, i), v)
+	}
+	if list != nil {
+		g.values.Put(key, entries{List: list})
+	}
+}
+
+// withRoomFor returns a copy of an element's entries that includes the one of a call.
+func withRoomFor(element entries, call *plan.Call) []entry {
+	list := make([]entry, max(len(element.List), call.Member+1))
+	copy(list, element.List)
+	return list
+}
+
+func firstEntry(call *plan.Call, v value.Value) entry {
+	if call.Name == "count" { // a count needs only the key
+		return entry{Count: 1}
+	}
+	return entry{Row: value.Row{v}, Count: 1}
+}
+
+// replace applies a change of updating input.
+func (g *Group) replace(a Accumulator, c Change) error {
+	for i := range g.node.Calls {
+		removed, added := valueAt(c.Old, g.node.Calls[i].Slot), valueAt(c.New, g.node.Calls[i].Slot)
+		if value.Identical(removed, added) {
+			continue
+		}
+		g.add(a, i, added) // first, so that a new extreme saves the search for the next value
+		if err := g.remove(a, i, removed); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -99,7 +171,7 @@ func countRows(a Accumulator, c Change) (n int64) {
 }
 
 func (g *Group) hasSet(call *plan.Call) bool {
-	return call.Distinct || g.updating && call.Remove == nil
+	return call.Distinct || call.Remove == nil
 }
 
 const setBytes = 2
@@ -119,8 +191,7 @@ func entryOf(element entries, call *plan.Call) entry {
 
 // setEntry stores an element with another entry for a call, or deletes it if no call has its value any more.
 func (g *Group) setEntry(key []byte, element entries, call *plan.Call, e entry) {
-	list := make([]entry, max(len(element.List), call.Member+1))
-	copy(list, element.List)
+	list := withRoomFor(element, call)
 	list[call.Member] = e
 	for len(list) > 0 && list[len(list)-1].Count == 0 {
 		list = list[:len(list)-1]
@@ -140,16 +211,12 @@ func (g *Group) add(a Accumulator, i int, v value.Value) {
 	if g.hasSet(call) {
 		key := setKey(call, v)
 		element, _ := g.values.Get(key)
-		e := entryOf(element, call)
-		if e.Count == 0 && call.Name != "count" { // a count needs only the key
-			e.Row = value.Row{v}
-		}
-		if e.Count++; e.Count == 1 || g.updating {
+		if e := entryOf(element, call); e.Count > 0 {
+			e.Count++
 			g.setEntry(key, element, call, e)
-		}
-		if e.Count > 1 {
 			return
 		}
+		g.setEntry(key, element, call, firstEntry(call, v))
 	}
 	call.Add(g.state(a, i), v)
 }

@@ -3,6 +3,7 @@ package operator
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/value"
@@ -26,6 +27,7 @@ type changeSerde struct{}
 const (
 	hasOld = 1 << iota
 	hasNew
+	hasPartial // only with hasNew alone
 )
 
 func (changeSerde) Describe() string { return "sql-change-1" }
@@ -41,11 +43,15 @@ func (changeSerde) Append(dst []byte, c Change) ([]byte, error) {
 		dst[flags] |= hasNew
 		dst = value.AppendRow(dst, c.New)
 	}
+	if c.partial != nil {
+		dst[flags] |= hasPartial
+		dst = appendPartial(dst, c.partial)
+	}
 	return dst, nil
 }
 
 func (changeSerde) Decode(src []byte) (c Change, err error) {
-	if len(src) == 0 || src[0] > hasOld|hasNew {
+	if len(src) == 0 || (src[0] > hasOld|hasNew && src[0] != hasNew|hasPartial) {
 		return c, errMalformed
 	}
 	rest := src[1:]
@@ -55,7 +61,37 @@ func (changeSerde) Decode(src []byte) (c Change, err error) {
 	if src[0]&hasNew != 0 && err == nil {
 		c.New, rest, err = value.DecodeRow(rest)
 	}
+	if src[0]&hasPartial != 0 && err == nil {
+		c.partial, err = decodePartial(rest)
+		return c, err
+	}
 	return c, atEnd(rest, err)
+}
+
+func appendPartial(dst []byte, p *partial) []byte {
+	dst = value.AppendRow(dst, value.Row(p.states))
+	for _, d := range p.distinct {
+		dst = value.AppendRow(binary.AppendUvarint(binary.AppendUvarint(dst, uint64(d.set)), d.members), value.Row{d.v})
+	}
+	return dst
+}
+
+func decodePartial(src []byte) (*partial, error) {
+	row, src, err := value.DecodeRow(src)
+	p := &partial{states: Accumulator(row)}
+	for len(src) > 0 && err == nil {
+		set, n := binary.Uvarint(src)
+		members, m := binary.Uvarint(src[max(n, 0):])
+		if n <= 0 || m <= 0 || set > math.MaxUint16 {
+			return nil, errMalformed
+		}
+		row, src, err = value.DecodeRow(src[n+m:])
+		if len(row) != 1 {
+			return nil, errMalformed
+		}
+		p.distinct = append(p.distinct, distinctValue{setValue{int(set), row[0]}, members})
+	}
+	return p, err
 }
 
 func atEnd(rest []byte, err error) error {

@@ -28,6 +28,8 @@ func TestStoredFormats(t *testing.T) {
 	row := hex.EncodeToString(value.AppendRow(nil, seven))
 	checkFormat(t, changeSerde{}, Change{Old: seven}, "01"+row)
 	checkFormat(t, changeSerde{}, Change{Old: value.Row{}, New: seven}, "0300"+row)
+	rest := &partial{Accumulator(seven), []distinctValue{{setValue{1, seven[0]}, 5}}}
+	checkFormat(t, changeSerde{}, Change{New: seven, partial: rest}, "06"+row+row+"0105"+row)
 	checkFormat(t, accumulatorSerde{}, Accumulator(seven), row)
 	checkFormat(t, entriesSerde{}, entries{[]entry{{seven, 2, 3}}, 1}, "020406"+row)
 }

@@ -25,6 +25,9 @@ func NewTop(node *plan.Top) func(*stream.Operator) *Top {
 	}
 }
 
+// EmitsRankings reports whether the output of a node's processor becomes changes only in [SettleRanking].
+func EmitsRankings(node *plan.Top) bool { return node.Ranked && !node.Ties && !node.IsFinal() }
+
 // Process applies a change to its partition.
 func (t *Top) Process(ctx *context, r record) error {
 	before, exists := t.first.Get()
@@ -32,7 +35,9 @@ func (t *Top) Process(ctx *context, r record) error {
 		return nil
 	}
 	after, changed, err := t.apply(before, r.Value.Old, r.Value.New)
-	if changed && !t.isFinal() {
+	if changed && EmitsRankings(t.node) {
+		ctx.Emit(Change{ranking: &ranking{before.List, after}})
+	} else if changed && !t.isFinal() {
 		t.emitDifference(ctx, before.List, after)
 	}
 	return err
@@ -46,33 +51,38 @@ func (t *Top) close(ctx *context) {
 }
 
 // appendRows appends the rows of a list up to the limit, with each copy separately.
-func (t *Top) appendRows(rows []value.Row, list []entry) []value.Row {
+func (l *leaders) appendRows(rows []value.Row, list []entry) []value.Row {
 	for _, e := range list {
-		for range min(e.Count, t.node.Limit-int64(len(rows))) {
+		for range min(e.Count, l.node.Limit-int64(len(rows))) {
 			rows = append(rows, e.Row)
 		}
 	}
 	return rows
 }
 
-// emitDifference emits the changes from one result to another. With row numbers, each change replaces the row of one number, which lets
-// a view with that key do without counting.
+// renumber emits the changes of a ranking. Each replaces the row of one number, which lets a view with that key do without counting.
+func (l *leaders) renumber(r ranking, to func(Change)) {
+	was, is := l.appendRows(make([]value.Row, 0, 16), r.before), l.appendRows(make([]value.Row, 0, 16), r.after)
+	numbered := func(rows []value.Row, i int) value.Row {
+		if i >= len(rows) {
+			return nil
+		}
+		return l.result(rows[i], int64(i+1))
+	}
+	for i := range max(len(was), len(is)) {
+		if i >= min(len(was), len(is)) || !slices.EqualFunc(was[i], is[i], value.Identical) {
+			to(Change{Old: numbered(was, i), New: numbered(is, i)})
+		}
+	}
+}
+
+// emitDifference emits the changes from one result to another.
 func (t *Top) emitDifference(ctx *context, before, after []entry) {
-	was, is := t.appendRows(make([]value.Row, 0, 16), before), t.appendRows(make([]value.Row, 0, 16), after)
 	if t.node.Ranked {
-		numbered := func(rows []value.Row, i int) value.Row {
-			if i >= len(rows) {
-				return nil
-			}
-			return t.result(rows[i], int64(i+1))
-		}
-		for i := range max(len(was), len(is)) {
-			if i >= min(len(was), len(is)) || !slices.EqualFunc(was[i], is[i], value.Identical) {
-				ctx.Emit(Change{Old: numbered(was, i), New: numbered(is, i)})
-			}
-		}
+		t.renumber(ranking{before, after}, ctx.Emit)
 		return
 	}
+	was, is := t.appendRows(make([]value.Row, 0, 16), before), t.appendRows(make([]value.Row, 0, 16), after)
 	out := pairing{ctx: ctx}
 	for len(was) > 0 || len(is) > 0 {
 		order := cmp.Compare(len(is), len(was)) // if one has ended, the other comes first

@@ -92,12 +92,17 @@ func newCloser(op *stream.Operator, closing *plan.Closing, onClose func(*context
 	})}
 }
 
+// boundOf returns the window bound in the key of a row, in ms.
+func boundOf(closing *plan.Closing, row value.Row) int64 {
+	return plan.FloorDiv(row[closing.Slot].Micros(), 1000)
+}
+
 // admit reports whether the window of a row is open, and schedules the close with a key's first row.
 func (c closer) admit(ctx *context, row value.Row, isFirst bool) bool {
 	if c.closing == nil {
 		return true
 	}
-	bound := plan.FloorDiv(row[c.closing.Slot].Micros(), 1000)
+	bound := boundOf(c.closing, row)
 	if isFirst && callhooks.Of(ctx).SkipsWindow(bound+c.closing.FromMs) {
 		return false
 	}

@@ -50,6 +50,16 @@ func AppendRow(dst []byte, r Row) []byte {
 	return dst
 }
 
+// MaxSize returns an upper bound for the stored size of the values of r.
+func (r Row) MaxSize() int {
+	const tagAndNumbers = 21 // of an interval, which has the most
+	size := len(r) * tagAndNumbers
+	for i := range r {
+		size += len(r[i].s)
+	}
+	return size
+}
+
 func appendSized(dst []byte, s string) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
 }

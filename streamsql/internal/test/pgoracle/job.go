@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql"
@@ -31,6 +32,8 @@ type Job struct {
 	AppendOnly bool // every output record is a row, whatever its key
 	Backlog    bool // all input is in the topics before the job reads any
 	Unfinished bool // windows stay open after the last record
+
+	Combining func() planhooks.Combining // optional; see planhooks.ForceCombining
 }
 
 // Compile returns the job's topology, or an [ErrRejected].
@@ -38,6 +41,9 @@ func (j Job) Compile() (*stream.Topology, error) {
 	top, err := streamsql.New("job.sql", "SET application_name = 'oracle'; "+j.SQL, j.Options...)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRejected, err)
+	}
+	if j.Combining != nil {
+		planhooks.ForceCombining(top, j.Combining)
 	}
 	return top, nil
 }

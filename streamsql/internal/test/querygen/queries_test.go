@@ -4,12 +4,15 @@ package querygen
 import (
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/pgserver"
 	"github.com/weirstream/weir/internal/test/kit/tier"
@@ -74,6 +77,19 @@ func copyRow(t *testing.T, vary streamtest.Option) {
 	require.Equal(t, []string{`{"i":1}`}, rows)
 }
 
+func always(mode planhooks.Combining) func() planhooks.Combining {
+	return func() planhooks.Combining { return mode }
+}
+
+// switching lets each buffer choose another mode whenever it is empty.
+func switching(seed int) func() planhooks.Combining {
+	var calls atomic.Uint64
+	return func() planhooks.Combining {
+		modes := []planhooks.Combining{planhooks.Buffered, planhooks.Single, planhooks.Off}
+		return modes[rand.New(rand.NewPCG(uint64(seed), calls.Add(1))).IntN(len(modes))]
+	}
+}
+
 // checkSeed returns the number of rows of a seed's query. If they are wrong, it reports the innermost subquery that is wrong too.
 func checkSeed(t *testing.T, db *pgoracle.DB, seed int, vary streamtest.Option) int {
 	c := Generate(uint64(seed))
@@ -82,11 +98,21 @@ func checkSeed(t *testing.T, db *pgoracle.DB, seed int, vary streamtest.Option) 
 		if err := db.Exec(q.Postgres); err != nil {
 			return 0, fmt.Errorf("PostgreSQL rejects the query: %w", err)
 		}
-		rows, err := q.Job.Run(streamtest.Partitions(c.Partitions), streamtest.Seed(uint64(seed)), vary)
-		if err != nil {
-			return 0, err
+		run := func(opts ...streamtest.Option) (int, error) {
+			rows, err := q.Job.Run(append(opts, streamtest.Partitions(c.Partitions), streamtest.Seed(uint64(seed)))...)
+			if err != nil {
+				return 0, err
+			}
+			return len(rows), db.Compare("result", rows)
 		}
-		return len(rows), db.Compare("result", rows)
+		random := rand.New(rand.NewPCG(uint64(seed), 0))
+		q.Job.Combining = []func() planhooks.Combining{always(planhooks.Buffered), always(planhooks.Off), switching(seed)}[random.IntN(3)]
+		if rows, err := run(vary); err != nil {
+			return rows, err
+		}
+		// Most variants commit too often for rows to share an accumulator.
+		q.Job.Combining = []func() planhooks.Combining{always(planhooks.Buffered), switching(seed)}[random.IntN(2)]
+		return run(streamtest.CommitEvery(5 + random.IntN(60)))
 	}
 	rows, err := compare(c.Query)
 	if err == nil {
