@@ -2,10 +2,7 @@ package state
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
-
-	"github.com/cockroachdb/pebble/v2"
 )
 
 // A Position is the changelog checkpoint of a store partition: the offset up to which Pebble holds all changes.
@@ -35,15 +32,25 @@ func decodePosition(b []byte) (Position, error) {
 // Position returns the changelog offset up to which the partition's local data is complete, which is where a restore
 // resumes. The boolean is false if none has been saved.
 func (p *Partition) Position() (Position, bool, error) {
-	v, closer, err := pebbleOf(p.db).Get(p.key(positionKind, ""))
-	if errors.Is(err, pebble.ErrNotFound) {
-		return Position{}, false, nil
-	} else if err != nil {
-		return Position{}, false, p.storageError("read the changelog position", err)
+	v, err := p.metadataRow("", readPosition)
+	if err == nil && v == nil {
+		v, err = p.metadataRow(joinPositionKey, readPosition)
 	}
-	defer closer.Close()
+	if err != nil || v == nil {
+		return Position{}, false, err
+	}
 	pos, err := decodePosition(v)
 	return pos, err == nil, err
+}
+
+const readPosition = "read the changelog position"
+
+// positionKey returns the key under which the position is written.
+func (p *Partition) positionKey() string {
+	if p.joins != nil {
+		return joinPositionKey
+	}
+	return ""
 }
 
 // Follow sets log as the Kafka topic ID of the partition's changelog. The ID is saved with each later changelog offset,

@@ -72,7 +72,7 @@ func (s *segments) open(p *Partition, retention, latest int64, closesAt func(row
 
 // load reads the saved segments, unless they no longer apply.
 func (s *segments) load(p *Partition, retention int64) error {
-	v, err := p.retentionRow(segmentsKey)
+	v, err := p.metadataRow(segmentsKey, readRetention)
 	if err != nil || v == nil {
 		return err
 	}

@@ -3,11 +3,8 @@ package state
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math"
-
-	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/weirstream/weir/state/internal/keys"
 )
@@ -117,11 +114,11 @@ func (s *replaySummary) encode() (head, earlier []byte) {
 
 // loadReplaySummary returns the saved summary, or an empty one.
 func loadReplaySummary(p *Partition) (s replaySummary, err error) {
-	head, err := p.retentionRow(replayHeadKey)
+	head, err := p.metadataRow(replayHeadKey, readRetention)
 	if err != nil || len(head) == 0 {
 		return s, err
 	}
-	earlier, err := p.retentionRow(replayEarlierKey)
+	earlier, err := p.metadataRow(replayEarlierKey, readRetention)
 	if err != nil {
 		return s, err
 	}
@@ -140,18 +137,6 @@ func loadReplaySummary(p *Partition) (s replaySummary, err error) {
 }
 
 const readRetention = "read the changelog retention metadata"
-
-// retentionRow returns a copy of a metadata row, or nil if it does not exist.
-func (p *Partition) retentionRow(key string) ([]byte, error) {
-	v, closer, err := pebbleOf(p.db).Get(p.key(positionKind, key))
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, nil
-	} else if err != nil {
-		return nil, p.storageError(readRetention, err)
-	}
-	defer closer.Close()
-	return bytes.Clone(v), nil
-}
 
 // extend records that the position moves from one offset to another, past the given rows. It may also move back.
 func (s *replaySummary) extend(from, to int64, replayed []timedRange) {

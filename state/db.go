@@ -19,6 +19,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/durable"
 	"github.com/weirstream/weir/state/internal/compaction"
+	"github.com/weirstream/weir/state/internal/joinfiles"
 	"github.com/weirstream/weir/state/internal/packed"
 )
 
@@ -36,7 +37,7 @@ type Options struct {
 }
 
 // A DB holds the local state of one instance in a single Pebble database, in which each store partition owns a key
-// range. It is safe for concurrent use.
+// range. The rows of stream-stream joins are in files beside it. It is safe for concurrent use.
 //
 // Used by the engine; applications do not need it.
 type DB struct {
@@ -46,6 +47,9 @@ type DB struct {
 	log         *slog.Logger
 	fs          vfs.FS
 	dir         string
+
+	joins       *joinfiles.Dir // replaced whenever Pebble is reopened
+	checkpoints sync.WaitGroup // started by limitJoinBacklog
 
 	pageSize int // page size for packed rows, in bytes
 
@@ -151,11 +155,26 @@ func (d *DB) unlock() error {
 	return e.lock.Close()
 }
 
-// start opens Pebble and loads the store descriptors.
-func (d *DB) start() (err error) {
+// start opens the database for use.
+func (d *DB) start() error {
+	if err := d.startPebble(); err != nil {
+		return err
+	}
+	if err := d.removeUnlistedJoinFiles(); err != nil {
+		return errors.Join(err, d.stop())
+	}
+	return nil
+}
+
+// startPebble opens Pebble and loads the store descriptors. It reads no key of a partition, which may be corrupt.
+func (d *DB) startPebble() (err error) {
 	e := engineOf(d)
 	d.health = newHealth(d.dir, d.pebbleDir(), d.fs, d.log)
-	watched, unwatch := vfs.WithDiskHealthChecks(d.fs, slowAfter, nil, d.health.onSlowDisk)
+	d.joins, err = joinfiles.OpenDir(d.fs, d.fs.PathJoin(d.dir, joinsDir))
+	if err != nil {
+		return err
+	}
+	watched, unwatch := vfs.WithDiskHealthChecks(joinSyncFS{d.fs, d.joins}, slowAfter, nil, d.health.onSlowDisk)
 	d.diskMonitor = unwatch
 	e.options.FS, e.options.Lock = failStopFS{watched, d.health}, e.lock
 	e.options.Logger, e.options.LoggerAndTracer, e.options.EventListener = d.health, nil, listener(d.health)
@@ -189,10 +208,11 @@ func openPebble(folder string, o *pebble.Options) (db *pebble.DB, err error) {
 
 // stop closes Pebble. Close errors are ignored if the database has already failed.
 func (d *DB) stop() error {
+	d.checkpoints.Wait()
 	if !d.health.drain() {
 		return engineOf(d).lock.Close() // Pebble is stuck and cannot be closed; release its lock reference
 	}
-	err := errors.Join(d.closePebble(), d.diskMonitor.Close())
+	err := errors.Join(d.closePebble(), d.joins.Close(), d.diskMonitor.Close())
 	if d.health.firstFailure() != nil {
 		return nil
 	}
@@ -205,19 +225,23 @@ func (d *DB) closePebble() (err error) {
 	return pebbleOf(d).Close()
 }
 
-// Checkpoint flushes the memtables, which makes all previous writes durable. If they already are, it does not touch the disk.
+// Checkpoint flushes the memtables, which makes all previous writes durable, and deletes the expired files of joins. If there is nothing
+// to do, it does not touch the disk.
 func (d *DB) Checkpoint() error {
-	// Pebble replaces its memtable and syncs its manifest even if there is nothing to flush.
-	h := d.health
-	committed := h.committed.Load()
-	if committed == h.flushed.Load() && h.firstFailure() == nil {
+	h, joins, startFlush := d.health, d.joins, pebbleOf(d).AsyncFlush
+	flush := func() error {
+		// Pebble replaces its memtable and syncs its manifest even if there is nothing to flush.
+		committed := h.committed.Load()
+		if committed == h.flushed.Load() {
+			return nil
+		}
+		if err := h.flush(startFlush); err != nil {
+			return err
+		}
+		h.flushed.Store(committed) // if a concurrent call has stored more, this costs one more flush
 		return nil
 	}
-	if err := h.flush(pebbleOf(d).AsyncFlush); err != nil {
-		return err
-	}
-	h.flushed.Store(committed) // if a concurrent call has stored more, this costs one more flush
-	return nil
+	return h.wait(func() error { return joins.Checkpoint(flush) })
 }
 
 // Look checks that the database directory still exists. If it was deleted, Look marks the database as failed, which
@@ -238,7 +262,7 @@ func (d *DB) Close() error {
 	d.releaseAll()
 	var err error
 	if d.health.firstFailure() == nil {
-		err = d.health.flush(pebbleOf(d).AsyncFlush)
+		err = d.joins.Checkpoint(func() error { return d.health.flush(pebbleOf(d).AsyncFlush) })
 	}
 	d.health.closing.Store(true)
 	return errors.Join(err, d.stop(), d.unlock())
@@ -263,7 +287,7 @@ func (d *DB) DiskBytes() uint64 {
 	if d.health.firstFailure() != nil {
 		return 0
 	}
-	return pebbleOf(d).Metrics().DiskSpaceUsage() + uint64(d.spilled.Load())
+	return pebbleOf(d).Metrics().DiskSpaceUsage() + uint64(d.spilled.Load()+d.joins.Bytes())
 }
 
 // Lease gives the caller exclusive use of one partition of the state store described by desc, until

@@ -65,7 +65,7 @@ func (d *DB) excise(keys pebble.KeyRange) error {
 	o := engineOf(d).options
 	o.DisableAutomaticCompactions, o.DisableTableStats = true, true // both would hit the corruption again
 	defer func() { o.DisableAutomaticCompactions, o.DisableTableStats = false, false }()
-	if err := d.start(); err != nil {
+	if err := d.startPebble(); err != nil {
 		return err
 	}
 	err := d.health.wait(func() error { return pebbleOf(d).Excise(context.Background(), keys) })
@@ -127,7 +127,7 @@ func (d *DB) isForeign() bool {
 var pebbleFileName = regexp.MustCompile(`^(\d+\.(sst|log|blob|dbtmp)|\d+-\d+\.log|` +
 	`(MANIFEST|OPTIONS|REMOTE-OBJ-CATALOG)-\d+|temporary\.\d+\.dbtmp|marker\..+)$`)
 
-// replace deletes Pebble's files and opens an empty database. Other files are kept.
+// replace deletes Pebble's files and opens an empty database. Files that are not Weir's are kept.
 func (d *DB) replace() error {
 	names, err := d.fs.List(d.pebbleDir())
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/maphash"
 	"math"
-	"time"
 	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,25 +22,25 @@ func init() {
 	}
 }
 
-// A joinStore is the state store of a stream-stream join. It implements storehooks.JoinStore, and its stored format is
-// that of a Buffer.
+// A joinStore is the state store of a stream-stream join. It implements storehooks.JoinStore, and its changelog has the
+// format of a Buffer's.
 //
-// The newest rows of each side are in memory, in encoded form, and the others only in Pebble. Rows are never loaded back:
+// The newest rows of each side are in memory, in encoded form, and the others only in files. Rows are never loaded back:
 // a lookup merges both and reads only its own time range, so its cost does not depend on how many rows the key has. A
-// changed row is appended again, and shadows its version in Pebble.
+// changed row is appended again, and shadows its version in the files.
 type joinStore struct {
 	part  *Partition
+	files *joinFiles
 	log   Changelog
 	waits Wait
 	sides [2]joinSide
 	seed  maphash.Seed
 
-	closed    Progress
-	closing   bool         // rows were closed since the last Flush
-	flushed   int64        // commit number of the last Flush
-	commits   []joinCommit // oldest first; never empty; the first has the current position
-	segments  segments
-	trimAfter int // number of deleted rows after which their index entries are deleted
+	closed   Progress
+	closing  bool         // rows were closed since the last Flush
+	flushed  int64        // commit number of the last Flush
+	commits  []joinCommit // oldest first; never empty; the first has the current position
+	segments segments
 
 	key     []byte // uvarint(len) ‖ key, set by Select
 	hash    uint64 // of key
@@ -49,25 +48,17 @@ type joinStore struct {
 	current joinRow
 	headers rowcodec.HeaderCache
 
-	rowKey, value []byte                   // scratch
-	writeBuf      []keys.Item[joinlog.Row] // scratch
+	rowKey, value []byte // scratch
 }
 
 // A joinSide holds the rows of one join input. Times are record timestamps.
 type joinSide struct {
 	rows joinlog.Log
-	// Rows with lower IDs are in the changelog, and in Pebble, unless they had closed by then.
+	// Rows with lower IDs are in the changelog, and in the files, unless they had closed by then.
 	flushed, written joinlog.ID
 
-	open    timeRange   // covers the open rows
-	evicted timeRange   // covers the open rows that are only in Pebble
-	filter  keys.Filter // keys of those rows
-	lookups *joinLookups
-
-	stored    timeRange // covers the rows in Pebble
-	deleted   int       // number of deleted rows that still have index entries
-	indexFrom int64     // lower bound of those entries
-	pace      deletionPace
+	open    timeRange // covers the open rows
+	evicted timeRange // covers the open rows that are only in files
 
 	// Only for a side that is not quiet: the evicted rows that Close has yet to visit.
 	due     []string // index entries that were read ahead
@@ -102,24 +93,23 @@ type joinRow struct {
 	isCached bool
 }
 
-// maxForeverKeys limits the filter of a join whose rows never expire to 2 MiB per side. Beyond it, every lookup reads Pebble.
-const maxForeverKeys = 1 << 20
-
 func openJoinStore(p *Partition, log Changelog, w Wait, at Progress) (*joinStore, error) {
+	if !p.desc.isStreamJoin() {
+		return nil, p.fail("open the store", errors.New("its descriptor is not that of a stream-stream join"))
+	}
+	files, err := p.openJoinFiles()
+	if err != nil {
+		return nil, err
+	}
 	pos, _, err := p.Position()
 	if err != nil {
 		return nil, err
 	}
-	s := &joinStore{
-		part: p, log: log, waits: w, seed: maphash.MakeSeed(), closed: at, commits: []joinCommit{{at: pos}},
-		trimAfter: defaultTrimThreshold,
-	}
+	s := &joinStore{part: p, files: files, log: log, waits: w, seed: maphash.MakeSeed(), closed: at, commits: []joinCommit{{at: pos}}}
 	s.segments.from = pos.Offset
 	for side := range s.sides {
 		s.sides[side].rows = joinlog.Log{HashOf: s.hashOf, Ordered: !w.Quiet[side]}
-		if w.Reach[side] > time.Duration(math.MaxInt64).Milliseconds() { // only join.Forever exceeds every duration
-			s.sides[side].filter.MaxKeys = maxForeverKeys
-		}
+		files.outer[side] = !w.Quiet[side]
 	}
 	return s, s.dropClosed()
 }
@@ -140,12 +130,6 @@ func (s *joinStore) keyAt(side int, ms int64, sequence uint32) []byte {
 	s.rowKey = append(append(s.rowKey[:0], s.key...), byte(side))
 	s.rowKey = binary.BigEndian.AppendUint32(keys.AppendTime(s.rowKey, ms), sequence)
 	return s.rowKey
-}
-
-// keyRange returns the row keys [from, to) of the selected key's rows with timestamps in [lo, hi].
-func (s *joinStore) keyRange(side int, lo, hi int64) (from, to string) {
-	from = string(s.keyAt(side, lo, 0))
-	return from, string(s.keyAt(side, hi, math.MaxUint32)) + "\x00"
 }
 
 // Add implements storehooks.JoinStore.
@@ -179,25 +163,21 @@ func (s *joinStore) Add(side int, ms int64, headers []kgo.RecordHeader, value []
 // nextSequence returns the sequence number for a new row of the selected key.
 func (s *joinStore) nextSequence(side int, ms int64) (next uint32, err error) {
 	if r, ok := s.sides[side].rows.Last(s.hash, s.prefix(), ms, math.MaxUint32); ok {
-		if next = r.Sequence() + 1; !r.Has(joinlog.Copy) { // rows are evicted in arrival order, so Pebble has no later one
+		if next = r.Sequence() + 1; !r.Has(joinlog.Copy) { // rows are evicted in arrival order, so the files have no later one
 			return next, nil
 		}
 	}
-	if !s.mayHaveEvicted(side, ms, ms) {
+	if !s.sides[side].evicted.overlaps(ms, ms) {
 		return next, nil
 	}
-	lo, hi := s.keyRange(side, ms, ms)
-	err = s.part.walk(rowKind, lo, hi, true, func(k, _ []byte) (bool, error) {
-		next = max(next, joinSequence(string(k))+1)
-		return false, nil
+	stored := firstFree(func(i int) (taken bool) {
+		var key []byte
+		if err == nil {
+			key, _, err = s.files.logs[side].Seek(s.keyAt(side, ms, next+uint32(i)), ms).Next()
+		}
+		return key != nil
 	})
-	return next, err
-}
-
-// mayHaveEvicted reports whether the selected key may have rows in [lo, hi] that are only in Pebble.
-func (s *joinStore) mayHaveEvicted(side int, lo, hi int64) bool {
-	d := &s.sides[side]
-	return d.evicted.overlaps(lo, hi) && d.filter.MayContain(s.key, s.closed.Closed)
+	return next + uint32(stored), s.files.wrap(readJoinRows, err)
 }
 
 // minDecodedBytes is the memory that a side may always use for decoded values until the next eviction.
@@ -214,24 +194,30 @@ func (d *joinSide) mayKeepDecoded() bool {
 	return decoded < minDecodedBytes+2*encoded
 }
 
-// yield makes an encoded row the current one.
-func (s *joinStore) yield(rowKey string, encoded []byte) (*storehooks.JoinRow, error) {
-	r := &s.current
-	*r = joinRow{rowKey: rowKey, encoded: encoded}
+// splitJoinRow returns the value of an encoded row. If the row has headers, it also returns its bytes from those on.
+func splitJoinRow(encoded []byte) (headers, value []byte, err error) {
 	d := rowcodec.Decoder{Rest: encoded}
 	flags := d.Begin()
 	d.Varint()
 	if flags&rowcodec.HasHeaders != 0 {
-		r.headers = d.Rest
+		headers = d.Rest
 		d.SkipHeaders()
 	}
 	if d.Err == nil && (flags&^rowcodec.HasHeaders != 0 || len(d.Rest) == 0) {
 		d.Err = errors.New("the row is not a buffered record of a stream-stream join")
 	}
-	if d.Err != nil {
-		return nil, s.part.fail(fmt.Sprintf("decode the row of key %q", rowKey), d.Err)
+	return headers, d.Rest, d.Err
+}
+
+// yield makes an encoded row the current one.
+func (s *joinStore) yield(rowKey string, encoded []byte) (*storehooks.JoinRow, error) {
+	headers, value, err := splitJoinRow(encoded)
+	if err != nil {
+		return nil, s.part.fail(fmt.Sprintf("decode the row of key %q", rowKey), err)
 	}
-	r.Key, r.Side, r.Time, r.Value = bufferedKey(rowKey), sideOf(rowKey), joinTime(rowKey), d.Rest
+	r := &s.current
+	*r = joinRow{rowKey: rowKey, encoded: encoded, headers: headers}
+	r.Key, r.Side, r.Time, r.Value = bufferedKey(rowKey), sideOf(rowKey), joinTime(rowKey), value
 	return &r.JoinRow, nil
 }
 

@@ -1,8 +1,6 @@
 package state
 
 import (
-	"bytes"
-	"fmt"
 	"math"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
@@ -169,16 +167,16 @@ func (s *joinStore) take(next dueJoinRow) (*storehooks.JoinRow, error) {
 	if ok && cached.Sequence() == sequence || s.isClosed(next.key) {
 		return nil, nil
 	}
-	var r *storehooks.JoinRow
-	_, err := s.part.get(next.key, func(value []byte) (err error) {
-		if r, err = s.yield(next.key, value); err != nil || r.Value[0]&storehooks.Matched != 0 {
-			r = nil
-			return err
-		}
-		r, err = s.yield(next.key, bytes.Clone(value))
-		return err
-	})
-	return r, err
+	s.rowKey = append(s.rowKey[:0], next.key...)
+	key, value, err := s.files.logs[sideOf(next.key)].Seek(s.rowKey, joinTime(next.key)).Next()
+	if err != nil || string(key) != next.key {
+		return nil, s.files.wrap(readJoinRows, err)
+	}
+	r, err := s.yield(next.key, value)
+	if err != nil || r.Value[0]&storehooks.Matched != 0 {
+		return nil, err
+	}
+	return r, nil
 }
 
 // finishClose closes all rows up to the watermark, and drops the oldest pages if they hold no others.
@@ -197,7 +195,7 @@ func (s *joinStore) finishClose(watermark int64) {
 		s.closing = s.closing || d.open.nonEmpty && d.open.lo < from
 		d.open.dropBefore(from)
 		if d.evicted.dropBefore(from); !d.evicted.nonEmpty {
-			d.lookups, d.due, d.dueFrom = nil, nil, ""
+			d.due, d.dueFrom = nil, ""
 		}
 		for _, latest, ok := d.rows.Oldest(); ok && s.ClosedAt(side, latest); _, latest, ok = d.rows.Oldest() {
 			d.rows.DropOldest()
@@ -205,45 +203,35 @@ func (s *joinStore) finishClose(watermark int64) {
 	}
 }
 
-// dropClosed deletes the closed rows from Pebble when the store opens, and finds the time range of the others.
+// expireFiles drops the files whose rows have all closed. The closing must be committed.
+func (s *joinStore) expireFiles(b *batch) error {
+	for side := range s.sides {
+		if err := s.files.expire(b, side, s.waits.openTime(side, s.closed.Closed)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropClosed drops the expired files when the store opens, and finds the time range of the open rows.
 func (s *joinStore) dropClosed() error {
 	b, latest := s.part.newBatch(), int64(math.MinInt64)
+	if err := s.expireFiles(b); err != nil {
+		return b.discard(err)
+	}
 	for side := range s.sides {
-		d, first := &s.sides[side], ""
-		lo, hi := sideIndexRange(side, math.MinInt64)
-		err := s.part.scan(indexKind, lo, hi, func(k, _ []byte) (bool, error) {
-			entry := string(k)
-			if _, _, err := splitBuffered(entry[min(9, len(entry)):]); err != nil {
-				return false, s.part.fail("read the time index", fmt.Errorf("malformed entry %q: %w", entry, err))
-			}
-			if !s.isClosed(entry[9:]) {
-				first = entry
-				return false, nil
-			}
-			if err := b.delete(rowKind, entry[9:]); err != nil {
-				return false, err
-			}
-			if err := b.delete(indexKind, entry); err != nil {
-				return false, err
-			}
-			return true, b.commitIfFull()
-		})
-		if err != nil {
-			return b.discard(err)
+		d := &s.sides[side]
+		d.open.lo, d.open.hi, d.open.nonEmpty = s.files.logs[side].Times()
+		d.open.dropBefore(s.waits.openTime(side, s.closed.Closed))
+		if _, interrupted := s.closed.Time(); interrupted {
+			d.open.dropBefore(s.waits.openTime(side, s.Resume()-1))
 		}
-		if first == "" {
+		if !d.open.nonEmpty {
 			continue
 		}
-		last, _, err := s.part.lastBelow(indexKind, hi)
-		if err != nil {
-			return b.discard(err)
-		}
-		d.open = timeRange{indexTime(first), indexTime(last), true}
-		d.evicted, d.stored = d.open, d.open
-		d.filter.MatchAllBefore = s.waits.OverAt(side, d.open.hi)
-		latest = max(latest, d.filter.MatchAllBefore)
+		d.evicted, latest = d.open, max(latest, s.waits.OverAt(side, d.open.hi))
 		if !s.waits.Quiet[side] {
-			d.dueFrom = first
+			s.rewindDue(side, d.open.lo)
 		}
 	}
 	if s.sides[0].open.nonEmpty || s.sides[1].open.nonEmpty {
@@ -251,5 +239,5 @@ func (s *joinStore) dropClosed() error {
 			return b.discard(err)
 		}
 	}
-	return b.commit(nil)
+	return s.files.save(b)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state/internal/joinfiles"
 	"github.com/weirstream/weir/state/internal/keys"
 )
 
@@ -46,29 +47,51 @@ type joinRun struct {
 	keys, times int // number of distinct keys, and of timestamps around the watermark
 	valueBytes  int
 	seen        map[string]int
+	limits      joinfiles.Limits
+	purges      bool   // the changelog loses the records of closed rows
+	onError     func() // if set, may panic to abandon a step that has failed
 }
 
-func TestJoinStoreAgainstModel(t *testing.T) {
+var pairs = Descriptor{Name: "pairs", Kind: JoinKind, Value: "join(string,string)"}
+
+func newJoinRun(t *testing.T, db *DB, seed uint64, seen map[string]int) *joinRun {
 	waits := []Wait{
 		{Reach: [2]int64{15, 20}, Quiet: [2]bool{true, true}}, {Reach: [2]int64{10, 15}, Grace: 5, Quiet: [2]bool{false, true}},
 		{Reach: [2]int64{30, 0}, Grace: 3}, {Reach: [2]int64{40, 40}, Grace: 40},
+		{Reach: [2]int64{1 << 50, 1 << 50}, Quiet: [2]bool{true, true}},
 	}
+	t.Logf("seed %d", seed)
+	r := rand.New(rand.NewPCG(seed, 11))
+	return &joinRun{
+		T: t, r: r, db: db, wait: waits[seed%5], log: &fakeLog{r: r}, at: Progress{Closed: math.MinInt64}, seen: seen,
+		keys: []int{1, 3, 40}[r.IntN(3)], times: []int{2, 60}[r.IntN(2)], valueBytes: []int{4, 4, 6000}[r.IntN(3)],
+		saved: joinModel{rows: map[string]joinModelRow{}},
+		limits: joinfiles.Limits{
+			OpenFiles: 1 + r.IntN(8), SegmentBytes: 500 << r.IntN(6), BacklogBytes: math.MaxInt64, PageEntries: 2 + r.IntN(5),
+			HashMask: []uint64{3, math.MaxUint64, math.MaxUint64}[r.IntN(3)],
+		},
+	}
+}
+
+func (j *joinRun) check(err error) {
+	if err != nil && j.onError != nil {
+		j.onError()
+	}
+	require.NoError(j, err)
+}
+
+func TestJoinStoreAgainstModel(t *testing.T) {
 	db, seen := tempDB(t), map[string]int{}
 	for seed := *seedFlag; seed < *seedFlag+uint64(cmp.Or(*casesFlag, 40)); seed++ {
-		r := rand.New(rand.NewPCG(seed, 11))
-		j := &joinRun{
-			T: t, r: r, db: db, wait: waits[seed%4], log: &fakeLog{r: r}, at: Progress{Closed: math.MinInt64}, seen: seen,
-			keys: []int{1, 3, 40}[r.IntN(3)], times: []int{2, 60}[r.IntN(2)], valueBytes: []int{4, 4, 6000}[r.IntN(3)],
-			saved: joinModel{rows: map[string]joinModelRow{}},
-		}
-		t.Logf("seed %d", seed)
+		j := newJoinRun(t, db, seed, seen)
+		j.purges, db.joins.Limits = true, j.limits
 		j.reopen(true)
 		for range 200 {
 			j.step()
 		}
 		j.finish()
 	}
-	for _, event := range []string{"matched in Pebble", "evicted while closing", "committed while closing", "visited", "large key"} {
+	for _, event := range []string{"matched in a file", "evicted while closing", "committed while closing", "visited", "large key"} {
 		require.True(t, seen[event] > 0 || *casesFlag > 0, "no seed covered the event: %s", event)
 	}
 }
@@ -88,15 +111,15 @@ func (j *joinRun) step() {
 		j.advance(j.r.Int64N(8))
 	case n < 68:
 		j.clean = false
-		require.NoError(j, j.s.Flush(j.commit+1))
+		j.check(j.s.Flush(j.commit + 1))
 	case n < 83:
 		j.commitAll()
 	case n < 90 && j.clean:
 		_, err := j.s.WriteBehind(j.commit-j.r.Int64N(4), j.r.IntN(60))
-		require.NoError(j, err)
+		j.check(err)
 	case n < 98:
 		freed, err := j.s.Evict([]int64{100, 70_000, math.MaxInt64}[j.r.IntN(3)])
-		require.NoError(j, err)
+		j.check(err)
 		if freed > 0 && j.live.closing {
 			j.seen["evicted while closing"]++
 		}
@@ -107,12 +130,13 @@ func (j *joinRun) step() {
 
 // reopen restores the committed state, from the local position or from what a purged changelog retains.
 func (j *joinRun) reopen(rebuild bool) {
-	p, err := j.db.Lease(Descriptor{Name: "pairs", Kind: JoinKind}, 0)
-	require.NoError(j, err)
+	p, err := j.db.Lease(pairs, 0)
+	j.check(err)
 	pos, _, err := p.Position()
-	require.NoError(j, err)
-	if rebuild || pos.Offset < j.log.start {
-		require.NoError(j, p.Clear())
+	j.check(err)
+	rebuild = rebuild || pos.Offset < j.log.start
+	if rebuild {
+		j.check(p.Clear())
 		pos.Offset = 0
 	}
 	var changes []Change
@@ -121,23 +145,46 @@ func (j *joinRun) reopen(rebuild bool) {
 			changes = append(changes, rec.Change)
 		}
 	}
-	require.NoError(j, p.Restore(changes, Position{Offset: j.log.end}, false))
 	j.live, j.clean = j.saved.clone(), true
-	if j.r.IntN(3) == 0 {
+	if rebuild && j.r.IntN(2) == 0 {
+		p.desc.Value = "" // earlier versions kept the rows in Pebble, as a Buffer does
+		j.check(p.Restore(changes, Position{Offset: j.log.end}, false))
 		j.verifyAsBuffer(p)
+		p.desc = pairs
+	} else {
+		j.restore(p, changes)
 	}
 	j.s, err = openJoinStore(p, j.log, j.wait, j.at)
-	require.NoError(j, err)
-	j.s.trimAfter = 3
+	j.check(err)
 	j.verify()
 }
 
-// verifyAsBuffer checks that a Buffer, which defines the stored format, reads the same rows.
+// restore replays changes in batches, as a restore or a standby replica does.
+func (j *joinRun) restore(p *Partition, changes []Change) {
+	if j.r.IntN(2) == 0 {
+		j.check(storehooks.PrepareJoin(p, [2]bool{!j.wait.Quiet[0], !j.wait.Quiet[1]}))
+	}
+	bulk := p.Bulk(false, 1<<20)
+	for batch := range slices.Chunk(changes, 1+j.r.IntN(200)) {
+		pos := Position{Offset: batch[len(batch)-1].Offset + 1}
+		if j.r.IntN(2) == 0 {
+			j.check(p.Restore(batch, pos, false))
+			continue
+		}
+		for _, c := range batch {
+			bulk.AddAt(c.Offset, []byte(c.Key), c.Value)
+		}
+		j.check(bulk.Ingest(pos))
+	}
+	j.check(p.Restore(nil, Position{Offset: j.log.end}, false))
+}
+
+// verifyAsBuffer checks that a Buffer, which defines the changelog format, reads the same rows.
 func (j *joinRun) verifyAsBuffer(p *Partition) {
 	b, err := OpenBuffer(p, discardLog{}, serde.String, j.wait, j.at)
-	require.NoError(j, err)
+	j.check(err)
 	got := map[string]joinModelRow{}
-	require.NoError(j, b.All(func(_ string, r *Row[string]) bool {
+	j.check(b.All(func(_ string, r *Row[string]) bool {
 		require.Equal(j, r.Start, r.Time)
 		got[r.key] = joinModelRow{r.Value, printHeaders(r.Headers)}
 		return true
@@ -170,7 +217,7 @@ func (j *joinRun) current(r *storehooks.JoinRow) joinModelRow {
 
 func (j *joinRun) verify() {
 	got, previous := map[string]joinModelRow{}, ""
-	require.NoError(j, j.s.All(func(r *storehooks.JoinRow) bool {
+	j.check(j.s.All(func(r *storehooks.JoinRow) bool {
 		require.Less(j, previous, j.s.current.rowKey)
 		require.LessOrEqual(j, j.s.Deadline(), j.wait.OverAt(r.Side, r.Time))
 		previous = j.s.current.rowKey
@@ -193,19 +240,20 @@ func (j *joinRun) record() {
 	for _, k := range j.rowKeys(prefix, 1-side, lo, hi) {
 		require.True(j, j.s.More())
 		r, err := j.s.Next()
-		if err != nil || r == nil || j.s.current.rowKey != k || j.current(r) != j.live.rows[k] || r.Key != key {
-			j.Fatalf("Next returned row %q and error %v, want row %q with its value", j.s.current.rowKey, err, k)
+		j.check(err)
+		if r == nil || j.s.current.rowKey != k || j.current(r) != j.live.rows[k] || r.Key != key {
+			j.Fatalf("Next returned row %q, want row %q with its value", j.s.current.rowKey, k)
 		}
 		if j.r.IntN(20) == 0 {
 			if !j.s.current.isCached {
-				j.seen["matched in Pebble"]++
+				j.seen["matched in a file"]++
 			}
 			j.s.MarkMatched()
 			j.live.rows[k] = joinModelRow{"\x02" + j.live.rows[k].value[1:], j.live.rows[k].headers}
 		}
 	}
 	r, err := j.s.Next()
-	require.NoError(j, err)
+	j.check(err)
 	require.Nil(j, r)
 	if j.s.ClosedAt(side, ms) {
 		return
@@ -216,7 +264,7 @@ func (j *joinRun) record() {
 	}
 	value := binary.AppendUvarint([]byte{byte(j.r.IntN(8) / 7 * storehooks.Matched)}, j.r.Uint64())
 	value, headers := append(value, make([]byte, j.r.IntN(j.valueBytes))...), randomHeaders(j.r)
-	require.NoError(j, j.s.Add(side, ms, headers, value, "decoded", false))
+	j.check(j.s.Add(side, ms, headers, value, "decoded", false))
 	rowKey := binary.BigEndian.AppendUint32(keys.AppendTime(append([]byte(prefix), byte(side)), ms), uint32(sequence))
 	j.live.rows[string(rowKey)] = joinModelRow{string(value), printHeaders(headers)}
 }
@@ -253,7 +301,7 @@ func (j *joinRun) advance(by int64) {
 		j.seen["visited"]++
 		return nil
 	})
-	require.NoError(j, err)
+	j.check(err)
 	require.Equal(j, min(limit, len(due)), visits)
 	require.True(j, more && visits == limit || !more && visits == len(due))
 	if j.live.closing = more; !more {
@@ -264,33 +312,38 @@ func (j *joinRun) advance(by int64) {
 
 func (j *joinRun) commitAll() {
 	j.commit++
-	require.NoError(j, j.s.Flush(j.commit))
+	j.check(j.s.Flush(j.commit))
 	j.s.Committed(j.commit, Position{Offset: j.log.commit()})
 	j.at, j.saved, j.clean = j.s.Progress(), j.live.clone(), true
 	if j.live.closing {
 		j.seen["committed while closing"]++
 	}
-	j.log.cut(j.s.NeededFrom(j.at.Closed))
+	if j.purges {
+		j.log.cut(j.s.NeededFrom(j.at.Closed))
+	}
 }
 
-// finish closes all rows, and checks that nothing remains in memory or in Pebble.
+// finish closes all rows, and checks that nothing remains in memory or on disk.
 func (j *joinRun) finish() {
 	for j.live.closing || len(j.live.rows) > 0 {
-		j.advance(1000)
+		j.advance(1 << 51)
 	}
 	j.commitAll()
 	_, err := j.s.WriteBehind(j.commit, math.MaxInt)
-	require.NoError(j, err)
+	j.check(err)
 	require.Zero(j, j.s.Bytes())
 	require.Zero(j, j.s.Unwritten())
 	require.EqualValues(j, math.MaxInt64, j.s.Deadline())
 	pos, _, err := j.s.part.Position()
-	require.NoError(j, err)
+	j.check(err)
 	require.Equal(j, j.log.end, pos.Offset)
 	for _, kind := range []byte{rowKind, indexKind} {
 		last, found, err := j.s.part.last(kind)
-		require.NoError(j, err)
+		j.check(err)
 		require.False(j, found, "key %q remains", last)
 	}
+	j.check(j.db.Checkpoint())
+	require.Empty(j, joinFileNames(j.db))
+	require.Zero(j, j.db.joins.Bytes())
 	j.s.part.Release()
 }

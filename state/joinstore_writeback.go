@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"math"
 	"sort"
-	"unsafe"
 
 	"github.com/weirstream/weir/state/internal/joinlog"
-	"github.com/weirstream/weir/state/internal/keys"
 )
 
 // The methods in this file follow the contracts of their namesakes in Writeback.
@@ -24,10 +22,13 @@ func (s *joinStore) lastCommit() *joinCommit { return &s.commits[len(s.commits)-
 // retention returns the deadline that a Buffer saves with its segments.
 func (s *joinStore) retention() int64 { return s.waits.closesAt(0) }
 
-// Bytes returns the memory used by cached rows.
-func (s *joinStore) Bytes() int64 { return s.sides[0].bytes() + s.sides[1].bytes() }
-
-func (d *joinSide) bytes() int64 { return d.rows.Bytes() + d.lookups.size() }
+// Bytes returns the memory used by cached rows and by the index of the others.
+func (s *joinStore) Bytes() (n int64) {
+	for side := range s.sides {
+		n += s.sides[side].rows.Bytes() + s.files.logs[side].Bytes()
+	}
+	return n
+}
 
 // Dirty returns the number of rows changed since the last Flush.
 func (s *joinStore) Dirty() (n int) {
@@ -37,10 +38,11 @@ func (s *joinStore) Dirty() (n int) {
 	return n
 }
 
-// Unwritten returns the number of changes not yet written to Pebble. Pending deletions count as one per side.
+// Unwritten returns the number of changes not yet written to the files. Pending deletions count as one per side.
 func (s *joinStore) Unwritten() (n int) {
 	for side := range s.sides {
-		if n += s.sides[side].rows.CountFrom(s.sides[side].written); s.hasClosedRows(side) {
+		n += s.sides[side].rows.CountFrom(s.sides[side].written)
+		if s.files.logs[side].CanExpire(s.waits.openTime(side, s.closed.Closed)) {
 			n++
 		}
 	}
@@ -72,7 +74,7 @@ func (s *joinStore) Flush(commit int64) error {
 	return nil
 }
 
-// Committed allows the flushed rows to be written to Pebble.
+// Committed allows the flushed rows to be written to the files.
 func (s *joinStore) Committed(commit int64, pos Position) {
 	pos.Offset = max(pos.Offset, s.lastCommit().at.Offset) // pos may be lower if nothing was appended
 	s.part.releaseReader()
@@ -80,27 +82,29 @@ func (s *joinStore) Committed(commit int64, pos Position) {
 	s.segments.committed(pos.Offset)
 }
 
-// WriteBehind writes up to limit rows of commits up to due, deletes closed rows, and saves the position.
+// WriteBehind writes up to limit rows of commits up to due, drops expired files, and saves the position.
 func (s *joinStore) WriteBehind(due int64, limit int) (n int, err error) {
 	if committed := s.lastCommit().commit; s.Dirty() > 0 || s.closing || s.flushed > committed {
 		return 0, s.part.fail("write cached rows to disk",
 			fmt.Errorf("the store has uncommitted changes (its last commit was number %d)", committed))
 	}
 	b := s.part.newBatch()
-	for side := range s.sides {
-		if err := s.deleteClosed(b, side); err != nil {
-			return 0, b.discard(err)
-		}
+	if err := s.expireFiles(b); err != nil {
+		return 0, b.discard(err)
 	}
 	for _, c := range s.commits { // both sides of the oldest commit come first, so that the position advances
 		if c.commit > due {
 			break
 		}
 		for side := range s.sides {
-			s.collect(side, c.ends[side], limit)
+			wrote, err := s.write(side, c.ends[side], limit-n)
+			if err != nil {
+				return 0, b.discard(err)
+			}
+			n += wrote
 		}
 	}
-	if n, err = s.writeCollected(b); err != nil {
+	if err := s.files.stage(b); err != nil {
 		return 0, b.discard(err)
 	}
 	pos, moved := s.position()
@@ -115,50 +119,22 @@ func (s *joinStore) WriteBehind(due int64, limit int) (n int, err error) {
 	return n, b.commit(&pos)
 }
 
-// collect adds the open, unwritten rows of a side before end to s.writeBuf, until that has limit rows.
-func (s *joinStore) collect(side int, end joinlog.ID, limit int) {
+// write appends up to limit open, unwritten rows of a side before end to the files, and returns their number.
+func (s *joinStore) write(side int, end joinlog.ID, limit int) (n int, err error) {
 	d := &s.sides[side]
-	for r, ok := d.rows.From(d.written); ok && r.ID() < end && len(s.writeBuf) < limit; r, ok = d.rows.From(d.written) {
-		if d.written = r.ID() + 1; !s.isClosed(r.Key()) {
-			s.writeBuf = append(s.writeBuf, keys.Item[joinlog.Row]{Value: r})
-			d.stored.add(r.Time())
+	for r, ok := d.rows.From(d.written); ok && r.ID() < end && n < limit; r, ok = d.rows.From(d.written) {
+		if !s.isClosed(r.Key()) {
+			if err := s.files.append(r.Key(), r.Value()); err != nil {
+				return n, err
+			}
+			n++
 		}
+		d.written = r.ID() + 1
 	}
+	return n, nil
 }
 
-// writeCollected adds the rows in s.writeBuf and their index entries to b, and returns their number. Index entries come
-// first, so that a crash leaves no row that would never be deleted.
-func (s *joinStore) writeCollected(b *batch) (n int, err error) {
-	rows := s.writeBuf
-	s.writeBuf = rows[:0]
-	defer clear(rows)
-	for _, item := range rows { // nearly in time order, which is cheap for Pebble
-		r := item.Value
-		s.value = append(keys.AppendTime(append(s.value[:0], byte(sideOf(r.Key()))), r.Time()), r.Key()...)
-		if err := b.set(indexKind, unsafe.String(&s.value[0], len(s.value)), nil); err != nil {
-			return 0, err
-		}
-		if err := b.commitIfFull(); err != nil {
-			return 0, err
-		}
-	}
-	keys.Sort(rows, joinlog.Row.Key)
-	for i, item := range rows {
-		r := item.Value
-		if r.Has(joinlog.Superseded) && (i > 0 && rows[i-1].Value.Key() == r.Key()) {
-			continue // its copy was sorted before it
-		}
-		if err := b.set(rowKind, r.Key(), r.Value()); err != nil {
-			return 0, err
-		}
-		if err := b.commitIfFull(); err != nil {
-			return 0, err
-		}
-	}
-	return len(rows), nil
-}
-
-// position returns the changelog position up to which all open rows are in Pebble, and whether it has advanced.
+// position returns the changelog position up to which all open rows are in the files, and whether it has advanced.
 func (s *joinStore) position() (Position, bool) {
 	n := sort.Search(len(s.commits), func(i int) bool {
 		for side := range s.sides {
@@ -175,72 +151,65 @@ func (s *joinStore) position() (Position, bool) {
 	return s.commits[0].at, true
 }
 
-// evictionRows is the number of rows after which an eviction sorts and writes what it has collected.
-const evictionRows = 16 << 10
-
 // Evict frees about n bytes and returns the bytes freed. It drops decoded values first, then the oldest pages of the
-// larger side. Pages with uncommitted rows stay.
+// larger side, and then the index of the files. Pages with uncommitted rows stay.
 func (s *joinStore) Evict(n int64) (int64, error) {
 	before := s.Bytes()
 	missing := func() int64 { return n - (before - s.Bytes()) }
 	for side := range s.sides {
 		s.sides[side].rows.DropDecoded(missing())
 	}
-	b := s.part.newBatch()
-	for missing() > 0 {
-		larger := 0
-		if s.sides[1].bytes() > s.sides[0].bytes() {
-			larger = 1
-		}
-		if !s.evictOldest(larger) && !s.evictOldest(1-larger) {
-			s.sides[0].lookups, s.sides[1].lookups = nil, nil
-			break
-		}
-		if len(s.writeBuf) >= evictionRows {
-			if _, err := s.writeCollected(b); err != nil {
-				return 0, b.discard(err)
-			}
+	for side, ok := s.sideToEvict(); ok && missing() > 0; side, ok = s.sideToEvict() {
+		if err := s.evictOldest(side); err != nil {
+			return 0, err
 		}
 	}
-	if _, err := s.writeCollected(b); err != nil || b.b.Empty() {
-		return before - s.Bytes(), b.discard(err)
+	logs := s.files.logs
+	if logs[1].Bytes() > logs[0].Bytes() {
+		logs[0], logs[1] = logs[1], logs[0]
 	}
-	return before - s.Bytes(), b.commit(nil)
+	for _, log := range logs {
+		if err := log.Shrink(missing()); err != nil {
+			return 0, s.files.wrap(writeJoinRows, err)
+		}
+	}
+	return before - s.Bytes(), s.files.save(s.part.newBatch())
 }
 
-// evictOldest collects the unwritten rows of a side's first page and drops it. It reports false if there is no page
-// whose rows are all committed.
-func (s *joinStore) evictOldest(side int) bool {
-	d := &s.sides[side]
-	end, latest, ok := d.rows.Oldest()
-	if !ok || end > s.lastCommit().ends[side] {
-		return false
+// sideToEvict returns the larger of the sides whose first page has only committed rows.
+func (s *joinStore) sideToEvict() (largest int, found bool) {
+	for side := range s.sides {
+		rows := &s.sides[side].rows
+		end, _, ok := rows.Oldest()
+		if ok && end <= s.lastCommit().ends[side] && (!found || rows.Bytes() > s.sides[largest].rows.Bytes()) {
+			largest, found = side, true
+		}
 	}
-	s.collect(side, end, math.MaxInt)
-	previous, until, unvisited := "", s.waits.OverAt(side, latest), timeRange{}
+	return largest, found
+}
+
+// evictOldest writes the unwritten rows of a side's first page and drops it.
+func (s *joinStore) evictOldest(side int) error {
+	d := &s.sides[side]
+	end, _, _ := d.rows.Oldest()
+	if _, err := s.write(side, end, math.MaxInt); err != nil {
+		return err
+	}
+	var unvisited timeRange
 	for r, ok := d.rows.From(0); ok && r.ID() < end; r, ok = d.rows.From(r.ID() + 1) {
-		key := r.Key()
-		if s.isClosed(key) {
+		if s.isClosed(r.Key()) {
 			continue
 		}
-		if d.evicted.add(r.Time()); !r.Has(joinlog.Matched) {
+		d.evicted.add(r.Time())
+		if !r.Has(joinlog.Matched) {
 			unvisited.add(r.Time())
-		}
-		if prefix := joinPrefix(key); prefix != previous {
-			previous = prefix
-			d.filter.Add(prefix, until, s.closed.Closed)
-			if d.lookups != nil {
-				if hash := s.hashOf(key); d.lookups.slot(hash).prefix == prefix {
-					d.lookups.set(hash, joinLookup{})
-				}
-			}
 		}
 	}
 	if unvisited.nonEmpty && !s.waits.Quiet[side] {
 		s.rewindDue(side, unvisited.lo)
 	}
 	d.rows.DropOldest()
-	return true
+	return nil
 }
 
 // rewindDue makes Close read the index entries of a side again from a timestamp on.

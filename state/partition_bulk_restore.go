@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -46,9 +45,15 @@ const bulkEntryBytes = 16
 // maxBulk limits the bytes sorted at a time. Larger sizes gain little.
 const maxBulk = 64 << 20
 
+// maxJoinBulk replaces maxBulk for a stream-stream join, whose rows are appended to files without sorting.
+const maxJoinBulk = 4 << 20
+
 // Bulk returns a loader that restores changelog records into the partition by sstable ingestion. bytes is the
 // approximate size of its memory buffer. sessions must be true if the partition belongs to a session window store.
 func (p *Partition) Bulk(sessions bool, bytes int64) *Bulk {
+	if p.desc.isStreamJoin() {
+		bytes = min(bytes, maxJoinBulk)
+	}
 	return &Bulk{p: p, sessions: sessions, limit: min(bytes, maxBulk)}
 }
 
@@ -113,17 +118,27 @@ func (b *Bulk) change(e bulkEntry) (key, value []byte) {
 // Ingest ingests the buffered changes into Pebble and then records pos, the changelog position after the last change.
 // The Bulk can then be reused.
 func (b *Bulk) Ingest(pos Position) error {
+	if err := b.write(pos); err != nil {
+		return err
+	}
+	b.data, b.entries, b.largest, b.replayed = b.data[:0], b.entries[:0], 0, timedRanges{}
+	return nil
+}
+
+func (b *Bulk) write(pos Position) error {
+	if b.p.desc.isStreamJoin() {
+		change := func(i int) (string, []byte) {
+			key, value := b.change(b.entries[i])
+			return string(key), value
+		}
+		return b.p.restoreJoin(len(b.entries), change, pos, b.replayed)
+	}
 	if len(b.entries) > 0 {
 		if err := b.ingest(); err != nil {
 			return b.p.fail("ingest restored rows", err)
 		}
-		b.data, b.entries, b.largest = b.data[:0], b.entries[:0], 0
 	}
-	if err := b.p.newBatch().commitReplayed(pos, b.sessions, b.replayed); err != nil {
-		return err
-	}
-	b.replayed = timedRanges{}
-	return nil
+	return b.p.newBatch().commitReplayed(pos, b.sessions, b.replayed)
 }
 
 func (b *Bulk) ingest() error {
@@ -240,7 +255,7 @@ func (p *Partition) ingest(paths []string) error {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if !p.held {
-		return errors.New("the partition lease was released, so this task no longer owns the state")
+		return errLeaseReleased
 	}
 	p.closeReader()
 	return p.db.health.wait(func() error { return pebbleOf(p.db).Ingest(context.Background(), paths) })

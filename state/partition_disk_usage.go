@@ -20,5 +20,8 @@ func (p *Partition) diskBytes() (n int64, ok bool) {
 		return 0, false
 	}
 	size, err := pebbleOf(p.db).EstimateDiskUsage(p.prefix, p.key(0xff, ""))
-	return int64(size), err == nil
+	for side := range 2 {
+		n += p.db.joins.BytesOf(joinLogName(p.prefix, side))
+	}
+	return n + int64(size), err == nil
 }

@@ -56,6 +56,18 @@ func (p *Partition) getOnce(f func([]byte) error) (bool, error) {
 	return true, f(v)
 }
 
+// metadataRow returns a copy of a metadata row, or nil if it does not exist.
+func (p *Partition) metadataRow(key, doing string) ([]byte, error) {
+	v, closer, err := pebbleOf(p.db).Get(p.key(positionKind, key))
+	if errors.Is(err, pebble.ErrNotFound) {
+		return nil, nil
+	} else if err != nil {
+		return nil, p.storageError(doing, err)
+	}
+	defer closer.Close()
+	return append([]byte{}, v...), nil
+}
+
 // lookUp calls Pebble's Get and counts the read cost.
 func lookUp(p *Partition, key []byte) ([]byte, io.Closer, error) {
 	p.db.reads.Add(compaction.GetCost)

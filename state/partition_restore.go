@@ -24,12 +24,17 @@ type Change struct {
 // When a record replaces a row, the old row's entry in the index by timestamp is not deleted here; the store removes it
 // later.
 func (p *Partition) Restore(changes []Change, pos Position, sessions bool) error {
-	b := p.newBatch()
 	var replayed timedRanges
 	for _, c := range changes {
 		if t, ok := timesOf(p, sessions, c.Key, c.Value); ok {
 			replayed.add(timedRange{c.Offset, t})
 		}
+	}
+	if p.desc.isStreamJoin() {
+		return p.restoreJoin(len(changes), func(i int) (string, []byte) { return changes[i].Key, changes[i].Value }, pos, replayed)
+	}
+	b := p.newBatch()
+	for _, c := range changes {
 		if c.Value == nil {
 			if err := b.delete(rowKind, c.Key); err != nil {
 				return b.discard(err)

@@ -152,8 +152,7 @@ func (d *DB) updateDescriptor(m storeMeta, desc Descriptor) error {
 		return nil
 	}
 	if reindex { // force a restore from the changelog, which rebuilds the index
-		err := d.write(func(b pebbleBatch) error { return b.DeleteRange(storePrefix(m.ID), storePrefix(m.ID+1), nil) })
-		if err != nil {
+		if err := d.clearStore(m.ID); err != nil {
 			return fmt.Errorf("cannot delete the local data of store %s to rebuild its index: %w", desc.Name, err)
 		}
 	}
@@ -172,6 +171,15 @@ func (d *DB) saveDescriptor(m storeMeta) error {
 	}
 	d.stores[desc.Name] = m
 	return nil
+}
+
+// clearStore deletes all partitions of a store.
+func (d *DB) clearStore(id uint16) error {
+	err := d.write(func(b pebbleBatch) error { return b.DeleteRange(storePrefix(id), storePrefix(id+1), nil) })
+	if err == nil {
+		d.retireJoinFiles(storePrefix(id))
+	}
+	return err
 }
 
 // write commits a batch populated by fill.
@@ -204,8 +212,7 @@ func (d *DB) Fit(desc Descriptor, log [16]byte) error {
 			return incompatibleError(desc, m.Descriptor)
 		}
 	}
-	err = d.write(func(b pebbleBatch) error { return b.DeleteRange(storePrefix(m.ID), storePrefix(m.ID+1), nil) })
-	if err != nil {
+	if err := d.clearStore(m.ID); err != nil {
 		return fmt.Errorf("cannot delete the obsolete local data of store %s: %w", desc.Name, err)
 	}
 	return d.saveDescriptor(storeMeta{m.ID, desc})

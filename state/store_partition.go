@@ -22,6 +22,7 @@ type Partition struct {
 	mu   sync.RWMutex // guards held; writes and gets hold the read lock, so Release waits for them
 	held bool
 
+	joins  *joinFiles     // nil until openJoinFiles
 	spill  *spillFile     // nil if there is none
 	reader pebbleIterator // iterator reused by get, or nil
 	seek   []byte         // scratch
@@ -35,6 +36,8 @@ const (
 	indexKind    = 'i' // time index entries
 	positionKind = 'p' // the changelog position and other metadata
 )
+
+var errLeaseReleased = errors.New("the partition lease was released, so this task no longer owns the state")
 
 // Name returns the name of the state store that this partition belongs to.
 func (p *Partition) Name() string { return p.name }
@@ -126,9 +129,21 @@ func (p *Partition) lastBelow(kind byte, hi string) (string, bool, error) {
 	return k, ok, nil
 }
 
-// Rows calls f with the key and encoded value of every row in Pebble, in key order. It is used for consistency checks.
+// Rows calls f with the key and encoded value of every stored row, in key order. It is used for consistency checks.
 func (p *Partition) Rows(f func(key, row []byte) error) error {
-	return p.scan(rowKind, "", "", func(k, v []byte) (bool, error) { return true, f(k, v) })
+	if !p.desc.isStreamJoin() {
+		return p.scan(rowKind, "", "", func(k, v []byte) (bool, error) { return true, f(k, v) })
+	}
+	files, err := p.openJoinFiles()
+	if err != nil {
+		return err
+	}
+	var failed error
+	err = files.sorted(func(key string, row []byte) bool {
+		failed = f([]byte(key), row)
+		return failed == nil
+	})
+	return errors.Join(err, failed)
 }
 
 // Clear atomically deletes all local rows of the store partition and its saved changelog offset.
@@ -136,6 +151,10 @@ func (p *Partition) Clear() error {
 	p.mark, p.savedMark = Mark{}, Mark{}
 	b := p.newBatch()
 	b.clear()
+	if p.desc.isStreamJoin() {
+		p.joins = nil
+		b.onCommit = func() { p.db.retireJoinFiles(p.prefix) }
+	}
 	return b.commit(nil)
 }
 
@@ -149,6 +168,8 @@ type batch struct {
 	p   *Partition
 	b   pebbleBatch
 	key []byte
+
+	onCommit func() // if set, runs after a successful commit, while the lease is still held
 }
 
 func (p *Partition) newBatch() *batch { return &batch{p: p, b: pebbleOf(p.db).NewBatch()} }
@@ -193,7 +214,7 @@ func (b *batch) commitIfFull() error {
 func (b *batch) commit(pos *Position) error {
 	if pos != nil {
 		at := Position{pos.Offset, pos.Wall, b.p.log}
-		if err := b.set(positionKind, "", at.encode()); err != nil {
+		if err := b.set(positionKind, b.p.positionKey(), at.encode()); err != nil {
 			return b.discard(err)
 		}
 	}
@@ -203,7 +224,7 @@ func (b *batch) commit(pos *Position) error {
 	b.p.mu.RLock()
 	defer b.p.mu.RUnlock()
 	if !b.p.held {
-		return b.discard(b.p.fail("write", errors.New("the partition lease was released, so this task no longer owns the state")))
+		return b.discard(b.p.fail("write", errLeaseReleased))
 	}
 	if err := b.p.db.health.commit(b.b); err != nil {
 		return b.p.storageError("write", err)
@@ -211,5 +232,8 @@ func (b *batch) commit(pos *Position) error {
 	b.p.savedMark = b.p.mark
 	b.p.closeReader() // the iterator would not see this batch
 	b.p.view.written()
+	if b.onCommit != nil {
+		b.onCommit()
+	}
 	return nil
 }

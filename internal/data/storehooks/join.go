@@ -9,6 +9,13 @@ import "github.com/twmb/franz-go/pkg/kgo"
 // state.Buffer.
 var OpenJoin func(partition, changelog, wait, progress any) (JoinStore, error)
 
+// PrepareJoin does the slow part of OpenJoin ahead of time, if the *state.Partition belongs to a stream-stream join. outer says which
+// sides emit unmatched records, so that a restore can index those as it goes. The call is optional.
+var PrepareJoin func(partition any, outer [2]bool) error
+
+// JoinEncoding starts the Descriptor.Value of a stream-stream join.
+const JoinEncoding = "join("
+
 // Matched is the bit in the first byte of a join record's value that excludes the record from JoinStore.Close.
 const Matched = 2
 

@@ -97,7 +97,8 @@ func lookups(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
 // joins alternates records between the sides of a 1 s join. Each pass is a minute later, so that the buffer empties.
 func joins(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
 	op, err := NewJoin(c.task, JoinSpec[[]byte, []byte, []byte, []byte]{
-		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "pairs"}, Key: serde.Bytes, Left: serde.Bytes, Right: serde.Bytes,
+		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "pairs", Kind: state.JoinKind, Value: "join(bytes,bytes)"},
+		Key: serde.Bytes, Left: serde.Bytes, Right: serde.Bytes,
 		Window: join.Within(time.Second), Joiner: Joiner[[]byte, []byte, []byte]{Pair: func(l, _ []byte) []byte { return l }},
 		Next: func(*flow.Context, []byte, []byte) {},
 	})

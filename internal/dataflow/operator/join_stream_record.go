@@ -92,5 +92,5 @@ func (s joinRecordSerde[L, R]) Describe() string { return DescribeJoinBuffer(s.l
 
 // DescribeJoinBuffer returns the store descriptor's encoding name for a stream-stream join.
 func DescribeJoinBuffer(left, right any) string {
-	return fmt.Sprintf("join(%s,%s)", serde.Describe(left), serde.Describe(right))
+	return storehooks.JoinEncoding + serde.Describe(left) + "," + serde.Describe(right) + ")"
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/sys/coalesce"
 	"github.com/weirstream/weir/state"
@@ -27,7 +28,8 @@ type Store struct {
 	Log             [16]byte      // ID of the changelog topic
 	DeleteRetention time.Duration // its delete.retention.ms
 	Part            *state.Partition
-	Sessions        bool // whether it is a session store
+	Sessions        bool    // whether it is a session store
+	Outer           [2]bool // which sides of a stream-stream join emit unmatched records
 }
 
 // A Restorer restores partitions. It is safe for concurrent use, and concurrent calls share their requests and consumers.
@@ -149,6 +151,9 @@ func (r *Restorer) plan(ctx context.Context, stores []Store, starts, ends []int6
 		}
 		j, err := r.prepare(s, starts[i], ends[i])
 		if err != nil {
+			return nil, err
+		}
+		if err := storehooks.PrepareJoin(s.Part, s.Outer); err != nil {
 			return nil, err
 		}
 		if j.next < j.end {

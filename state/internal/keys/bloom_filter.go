@@ -12,7 +12,6 @@ import (
 // The false positive rate is one in several hundred.
 type Filter struct {
 	MatchAllBefore int64 // every key matches below this watermark; covers rows that predate the filter
-	MaxKeys        int   // if not 0, the filter frees its memory at about this size, and matches every key from then on
 	sets           []bloomSet
 	seed           maphash.Seed
 }
@@ -41,12 +40,7 @@ func (e *Filter) Add(key string, until, watermark int64) {
 	}
 	s := &e.sets[len(e.sets)-1]
 	if s.remaining == 0 {
-		capacity := e.nextCapacity(watermark)
-		if e.MaxKeys > 0 && capacity >= e.MaxKeys {
-			e.sets, e.MatchAllBefore = nil, math.MaxInt64
-			return
-		}
-		s = e.grow(capacity)
+		s = e.grow(e.nextCapacity(watermark))
 	}
 	s.remaining--
 	s.until = max(s.until, until)

@@ -50,12 +50,3 @@ func TestFilterSizeIsBounded(t *testing.T) {
 	require.True(t, e.MayContain([]byte("as late as can be"), 1_000_000))
 	require.Less(t, peak, 10*open*bitsPerKey/8)
 }
-
-func TestFilterBeyondItsLimitMatchesEveryKey(t *testing.T) {
-	e := Filter{MatchAllBefore: math.MinInt64, MaxKeys: 2 * minCapacity}
-	for i := range 3 * minCapacity {
-		e.Add(strconv.Itoa(i), 1<<50, 0)
-		require.True(t, e.MayContain([]byte(strconv.Itoa(i/2)), 0))
-	}
-	require.Empty(t, e.sets)
-}

@@ -109,6 +109,12 @@ func copyState(from, to string) error {
 	if err := os.MkdirAll(filepath.Join(to, "pebble"), 0o755); err != nil {
 		return err
 	}
+	joins := filepath.Join(from, "joins")
+	if _, err := os.Stat(joins); err == nil {
+		if err := os.CopyFS(filepath.Join(to, "joins"), os.DirFS(joins)); err != nil {
+			return err
+		}
+	}
 	for _, f := range files {
 		src, dst := filepath.Join(source, f.Name()), filepath.Join(to, "pebble", f.Name())
 		if strings.HasSuffix(f.Name(), ".sst") {

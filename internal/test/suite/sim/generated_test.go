@@ -313,6 +313,9 @@ func (r *caseRun) launch(a topogen.App, index int, disk *vfs.MemFS, run func(*st
 	if r.ShortQueues {
 		replaced.QueueBytes = 1 << 10
 	}
+	if r.Seed%3 == 1 {
+		replaced.CacheBytes = 1 << 10 // rows are evicted after every commit
+	}
 	return i, i.start(a.Topology(), cfg, replaced, run)
 }
 

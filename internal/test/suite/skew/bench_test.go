@@ -81,7 +81,7 @@ func benchJoin[V any](b *testing.B, values serde.Serde[V], newValue func(int) V,
 	measure(b, 52<<20, 5000, func(r *runner) {
 		random, pairs := rand.New(rand.NewPCG(1, 2)), 0
 		op, err := operator.NewJoin(r.task, operator.JoinSpec[int64, V, V, V]{
-			Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "pairs", Kind: state.JoinKind},
+			Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "pairs", Kind: state.JoinKind, Value: "join(v,v)"},
 			Key: serde.Int64, Left: values, Right: values, Window: join.Within(10 * time.Second).Grace(5 * time.Second),
 			Joiner: operator.Joiner[V, V, V]{Pair: func(left, _ V) V { return left }},
 			Next:   func(*flow.Context, int64, V) { pairs++ },

@@ -45,7 +45,7 @@ func (r *runner) requireLinear(decoded, perRecord int) {
 // runJoin buffers n left records, then sends a right record for every second one. It checks and counts the results.
 func runJoin(r *runner, kind join.Kind, n int64, key func(ms int64) string, values serde.Serde[string]) (pairs, unmatched int64) {
 	op, err := operator.NewJoin(r.task, operator.JoinSpec[string, string, string, bool]{
-		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "pairs", Kind: state.JoinKind}, Kind: kind,
+		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "pairs", Kind: state.JoinKind, Value: "join(v,v)"}, Kind: kind,
 		Key: serde.String, Left: values, Right: values, Window: join.Between(0, 0).Grace(time.Hour),
 		Joiner: operator.Joiner[string, string, bool]{
 			Pair: func(left, right string) bool { pairs++; return left == right },

@@ -1,0 +1,153 @@
+package joinfiles
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/state/internal/keys"
+)
+
+// A fixture is a log that counts its reads. Row i has the timestamp i.
+type fixture struct {
+	testing.TB
+	*Dir
+	log   *Log
+	reads int
+}
+
+func newFixture(t testing.TB, files vfs.FS, path string) *fixture {
+	f := &fixture{TB: t}
+	var err error
+	f.Dir, err = OpenDir(errorfs.Wrap(files, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileReadAt {
+			f.reads++
+		}
+		return nil
+	})), path)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, f.Close()) })
+	f.reopen(nil)
+	return f
+}
+
+func (f *fixture) reopen(manifest []byte) {
+	var err error
+	f.log, err = f.Open("log", manifest, func(write func() error) error { return write() })
+	require.NoError(f, err)
+}
+
+func rowKey(prefix, ms int) []byte {
+	return append(keys.AppendTime(binary.AppendVarint(make([]byte, 0, 24), int64(prefix)), int64(ms)), 0, 0, 0, 0)
+}
+
+func (f *fixture) append(from, to int, prefix func(i int) int) {
+	for i := from; i < to; i++ {
+		if err := f.log.Append(string(rowKey(prefix(i), i)), []byte("value")); err != nil {
+			f.Fatal(err)
+		}
+	}
+	require.NoError(f, f.log.Flush())
+	f.log.Saved()
+	require.NoError(f, f.Checkpoint(func() error { return nil }))
+}
+
+func (f *fixture) requireRows(want, prefix, lo, hi int) {
+	got := 0
+	for c := f.log.Seek(rowKey(prefix, lo), int64(hi)); c.More(); {
+		key, _, err := c.Next()
+		if err != nil {
+			f.Fatal(err)
+		}
+		if key != nil {
+			got++
+		}
+	}
+	if got != want {
+		f.Fatalf("prefix %d has %d rows in [%d, %d], want %d", prefix, got, lo, hi, want)
+	}
+}
+
+func (f *fixture) readsPer(lookUp func(i int)) float64 {
+	const lookups = 5000
+	before := f.reads
+	for i := range lookups {
+		lookUp(i)
+	}
+	return float64(f.reads-before) / lookups
+}
+
+func distinct(i int) int { return i }
+
+func TestReadsPerLookup(t *testing.T) {
+	const rows = 100_000
+	f := newFixture(t, vfs.NewMem(), "joins")
+	f.append(0, rows, distinct)
+	require.Zero(t, f.log.Bytes(), "a standby replica has no cache budget")
+	hit, miss := func(i int) { f.requireRows(1, i*7919%rows, 0, rows) }, func(i int) { f.requireRows(0, rows+i, 0, rows) }
+	f.readsPer(hit)
+	require.Less(t, f.readsPer(hit), 2.05)
+	require.Less(t, f.readsPer(miss), 0.05)
+	require.Less(t, f.log.Bytes(), int64(4*rows))
+	for _, budget := range []int64{200_000, 50_000, 0} {
+		require.NoError(t, f.log.Shrink(f.log.Bytes()-budget))
+		require.LessOrEqual(t, f.log.Bytes(), budget)
+		hit(1)
+		require.Less(t, f.log.Bytes(), budget+70_000)
+	}
+}
+
+func TestLookupOfHotKeyReadsOnlyItsRange(t *testing.T) {
+	const rows = 100_000
+	f := newFixture(t, vfs.NewMem(), "joins")
+	f.append(0, rows, func(int) int { return 0 })
+	require.Less(t, f.readsPer(func(i int) { f.requireRows(20, 0, i*7919%(rows-20), i*7919%(rows-20)+19) }), 4.0)
+}
+
+func TestFilesStayFewWhileMergesSpanRestarts(t *testing.T) {
+	for _, window := range []int{3000, math.MaxInt32} {
+		f, unfinished := newFixture(t, vfs.NewMem(), "joins"), 0
+		f.Limits.PageEntries, f.Limits.SegmentBytes, f.Limits.OpenFiles = 4, 2000, 5
+		for end := 50; end <= 20_000; end += 50 {
+			first := max(end-window, 0)
+			f.log.Expire(int64(first))
+			f.append(end-50, end, distinct)
+			f.reopen(f.log.Manifest())
+			unfinished += len(f.log.index.outputs)
+			for i := first; i < end; i += 397 {
+				f.requireRows(1, i, first, end)
+			}
+			require.LessOrEqual(t, len(f.log.index.runs), 20)
+			require.LessOrEqual(t, len(f.log.rows.list), 50)
+			require.LessOrEqual(t, len(f.open), 5)
+			require.Less(t, f.Bytes(), int64(150*(end-first)))
+		}
+		require.Positive(t, unfinished)
+	}
+}
+
+func BenchmarkAppend(b *testing.B) {
+	newFixture(b, vfs.Default, b.TempDir()).append(0, b.N, distinct)
+}
+
+func BenchmarkLookup(b *testing.B) {
+	const rows = 10_000_000
+	f := newFixture(b, vfs.Default, b.TempDir())
+	f.append(0, rows, distinct)
+	for _, budget := range []int64{32 << 20, 1 << 20} {
+		b.Run(fmt.Sprint(budget>>20, "MiB"), func(b *testing.B) {
+			for i := 0; b.Loop(); i++ {
+				if i%1000 == 0 {
+					require.NoError(b, f.log.Shrink(f.log.Bytes()-budget))
+				}
+				f.requireRows(1, rand.IntN(rows), 0, rows)
+			}
+		})
+	}
+}
