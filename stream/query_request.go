@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/sys/errclass"
 )
 
 // queryClient sends queries to one state store. It is the untyped part of Store.
@@ -62,6 +63,6 @@ func (q queryClient) withAfter(records []Origin) queryClient {
 	return q
 }
 
-func (q queryClient) invalid() error { return query.Classify(q.err, ErrInvalidQuery) }
+func (q queryClient) invalid() error { return errclass.Mark(q.err, ErrInvalidQuery) }
 
 func (q queryClient) wrapError(err error) error { return fmt.Errorf("store %s: %w", q.store, err) }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -42,7 +43,7 @@ func (h queryBackend) Store(name string) (query.Store, error) {
 	return query.Store{}, fmt.Errorf("%w %q", query.ErrUnknownStore, name)
 }
 
-var errDown = query.Classify(errors.New("the app is down"), query.ErrStopped)
+var errDown = errclass.Mark(errors.New("the app is down"), query.ErrStopped)
 
 // QueryPartition implements query.Holder. It processes all sent records first, so Request.After is always satisfied.
 func (h queryBackend) QueryPartition(ctx context.Context, partition int32, r query.Request) (query.Result, error) {

@@ -20,11 +20,3 @@ var (
 	// ErrStopped means that the app no longer runs.
 	ErrStopped = errors.New("the app has stopped")
 )
-
-// Classify returns an error with the text of err that also matches class in errors.Is.
-func Classify(err, class error) error { return &classifiedError{err, class} }
-
-type classifiedError struct{ err, class error }
-
-func (e *classifiedError) Error() string   { return e.err.Error() }
-func (e *classifiedError) Unwrap() []error { return []error{e.err, e.class} }

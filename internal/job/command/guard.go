@@ -27,9 +27,12 @@ func CheckMayProcess(brokers []string) error {
 		return errclass.Refused(fmt.Errorf("streamrun has started this process for a command (%s is set), so it must not process "+
 			"records; call stream.HandleCommands first in main", name))
 	}
+	if os.Getenv(describe.CheckBrokers) == "" {
+		return nil
+	}
 	v := settings.Values{}
 	_ = v.Env(os.LookupEnv) // streamrun has validated the settings
-	if given := v.List("brokers"); os.Getenv(describe.CheckBrokers) != "" && !slices.Equal(given, brokers) {
+	if given := v.List("brokers"); !slices.Equal(given, brokers) {
 		return errclass.Refused(fmt.Errorf("streamrun has started this process for the brokers %s, but Config.Brokers is %s; "+
 			"take the settings from stream.FromEnv, or start the program directly", strings.Join(given, ","), strings.Join(brokers, ",")))
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// maxReserve is enough for the flushes and compactions of an instance of any size.
+	// maxReserve keeps most of a large disk usable. It is an estimate: the compactions of a very large state may need more.
 	maxReserve = 8 << 30
 	// fastestWrite, in bytes per second, determines how soon the reserve could be reached.
 	fastestWrite = 2 << 30

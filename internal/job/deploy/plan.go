@@ -96,7 +96,7 @@ func (d *deployment) checkTopics(ctx context.Context) error {
 	if !d.mustStop() {
 		return nil
 	}
-	problems, err := d.topics.Inspect(ctx)
+	problems, err := d.topics.InspectTopics(ctx)
 	for _, p := range problems {
 		if !p.Warning && (p.Kind == topics.MissingTopic || p.Kind == topics.Creation) {
 			err = errors.Join(err, fmt.Errorf("the release could not start: %s; %s", p.Text, p.Fix))

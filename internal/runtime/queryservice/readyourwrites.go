@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/state"
 )
@@ -89,7 +90,7 @@ func (s *Service) awaitSubtopology(ctx context.Context, stage graph.Leg, need re
 		err = ends.Error()
 	}
 	if err != nil {
-		return query.Classify(fmt.Errorf("cannot list the end offsets of repartition topics: %w", err), query.ErrNotReady)
+		return errclass.Mark(fmt.Errorf("cannot list the end offsets of repartition topics: %w", err), query.ErrNotReady)
 	}
 	for topic, partitions := range ends {
 		for p, end := range partitions {

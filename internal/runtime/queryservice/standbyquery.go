@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/watermark"
@@ -38,7 +39,7 @@ func (s *Service) queryStandby(ctx context.Context, store query.Store, t assigno
 	n := s.nodeOf(store)
 	f, err := s.progressOf(ctx, n, t, r.Stale)
 	if err != nil { // the active task may still serve the query
-		return query.Result{}, query.Classify(err, query.ErrNotReady)
+		return query.Result{}, errclass.Mark(err, query.ErrNotReady)
 	}
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		if part := k.Copy(t, store.Name, f.end, f.fetchedAt); part != nil {

@@ -14,15 +14,31 @@ import (
 
 // Inspect returns all problems that Prepare would find with the topics of the plan, whose patterns must be expanded. It changes
 // nothing and does not wait for missing topics. If the inspection cannot finish, it returns the problems so far and an error.
-func (k *Manager) Inspect(ctx context.Context) (problems []Problem, _ error) {
+func (k *Manager) Inspect(ctx context.Context) ([]Problem, error) {
+	problems, layout, err := k.inspectLayout(ctx)
+	if layout == nil {
+		return problems, err
+	}
+	found, err := k.inspectTopology(ctx, layout)
+	return append(problems, found...), err
+}
+
+// InspectTopics is Inspect without the problems that Compare finds.
+func (k *Manager) InspectTopics(ctx context.Context) ([]Problem, error) {
+	problems, _, err := k.inspectLayout(ctx)
+	return problems, err
+}
+
+// inspectLayout judges each topic by itself. The layout is nil after an error, or if the partition counts are unknown.
+func (k *Manager) inspectLayout(ctx context.Context) (problems []Problem, _ *Layout, _ error) {
 	missing, err := client.MissingRequests(ctx, k.Client)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	problems = retentionOverrideProblems(k.Overrides, missing)
 	names := k.userTopics()
 	if err := k.Catalog.Load(ctx, names...); err != nil {
-		return problems, err
+		return problems, nil, err
 	}
 	for _, name := range names {
 		if k.Catalog.Known(name) == nil {
@@ -33,7 +49,7 @@ func (k *Manager) Inspect(ctx context.Context) (problems []Problem, _ error) {
 	}
 	count, err := k.establishedCounts(ctx)
 	if err != nil {
-		return problems, err
+		return problems, nil, err
 	}
 	layout, err := runningLayout(k.Plan, count)
 	sourceIsMissing := slices.ContainsFunc(k.Plan.Nodes, func(n *graph.Node) bool {
@@ -46,15 +62,14 @@ func (k *Manager) Inspect(ctx context.Context) (problems []Problem, _ error) {
 	for _, w := range k.internal(layout) {
 		found, err := k.inspectTopic(ctx, w, countsAreKnown)
 		if problems = append(problems, found...); err != nil {
-			return problems, err
+			return problems, nil, err
 		}
 	}
 	found, err := k.inspectInventory(ctx, layout)
 	if problems = append(problems, found...); err != nil || !countsAreKnown {
-		return problems, err
+		return problems, nil, err
 	}
-	found, err = k.inspectTopology(ctx, layout)
-	return append(problems, found...), err
+	return problems, layout, nil
 }
 
 // inspectTopic judges an internal topic, or if it is missing, makes a dry run of its creation.

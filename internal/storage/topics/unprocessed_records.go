@@ -1,38 +1,48 @@
 package topics
 
 import (
-	"cmp"
 	"context"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 )
 
 // scanTimeout bounds hasUnprocessed.
 const scanTimeout = 10 * time.Second
 
-// hasUnprocessed reports whether a repartition topic has data records after the committed offsets. It ignores
-// transaction markers and watermark records.
+// hasUnprocessed reports whether a repartition topic has data records after the committed offsets.
 func (k *Manager) hasUnprocessed(ctx context.Context, topic string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	offsets, oerr := k.Admin.FetchOffsets(ctx, k.Plan.App)
-	ranges, berr := topicio.Bounds(ctx, k.Client, topicio.LastStable, topic)
-	if err := cmp.Or(oerr, berr); err != nil {
+	offsets, err := k.Admin.FetchOffsets(ctx, k.Plan.App)
+	if err != nil {
 		return false, err
 	}
-	for p, r := range ranges {
-		committed, _ := offsets.Lookup(topic, p.Partition) // absent or negative if its reader never started
-		ranges[p] = topicio.Range{From: max(r.From, committed.At), To: r.To}
+	committed := func(p client.TopicPartition) int64 { return offsets[p.Topic][p.Partition].At }
+	found, err := FindUnprocessed(ctx, k.Client, k.Inventory.Options, committed, topic)
+	return found != nil, err
+}
+
+// FindUnprocessed returns a data record of some internal topics that is at or after its committed offset, or nil. That offset is 0 or
+// negative for a partition whose reader has never started.
+func FindUnprocessed(
+	ctx context.Context, cl *kgo.Client, opts []kgo.Opt, committed func(client.TopicPartition) int64, topics ...string,
+) (*kgo.Record, error) {
+	unread, err := topicio.Bounds(ctx, cl, topicio.LastStable, topics...)
+	if err != nil {
+		return nil, err
 	}
-	for r, err := range topicio.Scan(ctx, k.Inventory.Options, ranges) {
-		if err != nil {
-			return false, err
-		}
-		if len(r.Headers) == 0 || r.Headers[0].Key != flow.ControlHeader {
-			return true, nil
+	for p, r := range unread {
+		unread[p] = topicio.Range{From: max(r.From, committed(p)), To: r.To}
+	}
+	for r, err := range topicio.Scan(ctx, opts, unread) {
+		if err != nil || !flow.IsWatermarkRecord(r.Headers) {
+			return r, err
 		}
 	}
-	return false, nil
+	return nil, nil
 }

@@ -11,12 +11,13 @@ var (
 )
 
 // Refused returns an error with the text of err that also matches ErrRefused. It returns nil for nil.
-func Refused(err error) error { return mark(err, ErrRefused) }
+func Refused(err error) error { return Mark(err, ErrRefused) }
 
 // TryAgain returns an error with the text of err that also matches ErrTryAgain. It returns nil for nil.
-func TryAgain(err error) error { return mark(err, ErrTryAgain) }
+func TryAgain(err error) error { return Mark(err, ErrTryAgain) }
 
-func mark(err, class error) error {
+// Mark returns an error with the text of err that also matches any sentinel error. It returns nil for nil.
+func Mark(err, class error) error {
 	if err == nil {
 		return nil
 	}

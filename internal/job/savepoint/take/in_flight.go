@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/topics"
 )
 
 // FindInFlight says what a stopped application of any release has left unfinished, or returns "". Unlike a drained savepoint, it copies
@@ -32,20 +31,10 @@ func FindInFlight(ctx context.Context, job *command.Job) (string, error) {
 		isRead := s.inventory.Topics[topic].Unused == nil && !slices.Contains(s.former, topic)
 		return !isRead || s.role(topic) != inventory.Repartition && !slices.Contains(s.inventory.Edits, topic)
 	})
-	unread, err := topicio.Bounds(ctx, t.client, topicio.LastStable, queues...)
-	if err != nil {
+	committed := func(p client.TopicPartition) int64 { return at.offsets[p].Offset }
+	r, err := topics.FindUnprocessed(ctx, t.client, job.Client, committed, queues...)
+	if r == nil {
 		return "", err
 	}
-	for p, r := range unread {
-		unread[p] = topicio.Range{From: min(max(r.From, at.offsets[p].Offset), r.To), To: r.To}
-	}
-	for r, err := range topicio.Scan(ctx, job.Client, unread) {
-		if err != nil {
-			return "", err
-		}
-		if !flow.IsWatermarkRecord(r.Headers) {
-			return fmt.Sprintf("%v has unprocessed records from offset %d", client.Partition(r.Topic, r.Partition), r.Offset), nil
-		}
-	}
-	return "", nil
+	return fmt.Sprintf("%v has unprocessed records from offset %d", client.Partition(r.Topic, r.Partition), r.Offset), nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
@@ -77,7 +78,7 @@ func (r *Router) Query(ctx context.Context, q query.Request) (a query.Result, er
 			return r.queryPartition(ctx, s, partition, q)
 		}, searchParallelism)
 		if errors.Is(err, ErrBusy) {
-			err = query.Classify(err, query.ErrNotReady)
+			err = errclass.Mark(err, query.ErrNotReady)
 		}
 		if err != nil || len(a.Rows) > 0 || len(a.Next) == 0 {
 			return a, err
