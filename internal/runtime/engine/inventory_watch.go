@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -119,6 +120,8 @@ func (w *inventoryWatch) checkMark(tail *inventory.Tail) error {
 	case inv != nil && inv.Generation != w.generation:
 		return fmt.Errorf("%w: application %s was restored from a savepoint after the instance started (generation %d, now %d); start "+
 			"the instance again", errRestored, w.app, w.generation, inv.Generation)
+	case inv != nil && slices.Contains(inv.Outdated, w.topics.Release):
+		return fmt.Errorf("%w: a release of application %s that stores other data has started since; start that one", errRestored, w.app)
 	default:
 		w.checked.Store(next)
 		return nil

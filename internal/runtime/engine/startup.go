@@ -89,6 +89,7 @@ func (e *Engine) prepareTopics(ctx context.Context) error {
 			return err
 		}
 		e.topicManager = e.newTopicManager()
+		e.topicManager.Revisions = e.local.dir.record.Revisions
 		err := client.Retry(ctx, e.cfg.Log, func() (err error) {
 			e.layout, err = e.topicManager.Prepare(ctx)
 			return err
@@ -109,7 +110,7 @@ func (e *Engine) prepareTopics(ctx context.Context) error {
 	}
 	e.watch = e.topicManager.Watch(e.layout)
 	e.watch.Every = e.cfg.Replaced.WatchEvery
-	return nil
+	return e.local.dir.setRevisions(e.topicManager.NextRevisions())
 }
 
 // expandPatterns replaces cfg.Plan with the plan for the topics that currently match the source patterns, if any.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -43,6 +44,8 @@ type instanceRecord struct {
 	Former map[string]int `json:"former,omitempty"`
 	// Restarts is nil if an older version wrote the record. Its last exit is that of the run that wrote it.
 	Restarts *activity.Restarts `json:"restarts,omitempty"`
+	// Revisions is empty unless the application runs without an inventory; see topics.Revisions.
+	Revisions map[string]int `json:"revisions,omitempty"`
 }
 
 // rename switches to another instance ID, which may have been used before.
@@ -154,6 +157,14 @@ func (d *directory) forgetUnused(workers int) error {
 	if d.path == "" {
 		return nil
 	}
+	return d.save()
+}
+
+func (d *directory) setRevisions(revisions map[string]int) error {
+	if d.path == "" || maps.Equal(revisions, d.record.Revisions) {
+		return nil
+	}
+	d.record.Revisions = revisions
 	return d.save()
 }
 

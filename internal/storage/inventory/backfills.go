@@ -138,7 +138,8 @@ func (c *comparer) checkBackfill() {
 			c.Backfills[0])
 		return
 	case c.stored.Outline == nil:
-		c.refuseBackfill("the deployed release has not recorded its sinks; %s, without Backfill calls", AdoptRemedy)
+		c.refuseBackfill("the deployed release has not recorded its sinks; %s, without Backfill calls, and with Create, Read and Write on "+
+			"topic %s", AdoptRemedy, TopicOf(c.app))
 		return
 	}
 	for _, n := range s.Nodes(s.Runs) {

@@ -133,6 +133,9 @@ type Comparison struct {
 	Backfills []string `json:"backfills,omitempty"` // all reasons for NeedsBackfill
 	Warnings  []string `json:"warnings,omitempty"`
 
+	// Exclusive lists those Reasons that the consumer group cannot detect. A start must then wait until the group is empty.
+	Exclusive []string `json:"-"`
+
 	// Next is the inventory to write if the topology starts. Topics that do not exist yet have no ID in it.
 	Next *Inventory `json:"-"`
 	// Resume lists the offsets to commit before the topology starts: those without metadata, with the operator's watermarks.

@@ -18,6 +18,9 @@ type Releases struct {
 	Started []string `json:"started,omitempty"`
 	// Replaced lists the releases that a deployment has stopped. Their instances stay idle.
 	Replaced []string `json:"replaced,omitempty"`
+	// Outdated lists the releases after which one with other stored data was started without a deployment. An instance that was outside
+	// the group at that time must not return to it, unless it passes the comparison again.
+	Outdated []string `json:"outdated,omitempty"`
 	// Deploying is the deployment that is in progress, or was interrupted.
 	Deploying *Deployment `json:"deploying,omitempty"`
 	// Deployed is the last deployment that completed.
@@ -109,6 +112,15 @@ func (inv *Inventory) MustWait(release string) bool {
 
 // RecordStart notes that an instance of a release has started.
 func (r *Releases) RecordStart(release string) { r.Started = withNames(r.Started, release) }
+
+// OutdateOthers adds the releases with another topology to Outdated.
+func (r *Releases) OutdateOthers(release string) {
+	others := slices.DeleteFunc(slices.Clone(r.Started), func(other string) bool { return SameTopology(release, other) })
+	r.Outdated = withNames(r.Outdated, others...)
+}
+
+// RecordAccepted notes that a release has passed the comparison.
+func (r *Releases) RecordAccepted(release string) { r.Outdated = without(r.Outdated, release) }
 
 // SetSideRun records a side run, or nil.
 func (r *Releases) SetSideRun(side *SideRun) {

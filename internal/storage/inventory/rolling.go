@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -12,13 +13,15 @@ import (
 
 // compareWriters requires a stop if the deployed release would refuse the entry t. It ignores what that release has not recorded.
 func (c *comparer) compareWriters(change *Change, t, stored Topic) {
-	differs := func(what any) {
-		c.stopFirst("%s: %v, so the deployed version could not use its data", change.subject(), what)
-	}
+	const reason = "%s: %v, so the deployed version could not use its data"
+	differs := func(what any) { c.excludeDeployed(reason, change.subject(), what) }
 	for _, part := range slices.Sorted(maps.Keys(t.Shapes)) {
 		for _, d := range shape.Compare(stored.Shapes[part], t.Shapes[part]) {
 			d.Path = shape.Join(part, d.Path)
-			if d.Loses() || d.Change == shape.Added || d.Change == shape.Returned || d.Change == shape.Aliased {
+			switch {
+			case d.Change == shape.Aliased: // the group compares aliases
+				c.stopFirst(reason, change.subject(), d)
+			case d.Loses(), d.Change == shape.Added, d.Change == shape.Returned:
 				differs(d)
 			}
 		}
@@ -36,6 +39,15 @@ func (c *comparer) compareWriters(change *Change, t, stored Topic) {
 		differs("it has other state variables or timers")
 	case !t.Stamp.continues(stored.Stamp):
 		differs("it is computed in another way")
+	}
+}
+
+// excludeDeployed is stopFirst for a difference that the consumer group would accept. A version of Weir without outlines has other
+// fields in Weir's own types, which must not keep an unchanged job from rolling.
+func (c *comparer) excludeDeployed(format string, args ...any) {
+	c.stopFirst(format, args...)
+	if c.stored.Outline != nil && !c.facts.Savepoint {
+		c.Exclusive = append(c.Exclusive, fmt.Sprintf(format, args...))
 	}
 }
 

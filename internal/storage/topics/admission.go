@@ -52,7 +52,14 @@ func (k *Manager) reserveTopics(ctx context.Context, l *Layout, facts inventory.
 		names = append(names, w.name)
 	}
 	k.admission.layout, k.admission.facts = l, facts
-	return k.updateAtStartup(ctx, l, func(has *inventory.Inventory) (*inventory.Inventory, error) { return has.Reserve(names), nil })
+	return k.updateAtStartup(ctx, l, func(has *inventory.Inventory) (*inventory.Inventory, error) {
+		next := has.Reserve(names)
+		if next != nil {
+			next = new(*next)
+			next.RecordAccepted(k.Release)
+		}
+		return next, nil
+	})
 }
 
 // Admit records the topology in the inventory if Prepare has not. It must be called when the group has accepted the instance, before

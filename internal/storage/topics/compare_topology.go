@@ -260,12 +260,3 @@ func (k *Manager) isEmpty(ctx context.Context, change inventory.Change) (bool, e
 	unprocessed, err := k.hasUnprocessed(ctx, topic)
 	return !unprocessed, err
 }
-
-// HasMembers reports whether the application's consumer group has members.
-func (k *Manager) HasMembers(ctx context.Context) (bool, error) {
-	groups, err := k.Admin.DescribeGroups(ctx, k.Plan.App)
-	if err = errors.Join(err, groups.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return false, fmt.Errorf("cannot describe consumer group %s: %w", k.Plan.App, err)
-	}
-	return len(groups[k.Plan.App].Members) > 0, nil
-}

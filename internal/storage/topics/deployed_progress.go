@@ -69,7 +69,8 @@ func (k *Manager) groupOffsets(ctx context.Context) (list []checkpoint.Offset, _
 // gatherUnrecorded determines what has run if the group has offsets, but the inventory has no entries.
 //
 // An application that may not keep an inventory must be able to restart with the Backfill calls that it began with. For it, a backfill
-// is due only if its store is new. That does not apply to a deployment, which writes an inventory.
+// is due only if its store is new, or the instance has run it with a lower revision. That does not apply to a deployment, which writes an
+// inventory.
 func (k *Manager) gatherUnrecorded(ctx context.Context, has *inventory.Inventory, deploys bool, f *inventory.Facts) {
 	if len(has.Names()) > 0 || len(f.Positions) == 0 {
 		return
@@ -84,7 +85,7 @@ func (k *Manager) gatherUnrecorded(ctx context.Context, has *inventory.Inventory
 	fillsNewStore := slices.ContainsFunc(k.Plan.Nodes, func(n *graph.Node) bool {
 		return n.Backfill.Revision > 0 && n.Kind != graph.Sink && f.IDs[k.Plan.ChangelogTopic(n)] == ""
 	})
-	f.Unrecorded = deploys || fillsNewStore || has != nil || k.mayCreateInventory(ctx)
+	f.Unrecorded = deploys || fillsNewStore || k.raisesRevision() || has != nil || k.mayCreateInventory(ctx)
 	if !f.Unrecorded {
 		k.Log.Warn("cannot tell without the inventory whether the declared backfills have run, and assuming that they have; to perform one, "+
 			"grant Create, Read and Write on the topic, and start once without Backfill calls", "topic", k.Inventory.Topic)

@@ -31,6 +31,11 @@ type Manager struct {
 	Replication int16             // -1 for the brokers' default
 	Overrides   map[string]string // the user's topic configs, which CheckOverrides has accepted
 
+	// These describe the instance that calls Prepare.
+	Instance       string
+	SessionTimeout time.Duration
+	Revisions      Revisions // from its last start
+
 	Log *slog.Logger
 	// Inventory stores the descriptions of the internal topics. Fit checks a store's local state against its descriptor
 	// and changelog topic ID.

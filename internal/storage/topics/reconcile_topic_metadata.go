@@ -17,10 +17,7 @@ func (k *Manager) checkTopology(ctx context.Context, l *Layout) (inventory.Verdi
 	if k.Inventory == nil {
 		return inventory.Rolling, inventory.Facts{}, nil
 	}
-	facts, c, err := k.compareAtStartup(ctx, l)
-	if err == nil {
-		err = c.StartErr()
-	}
+	facts, c, err := k.awaitOldMembers(ctx, l)
 	if err != nil {
 		return "", facts, err
 	}
@@ -80,6 +77,10 @@ func (k *Manager) recordTopology(l *Layout, facts inventory.Facts) inventoryChan
 			return nil, inventory.ErrMustWait
 		}
 		c := inventory.Compare(k.Plan, l.Tasks, has, facts)
+		if len(c.Exclusive) > 0 {
+			c.Next.OutdateOthers(k.Release)
+		}
+		c.Next.RecordAccepted(k.Release)
 		c.Next.RecordStart(k.Release)
 		k.beginHistory(has, c.Next, facts)
 		return c.Next, c.StartErr()

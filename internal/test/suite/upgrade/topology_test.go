@@ -262,6 +262,18 @@ func TestWithoutInventory(t *testing.T) {
 		require.Equal(t, 1, strings.Count(log, "cannot maintain the inventory topic"), log)
 		require.Contains(t, log, "topic=shop-weir-inventory")
 	}
+
+	// The first revision that an instance sees may be one that the job has always had. A higher one cannot have run.
+	dir := t.TempDir()
+	start := func(revision int) error {
+		top := first().topology()
+		top.Backfill(first().store, revision)
+		_, err := run(t, c.ListenAddrs(), top, dir, func(c *stream.Config) { c.Client = append(c.Client, as("shop")) })
+		return err
+	}
+	require.NoError(t, start(1))
+	require.ErrorContains(t, start(2), "with Create, Read and Write on topic shop-weir-inventory")
+	require.NoError(t, start(1))
 }
 
 // What drop-state gives up is still warned of: the records that a returning store has missed, and those in a replaced repartition topic.
