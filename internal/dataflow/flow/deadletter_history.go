@@ -23,7 +23,7 @@ func NewHistory(id string, nowMs int64) History {
 type Epoch struct {
 	ID       string `json:"id"`
 	Previous string `json:"previous,omitempty"` // the epoch whose state it continues
-	BeganMs  int64  `json:"began_ms"`           // only for dead letters that name no epoch
+	BeganMs  int64  `json:"began_ms"`           // for consent, and for dead letters that name no epoch
 
 	Abandoned []string `json:"abandoned,omitempty"` // the epochs whose state the restore has discarded
 	Compacted []string `json:"compacted,omitempty"` // the sources in which a redriven record may have replaced its original
@@ -115,9 +115,27 @@ func (h History) abandoning(id string) *Epoch {
 
 // applyHistory restricts the route of the current record to what restores and backfills have left to do.
 func (c *Context) applyHistory(r *Route) {
-	if r.Site.Format == 0 {
-		c.inferEpoch(&r.Site)
+	r.Site.Edited = r.Site.Edited || r.Site.Digest != Digest(c.Source.Key, c.Source.Value)
+	ofRoute, inSideRun := r.Doubt, c.Env.Backfill != nil
+	r.Doubt = ""
+	c.applyEpochs(r)
+	// Only the user can decide whether an edit should count beside its original. A side run follows that decision.
+	if isSkipped := r.Settled || len(r.Filled) > 0; isSkipped && r.Site.Edited && (!inSideRun || r.Site.Forced) {
+		r.Settled, r.Filled = false, nil
+		r.Doubt = "it was edited, but a restore or a backfill has processed its original again"
 	}
+	if r.Doubt != "" && !inSideRun {
+		r.Site.Forced = c.Env.History.hasConsent(r.Site)
+	}
+	r.Doubt = cmp.Or(r.Doubt, ofRoute)
+}
+
+// hasConsent reports whether the user has accepted a doubt that the history raises. Nobody can accept that of a later epoch.
+func (h History) hasConsent(f Failure) bool {
+	return f.Forced && !slices.ContainsFunc(h, func(e Epoch) bool { return e.BeganMs > f.ForcedMs })
+}
+
+func (c *Context) applyEpochs(r *Route) {
 	later, found := c.Env.History.after(r.Site.Epoch)
 	switch abandoning := c.Env.History.abandoning(r.Site.Epoch); {
 	case len(later) > 0 && later[0].Rewind != nil:

@@ -68,6 +68,7 @@ func (c *Context) returnLetter(node int32, route *Route) {
 
 // continueIn adapts the new failure of a redriven record at node, so that the next redrive reaches no more than this one may.
 func (r *Route) continueIn(f *Failure, node int32, cause error) {
+	f.Edited = r.Site.Edited
 	switch {
 	case errors.Is(cause, ErrPartMissing):
 		f.Doubt = "the record's other outputs would be repeated"

@@ -127,19 +127,28 @@ func (c *Context) findRoute() *Route {
 	return cache.route
 }
 
-func (c *Context) resolveRoute() *Route {
+// redrivenFailure returns the failure that the current record redrives, if that is one of this application in this partition.
+func (c *Context) redrivenFailure() (f Failure, ok bool) {
 	rec := c.Source
 	header := lastValue(rec, HeaderRoute)
 	if header == nil || !strings.HasPrefix(string(lastValue(rec, HeaderOrigin)), partitionOf(rec.Topic, rec.Partition)) {
-		return nil // another program may have copied the headers to this topic
+		return f, false // another program may have copied the headers to this topic
 	}
 	f, err := ParseFailure(header)
 	if err != nil {
 		c.Env.Log.Warn("a record redriven from a dead-letter topic has an invalid route header; processing it as a new record",
 			"record", c.Where(), "error", err)
-		return nil
+		return f, false
 	}
-	if f.App != c.Env.owner() {
+	if f.Format == 0 {
+		c.inferEpoch(&f)
+	}
+	return f, f.App == c.Env.owner()
+}
+
+func (c *Context) resolveRoute() *Route {
+	f, ok := c.redrivenFailure()
+	if !ok {
 		return nil
 	}
 	route := c.chooseStart(f)

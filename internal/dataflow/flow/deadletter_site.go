@@ -50,12 +50,15 @@ type Failure struct {
 	Digest uint64 `json:"digest,omitempty"` // of its key and value
 	Window int64  `json:"window,omitempty"` // if the function of a windowed table failed: the end of the row's window, in ms
 
+	Edited  bool `json:"edited,omitempty"`   // the source record was the redrive of an edited dead letter
 	SideRun bool `json:"side_run,omitempty"` // it failed in the backfill that begins Epoch
 
 	Input *SavedInput `json:"input,omitempty"`
 
 	Doubt  string `json:"doubt,omitempty"`  // why a redrive may repeat an effect
 	Forced bool   `json:"forced,omitempty"` // the user has accepted that
+	// ForcedMs is the time of that consent. The record stays in its topic, where a later reset or restore reads it again.
+	ForcedMs int64 `json:"forced_ms,omitempty"`
 }
 
 // ParseFailure decodes the value of HeaderRoute.
@@ -113,11 +116,16 @@ func (c *Context) siteOf(node int32) FailureSite {
 // failureAt describes a failure of the current record at node. It returns nil if a redrive would have no route.
 func (c *Context) failureAt(node int32) *Failure {
 	r := c.Source
-	if r == nil || c.Env.Router == nil {
+	var site FailureSite
+	switch {
+	case r != nil && c.Env.Router != nil:
+		site = c.siteOf(node)
+	case r != nil && isEntry(r):
+		site = FailureSite{App: c.Env.App, Operator: c.Env.Names[node]}
+	default:
 		return nil
 	}
-	f := &Failure{FailureSite: c.siteOf(node), Format: RouteFormat, Epoch: c.Env.History.Current(), Offset: r.Offset}
-	f.Digest = Digest(r.Key, r.Value)
+	f := &Failure{FailureSite: site, Format: RouteFormat, Epoch: c.Env.History.Current(), Offset: r.Offset, Digest: Digest(r.Key, r.Value)}
 	if c.Env.Backfill != nil {
 		f.Epoch, f.SideRun = c.Env.App, true
 	}

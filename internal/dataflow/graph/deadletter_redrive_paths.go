@@ -97,8 +97,15 @@ func deadLetterTopic(nodes []*Node) string {
 	return ""
 }
 
-// HasDeadLetters reports whether any operator has a dead-letter policy.
-func (p *Plan) HasDeadLetters() bool { return deadLetterTopic(p.Nodes) != "" }
+// DeadLetterTopics lists the topics of all dead-letter policies.
+func (p *Plan) DeadLetterTopics() (topics []string) {
+	for _, n := range p.Nodes {
+		if n.Policy != nil && n.Policy.Action == flow.DeadLetter && !slices.Contains(topics, n.Policy.Topic) {
+			topics = append(topics, n.Policy.Topic)
+		}
+	}
+	return topics
+}
 
 // RouteTo implements flow.Router.
 func (p *Plan) RouteTo(topic string, site flow.FailureSite, from *flow.FailureSite) *flow.Route {

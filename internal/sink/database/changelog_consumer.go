@@ -55,6 +55,7 @@ func newFollower(k *Manager, n *graph.Node, partition int32, stop context.Cancel
 	}
 	f.task = flow.NewEnv(k.cfg.Plan.SubOf(n).ID, partition, f.deadLetters, k.cfg.Plan.Names, nil)
 	f.task.App, f.task.Now = k.cfg.Plan.App, func() int64 { return time.Now().UnixMilli() }
+	f.task.History, f.task.Log = k.cfg.History, k.cfg.Log
 	f.next.Store(-1)
 	if n.KeepLog == 0 {
 		f.retainFrom.Store(math.MaxInt64)
@@ -147,6 +148,7 @@ func (f *follower) follow(ctx context.Context) error {
 	if err := f.checkPosition(ctx, claim.Position); err != nil {
 		return err
 	}
+	f.deadLetters.records = nil
 	clear(f.task.Drops) // rejected records after the position will be counted again
 	clear(f.task.DeadLetters)
 	f.fenced.Store(false)

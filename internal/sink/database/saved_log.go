@@ -34,6 +34,7 @@ type SavedLogs struct {
 	ID       string // the saved topic ID
 	Catalog  *client.Catalog
 	Producer *kgo.Client // writes dead letters; it must partition manually
+	History  flow.History
 
 	// The outcome of one request for the positions of all partitions. A request for one partition needs the topic, which may be gone.
 	positions  kadm.OffsetResponses
@@ -68,6 +69,7 @@ func (s *SavedLogs) Claim(ctx context.Context, saved savepoint.File) (*SavedLog,
 	deadLetters := &deadLetterBuffer{catalog: s.Catalog}
 	task := flow.NewEnv(plan.SubOf(n).ID, partition, deadLetters, plan.Names, nil)
 	task.App, task.Now = plan.App, func() int64 { return time.Now().UnixMilli() }
+	task.History = s.History
 	l := &SavedLog{position: claim.Position}
 	l.writer = &Writer{
 		Node: n, Claim: claim, Task: task, Sleep: sleep.For, Held: func(position int64) { l.position = position },

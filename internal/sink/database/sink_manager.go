@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -34,6 +35,7 @@ type Config struct {
 	Log     *slog.Logger
 	Metrics *metrics.App
 	LogIDs  map[string]string // replaces the IDs of some topics; see inventory.Inventory
+	History flow.History
 
 	QueueBytes  int64 // memory for the queued records of each sink
 	MostWaiting int64 // overrides defaultMaxLag if not 0

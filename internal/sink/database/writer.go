@@ -24,9 +24,34 @@ type Writer struct {
 	Held func(position int64)
 }
 
-// Write applies a non-empty batch. If the database rejects it, Write bisects the batch and applies the error policy to
-// the offending records. After an error, only a new claim reveals how much was written.
+// Write applies a batch, except for redriven rows that the database may already have. After an error, only a new claim reveals how much
+// was written.
 func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
+	next := 0
+	for i, rec := range records {
+		if !flow.IsRedriven(rec) {
+			continue
+		}
+		c := flow.Context{Env: w.Task, Source: rec}
+		if !c.ReturnRow(w.Node.Policy, int32(w.Node.ID)) {
+			continue
+		}
+		if err := w.write(ctx, records[next:i]); err != nil {
+			return err
+		}
+		if err := w.skip(ctx, &c); err != nil {
+			return err
+		}
+		next = i + 1
+	}
+	return w.write(ctx, records[next:])
+}
+
+// write bisects a batch that the database rejects, and applies the error policy to the offending records.
+func (w *Writer) write(ctx context.Context, records []*kgo.Record) error {
+	if len(records) == 0 {
+		return nil
+	}
 	err := w.apply(ctx, records, records[len(records)-1].Offset)
 	switch {
 	case !isRejection(err):
@@ -35,10 +60,10 @@ func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
 		return w.handleRejected(ctx, records[0], err)
 	}
 	half := len(records) / 2
-	if err := w.Write(ctx, records[:half]); err != nil {
+	if err := w.write(ctx, records[:half]); err != nil {
 		return err
 	}
-	return w.Write(ctx, records[half:])
+	return w.write(ctx, records[half:])
 }
 
 // apply writes records, which may be empty, and advances the database's position.
@@ -95,11 +120,16 @@ func (w *Writer) handleRejected(ctx context.Context, rec *kgo.Record, cause erro
 	}
 	c.Env, c.Source, c.Headers = w.Task, rec, rec.Headers // a redrive writes the dead letter back to the log topic
 	c.Reject(w.Node.Policy, int32(w.Node.ID), flow.Failed, cause, attempts)
+	return w.skip(ctx, &c)
+}
+
+// skip delivers the dead letter of the current record, if it has one, and then moves the position past it.
+func (w *Writer) skip(ctx context.Context, c *flow.Context) error {
 	if c.Err != nil {
 		return c.Err
 	}
 	if err := w.Deliver(ctx); err != nil {
 		return fmt.Errorf("cannot write a dead letter: %w", err)
 	}
-	return w.apply(ctx, nil, rec.Offset)
+	return w.apply(ctx, nil, c.Source.Offset)
 }

@@ -45,6 +45,7 @@ type Manager struct {
 	current         *inventory.Inventory
 	resume          []checkpoint.Offset // see inventory.Comparison
 	inventoryDenied bool                // the inventory is inaccessible, and a warning was logged
+	mayFollowReset  bool                // see detectReset
 	warned          map[Problem]bool
 	admission       admission
 }
@@ -160,13 +161,10 @@ func (k *Manager) checkAll(ctx context.Context, all []topicSpec) (missing []topi
 
 // userTopics lists the topics that the topology names, and dead-letter topics.
 func (k *Manager) userTopics() []string {
-	var names []string
+	names := k.Plan.DeadLetterTopics()
 	for _, n := range k.Plan.Nodes {
 		if (n.Kind == graph.Source || n.Kind == graph.Sink || n.Kind == graph.Global) && n.Topic != "" && !n.ServesEdits() {
 			names = append(names, n.Topic)
-		}
-		if n.Policy != nil && n.Policy.Action == flow.DeadLetter {
-			names = append(names, n.Policy.Topic)
 		}
 	}
 	slices.Sort(names)

@@ -18,6 +18,9 @@ func (k *Manager) checkTopology(ctx context.Context, l *Layout) (inventory.Verdi
 		return inventory.Rolling, inventory.Facts{}, nil
 	}
 	facts, c, err := k.awaitOldMembers(ctx, l)
+	if err == nil {
+		err = k.detectReset(ctx, l)
+	}
 	if err != nil {
 		return "", facts, err
 	}
@@ -92,7 +95,7 @@ func (k *Manager) updateAtStartup(ctx context.Context, l *Layout, change invento
 	if k.Inventory == nil || k.inventoryDenied {
 		return nil
 	}
-	err := k.ensureInventoryTopic(ctx, len(k.internal(l)) > 0 || k.Plan.HasBackfills())
+	err := k.ensureInventoryTopic(ctx, len(k.internal(l)) > 0 || k.Plan.HasBackfills() || k.mayFollowReset)
 	if err == nil && k.Catalog.Known(k.Inventory.Topic) != nil {
 		err = retryUnknownTopic(ctx, func() (err error) {
 			k.current, _, err = k.Inventory.Update(ctx, k.withLogIDs(ctx, l, change))

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/sink/database"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -87,9 +88,11 @@ func (r *restore) mayHaveWritten(log string, saved savepoint.Topic) bool {
 
 // settleDatabases is the second half of step 4. It can be repeated.
 func (r *restore) settleDatabases(ctx context.Context) error {
+	// The restore does not compute the saved rows again, so their dead letters belong to its own epoch.
+	history := r.manifest.Inventory.History.With(flow.Epoch{ID: r.epochID()}, nil)
 	for _, l := range r.logs {
 		id := r.manifest.Inventory.LogID(l.topic.Name, l.topic.ID)
-		partitions := &database.SavedLogs{Plan: r.plan, Node: l.node, ID: id, Catalog: r.topics.Catalog, Producer: r.client}
+		partitions := &database.SavedLogs{Plan: r.plan, Node: l.node, ID: id, Catalog: r.topics.Catalog, Producer: r.client, History: history}
 		for _, f := range r.manifest.FilesOf(l.topic.Name) {
 			if err := r.settleLog(ctx, l, partitions, f); err != nil {
 				return err

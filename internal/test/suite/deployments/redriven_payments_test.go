@@ -59,8 +59,10 @@ func (w *world) resetApplication() {
 	deleted, err := w.admin.DeleteGroup(w.t.Context(), app)
 	require.NoError(w.t, err)
 	require.NoError(w.t, deleted.Err)
-	_, err = w.admin.DeleteTopics(w.t.Context(), append(w.inventory().Names(), inventory.TopicOf(app))...)
-	require.NoError(w.t, err)
+	if _, exists := w.topics()[inventory.TopicOf(app)]; exists {
+		_, err = w.admin.DeleteTopics(w.t.Context(), append(w.inventory().Names(), inventory.TopicOf(app))...)
+		require.NoError(w.t, err)
+	}
 	w.dir = w.t.TempDir()
 }
 

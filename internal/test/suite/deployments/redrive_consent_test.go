@@ -1,0 +1,101 @@
+package deployments
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/job/deploy"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+)
+
+func TestConsentDoesNotOutliveAReset(t *testing.T) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		w.failPayment(screening(20, bookBalances))
+		w.start(screening(0, bookBalances))
+		l := w.lastLetter()
+		l.Force()
+		kafkatest.Produce(t, w.addrs, l.Record("failed"))
+		w.hasRows("out", "ann=21")
+		w.resetApplication()
+		w.start(screening(0, bookBalances))
+		w.hasRows("out", "ann=21")
+		w.redriveLast()
+		w.hasRows("out", "ann=41")
+	})
+}
+
+func TestConsentIsNeededAfterAResetOfAJobWithoutState(t *testing.T) {
+	forward := func(_ *stream.Topology, s paymentStream) { s.To(topic("out")) }
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		w.failPayment(screening(20, forward))
+		w.resetApplication()
+		w.start(screening(0, forward))
+		w.settle()
+		w.start(screening(300, forward))
+		require.Contains(t, w.redriveLast(), "a reset")
+		w.send("in", 1, "ann=300")
+		w.settle()
+		w.start(screening(0, forward))
+		require.Empty(t, w.redriveLast())
+		w.hasRecords("out", "ann=1", "ann=1", "ann=20", "ann=300")
+	})
+}
+
+func TestConsentIsNeededAfterAResetAndADeployment(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.deploy(screening(20, bookBalances))
+		w.failPayment(screening(20, bookBalances))
+		w.resetApplication()
+		w.deploy(screening(0, bookBalances))
+		require.Contains(t, w.redriveLast(), "a reset")
+		w.hasRows("out", "ann=21")
+	})
+}
+
+func TestConsentIsNeededForAnEditWhoseOriginalWasBackfilled(t *testing.T) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		w.failPayment(screening(20, bookBalances))
+		w.deploy(screening(0, bookBalances).backfill("balances", 1, stream.CorrectSinks()))
+		w.redrive(map[string]string{"20": "300"})
+		w.hasRows("out", "ann=21")
+		require.Contains(t, w.lastLetter().Doubt(), "it was edited")
+		w.redriveLast()
+		w.hasRows("out", "ann=321")
+	})
+}
+
+func TestConsentIsNeededForARowThatWasComputedAgain(t *testing.T) {
+	for _, cause := range []string{"nothing", "reset", "replay"} {
+		t.Run(cause, func(t *testing.T) {
+			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+				db := streamtest.NewDatabase[string, int64]()
+				r := screening(0, func(_ *stream.Topology, s paymentStream) { s.Into("payments", db) })
+				w.start(r)
+				w.settle()
+				id := w.deploy(r.and(func(top *stream.Topology) { top.Stream(topic("other")).To(topic("new")) }))
+				db.Reject(func(numberRecord) error { return errors.New("no such account") })
+				w.send("in", 0, "ann=20")
+				w.settle()
+				db.Reject(nil)
+				switch cause {
+				case "reset":
+					w.resetApplication()
+					w.start(r)
+				case "replay":
+					w.deployWith(r, deploy.Options{Rollback: id, ReplayOutputs: true, ReplayInto: []string{"payments"}})
+				}
+				doubt := w.redriveLast()
+				require.Len(t, db.Records(), 1)
+				if cause != "nothing" {
+					require.Contains(t, doubt, "computed the row again")
+					w.redriveLast()
+					require.Len(t, db.Records(), 2)
+				}
+			})
+		})
+	}
+}
