@@ -71,7 +71,7 @@ func (c *comparer) checkDeclaredSinks(declared *graph.Node) {
 	switch unfilled := slices.DeleteFunc(s.Unfilled(declared), func(n *graph.Node) bool { return !n.IsSink() }); {
 	case isExistingSink && !s.Corrects(declared):
 		remedies := []string{"write the past to a new sink", "remove the call at " + call.Where}
-		if c.plan.CanCorrect(declared) {
+		if c.plan.CanCorrect(declared) && c.plan.OtherWriter(declared.Topic) == nil {
 			remedies = append(remedies, "to write only the differences, pass stream.CorrectSinks() to Backfill")
 		}
 		c.refuseBackfill("the deployed release already writes %s, which would receive its results twice%s",
@@ -79,5 +79,14 @@ func (c *comparer) checkDeclaredSinks(declared *graph.Node) {
 	case call.CorrectSinks && declared.Signature == "" && len(s.Corrected()) == 0 && len(unfilled) > 0: // generated code always asks
 		c.refuseBackfill("%s, and %s is none; remove CorrectSinks at %s, and write the past to a new sink",
 			correctable, subjectOf(unfilled[0]), call.Where)
+	}
+}
+
+// checkOtherWriters refuses to correct a topic that may have keys which the side run does not compute.
+func (c *comparer) checkOtherWriters(sink *graph.Node) {
+	if writer := c.plan.OtherWriter(sink.Topic); writer != nil {
+		c.refuseBackfill("the %s at %s may also write records or dead letters to topic %s, and a correction would delete their keys%s",
+			writer.Op, writer.Where, sink.Topic,
+			remedy.List("write the past to a new sink", "make that operator name its topics, with To or DeadLetter, and not this one"))
 	}
 }

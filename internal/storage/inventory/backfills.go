@@ -153,6 +153,9 @@ func (c *comparer) checkBackfill() {
 		if n.Kind == graph.Stateful && s.Existing[n.ID] {
 			c.checkHeldUpdates(n)
 		}
+		if s.Corrects(n) {
+			c.checkOtherWriters(n)
+		}
 		if n.IsView() && s.Filled[n.ID] || s.Corrects(n) {
 			c.checkViewInputs(n, n)
 		}

@@ -197,3 +197,23 @@ func TestTombstoneOfAnOldKeyEncodingPrecedesTheRow(t *testing.T) {
 		require.Nil(t, w.read("single")[1].Value)
 	})
 }
+
+func TestCorrectionDoesNotDeleteTheKeysOfOtherOperators(t *testing.T) {
+	for name, writer := range map[string]release{
+		"route": func(top *stream.Topology) {
+			top.Stream(topic("other")).Route(func(numberRecord) stream.Topic[string, int64] { return topic("out") })
+		},
+		"dead letters": func(top *stream.Topology) {
+			top.Stream(topic("other"), stream.OnError(stream.DeadLetter("out"))).To(topic("new"))
+		},
+		"stream": func(top *stream.Topology) { top.Stream(topic("other")).To(topic("out")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+				w.start(paymentsFrom(0).and(writer))
+				w.settle()
+				w.refused(onlyLarge.and(writer), deploy.Options{}, "write the past to a new sink")
+			})
+		})
+	}
+}
