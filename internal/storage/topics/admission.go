@@ -54,10 +54,7 @@ func (k *Manager) reserveTopics(ctx context.Context, l *Layout, facts inventory.
 	k.admission.layout, k.admission.facts = l, facts
 	return k.updateAtStartup(ctx, l, func(has *inventory.Inventory) (*inventory.Inventory, error) {
 		next := has.Reserve(names)
-		if next != nil {
-			next = new(*next)
-			next.RecordAccepted(k.Release)
-		}
+		next.RecordAccepted(k.Release)
 		return next, nil
 	})
 }

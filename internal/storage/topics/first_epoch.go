@@ -25,7 +25,7 @@ func (k *Manager) beginHistory(has, next *inventory.Inventory, facts inventory.F
 // it need an inventory for its history.
 func (k *Manager) detectReset(ctx context.Context, l *Layout) error {
 	letters := k.Plan.DeadLetterTopics()
-	if len(letters) == 0 || len(k.internal(l)) > 0 {
+	if len(letters) == 0 || len(k.internal(l)) > 0 || k.Plan.Slice != nil {
 		return nil
 	}
 	offsets, err := k.groupOffsets(ctx)

@@ -1,7 +1,9 @@
 package deployments
 
 import (
+	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -68,19 +70,31 @@ func TestConsentIsNeededForAnEditWhoseOriginalWasBackfilled(t *testing.T) {
 	})
 }
 
+type rejectingDatabase struct {
+	*streamtest.Database[string, int64]
+	rejects atomic.Bool
+}
+
+func (db *rejectingDatabase) Apply(ctx context.Context, claim stream.Claim, rows []numberRecord, position int64) error {
+	if db.rejects.Load() && len(rows) > 0 {
+		return stream.Permanent(errors.New("no such account"))
+	}
+	return db.Database.Apply(ctx, claim, rows, position)
+}
+
 func TestConsentIsNeededForARowThatWasComputedAgain(t *testing.T) {
 	for _, cause := range []string{"nothing", "reset", "replay"} {
 		t.Run(cause, func(t *testing.T) {
 			simulateForm(t, byCommand, func(t *testing.T, w *world) {
-				db := streamtest.NewDatabase[string, int64]()
+				db := &rejectingDatabase{Database: streamtest.NewDatabase[string, int64]()}
 				r := screening(0, func(_ *stream.Topology, s paymentStream) { s.Into("payments", db) })
 				w.start(r)
 				w.settle()
 				id := w.deploy(r.and(func(top *stream.Topology) { top.Stream(topic("other")).To(topic("new")) }))
-				db.Reject(func(numberRecord) error { return errors.New("no such account") })
+				db.rejects.Store(true)
 				w.send("in", 0, "ann=20")
 				w.settle()
-				db.Reject(nil)
+				db.rejects.Store(false)
 				switch cause {
 				case "reset":
 					w.resetApplication()
