@@ -1,14 +1,19 @@
 // Package remedy formats the advice of an error that can be resolved in several ways.
 package remedy
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
-// item starts each alternative.
-const item = "\n  - "
+const (
+	heading = "do one of these:"
+	item    = "\n  - " // starts each alternative
+)
 
 // Choice returns alternatives on one line each, with the most likely one first.
 func Choice(likely string, others ...string) string {
-	return "do one of these:" + item + likely + item + strings.Join(others, item)
+	return heading + item + likely + item + strings.Join(others, item)
 }
 
 // List is Choice for appending to the cause of an error. The alternatives may contain verbs, for use in a format string.
@@ -20,6 +25,24 @@ func Or(text, other string) string {
 		return text + item + other
 	}
 	return text + "; or, " + other
+}
+
+// OneOf is List for one or more alternatives.
+func OneOf(choices []string) string {
+	if len(choices) == 1 {
+		return "; " + choices[0]
+	}
+	return List(choices[0], choices[1:]...)
+}
+
+// Without removes the alternatives that contain part from a text that ends with a List, unless none would remain.
+func Without(text, part string) string {
+	cause, list, _ := strings.Cut(text, "; "+heading+item)
+	choices := slices.DeleteFunc(strings.Split(list, item), func(choice string) bool { return strings.Contains(choice, part) })
+	if list == "" || len(choices) == 0 {
+		return text
+	}
+	return cause + OneOf(choices)
 }
 
 // Lines splits a text into lines, but keeps the alternatives of a Choice with the line that introduces them.

@@ -27,15 +27,44 @@ type checker struct {
 	selection  *graph.Selection
 	committed  kadm.OffsetResponses
 	expired    []expiredSource
+
+	steps      []string // remedies that keep the backfill
+	impossible bool     // a source has lost records that no option can do without
 }
 
 // Check refuses the backfill of a comparison, if it has one, unless its input is complete and its sinks are empty. Once the side run has
 // begun, those do not matter: it has written to the sinks, and stops by itself if records are deleted before it has read them.
-func Check(ctx context.Context, k *topics.Manager, c *inventory.Comparison) (err error) {
-	if c.Verdict != inventory.NeedsBackfill {
+func Check(ctx context.Context, k *topics.Manager, c *inventory.Comparison) error {
+	if c.Backfill == nil {
 		return nil
 	}
-	ch := &checker{Manager: k, comparison: c, selection: c.Backfill}
+	return newChecker(k, c).run(ctx)
+}
+
+// CompleteRefusal adds to a refused comparison what the next attempt would be refused for: the obstacles to its backfill, and to those
+// that it proposes. A failed request only leaves the refusal less complete.
+func CompleteRefusal(ctx context.Context, k *topics.Manager, c *inventory.Comparison) {
+	for _, offer := range c.Offers {
+		assumed := c.Assuming(offer)
+		switch ch := newChecker(k, assumed); {
+		case ch.run(ctx) != nil:
+		case ch.impossible:
+			c.Withdraw(offer)
+		case len(ch.expired) > 0: // its step has the consent for a later start
+			c.Complete(offer, ch.steps)
+		default:
+			c.Complete(offer, append(ch.steps, assumed.HistoryRemedy()...))
+		}
+	}
+	_ = Check(ctx, k, c)
+}
+
+func newChecker(k *topics.Manager, c *inventory.Comparison) *checker {
+	return &checker{Manager: k, comparison: c, selection: c.Backfill}
+}
+
+func (ch *checker) run(ctx context.Context) (err error) {
+	k, c := ch.Manager, ch.comparison
 	if ch.committed, err = k.Admin.FetchOffsets(ctx, k.Plan.App); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return fmt.Errorf("cannot read the committed offsets of consumer group %s: %w", k.Plan.App, err)
 	}
@@ -70,6 +99,12 @@ func (ch *checker) refuse(format string, args ...any) {
 	ch.comparison.Refuse("cannot backfill: " + ch.Plan.Advice(fmt.Sprintf(format, args...)))
 }
 
+// need notes how to resolve a refusal and keep the backfill. Without a step, that is impossible.
+func (ch *checker) need(steps ...string) {
+	ch.steps = append(ch.steps, steps...)
+	ch.impossible = ch.impossible || len(steps) == 0
+}
+
 func (ch *checker) checkSource(ctx context.Context, n *graph.Node) error {
 	s := ch.selection
 	o, ok := ch.committed.Lookup(n.Topic, 0)
@@ -91,6 +126,7 @@ func (ch *checker) checkSource(ctx context.Context, n *graph.Node) error {
 			return err
 		} else if loss != "" {
 			ch.refuse("%s", loss)
+			ch.need(past.currentRowsRemedy()...)
 			return nil
 		}
 	}
@@ -106,10 +142,12 @@ func (ch *checker) checkSink(ctx context.Context, n *graph.Node) error {
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		ch.refuse("sink topic %s does not exist; create it", n.Topic)
+		ch.need("create topic " + n.Topic)
 		return nil
 	case err == nil && !bounds.IsEmpty():
 		ch.refuse("the new sink %s would receive all past results, but its topic already has records"+remedy.List(
 			"write to another topic", "delete its records", "to write only future results there, add the sink in a later release"), n.Topic)
+		ch.need("write to an empty topic instead of " + n.Topic)
 	}
 	return err
 }

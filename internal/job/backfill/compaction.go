@@ -77,14 +77,22 @@ func (c *compactedPast) starts(ctx context.Context) (map[client.TopicPartition]i
 	return starts, nil
 }
 
-func (c *compactedPast) describeLoss(p client.TopicPartition, offset int64) string {
-	var list []string
+// currentRowsRemedy is empty unless only lookups need the past.
+func (c *compactedPast) currentRowsRemedy() []string {
 	if tables, s := c.selection.WithCurrentRows(c.source); !s.Runs[c.source.ID] || s.NeedsOnlyLatest(c.source) {
-		list = inventory.CurrentRowsRemedy(tables)
+		return inventory.CurrentRowsRemedy(tables)
 	}
-	list = append(list, "derive the new results from a table of that topic, with GroupBy, Join or JoinForeign", inventory.NoBackfillRemedy)
+	return nil
+}
+
+func (c *compactedPast) describeLoss(p client.TopicPartition, offset int64) string {
+	list := c.currentRowsRemedy()
+	if len(list) == 0 {
+		list = []string{"derive the new results from a table of that topic, with GroupBy, Join or JoinForeign"}
+	}
+	list = append(list, inventory.NoBackfillRemedy)
 	return fmt.Sprintf("topic %s is compacted and has lost offset %d of partition %d, but a stream or a lookup needs all its records%s",
-		p.Topic, offset, p.Partition, remedy.List(list[0], list[1:]...))
+		p.Topic, offset, p.Partition, remedy.OneOf(list))
 }
 
 // checkCompactedPasts fails if compaction may have been faster than the round that has led to a position.

@@ -64,6 +64,7 @@ func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
 	if tables, s := ch.selection.WithCurrentRows(n); !s.Runs[n.ID] && inventory.CurrentRowsRemedy(tables) != nil { // only lookups need it
 		ch.refuse("topic %s has deleted old records, and now starts in %s%s", n.Topic, lost[0],
 			remedy.List(inventory.NoBackfillRemedy, inventory.CurrentRowsRemedy(tables)...))
+		ch.need(inventory.CurrentRowsRemedy(tables)...)
 		return nil
 	}
 	whole, err := ch.wholeSince(ctx, n, starts)
@@ -114,6 +115,9 @@ func (ch *checker) refuseExpired() {
 	}
 	if helps {
 		advice = remedy.List(inventory.NoBackfillRemedy, ch.comparison.SinceRemedy(since))
+		ch.need(ch.comparison.SinceRemedy(since))
+	} else {
+		ch.need()
 	}
 	ch.refuse("%s%s", strings.Join(causes, "; "), advice)
 }

@@ -142,8 +142,12 @@ func Compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 // has to read their changelogs.
 func CompareWithKafka(ctx context.Context, k *topics.Manager) (r Report, err error) {
 	r.App = k.Plan.App
-	if r.Comparison, err = k.Compare(ctx); err != nil || r.Verdict == inventory.Refused {
+	if r.Comparison, err = k.Compare(ctx); err != nil {
 		return r, err
+	}
+	if r.Verdict == inventory.Refused {
+		backfill.CompleteRefusal(ctx, k, r.Comparison)
+		return r, nil
 	}
 	layout, err := k.SourceLayout(ctx)
 	if err != nil {

@@ -66,7 +66,9 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 		return false, errOutdated
 	}
 	if d.undone != nil {
-		d.refuseLostState()
+		if err := d.checkRollback(ctx); err != nil {
+			return false, err
+		}
 	}
 	c, verdict := d.control, d.comparison.Verdict
 	// The verdict changes only when the first instance of the last deployment starts.
@@ -84,7 +86,7 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 	}
 	switch refused := d.comparison.Verdict == inventory.Refused; {
 	case refused && d.undone != nil:
-		return false, fmt.Errorf("%w\n%s", d.comparison.Err(), replayRemedy)
+		return false, fmt.Errorf("%w\nOr, %s", d.comparison.Err(), replayRemedy)
 	case refused:
 		return false, d.comparison.Err()
 	}

@@ -112,7 +112,7 @@ func (d *deployment) cut(ctx context.Context) (*savepoint.Savepoint, error) {
 		err = fmt.Errorf("application %s is %w: this release cannot take over its records in flight or queued edits; %s",
 			d.job.Plan.App, take.ErrNotDrained, changeplan.DrainRemedy)
 		if d.undone != nil {
-			err = fmt.Errorf("%w\n%s", err, replayRemedy)
+			err = fmt.Errorf("%w\nOr, %s", err, replayRemedy)
 		}
 	}
 	if err != nil {

@@ -2,9 +2,7 @@ package deploy
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
@@ -59,24 +57,6 @@ func (d *deployment) previousBuilds() []string {
 	})
 }
 
-const replayRemedy = "To return to the state from before the deployment instead, add --replay-outputs"
-
-// refuseLostState refuses a rollback that needs state which the deployment has dropped. An ordinary release may add an empty store, but
-// this one expects its rows.
-func (d *deployment) refuseLostState() {
-	c := d.comparison
-	for _, entry := range c.Added {
-		store, _, _ := strings.Cut(entry, ":")
-		isLost := slices.ContainsFunc(c.Changes, func(change inventory.Change) bool {
-			return change.Role == inventory.Changelog && change.Node != nil && change.Node.Name == store && change.Action != inventory.Backfilled
-		})
-		if isLost && !slices.Contains(d.job.Plan.Dropped, entry) {
-			c.Refuse(fmt.Sprintf("the deployment has dropped %s, which would be empty or out of date; to accept that, set drop-state to %[1]s",
-				entry))
-		}
-	}
-}
-
 // undoneRevisions returns, by changelog, the revisions to which a rollback lowers the stores. Once the older functions have written to a
 // corrected store, its backfill is due again.
 func (d *deployment) undoneRevisions() map[string]int {
@@ -100,9 +80,15 @@ func (d *deployment) undoneCorrections() map[string]int {
 	return lower
 }
 
+func (d *deployment) replayOptions() restore.Options {
+	return restore.Options{
+		Savepoint: d.undone.Backup, Backup: d.opts.Dest, Again: true, ReplayOutputs: true, ReplayInto: d.opts.ReplayInto, DropUnused: true,
+	}
+}
+
 // restoreBackup is the rollback that returns to the state from before a deployment.
 func (d *deployment) restoreBackup(ctx context.Context) error {
-	opts := restore.Options{Savepoint: d.undone.Backup, Backup: d.opts.Dest, Again: true, ReplayOutputs: true, ReplayInto: d.opts.ReplayInto}
+	opts := d.replayOptions()
 	d.report(ctx, "prepare", "checking savepoint "+opts.Savepoint)
 	if err := d.restore(ctx, opts); err != nil {
 		return err

@@ -22,12 +22,7 @@ func CurrentRowsRemedy(tables []*graph.Node) []string {
 }
 
 // neededOptions continues the advice to backfill some stores with the options that checkReplayable would ask for. It may be empty.
-func (c *comparer) neededOptions(stores []*graph.Node) string {
-	existing := map[int]bool{}
-	for _, n := range c.plan.Nodes {
-		_, existing[n.ID] = c.deployed(n)
-	}
-	s := c.plan.Select(stores, existing, func(*graph.Node) bool { return true })
+func (c *comparer) neededOptions(s *graph.Selection) string {
 	runs := s.Nodes(s.Runs)
 	globals := slices.DeleteFunc(slices.Clone(c.plan.Globals), func(table *graph.Node) bool {
 		return !slices.ContainsFunc(runs, func(n *graph.Node) bool { return slices.Contains(n.Globals, table) })
@@ -36,18 +31,19 @@ func (c *comparer) neededOptions(stores []*graph.Node) string {
 	if slices.ContainsFunc(runs, func(n *graph.Node) bool { return n.Properties().Calls == graph.AsyncCalls }) {
 		options = append(options, "to repeat the external calls for all old records, pass stream.RepeatCalls() to Backfill")
 	}
-	if len(options) == 0 {
-		return ""
-	}
-	return "; also, " + strings.Join(options, ", and ")
+	return also(options)
 }
 
 // checkReplayable refuses an operator that would not give its earlier results again, unless the release accepts other ones.
 func (c *comparer) checkReplayable(n *graph.Node) {
 	s := c.Backfill
 	refuse := func(obstacle string, remedies ...string) {
-		remedies = append(remedies, "derive the new results from a deployed table downstream of it", NoBackfillRemedy)
-		c.refuseBackfill("%s %s, so it cannot process old records as it did%s", subjectOf(n), obstacle, remedy.List(remedies[0], remedies[1:]...))
+		isTable := func(to *graph.Node) bool { return to.OpenTable != nil && s.Existing[to.ID] }
+		if slices.ContainsFunc(s.Unfilled(n), isTable) {
+			remedies = append(remedies, "derive the new results from a deployed table downstream of it")
+		}
+		remedies = append(remedies, NoBackfillRemedy)
+		c.refuseBackfill("%s %s, so it cannot process old records as it did%s", subjectOf(n), obstacle, remedy.OneOf(remedies))
 	}
 	switch globals := slices.DeleteFunc(slices.Clone(n.Globals), s.UsesCurrentRows); {
 	case n.HasWallClockTimers():
@@ -75,7 +71,7 @@ func (c *comparer) checkDeclaredSinks(declared *graph.Node) {
 			remedies = append(remedies, "to write only the differences, pass stream.CorrectSinks() to Backfill")
 		}
 		c.refuseBackfill("the deployed release already writes %s, which would receive its results twice%s",
-			subjectOf(declared), remedy.List(remedies[0], remedies[1:]...))
+			subjectOf(declared), remedy.OneOf(remedies))
 	case call.CorrectSinks && declared.Signature == "" && len(s.Corrected()) == 0 && len(unfilled) > 0: // generated code always asks
 		c.refuseBackfill("%s, and %s is none; remove CorrectSinks at %s, and write the past to a new sink",
 			correctable, subjectOf(unfilled[0]), call.Where)

@@ -35,7 +35,7 @@ func (c *comparer) backfillRemedy(n *graph.Node) string {
 	for _, store := range stores {
 		calls = append(calls, backfillCall(store, c.entryOf(store).Revision+1, since))
 	}
-	return remedy.At(n.Where, "declare "+strings.Join(calls, " and ")+` and run "streamrun deploy"`) + c.neededOptions(append(stores, n))
+	return c.offer(remedy.At(n.Where, "declare "+strings.Join(calls, " and ")+` and run "streamrun deploy"`), append(stores, n), since)
 }
 
 func backfillCall(store *graph.Node, revision int, since time.Time) string {
@@ -76,20 +76,26 @@ func (c *comparer) deployed(n *graph.Node) (revision int, ok bool) {
 	return 0, false
 }
 
+// pendingBackfills returns the nodes whose declared revision is new, and the value of graph.Selection.Existing.
+func (c *comparer) pendingBackfills() (pending []*graph.Node, existing map[int]bool) {
+	existing = map[int]bool{}
+	for _, n := range c.plan.Nodes {
+		revision, ok := c.deployed(n)
+		existing[n.ID] = ok
+		if n.Backfill.Revision > revision {
+			pending = append(pending, n)
+		}
+	}
+	return pending, existing
+}
+
 // selectBackfill sets c.Backfill if a declared backfill has yet to run. None has to for an application that has never run.
 func (c *comparer) selectBackfill() {
 	hasRun := len(c.stored.Topics) > 0 || c.stored.Outline != nil || c.facts.Stateless || c.facts.Unrecorded
 	if !hasRun && !c.facts.Savepoint {
 		return
 	}
-	var pending []*graph.Node
-	existing := map[int]bool{}
-	for _, n := range c.plan.Nodes {
-		revision, ok := c.deployed(n)
-		if existing[n.ID] = ok; n.Backfill.Revision > revision {
-			pending = append(pending, n)
-		}
-	}
+	pending, existing := c.pendingBackfills()
 	if len(pending) == 0 {
 		return
 	}
@@ -97,8 +103,7 @@ func (c *comparer) selectBackfill() {
 	c.Backfill = c.plan.Select(pending, existing, func(n *graph.Node) bool {
 		return outline != nil && outline.Timing[timingKey(n)] == c.plan.Timing(n)
 	})
-	c.StoredKeyOf = func(store *graph.Node) string { return c.entryOf(store).Key }
-	c.Backfill.Skipped, c.historyLossOf = c.skippedWindows(), c.historyLoss
+	c.Backfill.Skipped = c.skippedWindows()
 	for _, n := range pending {
 		c.Backfills = append(c.Backfills, fmt.Sprintf("%s has yet to be filled for revision %d", subjectOf(n), n.Backfill.Revision))
 		c.checkDeclaredSinks(n)

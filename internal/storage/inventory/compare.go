@@ -61,7 +61,8 @@ type comparer struct {
 func newComparer(app string, stored *Inventory, f Facts) *comparer {
 	f.App = cmp.Or(f.App, app)
 	c := &comparer{app: app, stored: stored.clone(), facts: f}
-	c.Changes = []Change{}
+	c.Changes, c.historyLossOf = []Change{}, c.historyLoss
+	c.StoredKeyOf = func(store *graph.Node) string { return c.entryOf(store).Key }
 	if c.Next = stored.clone(); f.Savepoint {
 		c.Next = (*Inventory)(nil).clone()
 	}
@@ -197,7 +198,7 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 		return
 	}
 	if !empty || mismatch {
-		change.Migrate = change.pendingMigrations(*t, stored)
+		change.Migrate = c.pendingMigrations(change, *t, stored)
 	}
 	for _, m := range change.Migrate {
 		change.Action = Migrated

@@ -146,10 +146,12 @@ type Comparison struct {
 	Added []string `json:"-"`
 	// Backfill describes the side run, if a declared backfill has yet to run.
 	Backfill *graph.Selection `json:"-"`
-	// StoredKeyOf returns the deployed key encoding of a store. It is set together with Backfill.
+	// Offers lists the backfills that Problems proposes.
+	Offers []Offer `json:"-"`
+	// StoredKeyOf returns the deployed key encoding of a store.
 	StoredKeyOf func(*graph.Node) string `json:"-"`
 
-	historyLossOf func(*graph.Selection) (stores, consent string) // set with Backfill; see comparer.historyLoss
+	historyLossOf func(*graph.Selection) (stores, consent string) // see comparer.historyLoss
 }
 
 // RequireRestore adds a reason for NeedsRestore that Compare cannot see. A refusal or a backfill takes precedence.

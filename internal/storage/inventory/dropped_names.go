@@ -20,9 +20,15 @@ type Erasure struct {
 // IsZero reports whether there is nothing to erase.
 func (e Erasure) IsZero() bool { return len(e.Parts)+len(e.Variables) == 0 }
 
-func (c *Change) refuseReturn(what, avoid string) {
-	c.refuse("%s: %s, so some keys would have its old value and others none%s", c.subject(), what, remedy.List(avoid,
-		`to erase the old values, first run "streamrun savepoint take" and "streamrun restore" with the deployed version`))
+func (c *comparer) refuseReturn(store *Change, what, avoid string) {
+	restore := "streamrun restore"
+	for _, name := range c.stored.Names() {
+		if t := c.stored.Topics[name]; t.Role == Changelog && t.Unused != nil { // a restore cannot keep it
+			restore += " --drop " + t.Store
+		}
+	}
+	store.refuse("%s: %s, so some keys would have its old value and others none%s", store.subject(), what, remedy.List(avoid,
+		`to erase the old values, first run "streamrun savepoint take" and "`+restore+`" with the deployed version`))
 }
 
 func readsDropped(reader, stored shape.Shape) bool {
@@ -34,7 +40,7 @@ func (c *comparer) compareVariables(change *Change, t, stored Topic) {
 	for _, name := range t.variables() {
 		isLeftOut := c.facts.Savepoint && slices.Contains(c.facts.Drop, dropEntry(change.Name, name))
 		if stored.Pieces[name].Dropped && !isLeftOut {
-			change.refuseReturn(stored.Pieces[name].Kind+" "+name+" was dropped and is back", "give it another name")
+			c.refuseReturn(change, stored.Pieces[name].Kind+" "+name+" was dropped and is back", "give it another name")
 		}
 	}
 }

@@ -75,7 +75,7 @@ func (c *comparer) judgeField(change *Change, d shape.Difference) {
 		change.note("adds field %s", d.Path)
 		change.newFields = append(change.newFields, d.Path)
 	case d.Change == shape.Returned && change.Role == Changelog: // other records are not updated, so an old value is still right
-		change.refuseReturn(d.String(), "give it another encoded name")
+		c.refuseReturn(change, d.String(), "give it another encoded name")
 	case d.Change == shape.Aliased:
 		change.note("renames field %s", d.Path)
 	case !d.Loses():

@@ -60,7 +60,7 @@ func (c *comparer) compareHistories() {
 		c.Next.Topics[change.Topic], change.Start = next, next.Coverage.describe()
 		c.compareNewSources(change)
 		c.compareExpiredSources(change)
-		if c.hasGap(change) && len(change.Problems) == 0 && c.holdsData(change, change) && !c.dropped(change, "") {
+		if c.hasGap(change) && c.holdsData(change, change) && !c.dropped(change, "") {
 			change.refuseIncomplete("%s was dropped, and its old rows lack the records processed since %s%s", change.subject(),
 				c.storedEntry(change).Unused.Format(unusedLayout),
 				remedy.List("to start with empty state, give it another name", "to continue with the old rows, set drop-state to "+change.Name))
@@ -172,8 +172,8 @@ func (c *comparer) compareExpiredSources(store *Change) {
 		if c.facts.Losses[source.Topic] != LostStart || !source.Reader.From.IsZero() || slices.Contains(n.FromNow, source.Topic) {
 			continue
 		}
-		skip := "to skip them, " + c.backfillRemedy(n) + ", which prints a start time to add"
-		advice := "; " + skip
+		skip := "to skip them, " + c.backfillRemedy(n)
+		advice := "; " + skip + ", which prints a start time to add"
 		if !remedy.IsSQL(n.Where) {
 			advice = remedy.List(skip, fmt.Sprintf("to accept that, declare top.FromNow(%q, %q)", store.Name, source.Topic))
 		}

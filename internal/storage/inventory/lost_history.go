@@ -106,6 +106,14 @@ func (c *Comparison) SinceRemedy(t time.Time) string {
 	return text
 }
 
+// HistoryRemedy says how to give up the records before the start of the backfill. It is empty if no store would lose any.
+func (c *Comparison) HistoryRemedy() []string {
+	if stores, consent := c.historyLossOf(c.Backfill); stores != "" {
+		return []string{fmt.Sprintf("to give up the earlier records that are part of %s, %s", stores, consent)}
+	}
+	return nil
+}
+
 // skippedWindows returns the value of graph.Selection.Skipped.
 func (c *comparer) skippedWindows() (skipped map[int]int64) {
 	skipped = map[int]int64{}

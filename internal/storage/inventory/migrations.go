@@ -28,14 +28,14 @@ const (
 )
 
 // pendingMigrations returns the migrations that the stored values still need, at most one for each part.
-func (c *Change) pendingMigrations(t, stored Topic) (pending []graph.Migration) {
-	if c.Node == nil {
+func (c *comparer) pendingMigrations(change *Change, t, stored Topic) (pending []graph.Migration) {
+	if change.Node == nil {
 		return nil
 	}
 	for _, part := range slices.Sorted(maps.Keys(t.Shapes)) {
 		var candidates []graph.Migration
 		best := ambiguous
-		for _, m := range c.Node.Migrations {
+		for _, m := range change.Node.Migrations {
 			if f := fitOf(m, t, stored); m.Part == part && f > best {
 				best, candidates = f, []graph.Migration{m}
 			} else if m.Part == part && f == best {
@@ -44,16 +44,17 @@ func (c *Change) pendingMigrations(t, stored Topic) (pending []graph.Migration) 
 		}
 		switch {
 		case len(candidates) > 1:
-			c.refuse("%s: cannot tell whether the stored values need the migration at %s or the one at %s; remove the one that "+
-				"does not apply", c.subject(), candidates[0].Where, candidates[1].Where)
+			change.refuse("%s: cannot tell whether the stored values need the migration at %s or the one at %s; remove the one that "+
+				"does not apply", change.subject(), candidates[0].Where, candidates[1].Where)
 		case len(candidates) == 1 && best == ambiguous:
-			c.refuse("%s: cannot tell whether the migration at %s has run, because its old type has other fields than the stored values"+
+			change.refuse("%s: cannot tell whether the migration at %s has run, because its old type has other fields than the stored values"+
 				remedy.List(
 					"if it has run, remove the call",
 					"otherwise, give the old type exactly the fields of the deployed version, in nested structs too",
-				), c.subject(), candidates[0].Where)
-		case len(candidates) == 1 && c.Role == Changelog && readsDropped(candidates[0].From, stored.Shapes[part]):
-			c.refuseReturn("the old type of the migration at "+candidates[0].Where+" has a field that was dropped", "remove it from that type")
+				), change.subject(), candidates[0].Where)
+		case len(candidates) == 1 && change.Role == Changelog && readsDropped(candidates[0].From, stored.Shapes[part]):
+			c.refuseReturn(change, "the old type of the migration at "+candidates[0].Where+" has a field that was dropped",
+				"remove it from that type")
 		default:
 			pending = append(pending, candidates...)
 		}

@@ -143,7 +143,7 @@ func (c *comparer) compareTopicTable(table *Change) {
 		table.refuseIncomplete("%s would lack the rows that the application has already read from topic %s"+remedy.List(
 			"if the table had another name, declare top.Renamed to keep its rows",
 			c.fillRemedy(table),
-			"to keep only rows that arrive from now on, use Stream and ToTable instead of Table",
+			"to keep only rows that arrive from now on, use Stream and ToTable instead of Table, with a new store name",
 		), table.subject(), source.Topic)
 	}
 }
@@ -213,6 +213,8 @@ func (c *comparer) storedEntry(change *Change) Topic {
 }
 
 func (c *Change) refuseIncomplete(format string, args ...any) {
-	c.Action = Incomplete
+	if c.Action != Incompatible {
+		c.Action = Incomplete
+	}
 	c.refuse(format, args...)
 }

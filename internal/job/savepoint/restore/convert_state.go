@@ -41,7 +41,7 @@ func (r *restore) compareTopology(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	facts.Drop = r.droppedState()
+	facts.Drop = slices.Concat(r.droppedState(), r.unusedStores())
 	for _, name := range facts.InPlace {
 		t, _ := r.manifest.Topic(name)
 		facts.Empty[name] = slices.Equal(r.target.starts[name], t.Ends)

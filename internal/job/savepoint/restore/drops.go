@@ -51,3 +51,14 @@ func (r *restore) droppable() (offered, aliases []string) {
 	slices.Sort(offered)
 	return slices.Compact(offered), aliases
 }
+
+// unusedStores returns the names that Options.DropUnused stands for.
+func (r *restore) unusedStores() (names []string) {
+	needed := inventory.Of(r.plan, r.layout.Tasks)
+	for topic, t := range r.manifest.Inventory.Topics {
+		if _, isNeeded := needed[topic]; r.opts.DropUnused && t.Role == inventory.Changelog && t.Unused != nil && !isNeeded {
+			names = append(names, t.Store)
+		}
+	}
+	return names
+}

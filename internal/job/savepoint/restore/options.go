@@ -27,6 +27,9 @@ type Options struct {
 	ReplayOutputs bool     `json:"replay_outputs,omitempty"`
 	ReplayInto    []string `json:"replay_into,omitempty"` // database sinks that may receive records again
 
+	// DropUnused adds the stores that an earlier release has dropped to Drop. A deployment sets it, because it has no such flag.
+	DropUnused bool `json:"-"`
+
 	// Holder is set by a deployment, whose lease the restore needs for its mark, and which it completes with its commit.
 	Holder string `json:"-"`
 

@@ -178,9 +178,6 @@ func TestWindowsOnANewSourceThatHasExpiredNeedAStart(t *testing.T) {
 				w.send("in", 60, "ann=4")
 				w.settle()
 				calls := w.remedy(next, "first windows may be partial", choice)
-				if choice == "to skip them" {
-					calls += w.remedy(next.following(calls), "has deleted old records", "stream.Since")
-				}
 				w.deploy(next.following(calls))
 				w.send("in", 120, "ann=8")
 				w.hasRecords("new", want...)

@@ -19,7 +19,7 @@ import (
 
 var (
 	printedCall  = regexp.MustCompile(`top\.(\w+)\("(.*?)"(?:, (?:"(.*?)"|(?:time\.UnixMilli\()?(\d+)))?`)
-	printedDrop  = regexp.MustCompile(`pass --drop (\S+)`)
+	printedDrop  = regexp.MustCompile(`--drop ([\w-]+)`)
 	printedSince = regexp.MustCompile(`stream\.Since(?: to Backfill, with |\()time\.UnixMilli\((\d+)\)`)
 )
 
@@ -28,10 +28,10 @@ func number(digits string) int64 {
 	return n
 }
 
-// sinceIn returns the time that a remedy gives for Since, or zero.
+// sinceIn returns the last time that a remedy gives for Since, or zero.
 func sinceIn(remedy string) time.Time {
-	if m := printedSince.FindStringSubmatch(remedy); m != nil {
-		return time.UnixMilli(number(m[1]))
+	if m := printedSince.FindAllStringSubmatch(remedy, -1); m != nil {
+		return time.UnixMilli(number(m[len(m)-1][1]))
 	}
 	return time.Time{}
 }
@@ -86,13 +86,7 @@ func (w *world) restoreAndStart(r release, o restore.Options, beforeRestore ...f
 		step()
 	}
 	o.Savepoint, o.Execute, o.Backup = saved.Location, true, w.dest
-	if err := restore.Run(w.t.Context(), w.job(r), o); err != nil { // it asks before it deletes a store that an earlier release has dropped
-		for _, flag := range printedDrop.FindAllStringSubmatch(err.Error(), -1) {
-			o.Drop = append(o.Drop, flag[1])
-		}
-		require.NotEmpty(w.t, o.Drop, "%v", err)
-		require.NoError(w.t, restore.Run(w.t.Context(), w.job(r), o))
-	}
+	require.NoError(w.t, restore.Run(w.t.Context(), w.job(r), o))
 	w.start(r)
 }
 

@@ -1,153 +1,15 @@
 package deployments
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
-	"sync/atomic"
+	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/window"
 )
-
-// The kinds of branches in a generated release. Topic "in" is a stream that expires, and "other" a compacted table.
-const (
-	totalBranch  = iota // the sum of each key of the stream
-	hourlyBranch        // the sum of each hour of the stream
-	lookupBranch        // the stream joined with the table
-	viewBranch          // the sum of the table
-	branchKinds
-)
-
-// A branch leads from the sources to one sink. It keeps its names while it is off, so that they return.
-type branch struct {
-	on          bool
-	store, sink string
-	factor      int64        // multiplies the records of the stream
-	bonus       bool         // a total has a second field
-	looksUp     bool         // the stream is joined with the table
-	renamed     bool         // the store is declared with renameSuffix
-	calls       bool         // the stream passes MapAsync
-	global      bool         // the stream looks up a constant in a global table
-	copies      bool         // a view sums a copy of the table
-	laterSink   string       // replaces sink in the next release
-	outage      *atomic.Bool // records become dead letters while it is set; may be nil
-}
-
-const renameSuffix = "-renamed"
-
-// A program is the source code of a generated release.
-type program struct {
-	marker      string // a sink that tells it from all other releases
-	branches    [branchKinds]branch
-	revisions   map[string]int // by store
-	since       time.Time
-	options     []stream.BackfillOption // others, from remedies
-	currentRows bool                    // they include CurrentRows for the table
-	corrects    bool                    // the backfill of the total corrects its sink
-	calls       string                  // other declarations, as printed
-	dropState   []string
-	migrates    bool // the total drops its second field by Migrate
-}
-
-func (p program) stores() (names []string) {
-	for kind, b := range p.branches {
-		if b.on && kind != lookupBranch {
-			names = append(names, b.store)
-		}
-	}
-	if p.branches[viewBranch].on || slices.ContainsFunc(p.branches[:], func(b branch) bool { return b.on && b.looksUp }) {
-		names = append(names, "other")
-	}
-	return names
-}
-
-func (p program) release() release {
-	return release(func(top *stream.Topology) {
-		in := top.Stream(topic("in"), stream.OnError(stream.DeadLetter("failed")))
-		top.GlobalTable(topic("new")).Queried()
-		in.GroupByKey().Count("records").Updates().To(topic(p.marker))
-		for kind, b := range p.branches {
-			if b.on {
-				b.build(top, kind, in).To(topic(b.sink))
-			}
-		}
-		if p.migrates {
-			top.Migrate(p.branches[totalBranch].name(), func(t bonusTotal) (plainTotal, error) { return plainTotal{t.Sum}, nil })
-		}
-		for _, store := range p.stores() {
-			options := append(slices.Clip(p.options), stream.Since(p.since))
-			if p.corrects && store == p.branches[totalBranch].store {
-				options = append(options, stream.CorrectSinks())
-			}
-			if revision := p.revisions[store]; revision > 0 {
-				top.Backfill(store, revision, options...)
-			}
-		}
-	}).following(p.calls)
-}
-
-type (
-	plainTotal struct{ Sum int64 }
-	bonusTotal struct{ Sum, Bonus int64 }
-)
-
-func (t bonusTotal) number() int64 { return t.Sum + 1_000_000*t.Bonus }
-
-func (b branch) scale(n int64) (int64, error) {
-	if b.outage != nil && b.outage.Load() {
-		return 0, errors.New("out of service")
-	}
-	return b.factor * n, nil
-}
-
-func (b branch) name() string {
-	if b.renamed {
-		return b.store + renameSuffix
-	}
-	return b.store
-}
-
-func (b branch) build(top *stream.Topology, kind int, in stream.Stream[string, int64]) stream.Stream[string, int64] {
-	name := b.name()
-	if b.renamed && kind != lookupBranch {
-		top.Renamed(b.store, name)
-	}
-	if kind == viewBranch {
-		table := top.Table(topic("other"))
-		if b.copies {
-			table = table.Updates().ToTable(b.store + "-copy")
-		}
-		return table.GroupBy(b.store+"-groups", all).Reduce(name, add, subtract).Updates()
-	}
-	if b.looksUp {
-		in = in.JoinTable(top.Table(topic("other")), add)
-	}
-	if b.calls {
-		in = in.MapAsync(2, func(_ context.Context, n int64) (int64, error) { return n, nil })
-	}
-	if b.global {
-		in = in.JoinGlobal(top.GlobalTable(topic("new")), all, add)
-	}
-	switch in = in.TryMap(b.scale); {
-	case kind == lookupBranch:
-		return in
-	case kind == hourlyBranch:
-		return in.GroupBy(b.store+"-groups", all).Windowed(window.Tumbling(time.Hour)).Reduce(name, add).Final().SelectKeyRecord(bounds)
-	case b.bonus:
-		return in.GroupByKey().Aggregate(name, func() (t bonusTotal) { return },
-			func(t bonusTotal, n int64) bonusTotal { return bonusTotal{t.Sum + n, t.Bonus + n} }).Map(bonusTotal.number).Updates()
-	}
-	return in.GroupByKey().Aggregate(name, func() (t plainTotal) { return },
-		func(t plainTotal, n int64) plainTotal { return plainTotal{t.Sum + n} }).Map(func(t plainTotal) int64 { return t.Sum }).Updates()
-}
 
 type streamRecord struct {
 	key    string
@@ -156,30 +18,118 @@ type streamRecord struct {
 	row    int64 // of its key in the table at that time, or 0
 }
 
-// An oracle computes the sinks of a sequence of releases. It forgets no input, and reads nothing from the job.
+// An oracle computes the sinks of a sequence of releases. It forgets no input, and reads nothing from the job but its refusals.
 type oracle struct {
-	running   program
-	filled    map[string]int // the revisions of the running stores
-	stream    []streamRecord
-	unread    int // the first minute after the stream
-	table     map[string]int64
-	copied    map[string]int64 // the rows that the view sums
-	tableRead map[string]int64 // table, when a release last had it
-	retired   map[string]retiredStore
-
-	totals    map[string]bonusTotal
-	hours     map[int]int64 // the open window, by its first minute
-	firstHour int           // windows that begin before this minute are partial
-	oldest    int           // the first minute that the totals include
+	modelState
+	saved modelState // at the last deployment
+	later []func()   // the input since then
 
 	rows    map[string]map[string]int64 // by sink of updates
 	records map[string][]string         // by other sink
 }
 
-// A retiredStore is what a history held when it last ran.
+// modelState is what a rollback with replay-outputs returns to.
+type modelState struct {
+	running program
+	filled  map[string]int // the revisions of the running stores
+	stream  []streamRecord
+	unread  int                         // the first minute after the stream
+	table   map[string]int64            // the rows of the topic; a deleted one is 0, here and below
+	changes map[string]int64            // those that no release has read
+	tables  map[string]map[string]int64 // the rows of each store that holds the table, or a part of it
+	retired map[string]retiredStore
+	letters []failedRecord
+
+	totals    map[string]bonusTotal
+	field     int           // of the totals
+	hours     map[int]int64 // the open window, by its first minute
+	firstHour int           // windows that begin before this minute are partial
+	oldest    int           // the first minute that the totals include
+}
+
+// A retiredStore is what a store held when it last ran.
 type retiredStore struct {
-	totals           map[string]bonusTotal
-	oldest, revision int
+	totals                  map[string]bonusTotal
+	field, oldest, revision int
+}
+
+// A failedRecord is missing from a total.
+type failedRecord struct {
+	streamRecord
+	store string
+}
+
+func newOracle() *oracle {
+	o := &oracle{rows: map[string]map[string]int64{}, records: map[string][]string{}}
+	o.table, o.changes = map[string]int64{}, map[string]int64{}
+	o.tables, o.retired = map[string]map[string]int64{}, map[string]retiredStore{}
+	return o
+}
+
+func (m modelState) clone() modelState {
+	m.filled, m.stream, m.letters, m.retired = maps.Clone(m.filled), slices.Clone(m.stream), slices.Clone(m.letters), maps.Clone(m.retired)
+	m.table, m.changes, m.totals, m.hours = maps.Clone(m.table), maps.Clone(m.changes), maps.Clone(m.totals), maps.Clone(m.hours)
+	m.tables = maps.Clone(m.tables)
+	for name, rows := range m.tables {
+		m.tables[name] = maps.Clone(rows)
+	}
+	return m
+}
+
+// change sets a row of the table's topic.
+func (o *oracle) change(key string, row int64) {
+	o.later = append(o.later, func() { o.change(key, row) })
+	o.table[key], o.changes[key] = row, row
+	o.readChanges()
+}
+
+func (o *oracle) readChanges() {
+	for _, store := range o.running.stores() {
+		if rows := o.tables[store]; rows != nil {
+			maps.Copy(rows, o.changes)
+		}
+	}
+	if o.running.has(o.running.table()) {
+		clear(o.changes)
+	}
+}
+
+// send extends the stream. An outage is over by the time that the record is replayed.
+func (o *oracle) send(r streamRecord, outage bool) {
+	o.later = append(o.later, func() { o.send(r, false) })
+	r.row = o.table[r.key]
+	o.stream, o.unread = append(o.stream, r), r.minute+1
+	r.row = o.tables[o.running.table()][r.key]
+	for kind, b := range o.running.branches {
+		switch {
+		case !b.on, b.looksUp && r.row == 0:
+		case outage && kind == totalBranch:
+			o.letters = append(o.letters, failedRecord{r, b.store})
+		default:
+			o.process(kind, b, r)
+		}
+	}
+}
+
+// redrive gives the failed records to their store. If that is gone, they need consent, which the sequence does not give.
+func (o *oracle) redrive() {
+	o.later = append(o.later, o.redrive)
+	oldest := o.oldest // the coverage of a store leaves out late records
+	for _, l := range o.letters {
+		if b := o.running.branches[totalBranch]; b.on && b.store == l.store {
+			l.row = o.tables[o.running.table()][l.key]
+			o.process(totalBranch, b, l.streamRecord)
+		}
+	}
+	o.letters, o.oldest = nil, oldest
+}
+
+// replay returns to the state from before the last deployment, and processes the input since then. The sinks keep what they have.
+func (o *oracle) replay() {
+	o.modelState = o.saved
+	for _, input := range o.later {
+		input()
+	}
 }
 
 func (o *oracle) setRow(sink, key string, n int64) {
@@ -199,7 +149,7 @@ func (o *oracle) process(kind int, b branch, r streamRecord) {
 	switch n := b.factor * r.value; kind {
 	case totalBranch:
 		t := o.totals[r.key]
-		if t.Sum += n; b.bonus {
+		if t.Sum += n; b.field != 0 {
 			t.Bonus += n
 		}
 		o.totals[r.key], o.oldest = t, min(o.oldest, r.minute)
@@ -218,7 +168,11 @@ func (o *oracle) process(kind int, b branch, r streamRecord) {
 		o.records[b.sink] = append(o.records[b.sink], fmt.Sprint(r.key, "=", n))
 	case viewBranch:
 		sum := int64(0)
-		for _, row := range o.copied {
+		rows := o.tables[o.running.table()]
+		if b.copies {
+			rows = o.tables[b.copy()]
+		}
+		for _, row := range rows {
 			sum += row
 		}
 		o.setRow(b.sink, "all", sum)
@@ -239,77 +193,120 @@ func (o *oracle) restart(kind, minute int) (loses bool) {
 }
 
 // deploy makes a release current. A rollback lowers the revisions to its own.
-func (o *oracle) deploy(t *testing.T, next program, isRollback bool) {
-	filled, from := map[string]int{}, max(int(math.Ceil(next.since.Sub(morning).Minutes())), 0)
-	for _, kind := range []int{totalBranch, hourlyBranch} {
-		was, is := o.running.branches[kind], next.branches[kind]
-		continues, revision := was.on && was.store == is.store, next.revisions[is.store]
-		if was.on {
-			o.retired[was.store] = retiredStore{o.totals, o.oldest, o.filled[was.store]}
-		}
-		switch {
-		case !is.on:
-			continue
-		case revision > o.filled[is.store]:
-			if o.restart(kind, from) && continues {
-				require.Contains(t, next.calls, `DroppedBefore("`+is.store, "history is lost without consent")
-			}
-			if next.corrects && kind == totalBranch {
-				delete(o.rows, is.sink)
-			} else if was.on && was.sink == is.sink {
-				is.sink = ""
-			}
-			for _, r := range o.stream {
-				if next.currentRows {
-					r.row = o.table[r.key]
-				}
-				if r.minute >= from {
-					o.process(kind, is, r)
-				}
-			}
-		case !continues:
-			o.restart(kind, o.unread)
-			o.resume(kind, is, next.dropState)
-		}
-		if filled[is.store] = revision; !isRollback {
-			filled[is.store] = max(revision, o.filled[is.store])
+func (o *oracle) deploy(t *testing.T, next program) {
+	if next.replays {
+		o.replay()
+		return
+	}
+	o.saved, o.later = o.clone(), nil
+	for _, store := range o.running.stores() {
+		o.retired[store] = retiredStore{maps.Clone(o.totals), o.field, o.oldest, o.filled[store]}
+	}
+	for store := range o.retired {
+		if strings.Contains(next.accepts, "dropped "+store+", which would be empty") {
+			o.erase(store)
 		}
 	}
-	for key, total := range o.totals {
-		if b := next.branches[totalBranch]; b.on && !b.bonus {
-			o.totals[key] = bonusTotal{Sum: total.Sum}
+	filled := map[string]int{}
+	for _, store := range next.stores() {
+		filled[store] = next.revisions[store]
+		if next.rollback == "" {
+			filled[store] = max(filled[store], o.filled[store])
 		}
 	}
-	o.deployView(next, filled, isRollback)
+	o.deployHistory(t, totalBranch, next, filled)
+	o.deployHistory(t, hourlyBranch, next, filled)
+	if b := next.branches[totalBranch]; b.on && b.field != o.field {
+		for key, total := range o.totals {
+			if b.field == 0 || next.migrates != o.field {
+				o.totals[key] = bonusTotal{Sum: total.Sum}
+			}
+		}
+		o.field = b.field
+	}
+	o.deployTables(next, filled)
 	o.running, o.filled = next, filled
+	o.readChanges()
 }
 
-// resume gives a returning history its old rows, if the release asks for them. Its open windows are partial.
-func (o *oracle) resume(kind int, b branch, dropState []string) {
-	if old := o.retired[b.store]; slices.Contains(dropState, b.name()) {
-		if o.filled[b.store] = old.revision; kind == totalBranch {
-			o.totals, o.oldest = old.totals, old.oldest
+// erase forgets a store that no release uses.
+func (o *oracle) erase(store string) {
+	delete(o.retired, store)
+	delete(o.tables, store)
+}
+
+func (o *oracle) fills(next program, store string) bool {
+	return next.has(store) && next.revisions[store] > o.filled[store]
+}
+
+func (o *oracle) deployHistory(t *testing.T, kind int, next program, filled map[string]int) {
+	is := next.branches[kind]
+	switch old, isRetired := o.retired[is.store]; {
+	case o.fills(next, is.store):
+		o.backfill(t, kind, next)
+	case !is.on, o.running.has(is.store):
+	case isRetired && (slices.Contains(next.dropState, is.name()) || slices.Contains(next.dropState, is.store)):
+		o.restart(kind, o.unread) // its open windows are partial
+		if kind == totalBranch {
+			o.totals, o.field, o.oldest = maps.Clone(old.totals), old.field, old.oldest
+		}
+		if next.rollback == "" {
+			filled[is.store] = old.revision
+		}
+	default:
+		o.restart(kind, o.unread)
+	}
+}
+
+func (o *oracle) backfill(t *testing.T, kind int, next program) {
+	was, is := o.running.branches[kind], next.branches[kind]
+	from := max(int(math.Ceil(next.since.Sub(morning).Minutes())), 0)
+	if o.restart(kind, from) && o.running.has(is.store) {
+		require.Contains(t, next.calls, `DroppedBefore("`+is.name(), "history is lost without consent")
+	}
+	if kind == totalBranch {
+		o.field = is.field
+	}
+	o.letters = slices.DeleteFunc(o.letters, func(l failedRecord) bool { return l.store == is.store })
+	if next.corrects && kind == totalBranch {
+		delete(o.rows, is.sink)
+	} else if was.on && was.sink == is.sink {
+		is.sink = ""
+	}
+	current := o.table
+	if o.running.has(next.table()) && !o.fills(next, next.table()) {
+		current = o.tables[next.table()]
+	}
+	for _, r := range o.stream {
+		if next.currentRows {
+			r.row = current[r.key]
+		}
+		if r.minute >= from {
+			o.process(kind, is, r)
 		}
 	}
 }
 
-// deployView determines the rows of the view. A new copy has only those that the table has yet to read, unless that is filled.
-func (o *oracle) deployView(next program, filled map[string]int, isRollback bool) {
-	const table = "other"
-	was, is, total := o.running.branches[viewBranch], next.branches[viewBranch], next.branches[totalBranch]
-	hasRun, isFilled := slices.Contains(o.running.stores(), table), next.revisions[table] > o.filled[table]
-	if hasRun {
-		o.retired[table], o.tableRead = retiredStore{revision: o.filled[table]}, maps.Clone(o.table)
-	} else if total.on && total.looksUp && next.revisions[total.store] > o.filled[total.store] { // it is a new store upstream
-		isFilled = true
+// deployTables determines the rows of the table and its copy. Only a Table must be whole; the others lack what was read without them.
+func (o *oracle) deployTables(next program, filled map[string]int) {
+	table, view, total := next.table(), next.branches[viewBranch], next.branches[totalBranch]
+	if !next.has(table) {
+		return
 	}
-	if !is.copies || isFilled || !was.copies || was.store != is.store {
-		o.copied = maps.Clone(o.table)
-		maps.DeleteFunc(o.copied, func(key string, row int64) bool { return is.copies && !isFilled && o.tableRead[key] == row })
+	feedsFilled := o.fills(next, view.store) || (total.looksUp && o.fills(next, total.store))
+	isFilled := o.fills(next, table) || (feedsFilled && !o.running.has(table)) // a new store upstream is filled too
+	if isFilled || next.streamed == "" {
+		o.tables[table] = maps.Clone(o.table)
 	}
-	if slices.Contains(next.stores(), table) {
-		if filled[table] = next.revisions[table]; !isRollback && !isFilled {
-			filled[table] = o.retired[table].revision
+	for _, store := range []string{table, view.copy()} {
+		if o.tables[store] == nil {
+			o.tables[store] = map[string]int64{}
 		}
+	}
+	if view.copies && (isFilled || o.fills(next, view.copy()) || (o.fills(next, view.store) && !o.running.has(view.copy()))) {
+		o.tables[view.copy()] = maps.Clone(o.tables[table])
+	}
+	if next.rollback == "" && !isFilled {
+		filled[table] = max(filled[table], o.retired[table].revision)
 	}
 }
