@@ -84,7 +84,7 @@ func RepeatCalls() BackfillOption {
 
 // CorrectSinks makes a backfill correct the existing sink topics that it names or feeds, if they receive all Updates of a table without
 // windows. Before any later update, each gets an upsert for every row that differs, and a tombstone for every other key in the topic.
-// The application must therefore be the only writer of these topics, and must not reach them with [Stream.Route].
+// The application must therefore be the only writer of these topics. A topology with [Stream.Route] is refused.
 func CorrectSinks() BackfillOption {
 	return BackfillOption{others: &graph.BackfillOptions{CorrectSinks: true}}
 }
