@@ -147,7 +147,7 @@ func (ch *checker) checkSink(ctx context.Context, n *graph.Node) error {
 	case err == nil && !bounds.IsEmpty():
 		ch.refuse("the new sink %s would receive all past results, but its topic already has records"+remedy.List(
 			"write to another topic", "delete its records", "to write only future results there, add the sink in a later release"), n.Topic)
-		ch.need("write to an empty topic instead of " + n.Topic)
+		ch.need(inventory.NewSinkRemedy(n))
 	}
 	return err
 }

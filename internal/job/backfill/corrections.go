@@ -31,6 +31,7 @@ func (ch *checker) checkCorrectedSink(ctx context.Context, sink *graph.Node) err
 	if !slices.ContainsFunc(sink.InputStores(), func(table *graph.Node) bool { return hasKeysOf(ch.comparison, table, sink) }) {
 		ch.refuse("sink topic %s has deleted old records, and no deployed table has its keys in their encoding, so its consumers could keep "+
 			"obsolete rows; write to a new topic", sink.Topic)
+		ch.need(inventory.NewSinkRemedy(sink))
 	}
 	return nil
 }

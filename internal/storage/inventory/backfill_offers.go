@@ -13,19 +13,54 @@ import (
 type Offer struct {
 	text     string // as it appears in the problems
 	backfill *graph.Selection
+	steps    []string // that the inventory shows it to need
 }
 
 // offer completes the advice to fill some stores along with those that the release declares, and records it.
 func (c *comparer) offer(advice string, stores []*graph.Node, since time.Time) string {
-	pending, existing := c.pendingBackfills()
-	selectAll := func(nodes []*graph.Node) *graph.Selection {
-		return c.plan.Select(nodes, existing, func(*graph.Node) bool { return true }).WithSince(since)
-	}
-	advice += c.neededOptions(selectAll(stores))
+	pending, _ := c.pendingBackfills()
+	advice += c.neededOptions(c.selectionOf(stores))
 	if !remedy.IsSQL(stores[0].Where) && !slices.ContainsFunc(c.Offers, func(o Offer) bool { return o.text == advice }) {
-		c.Offers = append(c.Offers, Offer{advice, selectAll(append(pending, stores...))})
+		c.Offers = append(c.Offers, Offer{text: advice, backfill: c.selectionOf(append(pending, stores...)).WithSince(since)})
 	}
 	return advice
+}
+
+func (c *comparer) selectionOf(declared []*graph.Node) *graph.Selection {
+	_, existing := c.pendingBackfills()
+	return c.plan.Select(declared, existing, func(*graph.Node) bool { return true })
+}
+
+// recomputedInputs returns the stores that checkViewInputs would ask for once a store is filled too.
+func (c *comparer) recomputedInputs(store *graph.Node) (inputs []*graph.Node) {
+	pending, _ := c.pendingBackfills()
+	s := c.selectionOf(append(pending, store))
+	for _, view := range slices.DeleteFunc(s.Nodes(s.Filled), func(n *graph.Node) bool { return !n.IsView() }) {
+		for _, in := range view.InputStores() {
+			if !s.Filled[in.ID] && !s.Copied[in.ID] && !slices.Contains(inputs, in) {
+				inputs = append(inputs, in)
+			}
+		}
+	}
+	return inputs
+}
+
+// NewSinkRemedy is a step of an offer whose results a sink cannot take.
+func NewSinkRemedy(sink *graph.Node) string {
+	return "write to an empty topic instead of " + sink.Topic
+}
+
+// checkOffers is checkSuccession for the offers. It needs the changes of all topics.
+func (c *comparer) checkOffers() {
+	for i, o := range c.Offers {
+		for _, store := range slices.DeleteFunc(o.backfill.Nodes(o.backfill.Filled), (*graph.Node).IsSink) {
+			for _, sink := range c.sinksOfOtherWindows(o.backfill, store) {
+				if sink.Topic != "" {
+					c.Offers[i].steps = append(c.Offers[i].steps, NewSinkRemedy(sink))
+				}
+			}
+		}
+	}
 }
 
 // Assuming returns as much of the comparison after an offer as the checks of a backfill need.
@@ -35,6 +70,7 @@ func (c *Comparison) Assuming(o Offer) *Comparison {
 
 // Complete adds further steps to an offer.
 func (c *Comparison) Complete(o Offer, steps []string) {
+	steps = slices.Concat(o.steps, steps)
 	c.rewriteProblems(func(problem string) string { return strings.ReplaceAll(problem, o.text, o.text+also(steps)) })
 }
 

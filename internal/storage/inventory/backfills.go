@@ -26,6 +26,8 @@ func (c *comparer) backfillRemedy(n *graph.Node) string {
 			usable[other.ID] = ok && (other.IsSink() || !c.entryOf(other).isRedefined(other))
 		}
 		stores = c.plan.BackfillRoots(n, usable)
+	} else {
+		stores = append(stores, c.recomputedInputs(n)...)
 	}
 	var calls []string
 	var since time.Time
@@ -190,19 +192,27 @@ func (c *comparer) checkContinuity(change *Change) {
 }
 
 // checkSuccession refuses to let other windows continue an existing sink. At the cut, they have not closed over the same records as the
-// deployed ones. Weir cannot tell which store a new one replaces, so any windowed store that is dropped counts.
+// deployed ones.
 func (c *comparer) checkSuccession(store *graph.Node) {
+	if sinks := c.sinksOfOtherWindows(c.Backfill, store); len(sinks) > 0 {
+		c.refuseBackfill("%s takes the place of other windows, so %s would miss some records or get them twice; write its results to a new "+
+			"sink", subjectOf(store), subjectOf(sinks[0]))
+	}
+}
+
+// sinksOfOtherWindows cannot tell which store a new one replaces, so any windowed store that is dropped counts.
+func (c *comparer) sinksOfOtherWindows(s *graph.Selection, store *graph.Node) []*graph.Node {
 	differs := c.entryOf(store).Window != store.Store.Window
-	if !c.Backfill.Existing[store.ID] {
+	if !s.Existing[store.ID] {
 		differs = store.Store.Window != "" && slices.ContainsFunc(c.Changes, func(change Change) bool {
 			stored := c.stored.Topics[change.Stored]
 			return change.Topic == "" && stored.Window != "" && stored.Unused == nil
 		})
 	}
-	if unfilled := c.Backfill.Unfilled(store); differs && len(unfilled) > 0 {
-		c.refuseBackfill("%s takes the place of other windows, so %s would miss some records or get them twice; write its results to a new "+
-			"sink", subjectOf(store), subjectOf(unfilled[0]))
+	if !differs {
+		return nil
 	}
+	return s.Unfilled(store)
 }
 
 // checkHeldUpdates refuses to let a receiver change between two copies of a store that delays the updates of a table, as Every does. The

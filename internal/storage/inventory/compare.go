@@ -35,6 +35,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 	c.Next.Outline = OutlineOf(p).Continuing(c.stored.Outline)
 	c.compareOrphans()
 	c.checkBackfill()
+	c.checkOffers()
 	if !f.Savepoint {
 		c.Next.Edits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.stored.Edits, p.EditTopics()))))
 		c.Next.Aliases = AliasesOf(p)

@@ -71,9 +71,13 @@ func (c *comparer) compareView(view *Change) {
 		return
 	}
 	var missed []string
+	fromCopy := `to cover only rows that change from now on, derive it from a copy of the table: Updates().ToTable("copy")`
 	holdsData := func(n *graph.Node) bool { return c.holdsData(view, c.changeOf(n)) }
 	for _, n := range view.Node.MissedInputs(holdsData) {
 		missed = append(missed, c.changeOf(n).subject())
+		if n.Kind == graph.RepartitionSink {
+			fromCopy += ", and rename " + c.changeOf(n).subject()
+		}
 	}
 	const mismatch = "%s %s, so its rows would not match its input"
 	switch {
@@ -81,10 +85,8 @@ func (c *comparer) compareView(view *Change) {
 		view.refuseIncomplete("%s at %s %s, so it would lack what is already in %s%s", view.subject(), view.Node.Where, interruption,
 			strings.Join(missed, " and "), remedy.List(c.fillRemedy(view), "if it had another name, declare top.Renamed to keep its rows"))
 	case len(missed) > 0 && c.isNew(view):
-		view.refuseIncomplete("%s %s, so it would lack what is already in %s"+remedy.List(
-			c.fillRemedy(view),
-			`to cover only rows that change from now on, derive it from a copy of the table: Updates().ToTable("copy")`,
-		), view.subject(), interruption, strings.Join(missed, " and "))
+		view.refuseIncomplete("%s %s, so it would lack what is already in %s%s", view.subject(), interruption, strings.Join(missed, " and "),
+			remedy.List(c.fillRemedy(view), fromCopy))
 	case len(missed) > 0:
 		view.refuseIncomplete(mismatch+remedy.List(c.keepRemedy(view), c.fillRemedy(view)), view.subject(), interruption)
 	case holdsData(view.Node):

@@ -166,13 +166,13 @@ func TestNewDatabaseSinkReceivesThePastOnce(t *testing.T) {
 	})
 }
 
-// redrive writes the open dead letters back to their topics, with the values that repairs has for them.
+// redrive writes the open dead letters without a doubt back to their topics, with the values that repairs has for them.
 func (w *world) redrive(repairs map[string]string) {
 	letters, err := dlq.Open(w.t.Context(), kafkatest.NewClient(w.t, w.addrs), "failed")
 	require.NoError(w.t, err)
 	require.NoError(w.t, letters.Each(w.t.Context(), func(l *dlq.Letter) error {
 		r, err := letters.Redrive(l)
-		if err == nil {
+		if err == nil && l.Doubt() == "" {
 			r.Value = []byte(cmp.Or(repairs[string(r.Value)], string(r.Value)))
 			kafkatest.Produce(w.t, w.addrs, r)
 		}

@@ -5,10 +5,11 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 type streamRecord struct {
@@ -18,7 +19,7 @@ type streamRecord struct {
 	row    int64 // of its key in the table at that time, or 0
 }
 
-// An oracle computes the sinks of a sequence of releases. It forgets no input, and reads nothing from the job but its refusals.
+// An oracle computes the sinks of a sequence of releases. It forgets no input, and learns from the job only which changelogs exist.
 type oracle struct {
 	modelState
 	saved modelState // at the last deployment
@@ -169,8 +170,8 @@ func (o *oracle) process(kind int, b branch, r streamRecord) {
 	case viewBranch:
 		sum := int64(0)
 		rows := o.tables[o.running.table()]
-		if b.copies {
-			rows = o.tables[b.copy()]
+		if b.copy != "" {
+			rows = o.tables[b.copy]
 		}
 		for _, row := range rows {
 			sum += row
@@ -202,11 +203,6 @@ func (o *oracle) deploy(t *testing.T, next program) {
 	for _, store := range o.running.stores() {
 		o.retired[store] = retiredStore{maps.Clone(o.totals), o.field, o.oldest, o.filled[store]}
 	}
-	for store := range o.retired {
-		if strings.Contains(next.accepts, "dropped "+store+", which would be empty") {
-			o.erase(store)
-		}
-	}
 	filled := map[string]int{}
 	for _, store := range next.stores() {
 		filled[store] = next.revisions[store]
@@ -229,10 +225,14 @@ func (o *oracle) deploy(t *testing.T, next program) {
 	o.readChanges()
 }
 
-// erase forgets a store that no release uses.
-func (o *oracle) erase(store string) {
-	delete(o.retired, store)
-	delete(o.tables, store)
+// erase forgets the dropped stores whose changelogs a deployment or a restore has deleted.
+func (o *oracle) erase(inv *inventory.Inventory) {
+	for store := range o.retired {
+		if !inv.Lists(app + "-" + store + "-changelog") {
+			delete(o.retired, store)
+			delete(o.tables, store)
+		}
+	}
 }
 
 func (o *oracle) fills(next program, store string) bool {
@@ -298,13 +298,13 @@ func (o *oracle) deployTables(next program, filled map[string]int) {
 	if isFilled || next.streamed == "" {
 		o.tables[table] = maps.Clone(o.table)
 	}
-	for _, store := range []string{table, view.copy()} {
+	for _, store := range []string{table, view.copy} {
 		if o.tables[store] == nil {
 			o.tables[store] = map[string]int64{}
 		}
 	}
-	if view.copies && (isFilled || o.fills(next, view.copy()) || (o.fills(next, view.store) && !o.running.has(view.copy()))) {
-		o.tables[view.copy()] = maps.Clone(o.tables[table])
+	if view.copy != "" && (isFilled || o.fills(next, view.copy) || (o.fills(next, view.store) && !o.running.has(view.copy))) {
+		o.tables[view.copy] = maps.Clone(o.tables[table])
 	}
 	if next.rollback == "" && !isFilled {
 		filled[table] = max(filled[table], o.retired[table].revision)

@@ -35,7 +35,7 @@ type branch struct {
 	groups      string       // its GroupBy, if that is not named after it
 	calls       bool         // the stream passes MapAsync
 	global      bool         // the stream looks up a constant in a global table
-	copies      bool         // a view sums a copy of the table
+	copy        string       // if set, a view sums a copy of the table with this name
 	laterSink   string       // replaces sink in the next release
 	outage      *atomic.Bool // records become dead letters while it is set; may be nil
 }
@@ -56,7 +56,6 @@ type program struct {
 	dropState []string
 	rollback  string // the ID of the deployment that it undoes
 	replays   bool
-	accepts   string // the refusal whose effects dropState accepts
 }
 
 func (p program) table() string { return cmp.Or(p.streamed, "other") }
@@ -66,8 +65,8 @@ func (p program) stores() (names []string) {
 		if b.on && kind != lookupBranch {
 			names = append(names, b.store)
 		}
-		if b.on && b.copies {
-			names = append(names, b.copy())
+		if b.on && b.copy != "" {
+			names = append(names, b.copy)
 		}
 	}
 	if p.branches[viewBranch].on || slices.ContainsFunc(p.branches[:], func(b branch) bool { return b.on && b.looksUp }) {
@@ -171,7 +170,6 @@ func (b branch) scale(n int64) (int64, error) {
 }
 
 func (b branch) name() string    { return cmp.Or(b.alias, b.store) }
-func (b branch) copy() string    { return b.store + "-copy" }
 func (b branch) groupBy() string { return cmp.Or(b.groups, b.store+"-groups") }
 
 func (b branch) build(top *stream.Topology, kind int, in numberStream, table func() numberTable) numberStream {
@@ -181,8 +179,8 @@ func (b branch) build(top *stream.Topology, kind int, in numberStream, table fun
 	}
 	if kind == viewBranch {
 		rows := table()
-		if b.copies {
-			rows = rows.Updates().ToTable(b.copy())
+		if b.copy != "" {
+			rows = rows.Updates().ToTable(b.copy)
 		}
 		return rows.GroupBy(b.groupBy(), all).Reduce(name, add, subtract).Updates()
 	}

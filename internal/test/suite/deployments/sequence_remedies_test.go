@@ -16,10 +16,10 @@ import (
 // A printedRemedy is one alternative in the refusal of a generated release.
 type printedRemedy struct {
 	*sequence
-	kind                 *remedyKind
-	text, cause, refusal string
-	p                    *program
-	b                    *branch // that the cause names, or nil
+	kind        *remedyKind
+	text, cause string
+	p           *program
+	b           *branch // that the cause names, or nil
 }
 
 // A remedyKind says what a user does who reads a phrase.
@@ -43,7 +43,12 @@ var remedyKinds = []*remedyKind{
 		r.replace()
 		r.p.calls += drop
 	}},
-	{phrase: "derive it from a copy", isEdit: true, apply: func(r printedRemedy) { r.b.copies = true }},
+	{phrase: "derive it from a copy", isEdit: true, apply: func(r printedRemedy) {
+		r.b.copy = r.newName()
+		if strings.Contains(r.text, "and rename repartition") {
+			r.b.groups = r.newName()
+		}
+	}},
 	{phrase: "use Stream and ToTable", isEdit: true, apply: func(r printedRemedy) { r.p.streamed = r.newName() }},
 	{
 		phrase: "if it was renamed, declare top.Renamed", isEdit: true, apply: printedRemedy.declareRename,
@@ -68,6 +73,7 @@ var remedyKinds = []*remedyKind{
 	{phrase: "to erase the old values", isEdit: true, apply: printedRemedy.erase},
 	{phrase: "write to another topic", apply: func(r printedRemedy) { r.b.sink = r.newTopic() }},
 	{phrase: "write to a new topic", apply: func(r printedRemedy) { r.b.sink = r.newTopic() }},
+	{phrase: "write its results to a new sink", apply: func(r printedRemedy) { r.b.sink = r.newTopic() }},
 	{phrase: "add the sink in a later release", apply: func(r printedRemedy) { r.b.sink, r.b.laterSink = r.newTopic(), r.b.sink }},
 	{phrase: "delete its records", apply: func(r printedRemedy) {
 		r.deleteRecords(r.b.sink)
@@ -85,7 +91,7 @@ var remedyKinds = []*remedyKind{
 }
 
 var (
-	generatedName    = regexp.MustCompile(`\bn\d{3}(-copy|-groups)?\b`)
+	generatedName    = regexp.MustCompile(`\bn\d{3}(-groups)?\b`)
 	printedDropState = regexp.MustCompile(`set drop-state to (\S+)`)
 	printedField     = regexp.MustCompile(`Bonus(\d)`)
 	printedSink      = regexp.MustCompile(`write to an empty topic instead of (n\d{3})`)
@@ -114,7 +120,7 @@ func (s *sequence) chooseRemedy(p *program, refusal string) printedRemedy {
 		if !found && p.rollback != "" { // its causes share one list
 			continue
 		}
-		r := printedRemedy{sequence: s, cause: causeOf(problem), refusal: refusal, p: p, b: p.branchOf(generatedName.FindString(problem))}
+		r := printedRemedy{sequence: s, cause: causeOf(problem), p: p, b: p.branchOf(generatedName.FindString(problem))}
 		before := len(all)
 		for r.text = range strings.SplitSeq(strings.TrimPrefix(advice, "do one of these:\n"), "\n") {
 			i := slices.IndexFunc(remedyKinds, func(k *remedyKind) bool { return strings.Contains(r.text, k.phrase) })
@@ -131,7 +137,7 @@ func (s *sequence) chooseRemedy(p *program, refusal string) printedRemedy {
 
 func (p *program) branchOf(name string) *branch {
 	for kind, b := range p.branches {
-		if name != "" && slices.Contains([]string{b.store, b.alias, b.formerly, b.copy(), b.sink}, name) {
+		if name != "" && slices.Contains([]string{b.store, b.alias, b.formerly, b.copy, b.sink}, name) {
 			return &p.branches[kind]
 		}
 	}
@@ -143,9 +149,12 @@ func (r printedRemedy) field() int { return int(number(printedField.FindStringSu
 // replace gives a store a new name. The declarations may have the old one; those that are needed are printed again.
 func (r printedRemedy) replace() {
 	r.p.calls, r.p.dropState = "", nil
-	if r.b == nil {
+	switch {
+	case r.b == nil:
 		r.p.streamed = r.newName()
-	} else {
+	case r.b.copy == generatedName.FindString(r.cause):
+		r.b.copy = r.newName()
+	default:
 		r.replaceStore(r.b)
 	}
 }
@@ -159,7 +168,6 @@ func (r printedRemedy) erase() {
 	var o restore.Options
 	for _, flag := range printedDrop.FindAllStringSubmatch(r.text, -1) {
 		o.Drop = append(o.Drop, flag[1])
-		r.oracle.erase(flag[1])
 	}
 	r.restoreAndStart(r.oracle.running.release(), o)
 	r.settle()
@@ -167,12 +175,12 @@ func (r printedRemedy) erase() {
 
 func (r printedRemedy) setDropState() {
 	r.p.dropState = slices.Concat(r.p.dropState, strings.Split(printedDropState.FindStringSubmatch(r.text)[1], ","))
-	r.p.accepts = r.refusal
 }
 
 // declare adds the declarations and options that the remedy prints.
 func (r printedRemedy) declare() {
 	p := r.p
+	p.corrects = p.corrects && p.revisions[p.branches[totalBranch].store] > 0 // a new call has only the printed options
 	if strings.Contains(r.text, "stream.RepeatCalls()") {
 		p.options = append(slices.Clip(p.options), stream.RepeatCalls())
 	}
@@ -184,7 +192,9 @@ func (r printedRemedy) declare() {
 		p.since = sinceIn(r.text)
 	}
 	for _, sink := range printedSink.FindAllStringSubmatch(r.text, -1) {
-		p.branchOf(sink[1]).sink = r.newTopic()
+		if b := p.branchOf(sink[1]); b != nil {
+			b.sink = r.newTopic()
+		}
 	}
 	for _, call := range printedCall.FindAllStringSubmatch(r.text, -1) {
 		store := call[2]

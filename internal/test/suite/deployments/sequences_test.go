@@ -94,7 +94,7 @@ func (s *sequence) play() {
 	for range 1 + s.rng.IntN(*maxReleases) {
 		next := s.oracle.saved.running
 		if undoable != "" && s.rng.IntN(3) == 0 {
-			next.dropState, next.accepts, next.rollback = nil, "", undoable
+			next.dropState, next.rollback = nil, undoable
 		} else {
 			next = s.edited(s.oracle.running)
 		}
@@ -131,8 +131,8 @@ func (s *sequence) edited(p program) program {
 	p.corrects, p.streamed = s.rng.IntN(2) == 0, ""
 	for kind := range p.branches {
 		b := &p.branches[kind]
-		if b.sink, b.laterSink = cmp.Or(b.laterSink, b.sink), ""; b.copies { // the oracle follows a copy through one release
-			b.copies, b.sink = false, s.newTopic()
+		if b.sink, b.laterSink = cmp.Or(b.laterSink, b.sink), ""; b.copy != "" { // the oracle follows a copy through one release
+			b.copy, b.sink = "", s.newTopic()
 			s.replaceStore(b)
 		}
 	}
@@ -222,7 +222,7 @@ func (s *sequence) check() {
 	}
 }
 
-var particulars = regexp.MustCompile(`(?s)[,;].*| (and store )?n\d{3}(-copy|-groups)?| since .*| at \S+|\d\S*`)
+var particulars = regexp.MustCompile(`(?s)[,;].*| (and store )?n\d{3}(-groups)?| since .*| (from|offset) .*| at \S+|\d`)
 
 // attempt deploys and starts a release. It returns the ID of the deployment, or the refusal.
 func (s *sequence) attempt(p program) (id, refusal string) {
@@ -241,10 +241,12 @@ func (s *sequence) attempt(p program) (id, refusal string) {
 	if err != nil {
 		require.ErrorAs(s.t, err, new(*inventory.RefusedError))
 		require.Equal(s.t, before, s.inventory(), "a refusal has changed the inventory")
+		require.NotContains(s.t, err.Error(), "cannot be restored", "the sources have all records since the savepoint")
 		s.outcomes["refused: "+particulars.ReplaceAllString(err.Error(), "")]++
 		return "", err.Error()
 	}
 	s.outcomes["accepted"]++
+	s.oracle.erase(before)
 	s.oracle.deploy(s.t, p)
 	s.fields = max(s.fields, p.branches[totalBranch].field)
 	s.start(p.release())

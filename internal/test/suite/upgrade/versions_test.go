@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
@@ -103,6 +104,9 @@ func testUpgrade(t *testing.T, name string, internalTopics int) {
 			t.Run(strings.TrimSuffix(filepath.Base(file), ".tar.gz")+" "+has+" its state directory", func(t *testing.T) {
 				dir, addrs := openFixture(t, file)
 				produce(t, addrs, j.Input(job.Half, job.All))
+				plan, err := changeplan.Compare(t.Context(), commandJob(t, addrs, j.Topology(), io.Discard), "")
+				require.NoError(t, err)
+				require.Empty(t, plan.Exclusive, "an unchanged job could not roll")
 				state := filepath.Join(dir, "state")
 				if has == "without" {
 					state = t.TempDir()
