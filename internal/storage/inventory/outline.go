@@ -111,6 +111,11 @@ func (o *Outline) hasTasksOf(p *graph.Plan) bool {
 	})
 }
 
+// Reads reports whether a topic is an input. o may be nil.
+func (o *Outline) Reads(topic string) bool {
+	return o != nil && slices.ContainsFunc(o.Subs, func(sub SubOutline) bool { return slices.Contains(sub.Inputs, topic) })
+}
+
 // InputsOf returns the topics that the task of a changelog reads, or nil if they are unknown. o may be nil.
 func (o *Outline) InputsOf(changelog string) []string {
 	if o != nil {

@@ -23,7 +23,8 @@ func (c *comparer) compareReturningSources() {
 	for _, source := range c.plan.Nodes {
 		loss := c.facts.Losses[source.Topic]
 		isReadAgain := c.Backfill != nil && c.Backfill.Runs[source.ID] && len(c.Backfill.Unfilled(source)) == 0
-		if source.Kind != graph.Source || loss != LostUnread && loss != LostTombstones || isReadAgain {
+		isRecorded := c.stored.Outline.Reads(source.Topic) // the facts are older than that, and its new stores no longer look new
+		if source.Kind != graph.Source || (loss != LostUnread && loss != LostTombstones) || isReadAgain || isRecorded {
 			continue
 		}
 		stale := slices.DeleteFunc(c.plan.TombstoneReaders(source), func(n *graph.Node) bool {

@@ -142,11 +142,12 @@ func (c *comparer) compareTopicTable(table *Change) {
 	}
 	source, _, _ := c.plan.KeySource(table.Node)
 	if c.hasMissed(table, source.Topic) && !c.isDiscarded(table) {
-		table.refuseIncomplete("%s would lack the rows that the application has already read from topic %s"+remedy.List(
-			"if the table had another name, declare top.Renamed to keep its rows",
-			c.fillRemedy(table),
-			"to keep only rows that arrive from now on, use Stream and ToTable instead of Table, with a new store name",
-		), table.subject(), source.Topic)
+		choices := []string{"if the table had another name, declare top.Renamed to keep its rows", c.fillRemedy(table)}
+		if c.facts.Losses[source.Topic] != LostUnread {
+			choices = append(choices, "to keep only rows that arrive from now on, use Stream and ToTable instead of Table, with a new store name")
+		}
+		table.refuseIncomplete("%s would lack the rows that the application has already read from topic %s%s",
+			table.subject(), source.Topic, remedy.OneOf(choices))
 	}
 }
 

@@ -23,8 +23,7 @@ func (k *Manager) addedSources(has *inventory.Inventory) (added []string) {
 		return nil
 	}
 	for _, n := range k.Plan.Nodes {
-		reads := func(sub inventory.SubOutline) bool { return slices.Contains(sub.Inputs, n.Topic) }
-		if n.Kind == graph.Source && !n.ServesEdits() && !n.Matched && !slices.ContainsFunc(has.Outline.Subs, reads) {
+		if n.Kind == graph.Source && !n.ServesEdits() && !n.Matched && !has.Outline.Reads(n.Topic) {
 			added = append(added, n.Topic)
 		}
 	}

@@ -98,5 +98,5 @@ func (k *Manager) mayCreateInventory(ctx context.Context) bool {
 		return false
 	}
 	_, _, err := k.validateRequired(ctx, k.inventorySpec())
-	return !denied(err)
+	return !denied(err) && !errors.Is(err, kerr.TopicAlreadyExists) // Create on the cluster does not include access to the topic
 }
