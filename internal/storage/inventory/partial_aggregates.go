@@ -36,7 +36,7 @@ func (c *comparer) comparePartials() {
 		}
 		written := slices.Clone(t.Partials.Written)
 		if len(written) > 0 && !slices.Contains(stored.Merged, written[0]) {
-			c.stopFirst("%s now has partial aggregates, which the deployed version could not merge", topic.subject())
+			c.excludeDeployed("%s now has partial aggregates, which the deployed version could not merge", topic.subject())
 		}
 		for _, definition := range stored.Written {
 			name, _, _ := strings.Cut(definition, " ")
@@ -74,7 +74,7 @@ func (c *comparer) continuesRows(name string) bool {
 
 // requireDrained refuses to leave partial aggregates for a store in a topic. A deployment or a backfill drains the topic itself.
 func (c *comparer) requireDrained(topic *Change, store string) {
-	c.stopFirst("%s has partial aggregates of %s, which this version cannot merge", topic.subject(), store)
+	c.excludeDeployed("%s has partial aggregates of %s, which this version cannot merge", topic.subject(), store)
 	topic.MustDrain = true
 	const problem = "%s has unprocessed records, and this version cannot merge the partial aggregates of store %s among them"
 	switch {

@@ -51,18 +51,22 @@ func (k *Manager) otherInstances(ctx context.Context) (names []string, _ error) 
 // crashed looks like one that runs until its session times out. Members of this topology record it, which also ends the wait.
 func (k *Manager) awaitOldMembers(ctx context.Context, l *Layout) (inventory.Facts, *inventory.Comparison, error) {
 	deadline := time.Now().Add(3 * k.SessionTimeout) // the deployed release may have a longer one, or still be shutting down
+	haveLeft := false
 	for first := true; ; first = false {
 		facts, c, err := k.compareAtStartup(ctx, l)
 		if err == nil {
 			err = c.StartErr()
 		}
-		if err != nil || len(c.Exclusive) == 0 {
+		if err != nil || len(c.Exclusive) == 0 || haveLeft {
 			return facts, c, err
 		}
 		others, err := k.otherInstances(ctx)
 		switch {
-		case err != nil || len(others) == 0:
+		case err != nil:
 			return facts, c, err
+		case len(others) == 0: // they may have written rows and records since the comparison
+			haveLeft = true
+			continue
 		case time.Now().After(deadline):
 			return facts, c, errclass.TryAgain(fmt.Errorf("this release cannot run beside the instances %s: %s%s",
 				strings.Join(others, ", "), c.Exclusive[0],

@@ -160,6 +160,24 @@ func TestTableDoesNotReturnAfterItsTombstonesHaveExpired(t *testing.T) {
 	})
 }
 
+func TestNewStoreStartsOnASourceWhoseTombstonesHaveExpired(t *testing.T) {
+	rows := func(name string) release {
+		return balances(1).and(func(top *stream.Topology) { top.Stream(topic("other")).ToTable(name).Updates().To(topic("new")) })
+	}
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		kafkatest.SetTopicConfigs(t, w.addrs, "other", map[string]string{"cleanup.policy": "compact"})
+		w.start(rows("first"))
+		w.send("other", 0, clockKey(0)+"=1", clockKey(1)+"=1")
+		w.settle()
+		w.deploy(balances(1).and(func(top *stream.Topology) { top.Dropped("first") }))
+		w.send("other", 1, "ann")
+		w.send("other", 2, "ann=2")
+		w.cluster.Compact()
+		w.deploy(rows("second"))
+		w.hasRows("new", clockKey(0)+"=1", clockKey(1)+"=1", "ann=2")
+	})
+}
+
 func TestSourceDoesNotReturnToExpiredOffsets(t *testing.T) {
 	forwarding := balances(1).and(func(top *stream.Topology) { top.Stream(topic("other")).To(topic("new")) })
 	simulateForm(t, byCommand, func(t *testing.T, w *world) {
