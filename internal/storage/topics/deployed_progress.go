@@ -94,9 +94,10 @@ func (k *Manager) gatherUnrecorded(ctx context.Context, has *inventory.Inventory
 
 // mayCreateInventory reports whether the inventory topic is missing although the application may have one.
 func (k *Manager) mayCreateInventory(ctx context.Context) bool {
-	if k.inventoryDenied || k.Catalog.Known(k.Inventory.Topic) != nil {
+	t, err := k.find(ctx, k.Inventory.Topic) // Create on the cluster does not include access to the topic
+	if k.inventoryDenied || t != nil || denied(err) {
 		return false
 	}
-	_, _, err := k.validateRequired(ctx, k.inventorySpec())
-	return !denied(err) && !errors.Is(err, kerr.TopicAlreadyExists) // Create on the cluster does not include access to the topic
+	_, _, err = k.validateRequired(ctx, k.inventorySpec())
+	return !denied(err)
 }
