@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -49,6 +48,7 @@ var releases = map[string]func(app string) *stream.Topology{
 	"hourly-bounded": func(app string) *stream.Topology { return hourly(app, watermark.Bounded(time.Second)) },
 	"totals":         totals,
 	"combined":       combinedTotals,
+	"two-stores":     totalsAndCounts,
 }
 
 // hourly sums payments per merchant and hour. Its lookup table stays empty.
@@ -67,35 +67,21 @@ func totals(app string) *stream.Topology {
 	top := stream.New(app)
 	payments := top.Stream(paymentsOf(app))
 	amounts := payments.SelectKey(Payment.merchant).Map(Payment.cents)
-	amounts.Repartition("by-merchant").GroupByKey().Reduce("totals", add).Updates().To(outputOf(app))
+	amounts.Repartition("by-merchant").GroupByKey().Aggregate("totals", zero, add).Updates().To(outputOf(app))
 	return top
 }
+
+func zero() int64 { return 0 }
 
 func combinedTotals(app string) *stream.Topology {
 	top := stream.New(app)
-	payments, output := top.Stream(paymentsOf(app)), outputOf(app)
-	amounts := payments.Process("partial-sums", newCombiner) // was: payments.SelectKey(Payment.merchant).Map(Payment.cents)
-	amounts.Repartition("by-merchant").GroupByKey().Reduce("totals", add).Updates().To(output)
+	amounts := top.Stream(paymentsOf(app)).SelectKey(Payment.merchant).Map(Payment.cents)
+	amounts.Repartition("by-merchant").GroupByKey().AggregateCombined("totals", zero, add, add).Updates().To(outputOf(app))
 	return top
 }
 
-// combiner sums the payments of its task per merchant, and forwards the sums once per second.
-type combiner struct{ sums *state.Map[string, int64] }
-
-func newCombiner(op *stream.Operator) combiner {
-	c := combiner{op.TaskMap[string, int64]("sums")}
-	op.WallSchedule("forward", time.Second, func(ctx *stream.TaskContext[string, int64], _ time.Time) error {
-		for merchant, cents := range c.sums.All() {
-			ctx.Emit(merchant, cents)
-			c.sums.Delete(merchant)
-		}
-		return nil
-	})
-	return c
-}
-
-func (c combiner) Process(_ *stream.Context[int64], r stream.Record[string, Payment]) error {
-	sum, _ := c.sums.Get(r.Value.Merchant)
-	c.sums.Put(r.Value.Merchant, sum+r.Value.Cents)
-	return nil
+func totalsAndCounts(app string) *stream.Topology {
+	top := totals(app)
+	top.Stream(paymentsOf(app)).GroupByKey().Count("payment-counts").Queried()
+	return top
 }

@@ -141,6 +141,5 @@ func oneKeyHasMostTraffic(t *testing.T, addrs []string) {
 			forwarded++
 		}
 	}
-	// Each task forwards the key at most once per second, and the totals were complete within the timeout.
-	require.LessOrEqual(t, forwarded, partitions*int(timeout.Seconds()+1), "of 2,400 payments")
+	require.LessOrEqual(t, forwarded, 180, "of 2,400 payments; each task sends one per commit")
 }

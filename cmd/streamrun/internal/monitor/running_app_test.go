@@ -112,7 +112,7 @@ func TestDescriptionRespectsAuthenticationAndStoreAllowList(t *testing.T) {
 	const token = "0123456789abcdef0123456789abcdef"
 	w := newService(t)
 	address := kafkatest.ReservedAddress(t)
-	w.release = "combined"
+	w.release = "two-stores"
 	w.start("a", func(c *stream.Config) {
 		c.Queries, c.QueriesSecurity.Tokens, c.QueriesStores = address, []string{token}, []string{"totals"}
 	})
@@ -132,8 +132,8 @@ func TestDescriptionRespectsAuthenticationAndStoreAllowList(t *testing.T) {
 	request("/job", "wrong", http.StatusUnauthorized)
 	request("/locate?store=totals&key=ann", "wrong", http.StatusUnauthorized)
 	request("/locate?store=totals", token, http.StatusBadRequest)
-	request("/locate?store=partial-sums&key=ann", token, http.StatusNotFound)
-	require.NotContains(t, request("/job", token, http.StatusOK), "partial-sums")
+	request("/locate?store=payment-counts&key=ann", token, http.StatusNotFound)
+	require.NotContains(t, request("/job", token, http.StatusOK), "payment-counts")
 
 	file := filepath.Join(t.TempDir(), "token")
 	require.NoError(t, os.WriteFile(file, []byte(token), 0o600))
