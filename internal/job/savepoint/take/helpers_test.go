@@ -203,7 +203,8 @@ func (f *fixture) requireConsistent(sp *savepoint.Savepoint) (consumed, inFlight
 	saved := f.counts(sp, "words")
 	f.each(sp, "by-word-repartition", func(r savepoint.Record) {
 		if len(r.Headers) != 1 || r.Headers[0].Key != flow.ControlHeader {
-			saved[string(r.Key)]++
+			partial, _, _ := flow.ParsePartial(r.Headers)
+			saved[string(r.Key)] += max(partial.Records, 1)
 			inFlight++
 		}
 	})
