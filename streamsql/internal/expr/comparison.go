@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -24,12 +25,34 @@ func comparands(operator string, args []*Expr) ([]*Expr, error) {
 
 func buildComparison(name string, args []*Expr) (*Expr, error) {
 	args, err := comparands(name, args)
-	holds := [3]bool{strings.Contains(name, "<"), strings.Contains(name, "="), strings.Contains(name, ">")}
+	holds := outcomes(name)
 	e := predicate(name, binary(func(a, b value.Value) (value.Value, error) {
 		return value.NewBool(holds[value.Compare(a, b)+1]), nil
 	}), args...)
 	e.strict = true
 	return e, err
+}
+
+// outcomes returns the results of a comparison for a left operand that is less than the right one, equal to it, and greater.
+func outcomes(operator string) [3]bool {
+	return [3]bool{strings.Contains(operator, "<"), strings.Contains(operator, "="), strings.Contains(operator, ">")}
+}
+
+// isIntegerTest reports whether e compares an integer column with a constant, as most conditions of WHERE and FILTER do.
+func (e *Expr) isIntegerTest() bool {
+	isComparison := !e.external && slices.Contains([]string{"<", "<=", "=", "<>", ">=", ">"}, e.Op)
+	return isComparison && e.Args[0].Op == OpColumn && isInteger(e.Args[0].Type.Kind) && e.Args[1].Op == OpConst
+}
+
+// integerTest compiles such a comparison to one closure instead of four.
+func integerTest(e *Expr) Eval {
+	holds, index, bound := outcomes(e.Op), e.Args[0].Index, e.Args[1].Value.Int()
+	return func(row value.Row) (value.Value, error) {
+		if row[index].IsNull() {
+			return null, nil
+		}
+		return value.NewBool(holds[cmp.Compare(row[index].Int(), bound)+1]), nil
+	}
 }
 
 func distinct(a, b value.Value) bool {

@@ -119,6 +119,8 @@ func Compile(e *Expr) Eval {
 		return constant(e.Value)
 	case e.strict && slices.ContainsFunc(e.Args, (*Expr).isNull):
 		return constant(null)
+	case e.isIntegerTest():
+		return integerTest(e)
 	}
 	args := make([]Eval, len(e.Args))
 	for i, arg := range e.Args {

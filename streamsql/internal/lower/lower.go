@@ -91,7 +91,7 @@ func (j *Job) changesOf(node plan.Node) changes {
 		case *plan.Union:
 			return j.union(n)
 		case *plan.Window:
-			s = j.project(n.Info(), n.Inputs[0]).FlatMap(operator.Expand(n))
+			s = j.projectWith(n.Info(), n.Inputs[0], operator.NewWindowProjection(n)).FlatMap(operator.Expand(n))
 		case *plan.Aggregate:
 			s = j.aggregate(n)
 		case *plan.Top:
@@ -110,7 +110,11 @@ func raise(owner *plan.Owner, s changes) changes {
 
 // project evaluates an input of n. The records keep their keys, and the new ones are in Change.Key.
 func (j *Job) project(n *plan.Common, in plan.Input) changes {
-	s, p := j.changesOf(in.From), operator.NewProjection(in, n.Owner)
+	return j.projectWith(n, in, operator.NewProjection(in, n.Owner))
+}
+
+func (j *Job) projectWith(n *plan.Common, in plan.Input, p *operator.Projection) changes {
+	s := j.changesOf(in.From)
 	j.locate(n.At)
 	if in.From.Info().AppendOnly {
 		return s.OnError(policyOf(n.Owner)).TryMap(p.Insertion).Filter(hasRow)

@@ -35,7 +35,7 @@ func (j *Job) Stream(v *plan.View) stream.Stream[string, operator.JSON] {
 
 func encoderOf(v *plan.View) func(change) operator.JSON {
 	encoder := value.NewEncoder(v.Columns)
-	return func(c change) operator.JSON { return operator.JSON(encoder.Append(make([]byte, 0, 256), c.New)) }
+	return func(c change) operator.JSON { return operator.JSON(encoder.Append(make([]byte, 0, 1024), c.New)) }
 }
 
 // nodeOf returns a node for the operators that deliver a view.

@@ -65,7 +65,7 @@ func (g *Group) Process(ctx *context, r record) error {
 		a = nil
 		g.accumulator.Clear()
 	} else {
-		g.accumulator.Set(a)
+		state.Adopt(g.accumulator, a) // Get has copied it
 	}
 	if !g.isFinal() {
 		after, err := g.result(a, window.Span{})

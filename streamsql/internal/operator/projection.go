@@ -12,15 +12,42 @@ import (
 // A Projection evaluates a [plan.Input]. It is safe for concurrent use.
 type Projection struct {
 	filters      conditions
-	key, columns []expr.Eval
+	key, columns []column
+	room         int // the spare capacity of a projected row
 	keepsRows    bool
+	keepsOrder   bool // the columns are the first of the input row
 	skipsNullKey bool
 	owner        *plan.Owner
 }
 
 // NewProjection compiles in. If its Columns are nil, rows stay as they are.
 func NewProjection(in plan.Input, owner *plan.Owner) *Projection {
-	return &Projection{compile(in.Filters), compile(in.Key), compile(in.Columns), in.Columns == nil, in.SkipsNullKey, owner}
+	p := &Projection{
+		filters: compile(in.Filters), key: columnsOf(in.Key), columns: columnsOf(in.Columns),
+		keepsRows: in.Columns == nil, keepsOrder: true, skipsNullKey: in.SkipsNullKey, owner: owner,
+	}
+	for i, c := range p.columns {
+		p.keepsOrder = p.keepsOrder && c.eval == nil && c.slot == i
+	}
+	return p
+}
+
+// A column is computed by eval or, if that is nil, copied from a slot of the input row.
+type column struct {
+	eval expr.Eval
+	slot int
+}
+
+func columnsOf(exprs []*expr.Expr) []column {
+	columns := make([]column, len(exprs))
+	for i, e := range exprs {
+		if e.Op == expr.OpColumn {
+			columns[i].slot = e.Index
+		} else {
+			columns[i].eval = expr.Compile(e)
+		}
+	}
+	return columns
 }
 
 func compile(exprs []*expr.Expr) []expr.Eval {
@@ -42,9 +69,13 @@ func (all conditions) hold(row value.Row) (bool, error) {
 	return true, nil
 }
 
-func appendValues(dst value.Row, evals []expr.Eval, row value.Row) (value.Row, error) {
-	for _, eval := range evals {
-		v, err := eval(row)
+func appendValues(dst value.Row, columns []column, row value.Row) (value.Row, error) {
+	for _, c := range columns {
+		if c.eval == nil {
+			dst = append(dst, row[c.slot])
+			continue
+		}
+		v, err := c.eval(row)
 		if err != nil {
 			return nil, err
 		}
@@ -84,10 +115,10 @@ func (p *Projection) apply(row value.Row) (value.Row, string, error) {
 		}
 		text = string(value.AppendKey(make([]byte, 0, 64), key))
 	}
-	if p.keepsRows {
+	if p.keepsRows || (p.keepsOrder && len(row) == len(p.columns)) {
 		return row, text, nil
 	}
-	out, err := appendValues(make(value.Row, 0, len(p.columns)), p.columns, row)
+	out, err := appendValues(make(value.Row, 0, len(p.columns)+p.room), p.columns, row)
 	return out, text, failure(p.owner, row, err)
 }
 

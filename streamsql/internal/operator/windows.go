@@ -11,7 +11,15 @@ import (
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
-// Expand returns the function that repeats a row for each of its windows. A row whose time is NULL appears once, with NULL bounds.
+// NewWindowProjection returns the projection of a window's input. Its rows are always new, and have room for the bounds of one window.
+func NewWindowProjection(w *plan.Window) *Projection {
+	p := NewProjection(w.Inputs[0], w.Owner)
+	p.keepsOrder, p.room = false, 2
+	return p
+}
+
+// Expand returns the function that repeats a row of [NewWindowProjection] for each of its windows. A row whose time is NULL appears once,
+// with NULL bounds.
 func Expand(w *plan.Window) func(Change) iter.Seq[Change] {
 	return func(c Change) iter.Seq[Change] {
 		before, after := c.Old, c.New
@@ -53,12 +61,15 @@ func (r windowRange) row(w *plan.Window, row value.Row, i int64) value.Row {
 	if i >= r.count {
 		return nil
 	}
-	out := make(value.Row, len(row)+2)
-	if n, at := copy(out, row), row[w.TimeSlot]; !at.IsNull() {
-		start := r.lastStart - i*w.Advance
-		out[n], out[n+1] = timestamp(at.Kind(), start), timestamp(at.Kind(), start+w.Size)
+	if i > 0 { // the first window has taken the room
+		row = append(make(value.Row, 0, len(row)+2), row...)
 	}
-	return out
+	at := row[w.TimeSlot]
+	if at.IsNull() {
+		return append(row, at, at)
+	}
+	start := r.lastStart - i*w.Advance
+	return append(row, timestamp(at.Kind(), start), timestamp(at.Kind(), start+w.Size))
 }
 
 func timestamp(kind value.Kind, ms int64) value.Value { return value.NewTimestamp(kind, ms*1000) }

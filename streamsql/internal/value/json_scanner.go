@@ -84,7 +84,9 @@ func (s *scanner) label() (raw string, escaped bool) {
 		return "", false
 	}
 	raw, escaped = s.rawString()
-	if s.peek(); !s.accept(":") {
+	if s.peek() == ':' {
+		s.at++
+	} else {
 		s.expected("a colon")
 	}
 	return raw, escaped
@@ -180,12 +182,29 @@ func (s *scanner) unescape(raw string, escaped bool) string {
 
 // number reads a number. If it is an integer of at most 18 digits, small is set and n is its value.
 func (s *scanner) number() (text string, n int64, small bool) {
+	rest := s.src[s.at:]
+	if n, size := leadingInteger(rest); size > 0 && size <= 18 && rest[0] != '0' && size < len(rest) && endsField(rest[size]) {
+		s.at += size
+		return rest[:size], n, true
+	}
+	return s.anyNumber()
+}
+
+func endsField(b byte) bool { return b == ',' || b == '}' }
+
+// leadingInteger returns the value of the digits at the start of text, which may overflow, and their number.
+func leadingInteger(text string) (n int64, size int) {
+	for ; size < len(text) && isDigit(text[size]); size++ {
+		n = n*10 + int64(text[size]-'0')
+	}
+	return n, size
+}
+
+// anyNumber is number without the shortcut for positive integers.
+func (s *scanner) anyNumber() (text string, n int64, small bool) {
 	c := cursor{s.src[s.at:]}
 	negative := c.accept('-')
-	size := 0
-	for ; size < len(c.rest) && isDigit(c.rest[size]); size++ {
-		n = n*10 + int64(c.rest[size]-'0')
-	}
+	n, size := leadingInteger(c.rest)
 	whole := c.take(size)
 	valid, small := size == 1 || size > 1 && whole[0] != '0', size <= 18
 	if c.accept('.') {
@@ -224,7 +243,8 @@ func (s *scanner) skip(depth int) string {
 			s.skip(depth + 1)
 		}
 	default:
-		if !s.accept("null") && !s.accept("true") && !s.accept("false") {
+		isWord := !isDigit(first) && (s.accept("null") || s.accept("true") || s.accept("false"))
+		if !isWord {
 			s.number()
 		}
 	}

@@ -84,6 +84,9 @@ func AddNumeric(a, b Value) Value {
 	case b.x == nonFinite:
 		return b
 	}
+	if sum, ok := Add64(a.n, b.n); ok && a.x == b.x && a.s == "" && b.s == "" {
+		return NewNumeric(sum, a.Scale())
+	}
 	scale := max(a.Scale(), b.Scale())
 	x, xOK := a.smallAt(scale)
 	y, yOK := b.smallAt(scale)

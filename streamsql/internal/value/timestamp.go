@@ -152,9 +152,10 @@ func appendTimestamp(dst []byte, v Value, separator byte, zone string) []byte {
 		return append(dst, "-infinity"...)
 	}
 	year, month, day := v.Time().Date()
-	dst = AppendPadded(dst, int64(max(year, 1-year)), 4)
-	dst = AppendPadded(append(dst, '-'), int64(month), 2)
-	dst = AppendPadded(append(dst, '-'), int64(day), 2)
+	ofEra := max(year, 1-year)
+	dst = appendPair(AppendPadded(dst, int64(ofEra/100), 2), uint8(ofEra%100))
+	dst = appendPair(append(dst, '-'), uint8(month))
+	dst = appendPair(append(dst, '-'), uint8(day))
 	if v.kind != Date {
 		_, clock := FloorDiv(v.n, Day)
 		dst = appendClock(append(dst, separator), uint64(clock))
@@ -168,11 +169,14 @@ func appendTimestamp(dst []byte, v Value, separator byte, zone string) []byte {
 	return dst
 }
 
+// appendPair appends a number below 100 as two digits.
+func appendPair(dst []byte, n uint8) []byte { return append(dst, '0'+n/10, '0'+n%10) }
+
 func appendClock(dst []byte, micros uint64) []byte {
 	seconds := int64(micros / 1e6)
 	dst = AppendPadded(dst, seconds/3600, 2)
-	dst = AppendPadded(append(dst, ':'), seconds/60%60, 2)
-	dst = AppendPadded(append(dst, ':'), seconds%60, 2)
+	dst = appendPair(append(dst, ':'), uint8(seconds/60%60))
+	dst = appendPair(append(dst, ':'), uint8(seconds%60))
 	if fraction := micros % 1e6; fraction != 0 {
 		for dst = append(dst, '.'); fraction != 0; fraction = fraction % 1e5 * 10 {
 			dst = append(dst, byte('0'+fraction/1e5))
