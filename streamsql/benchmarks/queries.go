@@ -53,7 +53,7 @@ var queries = []query{
 
 // statefulRates sizes the backlogs of the queries with state. It has the approximate events per second of Flink with RocksDB on one core.
 var statefulRates = map[string]float64{
-	"q3": 130e3, "q4": 60e3, "q5": 90e3, "q7": 200e3, "q8": 30e3, "q9": 40e3, "q11": 65e3, "q13": 70e3, "q15": 250e3, "q16": 50e3,
+	"q3": 260e3, "q4": 60e3, "q5": 90e3, "q7": 200e3, "q8": 60e3, "q9": 40e3, "q11": 65e3, "q13": 70e3, "q15": 250e3, "q16": 50e3,
 	"q17": 350e3, "q18": 90e3, "q19": 80e3, "q20": 50e3,
 }
 
