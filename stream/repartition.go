@@ -58,7 +58,7 @@ func repartitionAs[K, V any](
 		raw := s.top.matchesStateEncoding(r.key, key)
 		key, value = sourceSerdes(in, key, value, raw)
 		source := &operator.RepartitionSource[K, V]{Node: int32(in.ID), Key: key, Value: value, Raw: raw, Next: next}
-		return operator.WithPartials(withDecodePolicy(source, in, wrapper), int32(in.ID), raw, out.ValueMerger), nil
+		return operator.WithPartials(withDecodePolicy(source, in, wrapper), int32(in.ID), in.Policy, raw, out.ValueMerger), nil
 	}
 	return handle[K, V]{top: s.top, at: back}
 }

@@ -69,10 +69,10 @@ type PartialTarget struct {
 	Failed atomic.Bool
 }
 
-// A PartialMerger adds a partial aggregate to the store of an aggregation. If Merge returns an error, it has changed nothing.
+// A PartialMerger adds a partial aggregate to the store of an aggregation. If Merge cannot decode it, it changes nothing.
 type PartialMerger struct {
 	Node  int32
-	Merge func(c *Context, key, value []byte) error
+	Merge func(c *Context, key, value []byte) (keyErr, valueErr error)
 }
 
 // Partials holds what the operators of a task need to send and receive partial aggregates.

@@ -23,18 +23,20 @@ var (
 
 // WithPartials lets the source of a repartition topic read partial aggregates. rawKeys is RepartitionSource.Raw. processor is the store
 // that receives them as the source's values, if there is one.
-func WithPartials(source flow.Source, node int32, rawKeys bool, processor *flow.PartialTarget) flow.Source {
-	return &partialSource{Source: source, node: node, rawKeys: rawKeys, processor: processor}
+func WithPartials(source flow.Source, node int32, p *flow.Policy, rawKeys bool, processor *flow.PartialTarget) flow.Source {
+	return &partialSource{Source: source, node: node, policy: p, rawKeys: rawKeys, processor: processor}
 }
 
 type partialSource struct {
 	flow.Source
 	node      int32
+	policy    *flow.Policy
 	rawKeys   bool
 	processor *flow.PartialTarget
 }
 
-// Read implements flow.Source. A partial aggregate that cannot be read stops the task under every policy.
+// Read implements flow.Source. A partial aggregate that cannot be read stops the task under every policy, unless its key is
+// at fault: then each of its records would have failed too.
 func (s *partialSource) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	if !flow.IsPartial(rec.Headers) {
 		return s.Source.Read(c, rec)
@@ -60,7 +62,13 @@ func (s *partialSource) readPartial(c *flow.Context, rec *kgo.Record) (ms int64,
 		if c.Time, c.Carried, c.Headers = ms, carried, c.Headers[1:]; s.rawKeys {
 			c.RawKey = rec.Key
 		}
-		if err := merger.Merge(c, rec.Key, rec.Value); err != nil {
+		keyErr, err := merger.Merge(c, rec.Key, rec.Value)
+		if keyErr != nil {
+			partials.Node = s.node
+			reject(c, s.node, s.policy, "key", rec, keyErr)
+			return 0, false, nil
+		}
+		if err != nil {
 			return 0, false, fmt.Errorf("cannot decode a partial aggregate of %s: %w; deploy a version whose serde decodes it",
 				c.Env.Names[merger.Node], err)
 		}
@@ -100,21 +108,21 @@ func (b *base[K, V, A]) acceptPartials[_ onDemand](t *flow.Env, push flow.Push[K
 		}
 		return b.Fold.Combine(a, decoded)
 	}
-	t.Partials.Mergers[b.PartialID] = flow.PartialMerger{Node: b.Spec.Node, Merge: func(c *flow.Context, key, value []byte) (err error) {
+	t.Partials.Mergers[b.PartialID] = flow.PartialMerger{Node: b.Spec.Node, Merge: func(c *flow.Context, key, value []byte) (_, err error) {
 		var k K
 		if b.Changes != nil || c.RawKey == nil {
 			if k, err = b.Key.Decode(key); err != nil {
-				return err
+				return err, nil
 			}
 		}
 		if decoded, err = b.Value.Decode(value); err != nil {
-			return err
+			return nil, err
 		}
 		add, late := b.Fold.Add, b.Late
 		b.Fold.Add, b.Late, encoded, isUsed = merge, nil, value, false
 		push(c, k, *new(V))
 		b.Fold.Add, b.Late, encoded = add, late, nil
 		b.guard.Reset() // it could not replay this call
-		return nil
+		return nil, nil
 	}}
 }
