@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/internal/data/remedy"
@@ -41,7 +43,8 @@ func (c *compactedPast) findLoss(ctx context.Context, limit func(client.TopicPar
 	if err != nil {
 		return "", err
 	}
-	for p, r := range ranges {
+	for _, p := range slices.SortedFunc(maps.Keys(ranges), client.TopicPartition.Compare) {
+		r := ranges[p]
 		// Some brokers advance the log start offset instead of leaving a gap there. With retention, other checks report that.
 		if first := max(c.verified[p], 0); r.From > first && policyOf(c.topics, p.Topic) == "compact" {
 			return c.describeLoss(p, first), nil
@@ -49,7 +52,7 @@ func (c *compactedPast) findLoss(ctx context.Context, limit func(client.TopicPar
 		from := min(max(r.From, c.verified[p]), r.To)
 		ranges[p] = topicio.Range{From: from, To: max(from, min(r.To, limit(p)))}
 	}
-	gap, err := topicio.FindMissing(ctx, c.topics.Inventory.Options, ranges)
+	gap, err := c.lowestGap(ctx, ranges)
 	if err != nil {
 		return "", fmt.Errorf("cannot check whether compaction has removed records of topic %s: %w", c.source.Topic, err)
 	} else if gap != nil {
@@ -59,6 +62,19 @@ func (c *compactedPast) findLoss(ctx context.Context, limit func(client.TopicPar
 		c.verified[p] = r.To
 	}
 	return "", nil
+}
+
+// lowestGap returns the first gap of the lowest partition that has one, so that a refusal does not depend on the order of fetches.
+func (c *compactedPast) lowestGap(ctx context.Context, ranges topicio.Ranges) (lowest *topicio.MissingOffset, _ error) {
+	ranges = maps.Clone(ranges)
+	for {
+		gap, err := topicio.FindMissing(ctx, c.topics.Inventory.Options, ranges)
+		if gap == nil {
+			return lowest, err
+		}
+		lowest = gap
+		maps.DeleteFunc(ranges, func(p client.TopicPartition, _ topicio.Range) bool { return p.Partition >= gap.Partition })
+	}
 }
 
 // starts includes the last record before proofTime: if that is gone, it may have been one that is needed.
