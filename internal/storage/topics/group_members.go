@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -47,6 +48,18 @@ func (k *Manager) otherInstances(ctx context.Context) (names []string, _ error) 
 	return slices.Compact(names), err
 }
 
+// isInventoryReadOnly reports whether the brokers say that the application may read its inventory, but not write it.
+func (k *Manager) isInventoryReadOnly(ctx context.Context) bool {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics, req.IncludeTopicAuthorizedOperations = []kmsg.MetadataRequestTopic{{Topic: &k.Inventory.Topic}}, true
+	resp, err := req.RequestWith(ctx, k.Client)
+	if err != nil || len(resp.Topics) == 0 { // the caller asks again
+		return false
+	}
+	allowed := resp.Topics[0].AuthorizedOperations
+	return allowed&(1<<kmsg.ACLOperationRead) != 0 && allowed&(1<<kmsg.ACLOperationWrite) == 0
+}
+
 // awaitOldMembers repeats compareAtStartup while the topology must not run beside the members of the group. A member that has stopped or
 // crashed looks like one that runs until its session times out. Members of this topology record it, which also ends the wait.
 func (k *Manager) awaitOldMembers(ctx context.Context, l *Layout) (inventory.Facts, *inventory.Comparison, error) {
@@ -67,10 +80,13 @@ func (k *Manager) awaitOldMembers(ctx context.Context, l *Layout) (inventory.Fac
 		case len(others) == 0: // they may have written rows and records since the comparison
 			haveLeft = true
 			continue
+		case k.isInventoryReadOnly(ctx): // they may have run this topology for long, without being able to record it
+			return facts, c, nil
 		case time.Now().After(deadline):
 			return facts, c, errclass.TryAgain(fmt.Errorf("this release cannot run beside the instances %s: %s%s",
 				strings.Join(others, ", "), c.Exclusive[0],
-				remedy.List("stop them all, and start it again", `run "streamrun deploy", or start it with the setting deploy`)))
+				remedy.List("stop them all, and start it again", `run "streamrun deploy", or start it with the setting deploy`,
+					"if they already run it, resolve their warning about topic "+k.Inventory.Topic+", and restart them together")))
 		case first:
 			k.Log.Info("waiting for the instances of the deployed release to leave the group", "instances", others, "reason", c.Exclusive[0])
 		}
