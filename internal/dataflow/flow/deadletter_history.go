@@ -132,7 +132,14 @@ func (c *Context) applyHistory(r *Route) {
 
 // hasConsent reports whether the user has accepted a doubt that the history raises. Nobody can accept that of a later epoch.
 func (h History) hasConsent(f Failure) bool {
-	return f.Forced && !slices.ContainsFunc(h, func(e Epoch) bool { return e.BeganMs > f.ForcedMs })
+	return f.Forced && f.ForcedMs >= h.latestStartMs()
+}
+
+func (h History) latestStartMs() (ms int64) {
+	for _, e := range h {
+		ms = max(ms, e.BeganMs)
+	}
+	return ms
 }
 
 func (c *Context) applyEpochs(r *Route) {

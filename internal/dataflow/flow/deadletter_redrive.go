@@ -57,6 +57,7 @@ func (c *Context) follow(source Source, route *Route) (ms int64, accepted bool) 
 // returnLetter writes a dead letter for the same failure, which streamrun redrives only with ForceFlag.
 func (c *Context) returnLetter(node int32, route *Route) {
 	failure := route.Site
+	failure.ForcedMs = c.Env.History.latestStartMs()
 	if !strings.HasPrefix(failure.Doubt, route.Doubt) { // otherwise it also says why no input was saved
 		failure.Doubt = route.Doubt
 	}

@@ -57,7 +57,8 @@ type Failure struct {
 
 	Doubt  string `json:"doubt,omitempty"`  // why a redrive may repeat an effect
 	Forced bool   `json:"forced,omitempty"` // the user has accepted that
-	// ForcedMs is the time of that consent. The record stays in its topic, where a later reset or restore reads it again.
+	// ForcedMs is the time of that consent. The record stays in its topic, where a later reset or restore reads it again. In a dead
+	// letter that was returned, it is a lower bound, because the clock of streamrun may be behind those that began the epochs.
 	ForcedMs int64 `json:"forced_ms,omitempty"`
 }
 

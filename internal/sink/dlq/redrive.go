@@ -82,7 +82,7 @@ func (l *Letter) Doubt() string {
 // Force makes the job process the redriven record even if that may repeat an effect.
 func (l *Letter) Force() {
 	if f, err := flow.ParseFailure([]byte(l.route())); err == nil {
-		f.Forced, f.ForcedMs = true, time.Now().UnixMilli()
+		f.Forced, f.ForcedMs = true, max(f.ForcedMs, time.Now().UnixMilli())
 		l.Route = f.Encode()
 	}
 }

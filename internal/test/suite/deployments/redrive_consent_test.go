@@ -8,7 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/deploy"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -25,6 +27,24 @@ func TestConsentDoesNotOutliveAReset(t *testing.T) {
 		w.resetApplication()
 		w.start(screening(0, bookBalances))
 		w.hasRows("out", "ann=21")
+		w.redriveLast()
+		w.hasRows("out", "ann=41")
+	})
+}
+
+func TestConsentIsAcceptedFromAClockThatIsBehind(t *testing.T) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		w.failPayment(screening(20, bookBalances))
+		w.resetApplication()
+		w.start(screening(0, bookBalances))
+		_, _, err := w.inventoryLog().Update(t.Context(), func(has *inventory.Inventory) (*inventory.Inventory, error) {
+			next := *has
+			next.History = flow.NewHistory(has.History.Current(), morning.AddDate(10, 0, 0).UnixMilli())
+			return &next, nil
+		})
+		require.NoError(t, err)
+		w.start(screening(0, bookBalances))
+		require.Contains(t, w.redriveLast(), "a reset")
 		w.redriveLast()
 		w.hasRows("out", "ann=41")
 	})
