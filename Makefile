@@ -116,8 +116,8 @@ fuzz: ## fuzz every decoder for FUZZ_TIME (10s) each (ARGS="state registry" sele
 mutate: ## mutation testing: check that the tests detect MUTANTS (200) small changes to windows, watermarks, joins and operators
 	@go run ./internal/test/cmd/mutate -n $(MUTANTS) $(ARGS)
 
-chaos-jobs: ## inject faults into five jobs on CHAOS_NODES (3) real brokers for CHAOS_SECONDS (300), and verify every result (ARGS="-kafka 3.9.2")
-	@$(AS_PACKAGED) go run ./internal/test/cmd/chaos -job views,smoke,relational,wallets,sensors -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS) $(ARGS)
+chaos-jobs: ## inject faults into six jobs on CHAOS_NODES (3) real brokers for CHAOS_SECONDS (300), and verify every result (ARGS="-kafka 3.9.2")
+	@$(AS_PACKAGED) go run ./internal/test/cmd/chaos -job views,smoke,relational,wallets,sensors,orders -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS) $(ARGS)
 
 # Without a tier, go test would skip the tests that need a server.
 chaos fuzz: export WEIR_TESTS := integration

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/cmd/chaos/job"
+	"github.com/weirstream/weir/internal/test/cmd/chaos/orders"
 	"github.com/weirstream/weir/internal/test/cmd/chaos/relational"
 	"github.com/weirstream/weir/internal/test/cmd/chaos/sensors"
 	"github.com/weirstream/weir/internal/test/cmd/chaos/smoke"
@@ -20,7 +21,7 @@ import (
 // jobs holds the available chaos jobs by name.
 var jobs = map[string]job.Job{
 	views.Job.Name: views.Job, smoke.Job.Name: smoke.Job, smoke.Slow.Name: smoke.Slow, relational.Job.Name: relational.Job,
-	wallets.Job.Name: wallets.Job, sensors.Job.Name: sensors.Job,
+	wallets.Job.Name: wallets.Job, sensors.Job.Name: sensors.Job, orders.Job.Name: orders.Job,
 }
 
 // workers is the number of workers per instance.

@@ -68,6 +68,11 @@ func decodeKey(kind, key string) (r Row, ok bool) {
 			return r, false
 		}
 		r.Start, r.Key = sortable(key[len(key)-8:]), r.Key[n:len(key)-8]
+	case state.JoinKind: // key length, key, side, timestamp, sequence number
+		if n <= 0 || times != 1+8+4 {
+			return r, false
+		}
+		r.Start, r.Key = sortable(key[len(key)-12:len(key)-4]), r.Key[n:len(key)-times]
 	case state.SlidingKind: // key length, key, timestamp and, for a partly late row, its first eligible window
 		if n <= 0 || times != 8 && times != 16 {
 			return r, false
