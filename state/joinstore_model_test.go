@@ -89,9 +89,12 @@ func TestJoinStoreAgainstModel(t *testing.T) {
 		for range 200 {
 			j.step()
 		}
+		if slices.ContainsFunc(joinFileNames(db), func(name string) bool { return strings.HasSuffix(name, ".cache") }) {
+			seen["clustered"]++
+		}
 		j.finish()
 	}
-	for _, event := range []string{"matched in a file", "evicted while closing", "committed while closing", "visited", "large key"} {
+	for _, event := range []string{"matched in a file", "evicted while closing", "committed while closing", "visited", "large key", "clustered"} {
 		require.True(t, seen[event] > 0 || *casesFlag > 0, "no seed covered the event: %s", event)
 	}
 }

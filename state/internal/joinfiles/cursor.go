@@ -15,6 +15,8 @@ type Cursor struct {
 	sources []source // that have entries left
 	last    entry    // of the last row with the prefix; its length is 0 if there was none
 	err     error
+
+	usesClusters bool
 }
 
 // A source is a position in a run, or in the tail if run is nil.
@@ -33,11 +35,17 @@ func (l *Log) Seek(from []byte, until int64) *Cursor {
 	c.err = l.tail.load(&l.rows)
 	c.add(source{position: countBefore(l.tail.entries, target)})
 	for _, r := range l.index.runs {
-		if c.err == nil && r.times.lo <= until && target.time <= r.times.hi {
+		if c.err == nil && r.times.overlaps(span{target.time, until}) {
 			s := source{run: r}
 			s.position, c.err = r.seek(target)
 			c.add(s)
 		}
+	}
+	// A caller that asks for one timestamp usually reads one row, for which a cluster is too large.
+	c.usesClusters = c.err == nil && len(c.sources) > 0 && target.time < until
+	if c.usesClusters {
+		l.rows.recent.reads = 0
+		c.err = l.clusters.begin(c.hash, span{target.time, until})
 	}
 	return c
 }
@@ -71,7 +79,7 @@ func (c *Cursor) Next() (key, value []byte, err error) {
 		if c.last.length > 0 && e.time == c.last.time && e.sequence == c.last.sequence {
 			continue // a replaced version, or another prefix
 		}
-		key, value, err := c.log.rows.read(location{e.address, e.length})
+		key, value, err := c.read(e)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -83,7 +91,24 @@ func (c *Cursor) Next() (key, value []byte, err error) {
 			return key, value, nil
 		}
 	}
+	if c.usesClusters && c.err == nil {
+		c.usesClusters = false
+		c.log.clusters.end(c.hash, c.log.rows.recent.reads, &c.log.rows)
+	}
 	return nil, nil, c.err
+}
+
+func (c *Cursor) read(e entry) (key, value []byte, err error) {
+	if c.usesClusters {
+		key, value = c.log.clusters.find(e)
+	}
+	if key == nil {
+		key, value, err = c.log.rows.read(location{e.address, e.length})
+	}
+	if c.usesClusters && key != nil {
+		c.log.clusters.add(e, key, value)
+	}
+	return key, value, err
 }
 
 // pop takes the least entry.

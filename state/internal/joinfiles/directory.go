@@ -47,7 +47,7 @@ type Dir struct {
 	backlog  int64 // bytes that were written or became obsolete since the last checkpoint began
 }
 
-var fileName = regexp.MustCompile(`^(.+)-(\d{1,18})\.(rows|index)$`)
+var fileName = regexp.MustCompile(`^(.+)-(\d{1,18})\.(rows|index|cache)$`)
 
 // OpenDir lists the files in path. The directory is created with its first file.
 func OpenDir(files vfs.FS, path string) (*Dir, error) {

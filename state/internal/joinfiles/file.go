@@ -84,7 +84,18 @@ func (f *file) write(b []byte, offset int64) error {
 	grown := max(offset+int64(len(b))-f.size, 0)
 	f.size += grown
 	d.bytes += grown
-	d.backlog += grown
+	return nil
+}
+
+// writeDurable is write for bytes that the next Dir.Sync must cover.
+func (f *file) writeDurable(b []byte, offset int64) error {
+	if err := f.write(b, offset); err != nil {
+		return err
+	}
+	d := f.dir
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.backlog += int64(len(b))
 	d.writes++
 	d.unsynced[f] = d.writes
 	return nil

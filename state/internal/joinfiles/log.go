@@ -19,12 +19,13 @@ type Log struct {
 	// Tag is saved in the manifest for the caller.
 	Tag int64
 
-	owner  owner
-	rows   segments
-	tail   tail
-	index  index
-	cursor Cursor
-	floor  int64 // rows with earlier timestamps have expired
+	owner    owner
+	rows     segments
+	tail     tail
+	index    index
+	clusters clusters
+	cursor   Cursor
+	floor    int64 // rows with earlier timestamps have expired
 }
 
 // An owner creates and writes the files of one log.
@@ -35,7 +36,7 @@ type owner struct {
 }
 
 func (o owner) write(f *file, b []byte, offset int64) error {
-	return o.guard(func() error { return f.write(b, offset) })
+	return o.guard(func() error { return f.writeDurable(b, offset) })
 }
 
 // A span is a closed interval of timestamps.
@@ -44,6 +45,8 @@ type span struct{ lo, hi int64 }
 var emptySpan = span{math.MaxInt64, math.MinInt64}
 
 func (s span) union(t span) span { return span{min(s.lo, t.lo), max(s.hi, t.hi)} }
+
+func (s span) overlaps(t span) bool { return s.lo <= t.hi && t.lo <= s.hi }
 
 // Open returns the log that a manifest describes, or an empty one for an empty manifest. It reads no file. All writes go through guard,
 // which may reject them.
@@ -106,6 +109,9 @@ func (l *Log) Expire(before int64) {
 	l.floor, l.cursor = before, Cursor{}
 	l.rows.list = slices.DeleteFunc(l.rows.list, func(s segment) bool { return s.times.hi < before })
 	l.index.expire(before)
+	if l.clusters.file == nil || l.clusters.latest < before {
+		l.clusters = clusters{}
+	}
 	if len(l.rows.list) == 0 {
 		l.tail, l.rows.recent, l.index = tail{from: l.rows.end}, window{}, index{owner: l.owner}
 	}
@@ -148,7 +154,7 @@ func Sorted(logs []*Log, f func(key string, value []byte) bool) error {
 
 // Bytes returns the memory that Shrink can free. It is 0 for a log that is only written.
 func (l *Log) Bytes() int64 {
-	return int64(entryBytes*cap(l.tail.entries)+cap(l.rows.recent.bytes)) + l.index.bytes()
+	return int64(entryBytes*cap(l.tail.entries)+cap(l.rows.recent.bytes)) + l.index.bytes() + l.clusters.bytes()
 }
 
 // Shrink frees about n bytes. It may change the manifest.
@@ -158,8 +164,9 @@ func (l *Log) Shrink(n int64) error {
 	}
 	target := max(l.Bytes()-n, 0)
 	l.cursor, l.rows.recent = Cursor{}, window{}
-	// The tail may take half of the memory, or else a large index would cause a new file at every call.
-	l.index.shrink(min(l.Bytes()-target, l.index.bytes()-target/2))
+	l.clusters.shrink(target / 2)
+	// The tail may take half of the remaining memory, or else a large index would cause a new file at every call.
+	l.index.shrink(min(l.Bytes()-target, l.index.bytes()-(target-l.clusters.bytes())/2))
 	if l.Bytes() <= target || len(l.tail.entries) == 0 {
 		return nil
 	}

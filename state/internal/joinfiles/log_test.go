@@ -20,10 +20,11 @@ type fixture struct {
 	*Dir
 	log   *Log
 	reads int
+	value []byte
 }
 
 func newFixture(t testing.TB, files vfs.FS, path string) *fixture {
-	f := &fixture{TB: t}
+	f := &fixture{TB: t, value: []byte("value")}
 	var err error
 	f.Dir, err = OpenDir(errorfs.Wrap(files, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileReadAt {
@@ -49,7 +50,7 @@ func rowKey(prefix, ms int) []byte {
 
 func (f *fixture) append(from, to int, prefix func(i int) int) {
 	for i := from; i < to; i++ {
-		if err := f.log.Append(string(rowKey(prefix(i), i)), []byte("value")); err != nil {
+		if err := f.log.Append(string(rowKey(prefix(i), i)), f.value); err != nil {
 			f.Fatal(err)
 		}
 	}
@@ -60,13 +61,13 @@ func (f *fixture) append(from, to int, prefix func(i int) int) {
 
 func (f *fixture) requireRows(want, prefix, lo, hi int) {
 	got := 0
-	for c := f.log.Seek(rowKey(prefix, lo), int64(hi)); c.More(); {
+	for c := f.log.Seek(rowKey(prefix, lo), int64(hi)); ; got++ {
 		key, _, err := c.Next()
 		if err != nil {
 			f.Fatal(err)
 		}
-		if key != nil {
-			got++
+		if key == nil {
+			break
 		}
 	}
 	if got != want {
@@ -108,6 +109,22 @@ func TestLookupOfHotKeyReadsOnlyItsRange(t *testing.T) {
 	f := newFixture(t, vfs.NewMem(), "joins")
 	f.append(0, rows, func(int) int { return 0 })
 	require.Less(t, f.readsPer(func(i int) { f.requireRows(20, 0, i*7919%(rows-20), i*7919%(rows-20)+19) }), 4.0)
+}
+
+func TestScatteredRowsOfAKeyAreReadTogether(t *testing.T) {
+	const keys, matches = 250, 40
+	f, prefix := newFixture(t, vfs.NewMem(), "joins"), func(i int) int { return i % keys }
+	f.value = make([]byte, 100)
+	f.append(0, keys*matches, prefix)
+	reads := f.readsPer(func(i int) {
+		if i%keys == 0 {
+			f.append(keys*matches+i, keys*matches+i+keys, prefix)
+		}
+		f.requireRows(matches, i*77%keys, i, i+keys*matches-1)
+	})
+	require.Less(t, reads, float64(matches/4))
+	require.Positive(t, f.log.clusters.lap)
+	require.Less(t, f.Bytes(), 4*f.log.rows.bytes())
 }
 
 func TestFilesStayFewWhileMergesSpanRestarts(t *testing.T) {

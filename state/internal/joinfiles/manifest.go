@@ -33,9 +33,9 @@ func (l *Log) Manifest() (b []byte) {
 	return b
 }
 
-// Saved makes the files obsolete that the manifest does not list.
+// Saved makes the files obsolete that the log no longer uses.
 func (l *Log) Saved() {
-	keep := map[*file]bool{}
+	keep := map[*file]bool{l.clusters.file: true}
 	for _, s := range l.rows.list {
 		keep[s.file] = true
 	}

@@ -80,14 +80,17 @@ func (s *segments) needsSegment() bool {
 		return true
 	}
 	if s.fullAt == 0 {
-		var total int64
-		for _, g := range s.list {
-			total += g.end - g.start
-		}
-		s.fullAt = min(max(total/8, s.owner.dir.Limits.SegmentBytes), maxSegmentBytes)
+		s.fullAt = min(max(s.bytes()/8, s.owner.dir.Limits.SegmentBytes), maxSegmentBytes)
 	}
 	last := &s.list[len(s.list)-1]
 	return last.end != s.end || last.end-last.start >= s.fullAt
+}
+
+func (s *segments) bytes() (n int64) {
+	for _, g := range s.list {
+		n += g.end - g.start
+	}
+	return n
 }
 
 func (s *segments) flush() error {
@@ -146,6 +149,7 @@ func (s *segments) scan(from int64, f func(at location, key, value []byte) error
 type window struct {
 	address int64
 	bytes   []byte
+	reads   int
 }
 
 // get returns the bytes at a location. If it must read them, it reads up to ahead bytes.
@@ -157,6 +161,7 @@ func (w *window) get(g *segment, at location, ahead int) (_ []byte, err error) {
 	if at.address < w.address || end > w.address+int64(len(w.bytes)) {
 		n := min(max(end, at.address+int64(ahead)), g.end) - at.address
 		w.address = at.address
+		w.reads++
 		w.bytes, err = g.file.read(w.bytes, at.address-g.start, int(n))
 		if err != nil {
 			return nil, err
