@@ -210,6 +210,7 @@ func openPebble(folder string, o *pebble.Options) (db *pebble.DB, err error) {
 func (d *DB) stop() error {
 	d.checkpoints.Wait()
 	if !d.health.drain() {
+		_ = d.joins.Close()             // the database has failed
 		return engineOf(d).lock.Close() // Pebble is stuck and cannot be closed; release its lock reference
 	}
 	err := errors.Join(d.closePebble(), d.joins.Close(), d.diskMonitor.Close())

@@ -215,8 +215,16 @@ func (h *health) wait(f func() error) error {
 
 // flush starts a flush and waits for it. Pebble's own Flush would keep its goroutine, and the database, forever after a failure.
 func (h *health) flush(start func() (done <-chan struct{}, _ error)) error {
-	return h.wait(func() error {
-		done, err := start()
+	if failure := h.firstFailure(); failure != nil {
+		return failure
+	}
+	h.addCommitting(1) // starting a flush can enter a write stall, as a commit can
+	counted := func() (<-chan struct{}, error) {
+		defer h.addCommitting(-1)
+		return start()
+	}
+	return h.run(func() error {
+		done, err := counted()
 		if err != nil {
 			return err
 		}

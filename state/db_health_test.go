@@ -28,3 +28,16 @@ func TestLowDiskSpaceWarning(t *testing.T) {
 		})
 	}
 }
+
+// Pebble's Close would wait forever for the lock that the stalled call holds.
+func TestFlushInAWriteStallPreventsClosingPebble(t *testing.T) {
+	h, release := newHealth("state", "pebble", nil, nil), make(chan struct{})
+	defer close(release)
+	require.Error(t, h.flush(func() (<-chan struct{}, error) {
+		h.setStalled(true)
+		h.fail(&Failure{Err: errDirMissing})
+		<-release
+		return release, nil
+	}))
+	require.False(t, h.drain())
+}

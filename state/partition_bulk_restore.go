@@ -144,7 +144,7 @@ func (b *Bulk) write(pos Position) error {
 func (b *Bulk) ingest() error {
 	db := b.p.db
 	if !b.flushed {
-		if err := db.health.wait(pebbleOf(db).Flush); err != nil {
+		if err := db.health.flush(pebbleOf(db).AsyncFlush); err != nil {
 			return err
 		}
 		b.flushed = true
