@@ -94,7 +94,9 @@ func TestJoinStoreAgainstModel(t *testing.T) {
 		}
 		j.finish()
 	}
-	for _, event := range []string{"matched in a file", "evicted while closing", "committed while closing", "visited", "large key", "clustered"} {
+	for _, event := range []string{
+		"matched in a file", "evicted while closing", "committed while closing", "visited", "large key", "clustered",
+	} {
 		require.True(t, seen[event] > 0 || *casesFlag > 0, "no seed covered the event: %s", event)
 	}
 }

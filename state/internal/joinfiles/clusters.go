@@ -6,7 +6,7 @@ import (
 )
 
 // clusters is a cache on disk for keys with many matches. Their rows are scattered over the segments, and cost a read each. So a lookup
-// that has needed many reads copies its rows to one frame, a cluster, from which the next lookup of the key takes those that it still needs.
+// that has needed many reads copies its rows to one frame, a cluster, from which the next lookup of the key takes those that it needs.
 //
 // The index alone decides which rows a lookup returns, and the row at an address never changes, so a cluster cannot be out of date. The
 // file is a ring. It is never synced, and no manifest lists it.

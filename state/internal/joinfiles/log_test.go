@@ -127,6 +127,17 @@ func TestScatteredRowsOfAKeyAreReadTogether(t *testing.T) {
 	require.Less(t, f.Bytes(), 4*f.log.rows.bytes())
 }
 
+func TestOverwrittenClustersAreNotRead(t *testing.T) {
+	const keys, rows = 250, 10_000 // the clusters of such short rows exceed the ring
+	f, random := newFixture(t, vfs.NewMem(), "joins"), rand.New(rand.NewPCG(1, 2))
+	f.append(0, rows, func(i int) int { return i % keys })
+	for range 5000 {
+		matches := 10 + random.IntN(31)
+		f.requireRows(matches, random.IntN(keys), 0, matches*keys-1)
+	}
+	require.Greater(t, f.log.clusters.lap, 1)
+}
+
 func TestFilesStayFewWhileMergesSpanRestarts(t *testing.T) {
 	for _, window := range []int{3000, math.MaxInt32} {
 		f, unfinished := newFixture(t, vfs.NewMem(), "joins"), 0
