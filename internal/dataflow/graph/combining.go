@@ -108,7 +108,7 @@ func (p *Plan) Mergers(source *Node) []*Node {
 func (p *Plan) markCombining() {
 	for _, s := range p.Subs {
 		for _, sink := range s.Repartitions {
-			sink.Combined, sink.NotCombined, sink.ValueMerger = nil, "", nil
+			sink.Combined, sink.NotCombined, sink.ValueMerger, sink.addsValues = nil, "", nil, false
 			readers := p.readersOf(sink.Twin)
 			i := slices.IndexFunc(readers, (*Node).aggregatesStream)
 			if i < 0 {
@@ -117,7 +117,7 @@ func (p *Plan) markCombining() {
 			store := readers[i]
 			target := &flow.PartialTarget{Node: store.ID, ID: store.PartialID()}
 			if sink.NotCombined = p.obstacleToCombining(sink, store, readers); sink.NotCombined == "" {
-				sink.Combined = target
+				sink.Combined, sink.addsValues = target, store.Merges != ValueMerge && store.Properties().Values == Keeps
 			}
 			if store.Merges == ValueMerge {
 				sink.ValueMerger = target

@@ -103,6 +103,7 @@ type Node struct {
 	Combined    *flow.PartialTarget // nil unless it combines
 	NotCombined string              // the reason, if it feeds an aggregation
 	ValueMerger *flow.PartialTarget // its reader, if that has a ValueMerge
+	addsValues  bool                // it calls an add function, which owns the values
 
 	PartialSink *Node // set on a node that Combines for a ValueMerge; not valid in a derived plan
 

@@ -187,5 +187,9 @@ func (n *Node) Properties() Properties {
 			o.Timers = o.Timers || piece.Kind == "timer" || piece.Kind == "schedule"
 		}
 	}
-	return n.Op.With(o)
+	p := n.Op.With(o)
+	if n.addsValues {
+		p.Values = Keeps
+	}
+	return p
 }
