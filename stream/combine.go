@@ -28,7 +28,8 @@ type Combiner[V, A any] struct {
 //
 // Results must not depend on which values share an accumulator. It may be emitted after any value, and is emitted after each one under
 // [AtLeastOnce], or while few keys repeat. Its records have the latest timestamp of the values and no origin, so values for different
-// windows downstream need different keys. Tombstones and records without a key pass unchanged.
+// windows downstream need different keys. A lookup downstream sees its table as it is when they are emitted. Tombstones and records
+// without a key pass unchanged.
 func (s Stream[K, V]) Combine[A any](open func() Combiner[V, A]) Stream[K, V] {
 	top := s.h.top
 	n := top.graph.AddCombine(s.h.at.node)
@@ -44,6 +45,7 @@ func (s Stream[K, V]) Combine[A any](open func() Combiner[V, A]) Stream[K, V] {
 		}
 		spec := operator.CombineSpec[K, V, A]{
 			Node: int32(n.ID), Policy: n.Policy, Key: key, Add: f.Add, Emit: f.Emit, Passes: f.Passes, Next: next,
+			Topic: repartitionAmong(t, out.consumers),
 		}
 		if n.PartialSink != nil {
 			spec.EmitsPartials, spec.Target = true, n.PartialSink.Combined
@@ -51,6 +53,17 @@ func (s Stream[K, V]) Combine[A any](open func() Combiner[V, A]) Stream[K, V] {
 		return operator.Combine(t, spec), errors.Join(nextErr, keyErr)
 	})
 	return Stream[K, V]{handle[K, V]{top: top, at: out}}
+}
+
+// repartitionAmong returns the topic of the first repartition sink among some nodes, or nil.
+func repartitionAmong(t *flow.Env, nodes []*graph.Node) *flow.Topic {
+	for _, n := range nodes {
+		if n.Kind == graph.RepartitionSink && !t.Omits(n.ID) {
+			topic, _ := openRepartition(t, n.Twin) // the sink reports the error
+			return topic
+		}
+	}
+	return nil
 }
 
 // keyCheck returns a graph.Node.Check that requires a serde for keys.

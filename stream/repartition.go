@@ -31,7 +31,7 @@ func repartitionAs[K, V any](
 	r.add(s.at.node, name, opts, wrapper, user)
 	in, out := r.source, r.source.Twin
 	attach(s.at, out, func(task *flow.Env) (flow.Push[K, V], error) {
-		topic, err := r.openTopic(task)
+		topic, err := openRepartition(task, in)
 		if err != nil {
 			return nil, err
 		}
@@ -121,10 +121,10 @@ func (r *repartitionTopic) combiner() any {
 	return nil
 }
 
-func (r *repartitionTopic) openTopic(task *flow.Env) (*flow.Topic, error) {
-	topic, err := task.Out.Topic(task.App + "-" + r.source.Topic + "-repartition")
+func openRepartition(task *flow.Env, source *graph.Node) (*flow.Topic, error) {
+	topic, err := task.Out.Topic(task.App + "-" + source.Topic + "-repartition")
 	if err != nil {
-		return nil, fmt.Errorf("cannot open the internal topic of repartition %s: %w", r.source.Name, err)
+		return nil, fmt.Errorf("cannot open the internal topic of repartition %s: %w", source.Name, err)
 	}
 	return topic, nil
 }

@@ -17,7 +17,7 @@ type Metric struct {
 
 // All lists the metrics of an application. docs/reference/metrics.md is generated from it.
 var All = []Metric{
-	{"records_in_total", "counter", []string{"topic"}, "Records processed and committed."},
+	{"records_in_total", "counter", []string{"topic"}, "Records processed and committed. A partial aggregate counts as one."},
 	{"records_out_total", "counter", []string{"topic"},
 		"Records committed to output, changelog, repartition and dead-letter topics, including watermark records."},
 	{"records_dropped_total", "counter", []string{"operator", "reason"},

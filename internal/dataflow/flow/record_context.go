@@ -87,7 +87,11 @@ func Shift(watermark, ms int64) int64 {
 // Where describes the current record for error and log messages.
 func (c *Context) Where() string {
 	if r := c.Source; r != nil {
-		return fmt.Sprintf("%s, partition %d, offset %d, key %s", r.Topic, r.Partition, r.Offset, Text(r.Key))
+		where := fmt.Sprintf("%s, partition %d, offset %d, key %s", r.Topic, r.Partition, r.Offset, Text(r.Key))
+		if stamp, _, ok := ParsePartial(r.Headers); ok && stamp.Records > 1 {
+			return fmt.Sprintf("a partial aggregate of %d records in %s", stamp.Records, where)
+		}
+		return where
 	}
 	return fmt.Sprintf("computed result with event time %d ms", c.Time)
 }

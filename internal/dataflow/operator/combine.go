@@ -16,6 +16,7 @@ type CombineSpec[K, V, A any] struct {
 	Emit   func(a A, emit func(V))
 	Passes func(v V, watermark int64) bool // optional
 	Next   flow.Push[K, V]
+	Topic  *flow.Topic // the repartition topic that Next writes, or nil
 
 	// EmitsPartials is set if the emitted values are partial aggregates. Without a Target, every value then passes.
 	EmitsPartials bool
@@ -79,7 +80,7 @@ func (op *combiner[K, V, A]) push(c *flow.Context, k K, v V) {
 	}
 	c.Operator = op.Node
 	passes := c.Deleted || op.Passes != nil && op.Passes(v, c.Carried)
-	if passes || c.Route() != nil { // a redriven record needs its origin, which has its route
+	if passes || b.needsOrigin(c, op.Topic) {
 		op.pushAlone(c, k, v, passes)
 		return
 	}

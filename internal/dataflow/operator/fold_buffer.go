@@ -28,6 +28,7 @@ type foldBuffer struct {
 	commitBuffer
 	headerInterner
 	bypass
+	limitChecker
 	env      *flow.Env
 	partials *partialSender // nil unless it emits partial aggregates
 
@@ -70,6 +71,17 @@ func (b *foldBuffer) mode() planhooks.Combining {
 		b.current = b.bypass.next()
 	}
 	return b.current
+}
+
+// needsOrigin reports whether the current record must keep its own metadata: a redriven one for its route, and one that the topic rejects
+// for its dead letter. In an accumulator, its time would also make the topic reject the other records. to may be nil.
+func (b *foldBuffer) needsOrigin(c *flow.Context, to *flow.Topic) bool {
+	if to != nil {
+		if _, rejection := b.checkLimits(c, to, flow.Bytes(b.key), nil); rejection != nil {
+			return true
+		}
+	}
+	return c.Route() != nil
 }
 
 // rowOf returns the row for b.key, of which the first keyBytes are the record key.

@@ -35,8 +35,8 @@ type partialSource struct {
 	processor *flow.PartialTarget
 }
 
-// Read implements flow.Source. A partial aggregate that cannot be read stops the task under every policy, unless its key is
-// at fault: then each of its records would have failed too.
+// Read implements flow.Source. A partial aggregate that cannot be read stops the task under every policy, unless it was redriven, or its
+// key is at fault: then each of its records would have failed too.
 func (s *partialSource) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	if !flow.IsPartial(rec.Headers) {
 		return s.Source.Read(c, rec)
@@ -44,9 +44,18 @@ func (s *partialSource) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	begin(c, rec, rec.Timestamp.UnixMilli())
 	ms, forwarded, err := s.readPartial(c, rec)
 	if c.Env.Partials.Records = 0; err != nil {
-		c.Reject(stopPolicy, s.node, flow.Undecodable, err, 1)
+		c.Reject(unreadablePartialPolicy(c), s.node, flow.Undecodable, err, 1)
 	}
 	return ms, forwarded
+}
+
+// unreadablePartialPolicy returns a redriven partial aggregate to its dead-letter topic. It may have been edited, and a release cannot
+// drain it beforehand.
+func unreadablePartialPolicy(c *flow.Context) *flow.Policy {
+	if route := c.Route(); route != nil && route.ReturnTo != "" {
+		return &flow.Policy{Action: flow.DeadLetter, Topic: route.ReturnTo}
+	}
+	return stopPolicy
 }
 
 func (s *partialSource) readPartial(c *flow.Context, rec *kgo.Record) (ms int64, forwarded bool, err error) {

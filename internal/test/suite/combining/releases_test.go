@@ -17,15 +17,19 @@ func folded(_ *stream.Topology, s amounts) {
 	s.GroupByKey().Aggregate("total", zero, add).Updates().To(out)
 }
 
+func failingMerge(_ *stream.Topology, s amounts) {
+	s.GroupByKey().AggregateCombined("total", zero, add, func(_, _ int64) int64 { panic("no merge") }).Updates().To(out)
+}
+
 // withPartialInFlight returns a stopped application that has processed 10 records, and has a partial aggregate of 100 more in its topic.
 func withPartialInFlight(t *testing.T) cluster {
 	c := newCluster(t)
 	c.send(10, 1)
 	require.NoError(t, c.run(job(summed)))
 	c.send(100, 1)
-	require.ErrorContains(t, c.run(job(func(_ *stream.Topology, s amounts) {
-		s.GroupByKey().AggregateCombined("total", zero, add, func(_, _ int64) int64 { panic("no merge") }).Updates().To(out)
-	})), "no merge")
+	err := c.run(job(failingMerge))
+	require.ErrorContains(t, err, "no merge")
+	require.ErrorContains(t, err, "a partial aggregate of 100 records")
 	c.send(1, 1)
 	return c
 }
