@@ -86,6 +86,7 @@ func joinStreams[K, L, R, O any](
 	requireFuncs(top, n, user)
 	top.declareRows(n, graph.JoinKeys, top.keyRows(typeOf[K](), ""), top.valueRows(typeOf[L](), "left"), top.valueRows(typeOf[R](), "right"))
 	n.Rows.Wrapper, n.Rows.Wait = graph.JoinWrapper, joinWait(w, self && kind == join.Inner)
+	n.Rows.Outer = [2]bool{kind.Keeps(join.Left), kind.Keeps(join.Right)}
 	check := n.Check
 	n.Check = func(n *graph.Node) error {
 		return errors.Join(check(n), top.describeJoin(n, typeOf[K](), typeOf[L](), typeOf[R]()))

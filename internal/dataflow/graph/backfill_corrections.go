@@ -13,7 +13,7 @@ func (p *Plan) CanCorrect(sink *Node) bool {
 // OtherWriter returns an operator that may write to a topic without being one of its sinks, or nil. A correction would delete its keys.
 func (p *Plan) OtherWriter(topic string) *Node {
 	for _, n := range p.Nodes {
-		routes := n.Op.Name == OpRoute.Name
+		routes := n.Kind == Sink && n.Topic == ""
 		if routes || deadLetterTopic([]*Node{n}) == topic {
 			return n
 		}

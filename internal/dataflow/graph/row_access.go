@@ -30,6 +30,7 @@ type RowAccess struct {
 	Session window.Session
 	Slide   window.Slide
 	Wait    state.Wait
+	Outer   [2]bool // the sides of a stream-stream join that emit their unmatched records
 
 	ForeignJoin *ForeignJoin // set on the stores and repartition sources of a foreign-key join
 	Ranking     *Ranking     // set on both stores of Top and Bottom
