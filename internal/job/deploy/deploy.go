@@ -207,10 +207,10 @@ func (d *deployment) mustRewrite() bool {
 		d.undone != nil && len(c.AppliedDrops)+len(d.undoneRevisions())+len(d.undoneCorrections()) > 0
 }
 
-// mustDrain reports whether records in flight would be counted twice, misplaced, or missed by a store or sink that stays.
+// mustDrain reports whether records in flight would be counted twice, misplaced, misread, or missed by a store or sink that stays.
 func (d *deployment) mustDrain() bool {
 	return d.comparison.Backfill != nil || slices.ContainsFunc(d.comparison.Changes, func(c inventory.Change) bool {
-		return c.Action == inventory.Rekeyed ||
+		return c.Action == inventory.Rekeyed || c.MustDrain ||
 			c.Role == inventory.Repartition && c.Topic == "" && d.deployed.FeedsAnyOf(c.Stored, d.comparison.Next.Outline)
 	})
 }

@@ -98,7 +98,7 @@ type Change struct {
 	// UnlessEmpty lists stored topics that the verdict takes to hold data, besides Stored. Facts.Empty may change it.
 	UnlessEmpty []string `json:"-"`
 	Erase       Erasure  `json:"-"` // a restore that writes the topic must do so
-	// MustDrain says that Facts.Unprocessed decides whether the topic is refused.
+	// MustDrain says that the topic stays, but is refused if it is in Facts.Unprocessed. A deployment drains it.
 	MustDrain bool `json:"-"`
 
 	newFields []string // zero in the stored values

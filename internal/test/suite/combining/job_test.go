@@ -93,6 +93,16 @@ func (c cluster) latest(topic string) map[string]int64 {
 	return rows
 }
 
+func (c cluster) awaitTotal(want int64) {
+	c.t.Helper()
+	kafkatest.Eventually(c.t, 2*time.Minute, func() error {
+		if got := c.latest(out.Name)["shop0"]; got != want {
+			return fmt.Errorf("the total is %d, not %d", got, want)
+		}
+		return nil
+	})
+}
+
 // traffic counts the data records that a job produces to its repartition topic. Read it after the job has ended.
 type traffic struct{ records, partials, inPartials int64 }
 

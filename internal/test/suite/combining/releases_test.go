@@ -2,12 +2,14 @@ package combining
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -70,10 +72,18 @@ func TestReleaseThatCannotMergeNeedsDrainedTopic(t *testing.T) {
 		err := c.run(job(folded))
 		require.ErrorIs(t, err, stream.ErrRefused)
 		require.ErrorContains(t, err, "cannot merge the partial aggregates of store total among them; start the previous version")
-		require.NoError(t, c.run(job(summed)))
+
+		previous := apptest.Start(t, c.build(job(summed), stream.Config{}).Run)
+		c.awaitTotal(111)
+		apptest.Start(t, c.build(job(folded), stream.Config{Deploy: t.TempDir()}).Run)
+		const sends = 200 // they outlast the deployment
+		for tick, i := time.Tick(50*time.Millisecond), 0; i < sends; i++ {
+			<-tick
+			c.send(2, 1)
+		}
+		previous.Stop()
 		c.send(1, 1)
-		require.NoError(t, c.run(job(folded)))
-		require.Equal(t, map[string]int64{"shop0": 112}, c.latest(out.Name))
+		c.awaitTotal(111 + 2*sends + 1)
 	})
 }
 
