@@ -122,6 +122,7 @@ type health struct {
 	failure     *Failure
 	open        bool       // pebble.Open has returned; until then, nothing would release a blocked call
 	committing  int        // number of batch commits in progress
+	ingesting   int        // how many of them are ingestions
 	stalled     bool       // a commit is in a write stall
 	hangs       bool       // a disk operation has exceeded hangsAfter
 	lastWarning time.Time  // time of the last slow-disk warning
@@ -272,6 +273,26 @@ func (h *health) commit(b pebbleBatch) error {
 	})
 }
 
+// ingest is wait for an ingestion. It can wait for a flush without a write stall, and then blocks all later commits.
+func (h *health) ingest(f func() error) error {
+	if failure := h.firstFailure(); failure != nil {
+		return failure
+	}
+	h.addIngesting(1)
+	return h.run(func() error {
+		defer h.addIngesting(-1)
+		return f()
+	})
+}
+
+func (h *health) addIngesting(n int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.committing += n
+	h.ingesting += n
+	h.changed.Broadcast()
+}
+
 func (h *health) addCommitting(n int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -287,11 +308,11 @@ func (h *health) setStalled(stalled bool) {
 }
 
 // drain waits for commits in progress and reports whether they finished, so that Pebble can be closed. A commit never
-// finishes if the disk hangs or if it is in a write stall after a failure.
+// finishes if the disk hangs, or if it waits for a flush after a failure: in a write stall, or because of an ingestion.
 func (h *health) drain() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for h.committing > 0 && !h.hangs && !(h.stalled && h.failure != nil) {
+	for h.committing > 0 && !h.hangs && !(h.failure != nil && (h.stalled || h.ingesting > 0)) {
 		h.changed.Wait()
 	}
 	if h.committing > 0 || h.hangs {

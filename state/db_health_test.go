@@ -3,10 +3,14 @@ package state
 import (
 	"bytes"
 	"log/slog"
+	"runtime"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
 )
 
@@ -40,4 +44,43 @@ func TestFlushInAWriteStallPreventsClosingPebble(t *testing.T) {
 		return release, nil
 	}))
 	require.False(t, h.drain())
+}
+
+// With all memtables in use, an ingestion waits for their flush, and later commits wait for the ingestion. Pebble reports no write stall.
+func TestCloseReturnsIfTheDiskFailsDuringAnIngestion(t *testing.T) {
+	full := make(chan struct{})
+	fault := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, ".sst") {
+			<-full
+			return syscall.ENOSPC
+		}
+		return nil
+	})}
+	db, err := Open(Options{Dir: "state", FS: errorfs.Wrap(vfs.NewMem(), fault), Logger: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	p, other, rows := lease(t, db, "table"), lease(t, db, "other"), []Change{{Key: "k", Value: []byte("v")}}
+	table, err := db.writeTable(func(w tableWriter) error { return w.Set(p.key(rowKind, "k"), nil) })
+	require.NoError(t, err)
+	fault.On()
+	for range 3 {
+		require.NoError(t, p.Restore(rows, Position{}, false))
+		_, err := pebbleOf(db).AsyncFlush()
+		require.NoError(t, err)
+	}
+	require.NoError(t, p.Restore(rows, Position{}, false))
+	results := make(chan error)
+	go func() { results <- p.ingest([]string{table}) }()
+	for pebbleOf(db).Metrics().MemTable.Count < 5 {
+		runtime.Gosched()
+	}
+	db.health.mu.Lock()
+	go func() { results <- other.Restore(rows, Position{}, false) }()
+	for before := db.health.committing; db.health.committing == before; {
+		db.health.changed.Wait()
+	}
+	db.health.mu.Unlock()
+	close(full)
+	require.ErrorIs(t, <-results, syscall.ENOSPC)
+	require.ErrorIs(t, <-results, syscall.ENOSPC)
+	require.NoError(t, db.Close())
 }

@@ -258,5 +258,5 @@ func (p *Partition) ingest(paths []string) error {
 		return errLeaseReleased
 	}
 	p.closeReader()
-	return p.db.health.wait(func() error { return pebbleOf(p.db).Ingest(context.Background(), paths) })
+	return p.db.health.ingest(func() error { return pebbleOf(p.db).Ingest(context.Background(), paths) })
 }
