@@ -68,7 +68,7 @@ func newJoinRun(t *testing.T, db *DB, seed uint64, seen map[string]int) *joinRun
 		saved: joinModel{rows: map[string]joinModelRow{}},
 		limits: joinfiles.Limits{
 			OpenFiles: 1 + r.IntN(8), SegmentBytes: 500 << r.IntN(6), BacklogBytes: math.MaxInt64, PageEntries: 2 + r.IntN(5),
-			HashMask: []uint64{3, math.MaxUint64, math.MaxUint64}[r.IntN(3)],
+			HashMask: []uint64{3, math.MaxUint64, math.MaxUint64}[r.IntN(3)], RingBytes: 16 << 10 << (seed % 8),
 		},
 	}
 }

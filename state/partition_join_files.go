@@ -71,6 +71,14 @@ func (p *Partition) openJoinFiles() (*joinFiles, error) {
 	return f, nil
 }
 
+// retireJoinCaches gives up the disk space of the clusters, which the partition's next owner cannot use.
+func (p *Partition) retireJoinCaches() {
+	if p.desc.isStreamJoin() {
+		p.db.joins.RetireRing(joinLogName(p.prefix, 0))
+		p.db.joins.RetireRing(joinLogName(p.prefix, 1))
+	}
+}
+
 // load opens the logs. It returns the encoded position of an earlier version, if there is one.
 func (f *joinFiles) load() (oldPosition []byte, _ error) {
 	p := f.part

@@ -135,3 +135,26 @@ func TestJoinPositionIsHiddenFromEarlierVersions(t *testing.T) {
 	require.NoError(t, err)
 	require.Nil(t, old)
 }
+
+func TestClustersAreDeletedWhenTheirTaskLeaves(t *testing.T) {
+	db := tempDB(t)
+	s := openPairs(t, db, 0)
+	for ms := range int64(400) {
+		s.Select([]byte{byte(ms % 20)})
+		require.NoError(t, s.Add(0, ms, nil, make([]byte, 200), nil, false))
+	}
+	writeJoinRow(t, s, 1)
+	_, err := s.Evict(math.MaxInt64)
+	require.NoError(t, err)
+	before := db.joins.Bytes()
+	s.Select([]byte{0})
+	s.Seek(0, 0, 400)
+	for range 21 {
+		_, err := s.Next()
+		require.NoError(t, err)
+	}
+	require.Greater(t, db.joins.Bytes(), before)
+	s.part.Release()
+	require.NoError(t, db.Checkpoint())
+	require.Equal(t, before, db.joins.Bytes())
+}

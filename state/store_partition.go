@@ -53,6 +53,9 @@ func (p *Partition) Release() {
 	p.held = false
 	p.closeReader()
 	p.spill.remove()
+	if held {
+		p.retireJoinCaches()
+	}
 	p.mu.Unlock()
 	if held {
 		p.view.release()

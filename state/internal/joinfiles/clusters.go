@@ -9,7 +9,7 @@ import (
 // that has needed many reads copies its rows to one frame, a cluster, from which the next lookup of the key takes those that it needs.
 //
 // The index alone decides which rows a lookup returns, and the row at an address never changes, so a cluster cannot be out of date. The
-// file is a ring. It is never synced, and no manifest lists it.
+// file is a ring. It is never synced, and no manifest lists it. The Dir may delete it at any time, so a failed read is a cache miss.
 type clusters struct {
 	file   *file // nil until the first write
 	byHash map[uint64]cluster
@@ -36,7 +36,6 @@ type cluster struct {
 const (
 	clusterBytes    = 96 // memory per key, with the overhead of the map
 	maxClusterBytes = 1 << 20
-	maxRingBytes    = 1 << 30
 
 	// A cluster is written once the reads that it would have saved have cost about as much as the write.
 	minClusterReads = 6
@@ -56,18 +55,19 @@ func (c *clusters) shrink(limit int64) {
 }
 
 // begin starts a lookup, and reads the key's cluster if that may have some of its rows.
-func (c *clusters) begin(hash uint64, times span) (err error) {
+func (c *clusters) begin(hash uint64, times span) {
 	c.unread, c.next, c.times = nil, append(c.next[:0], make([]byte, checksumBytes)...), emptySpan
 	found, ok := c.byHash[hash]
 	isOverwritten := found.lap < c.lap && found.offset < c.head
 	if !ok || isOverwritten || !found.times.overlaps(times) {
-		return nil
+		return
 	}
-	c.frame, err = c.file.readFrame(c.frame, found.offset, found.length)
-	if err == nil {
-		c.unread = c.frame[checksumBytes:]
+	frame, err := c.file.readFrame(c.frame, found.offset, found.length)
+	if err != nil {
+		c.file, c.byHash = nil, nil
+		return
 	}
-	return err
+	c.frame, c.unread = frame, frame[checksumBytes:]
 }
 
 // find returns the copy of a row, or nil. The entries of a lookup must ascend.
@@ -112,10 +112,16 @@ func (c *clusters) end(hash uint64, reads int, rows *segments) {
 }
 
 func (c *clusters) write(hash uint64, rows *segments) {
-	if c.file == nil {
-		c.file, c.latest = rows.owner.dir.newFile(rows.owner.name, ".cache"), c.times.hi
+	dir, log, size := rows.owner.dir, rows.owner.name, int64(len(c.next))
+	limit, ok := dir.ringLimit(log, c.file)
+	if !ok {
+		*c = clusters{file: dir.newRing(log), latest: c.times.hi, next: c.next, times: c.times}
+		limit, _ = dir.ringLimit(log, c.file)
 	}
-	if c.head >= min(2*rows.bytes(), maxRingBytes) {
+	if size > limit {
+		return
+	}
+	if c.head >= 2*rows.bytes() || c.head+size > limit {
 		maps.DeleteFunc(c.byHash, func(_ uint64, old cluster) bool { return old.lap < c.lap })
 		c.lap, c.head = c.lap+1, 0
 	}
@@ -128,5 +134,5 @@ func (c *clusters) write(hash uint64, rows *segments) {
 		c.byHash = map[uint64]cluster{}
 	}
 	c.byHash[hash] = cluster{lap: c.lap, offset: c.head, length: len(c.next), times: c.times}
-	c.head, c.latest = c.head+int64(len(c.next)), max(c.latest, c.times.hi)
+	c.head, c.latest = c.head+size, max(c.latest, c.times.hi)
 }

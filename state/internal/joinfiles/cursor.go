@@ -45,7 +45,7 @@ func (l *Log) Seek(from []byte, until int64) *Cursor {
 	c.usesClusters = c.err == nil && len(c.sources) > 0 && target.time < until
 	if c.usesClusters {
 		l.rows.recent.reads = 0
-		c.err = l.clusters.begin(c.hash, span{target.time, until})
+		l.clusters.begin(c.hash, span{target.time, until})
 	}
 	return c
 }

@@ -22,6 +22,7 @@ type Limits struct {
 	OpenFiles    int
 	SegmentBytes int64 // least size of a full segment
 	BacklogBytes int64 // see Dir.TakeBacklog
+	RingBytes    int64 // of the clusters of all logs
 
 	// These are part of the file format.
 	PageEntries int // index entries per page, and pages per section
@@ -36,8 +37,12 @@ type Dir struct {
 	path   string
 	credit atomic.Int64 // bytes of filters that may be loaded; see run.loadSummary
 
+	syncMu  sync.Mutex // held during Sync
+	syncErr error
+
 	mu       sync.Mutex                 // guards the fields below, and those of the files; never held during I/O
 	logs     map[string]map[int64]*file // by name and file number
+	rings    map[string]*file           // the file of clusters among those, by log
 	open     map[*file]vfs.File
 	unsynced map[*file]int64 // the value of writes after the file's last write
 	writes   int64
@@ -52,8 +57,11 @@ var fileName = regexp.MustCompile(`^(.+)-(\d{1,18})\.(rows|index|cache)$`)
 // OpenDir lists the files in path. The directory is created with its first file.
 func OpenDir(files vfs.FS, path string) (*Dir, error) {
 	d := &Dir{
-		Limits: Limits{OpenFiles: 512, SegmentBytes: 2 << 20, BacklogBytes: 256 << 20, PageEntries: 128, HashMask: 1<<64 - 1},
-		fs:     files, path: path, logs: map[string]map[int64]*file{}, open: map[*file]vfs.File{}, unsynced: map[*file]int64{},
+		Limits: Limits{
+			OpenFiles: 512, SegmentBytes: 2 << 20, BacklogBytes: 256 << 20, RingBytes: 4 << 30, PageEntries: 128, HashMask: 1<<64 - 1,
+		},
+		fs: files, path: path, logs: map[string]map[int64]*file{}, open: map[*file]vfs.File{}, unsynced: map[*file]int64{},
+		rings: map[string]*file{},
 	}
 	names, err := files.List(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -89,6 +97,10 @@ func (d *Dir) add(log string, number int64, name string) *file {
 func (d *Dir) newFile(log, extension string) *file {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	return d.addNext(log, extension)
+}
+
+func (d *Dir) addNext(log, extension string) *file {
 	return d.add(log, d.last+1, log+"-"+strconv.FormatInt(d.last+1, 10)+extension)
 }
 
@@ -140,13 +152,21 @@ const minFileBacklog = 64 << 10
 func (d *Dir) retain(log string, keep map[*file]bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for number, f := range d.logs[log] {
+	for _, f := range d.logs[log] {
 		if !keep[f] {
-			delete(d.logs[log], number)
-			d.obsolete = append(d.obsolete, f)
-			d.backlog += max(f.size, minFileBacklog)
+			d.retire(log, f)
 		}
 	}
+}
+
+// retire makes a file obsolete. The caller holds d.mu.
+func (d *Dir) retire(log string, f *file) {
+	d.obsolete = append(d.obsolete, f)
+	d.backlog += max(f.size, minFileBacklog)
+	if d.rings[log] == f {
+		delete(d.rings, log)
+	}
+	delete(d.logs[log], f.number)
 	if len(d.logs[log]) == 0 {
 		delete(d.logs, log)
 	}
@@ -185,7 +205,18 @@ func (d *Dir) Checkpoint(flush func() error) error {
 const concurrentSyncs = 16
 
 // Sync makes all finished writes durable. It must precede the write that makes a manifest durable.
+//
+// A failure is permanent, because the operating system may report a lost write to only one caller.
 func (d *Dir) Sync() error {
+	d.syncMu.Lock()
+	defer d.syncMu.Unlock()
+	if d.syncErr == nil {
+		d.syncErr = d.syncWritten()
+	}
+	return d.syncErr
+}
+
+func (d *Dir) syncWritten() error {
 	d.mu.Lock()
 	files, writes := slices.Collect(maps.Keys(d.unsynced)), d.writes
 	created := slices.ContainsFunc(files, func(f *file) bool { return !f.listed })

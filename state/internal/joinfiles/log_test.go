@@ -136,6 +136,7 @@ func TestOverwrittenClustersAreNotRead(t *testing.T) {
 		f.requireRows(matches, random.IntN(keys), 0, matches*keys-1)
 	}
 	require.Greater(t, f.log.clusters.lap, 1)
+	require.Empty(t, f.obsolete, "a failed read has replaced the ring")
 }
 
 func TestFilesStayFewWhileMergesSpanRestarts(t *testing.T) {
@@ -178,4 +179,54 @@ func BenchmarkLookup(b *testing.B) {
 			}
 		})
 	}
+}
+
+// fillRing appends scattered rows, and looks up all of them.
+func (f *fixture) fillRing() {
+	const keys, matches = 100, 20
+	if f.log.End() == 0 {
+		f.value = make([]byte, 100)
+		f.append(0, keys*matches, func(i int) int { return i % keys })
+	}
+	for key := range keys {
+		f.requireRows(matches, key, 0, keys*matches)
+	}
+}
+
+func TestRingsShareOneLimit(t *testing.T) {
+	f := newFixture(t, vfs.NewMem(), "joins")
+	f.Limits.RingBytes = 400_000
+	logs := make([]*Log, 9)
+	for i := range logs {
+		logs[i], _ = f.Open(fmt.Sprint("log", i), nil, f.log.owner.guard)
+	}
+	for i := range 2 * len(logs) {
+		f.log = logs[i%len(logs)]
+		f.fillRing()
+		require.NotEmpty(t, f.log.clusters.byHash, "every log gets a share")
+		require.NoError(t, f.Checkpoint(func() error { return nil }))
+		rings := f.Bytes()
+		for _, l := range logs {
+			rings -= l.rows.bytes()
+		}
+		require.LessOrEqual(t, rings, f.Limits.RingBytes)
+	}
+}
+
+func TestCorruptClusterIsACacheMiss(t *testing.T) {
+	f := newFixture(t, vfs.NewMem(), "joins")
+	f.fillRing()
+	require.NoError(t, f.log.clusters.file.write([]byte("damage"), 10))
+	f.fillRing()
+}
+
+// Linux reports a lost write to only one sync.
+func TestSyncNeverSucceedsAfterAFailure(t *testing.T) {
+	fault := &errorfs.Toggle{Injector: errorfs.ErrInjected}
+	f := newFixture(t, errorfs.Wrap(vfs.NewMem(), fault), "joins")
+	f.append(0, 1, distinct)
+	fault.On()
+	require.Error(t, f.Sync())
+	fault.Off()
+	require.Error(t, f.Sync())
 }
