@@ -23,6 +23,7 @@ func TestHistoryDecidesWhetherAFailureIsSettled(t *testing.T) {
 		"pending in a call":       {topic: "in", route: Route{Site: at("", 9), Waits: true}, doubt: true},
 		"in a lane":               {topic: "in", route: Route{Site: at("", 10)}, doubt: true},
 		"after the savepoint":     {topic: "in", route: Route{Site: at("", 20)}, settled: true},
+		"edited and read again":   {topic: "in", route: Route{Site: Failure{Format: RouteFormat, Offset: 20, Edited: true}}, doubt: true},
 		"after the restore":       {topic: "in", route: Route{Site: at("restored", 20)}},
 		"in an abandoned epoch":   {topic: "in", route: Route{Site: at("undone", 0)}, settled: true},
 		"in an unknown epoch":     {topic: "in", route: Route{Site: at("other", 0)}, doubt: true},
@@ -34,6 +35,9 @@ func TestHistoryDecidesWhetherAFailureIsSettled(t *testing.T) {
 		c := &Context{Env: &Env{History: history}, Source: &kgo.Record{Topic: test.topic, Headers: []kgo.RecordHeader{
 			{Key: HeaderFirstSeen, Value: []byte(test.firstSeen)}, {Key: HeaderOrigin, Value: []byte(PlaceOf(test.topic, 0, 25, 0))},
 		}}}
+		if test.route.Site.Digest = Digest(c.Source.Key, c.Source.Value); test.route.Site.Format == 0 {
+			c.inferEpoch(&test.route.Site)
+		}
 		c.applyHistory(&test.route)
 		require.Equal(t, test.settled, test.route.Settled, name)
 		require.Equal(t, test.doubt, test.route.Doubt != "", name)
