@@ -42,7 +42,7 @@ func TestPlanAndWhyAgreeOnJobThatCannotStart(t *testing.T) {
 
 	pinned := stream.New(w.app)
 	pinned.Stream(paymentsOf(w.app)).SelectKey(Payment.merchant).Map(Payment.cents).Repartition("pinned", stream.Partitions(partitions)).
-		GroupByKey().Reduce("totals", add).Updates().To(outputOf(w.app))
+		GroupByKey().Aggregate("totals", zero, add).Updates().To(outputOf(w.app))
 	out, err := w.plan(pinned)
 	require.Equal(t, command.Exit(4), err, out)
 	require.Contains(t, out, "all of its inputs are new")
