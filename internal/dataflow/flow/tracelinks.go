@@ -23,27 +23,11 @@ const MaxLinks = 16
 // Linked returns an aggregate's headers after a record is added: the correlation IDs and span links of earlier inputs,
 // then the record's headers. If there is nothing to link, it returns record without allocating.
 func Linked(row, record []kgo.RecordHeader) []kgo.RecordHeader {
-	ids, spans := 0, 0
-	for i := range row {
-		switch h := &row[i]; {
-		case isNewID(h, record):
-			ids++
-		case isNewSpan(h, record):
-			spans++
-		}
-	}
+	ids, spans := countNew(row, record)
 	if ids+spans == 0 {
 		return record
 	}
-	ownIDs, ownSpans := 0, 0 // several, if the record is an aggregate too
-	for i := range record {
-		switch h := &record[i]; {
-		case isNewID(h, nil):
-			ownIDs++
-		case isNewSpan(h, nil):
-			ownSpans++
-		}
-	}
+	ownIDs, ownSpans := countNew(record, nil) // several, if the record is an aggregate too
 	skipIDs, skipSpans := ids+max(ownIDs, 1)-MaxLinks, spans+max(ownSpans, 1)-MaxLinks
 	list := make([]kgo.RecordHeader, 0, ids+spans+len(record))
 	for i := range row {
@@ -59,6 +43,19 @@ func Linked(row, record []kgo.RecordHeader) []kgo.RecordHeader {
 		}
 	}
 	return append(list, record...)
+}
+
+// countNew counts the correlation IDs and the spans among headers that the record does not have.
+func countNew(headers, record []kgo.RecordHeader) (ids, spans int) {
+	for i := range headers {
+		switch h := &headers[i]; {
+		case isNewID(h, record):
+			ids++
+		case isNewSpan(h, record):
+			spans++
+		}
+	}
+	return ids, spans
 }
 
 // isNewID reports whether h is a correlation id that the record does not have.
