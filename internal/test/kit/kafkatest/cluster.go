@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Cluster is a real multi-node Kafka in which every node is both broker and controller. All topics, including the
@@ -116,16 +116,15 @@ func (c *Cluster) Close() {
 
 // InSync waits until all replicas of all partitions are in sync, so that a node can safely be stopped.
 func (c *Cluster) InSync(ctx context.Context) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...), kgo.RetryTimeout(5*time.Second))
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...))
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	admin := kadm.NewClient(client)
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		why := c.lagging(ctx, admin)
+		why := c.lagging(ctx, client)
 		if why == nil {
 			return nil
 		}
@@ -137,19 +136,24 @@ func (c *Cluster) InSync(ctx context.Context) error {
 	}
 }
 
-// lagging returns an error if a node is missing or a partition is under-replicated.
-func (c *Cluster) lagging(ctx context.Context, admin *kadm.Client) error {
-	all, err := admin.Metadata(ctx)
-	if err != nil {
-		return err
-	}
-	if len(all.Brokers) < len(c.Nodes) {
-		return fmt.Errorf("%d of %d nodes are registered", len(all.Brokers), len(c.Nodes))
-	}
-	for _, topic := range all.Topics {
-		for _, p := range topic.Partitions {
-			if len(p.ISR) < len(p.Replicas) || p.Leader < 0 {
-				return fmt.Errorf("%s, partition %d: of the replicas %v, %v are in sync", topic.Topic, p.Partition, p.Replicas, p.ISR)
+// lagging returns an error if any node finds another missing, or a partition under-replicated. One answer would not do: a node that was cut
+// off still has the metadata from before, in which all is in sync.
+func (c *Cluster) lagging(ctx context.Context, client *kgo.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	for _, node := range client.SeedBrokers() {
+		all, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, node)
+		if err != nil {
+			return err
+		}
+		if len(all.Brokers) < len(c.Nodes) {
+			return fmt.Errorf("%d of %d nodes are registered", len(all.Brokers), len(c.Nodes))
+		}
+		for _, topic := range all.Topics {
+			for _, p := range topic.Partitions {
+				if len(p.ISR) < len(p.Replicas) || p.Leader < 0 {
+					return fmt.Errorf("%s, partition %d: of the replicas %v, %v are in sync", *topic.Topic, p.Partition, p.Replicas, p.ISR)
+				}
 			}
 		}
 	}

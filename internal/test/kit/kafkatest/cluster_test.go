@@ -56,16 +56,16 @@ func testCluster(t *testing.T) {
 	requireAvailable()
 
 	client := NewClient(t, c.Addrs(), kgo.Dialer(Through(5)))
-	answers := func(node int) error {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	answers := func(node int, within time.Duration) error {
+		ctx, cancel := context.WithTimeout(t.Context(), within)
 		defer cancel()
-		_, err := client.Broker(node).Request(ctx, kmsg.NewPtrMetadataRequest())
+		_, err := client.SeedBrokers()[node-1].Request(ctx, kmsg.NewPtrMetadataRequest()) // a node ID would need metadata from any node
 		return err
 	}
-	require.NoError(t, client.Ping(t.Context()))
+	require.NoError(t, answers(3, helperTimeout))
 	heal := c.Sever(Client(5), 3)
-	require.ErrorIs(t, answers(3), context.DeadlineExceeded)
-	require.NoError(t, answers(2))
+	require.ErrorIs(t, answers(3, time.Second), context.DeadlineExceeded)
+	require.NoError(t, answers(2, helperTimeout))
 	heal()
-	Eventually(t, helperTimeout, func() error { return answers(3) })
+	Eventually(t, helperTimeout, func() error { return answers(3, helperTimeout) })
 }
