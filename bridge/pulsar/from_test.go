@@ -33,7 +33,18 @@ func newDriver(t *testing.T, partitions int) *driver {
 	return &driver{testTopic: newTopic(t, partitions)}
 }
 
-func (d *driver) tryOpen(opts ...FromOption) error {
+// tryOpen returns nil or a permanent error. Like Ingest, it retries after any other.
+func (d *driver) tryOpen(opts ...FromOption) (err error) {
+	kafkatest.Eventually(d.t, timeout, func() error {
+		if err = d.openOnce(opts...); stream.IsPermanent(err) {
+			return nil
+		}
+		return err
+	})
+	return err
+}
+
+func (d *driver) openOnce(opts ...FromOption) error {
 	if d.source != nil {
 		d.close()
 	}
@@ -151,7 +162,7 @@ func TestFromContinuesASubscriptionOnlyWithoutOtherConsumers(t *testing.T) {
 	other, err := d.client.Subscribe(pulsargo.ConsumerOptions{Topic: d.name, SubscriptionName: subscription, AckWithResponse: true})
 	require.NoError(t, err)
 	require.NoError(t, other.AckID(pulsargo.NewMessageID(d.ledgers().cursor.Ledger, 3, -1, 0)))
-	servertest.RequireTransient(t, d.tryOpen(), "must have no other consumer")
+	servertest.RequireTransient(t, d.openOnce(), "must have no other consumer")
 	other.Close()
 	d.open()
 	d.expect("cde")

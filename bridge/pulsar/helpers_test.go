@@ -4,6 +4,7 @@ package pulsar
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -73,8 +74,11 @@ func (o *testTopic) publish(options pulsargo.ProducerOptions, messages ...*pulsa
 	o.t.Helper()
 	options.Topic, options.BatchingMaxPublishDelay, options.SendTimeout = o.name+options.Topic, never, timeout
 	options.MaxPendingMessages = len(messages) + 100
-	p, err := o.client.CreateProducer(options)
-	require.NoError(o.t, err)
+	var p pulsargo.Producer
+	kafkatest.Eventually(o.t, timeout, func() (err error) { // the client drops its connection while a topic is being loaded
+		p, err = o.client.CreateProducer(options)
+		return err
+	})
 	defer p.Close()
 	errs := make(chan error, len(messages))
 	for _, m := range messages {
@@ -106,12 +110,16 @@ func (o *testTopic) stored() (messages []pulsargo.Message) {
 	ctx, cancel := context.WithTimeout(o.t.Context(), timeout)
 	defer cancel()
 	for _, name := range names {
+		var last struct{ LedgerID, EntryID int64 } // Reader.HasNext would report a failed request as the end
+		_, partition, _ := strings.Cut(name, o.name)
+		require.NoError(o.t, json.Unmarshal([]byte(o.admin("GET", partition+"/lastMessageId", "")), &last))
 		reader, err := o.client.CreateReader(pulsargo.ReaderOptions{Topic: name, StartMessageID: pulsargo.EarliestMessageID()})
 		require.NoError(o.t, err)
-		for reader.HasNext() {
+		for done := last.EntryID < 0; !done; {
 			m, err := reader.Next(ctx)
 			require.NoError(o.t, err)
-			messages = append(messages, m)
+			id := m.ID()
+			messages, done = append(messages, m), id.LedgerID() == last.LedgerID && id.EntryID() == last.EntryID && id.BatchIdx() >= id.BatchSize()-1
 		}
 		reader.Close()
 	}
