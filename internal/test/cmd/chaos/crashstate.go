@@ -22,6 +22,8 @@ import (
 type tail struct {
 	recent int64 // offsets committed within the checkpoint age before the kill
 	lags   []lag
+	// hasNewTask says that a task is left out, because it has run for less than the age: its restore may not be checkpointed yet.
+	hasNewTask bool
 }
 
 // A lag compares a store's recorded position with its changelog partition.
@@ -74,6 +76,10 @@ func (g *harness) inspect(s *childapp.Instance, k killed) (*tail, clone, error) 
 	for id := range k.tasks {
 		var task struct{ Sub, Partition int32 }
 		if json.Unmarshal([]byte(id), &task) != nil {
+			continue
+		}
+		if k.at.Sub(g.ledger.runsSince(s.Process.Name, id)) < g.age+slack {
+			t.hasNewTask = true
 			continue
 		}
 		for _, d := range g.app.stores {

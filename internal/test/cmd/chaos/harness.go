@@ -180,8 +180,8 @@ func (g *harness) recordKilledState(s *childapp.Instance, k *killed) {
 		}
 		return
 	}
-	if k.at.Sub(s.Began) > g.age { // a younger process may not have checkpointed yet
-		k.tail = t
+	if t != nil {
+		k.tail, g.lags = t, append(g.lags, t.lags...)
 	}
 	if c.ends != nil && len(g.audits) < maxAudits && g.rng.IntN(3) == 0 {
 		g.audits = append(g.audits, c)
@@ -205,8 +205,7 @@ func (g *harness) awaitRestart(ctx context.Context, s *childapp.Instance, k kill
 	_, last := p.Tasks()
 	b := &restartStats{TasksMs: max(last.Sub(p.Began).Milliseconds(), 0), Replayed: int64(p.Now().Replayed)}
 	if t := k.tail; t != nil && !k.wiped {
-		b.Recent, b.withState = t.recent, len(t.lags) > 0
-		g.lags = append(g.lags, t.lags...)
+		b.Recent, b.withState = t.recent, len(t.lags) > 0 && !t.hasNewTask
 	}
 	l.Back = b
 	return nil

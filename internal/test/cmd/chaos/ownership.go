@@ -36,6 +36,18 @@ func (l *ledger) note(at time.Time, what childapp.EventKind, name, task string) 
 	l.events = append(l.events, event{at, what, name, task})
 }
 
+// runsSince returns when a process last started a task, or was paused, resumed or disconnected.
+func (l *ledger) runsSince(process, task string) (since time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range l.events {
+		if e.process == process && e.at.After(since) && (e.what == childapp.Doubtful || (e.what == childapp.Runs && e.task == task)) {
+			since = e.at
+		}
+	}
+	return since
+}
+
 // A verdict is the result of checking the ledger.
 type verdict struct {
 	begun     int      // task starts

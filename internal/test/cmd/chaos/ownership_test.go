@@ -63,3 +63,14 @@ func TestExpelled(t *testing.T) {
 	require.Len(t, v.expelled, 1)
 	require.Contains(t, v.expelled[0], "b1")
 }
+
+func TestTaskRunsSinceItsLastStartOrPause(t *testing.T) {
+	l := &ledger{}
+	l.note(time.Unix(5, 0), childapp.Runs, "a1", "1_0")
+	l.note(time.Unix(1, 0), childapp.Runs, "a1", "1_0")
+	l.note(time.Unix(1, 0), childapp.Runs, "a1", "1_1")
+	l.note(time.Unix(3, 0), childapp.Doubtful, "a1", "")
+	l.note(time.Unix(9, 0), childapp.Doubtful, "b1", "")
+	require.Equal(t, time.Unix(5, 0), l.runsSince("a1", "1_0"))
+	require.Equal(t, time.Unix(3, 0), l.runsSince("a1", "1_1"))
+}
