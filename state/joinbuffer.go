@@ -52,7 +52,7 @@ type Buffer[V any] struct {
 
 	keys    map[string]*Buffered[V]
 	arenas  [2]keys.Arena // row keys, per side: the rows of one side are freed roughly in arrival order
-	due     wheel[V]      // all cached rows, by due time
+	due     dueQueue[V]   // all cached rows, by due time
 	evicted keys.Filter   // keys that may have rows in Pebble but not in the cache
 
 	cursors [2]indexCursor // by side
@@ -96,7 +96,6 @@ func OpenBuffer[V any](p *Partition, log Changelog, value serde.Serde[V], w Wait
 	if err := openWriteback(&s.Writeback, p, log, value); err != nil {
 		return nil, err
 	}
-	s.due = newWheel[V](max(w.Reach[0], w.Reach[1]))
 	s.closedBelow = s.openFrom(s.closedTo)
 	s.wb.hooks = hooks{
 		start:          func(k string) int64 { return keys.DecodeTime(k[max(0, len(k)-12):]) },
@@ -252,7 +251,7 @@ func (s *Buffer[V]) drop(g *Buffered[V]) {
 func (s *Buffer[V]) dropRow(side int, r *Row[V]) {
 	s.cursors[side].rewind(sideIndexKey(side, r.Start, r.key))
 	var zero V
-	r.Value, r.Headers = zero, nil // the wheel may reference the row for a long time
+	r.Value, r.Headers = zero, nil // the queue may reference the row for a long time
 	r.status |= dead
 	s.wb.resize(baseOf(r), 0)
 	s.due.noteEvicted()

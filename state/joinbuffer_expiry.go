@@ -36,12 +36,9 @@ func (s *Buffer[V]) openFrom(watermark int64) string {
 
 // Deadline returns a lower bound for the watermark at which the next row expires, or MaxInt64 if there are no rows.
 func (s *Buffer[V]) Deadline() int64 {
-	d, next := int64(math.MaxInt64), s.due.next
-	if s.quiet(0) {
-		next = s.due.lowerBound
-	}
-	if due, ok := next(); ok {
-		d = s.waits.closesAt(due)
+	d := int64(math.MaxInt64)
+	if next, ok := s.due.first(); ok {
+		d = s.waits.closesAt(next.due)
 	}
 	for side, cursor := range s.cursors {
 		if cursor.valid {
@@ -110,7 +107,7 @@ func (s *Buffer[V]) closeInOrder(watermark int64, limit int, visit func(*Row[V])
 
 // isDue reports whether any row must be visited at the watermark.
 func (s *Buffer[V]) isDue(watermark int64) bool {
-	if due, ok := s.due.next(); ok && s.waits.closesAt(due) <= watermark {
+	if next, ok := s.due.first(); ok && s.waits.closesAt(next.due) <= watermark {
 		return true
 	}
 	for side, cursor := range s.cursors {
@@ -192,35 +189,11 @@ func (s *Buffer[V]) quiet(watermark int64) bool {
 	return s.waits.Quiet == [2]bool{true, true} && watermark < math.MaxInt64
 }
 
-// closeQuietly closes the cached rows that expire at or before the watermark. Order does not matter, so it skips
-// sorting and removes the rows of a key together.
+// closeQuietly closes the cached rows that expire at or before the watermark.
 func (s *Buffer[V]) closeQuietly(watermark int64) {
-	due := watermark - s.waits.closesAt(0)
-	if due > watermark { // underflow
-		return
+	for next, ok := s.due.first(); ok && s.waits.closesAt(next.due) <= watermark; next, ok = s.due.first() {
+		s.due.remove()
+		s.forget(next.row, next.group)
+		s.wb.closing = true
 	}
-	closed := 0
-	removed := s.due.take(due, func(e wheelEntry[V]) {
-		if !e.row.status.has(dead) {
-			closed += s.closeDue(e.group, due)
-		}
-	})
-	s.due.dead -= removed - closed // the difference is evicted rows
-	s.wb.closing = s.wb.closing || closed > 0
-}
-
-// closeDue closes the rows of a key that are due at or before due, and returns their count.
-func (s *Buffer[V]) closeDue(g *Buffered[V], due int64) (closed int) {
-	for side, rows := range g.Rows {
-		n := 0
-		for n < len(rows) && rows[n].Last <= due {
-			s.markClosed(rows[n])
-			rows[n] = nil
-			n++
-		}
-		g.Rows[side] = rows[n:]
-		closed += n
-	}
-	s.uncacheIfEmpty(g)
-	return closed
 }
