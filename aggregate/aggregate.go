@@ -10,7 +10,7 @@ import (
 type Aggregate[V, A any] struct {
 	calls    *sync.Pool // of *call[V, A]
 	open     func() step[V, A]
-	merge    func(into *A, other A)
+	merge    func(into, other *A)
 	clone    func(A) A      // nil if assignment makes an independent copy
 	fields   func(*A) []any // pointers to the fields that it writes; nil if it writes all of A
 	names    []string       // of the function that writes each of those fields; they are stored
@@ -30,11 +30,12 @@ type step[V, A any] interface {
 	update(a *A, t terms[A], ch *rowChange[V]) bool
 }
 
-// call is pooled scratch space for one Add, Remove or Update.
+// call is pooled scratch space for one Add, Remove, Merge or Update.
 type call[V, A any] struct {
 	a    A
 	step step[V, A]
 
+	other  A            // used by Merge
 	change rowChange[V] // used by Update
 	extra  []A
 }
@@ -76,7 +77,8 @@ func newWithUpdater[V, X, A any](u updater[V, A], d Definition[V, X, A]) Aggrega
 	}
 	return withPool(Aggregate[V, A]{
 		open:  func() step[V, A] { return &definitionStep[V, X, A]{def: d, updater: u} },
-		merge: d.Merge, clone: d.Clone, inverse: d.TakeOut != nil, commutes: d.Exact, exact: d.Exact, names: []string{"custom"},
+		merge: func(into, other *A) { d.Merge(into, *other) },
+		clone: d.Clone, inverse: d.TakeOut != nil, commutes: d.Exact, exact: d.Exact, names: []string{"custom"},
 	})
 }
 
@@ -175,7 +177,12 @@ func (g Aggregate[V, A]) fold(a A, take func(*call[V, A])) A {
 // Merge returns the combination of the accumulators a and b, where b covers later records than a. Slices and maps in a
 // may be modified in place; use [Aggregate.Join] to keep a unchanged.
 func (g Aggregate[V, A]) Merge(a, b A) A {
-	g.merge(&a, b)
+	c := g.calls.Get().(*call[V, A]) // the addresses of a and b would escape
+	c.a, c.other = a, b
+	g.merge(&c.a, &c.other)
+	var zero A
+	a, c.a, c.other = c.a, zero, zero
+	g.calls.Put(c)
 	return a
 }
 

@@ -22,7 +22,7 @@ func Into[V, S, A any](field func(*S) *A, a Aggregate[V, A]) Aggregate[V, S] {
 	}
 	g := Aggregate[V, S]{
 		open:  func() step[V, S] { return &fieldStep[V, S, A]{field: field, inner: a.open()} },
-		merge: func(into *S, other S) { a.merge(field(into), *field(&other)) },
+		merge: func(into, other *S) { a.merge(field(into), field(other)) },
 		fields: func(s *S) []any {
 			if a.fields == nil {
 				return []any{field(s)}
@@ -74,7 +74,7 @@ func All[V, S any](parts ...Aggregate[V, S]) Aggregate[V, S] {
 		}
 		return steps
 	}
-	g.merge = func(into *S, other S) {
+	g.merge = func(into, other *S) {
 		for _, p := range parts {
 			p.merge(into, other)
 		}

@@ -17,7 +17,7 @@ type Fold[V, A any] struct {
 	Add func(a A, v V, ms int64, existed bool) A
 	// Merge combines the aggregates of two sessions or window slices; a is the earlier one.
 	Merge func(a, b A) A
-	// Combine adds the partial aggregate b to a. It is nil if there are none.
+	// Combine adds the partial aggregate b to a. It is nil if there are none, as for Reduce, whose Merge depends on the order.
 	Combine func(a, b A) A
 	// Atomic is set if a failed Add leaves a unchanged.
 	Atomic bool
