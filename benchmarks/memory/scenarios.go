@@ -41,6 +41,7 @@ var scenarios = []scenario{
 	{name: "join-distinct", records: 200_000, outputs: 100_000, record: joinRecord(200_000), build: pairs},
 	{name: "join-one-key", records: 200_000, outputs: 100_000, record: joinRecord(1), build: pairs},
 	{name: "join-backlog", records: 4_000_000, outputs: 20_000, record: backlogRecord, build: sampledPairs, partitions: 32, limitMiB: 128},
+	{name: "combining", records: 4_000_000, outputs: 1_000_000, record: repeatedRecord, build: regroupedCounts, partitions: 256},
 	{name: "fan-out", records: 1, outputs: 40_000, record: smallRecord, build: copies},
 	openSagas("sagas-40k", 40_000, 512),
 	openSagas("sagas-250k", 250_000, 128),
@@ -91,6 +92,17 @@ func backlogRecord(name string, i int) *kgo.Record {
 		r.Value = []byte("sampled")
 	}
 	return r
+}
+
+// repeatedRecord returns four records for each key, which makes combining worthwhile.
+func repeatedRecord(name string, i int) *kgo.Record {
+	key := fmt.Append(nil, i/4)
+	return &kgo.Record{Topic: name + ".left", Key: key, Value: key, Timestamp: start}
+}
+
+func regroupedCounts(left, _ func() input) stream.Stream[string, int64] {
+	return left().GroupBy("groups", func(b []byte) string { return "group " + string(b) }).Windowed(window.Tumbling(time.Hour)).
+		Count("counts").Final().SelectKeyRecord(plainKey[int64])
 }
 
 // sampledPairs has little state. Its memory goes to the records of tasks that wait for their other input.
