@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -104,22 +103,7 @@ func (g *Graph) Writable(topic string) error {
 // keyed by the pattern's node ID. Persistent names and IDs are preserved. p is not modified, because other goroutines
 // may be reading it.
 func (p *Plan) Expand(topics map[int][]string) *Plan {
-	next := &Plan{App: p.App, Names: slices.Clone(p.Names), Dropped: p.Dropped, ResumeWatermarks: p.ResumeWatermarks}
-	next.ForcedCombining = p.ForcedCombining
-	next.codec, next.savesInput = p.codec, &sync.Map{}
-	for _, n := range p.Nodes {
-		copied := *n
-		next.Nodes = append(next.Nodes, &copied)
-	}
-	for _, n := range next.Nodes {
-		n.Parents, n.SharedStores, n.Globals = next.remap(n.Parents), next.remap(n.SharedStores), next.remap(n.Globals)
-		if n.Twin != nil {
-			n.Twin = next.Nodes[n.Twin.ID]
-		}
-		if n.LookupTable != nil {
-			n.LookupTable = next.Nodes[n.LookupTable.ID]
-		}
-	}
+	next := p.copyNodes()
 	for _, n := range next.Nodes[:len(p.Nodes)] {
 		if n.Pattern == nil {
 			continue
@@ -148,14 +132,6 @@ func (p *Plan) KeepPartitionCounts(count func(topic string) int32) {
 			}
 		}
 	}
-}
-
-// remap returns the nodes of p that have the same IDs as the given nodes of another plan.
-func (p *Plan) remap(nodes []*Node) (list []*Node) {
-	for _, n := range nodes {
-		list = append(list, p.Nodes[n.ID])
-	}
-	return list
 }
 
 // addMatchedSource adds a source for topic as a parent of the pattern node.

@@ -108,11 +108,6 @@ func (ch *checker) refuseExpired() {
 		helps = helps && !e.whole.IsZero() && ch.selection.WithSince(since).StartOf(e.node).Equal(since)
 	}
 	advice := "; " + inventory.NoBackfillRemedy
-	for _, n := range ch.selection.Nodes(ch.selection.Filled) {
-		if n.IsTopicTable() && !ch.selection.Existing[n.ID] && !remedy.IsSQL(n.Where) { // it may not start empty
-			advice += fmt.Sprintf(", and read table %s with Stream and ToTable, to get the rows that change from now on", n.Declared())
-		}
-	}
 	if helps {
 		advice = remedy.List(inventory.NoBackfillRemedy, ch.comparison.SinceRemedy(since))
 		ch.need(ch.comparison.SinceRemedy(since))

@@ -88,6 +88,7 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 	case refused && d.undone != nil:
 		return false, fmt.Errorf("%w\nOr, %s", d.comparison.Err(), replayRemedy)
 	case refused:
+		changeplan.CheckVariants(ctx, d.topics, d.comparison)
 		return false, d.comparison.Err()
 	}
 	return true, errors.Join(d.checkStoppable(ctx), d.checkTopics(ctx))

@@ -23,8 +23,7 @@ var proposedDrop = regexp.MustCompile(`set drop-state to ([^\s;]+)`)
 func (d *deployment) checkRollback(ctx context.Context) error {
 	drops, causes := d.lostState()
 	for _, problem := range d.comparison.Problems {
-		cause, _, _ := strings.Cut(problem, "; ")
-		causes = append(causes, cause)
+		causes = append(causes, remedy.Cause(problem))
 		if m := proposedDrop.FindStringSubmatch(problem); m != nil && !slices.Contains(drops, m[1]) {
 			drops = append(drops, m[1])
 		}
@@ -79,10 +78,8 @@ func (d *deployment) replayFlags(ctx context.Context) (flags string, ok bool) {
 }
 
 func (d *deployment) acceptsDrops(ctx context.Context, drops []string) bool {
-	plan := d.topics.Plan // findUndone has copied it
-	declared := plan.Dropped
-	defer func() { plan.Dropped = declared }()
-	plan.Dropped = slices.Concat(declared, drops)
-	report, err := changeplan.CompareWithKafka(ctx, d.topics)
+	plan := *d.topics.Plan
+	plan.Dropped = slices.Concat(plan.Dropped, drops)
+	report, err := changeplan.CompareWithKafka(ctx, d.topics.For(&plan))
 	return err == nil && report.Verdict != inventory.Refused
 }

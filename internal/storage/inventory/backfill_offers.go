@@ -75,8 +75,10 @@ func (c *Comparison) Complete(o Offer, steps []string) {
 }
 
 // Withdraw removes an offer from the lists of remedies.
-func (c *Comparison) Withdraw(o Offer) {
-	c.rewriteProblems(func(problem string) string { return remedy.Without(problem, o.text) })
+func (c *Comparison) Withdraw(o Offer) { c.withdraw(o.text) }
+
+func (c *Comparison) withdraw(advice string) {
+	c.rewriteProblems(func(problem string) string { return remedy.Without(problem, advice) })
 }
 
 func (c *Comparison) rewriteProblems(rewrite func(string) string) {

@@ -11,13 +11,19 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
+// resultOf returns the store that has the name of n's operator. A foreign-key join and a ranking have several.
+func (c *comparer) resultOf(n *graph.Node) *graph.Node {
+	if join := n.Rows.ForeignJoin; join != nil {
+		return c.plan.Nodes[join.Result]
+	} else if ranking := n.Rows.Ranking; ranking != nil {
+		return c.plan.Nodes[ranking.Result]
+	}
+	return n
+}
+
 // backfillRemedy says how to give a store the rows that it lacks.
 func (c *comparer) backfillRemedy(n *graph.Node) string {
-	if join := n.Rows.ForeignJoin; join != nil {
-		n = c.plan.Nodes[join.Result]
-	} else if ranking := n.Rows.Ranking; ranking != nil {
-		n = c.plan.Nodes[ranking.Result]
-	}
+	n = c.resultOf(n)
 	stores := []*graph.Node{n}
 	if n.Derived || n.Signature != "" {
 		usable := map[int]bool{}
@@ -106,6 +112,7 @@ func (c *comparer) selectBackfill() {
 		return outline != nil && outline.Timing[timingKey(n)] == c.plan.Timing(n)
 	})
 	c.Backfill.Skipped = c.skippedWindows()
+	c.Variants = append(c.Variants, Variant{Plan: c.plan.WithoutBackfills, advice: c.plan.Advice(NoBackfillRemedy)})
 	for _, n := range pending {
 		c.Backfills = append(c.Backfills, fmt.Sprintf("%s has yet to be filled for revision %d", subjectOf(n), n.Backfill.Revision))
 		c.checkDeclaredSinks(n)

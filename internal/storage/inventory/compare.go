@@ -275,6 +275,7 @@ func (c *comparer) compareOrphans() {
 				`if it was renamed, declare top.Renamed(%[1]q, "new-name") to keep the state`,
 				"to give it up, %[3]s",
 			), change.Name, name, dropRemedy(change.Name, ""))
+			c.noteRenames(change.Name, t)
 		}
 		if t.Unused == nil && t.Role != DatabaseLog && t.ID != "" {
 			c.stopFirst("%s is removed", change.subject())

@@ -148,6 +148,8 @@ type Comparison struct {
 	Backfill *graph.Selection `json:"-"`
 	// Offers lists the backfills that Problems proposes.
 	Offers []Offer `json:"-"`
+	// Variants lists the other topologies that Problems may propose.
+	Variants []Variant `json:"-"`
 	// StoredKeyOf returns the deployed key encoding of a store.
 	StoredKeyOf func(*graph.Node) string `json:"-"`
 

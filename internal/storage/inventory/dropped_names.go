@@ -21,14 +21,18 @@ type Erasure struct {
 func (e Erasure) IsZero() bool { return len(e.Parts)+len(e.Variables) == 0 }
 
 func (c *comparer) refuseReturn(store *Change, what, avoid string) {
-	restore := "streamrun restore"
+	restore, dropsTable := "streamrun restore", false
 	for _, name := range c.stored.Names() {
 		if t := c.stored.Topics[name]; t.Role == Changelog && t.Unused != nil { // a restore cannot keep it
 			restore += " --drop " + t.Store
+			dropsTable = dropsTable || c.nodes[name] != nil && !c.nodes[name].IsHistory()
 		}
 	}
-	store.refuse("%s: %s, so some keys would have its old value and others none%s", store.subject(), what, remedy.List(avoid,
-		`to erase the old values, first run "streamrun savepoint take" and "`+restore+`" with the deployed version`))
+	choices := []string{avoid}
+	if !dropsTable { // one that returns with this release would be refused without its rows
+		choices = append(choices, `to erase the old values, first run "streamrun savepoint take" and "`+restore+`" with the deployed version`)
+	}
+	store.refuse("%s: %s, so some keys would have its old value and others none%s", store.subject(), what, remedy.OneOf(choices))
 }
 
 func readsDropped(reader, stored shape.Shape) bool {

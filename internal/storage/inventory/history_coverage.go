@@ -63,7 +63,8 @@ func (c *comparer) compareHistories() {
 		if c.hasGap(change) && c.holdsData(change, change) && !c.dropped(change, "") {
 			change.refuseIncomplete("%s was dropped, and its old rows lack the records processed since %s%s", change.subject(),
 				c.storedEntry(change).Unused.Format(unusedLayout),
-				remedy.List("to start with empty state, give it another name", "to continue with the old rows, set drop-state to "+change.Name))
+				remedy.List("to start with empty state, give it another name"+c.restartViews(change.Node),
+					"to continue with the old rows, set drop-state to "+change.Name))
 			c.offerBackfill(change, c.storedEntry(change))
 		}
 	}

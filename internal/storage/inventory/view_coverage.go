@@ -21,9 +21,9 @@ import (
 // Everything else is refused, so that no list of harmful changes is needed. What cannot be checked is that the user's functions are
 // the same.
 
-func (c *comparer) fillRemedy(store *Change) string {
-	return "to compute it from its input, " + c.backfillRemedy(store.Node)
-}
+const fillAdvice = "to compute it from its input, "
+
+func (c *comparer) fillRemedy(store *Change) string { return fillAdvice + c.backfillRemedy(store.Node) }
 
 // compareViews refuses views and tables of topics that would not match their input. It needs the changes of all topics in use.
 func (c *comparer) compareViews() {
@@ -144,11 +144,31 @@ func (c *comparer) compareTopicTable(table *Change) {
 	if c.hasMissed(table, source.Topic) && !c.isDiscarded(table) {
 		choices := []string{"if the table had another name, declare top.Renamed to keep its rows", c.fillRemedy(table)}
 		if c.facts.Losses[source.Topic] != LostUnread {
-			choices = append(choices, "to keep only rows that arrive from now on, use Stream and ToTable instead of Table, with a new store name")
+			choices = append(choices,
+				"to keep only rows that arrive from now on, use Stream and ToTable instead of Table, with a new store name"+c.restartViews(table.Node))
 		}
 		table.refuseIncomplete("%s would lack the rows that the application has already read from topic %s%s",
 			table.subject(), source.Topic, remedy.OneOf(choices))
 	}
+}
+
+// restartViews continues the advice to give a table another name, so that it starts empty. The views that are derived from it must then
+// start empty too, and so must their repartition topics.
+func (c *comparer) restartViews(table *graph.Node) string {
+	var steps []string
+	restarted := map[*graph.Node]bool{table: true}
+	for _, n := range c.plan.Nodes { // a view follows its inputs
+		if !n.IsView() || n.Signature != "" || !slices.ContainsFunc(n.InputStores(), func(in *graph.Node) bool { return restarted[in] }) {
+			continue
+		}
+		if restarted[n] = true; c.resultOf(n) == n && c.entryOf(n).Role != "" {
+			steps = append(steps, "give new names to "+subjectOf(n)+" and its GroupBy, if it has one")
+		}
+		if _, ok := c.deployed(n); ok {
+			steps = append(steps, fmt.Sprintf("declare top.Dropped(%q)", n.Name))
+		}
+	}
+	return also(steps)
 }
 
 // compareDerivedTable is compareTopicTable for a table that may have several sources, and stateless operators in between.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -36,6 +37,11 @@ func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
 	}
 	c, _, err = k.decide(ctx, restored, has, true)
 	return c, err
+}
+
+// For returns a manager that compares another topology of the application, with the same client.
+func (k *Manager) For(p *graph.Plan) *Manager {
+	return &Manager{Client: k.Client, Admin: k.Admin, Catalog: k.Catalog, Plan: p, Revisions: k.Revisions, Log: k.Log, Inventory: k.Inventory}
 }
 
 // decide compares the topology with the state in Kafka, for plans, deployments, the doctor and startup. all is as for gatherFacts.
@@ -112,7 +118,7 @@ func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inv
 func (k *Manager) gatherUndrained(
 	ctx context.Context, l *Layout, has *inventory.Inventory, isRunning func(context.Context) (bool, error), f *inventory.Facts,
 ) error {
-	for _, change := range inventory.Compare(k.Plan, l.Tasks, has, *f).Changes {
+	for _, change := range inventory.Compare(k.Plan, l.Tasks, has, *f).Changes { // depends on f.Empty, so an earlier result would not do
 		if !change.MustDrain {
 			continue
 		}

@@ -1,6 +1,7 @@
 package deployments
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/stream"
 )
@@ -18,6 +20,7 @@ type printedRemedy struct {
 	*sequence
 	kind        *remedyKind
 	text, cause string
+	further     string // the problems that are printed below it
 	p           *program
 	b           *branch // that the cause names, or nil
 }
@@ -27,31 +30,30 @@ type remedyKind struct {
 	phrase string
 	apply  func(printedRemedy)
 	holds  func(printedRemedy) bool // the condition that the remedy states, or nil
-	// isEdit says that it changes which stores the release has or fills. Weir cannot know the result, which it may refuse for other causes.
-	isEdit bool
+	plans  bool                     // it goes on with the remedies that "streamrun plan" prints
 }
 
 // remedyKinds is searched in order.
 var remedyKinds = []*remedyKind{
 	{phrase: "add --replay-outputs", apply: func(r printedRemedy) { r.p.replays = true }},
-	{phrase: "deploy the older code as a new release", isEdit: true, apply: func(r printedRemedy) { *r.p = r.successor(*r.p) }},
-	{phrase: "revert the change", isEdit: true, apply: func(r printedRemedy) { *r.p = r.successor(r.oracle.running) }},
-	{phrase: "remove the Backfill call", isEdit: true, apply: func(r printedRemedy) { clear(r.p.revisions) }},
-	{phrase: "give it another name", isEdit: true, apply: printedRemedy.replace},
-	{phrase: "rename the operator and declare Topology.Dropped", isEdit: true, apply: func(r printedRemedy) {
+	{phrase: "deploy the older code as a new release", plans: true, apply: func(r printedRemedy) { *r.p = r.successor(*r.p) }},
+	{phrase: "revert the change", apply: func(r printedRemedy) { *r.p = r.successor(r.oracle.running) }},
+	{phrase: "remove the Backfill call", apply: func(r printedRemedy) { clear(r.p.revisions) }},
+	{phrase: "give it another name", apply: printedRemedy.replace},
+	{phrase: "rename the operator and declare Topology.Dropped", apply: func(r printedRemedy) {
 		drop := `top.Dropped("` + r.b.store + `") `
 		r.replace()
 		r.p.calls += drop
 	}},
-	{phrase: "derive it from a copy", isEdit: true, apply: func(r printedRemedy) {
+	{phrase: "derive it from a copy", apply: func(r printedRemedy) {
 		r.b.copy = r.newName()
 		if strings.Contains(r.text, "and rename repartition") {
 			r.b.groups = r.newName()
 		}
 	}},
-	{phrase: "use Stream and ToTable", isEdit: true, apply: func(r printedRemedy) { r.p.streamed = r.newName() }},
+	{phrase: "use Stream and ToTable", apply: func(r printedRemedy) { r.p.streamed = r.newName() }},
 	{
-		phrase: "if it was renamed, declare top.Renamed", isEdit: true, apply: printedRemedy.declareRename,
+		phrase: "if it was renamed, declare top.Renamed", apply: printedRemedy.declareRename,
 		holds: func(r printedRemedy) bool {
 			return r.b != nil && r.b.on && r.b.formerly == generatedName.FindString(r.cause)
 		},
@@ -70,7 +72,7 @@ var remedyKinds = []*remedyKind{
 		holds: func(r printedRemedy) bool { return !r.expired },
 	},
 	{phrase: "declare Topology.Migrate", apply: func(r printedRemedy) { r.p.migrates = r.field() }},
-	{phrase: "to erase the old values", isEdit: true, apply: printedRemedy.erase},
+	{phrase: "to erase the old values", apply: printedRemedy.erase},
 	{phrase: "write to another topic", apply: func(r printedRemedy) { r.b.sink = r.newTopic() }},
 	{phrase: "write to a new topic", apply: func(r printedRemedy) { r.b.sink = r.newTopic() }},
 	{phrase: "write its results to a new sink", apply: func(r printedRemedy) { r.b.sink = r.newTopic() }},
@@ -99,8 +101,7 @@ var (
 )
 
 func causeOf(problem string) string {
-	cause, _, _ := strings.Cut(problem, "; ")
-	return listedStores.ReplaceAllString(cause, "")
+	return listedStores.ReplaceAllString(remedy.Cause(problem), "")
 }
 
 func causesOf(refusal string) (causes []string) {
@@ -110,6 +111,44 @@ func causesOf(refusal string) (causes []string) {
 		}
 	}
 	return causes
+}
+
+// follow applies one remedy of each refusal at random, until try accepts the release. No remedy may lead to a problem that was not printed.
+func (s *sequence) follow(p *program, try func(program) (refusal string)) {
+	refusal := try(*p)
+	for attempts := 0; refusal != ""; attempts++ {
+		require.Less(s.t, attempts, 50, "the remedies lead in a circle")
+		known, chosen := causesOf(refusal), s.chooseRemedy(p, refusal)
+		fmt.Fprintf(&s.log, "remedy: %s\n", chosen.text)
+		chosen.kind.apply(chosen)
+		if strings.Contains(chosen.text, "give new names to store") {
+			s.replaceStore(&p.branches[viewBranch])
+			chosen.declare()
+		}
+		if chosen.kind.plans {
+			s.follow(p, s.planRefusal)
+			known = nil
+		}
+		refusal = try(*p)
+		outcome := "alone: "
+		for _, cause := range causesOf(refusal) {
+			require.NotEqual(s.t, chosen.cause, cause, "the remedy has no effect: %s", chosen.text)
+			if !slices.Contains(known, cause) {
+				require.Contains(s.t, chosen.further, "also resolve this: "+cause, "the remedy %q has led to another refusal", chosen.text)
+				outcome = "with the steps below it: "
+			}
+		}
+		s.remedies[outcome+chosen.kind.phrase]++
+	}
+}
+
+func (s *sequence) planRefusal(p program) string {
+	s.dropState = p.dropState
+	defer func() { s.dropState = nil }()
+	report, err := changeplan.Compare(s.t.Context(), s.job(p.release()), "")
+	require.NoError(s.t, err)
+	fmt.Fprintf(&s.log, "plan: %+v: %v\n", p, report.Err())
+	return strings.Join(report.Problems, "\n")
 }
 
 // chooseRemedy returns a remedy of any problem of a refusal. It fails if one is unknown, or if none of a problem applies.
@@ -122,7 +161,11 @@ func (s *sequence) chooseRemedy(p *program, refusal string) printedRemedy {
 		}
 		r := printedRemedy{sequence: s, cause: causeOf(problem), p: p, b: p.branchOf(generatedName.FindString(problem))}
 		before := len(all)
-		for r.text = range strings.SplitSeq(strings.TrimPrefix(advice, "do one of these:\n"), "\n") {
+		if first, other, ok := strings.Cut(advice, "; or, "); ok && !strings.Contains(first, "\n") {
+			advice = first + "\n  - " + other
+		}
+		for choice := range strings.SplitSeq(strings.TrimPrefix(advice, "do one of these:\n"), "\n  - ") {
+			r.text, r.further, _ = strings.Cut(choice, "\n")
 			i := slices.IndexFunc(remedyKinds, func(k *remedyKind) bool { return strings.Contains(r.text, k.phrase) })
 			require.GreaterOrEqual(s.t, i, 0, "unknown remedy %q in: %s", r.text, problem)
 			r.kind = remedyKinds[i]
@@ -146,9 +189,9 @@ func (p *program) branchOf(name string) *branch {
 
 func (r printedRemedy) field() int { return int(number(printedField.FindStringSubmatch(r.cause)[1])) }
 
-// replace gives a store a new name. The declarations may have the old one; those that are needed are printed again.
+// replace gives a store a new name, and removes the declarations that have the old one.
 func (r printedRemedy) replace() {
-	r.p.calls, r.p.dropState = "", nil
+	r.p.calls = regexp.MustCompile(`top\.\w+\("`+generatedName.FindString(r.cause)+`".*?\) `).ReplaceAllString(r.p.calls, "")
 	switch {
 	case r.b == nil:
 		r.p.streamed = r.newName()
@@ -160,7 +203,7 @@ func (r printedRemedy) replace() {
 }
 
 func (r printedRemedy) declareRename() {
-	r.p.calls = ""
+	r.p.revisions[r.b.formerly] = r.p.revisions[r.b.store]
 	r.b.store, r.b.alias, r.b.formerly = r.b.formerly, r.b.store, ""
 }
 

@@ -253,26 +253,12 @@ func (s *sequence) attempt(p program) (id, refusal string) {
 	return done.ID, ""
 }
 
-// deployWithRemedies follows one remedy of each refusal at random. It returns the ID of the deployment, unless that is a rollback.
-func (s *sequence) deployWithRemedies(p program) string {
-	id, refusal := s.attempt(p)
-	for attempts := 0; refusal != ""; attempts++ {
-		require.Less(s.t, attempts, 50, "the remedies lead in a circle")
-		known := causesOf(refusal)
-		chosen := s.chooseRemedy(&p, refusal)
-		fmt.Fprintf(&s.log, "remedy: %s\n", chosen.text)
-		chosen.kind.apply(chosen)
+// deployWithRemedies returns the ID of the deployment, unless that is a rollback.
+func (s *sequence) deployWithRemedies(p program) (id string) {
+	s.follow(&p, func(p program) (refusal string) {
 		id, refusal = s.attempt(p)
-		left := causesOf(refusal)
-		require.NotContains(s.t, left, chosen.cause, "the remedy has no effect: %s", chosen.text)
-		further := slices.DeleteFunc(left, func(cause string) bool { return slices.Contains(known, cause) })
-		if len(further) == 0 {
-			s.remedies["sufficient: "+chosen.kind.phrase]++
-			continue
-		}
-		require.True(s.t, chosen.kind.isEdit, "the remedy %q has led to %q, which could have been printed at once", chosen.text, further)
-		s.remedies["refused for another cause: "+chosen.kind.phrase]++
-	}
+		return refusal
+	})
 	if p.rollback != "" {
 		return ""
 	}
