@@ -98,13 +98,13 @@ func (g *harness) behind(elapsed float64) string {
 	return name
 }
 
-// raresAfter is the run length above which the second half forces every kind of fault that has not occurred yet.
+// raresAfter is the run length from which the second half forces every kind of fault that has not occurred yet.
 const raresAfter = 60 // s
 
 // rare returns a fault that can be done now and is not among those that have happened; nil in a short run.
 func (g *harness) rare(happened map[string]bool) *fault {
 	for i, f := range faults {
-		if g.seconds > raresAfter && !happened[f.name] && f.can(g) {
+		if g.seconds >= raresAfter && !happened[f.name] && f.can(g) {
 			return &faults[i]
 		}
 	}
