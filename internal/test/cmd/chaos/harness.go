@@ -76,8 +76,12 @@ func (g *harness) start(s *childapp.Instance) error { return g.launch(s, false) 
 // launch starts an instance. If once is set, the process exits at the end of the input.
 func (g *harness) launch(s *childapp.Instance, once bool) error {
 	commits := []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second}
+	n := workers
+	if once { // a worker that joins as the run ends would revoke tasks, whose last rows are left for their next owner to replay
+		n = 1
+	}
 	return s.Start(g.dir, childapp.Config{
-		Job: g.app.Name, Brokers: strings.Join(g.kafka.Addrs(), ","), Client: g.client(s), Workers: workers, Standbys: g.standbys, Once: once,
+		Job: g.app.Name, Brokers: strings.Join(g.kafka.Addrs(), ","), Client: g.client(s), Workers: n, Standbys: g.standbys, Once: once,
 		Commit: cmp.Or(g.interval, commits[g.rng.IntN(len(commits))]), Age: g.age, Session: sessionTimeout, Transaction: g.transaction,
 	}, g.ledger.note)
 }
