@@ -29,6 +29,7 @@ func clustered(g *harness) bool { return g.nodes > 1 }
 var faults = []fault{
 	{"kill", 11, always, (*harness).killAndRestart},
 	{"kill, state deleted", 2, always, (*harness).killAndWipe},
+	{"kill after checkpoint", 1, func(g *harness) bool { return g.seconds >= raresAfter }, (*harness).killAfterCheckpoint},
 	{"kill in restore", 3, always, (*harness).killInRestore},
 	{"kill in rebalance", 4, always, (*harness).killInRebalance},
 	{"kill at work", 4, func(g *harness) bool { return g.app.KillAtWork != nil }, (*harness).killAtWork},
@@ -68,6 +69,17 @@ func (g *harness) killAndRestart(ctx context.Context, l *faultLine) error {
 		return err
 	}
 	return g.awaitRestart(ctx, s, k, l)
+}
+
+// killAfterCheckpoint leaves the tasks alone until their local state must be recent. Other faults follow each other too fast for that.
+func (g *harness) killAfterCheckpoint(ctx context.Context, l *faultLine) error {
+	if _, err := g.steady(ctx); err != nil {
+		return err
+	}
+	if err := sleep.For(ctx, g.age+slack); err != nil {
+		return err
+	}
+	return g.killAndRestart(ctx, l)
 }
 
 // killAndWipe kills an instance, deletes its state directory and restarts it.

@@ -87,6 +87,9 @@ func (g *harness) script(ctx context.Context) error {
 
 // behind returns the fault that is furthest behind its quota, or "" if all are on schedule.
 func (g *harness) behind(elapsed float64) string {
+	if g.seconds >= raresAfter && elapsed > g.seconds/2 && len(g.lags) == 0 {
+		return "kill after checkpoint"
+	}
 	worst, name := 1.0, ""
 	for _, q := range slices.Backward(g.app.quotas(g.report.tally(), g.nodes)) {
 		// Aim for 110% of the quota at 90% of the run.

@@ -47,6 +47,9 @@ func (r *reporter) finish(o options, a *app, v verdict) summary {
 	if o.from == "" {
 		guard("rows_replayed", s.Replayed, 1)
 	}
+	if o.from == "" && o.seconds >= raresAfter {
+		guard("old_rows", s.OldRows, 1)
+	}
 	if o.epochsLeft > 0 {
 		guard("exhausted_epochs", s.exhausted, 1)
 	}
