@@ -34,6 +34,9 @@ const defaultMessageBytes = 256 << 10
 // To returns a target for [stream.Stream.Into] that publishes committed records to the topic with the given ARN, at least once. Headers
 // become message attributes. Each message has an ID that is the same whenever the record is repeated.
 //
+// A key or header value is sent as "weir-base64:" and its Base64 encoding if it is a JSON object or array, or contains a double quote
+// or a backslash, because such an attribute can make SNS filter out the message.
+//
 // On a FIFO topic that ID is the deduplication ID, and the message group is the record key. The messages of one key keep their order; to
 // that end each waits for the response to the previous one. A standard topic keeps no order, and its subscribers find the ID in the
 // attribute weir-message-id.
@@ -70,7 +73,7 @@ func newSink(client *awssns.Client, arn string, opts ...ToOption) *amazon.Sink[m
 		opt(&settings)
 	}
 	// The names of FIFO topics, and only those, end with .fifo.
-	format := amazon.Format{Service: "SNS", FIFO: strings.HasSuffix(arn, ".fifo"), Headers: settings.headers}
+	format := amazon.Format{Service: "SNS", FIFO: strings.HasSuffix(arn, ".fifo"), Headers: settings.headers, HasFilters: true}
 	return &amazon.Sink[message]{
 		Service: &topic{client: client, arn: arn, format: format}, CheckEvery: time.Minute,
 		ContentCodes: []string{"InvalidParameter", "InvalidParameterValue", "ParameterValueInvalid", "BatchRequestTooLong"},

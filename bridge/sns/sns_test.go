@@ -95,6 +95,7 @@ func TestRecordsReturnThroughAQueue(t *testing.T) {
 	defer source.Close()
 	for _, want := range []stream.Record[[]byte, []byte]{
 		{Key: []byte{0xff, 0}, Value: []byte("é\t&=+<\U0001F600")}, {Key: []byte("k"), Deleted: true}, {Value: []byte("null")},
+		{Key: []byte(`{"id":1}`), Value: []byte("v")},
 	} {
 		want.Time, want.Headers = at, headers
 		m, err := encoder.Message(want, "id")
@@ -106,6 +107,31 @@ func TestRecordsReturnThroughAQueue(t *testing.T) {
 		require.Equal(t, []any{want.Key, want.Value, at}, []any{records[0].Key, records[0].Value, records[0].Timestamp})
 		require.Subset(t, records[0].Headers, append(headers, stream.Header{Key: "weir-message-id", Value: []byte("id")}))
 		require.NoError(t, source.Ack(t.Context()))
+	}
+}
+
+func TestNoAttributeHoldsJSON(t *testing.T) {
+	encoder := mapping.Encoder[string, string]{Keys: serde.String, Values: serde.String}
+	for value, want := range map[string]string{
+		`{"id":1}`: "weir-base64:eyJpZCI6MX0=",
+		`"a"`:      "weir-base64:ImEi",
+		`[1,2]`:    "weir-base64:WzEsMl0=",
+		`{}`:       "weir-base64:e30=",
+		`a"b`:      "weir-base64:YSJi",
+		`a\b`:      "weir-base64:YVxi",
+		`order-1`:  "order-1",
+		`17`:       "17",
+		`[eu] a`:   "[eu] a",
+	} {
+		headers := stream.Headers{{Key: "header", Value: []byte(value)}}
+		m, err := encoder.Message(stream.Record[string, string]{Key: value, Value: value, Headers: headers}, "id")
+		require.NoError(t, err)
+		entry, err := newSink(nil, mockARN).Service.Entry(m, 0)
+		require.NoError(t, err)
+		require.Equal(t, want, *entry.Content.Attributes["weir-key"].StringValue)
+		require.Equal(t, want, *entry.Content.Attributes["header"].StringValue)
+		require.Equal(t, value, *entry.Content.Body)
+		require.Equal(t, value, string(mapping.Bytes(want)))
 	}
 }
 

@@ -1,8 +1,10 @@
 package amazon
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -30,12 +32,14 @@ const (
 	AttributeType = "String"
 )
 
-// A Format makes the messages of SQS and SNS. They are the same for both, so that a queue that subscribes to a topic receives what the
+// A Format makes the messages of SQS and SNS. Both use one encoding, so that a queue that subscribes to a topic receives what the
 // SQS source expects.
 type Format struct {
 	Service string // "SQS" or "SNS"
 	FIFO    bool
 	Headers []string // the ones to send; nil means all
+
+	HasFilters bool // the service applies filter policies to the attributes
 }
 
 // A Message is a message of SQS or SNS, with attributes of type A.
@@ -64,7 +68,7 @@ func (f Format) Convert[A any](m mapping.Message, partition int32, attribute fun
 			return e, fmt.Errorf("the header name %.40q is not a valid %s attribute name; rename it, or leave it out with %s.Headers",
 				h.Key, f.Service, strings.ToLower(f.Service))
 		}
-		values[h.Key] = mapping.Text(h.Value)
+		values[h.Key] = f.attributeValue(h.Value)
 	}
 	if f.FIFO {
 		e.Group = groupID(m.Key, partition)
@@ -82,6 +86,16 @@ func (f Format) Convert[A any](m mapping.Message, partition int32, attribute fun
 		e.Size += len(name) + len(AttributeType) + len(value)
 	}
 	return e, nil
+}
+
+// attributeValue returns a key or header value as text. SNS is reported to match no filter policy if any String attribute holds JSON,
+// even one that the policy does not name. So objects, arrays and all that JSON must escape are encoded. Numbers stay usable in policies.
+func (f Format) attributeValue(value []byte) string {
+	isStructured := bytes.ContainsAny(value, "{[") && json.Valid(value)
+	if f.HasFilters && (isStructured || bytes.ContainsAny(value, `"\`)) {
+		return mapping.Base64(value)
+	}
+	return mapping.Text(value)
 }
 
 // sends reports whether a header becomes an attribute.

@@ -16,8 +16,11 @@ func Text(value []byte) string {
 	if s := string(value); isPlainText(s) {
 		return s
 	}
-	return base64Prefix + base64.StdEncoding.EncodeToString(value)
+	return Base64(value)
 }
+
+// Base64 returns the encoded form of [Text], whatever the value is.
+func Base64(value []byte) string { return base64Prefix + base64.StdEncoding.EncodeToString(value) }
 
 // Bytes returns the header value that [Text] encoded as s. Any other text is returned as it is.
 func Bytes(s string) []byte {
