@@ -60,6 +60,7 @@ type otherTopic struct {
 func (o otherTopic) Source(topic string) stream.Source { return kafka.From(o.cluster, o.name, topic) }
 
 func (o otherTopic) Sink() stream.Database[string, []byte] {
+	o.cluster.Client = []kgo.Opt{kgo.ProducerBatchCompression(kgo.SnappyCompression())} // as the plain client
 	return kafka.To(o.cluster, o.name, serde.String, serde.Bytes)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -25,8 +26,12 @@ type Cluster struct {
 
 	// Client holds further options, such as kgo.DialTLSConfig and kgo.SASL. The bridge overrides those that concern offsets, isolation,
 	// partitioning and acknowledgements, and rejects those that select topics, a group, transactions or writes without idempotence.
+	// [To] writes uncompressed, unless kgo.ProducerBatchCompression is among them.
 	Client []kgo.Opt
 }
+
+// creating serializes the creation of clients, which writes to the codecs inside the user's kgo.ProducerBatchCompression option.
+var creating sync.Mutex
 
 // newClient returns a client with defaults that the user's options override, and with required options that override those.
 func (c Cluster) newClient(defaults []kgo.Opt, required ...kgo.Opt) (*kgo.Client, error) {
@@ -35,7 +40,9 @@ func (c Cluster) newClient(defaults []kgo.Opt, required ...kgo.Opt) (*kgo.Client
 	}
 	common := []kgo.Opt{kgo.ClientID("weir-bridge"), kgo.MetadataMinAge(100 * time.Millisecond)}
 	opts := slices.Concat(common, defaults, c.Client, required, []kgo.Opt{kgo.SeedBrokers(c.Brokers...)})
+	creating.Lock()
 	cl, err := client.NewConsumer(maxBatchBytes, opts...)
+	creating.Unlock()
 	if err != nil {
 		return nil, stream.Permanent(fmt.Errorf("invalid option in Cluster.Client: %w", err))
 	}

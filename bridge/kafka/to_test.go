@@ -142,3 +142,17 @@ func TestToKeepsNullKeysOfAnyTypeAndRejectsTimesThatOverflow(t *testing.T) {
 	}
 	require.Equal(t, map[string][]byte{"2020": nil, "2021": zero}, keys)
 }
+
+func TestToCompressesOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	for want, opts := range map[kgo.CompressionCodecType][]kgo.Opt{
+		kgo.CodecNone: nil, kgo.CodecGzip: {kgo.ProducerBatchCompression(kgo.GzipCompression())},
+	} {
+		other, own, value := newSite(t, 1, nil), newSite(t, 1, nil), strings.Repeat("x", 2000)
+		other.Client = opts
+		own.put(0, value)
+		own.export(to(other.Cluster))
+		other.await(value)
+		require.EqualValues(t, want, other.records()[0][0].Attrs.CompressionType())
+	}
+}

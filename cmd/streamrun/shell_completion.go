@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/job/settings"
+	"github.com/weirstream/weir/internal/kafka/client"
 )
 
 // addCompletion registers shell completion for cmd and its subcommands. The argument type is derived from each
@@ -86,14 +86,14 @@ func completeTopics(cmd *cobra.Command, args []string, prefix string) (found []s
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	client, err := kgo.NewClient(options...)
+	cl, err := client.NewKgo(options...)
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	defer client.Close()
+	defer cl.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	topics, _ := kadm.NewClient(client).ListTopics(ctx) // empty on error
+	topics, _ := kadm.NewClient(cl).ListTopics(ctx) // empty on error
 	for _, name := range topics.Names() {
 		if strings.HasPrefix(name, prefix) {
 			found = append(found, name)

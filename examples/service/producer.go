@@ -13,7 +13,8 @@ import (
 type producer struct{ *kgo.Client }
 
 func newProducer(cfg stream.Config) (producer, error) {
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(cfg.Brokers...)}, cfg.Client...)...)
+	uncompressed := kgo.ProducerBatchCompression() // some services reject franz-go's default, Snappy
+	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(cfg.Brokers...), uncompressed}, cfg.Client...)...)
 	return producer{client}, err
 }
 

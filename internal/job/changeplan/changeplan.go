@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/backfill"
@@ -195,7 +194,7 @@ func Connect(ctx context.Context, job *command.Job) (*topics.Manager, error) {
 	if len(job.Client) == 0 {
 		return nil, errors.New("no brokers configured: set --brokers (for example, localhost:9092) or WEIR_BROKERS")
 	}
-	cl, err := kgo.NewClient(job.Client...)
+	cl, err := client.NewKgo(job.Client...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot create a Kafka client: %w", err)
 	}

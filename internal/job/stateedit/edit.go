@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
@@ -157,7 +158,7 @@ func (b *batch) describe(key []byte, e operator.Edit) string {
 
 // write produces the edits, and returns the offset after the last one in each partition.
 func (b *batch) write(ctx context.Context) (map[int32]int64, error) {
-	producer, err := kgo.NewClient(append(slices.Clip(b.job.Client), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	producer, err := client.NewKgo(append(slices.Clip(b.job.Client), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.MaxBufferedBytes(maxBufferedBytes), kgo.RecordDeliveryTimeout(deliveryTimeout))...)
 	if err != nil {
 		return nil, err

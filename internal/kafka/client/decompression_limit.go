@@ -33,7 +33,7 @@ func newConsumer(decompressedBytes int64, fetches *fetchBudget, opts []kgo.Opt) 
 		inner: probe.OptValue(kgo.WithDecompressor).(kgo.Decompressor), budget: decompressedBytes, responses: map[int32]*responseSize{},
 		fetches: fetches,
 	}
-	return kgo.NewClient(append(slices.Clip(opts), kgo.WithDecompressor(l), kgo.WithHooks(l))...)
+	return NewKgo(append(slices.Clip(opts), kgo.WithDecompressor(l), kgo.WithHooks(l))...)
 }
 
 // decompressionLimit stops decoding a response that exceeds its budget; franz-go then fetches the rest again. To make that rare, it

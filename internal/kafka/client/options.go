@@ -21,7 +21,7 @@ func (c *Client) options(life context.Context) []kgo.Opt {
 		kgo.FetchMaxPartitionBytes(partitionFetchBytes(cfg)),
 		kgo.FetchMaxBytes(int32(min(max(cfg.BufferBytes/decodeOverhead, int64(cfg.FetchMaxBytes)), 50<<20))),
 		kgo.FetchMaxWait(500 * time.Millisecond),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(5 * time.Millisecond),
+		kgo.ProducerLinger(5 * time.Millisecond),
 		kgo.MaxBufferedRecords(1 << 20), kgo.MaxBufferedBytes(int(cfg.BufferBytes)),
 	}, cfg.Common...)
 	opts = append(opts,

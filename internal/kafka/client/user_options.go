@@ -125,7 +125,7 @@ func inspect(opts ...kgo.Opt) (*kgo.Client, error) {
 	offline := []kgo.Opt{
 		kgo.DialTLSConfig(nil), kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }),
 	}
-	return kgo.NewClient(slices.Concat(sharedDefaults, opts, offline)...)
+	return NewKgo(slices.Concat(sharedDefaults, opts, offline)...)
 }
 
 // UsableOptions returns a copy of the options of Config.Client without the unsupported ones, and logs a warning for

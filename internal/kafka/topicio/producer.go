@@ -24,7 +24,7 @@ type Producer struct {
 // NewProducer returns a producer with the transactional ID. Call Fence before anything that depends on earlier producers having ended.
 func NewProducer(transactionalID string, opts ...kgo.Opt) (*Producer, error) {
 	guard := client.NewTxnGuard()
-	cl, err := kgo.NewClient(append(slices.Clip(opts), kgo.TransactionalID(transactionalID), kgo.WithHooks(guard))...)
+	cl, err := client.NewKgo(append(slices.Clip(opts), kgo.TransactionalID(transactionalID), kgo.WithHooks(guard))...)
 	if err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ func deadLetterTopics(p *graph.Plan) (names []string) {
 // reportDLQMetrics periodically updates the number and age of unresolved dead letters. A failed count does not affect
 // processing and is retried at the next interval.
 func (e *Engine) reportDLQMetrics(ctx context.Context, topics []string) error {
-	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.FetchMaxBytes(dlqFetchBytes)}, e.clientOptions()...)...)
+	cl, err := client.NewKgo(append([]kgo.Opt{kgo.FetchMaxBytes(dlqFetchBytes)}, e.clientOptions()...)...)
 	if err != nil {
 		return fmt.Errorf("cannot create a Kafka client for dead-letter metrics: %w", err)
 	}

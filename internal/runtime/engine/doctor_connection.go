@@ -29,7 +29,7 @@ import (
 // connect makes the connection, TLS and authentication checks, and reports whether a broker is usable.
 func (d *doctor) connect(ctx context.Context) bool {
 	var dials dialRecorder
-	cl, err := kgo.NewClient(append(d.clientOptions(), kgo.WithHooks(&dials, &d.tls))...)
+	cl, err := client.NewKgo(append(d.clientOptions(), kgo.WithHooks(&dials, &d.tls))...)
 	if err != nil {
 		d.report.RejectSettings(fmt.Errorf("cannot create a Kafka client: %w", err))
 		return false

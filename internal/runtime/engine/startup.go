@@ -33,7 +33,7 @@ func (e *Engine) prepare(ctx context.Context) (err error) {
 	}
 	e.health.setPhase("for the brokers")
 	conn := &connector{brokers: e.cfg.Brokers, log: e.cfg.Log}
-	cl, err := kgo.NewClient(append(e.clientOptions(), kgo.WithHooks(&conn.dials))...)
+	cl, err := client.NewKgo(append(e.clientOptions(), kgo.WithHooks(&conn.dials))...)
 	if err != nil {
 		return fmt.Errorf("cannot create a Kafka client: %w", err)
 	}
@@ -162,7 +162,6 @@ func (e *Engine) clientOptions() []kgo.Opt {
 	return append([]kgo.Opt{
 		kgo.SeedBrokers(e.cfg.Brokers...), kgo.ClientID("weir-" + e.declared.App), kgo.MetadataMinAge(metadataMinAge),
 		kgo.WithLogger(clientLogger{e.cfg.Log, &e.health.connecting}), kgo.DisableClientMetrics(), // client telemetry would delay Close
-		kgo.ProducerBatchCompression(), // none; some services reject franz-go's default, Snappy
 	}, append(e.cfg.Client, e.cfg.Replaced.Client...)...)
 }
 
@@ -197,7 +196,7 @@ func (e *Engine) fenceUnusedWorkers(ctx context.Context) error {
 	g.SetLimit(4)
 	for _, name := range unused {
 		g.Go(func() error {
-			cl, err := kgo.NewClient(append(e.clientOptions(), kgo.TransactionalID(txn.ID(e.cfg.Plan.App, name)),
+			cl, err := client.NewKgo(append(e.clientOptions(), kgo.TransactionalID(txn.ID(e.cfg.Plan.App, name)),
 				kgo.TransactionTimeout(e.cfg.TransactionTimeout))...)
 			if err != nil {
 				return err

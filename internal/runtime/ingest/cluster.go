@@ -26,7 +26,7 @@ type Cluster struct {
 
 // Connect returns a Cluster once a broker responds. Its error explains missing TLS or SASL settings.
 func Connect(ctx context.Context, cfg *Config, warn func(message string, args ...any)) (*Cluster, error) {
-	cl, err := kgo.NewClient(append(cfg.clientOptions(), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	cl, err := client.NewKgo(append(cfg.clientOptions(), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	if err != nil {
 		return nil, err
 	}

@@ -66,7 +66,7 @@ func NewGroup(ctx context.Context, cfg *Config, sessionTimeout time.Duration) (*
 	if err := command.CheckMayProcess(cfg.Brokers); err != nil { // a member could take the source from the running instance
 		return nil, err
 	}
-	cl, err := kgo.NewClient(cfg.clientOptions()...)
+	cl, err := client.NewKgo(cfg.clientOptions()...)
 	if err != nil {
 		return nil, err
 	}

@@ -34,10 +34,10 @@ func (l *Log) Tail() (*Tail, error) {
 	from := map[string]map[int32]kgo.Offset{l.Topic: {0: kgo.NewOffset().AtStart()}}
 	defaults := []kgo.Opt{kgo.FetchMaxWait(tailWait), kgo.DisableFetchSessions()}
 	// A minimum fetch size from the application's options would delay a pause request by the whole wait.
-	client, err := kgo.NewClient(slices.Concat(defaults, l.Options, []kgo.Opt{
+	cl, err := client.NewKgo(slices.Concat(defaults, l.Options, []kgo.Opt{
 		kgo.ConsumePartitions(from), kgo.KeepControlRecords(), kgo.FetchMinBytes(1),
 	})...)
-	return &Tail{log: l, client: client, at: -1}, err
+	return &Tail{log: l, client: cl, at: -1}, err
 }
 
 // Close closes the Kafka client.

@@ -71,13 +71,13 @@ func (l *Log) write(ctx context.Context, inv *Inventory, end int64, by string) e
 		return err
 	}
 	// An idempotent producer cannot cancel an in-flight record during a broker outage. Duplicates are harmless here.
-	client, err := kgo.NewClient(append(l.Options[:len(l.Options):len(l.Options)], kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	cl, err := client.NewKgo(append(l.Options[:len(l.Options):len(l.Options)], kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.DisableIdempotentWrite())...)
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	if err := client.ProduceSync(ctx, &kgo.Record{Topic: l.Topic, Key: []byte(key), Value: value}).FirstErr(); err != nil {
+	defer cl.Close()
+	if err := cl.ProduceSync(ctx, &kgo.Record{Topic: l.Topic, Key: []byte(key), Value: value}).FirstErr(); err != nil {
 		return fmt.Errorf("cannot write to topic %s: %w", l.Topic, err)
 	}
 	return nil

@@ -50,8 +50,7 @@ func (c *Connection) Connect(ctx context.Context, opts ...kgo.Opt) (settings.Val
 	if err != nil {
 		return nil, err
 	}
-	uncompressed := []kgo.Opt{kgo.ProducerBatchCompression()} // some services reject franz-go's default, Snappy
-	if c.Client, err = kgo.NewClient(slices.Concat(uncompressed, options, opts)...); err != nil {
+	if c.Client, err = client.NewKgo(slices.Concat(options, opts)...); err != nil {
 		return nil, Failed(err)
 	}
 	c.Admin = kadm.NewClient(c.Client)

@@ -135,13 +135,15 @@ func ignoreIfCanceled(ctx context.Context, err error) error {
 // openBrokers starts the embedded broker unless --brokers is set, and connects.
 func (s *session) openBrokers(ctx context.Context) (stop func(), err error) {
 	s.brokers, stop = s.o.brokers, func() {}
+	defaults := []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(100 * time.Millisecond)}
 	if len(s.brokers) == 0 {
+		defaults = append(defaults, kgo.ProducerBatchCompression(kgo.SnappyCompression())) // the embedded broker holds all loaded files
 		if s.brokers, stop, err = startBroker(filepath.Join(s.dir, "broker"), s.log); err != nil {
 			return nil, err
 		}
 	}
-	s.client, err = kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(s.brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.MetadataMinAge(100 * time.Millisecond), kgo.ClientID("streamrun")}, s.o.client...)...)
+	defaults = append(defaults, kgo.SeedBrokers(s.brokers...), kgo.ClientID("streamrun"))
+	s.client, err = client.NewKgo(append(defaults, s.o.client...)...)
 	if err != nil {
 		stop()
 		return nil, fmt.Errorf("--brokers: %w", err)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/kafka/client"
 )
 
 // A viewer consumes the job's committed output from the earliest offset and displays it, in its own goroutine.
@@ -25,7 +27,7 @@ type viewer struct {
 
 // newViewer starts displaying the job's results.
 func newViewer(brokers []string, j job, opts ...kgo.Opt) (*viewer, error) {
-	client, err := kgo.NewClient(append([]kgo.Opt{
+	cl, err := client.NewKgo(append([]kgo.Opt{
 		kgo.SeedBrokers(brokers...), kgo.ConsumeTopics(j.topics()[1:]...), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ClientID("streamrun-viewer"),
 	}, opts...)...)
@@ -33,7 +35,7 @@ func newViewer(brokers []string, j job, opts ...kgo.Opt) (*viewer, error) {
 		return nil, fmt.Errorf("--brokers: %w", err)
 	}
 	v := &viewer{
-		job: j, client: client, ended: make(chan struct{}), progressed: make(chan struct{}, 1),
+		job: j, client: cl, ended: make(chan struct{}), progressed: make(chan struct{}, 1),
 		nextOffsets: map[string]map[int32]int64{},
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -41,7 +43,7 @@ func newViewer(brokers []string, j job, opts ...kgo.Opt) (*viewer, error) {
 	go func() {
 		defer close(v.ended)
 		for v.err == nil {
-			v.err = v.display(client.PollRecords(ctx, 10_000))
+			v.err = v.display(cl.PollRecords(ctx, 10_000))
 			select {
 			case v.progressed <- struct{}{}:
 			default:

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/kafka/client"
 )
 
 // Headers on the first record of each partition. They hold the data set's name, and its record count and checksum.
@@ -60,8 +61,8 @@ func newTopicWriter(ctx context.Context, client *kgo.Client, topic, data string)
 	return f, nil
 }
 
-func originOf(ctx context.Context, client *kgo.Client, topic string, partition int32) (o origin, err error) {
-	reader, err := kgo.NewClient(append(client.Opts(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{
+func originOf(ctx context.Context, cl *kgo.Client, topic string, partition int32) (o origin, err error) {
+	reader, err := client.NewKgo(append(cl.Opts(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{
 		topic: {partition: kgo.NewOffset().AtStart()},
 	}))...)
 	if err != nil {

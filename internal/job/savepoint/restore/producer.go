@@ -62,7 +62,7 @@ type written struct {
 // newProducer initializes the transactional ID, which fences earlier restores and aborts their open transaction.
 func newProducer(ctx context.Context, job *command.Job, admin *kgo.Client, maxBytes func(topic string) int32) (*producer, error) {
 	p := &producer{app: job.Plan.App, maxAge: job.TransactionTimeout / 4, written: map[string][]*written{}}
-	defaults := []kgo.Opt{kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(20 * time.Millisecond)}
+	defaults := []kgo.Opt{kgo.ProducerLinger(20 * time.Millisecond)}
 	var err error
 	p.client, err = topicio.NewProducer(transactionalID(p.app), slices.Concat(defaults, job.Client, []kgo.Opt{
 		kgo.TransactionTimeout(job.TransactionTimeout), kgo.MaxVersions(client.TxnV1Versions(admin)),

@@ -95,7 +95,7 @@ func Run(ctx context.Context, job *command.Job, opts Options) error {
 // connect creates the admin client and what depends on it. A second call discards all cached metadata.
 func (r *restore) connect() error {
 	job := r.job
-	cl, err := kgo.NewClient(append(slices.Clip(job.Client), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	cl, err := client.NewKgo(append(slices.Clip(job.Client), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	if err != nil {
 		return fmt.Errorf("cannot create a Kafka client: %w", err)
 	}

@@ -144,7 +144,7 @@ func (o Options) Check() error {
 
 // connect creates the client and inspects the application. Unless it fails, the caller must close t.client.
 func (t *taker) connect(ctx context.Context) (s *subject, err error) {
-	if t.client, err = kgo.NewClient(t.job.Client...); err != nil {
+	if t.client, err = client.NewKgo(t.job.Client...); err != nil {
 		return nil, fmt.Errorf("cannot create a Kafka client: %w", err)
 	}
 	t.admin = kadm.NewClient(t.client)

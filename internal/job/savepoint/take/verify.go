@@ -33,7 +33,7 @@ func verify(ctx context.Context, job *command.Job, r Request) error {
 		fmt.Fprintln(job.Out, "add --brokers to check that the source topics still hold its offsets")
 		return nil
 	}
-	cl, err := kgo.NewClient(job.Client...)
+	cl, err := client.NewKgo(job.Client...)
 	if err != nil {
 		return fmt.Errorf("cannot create a Kafka client: %w", err)
 	}

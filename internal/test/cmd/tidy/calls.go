@@ -48,7 +48,22 @@ func (c *checker) reference(f *file, n *ast.SelectorExpr, isLibrary bool) {
 		c.report(f, n.Pos(), "clock in a pure package", "%s reads no clock: take the time as an argument", top(f.path))
 	case path == "fmt" && isLibrary && strings.HasPrefix(name, "Print"):
 		c.report(f, n.Pos(), "fmt."+name, "a library does not own standard output: return an error, log, or take an io.Writer")
+	case slices.Contains(kafkaConstructors, path+"."+name) && needsClientDefaults(f):
+		c.report(f, n.Pos(), "Kafka client without defaults", "use client.NewKgo")
 	}
+}
+
+// kafkaConstructors are the functions that create a client with franz-go's defaults.
+var kafkaConstructors = []string{
+	"github.com/twmb/franz-go/pkg/kgo.NewClient", "github.com/twmb/franz-go/pkg/kgo.NewGroupTransactSession",
+	"github.com/twmb/franz-go/pkg/kadm.NewOptClient",
+}
+
+// needsClientDefaults is false for tests and benchmarks, for examples, which cannot import the defaults, and for their definition.
+func needsClientDefaults(f *file) bool {
+	exempt := append([]string{"examples", "registry/internal/benchjob", "internal/kafka/client/defaults.go"}, harnesses...)
+	isExempt := slices.ContainsFunc(exempt, func(dir string) bool { return within(f.path, dir) })
+	return !isExempt && !f.isTest() && !strings.Contains(f.path, "benchmarks/")
 }
 
 // skips requires tests to use kafkatest.Skip, which fails in CI. Only Skip calls on a testing.T, B or TB parameter are
