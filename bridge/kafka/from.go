@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/bridge/internal/partitioning"
 	"github.com/weirstream/weir/internal/runtime/ingest"
 	"github.com/weirstream/weir/stream"
 )
@@ -30,12 +31,13 @@ const (
 
 // From returns a source for [stream.Ingest] that copies the committed records of otherTopic, in another cluster, to topic, exactly once.
 // It starts with the oldest records. Each keeps its partition number, and therefore its order, so both topics need the same number of
-// partitions; see [ByKey].
+// partitions.
 //
 // Ingest stops with an error if otherTopic was recreated, if it lost records that were already copied, or if records were deleted before
 // they were copied; see [SkipGaps].
 func From(other Cluster, otherTopic, topic string, opts ...FromOption) stream.Source {
 	s := &source{cluster: other, otherTopic: otherTopic, topic: topic}
+	s.partitioning = partitioning.Choice{Scheme: partitioning.AsSource, Switch: "add kafka.ByKey()"}
 	for _, opt := range opts {
 		opt(&s.fromSettings)
 	}
@@ -45,13 +47,21 @@ func From(other Cluster, otherTopic, topic string, opts ...FromOption) stream.So
 // FromOption is an option of [From].
 type FromOption func(*fromSettings)
 
-type fromSettings struct{ byKey, skipGaps bool }
+type fromSettings struct {
+	partitioning partitioning.Choice
+	skipGaps     bool
+}
 
 // ByKey partitions the records by key, as the Java client does, so the topics may differ in their number of partitions. The records of
 // one key keep their order if they come from one partition. Records without a key keep no order.
 //
-// In a backlog, one partition can be far ahead of another, so mixing them makes records late for a job that uses event time.
-func ByKey() FromOption { return func(s *fromSettings) { s.byKey = true } }
+// In a backlog, one partition can be far ahead of another, so mixing them makes records late for a job that uses event time. The
+// source warns of that. Once it has copied a record, it refuses to start if this option is added or removed.
+func ByKey() FromOption {
+	return func(s *fromSettings) {
+		s.partitioning = partitioning.Choice{Scheme: partitioning.ByKey, Switch: "remove kafka.ByKey()"}
+	}
+}
 
 // SkipGaps makes the source log a warning and continue when retention or an operator has deleted records that it has not read.
 func SkipGaps() FromOption { return func(s *fromSettings) { s.skipGaps = true } }
@@ -82,6 +92,9 @@ func (s *source) Open(ctx context.Context, stored []byte) (err error) {
 		return s.describe(stream.Permanent(errors.New("the name of the destination topic is empty")))
 	}
 	if s.read, err = decodePosition(stored, s.otherTopic); err == nil {
+		err = s.partitioning.Check(s.read.Partitioning)
+	}
+	if err == nil {
 		err = s.consume(ctx)
 	}
 	if stored == nil { // later, a broker that has just started may not know the topic yet
@@ -111,6 +124,7 @@ func (s *source) consume(ctx context.Context) (err error) {
 	if err := s.read.resume(logs, s.skipGaps, stream.IngestLogger(ctx)); err != nil {
 		return err
 	}
+	s.partitioning.WarnIfMixed(ctx, s.otherTopic, len(s.read.Partitions))
 	useEpochs, err := validatesEpochs(ctx, s.client)
 	if err != nil {
 		return err
@@ -223,7 +237,8 @@ func (s *source) takeBatch() []*kgo.Record {
 		if r.Topic = s.topic; r.Timestamp.UnixMilli() < 0 { // Kafka's "no timestamp"
 			r.Timestamp = time.Time{}
 		}
-		if !s.byKey {
+		s.read.Partitioning = s.partitioning.Scheme
+		if s.partitioning.Scheme == partitioning.AsSource {
 			stream.InPartition(r, r.Partition, int32(len(s.read.Partitions)))
 		}
 		batch = append(batch, r)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/bridge/internal/partitioning"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -20,6 +21,8 @@ type position struct {
 	Topic      string   `json:"topic"`
 	ID         string   `json:"id,omitempty"` // as Kafka's tools print it; empty if the brokers have no topic IDs
 	Partitions []offset `json:"partitions"`   // by number; empty before the first start
+
+	Partitioning partitioning.Scheme `json:"partitioning,omitempty"`
 }
 
 type offset struct {

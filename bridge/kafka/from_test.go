@@ -147,16 +147,54 @@ func TestFromFollowsAddedPartitions(t *testing.T) {
 	own.await("a")
 	other.grow(2)
 	other.put(1, "b")
-	require.ErrorContains(t, run.Wait(), "topic orders has 1 partitions, but the source keeps the partition numbers of an input with 2")
-
-	run = own.ingest("app", other, kafka.ByKey())
-	own.await("ab")
-	run.Stop()
+	require.ErrorContains(t, run.Wait(), "topic orders has 1 partitions, but the source keeps the partition numbers of an input with 2; "+
+		"give both the same number: add partitions, or copy to a new topic")
+	require.ErrorContains(t, own.ingest("app", other, kafka.ByKey()).Wait(), "would move keys to other partitions; remove kafka.ByKey()")
 
 	own.grow(2)
 	other.put(1, "c")
 	own.ingest("app", other)
-	own.await("ab", "c")
+	own.await("a", "bc")
+}
+
+func TestFromWarnsIfItMixesPartitions(t *testing.T) {
+	t.Parallel()
+	byKey := []kafka.FromOption{kafka.ByKey()}
+	for _, c := range []struct {
+		partitions int32
+		opts       []kafka.FromOption
+		want       []string
+		warnings   int
+	}{{2, byKey, []string{"a"}, 1}, {1, byKey, []string{"a"}, 0}, {2, nil, []string{"", "a"}, 0}} {
+		other, own, log := newSite(t, c.partitions, nil), newSite(t, int32(len(c.want)), nil), new(apptest.Log)
+		other.put(c.partitions-1, "a")
+		cfg, source := own.config("app"), kafka.From(other.Cluster, topic, topic, c.opts...)
+		cfg.Logger = log.Logger()
+		apptest.Start(t, func(ctx context.Context) error { return stream.Ingest(ctx, cfg, source) })
+		own.await(c.want...)
+		require.Len(t, log.Lines("WARN", "mixes the source's partitions", "remove kafka.ByKey()"), c.warnings)
+	}
+}
+
+func TestFromKeepsThePartitioningOfItsFirstRecord(t *testing.T) {
+	t.Parallel()
+	other := newSite(t, 1, nil)
+	other.put(0, "a", "b")
+	sources := []stream.Source{kafka.From(other.Cluster, topic, topic), kafka.From(other.Cluster, topic, topic, kafka.ByKey())}
+	for i, scheme := range []string{"source", "key"} {
+		source := sources[i]
+		require.NoError(t, source.Open(t.Context(), []byte(`{"topic":"orders","partitions":[{"offset":1,"epoch":-1}]}`)))
+		_, position, err := source.Next(t.Context())
+		require.NoError(t, err)
+		require.NotContains(t, string(position), "partitioning")
+		records, position, err := source.Next(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, "b", string(records[0].Value))
+		require.Contains(t, string(position), `"partitioning":"`+scheme+`"`)
+		require.NoError(t, source.Open(t.Context(), position))
+		require.NoError(t, source.Close())
+		servertest.RequirePermanent(t, sources[1-i].Open(t.Context(), position), "would move keys")
+	}
 }
 
 func TestFromLimitsTheSizeOfABatch(t *testing.T) {

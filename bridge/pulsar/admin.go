@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/stream"
@@ -153,10 +154,14 @@ type storedEntry struct {
 	key      string // unreliable outside ASCII, because it is sent in an HTTP header
 	payload  []byte
 	isHidden bool // a marker of a transaction or of replication, or an aborted message: no consumer receives it
+
+	chunk, chunks int // its number from 0, and their count, if it is a part of a chunked message
 }
 
 func (t adminTopic) readEntry(ctx context.Context, id messageID) (storedEntry, error) {
 	header, body, err := t.request(ctx, http.MethodGet, fmt.Sprintf("/ledger/%d/entry/%d", id.Ledger, id.Entry), "")
 	isHidden := header.Get("X-Pulsar-Marker-Type") != "" || header.Get("X-Pulsar-Txn-Aborted") == "true"
-	return storedEntry{header.Get("X-Pulsar-Partition-Key"), body, isHidden}, err
+	chunk, _ := strconv.Atoi(header.Get("X-Pulsar-Chunk-Id")) // 0 if absent
+	chunks, _ := strconv.Atoi(header.Get("X-Pulsar-Num-Chunks-From-Msg"))
+	return storedEntry{header.Get("X-Pulsar-Partition-Key"), body, isHidden, chunk, chunks}, err
 }

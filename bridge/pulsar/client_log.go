@@ -11,6 +11,7 @@ import (
 
 // clientEvents receives the failures that the client reports only to its logger. The client's goroutine that reads the connection makes
 // the calls, so they are in order with the messages. Tests provoke each on a real broker, and fail if the client's wording changes.
+// A program can be built with another version of the client than the tests; see [audit].
 type clientEvents struct {
 	dropped  func(partition string, entry messageID, reason string) // the consumer cannot decode an entry, and continues without it
 	tooLarge func()                                                 // the topic rejects a batch, for which the producer keeps waiting

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/bridge/internal/partitioning"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -23,6 +25,9 @@ import (
 func From(cluster Cluster, pulsarTopic, subscription, topic string, opts ...FromOption) stream.Source {
 	s := &source{cluster: cluster, pulsarTopic: pulsarTopic, subscription: subscription, topic: topic}
 	s.watchInterval, s.pinTime = 5*time.Second, time.Hour
+	build, _ := debug.ReadBuildInfo()
+	s.newClient, s.audit = cluster.newClient, newAudit(build)
+	s.partitioning = partitioning.Choice{Scheme: partitioning.ByKey, Switch: "add pulsar.KeepPartitions()"}
 	for _, opt := range opts {
 		opt(&s.fromSettings)
 	}
@@ -33,8 +38,9 @@ func From(cluster Cluster, pulsarTopic, subscription, topic string, opts ...From
 type FromOption func(*fromSettings)
 
 type fromSettings struct {
-	skipGaps, keepPartitions bool
-	watchInterval, pinTime   time.Duration
+	partitioning           partitioning.Choice
+	skipGaps               bool
+	watchInterval, pinTime time.Duration
 }
 
 // SkipGaps makes the source log a warning and continue when its subscription, or messages that it has not read, were deleted.
@@ -42,7 +48,12 @@ func SkipGaps() FromOption { return func(s *fromSettings) { s.skipGaps = true } 
 
 // KeepPartitions gives each record the number of its Pulsar partition, so both topics need the same number of partitions. Use it if a job
 // reads the copy by event time: in a backlog, one partition can be far ahead of another, and mixing them makes records late.
-func KeepPartitions() FromOption { return func(s *fromSettings) { s.keepPartitions = true } }
+// Without it, the source warns of that. Once it has copied a record, it refuses to start if this option is added or removed.
+func KeepPartitions() FromOption {
+	return func(s *fromSettings) {
+		s.partitioning = partitioning.Choice{Scheme: partitioning.AsSource, Switch: "remove pulsar.KeepPartitions()"}
+	}
+}
 
 // subscriptionName matches the names that brokers store without encoding them.
 var subscriptionName = regexp.MustCompile(`^\w[\w.-]*$`)
@@ -52,11 +63,15 @@ type source struct {
 	fromSettings
 	cluster                          Cluster
 	pulsarTopic, subscription, topic string
+	newClient                        clientFactory
+	audit                            *audit // nil for the tested client
 
 	admin      adminTopic
 	partitions []partition
 	byName     map[string]*partition
+	copiedAs   partitioning.Scheme
 	receiver   *receiver
+	unread     []delivery // taken from the receiver
 	nextWatch  time.Time
 	isStored   bool                        // Next has returned a position since the partitions were opened
 	committed  atomic.Pointer[[]partition] // nil while the source is closed
@@ -79,7 +94,11 @@ func (s *source) Open(ctx context.Context, stored []byte) (err error) {
 	}
 	known, err := decodePosition(stored, s.admin.name, s.subscription)
 	if err == nil {
-		err = s.openPartitions(ctx, known)
+		err = s.partitioning.Check(known.Partitioning)
+	}
+	if err == nil {
+		s.copiedAs = known.Partitioning
+		err = s.openPartitions(ctx, known.Partitions)
 	}
 	return s.describe(err)
 }
@@ -95,6 +114,7 @@ func (s *source) openPartitions(ctx context.Context, known []progress) error {
 		return stream.Permanent(fmt.Errorf("the topic was recreated: it has %d partitions, but the position has %d; %s",
 			len(topics), len(known), startAgain))
 	}
+	s.partitioning.WarnIfMixed(ctx, s.admin.name, len(topics))
 	s.partitions, s.byName = make([]partition, len(topics)), map[string]*partition{}
 	for i, topic := range topics {
 		p := &s.partitions[i]
@@ -109,7 +129,7 @@ func (s *source) openPartitions(ctx context.Context, known []progress) error {
 			return err
 		}
 	}
-	if s.receiver, err = newReceiver(ctx, s.cluster, s.admin.name, s.subscription); err != nil {
+	if s.receiver, err = newReceiver(ctx, s.newClient, s.admin.name, s.subscription); err != nil {
 		return err
 	}
 	s.isStored, s.nextWatch = false, time.Now().Add(s.watchInterval)
@@ -134,7 +154,7 @@ func (s *source) Next(ctx context.Context) (records []*kgo.Record, _ []byte, err
 }
 
 func (s *source) position() position {
-	at := position{s.admin.name, s.subscription, make([]progress, len(s.partitions))}
+	at := position{s.admin.name, s.subscription, make([]progress, len(s.partitions)), s.copiedAs}
 	for i, p := range s.partitions {
 		at.Partitions[i] = p.read
 	}
@@ -142,36 +162,40 @@ func (s *source) position() position {
 }
 
 // receive waits for a batch until the next watch is due.
-func (s *source) receive(ctx context.Context) ([]*kgo.Record, error) {
-	deliveries, err := s.receiver.take(ctx, s.nextWatch)
-	if err != nil {
-		return nil, err
+func (s *source) receive(ctx context.Context) (_ []*kgo.Record, err error) {
+	if len(s.unread) == 0 {
+		s.unread = nil // releases the previous batch during the wait
+		if s.unread, err = s.receiver.take(ctx, s.nextWatch); err != nil {
+			return nil, err
+		}
 	}
-	records, ledgers := make([]*kgo.Record, 0, len(deliveries)), map[*partition]*ledgerList{}
-	for _, d := range deliveries {
+	s.audit.startBatch()
+	records, ledgers := make([]*kgo.Record, 0, len(s.unread)), map[*partition]*ledgerList{}
+	for ; len(s.unread) > 0; s.unread = s.unread[1:] {
+		d := s.unread[0]
 		p := s.byName[d.partition]
 		if p == nil {
 			return nil, errors.New("the topic has gained partitions while the source was opening")
 		} else if p.isRepeated(d) {
 			continue
 		}
-		if p.read.next().before(d.id) { // a new ledger, hidden entries, chunks, or a gap
-			if ledgers[p] == nil {
-				ledgers[p], err = p.admin.readLedgers(ctx, s.subscription)
-			}
-			if err == nil {
-				err = p.checkCursor(ctx, ledgers[p], d.id)
-			}
-			if err != nil {
-				return nil, p.describe(err)
-			}
+		next, ok, err := s.nextOf(ctx, p, d, ledgers)
+		if err != nil {
+			return nil, p.describe(err)
 		}
-		r, err := s.convert(ctx, p, d)
+		isUnreported := next.id != d.id // the receiver has not counted its size, so it gets a batch of its own
+		if !ok || (isUnreported && len(records) > 0) {
+			break
+		}
+		r, err := s.convert(ctx, p, next)
 		if err != nil {
 			return nil, p.describe(err)
 		}
 		records = append(records, r)
-		p.advance(d)
+		p.advance(next)
+		if isUnreported {
+			break
+		}
 	}
 	if len(ledgers) > 0 { // a cursor that was reset meanwhile proves nothing, and a reset disconnects the consumer
 		err = context.Cause(s.receiver.alive)
@@ -179,10 +203,28 @@ func (s *source) receive(ctx context.Context) ([]*kgo.Record, error) {
 	return records, err
 }
 
+// nextOf checks the entries between the position of p and d. Its results are those of [audit.next]. ledgers is a cache for one batch.
+func (s *source) nextOf(ctx context.Context, p *partition, d delivery, ledgers map[*partition]*ledgerList) (_ delivery, _ bool, err error) {
+	if !p.read.next().before(d.id) {
+		return d, true, nil
+	}
+	// There is a new ledger, or there are hidden entries, chunks, dropped entries or a gap.
+	if ledgers[p] == nil {
+		if ledgers[p], err = p.admin.readLedgers(ctx, s.subscription); err != nil {
+			return d, false, err
+		}
+	}
+	if s.audit != nil {
+		return s.audit.next(ctx, p, ledgers[p], d)
+	}
+	return d, true, p.checkCursor(ctx, ledgers[p], d.id)
+}
+
 func (s *source) convert(ctx context.Context, p *partition, d delivery) (*kgo.Record, error) {
 	if d.message != nil {
 		r := recordOf(d.message, d.id, s.topic)
-		if s.keepPartitions {
+		s.copiedAs = s.partitioning.Scheme
+		if s.copiedAs == partitioning.AsSource {
 			stream.InPartition(r, d.message.ID().PartitionIdx(), int32(len(s.partitions)))
 		}
 		return r, nil
@@ -236,7 +278,7 @@ func (s *source) closeReceiver() {
 	if s.committed.Store(nil); s.receiver != nil {
 		s.receiver.close()
 	}
-	s.receiver = nil
+	s.receiver, s.unread = nil, nil
 }
 
 // Lag implements stream.LagReporter. Like Pulsar's backlog, it counts entries: a batch is one, and so is a transaction marker.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/bridge/internal/partitioning"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -15,6 +16,8 @@ type position struct {
 	Topic        string     `json:"topic"`
 	Subscription string     `json:"subscription"`
 	Partitions   []progress `json:"partitions"` // by number
+
+	Partitioning partitioning.Scheme `json:"partitioning,omitempty"`
 }
 
 // A progress names the next message to copy from a partition.
@@ -40,18 +43,17 @@ func (p progress) firstKept() messageID {
 }
 
 // decodePosition returns no partitions for the first start.
-func decodePosition(stored []byte, topic, subscription string) ([]progress, error) {
+func decodePosition(stored []byte, topic, subscription string) (p position, _ error) {
 	if stored == nil {
-		return nil, nil
+		return p, nil
 	}
-	var p position
 	err := json.Unmarshal(stored, &p)
 	isNegative := func(p progress) bool { return min(p.Ledger, p.Entry, int64(p.Index)) < 0 }
 	if err != nil || p.Topic != topic || p.Subscription != subscription || len(p.Partitions) == 0 ||
 		slices.ContainsFunc(p.Partitions, isNegative) {
-		return nil, stream.Permanent(fmt.Errorf("the stored position, %.200q, is invalid or belongs to another source; %s", stored, startAgain))
+		return p, stream.Permanent(fmt.Errorf("the stored position, %.200q, is invalid or belongs to another source; %s", stored, startAgain))
 	}
-	return p.Partitions, nil
+	return p, nil
 }
 
 func (p position) encode() []byte {

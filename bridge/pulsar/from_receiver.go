@@ -42,9 +42,11 @@ type receiver struct {
 	bytes int
 }
 
-func newReceiver(ctx context.Context, c Cluster, topic, subscription string) (_ *receiver, err error) {
+type clientFactory func(clientEvents) (pulsargo.Client, error)
+
+func newReceiver(ctx context.Context, newClient clientFactory, topic, subscription string) (_ *receiver, err error) {
 	r := &receiver{arrived: make(chan struct{}, 1)}
-	if r.client, err = c.newClient(clientEvents{dropped: r.dropped}); err != nil {
+	if r.client, err = newClient(clientEvents{dropped: r.dropped}); err != nil {
 		return nil, err
 	}
 	r.taken.L = &r.mu

@@ -50,6 +50,7 @@ func (d *driver) openOnce(opts ...FromOption) error {
 	}
 	d.source = From(d.cluster, d.name, subscription, "out", opts...).(*source)
 	d.source.watchInterval, d.source.pinTime = timeout, 0
+	d.source.audit = nil // as in a program with the tested client; a test binary may not list its dependencies
 	d.t.Cleanup(d.source.closeReceiver)
 	err := d.source.Open(d.t.Context(), d.position)
 	if err == nil {
@@ -141,11 +142,12 @@ func TestFromResumesInsideABatchAtAStoredPosition(t *testing.T) {
 	at := func(place string) []byte { return fmt.Appendf(nil, format, d.name, d.ledgers().ledgers[0].ID, place) }
 	d.position = at(`"entry":0,"index":2`)
 	d.open()
+	require.Equal(t, string(at(`"entry":0,"index":2`)), string(d.position))
 	lag, err := d.source.Lag(t.Context())
 	require.NoError(t, err)
 	require.EqualValues(t, 1, lag.Messages)
 	d.expect("cd")
-	require.Equal(t, string(at(`"entry":1`)), string(d.position))
+	require.Equal(t, strings.TrimSuffix(string(at(`"entry":1`)), "}")+`,"partitioning":"key"}`, string(d.position))
 
 	d.position = at(`"entry":2`)
 	servertest.RequirePermanent(t, d.tryOpen(SkipGaps()), "has lost messages that were already copied")
@@ -270,7 +272,12 @@ func TestFromCopiesOnlyCommittedTransactions(t *testing.T) {
 	// transaction, so the broker moves the cursor over it.
 	out, err := d.Java("testdata/Transactions.java", d.URL(), d.name, "xx", "ab", "c", "x").CombinedOutput()
 	require.NoError(t, err, "%s", out)
+	start := d.position
 	d.expect("abc")
+	d.watch()
+	d.close()
+	d.position = start
+	require.Equal(t, []string{"a", "b", "c"}, d.readWithoutLog(3))
 	d.watch()
 	d.close()
 	d.rollOver()
@@ -291,6 +298,29 @@ func TestFromReadsAddedPartitions(t *testing.T) {
 	added := d.read(2)
 	require.Equal(t, "bc", valuesOf(added))
 	require.EqualValues(t, 1, added[0].Partition)
+	d.open(KeepPartitions())
+	servertest.RequirePermanent(t, d.tryOpen(), "would move keys to other partitions; add pulsar.KeepPartitions()")
+}
+
+func TestFromWarnsIfItMixesPartitionsAndKeepsDoingSo(t *testing.T) {
+	d, log := newDriver(t, 2), new(apptest.Log)
+	d.publish(pulsargo.ProducerOptions{Topic: "-partition-1"}, messagesOf("a")...)
+	cfg := stream.Config{Brokers: kafkatest.Fake(t, kfake.SeedTopics(1, "out")).ListenAddrs(), ID: "copy", Logger: log.Logger()}
+	ingest := func(opts ...FromOption) *apptest.Run {
+		return apptest.Start(t, func(ctx context.Context) error {
+			return stream.Ingest(ctx, cfg, From(d.cluster, d.name, subscription, "out", opts...))
+		})
+	}
+	run := ingest()
+	kafkatest.Eventually(t, timeout, func() error {
+		if copied := valuesOf(kafkatest.ReadAll(t, cfg.Brokers, "out", kgo.ReadCommitted())[0]); copied != "a" {
+			return fmt.Errorf("copied %q", copied)
+		}
+		return nil
+	})
+	run.Stop()
+	require.Len(t, log.Lines("WARN", "mixes the source's partitions", "add pulsar.KeepPartitions()"), 1)
+	require.ErrorContains(t, ingest(KeepPartitions()).Wait(), "would move keys to other partitions; remove pulsar.KeepPartitions()")
 }
 
 func TestFromGoesBackForTheEarlierChunksOfAMessage(t *testing.T) {
@@ -333,7 +363,9 @@ func TestFromAppliesTheErrorPolicyToEntriesThatTheClientDrops(t *testing.T) {
 	brokers := kafkatest.Fake(t, kfake.SeedTopics(1, "out", "dead")).ListenAddrs()
 	cfg := stream.Config{Brokers: brokers, ID: "copy", Logger: new(apptest.Log).Logger()}
 	ingest := func(ctx context.Context) error {
-		return stream.Ingest(ctx, cfg, From(d.cluster, d.name, subscription, "out"))
+		s := From(d.cluster, d.name, subscription, "out").(*source)
+		s.audit = nil // the client's log must suffice
+		return stream.Ingest(ctx, cfg, s)
 	}
 	require.ErrorContains(t, apptest.Start(t, ingest).Wait(), "empty and without properties")
 	require.Zero(t, d.ledgers().cursor.Entry, "nothing may be acknowledged")

@@ -60,7 +60,7 @@ func (c *Cluster) confirmPartitionCount(ctx context.Context, topic string, want 
 		}
 	}
 	return permanent(fmt.Errorf("topic %s has %d partitions, but the source keeps the partition numbers of an input with %d; give both the "+
-		"same number, or let the source partition by key", topic, c.partitionCounts[topic], want))
+		"same number: add partitions, or copy to a new topic", topic, c.partitionCounts[topic], want))
 }
 
 // partitioner hashes keys as the Java client does, unless the source has chosen the partition. It keeps positions in partition 0 however
