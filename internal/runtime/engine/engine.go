@@ -150,6 +150,7 @@ func New(cfg Config) *Engine {
 	e.queries = queryservice.New(queryservice.Config{
 		App: cfg.Plan.App, Address: cfg.Queries, Log: cfg.Log, Errors: logged, Workers: e.workers, Standbys: e.standbys.Load,
 		Security: cfg.QueriesSecurity, Stores: cfg.QueriesStores, ClientLimit: cfg.QueriesClientLimit, Describe: e.describe,
+		Patterns: cfg.Plan.Patterns(),
 	})
 	return e
 }

@@ -31,16 +31,12 @@ func (s *Service) awaitUpstream(ctx context.Context, store query.Store, partitio
 	if len(after) == 0 {
 		return nil, nil
 	}
-	stages, known, need := s.plan().PathTo(s.plan().Subs[store.Sub]), map[string]bool{}, requiredOffsets{}
-	for _, stage := range stages {
-		for _, n := range stage.Sub.Sources {
-			known[s.plan().TopicOf(n)] = true
-		}
+	running := s.topology.Load()
+	stages, need := running.plan.PathTo(running.plan.Subs[store.Sub]), requiredOffsets{}
+	if err := s.checkInputs(ctx, running, store, stages, after); err != nil {
+		return nil, err
 	}
 	for _, o := range after {
-		if !known[o.Topic] || o.Partition < 0 || o.Partition >= s.layout().Partitions(o.Topic) {
-			return nil, fmt.Errorf("%w: topic %s, partition %d is not an input of store %s", query.ErrRejected, o.Topic, o.Partition, store.Name)
-		}
 		need.raise(o.Topic, o.Partition, o.Offset+1)
 	}
 	for _, stage := range stages[:len(stages)-1] {

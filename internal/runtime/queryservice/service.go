@@ -39,6 +39,7 @@ type Config struct {
 	Workers  Workers
 	Standbys func() *standby.Manager // returns the current standby manager, or nil
 	Describe func() describe.Running // returns a description that the caller owns; required with an Address
+	Patterns []*graph.Node           // the sources that read by pattern, before their expansion
 
 	Security    access.Config
 	Stores      []string // the stores that are exposed over HTTP; nil for all
