@@ -6,6 +6,9 @@ import "math/big"
 // is the column, decoded into a []byte field, and scale is its number of fractional digits. The result is nil for NULL.
 //
 // If the column's type has no scale, Debezium writes an object with the fields scale and value instead.
+//
+// The bytes do not show that a migration has changed the scale. If the events have schemas, give the field the type *big.Rat or
+// json.Number instead, for which [Table] applies the scale of each event.
 func Decimal(unscaled []byte, scale int16) *big.Rat {
 	if len(unscaled) == 0 {
 		return nil

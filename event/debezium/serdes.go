@@ -2,6 +2,7 @@ package debezium
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -19,17 +20,30 @@ type envelope[V any] struct {
 	After *V     `json:"after"`
 }
 
-// message is an envelope that may be wrapped together with its schema.
+// message is a change event, or a wrapper that has one as its payload.
 type message[V any] struct {
-	Op      string       `json:"op"`
-	After   *V           `json:"after"`
-	Payload *envelope[V] `json:"payload,omitempty"`
+	Op      string      `json:"op"`
+	After   *V          `json:"after"`
+	Payload *message[V] `json:"payload,omitempty"`
 }
 
-// eventSerde decodes the events that a table can apply, and rejects the others.
-type eventSerde[V any] struct{ messages serde.Serde[message[V]] }
+// rawMessage is a message whose row has yet to be converted.
+type rawMessage struct {
+	message[json.RawMessage]
+	Schema schema `json:"schema"`
+}
 
-func newEventSerde[V any]() serde.Serde[*envelope[V]] { return eventSerde[V]{serde.JSON[message[V]]()} }
+var rawMessages = serde.JSON[rawMessage]()
+
+// eventSerde decodes the events that a table can apply, and rejects the others.
+type eventSerde[V any] struct {
+	messages serde.Serde[message[V]]
+	rows     serde.Serde[V]
+}
+
+func newEventSerde[V any]() serde.Serde[*envelope[V]] {
+	return eventSerde[V]{serde.JSON[message[V]](), serde.JSON[V]()}
+}
 
 func (s eventSerde[V]) Describe() string { return "json" }
 
@@ -38,13 +52,9 @@ func (s eventSerde[V]) Append(dst []byte, e *envelope[V]) ([]byte, error) {
 }
 
 func (s eventSerde[V]) Decode(src []byte) (*envelope[V], error) {
-	m, err := s.messages.Decode(src)
+	e, err := s.decodeEnvelope(src)
 	if err != nil {
 		return nil, err
-	}
-	e := m.Payload
-	if e == nil {
-		e = &envelope[V]{m.Op, m.After}
 	}
 	if err := checkOperation(e.Op, e.After != nil); err != nil {
 		return nil, err
@@ -54,6 +64,32 @@ func (s eventSerde[V]) Decode(src []byte) (*envelope[V], error) {
 			return nil, errors.Join(errUnavailable, err)
 		}
 	}
+	return e, nil
+}
+
+// decodeEnvelope parses the schema only if it must: except for decimals, a conversion changes no column that its field accepts.
+func (s eventSerde[V]) decodeEnvelope(src []byte) (*envelope[V], error) {
+	if !bytes.Contains(src, []byte(decimalSchema)) {
+		if wrapper, err := s.messages.Decode(src); err == nil {
+			m := cmp.Or(wrapper.Payload, &wrapper)
+			return &envelope[V]{m.Op, m.After}, nil
+		}
+	}
+	wrapper, err := rawMessages.Decode(src)
+	if err != nil {
+		return nil, err
+	}
+	m := cmp.Or(wrapper.Payload, &wrapper.message)
+	e := &envelope[V]{Op: m.Op}
+	if m.After == nil {
+		return e, nil
+	}
+	row, err := s.rows.Decode(convert(*m.After, wrapper.Schema.field("after"), reflect.TypeFor[V]()))
+	if err != nil {
+		return nil, fmt.Errorf("a column does not fit its field (change the field's type or, for a decimal or a time, enable the "+
+			"connector's schemas): %w", err)
+	}
+	e.After = &row
 	return e, nil
 }
 
@@ -116,32 +152,46 @@ func (s keySerde[K]) Append(dst []byte, k *K) ([]byte, error) {
 }
 
 func (s keySerde[K]) Decode(src []byte) (*K, error) {
-	object, columns, err := unwrapKey(src)
+	key, err := unwrapKey(src)
 	if err != nil {
 		return nil, err
 	}
 	k := new(K)
 	if s.isObject {
-		return k, decodeAllColumns(object, k)
+		return k, decodeAllColumns(convert(key.object, &key.schema, reflect.TypeFor[K]()), k)
 	}
-	for _, value := range columns {
-		if len(columns) == 1 && string(value) != "null" {
-			*k, err = s.keys.Decode(value)
+	for name, value := range key.columns {
+		if len(key.columns) == 1 && string(value) != "null" {
+			*k, err = s.keys.Decode(convert(value, key.schema.field(name), reflect.TypeFor[K]()))
 			return k, err
 		}
 	}
-	return nil, fmt.Errorf("the key %.100s does not consist of one value; use a struct with a field for each of its columns", object)
+	return nil, fmt.Errorf("the key %.100s does not consist of one value; use a struct with a field for each of its columns", key.object)
 }
 
-// unwrapKey returns a key without its schema, and its columns.
-func unwrapKey(src []byte) (object []byte, columns map[string]json.RawMessage, err error) {
+// rawKey is a key whose columns have yet to be converted.
+type rawKey struct {
+	object  []byte
+	columns map[string]json.RawMessage
+	schema  schema
+}
+
+var schemas = serde.JSON[schema]()
+
+// unwrapKey separates a key from its schema, if it has one.
+func unwrapKey(src []byte) (rawKey, error) {
+	var columns map[string]json.RawMessage
 	if err := json.Unmarshal(src, &columns); err != nil || len(columns) == 0 {
-		return nil, nil, fmt.Errorf("the key %.100q is not a JSON object of columns; use Kafka Connect's JsonConverter for keys", src)
+		return rawKey{}, fmt.Errorf("the key %.100q is not a JSON object of columns; use Kafka Connect's JsonConverter for keys", src)
 	}
 	if payload := columns["payload"]; len(columns) == 2 && columns["schema"] != nil && bytes.HasPrefix(payload, []byte("{")) {
-		return unwrapKey(payload)
+		key, err := unwrapKey(payload)
+		if err == nil {
+			key.schema, err = schemas.Decode(columns["schema"])
+		}
+		return key, err
 	}
-	return src, columns, nil
+	return rawKey{object: src, columns: columns}, nil
 }
 
 // decodeAllColumns fails if the struct lacks a column, because rows that differ only in that column would replace each other.

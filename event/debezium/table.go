@@ -11,7 +11,11 @@ import (
 )
 
 // Table reads a topic of change events as a table, in a state store named after the topic. A row is the after field of its key's
-// last event, decoded into V as by serde.JSON. A delete event or a tombstone deletes it.
+// last event. A delete event or a tombstone deletes it.
+//
+// Rows are decoded into V as by serde.JSON, after each column has been converted to the type of its field: a bool accepts 0 and 1, for
+// example. If the events have schemas, a decimal can be read into a number, a json.Number or a *big.Rat, and a date or
+// timestamp into a time.Time. These stay right when the column's scale or precision changes.
 //
 // K is a struct with a field for each column of the key. If the key has one column, K can be the type of its value instead, such as
 // int64. The events are repartitioned by K, because Debezium has partitioned them by the bytes of its own keys. The table can therefore

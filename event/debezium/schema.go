@@ -1,0 +1,110 @@
+package debezium
+
+import (
+	"bytes"
+	"encoding/json"
+	"math/big"
+	"regexp"
+	"strconv"
+	"time"
+)
+
+// A schema is Kafka Connect's description of a value, and says what its JSON means. It is zero if the record has none.
+type schema struct {
+	Type       string   `json:"type"`
+	Name       string   `json:"name"`  // of the logical type
+	Field      string   `json:"field"` // its name in the enclosing struct
+	Fields     []schema `json:"fields"`
+	Items      *schema  `json:"items"`
+	Parameters struct {
+		Scale string `json:"scale"`
+	} `json:"parameters"`
+}
+
+var noSchema = &schema{}
+
+const decimalSchema = "org.apache.kafka.connect.data.Decimal"
+
+func (s *schema) field(name string) *schema {
+	for i := range s.Fields {
+		if s.Fields[i].Field == name {
+			return &s.Fields[i]
+		}
+	}
+	return noSchema
+}
+
+// fixedDecimal decodes a decimal whose scale is in its schema.
+func (s *schema) fixedDecimal(value []byte) (unscaled []byte, scale int16, ok bool) {
+	if s.Name != decimalSchema || value[0] != '"' {
+		return nil, 0, false
+	}
+	n, err := strconv.ParseInt(s.Parameters.Scale, 10, 16)
+	if err == nil {
+		err = json.Unmarshal(value, &unscaled)
+	}
+	return unscaled, int16(n), err == nil && len(unscaled) > 0
+}
+
+// numeral matches a JSON number, unless its exponent is beyond that of any column.
+var numeral = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d{1,3})?$`)
+
+// number returns the number for which a value stands, or nil.
+func (s *schema) number(value []byte) *big.Rat {
+	if unscaled, scale, ok := s.fixedDecimal(value); ok {
+		return Decimal(unscaled, scale)
+	}
+	switch value[0] {
+	case 't':
+		return big.NewRat(1, 1)
+	case 'f':
+		return new(big.Rat)
+	case '{':
+		return variableDecimal(value)
+	case '"':
+		if s.Type != "string" && mayBeBase64(value) {
+			return nil
+		}
+		value = value[1 : len(value)-1]
+	}
+	if !numeral.Match(value) {
+		return nil
+	}
+	n, _ := new(big.Rat).SetString(string(value))
+	return n
+}
+
+// mayBeBase64 reports whether a value is a string that could stand for bytes even if it looks like a number, as "1250" does.
+func mayBeBase64(value []byte) bool { return value[0] == '"' && !bytes.Contains(value, []byte(".")) }
+
+// variableDecimal decodes a decimal whose type has no scale, or returns nil.
+func variableDecimal(object []byte) *big.Rat {
+	var d struct {
+		Scale *int16 `json:"scale"`
+		Value []byte `json:"value"`
+	}
+	if json.Unmarshal(object, &d) != nil || d.Scale == nil {
+		return nil
+	}
+	return Decimal(d.Value, *d.Scale)
+}
+
+// instant decodes a count of days or fractions of a second. A time of day is on 1 January 1970.
+func (s *schema) instant(value []byte) (_ time.Time, ok bool) {
+	n, err := strconv.ParseInt(string(value), 10, 64)
+	if err != nil {
+		return time.Time{}, false
+	}
+	const debezium, connect = "io.debezium.time.", "org.apache.kafka.connect.data."
+	switch s.Name {
+	case debezium + "Date", connect + "Date":
+		return time.Unix(n*24*60*60, 0), n == int64(int32(n))
+	case debezium + "Timestamp", debezium + "Time", connect + "Timestamp", connect + "Time":
+		return time.UnixMilli(n), true
+	case debezium + "MicroTimestamp", debezium + "MicroTime":
+		return time.UnixMicro(n), true
+	case debezium + "NanoTimestamp", debezium + "NanoTime":
+		return time.Unix(0, n), true
+	}
+	return time.Time{}, false
+}
