@@ -18,13 +18,18 @@ import (
 type envelope[V any] struct {
 	Op    string `json:"op"`
 	After *V     `json:"after"`
+
+	position position // without what only its record can tell
 }
 
 // message is a change event, or a wrapper that has one as its payload.
 type message[V any] struct {
-	Op      string      `json:"op"`
-	After   *V          `json:"after"`
-	Payload *message[V] `json:"payload,omitempty"`
+	Op      string          `json:"op"`
+	After   *V              `json:"after"`
+	Source  json.RawMessage `json:"source,omitempty"`
+	Millis  json.RawMessage `json:"ts_ms,omitempty"`
+	Micros  json.RawMessage `json:"ts_us,omitempty"`
+	Payload *message[V]     `json:"payload,omitempty"`
 }
 
 // rawMessage is a message whose row has yet to be converted.
@@ -72,7 +77,7 @@ func (s eventSerde[V]) decodeEnvelope(src []byte) (*envelope[V], error) {
 	if !bytes.Contains(src, []byte(decimalSchema)) {
 		if wrapper, err := s.messages.Decode(src); err == nil {
 			m := cmp.Or(wrapper.Payload, &wrapper)
-			return &envelope[V]{m.Op, m.After}, nil
+			return &envelope[V]{m.Op, m.After, positionOf(m.Source, m.Millis, m.Micros)}, nil
 		}
 	}
 	wrapper, err := rawMessages.Decode(src)
@@ -80,7 +85,7 @@ func (s eventSerde[V]) decodeEnvelope(src []byte) (*envelope[V], error) {
 		return nil, err
 	}
 	m := cmp.Or(wrapper.Payload, &wrapper.message)
-	e := &envelope[V]{Op: m.Op}
+	e := &envelope[V]{Op: m.Op, position: positionOf(m.Source, m.Millis, m.Micros)}
 	if m.After == nil {
 		return e, nil
 	}

@@ -7,11 +7,13 @@ package debezium
 import (
 	"errors"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/stream"
 )
 
 // Table reads a topic of change events as a table, in a state store named after the topic. A row is the after field of its key's
-// last event. A delete event or a tombstone deletes it.
+// newest event, even if a migration has moved the key to another partition. A delete event or a tombstone deletes it. A second store,
+// whose name ends in "-newest", has the position of each key's newest event.
 //
 // Rows are decoded into V as by serde.JSON, after each column has been converted to the type of its field: a bool accepts 0 and 1, for
 // example. If the events have schemas, a decimal can be read into a number, a json.Number or a *big.Rat, and a date or
@@ -24,8 +26,10 @@ import (
 // The source's error policy handles the events that a table cannot apply: a TRUNCATE, an event without a key, and an update in which
 // Debezium has put its placeholder for an unavailable value into a field of V.
 func Table[K, V any](top *stream.Topology, topic string, opts ...stream.SourceOption) stream.Table[K, V] {
-	return top.Stream(stream.NewTopic(topic, newKeySerde[K](), newEventSerde[V]()), opts...).
+	guard := topic + "-newest"
+	table := top.Stream(stream.NewTopic(topic, newKeySerde[K](), newEventSerde[V]()), opts...).
 		FilterRecord(func(r stream.Record[*K, *envelope[V]]) bool { return r.Key != nil || !r.Deleted }).
+		SetHeaders(withPosition[K, V]).
 		TryMapRecord(func(r stream.Record[*K, *envelope[V]]) (*V, error) {
 			if r.Key == nil {
 				return nil, errNoKey
@@ -35,8 +39,12 @@ func Table[K, V any](top *stream.Topology, topic string, opts ...stream.SourceOp
 		DeleteWhen(func(row *V) bool { return row == nil }).
 		Map(func(row *V) V { return *row }).
 		SelectKeyRecord(func(r stream.Record[*K, V]) K { return *r.Key }).
-		Repartition(topic + "-by-key").
+		Repartition(topic+"-by-key").
+		Process(guard, newNewestGuard[K, V]).
 		ToTable(topic)
+	planhooks.Guard(top, guard)
+	planhooks.KeepGeneratedNames(top, 2) // SetHeaders and the guard
+	return table
 }
 
 var errNoKey = errors.New("the change event has no key; give the table a primary key, or set Debezium's message.key.columns")

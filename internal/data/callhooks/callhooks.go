@@ -8,6 +8,9 @@ type Call interface {
 	// Placement returns the partition of topic to which Murmur2 assigns key, and the partition that the task reads.
 	Placement(topic, key string) (ofKey, ofTask int32, err error)
 
+	// DropOlder counts the record as dropped because a newer one of its key has passed.
+	DropOlder()
+
 	// ShrinkInput hides the value of the input record, and its headers if they exceed 64 KiB, from the operators that receive the latest
 	// side output. MapDurable would store them for dead letters, in one row with the output.
 	ShrinkInput()

@@ -18,6 +18,15 @@ var (
 	// which only a processor with the same name and signature understands. If the repartition cannot combine, every value passes.
 	MergeValues func(topology any, processor string)
 
+	// Guard declares that a processor only forwards or drops each record, has no timers or TTLs, never reads the watermark, and forwards
+	// a key's last accepted record again if that is repeated. Like LatestVersion, it then neither holds back the watermark of a lookup
+	// nor hides a table from redrives and backfills.
+	Guard func(topology any, processor string)
+
+	// KeepGeneratedNames numbers the operators that follow as if so many earlier ones did not exist. It is for operators that a version of
+	// Weir inserts into deployed topologies, whose metrics have the generated names as labels.
+	KeepGeneratedNames func(topology any, inserted int)
+
 	// ForceCombining is for tests. Each buffer calls mode whenever it is empty, possibly on several goroutines at once.
 	ForceCombining func(topology any, mode func() Combining)
 )

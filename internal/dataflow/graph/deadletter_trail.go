@@ -47,7 +47,8 @@ func (s *trailSearch) left(n *Node, part, via uint64) bool {
 	if s.trail[step] || s.steps >= maxTrailSteps {
 		return s.trail[step]
 	}
-	passed := !n.IsProcessor() && s.entered(n, part, via) // a FlatMap leaves the Part of a tombstone as it is
+	keepsPart := !n.IsProcessor() || n.isGuard()
+	passed := keepsPart && s.entered(n, part, via) // a FlatMap leaves the Part of a tombstone as it is
 	emitted := n.emitsMany() && s.emitted(n, part, via, s.nested[n.ID])
 	if passed || emitted {
 		s.trail[step] = true

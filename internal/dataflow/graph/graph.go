@@ -35,7 +35,7 @@ type Graph struct {
 	names         map[string]*Node
 	defaultPolicy *flow.Policy // set by the last Build
 
-	redeclared int // nodes added by Redeclare, AddEdits and AddCombine
+	redeclared int // nodes added by Redeclare, AddEdits and AddCombine, or counted by KeepGeneratedNames
 
 	renames   []rename
 	drops     []drop
@@ -90,6 +90,7 @@ type Node struct {
 	AnyKey      bool  // a processor that may emit keys that belong to other partitions
 	AnyOrder    bool  // the function of an aggregation or processor does not depend on the order of its records
 	Triggered   bool  // a processor that implements a global window
+	Guards      bool  // a processor that only decides whether a record passes; see Graph.DeclareGuard
 	FromUpdates bool  // an Output that emits changed rows at each commit
 	Combines    bool  // it folds records until the next commit; see Graph.AddCombine
 	SetsPolicy  bool  // it does nothing but change the error policy

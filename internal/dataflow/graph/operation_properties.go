@@ -132,6 +132,7 @@ type Options struct {
 	Partitioner bool // a user function chooses the partition
 	Sessions    bool // the windows are sessions
 	AnyOrder    bool // see Node.AnyOrder
+	Guards      bool // see Node.Guards
 }
 
 // With returns the properties of an operator that has options.
@@ -140,6 +141,8 @@ func (op *Operation) With(o Options) Properties {
 	switch {
 	case p.State == UserState && o.Stateless:
 		p.Output, p.State, p.Watermark = Several, NoState, Untimed
+	case o.Guards:
+		p.Output, p.State, p.Watermark, p.Tombstones = AtMostOne, Guard, Untimed, Forwards
 	case o.Forever:
 		p.Watermark = Untimed
 	case o.Timers, o.Windows && p.State == Aggregate:
@@ -178,7 +181,7 @@ var foreverWindow = join.Forever().String()
 
 // Properties returns what the operator does. Those of a processor are complete after Build.
 func (n *Node) Properties() Properties {
-	o := Options{Stateless: n.Kind != Stateful, Partitioner: n.CustomPartitioner != nil, AnyOrder: n.AnyOrder}
+	o := Options{Stateless: n.Kind != Stateful, Partitioner: n.CustomPartitioner != nil, AnyOrder: n.AnyOrder, Guards: n.Guards}
 	if s := n.Store; s != nil {
 		o.TTL, o.Windows, o.Forever = s.TTL > 0, s.Window != "", s.Window == foreverWindow
 		o.Sessions = s.Kind == SessionKind

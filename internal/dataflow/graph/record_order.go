@@ -88,7 +88,7 @@ func (n *Node) receivesInputOrder() bool {
 
 // hasOrderedDeadlines reports whether it matters between which records the event-time deadlines of a store fire.
 func (s *Sub) hasOrderedDeadlines(store *Node) bool {
-	if store.IsProcessor() && store.dependsOnOrder() { // even without timers, it can read the watermark
+	if store.IsProcessor() && !store.isGuard() && store.dependsOnOrder() { // even without timers, it can read the watermark
 		return true
 	}
 	downstream := closure(s.recordChildren(store), s.recordChildren)

@@ -67,7 +67,7 @@ func (p *Plan) Timing(n *Node) string {
 // HasFrontier reports whether a task commits how far the node has fired. That includes processors: the output of their timers must
 // not fall behind windows that are closed downstream.
 func (n *Node) HasFrontier() bool {
-	return n.ClosesRows() || n.Store != nil && n.Store.Kind == state.Processing
+	return n.ClosesRows() || (n.Store != nil && n.Store.Kind == state.Processing && !n.isGuard())
 }
 
 // HasWallClockTimers reports whether n is a processor with timers or schedules that follow the wall clock.

@@ -27,6 +27,7 @@ type Processor struct {
 	Scheduled bool             // it has task-level schedules (punctuators)
 	Shared    sharedStores
 	Closes    bool // the time of the timers that fire at the end of a bounded run stays closed, like that of windows
+	Guards    bool // its output is its input record, which keeps its identity
 }
 
 // A Call holds the context and the staged output of one processor invocation.
@@ -262,7 +263,10 @@ func (op *processor) rollBack() {
 func (op *processor) deliver(c *flow.Context) {
 	headers, deleted, part, ms := c.Headers, c.Deleted, c.Part, c.Time
 	for i, s := range op.user.Call.sent {
-		c.Headers, c.Deleted, c.Part, c.Time = s.headers, s.deleted, flow.PartOf(part, i), s.time
+		c.Headers, c.Deleted, c.Time = s.headers, s.deleted, s.time
+		if !op.user.Guards {
+			c.Part = flow.PartOf(part, i)
+		}
 		if s.side != nil {
 			s.side(c)
 		} else {

@@ -38,7 +38,7 @@ var sharedInternals = map[string][]string{
 	"internal/data/fields":     {"serde", "registry", "event"},
 	"internal/data/lenprefix":  {"serde"},
 	"internal/data/nullkeys":   {"bridge"},
-	"internal/data/planhooks":  {"streamsql"},
+	"internal/data/planhooks":  {"event", "streamsql"},
 	"internal/data/remedy":     {"serde", "registry", "event", "bridge"},
 	"internal/data/sagadef":    {"event"},
 	"internal/data/serdehooks": {"serde", "event"},
