@@ -11,7 +11,9 @@ import (
 func TestRenameIsPrintedWithTheProblemsOfTheOldRows(t *testing.T) {
 	simulateForm(t, byCommand, func(t *testing.T, w *world) {
 		total := func(name string, field int) release {
-			return func(top *stream.Topology) { totalTypes[field].aggregate(top.Stream(topic("in")), name).To(topic("out")) }
+			return func(top *stream.Topology) {
+				totalTypes[field].aggregate(top.Stream(topic("in")), name).To(topic("out"))
+			}
 		}
 		w.start(total("old", 1))
 		w.send("in", 0, "ann=5")
