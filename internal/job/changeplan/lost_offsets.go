@@ -28,7 +28,7 @@ func checkOffsets(ctx context.Context, k *topics.Manager, layout *topics.Layout,
 	if len(stored) == 0 {
 		return nil
 	}
-	h := history{plan: k.Plan}
+	h := history{plan: k.Plan, layout: layout}
 	if h.bounds, err = topicio.Bounds(ctx, k.Client, topicio.HighWatermark, stored...); err != nil {
 		return err
 	}
@@ -59,6 +59,7 @@ func checkOffsets(ctx context.Context, k *topics.Manager, layout *topics.Layout,
 // history holds what the brokers show of an application's earlier processing.
 type history struct {
 	plan      *graph.Plan
+	layout    *topics.Layout
 	bounds    topicio.Ranges // of the internal topics
 	committed kadm.OffsetResponses
 }
@@ -79,6 +80,18 @@ func (h history) hasOtherInput(s *graph.Sub, topic string) bool {
 	})
 }
 
+// startedWithout reports whether some tasks of the sub-topology have started, but only those for which the topic has no partition.
+func (h history) startedWithout(s *graph.Sub, topic string) bool {
+	for _, n := range s.Sources {
+		for partition, o := range h.committed[h.plan.TopicOf(n)] {
+			if o.At >= 0 && partition < h.layout.Partitions(topic) {
+				return false
+			}
+		}
+	}
+	return h.hasOtherInput(s, topic)
+}
+
 // evidenceOfLoss describes a sign that a partition without a committed offset was processed before, or returns "".
 func (h history) evidenceOfLoss(s *graph.Sub, topic string, partition int32) string {
 	if o, ok := h.committed.Lookup(topic, partition); ok && o.At >= 0 {
@@ -94,7 +107,7 @@ func (h history) evidenceOfLoss(s *graph.Sub, topic string, partition int32) str
 	}
 	for _, n := range s.Repartitions {
 		for p, offsets := range h.bounds {
-			if p.Topic == h.plan.RepartitionTopic(n) && offsets.To > 0 && !h.anyCommitted(topic) {
+			if p.Topic == h.plan.RepartitionTopic(n) && offsets.To > 0 && !h.anyCommitted(topic) && !h.startedWithout(s, topic) {
 				return fmt.Sprintf("repartition topic %s holds records", p.Topic)
 			}
 		}

@@ -153,20 +153,23 @@ func (s *startOffsets) listFirstOffsets(ctx context.Context, source *graph.Node)
 }
 
 // checkFirstStart returns an error if an input without a committed offset appears to have been processed before.
+//
+// Other tasks start meanwhile, and each commits its start offsets before it writes. So offsets must be read after the records that they
+// are to explain.
 func (s *startOffsets) checkFirstStart(ctx context.Context, id task.ID, in *task.Input, start int64, stores []changelog.Store) error {
-	isNew := s.cfg.Layout.Added[in.Topic]
-	if !isNew && s.isPatternSource(in.Topic) {
-		var err error
-		if isNew, err = s.otherInputsCommitted(ctx, id, in); err != nil {
-			return err
-		}
-	}
-	if isNew {
+	if s.cfg.Layout.Added[in.Topic] {
 		return s.checkNewInput(ctx, id, in, stores)
 	}
 	evidence, err := s.evidenceOfProcessing(ctx, id, in, start, stores)
 	if err != nil || evidence == "" {
 		return err
+	}
+	if s.isPatternSource(in.Topic) { // it is new if the group has kept the offsets of another topic
+		if first, err := s.firstStartedTask(ctx, id, in); err != nil {
+			return err
+		} else if first != noTask {
+			return s.checkNewInput(ctx, id, in, stores)
+		}
 	}
 	return fmt.Errorf("consumer group %s has no committed offset for topic %s, partition %d, but %s: either its offsets were "+
 		"lost (brokers expire the offsets of an empty group after offsets.retention.minutes), or another "+
@@ -179,17 +182,28 @@ func (s *startOffsets) isPatternSource(topic string) bool {
 	return slices.ContainsFunc(s.cfg.Plan.Nodes, func(n *graph.Node) bool { return n.Matched && n.Topic == topic })
 }
 
-// otherInputsCommitted reports whether any other input topic of the task has committed offsets. If so, a matching topic
-// without offsets is new.
-func (s *startOffsets) otherInputsCommitted(ctx context.Context, id task.ID, in *task.Input) (bool, error) {
+const noTask = math.MaxInt32
+
+// firstStartedTask returns the lowest partition with a committed offset in the other input topics of the sub-topology, or noTask. It
+// ignores the inputs that this release adds, which start even if the offsets of the others were lost.
+func (s *startOffsets) firstStartedTask(ctx context.Context, id task.ID, in *task.Input) (int32, error) {
+	first := int32(noTask)
 	for _, n := range s.cfg.Plan.Subs[id.Sub].Sources {
-		if topic := s.cfg.Plan.TopicOf(n); topic != in.Topic {
-			if committed, err := s.anyCommitted(ctx, topic); committed || err != nil {
-				return committed, err
+		topic := s.cfg.Plan.TopicOf(n)
+		if topic == in.Topic || first == 0 || s.cfg.Layout.Added[topic] && !n.Matched {
+			continue
+		}
+		got, err := s.offsetsOf(ctx, topic)
+		if err != nil {
+			return 0, err
+		}
+		for partition, o := range got {
+			if o.Offset >= 0 {
+				first = min(first, partition)
 			}
 		}
 	}
-	return false, nil
+	return first, nil
 }
 
 // checkNewInput verifies that a task with existing state can start on a newly added topic. The task recovers its
@@ -258,8 +272,11 @@ func (s *startOffsets) evidenceOfProcessing(
 		if !hasRecords {
 			continue
 		}
-		// On a first start, a faster task may have written these records. It would have committed its start offset
-		// beforehand.
+		// On a first start, a faster task may have written these records. If the inputs differ in their partition counts, that task need
+		// not read this topic.
+		if first, err := s.firstStartedTask(ctx, id, in); err != nil || first != noTask && first >= s.cfg.Layout.Partitions(in.Topic) {
+			return "", err
+		}
 		if committed, err := s.anyCommitted(ctx, in.Topic); committed || err != nil {
 			return "", err
 		}

@@ -80,6 +80,34 @@ func TestMissingOrOutOfRangeOffsetsAreFatal(t *testing.T) {
 	}
 }
 
+// Task 0_1 reads only the wider input. The deleted offsets give the state after a first start in which only that task has run.
+func TestFirstStartOfInputsWithDifferentPartitionCounts(t *testing.T) {
+	t.Parallel()
+	addrs := kafkatest.Fake(t).ListenAddrs()
+	for topic, partitions := range map[string]int32{"narrow": 1, "wide": 2, "counts": 1} {
+		kafkatest.CreateTopic(t, addrs, topic, partitions, nil)
+	}
+	top := func() *stream.Topology {
+		top := stream.New("job")
+		top.Stream(asText("narrow")).Merge(top.Stream(asText("wide"))).GroupBy("by", stream.Identity).Count("all").Updates().
+			Map(func(n int64) string { return fmt.Sprint(n) }).To(asText("counts"))
+		return top
+	}
+	run := func(topic string, partition int32) error {
+		kafkatest.Produce(t, addrs, &kgo.Record{Topic: topic, Partition: partition, Value: []byte("a")})
+		return start(t, &instance{cfg: configOf(addrs), top: top}, (*stream.App).RunUntilEnd).wait()
+	}
+	r, ctx := reader(t, addrs)
+	require.NoError(t, run("wide", 1))
+	require.NoError(t, errors.Join(deleteOffset("narrow", 0)(ctx, r.Admin()), deleteOffset("wide", 0)(ctx, r.Admin())))
+	require.NoError(t, run("narrow", 0))
+	counts, _ := history(ctx, t, r, "counts")
+	require.Equal(t, []string{"1", "2"}, counts["a"])
+
+	require.NoError(t, deleteOffset("narrow", 0)(ctx, r.Admin()))
+	require.ErrorContains(t, run("narrow", 0), "no committed offset for topic narrow", "its task has started, so the offset was lost")
+}
+
 func deleteOffset(topic string, partition int32) func(context.Context, *kadm.Client) error {
 	return func(ctx context.Context, a *kadm.Client) error {
 		set := kadm.TopicsSet{}
