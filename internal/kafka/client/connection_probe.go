@@ -52,11 +52,16 @@ func Reach(ctx context.Context, client *kgo.Client) error {
 
 // MismatchError reports that a broker expects TLS and the client uses plaintext, or vice versa, or that the
 // client lacks SASL credentials.
-type MismatchError struct{ text string }
+type MismatchError struct {
+	TLS  bool // false if it is about SASL
+	text string
+}
 
 func (e *MismatchError) Error() string { return e.text }
 
-func mismatch(format string, args ...any) error { return &MismatchError{fmt.Sprintf(format, args...)} }
+func tlsMismatch(format string, args ...any) error {
+	return &MismatchError{TLS: true, text: fmt.Sprintf(format, args...)}
+}
 
 // Mismatch probes the seed brokers and returns a *MismatchError if one disagrees with the client on the use of TLS. A
 // broker does not report this itself: it closes the connection or waits for more bytes.
@@ -82,12 +87,12 @@ func Mismatch(ctx context.Context, client *kgo.Client) error {
 		switch {
 		case !speaks(ctx, dial, address, other):
 		case secured:
-			return mismatch("the broker at %s expects plaintext, but the client uses TLS"+remedy.List(
+			return tlsMismatch("the broker at %s expects plaintext, but the client uses TLS"+remedy.List(
 				"disable TLS (the tls setting, as in WEIR_TLS=false, or kgo.DialTLSConfig in code)",
 				"use the broker's TLS port",
 			), address)
 		default:
-			return mismatch("the broker at %s expects TLS, but the client uses plaintext"+remedy.List(
+			return tlsMismatch("the broker at %s expects TLS, but the client uses plaintext"+remedy.List(
 				"enable TLS (the tls setting, as in WEIR_TLS=true, or kgo.DialTLSConfig in code)",
 				"use the broker's plaintext port",
 			), address)

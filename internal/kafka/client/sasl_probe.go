@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -35,9 +36,9 @@ func MissingSASL(ctx context.Context, client *kgo.Client) error {
 			offered = requiredMechanisms(c)
 			return len(offered) > 0
 		}) {
-			return mismatch("the broker at %s requires SASL authentication and offers %s, but the client has no credentials; "+
-				"set sasl and its credentials (as in WEIR_SASL, WEIR_SASL_USER and WEIR_SASL_PASSWORD, or kgo.SASL in code)",
-				address, strings.Join(offered, ", "))
+			return &MismatchError{text: fmt.Sprintf("the broker at %s requires SASL authentication and offers %s, but the client has no "+
+				"credentials; set sasl and its credentials (as in WEIR_SASL, WEIR_SASL_USER and WEIR_SASL_PASSWORD, or kgo.SASL in code)",
+				address, strings.Join(offered, ", "))}
 		}
 	}
 	return nil

@@ -38,7 +38,7 @@ func (d *doctor) connect(ctx context.Context) bool {
 	limited, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
 	if err := client.Reach(limited, cl); err != nil {
-		d.explainConnectError(ctx, err, dials.last.Load())
+		d.explainConnectError(err, dials.last.Load())
 		return false
 	}
 	d.passTLS()
@@ -47,7 +47,7 @@ func (d *doctor) connect(ctx context.Context) bool {
 }
 
 // explainConnectError attributes err to the connection, TLS or authentication. dialErr is the last dial error, or nil.
-func (d *doctor) explainConnectError(ctx context.Context, err error, dialErr *error) {
+func (d *doctor) explainConnectError(err error, dialErr *error) {
 	finding := func(fix string) describe.Finding {
 		return describe.Finding{Severity: describe.Error, Problem: err.Error(), Fix: fix}
 	}
@@ -56,7 +56,7 @@ func (d *doctor) explainConnectError(ctx context.Context, err error, dialErr *er
 	check, f := describe.CheckAuthentication, describe.Finding{}
 	switch {
 	case errors.As(err, &mismatch):
-		if f = describe.FindingOf(describe.Error, err.Error(), ""); client.Mismatch(ctx, d.client) != nil {
+		if f = describe.FindingOf(describe.Error, err.Error(), ""); mismatch.TLS {
 			check = describe.CheckTLS
 		}
 	case errors.As(err, &tokenRequest):
