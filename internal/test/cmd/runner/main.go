@@ -179,7 +179,7 @@ func (r *runner) runJob(ctx context.Context, j *job) error {
 	switch {
 	case err != nil:
 		fmt.Print(results.excerpt(j, output), statusLine("FAIL", j.String(), cmd, started))
-		return fmt.Errorf("%v: %w (full output: %s)", j, err, log)
+		return fmt.Errorf("%v: %w (full output: %s)\n%s", j, err, log, firstErrors(results.excerpt(j, output)))
 	case len(results.uncovered(j)) > 0:
 		fmt.Print(results.excerpt(j, output), statusLine("SKIP", j.String(), cmd, started))
 	default:

@@ -60,5 +60,15 @@ func (r results) excerpt(j *job, output string) string {
 	return readable(out.String())
 }
 
+// firstErrors shortens an excerpt for the summary at the end of a run, which is all that some CI systems keep. It omits the logs of
+// applications, and the lines after the first few.
+func firstErrors(excerpt string) string {
+	const maxLines = 30
+	lines := slices.DeleteFunc(slices.Collect(strings.Lines(excerpt)), func(line string) bool {
+		return strings.HasPrefix(line, "===") || strings.Contains(line, " level=")
+	})
+	return strings.Join(lines[:min(len(lines), maxLines)], "")
+}
+
 // readable removes the control characters with which package testing frames status lines and errors.
 var readable = strings.NewReplacer(frame, "", "\x0e", "", "\x0f", "").Replace
