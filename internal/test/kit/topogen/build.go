@@ -2,6 +2,7 @@ package topogen
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -31,6 +32,8 @@ type App struct {
 	nodes   []int
 	// Backfills holds the revision of each declared backfill. It is nil unless the application is one of Case.Releases.
 	Backfills map[string]int
+	// BackfillOptions apply to all backfills. The key is an option's source text.
+	BackfillOptions map[string]stream.BackfillOption
 	// Partitions is the partition count of the repartition topics, or 0 for the default.
 	Partitions int
 }
@@ -126,7 +129,7 @@ func (a App) Topology() *stream.Topology {
 		}
 	}
 	for name, revision := range a.Backfills {
-		b.top.Backfill(name, revision)
+		b.top.Backfill(name, revision, slices.Collect(maps.Values(a.BackfillOptions))...)
 	}
 	return b.top
 }

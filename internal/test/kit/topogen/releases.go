@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kit/model/batch"
+	"github.com/weirstream/weir/stream"
 )
 
 // scratchTopic takes the output of an operator whose consumers a later release adds.
@@ -74,7 +75,7 @@ func (c Case) Releases() (releases []App) {
 			}
 			deployed[store.Name] = true
 		}
-		release.Backfills = maps.Clone(backfills)
+		release.Backfills, release.BackfillOptions = maps.Clone(backfills), map[string]stream.BackfillOption{}
 		releases = append(releases, release)
 	}
 	return releases

@@ -77,13 +77,14 @@ func (r *caseRun) runReleases(dir string) error {
 
 // limitsOfBackfill are the reasons for which a generated release may be refused.
 var limitsOfBackfill = []string{
-	"cannot process old records again", "in a release of its own first", "takes the place of other windows",
+	"has wall-clock timers", "makes external calls from a queue", "in a release of its own first", "takes the place of other windows",
 	"is ahead of the watermark of its task", "such an operator of their own",
 }
 
 var (
 	usedSink        = regexp.MustCompile(`the new sink (\S+) .* already has records`)
 	printedBackfill = regexp.MustCompile(`top\.Backfill\("(.*?)", (\d+)\)`)
+	printedOption   = regexp.MustCompile(`stream\.(?:RepeatCalls\(|CurrentRows\("(.*?)")\)`)
 )
 
 // isLimitOfBackfill also accepts a refusal that offers no backfill, if the case has an operator that cannot process records again.
@@ -113,6 +114,8 @@ func (r *caseRun) deployRelease(next topogen.App, dir string, records []*kgo.Rec
 			r.release = next
 			fmt.Fprintln(&r.log, "outcome: deployed")
 			return true, errors.Join(r.stop(), r.resume())
+		case refused && addPrintedOptions(next, err):
+			advised = true
 		case refused && r.isLimitOfBackfill(err.Error()):
 			fmt.Fprintln(&r.log, "outcome: refused:", err)
 			return false, nil
@@ -146,6 +149,19 @@ func (r *caseRun) deleteRecords(topic string) error {
 		_, err = admin.DeleteRecords(context.Background(), ends.Offsets())
 	}
 	return err
+}
+
+// addPrintedOptions accepts repeated calls and current rows. The results stay exact, because generated calls are pure functions and
+// global tables are loaded before the first release.
+func addPrintedOptions(release topogen.App, refusal error) (changed bool) {
+	before := len(release.BackfillOptions)
+	for _, call := range printedOption.FindAllStringSubmatch(refusal.Error(), -1) {
+		release.BackfillOptions[call[0]] = stream.RepeatCalls()
+		if table := call[1]; table != "" {
+			release.BackfillOptions[call[0]] = stream.CurrentRows(table)
+		}
+	}
+	return len(release.BackfillOptions) > before
 }
 
 func followAdvice(release topogen.App, refusal error) (changed bool) {
