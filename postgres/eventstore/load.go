@@ -55,14 +55,15 @@ type loaded[S any] struct {
 
 const (
 	withinBounds = "aggregate = $1 AND tenant = $2 AND key = $3 AND version <= $4 AND recorded_at <= $5"
-	selectEvents = "SELECT version, payload, false FROM weir_events WHERE " + withinBounds
+	selectEvents = "SELECT version, payload, '' FROM weir_events WHERE " + withinBounds
 
 	// One statement reads both tables, so that it sees them at the same moment.
-	selectFromSnapshot = "WITH snapshot AS (SELECT version, state, true FROM weir_snapshots WHERE " + withinBounds + ` AND format = $6)
+	selectFromSnapshot = "WITH snapshot AS (SELECT version, state, format FROM weir_snapshots WHERE " + withinBounds + `
+		AND starts_with(format, $6))
 		SELECT * FROM snapshot UNION ALL ` + selectEvents + " AND version > coalesce((SELECT version FROM snapshot), 0) ORDER BY 1"
 )
 
-var errBadSnapshot = errors.New("the snapshot cannot be decoded")
+var errBadSnapshot = errors.New("the snapshot does not decode to the state that was saved")
 
 func (s *Store[S, E]) load(ctx context.Context, q querier, id ID, b bounds) (loaded[S], error) {
 	asOf := pgtype.Timestamptz{Time: b.time.UTC().Truncate(time.Microsecond), Valid: true}
@@ -88,12 +89,13 @@ func (s *Store[S, E]) replay(ctx context.Context, q querier, sql string, args []
 	for rows.Next() {
 		var version int64
 		var data []byte
-		var isSnapshot bool
-		if err := rows.Scan(&version, &data, &isSnapshot); err != nil {
+		var format string // empty for an event
+		if err := rows.Scan(&version, &data, &format); err != nil {
 			return l, err
 		}
-		if isSnapshot {
-			if l.state, err = s.snapshots.Decode(data); err != nil {
+		if format != "" {
+			var ok bool
+			if l.state, ok = s.snapshots.decode(data, format); !ok {
 				return l, errBadSnapshot
 			}
 			l.version = version
