@@ -21,8 +21,9 @@ const (
 	// maxEarlyAttempts limits how often a held-back aggregate is tried at its own events, because each failure costs a transaction.
 	maxEarlyAttempts = 4
 
-	// commitMargin is how long after its time an event may still be uncommitted. Such recent events are listed again.
-	commitMargin = 10 * time.Second
+	// relistedTime is the age up to which events are listed again. That finds those from after a step back of the server's clock, and
+	// retries the aggregates that were held back recently.
+	relistedTime = 10 * time.Second
 )
 
 // listSize is the number of events that one query lists. It is large because each query scans a table without the time index.
@@ -58,6 +59,12 @@ type listedEvent struct {
 
 // run applies the events with a time from from to until. now is the database's clock before the call.
 func (c *catchUp[S, E]) run(ctx context.Context, from, until, now time.Time) error {
+	if c.projection.Ordered {
+		final := time.UnixMicro(min(until.UnixMicro(), now.UnixMicro()))
+		if err := c.retry(ctx, func() error { return c.store.horizon.await(ctx, final) }); err != nil {
+			return err
+		}
+	}
 	c.held = map[ID]*heldBack{}
 	for last, more := (listedEvent{time: from}), true; more; {
 		var listed []listedEvent
@@ -74,7 +81,7 @@ func (c *catchUp[S, E]) run(ctx context.Context, from, until, now time.Time) err
 			return err
 		}
 		if c.projection.Ordered {
-			if err := c.saveResumeTime(ctx, min(last.time.UnixMicro(), now.Add(-commitMargin).UnixMicro())); err != nil {
+			if err := c.saveResumeTime(ctx, min(last.time.UnixMicro(), now.Add(-relistedTime).UnixMicro())); err != nil {
 				return err
 			}
 		}

@@ -181,18 +181,14 @@ func TestOrderedProjectionWaitsForNoRejectedEvent(t *testing.T) {
 	require.Equal(t, map[string]int{"applied": 1, "filled": 1, "duplicate": 1}, b.counts("journal"))
 }
 
-func TestOrderedProjectionFindsAnEventThatCommittedLate(t *testing.T) {
+func TestOrderedProjectionFindsAnEventFromAfterTheClockWasSetBack(t *testing.T) {
 	b := newBank(t, journalTable("journal"))
 	c := b.consumer(ordered(journal("journal")))
 	require.NoError(t, b.Check(b.ctx))
-	// With times in the future, the test does not depend on how long its transaction stays open.
-	b.exec("INSERT INTO weir_aggregates VALUES ('account', '', 'alice', 0, '2998-01-01'), ('account', '', 'bob', 0, '2999-01-01')")
-	require.NoError(t, pgx.BeginFunc(b.ctx, b.pool, func(tx pgx.Tx) error {
-		_, _, err := b.Execute(b.ctx, tx, alice, event.Meta{}, deposit(1))
-		b.deposits(bob, 1)
-		require.NoError(t, c.apply(b.outboxRecords()...))
-		return err
-	}))
+	b.exec("INSERT INTO weir_aggregates VALUES ('account', '', 'bob', 0, '2999-01-01')")
+	b.deposits(bob, 1)
+	require.NoError(t, c.apply(b.outboxRecords()...))
+	b.deposits(alice, 1)
 	b.deposits(bob, 1)
 	require.NoError(t, c.apply(b.outboxRecords()[1]))
 	require.Equal(t, "bob1 alice1 bob2", b.journal("journal"))

@@ -33,8 +33,9 @@ type Projection[E any] struct {
 	// their Kafka partitions. Set it if one aggregate's rows depend on another's, as with a unique index on a name that one aggregate
 	// releases and another takes. Partitions then wait for each other, and a new projection first applies all past events.
 	//
-	// An event follows all that its command could see, if their transactions committed within 10 s of appending them, and if their
-	// aggregates are not held back. Events of concurrent transactions can be applied in another order than by a rebuild.
+	// An event is applied only once no open transaction can commit an earlier one, so the order is the same live and in a rebuild,
+	// unless an aggregate is held back or the server's clock is set back. A transaction that has appended events therefore delays the
+	// projection until it ends, and must not wait for it.
 	Ordered bool
 }
 

@@ -21,7 +21,8 @@ const (
 
 // Rebuild applies to p every event that was committed before the call and that p lacks, in the order of their times across all
 // aggregates. It reads the store, not Kafka. It commits every 256 events, so a later call resumes an interrupted one. It may run
-// beside other rebuilds of p, and beside [Store.Project], which keeps that order only if p is Ordered.
+// beside other rebuilds of p, and beside [Store.Project], which keeps that order only if p is Ordered. In that case, it first waits for
+// the open transactions that have appended events.
 //
 // Outages, deadlocks and [stream.Temporary] errors are retried until ctx is done. If an event is rejected or cannot be decoded,
 // its aggregate stays at the previous version; Rebuild completes the others and tries it again. It then returns an error that lists
@@ -51,7 +52,7 @@ func (s *Store[S, E]) rebuild(ctx context.Context, p Projection[E]) error {
 			if lost, err = s.lostEvents(ctx, conn); err != nil {
 				return err
 			}
-			return conn.QueryRow(ctx, "SELECT now(), greatest(now(), max(recorded_at)) FROM weir_aggregates WHERE aggregate = $1",
+			return conn.QueryRow(ctx, "SELECT clock_timestamp(), greatest(now(), max(recorded_at)) FROM weir_aggregates WHERE aggregate = $1",
 				unprepared, s.aggregate.Name).Scan(&now, &latest)
 		})
 	}); err != nil {

@@ -37,8 +37,8 @@ type Aggregate[S, E any] struct {
 
 	// SnapshotEvery is the number of events after which the state is cached in a snapshot. Zero disables snapshots.
 	SnapshotEvery int
-	// SnapshotVersion must be changed when Apply changes, so that existing snapshots are ignored. A change to the fields of S
-	// is detected without it.
+	// SnapshotVersion must be changed when Apply changes, so that existing snapshots are ignored. A change to the fields of S,
+	// to the types in its interfaces or to its decoding is detected without it.
 	SnapshotVersion int
 	// Snapshots encodes S, without loss. The default is serde.Default, which rejects types with unexported fields.
 	Snapshots serde.Serde[S]
@@ -54,6 +54,7 @@ type Store[S, E any] struct {
 	access    dbaccess.DB
 	err       error             // why the definition is invalid
 	snapshots *snapshotCodec[S] // nil if disabled
+	horizon   *horizon
 	counters  *prometheus.CounterVec
 	checked   [roleCount]atomic.Bool
 }
@@ -63,6 +64,7 @@ type Store[S, E any] struct {
 func New[S, E any](db *postgres.DB, a Aggregate[S, E]) *Store[S, E] {
 	a.MaxEventBytes = cmp.Or(a.MaxEventBytes, defaultMaxEventBytes)
 	s := &Store[S, E]{aggregate: a, db: db, access: dbaccess.Of(db), counters: newCounters(a.Name)}
+	s.horizon = newHorizon(s.access)
 	switch s.err = checkName("Aggregate.Name", a.Name); {
 	case s.err != nil:
 	case db == nil:
