@@ -174,15 +174,15 @@ func TestBytesOfDecimalsAreUnchanged(t *testing.T) {
 	top := stream.New("app")
 	debezium.Table[key, row](top, "db.t")
 	d := streamtest.New(t, top)
-	stored := func(active string, scale int) (data []byte) {
+	stored := func(active string) (data []byte) {
 		id := wrapped(column{"id", decimalType(2), unscaled(7)}, column{"active", typed("int16"), active})
-		send(d, 0, id, creation(column{"data", decimalType(scale), unscaled(9)}))
+		send(d, 0, id, creation(column{"data", decimalType(2), unscaled(9)}))
 		for k, r := range d.Store[key, row]("db.t") {
 			require.Equal(t, key{[]byte{7}, true}, k)
 			data = r.Data
 		}
 		return data
 	}
-	require.Equal(t, []byte{9}, stored("1", 0))
-	require.Equal(t, []byte{9}, stored("true", 2))
+	require.Equal(t, []byte{9}, stored("1"))
+	require.Equal(t, []byte{9}, stored("true"))
 }

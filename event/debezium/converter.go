@@ -24,7 +24,6 @@ func convert(value []byte, s *schema, to reflect.Type) []byte {
 		to = to.Elem()
 	}
 	kind := to.Kind()
-	isBytes := kind == reflect.Slice && to.Elem().Kind() == reflect.Uint8
 	switch {
 	case to == reflect.TypeFor[time.Time]():
 		if t, ok := s.instant(value); ok {
@@ -36,7 +35,7 @@ func convert(value []byte, s *schema, to reflect.Type) []byte {
 		}
 	case to == reflect.TypeFor[json.Number]():
 		return convertScalar(value, s, to)
-	case decodesItself(to), isBytes: // these expect Debezium's representation
+	case decodesItself(to), isBytes(to): // these expect Debezium's representation
 	case kind == reflect.Struct, kind == reflect.Map:
 		return convertObject(value, s, to)
 	case kind == reflect.Slice, kind == reflect.Array:
@@ -127,6 +126,10 @@ func convertArray(array []byte, items *schema, to reflect.Type) []byte {
 
 var unmarshalers = []reflect.Type{
 	reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[jsonv2.UnmarshalerFrom](), reflect.TypeFor[encoding.TextUnmarshaler](),
+}
+
+func isBytes(t reflect.Type) bool {
+	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
 }
 
 func decodesItself(t reflect.Type) bool {

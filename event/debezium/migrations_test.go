@@ -220,6 +220,9 @@ func TestGeneratedMigrationsKeepTheTableEqualToItsSource(t *testing.T) {
 					db.deliver(d)
 				}
 				d.Sleep(time.Millisecond) // commits, so that the last records pass the repartition topic
+				if db.IntN(3) == 0 {
+					d.Restore(top)
+				}
 				got := map[int64]account{}
 				for id, r := range d.Store[int64, accountRow]("db.t") {
 					nearest, _ := r.Exact.Float64()

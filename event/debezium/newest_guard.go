@@ -2,43 +2,62 @@ package debezium
 
 import (
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/internal/data/callhooks"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/stream"
 )
 
-// withPosition returns the headers with which a record passes the repartition topic.
-func withPosition[K, V any](r stream.Record[*K, *envelope[V]]) stream.Headers {
+// withGuardHeaders returns the headers with which a record passes the repartition topic.
+func withGuardHeaders[K, V any](r stream.Record[*K, *envelope[V]]) stream.Headers {
 	var p position
 	if !r.Deleted {
 		p = r.Value.position
+		if r.Value.units != nil {
+			r.Headers = r.Headers.With(unitsHeader, r.Value.units)
+		}
 	}
 	p.Partition, p.Sent = r.Origin.Partition, r.Time.UnixMilli()
 	return r.Headers.With(positionHeader, p.encode())
 }
 
 // A newestGuard drops the records that a newer one of their key has overtaken. That happens when a key moves to another partition, because
-// its schema or a column's name has changed its bytes, or the topic has gained partitions.
-type newestGuard[K, V any] struct{ history *state.Value[keyHistory] }
+// its schema or a column's name has changed its bytes, or the topic has gained partitions. It checks the units of the others.
+type newestGuard[K, V any] struct {
+	histories *historyStore[K]
+	units     *unitCheck[K]
+}
 
-func newNewestGuard[K, V any](op *stream.Operator) *newestGuard[K, V] {
-	return &newestGuard[K, V]{op.Value[keyHistory]("history")}
+// addGuard passes rows through a newestGuard with the given name.
+func addGuard[K, V any](top *stream.Topology, rows stream.Stream[K, V], name string) stream.Stream[K, V] {
+	guarded := rows.Process(name, func(op *stream.Operator) *newestGuard[K, V] {
+		return &newestGuard[K, V]{newHistoryStore[K](op), newUnitCheck[K](op, name)}
+	})
+	planhooks.Guard(top, name)
+	for _, variable := range append(deletedVariables[:], unitsVariable) {
+		top.PlaceEntries(name+"."+variable, func(key K) K { return key })
+	}
+	return guarded
 }
 
 // Process implements stream.Processor.
 func (g *newestGuard[K, V]) Process(ctx *stream.Context[V], r stream.Record[K, V]) error {
 	if p, ok := decodePosition(r.Headers.Get(positionHeader)); ok { // earlier versions of Weir have written records without one
-		history, _ := g.history.Get()
-		outcome := history.add(p, r.Deleted)
-		g.history.Set(history)
+		history, now := g.histories.take(r.Key), ctx.Now()
+		outcome := history.add(p, r.Deleted, now)
+		g.histories.put(r.Key, history)
+		g.histories.sweep(now)
 		if outcome == older {
 			callhooks.Of(ctx).DropOlder()
 		}
 		if outcome != newest {
 			return nil
 		}
-		ctx.SetHeaders(withoutPosition(r.Headers))
+		if err := g.units.check(r.Key, r.Headers.Get(unitsHeader)); err != nil {
+			return err
+		}
+		ctx.SetHeaders(withoutGuardHeaders(r.Headers))
 	}
 	if r.Deleted {
 		ctx.Delete()
@@ -48,9 +67,9 @@ func (g *newestGuard[K, V]) Process(ctx *stream.Context[V], r stream.Record[K, V
 	return nil
 }
 
-func withoutPosition(all stream.Headers) (others stream.Headers) {
+func withoutGuardHeaders(all stream.Headers) (others stream.Headers) {
 	for _, h := range all {
-		if h.Key != positionHeader {
+		if h.Key != positionHeader && h.Key != unitsHeader {
 			others = append(others, h)
 		}
 	}
@@ -59,8 +78,9 @@ func withoutPosition(all stream.Headers) (others stream.Headers) {
 
 // A keyHistory outlives its row, which an older event would otherwise bring back. The tags are part of the state format.
 type keyHistory struct {
-	Newest   *position `msgpack:"n"`
-	Deleting []int32   `msgpack:"d,omitempty"` // the partitions in which the key's last record is a delete event
+	Newest    *position `msgpack:"n"`
+	Deleting  []int32   `msgpack:"d,omitempty"` // the partitions in which the key's last record is a delete event
+	DeletedAt *int64    `msgpack:"a,omitempty"` // when the job deleted the row, in ms; nil while it exists
 }
 
 // An outcome says how a record relates to the earlier ones of its key.
@@ -72,7 +92,7 @@ const (
 	redundant // a tombstone, whose delete event has been judged by a more exact position
 )
 
-func (h *keyHistory) add(p position, deletes bool) outcome {
+func (h *keyHistory) add(p position, deletes bool, now time.Time) outcome {
 	hasOnlyTimestamp := p == position{Partition: p.Partition, Sent: p.Sent}
 	if i := slices.Index(h.Deleting, p.Partition); i >= 0 {
 		h.Deleting = slices.Delete(h.Deleting, i, i+1)
@@ -86,6 +106,9 @@ func (h *keyHistory) add(p position, deletes bool) outcome {
 	if h.Newest != nil && p.precedes(*h.Newest) {
 		return older
 	}
-	h.Newest = &p
+	h.Newest, h.DeletedAt = &p, nil
+	if deletes {
+		h.DeletedAt = new(now.UnixMilli())
+	}
 	return newest
 }

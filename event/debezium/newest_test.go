@@ -163,3 +163,46 @@ func TestRowsAndRecordsInFlightWithoutPositionsAreKept(t *testing.T) {
 	send(d, 0, `{"id":0}`, change("old", `"lsn":1`, 1, 1))
 	require.Equal(t, map[int64]row{0: {Name: "new"}, 1: {Name: "kept"}, 2: {Name: "kept"}}, maps.Collect(d.Store[int64, row]("db.t")))
 }
+
+func TestOnlyDeletedKeysExpire(t *testing.T) {
+	const day = 24 * time.Hour
+	for start := time.Duration(0); start < 120*day; start += 17 * day {
+		top := stream.New("app")
+		debezium.Table[int64, row](top, "db.t")
+		d := streamtest.New(t, top, streamtest.Partitions(1), streamtest.Clock(noon.Add(start)))
+		pass := func(days int) {
+			for range days {
+				d.Sleep(day)
+				send(d, 0, `{"id":0}`, change("other", `"lsn":9`, 9, 9))
+			}
+			send(d, 0, `{"id":1}`, change("old", `"lsn":1`, 1, 1))
+			send(d, 0, `{"id":2}`, change("old", `"lsn":1`, 1, 1))
+		}
+		send(d, 0, `{"id":1}`, change("", `"lsn":2`, 2, 2))
+		send(d, 0, `{"id":2}`, change("", `"lsn":2`, 2, 2))
+		send(d, 0, `{"id":2}`, change("new", `"lsn":3`, 3, 3))
+		pass(29)
+		require.Empty(t, storedName(d, 1))
+		d.CrashAndWipe()
+		pass(61)
+		require.Equal(t, "old", storedName(d, 1), "the key is forgotten")
+		require.Equal(t, "new", storedName(d, 2))
+	}
+}
+
+func TestPositionsMoveWithTheirKeysInARestore(t *testing.T) {
+	top := stream.New("app")
+	debezium.Table[int64, row](top, "db.t")
+	d := streamtest.New(t, top, streamtest.Partitions(2))
+	names := slices.Repeat([]string{"new", ""}, 8)
+	for id, name := range names {
+		send(d, 1, fmt.Sprintf(`{"id":%d}`, id), change(name, `"lsn":2`, 2, 2))
+	}
+	for _, partitions := range []int{2, 4, 5} {
+		d.Restore(top, streamtest.Partitions(partitions))
+		for id, name := range names {
+			send(d, 0, fmt.Sprintf(`{"id":%d}`, id), change("old", `"lsn":1`, 1, 1))
+			require.Equal(t, name, storedName(d, int64(id)))
+		}
+	}
+}

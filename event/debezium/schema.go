@@ -23,7 +23,32 @@ type schema struct {
 
 var noSchema = &schema{}
 
-const decimalSchema = "org.apache.kafka.connect.data.Decimal"
+// The names of logical types.
+const (
+	timeSchemas    = "io.debezium.time."
+	connectSchemas = "org.apache.kafka.connect.data."
+	decimalSchema  = connectSchemas + "Decimal"
+)
+
+// The units of times. They are stored.
+const days, millis, micros, nanos = "days", "milliseconds", "microseconds", "nanoseconds"
+
+// unit says what a decimal or a time counts. It is empty for other types.
+func (s *schema) unit() string {
+	switch s.Name {
+	case decimalSchema:
+		return "scale " + s.Parameters.Scale
+	case timeSchemas + "Date", connectSchemas + "Date":
+		return days
+	case timeSchemas + "Timestamp", timeSchemas + "Time", connectSchemas + "Timestamp", connectSchemas + "Time":
+		return millis
+	case timeSchemas + "MicroTimestamp", timeSchemas + "MicroTime":
+		return micros
+	case timeSchemas + "NanoTimestamp", timeSchemas + "NanoTime":
+		return nanos
+	}
+	return ""
+}
 
 func (s *schema) field(name string) *schema {
 	for i := range s.Fields {
@@ -95,15 +120,14 @@ func (s *schema) instant(value []byte) (_ time.Time, ok bool) {
 	if err != nil {
 		return time.Time{}, false
 	}
-	const debezium, connect = "io.debezium.time.", "org.apache.kafka.connect.data."
-	switch s.Name {
-	case debezium + "Date", connect + "Date":
+	switch s.unit() {
+	case days:
 		return time.Unix(n*24*60*60, 0), n == int64(int32(n))
-	case debezium + "Timestamp", debezium + "Time", connect + "Timestamp", connect + "Time":
+	case millis:
 		return time.UnixMilli(n), true
-	case debezium + "MicroTimestamp", debezium + "MicroTime":
+	case micros:
 		return time.UnixMicro(n), true
-	case debezium + "NanoTimestamp", debezium + "NanoTime":
+	case nanos:
 		return time.Unix(0, n), true
 	}
 	return time.Time{}, false

@@ -20,6 +20,7 @@ type envelope[V any] struct {
 	After *V     `json:"after"`
 
 	position position // without what only its record can tell
+	units    []byte   // see unitsHeader
 }
 
 // message is a change event, or a wrapper that has one as its payload.
@@ -44,10 +45,12 @@ var rawMessages = serde.JSON[rawMessage]()
 type eventSerde[V any] struct {
 	messages serde.Serde[message[V]]
 	rows     serde.Serde[V]
+	units    *unitFinder
 }
 
-func newEventSerde[V any]() serde.Serde[*envelope[V]] {
-	return eventSerde[V]{serde.JSON[message[V]](), serde.JSON[V]()}
+func newEventSerde[K, V any]() serde.Serde[*envelope[V]] {
+	readers := []reflect.Type{reflect.TypeFor[K](), reflect.TypeFor[V]()}
+	return eventSerde[V]{serde.JSON[message[V]](), serde.JSON[V](), &unitFinder{readers: readers}}
 }
 
 func (s eventSerde[V]) Describe() string { return "json" }
@@ -72,12 +75,12 @@ func (s eventSerde[V]) Decode(src []byte) (*envelope[V], error) {
 	return e, nil
 }
 
-// decodeEnvelope parses the schema only if it must: except for decimals, a conversion changes no column that its field accepts.
+// decodeEnvelope parses the schema only if a column has a unit, or its field does not accept it as it is.
 func (s eventSerde[V]) decodeEnvelope(src []byte) (*envelope[V], error) {
-	if !bytes.Contains(src, []byte(decimalSchema)) {
+	if !bytes.Contains(src, []byte(connectSchemas)) && !bytes.Contains(src, []byte(timeSchemas)) {
 		if wrapper, err := s.messages.Decode(src); err == nil {
 			m := cmp.Or(wrapper.Payload, &wrapper)
-			return &envelope[V]{m.Op, m.After, positionOf(m.Source, m.Millis, m.Micros)}, nil
+			return &envelope[V]{Op: m.Op, After: m.After, position: positionOf(m.Source, m.Millis, m.Micros)}, nil
 		}
 	}
 	wrapper, err := rawMessages.Decode(src)
@@ -89,12 +92,13 @@ func (s eventSerde[V]) decodeEnvelope(src []byte) (*envelope[V], error) {
 	if m.After == nil {
 		return e, nil
 	}
-	row, err := s.rows.Decode(convert(*m.After, wrapper.Schema.field("after"), reflect.TypeFor[V]()))
+	columns := wrapper.Schema.field("after")
+	row, err := s.rows.Decode(convert(*m.After, columns, reflect.TypeFor[V]()))
 	if err != nil {
 		return nil, fmt.Errorf("a column does not fit its field (change the field's type or, for a decimal or a time, enable the "+
 			"connector's schemas): %w", err)
 	}
-	e.After = &row
+	e.After, e.units = &row, s.units.header(*m.After, columns)
 	return e, nil
 }
 

@@ -13,11 +13,12 @@ import (
 
 // Table reads a topic of change events as a table, in a state store named after the topic. A row is the after field of its key's
 // newest event, even if a migration has moved the key to another partition. A delete event or a tombstone deletes it. A second store,
-// whose name ends in "-newest", has the position of each key's newest event.
+// whose name ends in "-newest", has the position of each key's newest event, and keeps it for at least 30 days after a delete.
 //
 // Rows are decoded into V as by serde.JSON, after each column has been converted to the type of its field: a bool accepts 0 and 1, for
 // example. If the events have schemas, a decimal can be read into a number, a json.Number or a *big.Rat, and a date or
-// timestamp into a time.Time. These stay right when the column's scale or precision changes.
+// timestamp into a time.Time. These stay right when the column's scale or precision changes. For a field that gets the bare count,
+// such as a []byte or a time in an integer, that change is an error if the job has read the earlier unit.
 //
 // K is a struct with a field for each column of the key. If the key has one column, K can be the type of its value instead, such as
 // int64. The events are repartitioned by K, because Debezium has partitioned them by the bytes of its own keys. The table can therefore
@@ -26,10 +27,9 @@ import (
 // The source's error policy handles the events that a table cannot apply: a TRUNCATE, an event without a key, and an update in which
 // Debezium has put its placeholder for an unavailable value into a field of V.
 func Table[K, V any](top *stream.Topology, topic string, opts ...stream.SourceOption) stream.Table[K, V] {
-	guard := topic + "-newest"
-	table := top.Stream(stream.NewTopic(topic, newKeySerde[K](), newEventSerde[V]()), opts...).
+	rows := top.Stream(stream.NewTopic(topic, newKeySerde[K](), newEventSerde[K, V]()), opts...).
 		FilterRecord(func(r stream.Record[*K, *envelope[V]]) bool { return r.Key != nil || !r.Deleted }).
-		SetHeaders(withPosition[K, V]).
+		SetHeaders(withGuardHeaders[K, V]).
 		TryMapRecord(func(r stream.Record[*K, *envelope[V]]) (*V, error) {
 			if r.Key == nil {
 				return nil, errNoKey
@@ -39,10 +39,8 @@ func Table[K, V any](top *stream.Topology, topic string, opts ...stream.SourceOp
 		DeleteWhen(func(row *V) bool { return row == nil }).
 		Map(func(row *V) V { return *row }).
 		SelectKeyRecord(func(r stream.Record[*K, V]) K { return *r.Key }).
-		Repartition(topic+"-by-key").
-		Process(guard, newNewestGuard[K, V]).
-		ToTable(topic)
-	planhooks.Guard(top, guard)
+		Repartition(topic + "-by-key")
+	table := addGuard(top, rows, topic+"-newest").ToTable(topic)
 	planhooks.KeepGeneratedNames(top, 2) // SetHeaders and the guard
 	return table
 }

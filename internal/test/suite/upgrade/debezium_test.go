@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/suite/upgrade/credits"
+	"github.com/weirstream/weir/stream"
 )
 
 func TestDebeziumTableKeepsItsRowsAndFollowsLaterMigrations(t *testing.T) {
@@ -23,11 +24,12 @@ func TestDebeziumTableKeepsItsRowsAndFollowsLaterMigrations(t *testing.T) {
 	addrs, dir := kafkatest.Fake(t).ListenAddrs(), t.TempDir()
 	kafkatest.CreateTopic(t, addrs, "customers", 2, nil)
 	kafkatest.CreateTopic(t, addrs, "total", 1, nil)
+	scale := 2
 	send := func(partition int32, id, lsn int, credit string) {
 		const event = `{"schema":{"fields":[{"field":"after","fields":[{"field":"credit","name":"org.apache.kafka.connect.data.Decimal",` +
-			`"parameters":{"scale":"2"}}]}]},"payload":{"op":"u","after":{"credit":%q},"source":{"lsn":%d}}}`
+			`"parameters":{"scale":"%d"}}]}]},"payload":{"op":"u","after":{"credit":%q},"source":{"lsn":%d}}}`
 		kafkatest.Produce(t, addrs, &kgo.Record{
-			Topic: "customers", Partition: partition, Key: fmt.Appendf(nil, `{"id":%d}`, id), Value: fmt.Appendf(nil, event, credit, lsn),
+			Topic: "customers", Partition: partition, Key: fmt.Appendf(nil, `{"id":%d}`, id), Value: fmt.Appendf(nil, event, scale, credit, lsn),
 		})
 	}
 	checkTotal := func(want string) error {
@@ -43,15 +45,31 @@ func TestDebeziumTableKeepsItsRowsAndFollowsLaterMigrations(t *testing.T) {
 	const one, twelveAndAHalf = "ZA==", "BOI="
 	send(0, 1, 1, one)
 	send(1, 2, 2, one)
-	old := streamruntest.Launch(t, exec.Command(build(t, "c6150998", "credits/instance"),
-		"-brokers", addrs[0], "-state-dir", dir, "-workers", "1"))
-	kafkatest.Eventually(t, time.Minute, func() error { return checkTotal("2") })
-	require.NoError(t, old.Stop(t, syscall.SIGTERM))
+	program := build(t, "c6150998", "credits/instance")
+	runOld := func(total, dropState string) {
+		cmd := exec.Command(program, "-brokers", addrs[0], "-state-dir", dir, "-workers", "1", "-drop-state", dropState)
+		old := streamruntest.Launch(t, cmd)
+		kafkatest.Eventually(t, time.Minute, func() error { return checkTotal(total) })
+		require.NoError(t, old.Stop(t, syscall.SIGTERM))
+	}
+	runOld("2", "")
 
 	for _, next := range []func(){func() { send(1, 1, 4, twelveAndAHalf) }, func() { send(0, 1, 3, one) }} {
 		next()
-		log, err := run(t, addrs, credits.Topology(), dir)
+		log, err := run(t, addrs, credits.Topology(), dir, func(c *stream.Config) { c.RepartitionFormat = 1 }) // for going back
 		require.NoError(t, err, log)
 		require.NoError(t, checkTotal("13.5"))
 	}
+
+	send(1, 2, 5, twelveAndAHalf)
+	runOld("25", "customers-newest")
+	send(1, 1, 6, one)
+	log, err := run(t, addrs, credits.Topology(), dir, func(c *stream.Config) { c.DropState = []string{"customers-newest"} })
+	require.NoError(t, err, log)
+
+	scale = 4
+	send(1, 1, 7, "AehI") // 12.5000
+	_, err = run(t, addrs, credits.Topology(), dir)
+	require.ErrorContains(t, err, "column credit has changed from scale 2 to scale 4")
+	require.NoError(t, checkTotal("13.5"))
 }

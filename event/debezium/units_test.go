@@ -1,0 +1,76 @@
+package debezium_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/event/debezium"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+)
+
+func TestChangedUnitOfABareCountIsRefusedAfterARestart(t *testing.T) {
+	const scales, times = "scale 2 to scale 4", "milliseconds to microseconds"
+	array := func(items string) string { return `"type":"array","items":{` + items + `}` }
+	for _, c := range []struct{ field, before, after, value, want string }{
+		{"bytes", decimalType(2), decimalType(4), unscaled(1250), scales},
+		{"text", decimalType(2), decimalType(4), unscaled(1250), scales},
+		{"money", decimalType(2), decimalType(4), unscaled(1250), scales},
+		{"int", timeType("Timestamp"), timeType("MicroTimestamp"), "1500", times},
+		{"number", timeType("Date"), timeType("Timestamp"), "1500", "days to milliseconds"},
+		{"list", array(timeType("Time")), array(timeType("MicroTime")), "[1500]", times},
+	} {
+		d := everyTypeDriver(t)
+		send(d, 0, `{"id":1}`, creation(column{c.field, c.before, c.value}))
+		send(d, 0, `{"id":1}`, creation(column{"float", timeType("Date"), "1"})) // another column
+		restarted := stream.New("app")
+		debezium.Table[int64, everyType](restarted, "db.t")
+		d.Restore(restarted)
+		err := d.Fails(func() { send(d, 0, `{"id":1}`, creation(column{c.field, c.after, c.value})) })
+		require.ErrorContains(t, err, "column "+c.field+" has changed from "+c.want)
+	}
+}
+
+func withDeadLetters() *stream.Topology {
+	top := stream.New("app")
+	debezium.Table[int64, row](top, "db.t", stream.OnError(stream.DeadLetter("dead")))
+	return top
+}
+
+func TestChangedUnitIsRefusedByTasksWithoutRows(t *testing.T) {
+	d := streamtest.New(t, withDeadLetters(), streamtest.Partitions(4))
+	send(d, 0, `{"id":1}`, creation(column{"data", decimalType(2), unscaled(1250)}))
+	for id := range 12 {
+		send(d, id%4, fmt.Sprintf(`{"id":%d}`, id), creation(column{"data", decimalType(4), unscaled(125000)}))
+	}
+	require.Len(t, d.ReceivedBytes("dead"), 12)
+}
+
+func TestChangedUnitFollowsTheErrorPolicyAfterARestore(t *testing.T) {
+	d := streamtest.New(t, withDeadLetters(), streamtest.Partitions(3))
+	send(d, 0, `{"id":1}`, creation(column{"data", decimalType(2), unscaled(1)}))
+	d.Restore(withDeadLetters(), streamtest.Partitions(1))
+	for _, key := range []string{`{"id":1}`, `{"id":2}`} {
+		send(d, 0, key, creation(column{"data", decimalType(4), unscaled(100)}))
+	}
+	require.Len(t, d.ReceivedBytes("dead"), 2)
+	require.Equal(t, map[int64]row{1: {Data: []byte{1}}}, maps.Collect(d.Store[int64, row]("db.t")))
+}
+
+func TestUnitIsCheckedOnlyWhereItIsLost(t *testing.T) {
+	type key struct{ Day int64 }
+	top := stream.New("app")
+	debezium.Table[key, struct{ Numeric json.RawMessage }](top, "db.t")
+	d := streamtest.New(t, top)
+	create := func(c column) { send(d, 0, `{"day":0}`, creation(c)) }
+	for _, scale := range []int{2, 4} {
+		create(column{"numeric", decimalType(scale), "12.5"})
+		create(column{"unread", decimalType(scale), unscaled(1)})
+	}
+	create(column{"day", timeType("Date"), "0"})
+	require.ErrorContains(t, d.Fails(func() { create(column{"day", timeType("Timestamp"), "0"}) }), "column day has changed")
+}
