@@ -37,7 +37,7 @@ type Options struct {
 }
 
 // A DB holds the local state of one instance in a single Pebble database, in which each store partition owns a key
-// range. The rows of stream-stream joins are in files beside it. It is safe for concurrent use.
+// range. The rows of joins are in files beside it. It is safe for concurrent use.
 //
 // Used by the engine; applications do not need it.
 type DB struct {

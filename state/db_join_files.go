@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/state/internal/joinfiles"
 )
 
-// joinsDir is the subdirectory for the rows of stream-stream joins.
+// joinsDir is the subdirectory for the rows of joins.
 const joinsDir = "joins"
 
 // joinLogName returns the name of the files of one join input. It starts with the partition's key prefix.

@@ -47,7 +47,7 @@
 //
 // An aborted transaction leaves Pebble unchanged: the store is discarded and reopened on the same partition.
 //
-// A stream-stream join writes its rows to append-only files instead. Pebble holds the list of those files and the position.
+// A stream-stream or as-of join writes its rows to append-only files instead. Pebble holds the list of those files and the position.
 //
 // Under memory pressure, key-value stores keep rarely used rows encoded in memory pages (packed rows) and decode them
 // on access. Pages that do not fit in memory spill to a file.

@@ -40,12 +40,12 @@ func (w Wait) bothOverAt(t rowTimes) int64 { return max(w.OverAt(0, t[0]), w.Ove
 func (w Wait) closesAt(ms int64) int64 { return saturatingAdd(saturatingAdd(ms, w.Grace), 1) }
 
 // A Buffer is a state store that holds the decoded records of one or two join inputs until their join windows close.
-// As-of joins use it. Stream-stream joins write the same stored format, but cache their records in encoded form.
+// The engine's joins write the same changelog format, but keep their records in encoded form and in files.
 //
 // Rows are sorted by record key, join input, timestamp and sequence number, so the records of one key are adjacent. A
 // secondary index, sorted by join input and timestamp, finds the rows that expire next.
 //
-// Used by the engine; applications do not need it.
+// Applications do not need it.
 type Buffer[V any] struct {
 	Writeback[V]
 	waits Wait

@@ -22,8 +22,8 @@ func init() {
 	}
 }
 
-// A joinStore is the state store of a stream-stream join. It implements storehooks.JoinStore, and its changelog has the
-// format of a Buffer's.
+// A joinStore is the state store of a stream-stream join, an as-of join or a sort. It implements storehooks.JoinStore, and its
+// changelog has the format of a Buffer's.
 //
 // The newest rows of each side are in memory, in encoded form, and the others only in files. Rows are never loaded back:
 // a lookup merges both and reads only its own time range, so its cost does not depend on how many rows the key has. A
@@ -94,8 +94,8 @@ type joinRow struct {
 }
 
 func openJoinStore(p *Partition, log Changelog, w Wait, at Progress) (*joinStore, error) {
-	if !p.desc.isStreamJoin() {
-		return nil, p.fail("open the store", errors.New("its descriptor is not that of a stream-stream join"))
+	if !p.desc.usesJoinFiles() {
+		return nil, p.fail("open the store", errors.New("its descriptor is not that of a join"))
 	}
 	files, err := p.openJoinFiles()
 	if err != nil {
@@ -145,7 +145,7 @@ func (s *joinStore) Add(side int, ms int64, headers []kgo.RecordHeader, value []
 	}
 	s.value = append(s.value, value...)
 	var flags joinlog.Flags
-	if value[0]&storehooks.Matched != 0 {
+	if s.files.isMatched(value) {
 		flags |= joinlog.Matched
 	}
 	if used {
@@ -194,24 +194,9 @@ func (d *joinSide) mayKeepDecoded() bool {
 	return decoded < minDecodedBytes+2*encoded
 }
 
-// splitJoinRow returns the value of an encoded row. If the row has headers, it also returns its bytes from those on.
-func splitJoinRow(encoded []byte) (headers, value []byte, err error) {
-	d := rowcodec.Decoder{Rest: encoded}
-	flags := d.Begin()
-	d.Varint()
-	if flags&rowcodec.HasHeaders != 0 {
-		headers = d.Rest
-		d.SkipHeaders()
-	}
-	if d.Err == nil && (flags&^rowcodec.HasHeaders != 0 || len(d.Rest) == 0) {
-		d.Err = errors.New("the row is not a buffered record of a stream-stream join")
-	}
-	return headers, d.Rest, d.Err
-}
-
 // yield makes an encoded row the current one.
 func (s *joinStore) yield(rowKey string, encoded []byte) (*storehooks.JoinRow, error) {
-	headers, value, err := splitJoinRow(encoded)
+	headers, value, err := s.files.splitRow(encoded)
 	if err != nil {
 		return nil, s.part.fail(fmt.Sprintf("decode the row of key %q", rowKey), err)
 	}

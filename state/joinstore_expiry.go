@@ -173,7 +173,7 @@ func (s *joinStore) take(next dueJoinRow) (*storehooks.JoinRow, error) {
 		return nil, s.files.wrap(readJoinRows, err)
 	}
 	r, err := s.yield(next.key, value)
-	if err != nil || r.Value[0]&storehooks.Matched != 0 {
+	if err != nil || s.files.isMatched(r.Value) {
 		return nil, err
 	}
 	return r, nil

@@ -45,13 +45,13 @@ const bulkEntryBytes = 16
 // maxBulk limits the bytes sorted at a time. Larger sizes gain little.
 const maxBulk = 64 << 20
 
-// maxJoinBulk replaces maxBulk for a stream-stream join, whose rows are appended to files without sorting.
+// maxJoinBulk replaces maxBulk for a join, whose rows are appended to files without sorting.
 const maxJoinBulk = 4 << 20
 
 // Bulk returns a loader that restores changelog records into the partition by sstable ingestion. bytes is the
 // approximate size of its memory buffer. sessions must be true if the partition belongs to a session window store.
 func (p *Partition) Bulk(sessions bool, bytes int64) *Bulk {
-	if p.desc.isStreamJoin() {
+	if p.desc.usesJoinFiles() {
 		bytes = min(bytes, maxJoinBulk)
 	}
 	return &Bulk{p: p, sessions: sessions, limit: min(bytes, maxBulk)}
@@ -126,7 +126,7 @@ func (b *Bulk) Ingest(pos Position) error {
 }
 
 func (b *Bulk) write(pos Position) error {
-	if b.p.desc.isStreamJoin() {
+	if b.p.desc.usesJoinFiles() {
 		change := func(i int) (string, []byte) {
 			key, value := b.change(b.entries[i])
 			return string(key), value

@@ -11,12 +11,13 @@ import (
 
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/state/internal/joinfiles"
+	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
 func init() {
 	storehooks.PrepareJoin = func(partition any, outer [2]bool) error {
 		p := partition.(*Partition)
-		if !p.desc.isStreamJoin() {
+		if !p.desc.usesJoinFiles() {
 			return nil
 		}
 		f, err := p.openJoinFiles()
@@ -28,12 +29,17 @@ func init() {
 	}
 }
 
-// isStreamJoin reports whether the store's rows are in files. As-of joins and sorts have the same kind, and keep their rows in Pebble.
-func (d Descriptor) isStreamJoin() bool {
-	return d.Kind == JoinKind && strings.HasPrefix(d.Value, storehooks.JoinEncoding) && d.Window != "as-of" && d.Window != "by time"
+// usesJoinFiles reports whether the store's rows are in files. A program's own Buffer has the same kind, and keeps its rows in Pebble.
+func (d Descriptor) usesJoinFiles() bool {
+	return d.Kind == JoinKind && (strings.HasPrefix(d.Value, storehooks.JoinEncoding) || d.isTimeBuffer())
 }
 
-// Metadata rows of a stream-stream join.
+// isTimeBuffer reports whether a store of JoinKind only delays records. Its values have no byte for storehooks.Matched.
+func (d Descriptor) isTimeBuffer() bool {
+	return d.Window == storehooks.AsOfWindow || d.Window == storehooks.SortWindow
+}
+
+// Metadata rows of a join.
 const (
 	joinManifestKey = "join-files-" // followed by the side
 	// joinPositionKey replaces the usual key, so that a version that knows no files finds no position, and restores the partition.
@@ -42,7 +48,7 @@ const (
 
 const readJoinRows, writeJoinRows = "read buffered join rows", "write buffered join rows"
 
-// joinFiles holds the stored rows of one partition of a stream-stream join. Restoration and the joinStore append to it alike.
+// joinFiles holds the stored rows of one partition of a join. Restoration and the joinStore append to it alike.
 //
 // Pebble has the manifests of the files, which are written in the same batch as the position. For an outer side, it also has a time index
 // of the rows that were unmatched when they were written. The tag of the side's log is the address up to which rows are in that index.
@@ -51,6 +57,7 @@ type joinFiles struct {
 	logs      [2]*joinfiles.Log
 	manifests [2][]byte // as last saved
 	outer     [2]bool
+	hasFlags  bool     // values begin with the byte for storehooks.Matched
 	trimmed   [2]int64 // the time index has no earlier entries
 }
 
@@ -59,7 +66,7 @@ func (p *Partition) openJoinFiles() (*joinFiles, error) {
 	if p.joins != nil {
 		return p.joins, nil
 	}
-	f := &joinFiles{part: p, trimmed: [2]int64{math.MinInt64, math.MinInt64}}
+	f := &joinFiles{part: p, hasFlags: !p.desc.isTimeBuffer(), trimmed: [2]int64{math.MinInt64, math.MinInt64}}
 	oldPosition, err := f.load()
 	if err == nil && oldPosition != nil {
 		err = f.moveFromPebble(oldPosition)
@@ -73,7 +80,7 @@ func (p *Partition) openJoinFiles() (*joinFiles, error) {
 
 // retireJoinCaches gives up the disk space of the clusters, which the partition's next owner cannot use.
 func (p *Partition) retireJoinCaches() {
-	if p.desc.isStreamJoin() {
+	if p.desc.usesJoinFiles() {
 		p.db.joins.RetireRing(joinLogName(p.prefix, 0))
 		p.db.joins.RetireRing(joinLogName(p.prefix, 1))
 	}
@@ -213,6 +220,25 @@ func (f *joinFiles) save(b *batch) error {
 	return b.commit(nil)
 }
 
+func (f *joinFiles) isMatched(value []byte) bool {
+	return f.hasFlags && value[0]&storehooks.Matched != 0
+}
+
+// splitRow returns the value of an encoded row. If the row has headers, it also returns its bytes from those on.
+func (f *joinFiles) splitRow(encoded []byte) (headers, value []byte, err error) {
+	d := rowcodec.Decoder{Rest: encoded}
+	flags := d.Begin()
+	d.Varint()
+	if flags&rowcodec.HasHeaders != 0 {
+		headers = d.Rest
+		d.SkipHeaders()
+	}
+	if d.Err == nil && (flags&^rowcodec.HasHeaders != 0 || f.hasFlags && len(d.Rest) == 0) {
+		d.Err = errors.New("the row is not a buffered record")
+	}
+	return headers, d.Rest, d.Err
+}
+
 // indexUnmatched brings the time index of an outer side up to date. Its entries are nearly in time order, which is cheap for Pebble.
 func (f *joinFiles) indexUnmatched(b *batch, side int) error {
 	log := f.logs[side]
@@ -221,8 +247,8 @@ func (f *joinFiles) indexUnmatched(b *batch, side int) error {
 	}
 	err := log.Scan(log.Tag, func(key, row []byte) error {
 		rowKey := unsafe.String(&key[0], len(key))
-		_, value, err := splitJoinRow(row)
-		isMatched := err == nil && value[0]&storehooks.Matched != 0 // a malformed row is reported when it is due
+		_, value, err := f.splitRow(row)
+		isMatched := err == nil && f.isMatched(value) // a malformed row is reported when it is due
 		if isMatched || joinTime(rowKey) < f.trimmed[side] {
 			return nil
 		}
@@ -242,7 +268,7 @@ func (f *joinFiles) sorted(visit func(key string, row []byte) bool) error {
 	return f.wrap(readJoinRows, joinfiles.Sorted(f.logs[:], visit))
 }
 
-// restoreJoin is Restore for a stream-stream join. change returns the ith of n changelog records.
+// restoreJoin is Restore for a join. change returns the ith of n changelog records.
 func (p *Partition) restoreJoin(n int, change func(i int) (key string, row []byte), pos Position, replayed timedRanges) error {
 	f, err := p.openJoinFiles()
 	if err != nil {

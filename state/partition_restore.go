@@ -30,7 +30,7 @@ func (p *Partition) Restore(changes []Change, pos Position, sessions bool) error
 			replayed.add(timedRange{c.Offset, t})
 		}
 	}
-	if p.desc.isStreamJoin() {
+	if p.desc.usesJoinFiles() {
 		return p.restoreJoin(len(changes), func(i int) (string, []byte) { return changes[i].Key, changes[i].Value }, pos, replayed)
 	}
 	b := p.newBatch()

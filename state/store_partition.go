@@ -134,7 +134,7 @@ func (p *Partition) lastBelow(kind byte, hi string) (string, bool, error) {
 
 // Rows calls f with the key and encoded value of every stored row, in key order. It is used for consistency checks.
 func (p *Partition) Rows(f func(key, row []byte) error) error {
-	if !p.desc.isStreamJoin() {
+	if !p.desc.usesJoinFiles() {
 		return p.scan(rowKind, "", "", func(k, v []byte) (bool, error) { return true, f(k, v) })
 	}
 	files, err := p.openJoinFiles()
@@ -154,7 +154,7 @@ func (p *Partition) Clear() error {
 	p.mark, p.savedMark = Mark{}, Mark{}
 	b := p.newBatch()
 	b.clear()
-	if p.desc.isStreamJoin() {
+	if p.desc.usesJoinFiles() {
 		p.joins = nil
 		b.onCommit = func() { p.db.retireJoinFiles(p.prefix) }
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
@@ -101,8 +102,8 @@ func joinAsOf[K, V, V2, O any](
 	if inner {
 		op = graph.OpJoinAsOf
 	}
-	n := top.addStateful(typeOf[K](), typeOf[V](), op, name, state.JoinKind, "as-of", graph.JoinKeys, s.at.node, nil)
-	n.Rows.Wait = state.Wait{Grace: grace.Milliseconds()}
+	n := top.addStateful(typeOf[K](), typeOf[V](), op, name, state.JoinKind, storehooks.AsOfWindow, graph.JoinKeys, s.at.node, nil)
+	n.Rows.Wait, n.Rows.Outer[0] = state.Wait{Grace: grace.Milliseconds()}, true
 	requireFuncs(top, n, user)
 	out := &outlet[K, O]{node: n}
 	if table.h.top != top {

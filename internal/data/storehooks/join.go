@@ -4,17 +4,23 @@ package storehooks
 
 import "github.com/twmb/franz-go/pkg/kgo"
 
-// OpenJoin opens the store of a stream-stream join. The arguments are those of state.OpenBuffer: a *state.Partition, a
+// OpenJoin opens the store of a join or a sort. The arguments are those of state.OpenBuffer: a *state.Partition, a
 // state.Changelog, a state.Wait and a state.Progress. The result also has the cache and progress methods of a
 // state.Buffer.
 var OpenJoin func(partition, changelog, wait, progress any) (JoinStore, error)
 
-// PrepareJoin does the slow part of OpenJoin ahead of time, if the *state.Partition belongs to a stream-stream join. outer says which
+// PrepareJoin does the slow part of OpenJoin ahead of time, if the *state.Partition belongs to such a store. outer says which
 // sides emit unmatched records, so that a restore can index those as it goes. The call is optional.
 var PrepareJoin func(partition any, outer [2]bool) error
 
 // JoinEncoding starts the Descriptor.Value of a stream-stream join.
 const JoinEncoding = "join("
+
+// The values of Descriptor.Window for the stores of an as-of join and of SortByTime. They use only side 0, and Matched does not apply.
+const (
+	AsOfWindow = "as-of"
+	SortWindow = "by time"
+)
 
 // Matched is the bit in the first byte of a join record's value that excludes the record from JoinStore.Close.
 const Matched = 2
@@ -24,7 +30,7 @@ type JoinRow struct {
 	Key   string // encoded record key
 	Side  int    // join input, 0 or 1
 	Time  int64  // event time, ms
-	Value []byte // read-only; never empty
+	Value []byte // read-only; never empty in a stream-stream join
 
 	Decoded any  // the value that was passed to Keep or Add, if the store still has it
 	Used    bool // Keep was called for the row, or the row was added as used

@@ -51,13 +51,13 @@ func (op *asOf[K, V, V2, O]) push(c *flow.Context, k K, v V) {
 
 // Fire implements flow.Stateful. It joins and emits the records whose grace period has ended.
 func (op *asOf[K, V, V2, O]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
-	return op.release(watermark, limit, func(r *state.Row[V]) (bool, error) {
-		v, err := op.s.Table.store.AsOf(flow.View(op.store.Key(r)), r.Start, op.wait.OverAt(0, r.Start)-1)
+	return op.release(watermark, limit, func(key string, r *state.Row[V]) error {
+		v, err := op.s.Table.store.AsOf(flow.View(key), r.Start, op.wait.OverAt(0, r.Start)-1)
 		if err == nil && v == nil {
 			c.Miss(op.Spec.Node)
 		}
 		if err != nil || v == nil && op.s.Inner {
-			return false, err
+			return err
 		}
 		emitJoined := func(c *flow.Context, k K, value V) {
 			o, ok := call(c, op.Policy, op.Spec.Node, func(value V) O {
@@ -71,6 +71,6 @@ func (op *asOf[K, V, V2, O]) Fire(c *flow.Context, watermark int64, limit int) (
 				op.s.Next(c, k, o)
 			}
 		}
-		return true, op.emitRow(c, emitJoined, r, false)
+		return op.emitRow(c, emitJoined, key, r, false)
 	})
 }

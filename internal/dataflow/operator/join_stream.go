@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"math/bits"
@@ -44,6 +43,7 @@ type Join[K, L, R, O any] struct {
 	base[K, L, joinRecord[L, R]]
 	closing
 	store            storehooks.JoinStore
+	rows             joinRowDecoder[joinRecord[L, R]]
 	window           join.Window
 	kind             join.Kind
 	joiner           Joiner[L, R, O] // passes copies to the user's functions
@@ -56,11 +56,10 @@ type Join[K, L, R, O any] struct {
 	step             int64 // granularity of buffer expiry in ms; 1 expires rows immediately
 	reportedDeadline int64 // earliest deadline reported to the task
 
-	record  joinRecord[L, R]            // the current record; a local variable would escape to the heap
-	encoded []byte                      // its encoding
-	matches int                         // number of its matches
-	given   bool                        // a user function has received its value instead of a copy
-	out     state.Row[joinRecord[L, R]] // scratch row for the unmatched record being emitted
+	record  joinRecord[L, R] // the current record; a local variable would escape to the heap
+	encoded []byte           // its encoding
+	matches int              // number of its matches
+	given   bool             // a user function has received its value instead of a copy
 }
 
 // NewJoin creates a task's stream-stream join. Feed it with PushLeft and PushRight.
@@ -100,6 +99,7 @@ func newJoin[K, L, R, O any](t *flow.Env, s JoinSpec[K, L, R, O], reach [2]int64
 		left: newJoinValues(s.Left), right: newJoinValues(s.Right),
 		outputLag: s.Window.HoldMs(s.Kind), step: 1, reportedDeadline: math.MaxInt64,
 	}
+	op.rows.store, op.rows.serde = store, op.Spec.Value
 	op.joiner = joinerOnCopies(s.Joiner, op.left.copy, op.right.copy)
 	if s.Joiner.Where == nil && s.Policy != nil && s.Policy.Retry == 0 {
 		op.ownedPair = s.Joiner.Pair
@@ -252,7 +252,7 @@ func (op *Join[K, L, R, O]) nextRow(c *flow.Context) (r *storehooks.JoinRow, lag
 	r, err := op.store.Next()
 	if r != nil {
 		if lag, value, err = splitJoinRecord(r.Value); err != nil {
-			err = op.decodeError(r, err)
+			err = joinDecodeError(op.store, r, err)
 		}
 	}
 	if err != nil {
@@ -260,10 +260,6 @@ func (op *Join[K, L, R, O]) nextRow(c *flow.Context) (r *storehooks.JoinRow, lag
 		return nil, 0, nil
 	}
 	return r, lag, value
-}
-
-func (op *Join[K, L, R, O]) decodeError(r *storehooks.JoinRow, err error) error {
-	return op.store.Fail(fmt.Sprintf("decode the row of key %q", r.Key), err)
 }
 
 // emitPair joins the current record, which is on the given side, with a buffered row. It reports whether they match.
@@ -276,7 +272,7 @@ func (op *Join[K, L, R, O]) emitPair(c *flow.Context, k K, side join.Side, r *st
 		left, err = op.left.read(op.store, r, value, owned)
 	}
 	if err != nil {
-		c.Fail(op.decodeError(r, err))
+		c.Fail(joinDecodeError(op.store, r, err))
 		return false
 	}
 	evaluated := true
@@ -383,19 +379,9 @@ func (op *Join[K, L, R, O]) Fire(c *flow.Context, watermark int64, limit int) (b
 	return op.store.Close(watermark, limit, func(r *storehooks.JoinRow) error { return op.emitUnmatched(c, r) })
 }
 
-// decodeRow returns a buffered record in op.out.
-func (op *Join[K, L, R, O]) decodeRow(r *storehooks.JoinRow) (*state.Row[joinRecord[L, R]], error) {
-	w, err := op.Spec.Value.Decode(r.Value)
-	if err != nil {
-		return nil, op.decodeError(r, err)
-	}
-	op.out.Value, op.out.Start, op.out.Headers = w, r.Time, op.store.Headers()
-	return &op.out, nil
-}
-
 // emitUnmatched emits the outer join result for a record that had no match.
 func (op *Join[K, L, R, O]) emitUnmatched(c *flow.Context, row *storehooks.JoinRow) error {
-	r, err := op.decodeRow(row)
+	r, err := op.rows.decode(row)
 	if err != nil {
 		return err
 	}
@@ -431,16 +417,7 @@ func (op *Join[K, L, R, O]) Resume() int64 { return op.store.Resume() }
 // Each implements flow.Stateful. It yields the buffered values, with each event time as a 1 ms window.
 func (op *Join[K, L, R, O]) Each(f func(key any, w window.Span, value any) bool) error {
 	span := func(r *state.Row[joinRecord[L, R]]) window.Span { return window.Millis(r.Start, r.Start+1) }
-	all := func(f func(key string, r *state.Row[joinRecord[L, R]]) bool) error {
-		var failed error
-		err := op.store.All(func(row *storehooks.JoinRow) bool {
-			var r *state.Row[joinRecord[L, R]]
-			r, failed = op.decodeRow(row)
-			return failed == nil && f(row.Key, r)
-		})
-		return errors.Join(err, failed)
-	}
-	return op.each(all, func(key any, w window.Span, value any) bool {
+	return op.each(op.rows.all, func(key any, w window.Span, value any) bool {
 		if buffered := value.(joinRecord[L, R]); buffered.side == join.Right {
 			return f(key, w, buffered.right)
 		} else {

@@ -69,8 +69,8 @@ func (op *timeSorter[K, V]) push(c *flow.Context, k K, v V) {
 
 // Fire implements flow.Stateful.
 func (op *timeSorter[K, V]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
-	return op.release(watermark, limit, func(r *state.Row[Optional[V]]) (bool, error) {
-		return true, op.emitRow(c, op.sorted, r, !r.Value.Present)
+	return op.release(watermark, limit, func(key string, r *state.Row[Optional[V]]) error {
+		return op.emitRow(c, op.sorted, key, r, !r.Value.Present)
 	})
 }
 

@@ -132,7 +132,7 @@ func TestAsOfJoinOfHotKeyReadsEachVersionFewTimes(t *testing.T) {
 	})
 	require.NoError(t, err)
 	push, err := operator.AsOf(r.task, operator.AsOfSpec[string, string, string, bool]{
-		Node: 1, Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "waiting", Kind: state.JoinKind}, Key: serde.String,
+		Node: 1, Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "waiting", Kind: state.JoinKind, Window: "as-of"}, Key: serde.String,
 		Value: counted{&decoded}, Table: table, Grace: records / 2,
 		Pair: func(v string, version *string) bool { return version != nil && v == *version },
 		Next: func(c *flow.Context, _ string, correct bool) {
@@ -151,6 +151,33 @@ func TestAsOfJoinOfHotKeyReadsEachVersionFewTimes(t *testing.T) {
 	r.Logf("%d values decoded", decoded)
 	require.LessOrEqual(t, decoded, 8*records)
 	require.LessOrEqual(t, r.kept, r.budget)
+}
+
+// A stream-stream join reserves the first byte of each value for flags. An as-of join has the same store, but no such byte.
+func TestAsOfJoinKeepsAnyBytesInItsFiles(t *testing.T) {
+	r, results := newRunner(t, budget, commitEvery), 0
+	bytesAt := func(ms int64) string { return strings.Repeat(string([]byte{byte(ms)}), int(ms%3)*1000) }
+	table, err := operator.NewVersioned(r.task, operator.Spec[string, string, string]{
+		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "history", Kind: state.Versions, TTL: records},
+		Key: serde.String, Value: serde.String,
+	})
+	require.NoError(t, err)
+	push, err := operator.AsOf(r.task, operator.AsOfSpec[string, string, string, string]{
+		Node: 1, Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "waiting", Kind: state.JoinKind, Window: "as-of"}, Key: serde.String,
+		Value: serde.String, Table: table, Grace: records, Pair: func(v string, _ *string) string { return v },
+		Next: func(_ *flow.Context, _, v string) {
+			require.Equal(t, bytesAt(int64(results)), v)
+			results++
+		},
+	})
+	require.NoError(t, err)
+	for ms := range int64(records) {
+		push(r.at(ms), "hot", bytesAt(ms))
+		r.processed(ms)
+	}
+	require.LessOrEqual(t, r.kept, r.budget)
+	r.advance(3 * records)
+	require.Equal(t, records, results)
 }
 
 // The open sessions of a key in use stay in memory.

@@ -1,0 +1,43 @@
+package operator
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/data/storehooks"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
+)
+
+// A joinRowDecoder presents the encoded rows of a join store as rows of other stores are.
+type joinRowDecoder[S any] struct {
+	store storehooks.JoinStore
+	serde serde.Serde[S]
+	row   state.Row[S]
+}
+
+// decode returns the row that the store yielded last. The result is valid until the next call.
+func (d *joinRowDecoder[S]) decode(r *storehooks.JoinRow) (_ *state.Row[S], err error) {
+	if kept, ok := r.Decoded.(*S); ok {
+		d.row.Value = *kept
+	} else if d.row.Value, err = d.serde.Decode(r.Value); err != nil {
+		return nil, joinDecodeError(d.store, r, err)
+	}
+	d.row.Start, d.row.Time, d.row.Headers = r.Time, r.Time, d.store.Headers()
+	return &d.row, nil
+}
+
+// all calls f for every open row in row key order until f returns false.
+func (d *joinRowDecoder[S]) all(f func(key string, r *state.Row[S]) bool) error {
+	var failed error
+	err := d.store.All(func(row *storehooks.JoinRow) bool {
+		var r *state.Row[S]
+		r, failed = d.decode(row)
+		return failed == nil && f(row.Key, r)
+	})
+	return errors.Join(err, failed)
+}
+
+func joinDecodeError(store storehooks.JoinStore, r *storehooks.JoinRow, err error) error {
+	return store.Fail(fmt.Sprintf("decode the row of key %q", r.Key), err)
+}
