@@ -40,15 +40,7 @@ func (s *Selection) Slice(app string, layout *Layout, copyReader func(table *Nod
 		p.Nodes = append(p.Nodes, s.sliceNode(n, layout))
 	}
 	p.Globals = p.running(whole.Globals)
-	for _, n := range p.Nodes {
-		n.Parents, n.SharedStores, n.Globals = p.running(n.Parents), p.running(n.SharedStores), p.running(n.Globals)
-		if n.Twin != nil {
-			n.Twin = p.Nodes[n.Twin.ID]
-		}
-		if n.LookupTable != nil {
-			n.LookupTable = p.Nodes[n.LookupTable.ID]
-		}
-	}
+	p.relink(p.running)
 	for _, sub := range whole.Subs {
 		p.addSlicedSub(sub)
 	}

@@ -14,16 +14,21 @@ func (p *Plan) copyNodes() *Plan {
 		copied := *n
 		next.Nodes = append(next.Nodes, &copied)
 	}
-	for _, n := range next.Nodes {
-		n.Parents, n.SharedStores, n.Globals = next.remap(n.Parents), next.remap(n.SharedStores), next.remap(n.Globals)
+	next.relink(next.remap)
+	return next
+}
+
+// relink makes nodes that were copied from another plan refer to one another. remap converts their lists of nodes.
+func (p *Plan) relink(remap func([]*Node) []*Node) {
+	for _, n := range p.Nodes {
+		n.Parents, n.SharedStores, n.Globals = remap(n.Parents), remap(n.SharedStores), remap(n.Globals)
 		if n.Twin != nil {
-			n.Twin = next.Nodes[n.Twin.ID]
+			n.Twin = p.Nodes[n.Twin.ID]
 		}
 		if n.LookupTable != nil {
-			n.LookupTable = next.Nodes[n.LookupTable.ID]
+			n.LookupTable = p.Nodes[n.LookupTable.ID]
 		}
 	}
-	return next
 }
 
 // remap returns the nodes of p that have the same IDs as the given nodes of another plan.
