@@ -23,6 +23,7 @@ const (
 )
 
 // smallCacheBytes is the cache size of half of the processes. It forces frequent packing and eviction of rows.
+// It also ends a transaction after 128 changed rows, so such a process can take minutes for a backlog.
 const smallCacheBytes = 128 << 10
 
 // smallQueueBytes makes half of the processes of an ordered job spill their lanes.

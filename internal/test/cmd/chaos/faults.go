@@ -29,7 +29,7 @@ func clustered(g *harness) bool { return g.nodes > 1 }
 var faults = []fault{
 	{"kill", 11, always, (*harness).killAndRestart},
 	{"kill, state deleted", 2, always, (*harness).killAndWipe},
-	{"kill after checkpoint", 1, func(g *harness) bool { return g.seconds >= raresAfter }, (*harness).killAfterCheckpoint},
+	{"kill after checkpoint", 1, (*harness).isLong, (*harness).killAfterCheckpoint},
 	{"kill in restore", 3, always, (*harness).killInRestore},
 	{"kill in rebalance", 4, always, (*harness).killInRebalance},
 	{"kill at work", 4, func(g *harness) bool { return g.app.KillAtWork != nil }, (*harness).killAtWork},

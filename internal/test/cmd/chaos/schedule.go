@@ -87,7 +87,7 @@ func (g *harness) script(ctx context.Context) error {
 
 // behind returns the fault that is furthest behind its quota, or "" if all are on schedule.
 func (g *harness) behind(elapsed float64) string {
-	if g.seconds >= raresAfter && elapsed > g.seconds/2 && len(g.lags) == 0 {
+	if g.isLong() && elapsed > g.seconds/2 && len(g.lags) == 0 {
 		return "kill after checkpoint"
 	}
 	worst, name := 1.0, ""
@@ -101,13 +101,13 @@ func (g *harness) behind(elapsed float64) string {
 	return name
 }
 
-// raresAfter is the run length from which the second half forces every kind of fault that has not occurred yet.
-const raresAfter = 60 // s
+// isLong reports whether the second half of the run forces every kind of fault that has not occurred yet.
+func (o options) isLong() bool { return o.seconds >= 60 }
 
 // rare returns a fault that can be done now and is not among those that have happened; nil in a short run.
 func (g *harness) rare(happened map[string]bool) *fault {
 	for i, f := range faults {
-		if g.seconds >= raresAfter && !happened[f.name] && f.can(g) {
+		if g.isLong() && !happened[f.name] && f.can(g) {
 			return &faults[i]
 		}
 	}

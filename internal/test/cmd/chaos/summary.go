@@ -47,7 +47,7 @@ func (r *reporter) finish(o options, a *app, v verdict) summary {
 	if o.from == "" {
 		guard("rows_replayed", s.Replayed, 1)
 	}
-	if o.from == "" && o.seconds >= raresAfter {
+	if o.from == "" && o.isLong() {
 		guard("old_rows", s.OldRows, 1)
 	}
 	if o.epochsLeft > 0 {
