@@ -23,9 +23,9 @@ type keyValue struct {
 	evicted    evictedKeys
 	reuse      cacheReuse
 
-	peak       int   // maximum size of rows since the map was allocated
-	unpackable int64 // bytes that the last attempt could not pack
-	packUntil  int64 // flushes up to this commit pack rarely used rows
+	peak       mapPeak // of rows
+	unpackable int64   // bytes that the last attempt could not pack
+	packUntil  int64   // flushes up to this commit pack rarely used rows
 
 	// Optional callbacks.
 	onLoad    func(*rowBase) error // a row was read from Pebble
@@ -286,6 +286,8 @@ func (s *keyValue) Evict(n int64) (int64, error) {
 		s.reuse.judge(len(s.rows), s.bytes, s.committed)
 	}
 	if !s.packed.WorthPacking(s.bytes) {
+		s.peak.observe(len(s.rows))
+		defer s.freeSpareCapacity()
 		return s.evictDecoded(n)
 	}
 	s.packUntil = s.committed + packCommits

@@ -81,8 +81,8 @@ func (s *keyValue) limitCache() error {
 	if limit == 0 || s.bytes <= limit {
 		return nil
 	}
-	s.peak = max(s.peak, len(s.rows))
+	s.peak.observe(len(s.rows))
 	_, err := s.evictDecoded(s.bytes - limit)
-	s.shrinkMap()
+	s.freeSpareCapacity()
 	return err
 }

@@ -2,7 +2,6 @@ package state
 
 import (
 	"bytes"
-	"maps"
 	"slices"
 	"strings"
 
@@ -15,25 +14,21 @@ const packCommits = 1000
 // pack packs rows that were not used recently until decoded rows use at most an eighth of the store's memory. Rows too
 // large to pack are not rescanned until the cache has grown.
 func (s *keyValue) pack() {
-	s.peak = max(s.peak, len(s.rows))
+	s.peak.observe(len(s.rows))
 	target := max(s.size()/8, s.unpackable+s.unpackable/8)
 	s.unpackable = 0
 	if s.sweep(func() bool { return s.bytes <= target }, s.packRow) {
 		s.unpackable = s.bytes
 	}
-	s.shrinkMap()
+	s.freeSpareCapacity()
 }
 
-// shrinkMap reallocates the map and the ring after most rows have left, because Go maps never shrink.
-func (s *keyValue) shrinkMap() {
-	const small = 1 << 12
-	if s.peak < small || len(s.rows) > s.peak/4 {
-		return
+// freeSpareCapacity reallocates the containers that most rows have left.
+func (s *keyValue) freeSpareCapacity() {
+	if shrinkMap(&s.rows, &s.peak) {
+		s.ring = slices.Clone(s.ring)
 	}
-	rows := make(map[string]*rowBase, 2*len(s.rows))
-	maps.Copy(rows, s.rows)
-	s.rows, s.peak = rows, len(rows)
-	s.ring = slices.Clone(s.ring)
+	s.shrinkLists()
 }
 
 // packRow packs a row that is about to leave the cache, and reports whether it succeeded.

@@ -66,6 +66,29 @@ func TestPackedBytesMatchesHeapUsage(t *testing.T) {
 	require.Equal(t, 50_000, s.Unwritten(), "all rows are still in memory")
 }
 
+// A worker with hundreds of tasks has no memory for the slots of rows that have left.
+func TestEvictionFreesSpareCapacity(t *testing.T) {
+	s, err := OpenWindow(lease(t, tempDB(t), "window"), discardLog{}, serde.String, tenMs, start)
+	require.NoError(t, err)
+	const rows = 4000
+	for i := range rows {
+		r, _, err := s.Upsert(20, fmt.Appendf(nil, "key-%08d", i))
+		require.NoError(t, err)
+		s.Touch(r)
+	}
+	commit(t, s, 1)
+	_, err = s.Evict(s.Bytes() * 99 / 100)
+	require.NoError(t, err)
+	require.Equal(t, rows/100, s.Unwritten())
+	require.Less(t, max(cap(s.wb.queue.entries), cap(s.wb.dirty), int(s.panes[20].peak)), rows/10)
+
+	commitAndWrite(t, s, 2)
+	evict(t, s)
+	stored := 0
+	require.NoError(t, s.All(func(string, *Row[string]) bool { stored++; return true }))
+	require.Equal(t, rows, stored)
+}
+
 // A key that always has a buffered row must not pin the memory of other keys' rows.
 func TestLongLivedJoinKeysDoNotPinMemory(t *testing.T) {
 	s, err := OpenBuffer(lease(t, tempDB(t), "join"), discardLog{}, serde.String, wait5Ms, start)

@@ -24,6 +24,7 @@ type Session[V any] struct {
 	window window.Session
 
 	keys    map[string]*Sessions[V]
+	peak    mapPeak        // of keys
 	due     sessionHeap[V] // all cached sessions, by end
 	dead    int            // approximate number of stale heap entries
 	evicted keys.Filter    // keys that may have sessions in Pebble but not in the cache
@@ -213,6 +214,8 @@ func splitSession(rowKey string) (string, error) {
 // Rows with uncommitted changes are never evicted.
 func (s *Session[V]) Evict(n int64) (int64, error) {
 	e, before := s.wb.newEviction(), s.wb.bytes
+	s.peak.observe(len(s.keys))
+	defer shrinkMap(&s.keys, &s.peak)
 	for round := range 2 {
 		for _, g := range s.keys {
 			if before-s.wb.bytes >= n {

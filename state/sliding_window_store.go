@@ -25,6 +25,7 @@ type Sliding[V any] struct {
 	window window.Slide
 
 	keys    map[string]*Times[V]
+	peak    mapPeak // of keys
 	rowKeys keys.Arena
 	due     windowSchedule[V] // all cached keys, by next window end
 	evicted keys.Filter       // keys that may have rows in Pebble but not in the cache
@@ -277,6 +278,8 @@ func (s *Sliding[V]) Key(g *Times[V]) string {
 // Rows with uncommitted changes are never evicted.
 func (s *Sliding[V]) Evict(n int64) (int64, error) {
 	e, before := s.wb.newEviction(), s.wb.bytes
+	s.peak.observe(len(s.keys))
+	defer shrinkMap(&s.keys, &s.peak)
 	defer func() { s.values.evictAt = s.values.uses }()
 	for range 2 {
 		for _, g := range s.keys {

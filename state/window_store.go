@@ -34,6 +34,7 @@ type Window[V any] struct {
 type pane[V any] struct {
 	start  int64
 	rows   map[string]*Row[V] // by row key
+	peak   mapPeak            // of rows
 	keys   keys.Arena
 	cold   bool      // Pebble may hold rows that the map does not
 	sorted []*Row[V] // rows in key order; set while the window is being closed
@@ -221,6 +222,7 @@ func (s *Window[V]) Evict(n int64) (int64, error) {
 		if p.sorted != nil {
 			continue
 		}
+		p.peak.observe(len(p.rows))
 		for k, r := range p.rows {
 			if before-s.wb.bytes >= n {
 				break
@@ -231,7 +233,7 @@ func (s *Window[V]) Evict(n int64) (int64, error) {
 				s.wb.resize(baseOf(r), 0)
 			}
 		}
-		if len(p.rows) == 0 {
+		if shrinkMap(&p.rows, &p.peak); len(p.rows) == 0 {
 			p.keys = keys.Arena{}
 		}
 		if before-s.wb.bytes >= n {

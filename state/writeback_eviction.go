@@ -56,6 +56,7 @@ func (e *eviction) prepareAll(groups ...[]*rowBase) bool {
 
 // finish commits the remaining writes. If it fails, the store must be discarded.
 func (e *eviction) finish() error {
+	e.w.shrinkLists()
 	if e.batch == nil {
 		return nil
 	}

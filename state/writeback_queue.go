@@ -83,3 +83,14 @@ func (q *writeQueue) remove(r *rowBase) {
 		}
 	}
 }
+
+// compact frees the entries of removed rows. The others keep their order, but get new positions.
+func (q *writeQueue) compact() {
+	old := q.entries[q.head:]
+	*q = writeQueue{entries: make([]queueEntry, 0, 2*q.count), trimmed: q.end()}
+	for _, e := range old {
+		if e.row != nil {
+			q.push(e.row, e.since)
+		}
+	}
+}

@@ -41,7 +41,9 @@ var scenarios = []scenario{
 	{name: "join-distinct", records: 200_000, outputs: 100_000, record: joinRecord(200_000), build: pairs},
 	{name: "join-one-key", records: 200_000, outputs: 100_000, record: joinRecord(1), build: pairs},
 	{name: "join-backlog", records: 4_000_000, outputs: 20_000, record: backlogRecord, build: sampledPairs, partitions: 32, limitMiB: 128},
-	{name: "combining", records: 4_000_000, outputs: 1_000_000, record: repeatedRecord, build: regroupedCounts, partitions: 256},
+	{
+		name: "combining", records: 4_000_000, outputs: 1_000_000, record: repeatedRecord, build: regroupedCounts, partitions: 256, limitMiB: 128,
+	},
 	{name: "fan-out", records: 1, outputs: 40_000, record: smallRecord, build: copies},
 	openSagas("sagas-40k", 40_000, 512),
 	openSagas("sagas-250k", 250_000, 128),

@@ -119,8 +119,8 @@ func (in *Input) Unfetched() int64 {
 	return in.end - in.fetched
 }
 
-// spareQueueSlots is the capacity that CopyQueued leaves to an empty queue.
-const spareQueueSlots = 8 << 10
+// spareQueueSlots is the capacity that CopyQueued leaves to an empty queue. It is small, because a worker can have thousands.
+const spareQueueSlots = 256
 
 // CopyQueued replaces the queued records by copies. A fetched record keeps its whole fetch response in memory, and a copy does not.
 // It also shrinks the queues that were once much longer.
@@ -201,6 +201,7 @@ func (in *Input) add(recs []*kgo.Record, end int64) {
 		clear(in.queue[n:])
 		in.queue, in.head = in.queue[:n], 0
 	}
+	in.queue = slices.Grow(in.queue, len(recs))
 	for _, r := range recs {
 		if r.Offset < in.fetched {
 			continue
