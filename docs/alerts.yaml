@@ -113,11 +113,12 @@ groups:
           summary: "the watermark of {{ $labels.topic }} in task {{ $labels.task }} of {{ $labels.app }} is more than a day ahead"
           description: "New records are late. The log names the record that caused it; set watermark.Strategy.MaxAhead, then use streamrun restore --watermark."
       - alert: WeirRecordsDropped
-        # The counter appears with the first drop. Sagas receive duplicate replies in normal operation.
+        # The counter appears with the first drop. Sagas receive duplicate replies in normal operation, and have their own
+        # alert for unmatched records.
         expr: >-
           sum by (app, operator, reason) ((increase(weir_records_dropped_total{reason!="late"}[15m]) > 0
           or (weir_records_dropped_total{reason!="late"} unless weir_records_dropped_total{reason!="late"} offset 15m))
-          unless (weir_records_dropped_total{reason="duplicate"} and on (app, operator) weir_processor_keys{variable="stuck-sagas"})) > 0
+          unless (weir_records_dropped_total{reason=~"duplicate|unmatched"} and on (app, operator) weir_processor_keys{variable="stuck-sagas"})) > 0
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.operator }} of {{ $labels.app }} dropped {{ $value }} records: {{ $labels.reason }}"
@@ -128,6 +129,15 @@ groups:
         annotations:
           summary: "a call of {{ $labels.operator }} in {{ $labels.app }} has been pending for more than an hour"
           description: "weir_pending_calls shows whether calls are running, retrying or queued. Check the log and the service that they call."
+      - alert: WeirSagaRecordsUnmatched
+        expr: >-
+          sum by (app, operator) ((increase(weir_records_dropped_total{reason="unmatched"}[15m]) > 0
+          or (weir_records_dropped_total{reason="unmatched"} unless weir_records_dropped_total{reason="unmatched"} offset 15m))
+          and on (app, operator) weir_processor_keys{variable="stuck-sagas"}) > 0
+        labels: {severity: warn}
+        annotations:
+          summary: "saga {{ $labels.operator }} of {{ $labels.app }} could not use {{ $value }} signals, replies or requests"
+          description: "A late payment may need a refund. See the log or streamrun dlq list --reason unmatched; the reply topic has every unmatched signal."
       - alert: WeirSagasStuck
         expr: sum by (app, operator) (weir_processor_keys{variable="stuck-sagas"}) > 0
         for: 5m

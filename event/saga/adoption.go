@@ -3,6 +3,8 @@ package saga
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 // A restore takes a saga back, but not its participants. The saga then reads the replies to the commands of the abandoned history.
@@ -13,6 +15,9 @@ import (
 //	success of   running                                      compensating or compensated            completed
 //	a Do         undo it in a compensation; the pivot passes  undo it, or conflict if not possible   no effect
 //	an Undo      compensate, or conflict if the pivot is sent resolves a conflict                    conflict
+//
+// A command whose outcome is unknown may have succeeded too, so it is adopted as well, but it neither passes the pivot nor resolves a
+// conflict. Every such command leaves a failure or a timeout in the reply topic, or else the restore records it there as sent.
 //
 // A running saga still sends an adopted Do when it reaches the step. The participant repeats its reply, so Apply runs in order.
 // A conflict makes the saga stuck, even in a final phase, until an operator has corrected the step by hand and skips.
@@ -25,29 +30,57 @@ func (t *transition) adopt(m *message) {
 	step := stepOf(m.ID)
 	do := t.ID + ":" + step
 	switch {
-	case m.Outcome != outcomeDone, m.ID != do && m.ID != do+undoSuffix, !validStepName.MatchString(step):
+	case !t.mayHaveSucceeded(m), m.ID != do && m.ID != do+undoSuffix, !validStepName.MatchString(step):
 	case t.isUnknown(step) && max(len(t.Undoable), len(t.Settled), len(t.Conflicts)) >= len(t.plan.steps)+maxAdopted:
 		t.ignored, t.why = unknown, fmt.Errorf("step %s is not in the saga's definition, and the saga has replies to %d such steps",
 			step, maxAdopted)
 	case t.Phase == Running || t.Phase == Completed:
-		t.adoptWhileAdvancing(step, m.ID != do)
+		t.adoptWhileAdvancing(step, m.ID != do, m.Outcome == outcomeDone)
 	case t.AllSettled:
-		t.adoptWhileReverting(step, m.ID != do)
+		t.adoptWhileReverting(step, m.ID != do && m.Outcome == outcomeDone)
 	}
 }
 
-func (t *transition) adoptWhileAdvancing(step string, undone bool) {
+// mayHaveSucceeded reports whether the attempt that m names may have had an effect.
+func (t *transition) mayHaveSucceeded(m *message) bool {
+	step := stepOf(m.ID)
+	switch i := t.plan.index(step); {
+	case m.Outcome == outcomeRefused, m.Outcome == outcomeReady:
+		return false
+	case m.Outcome == outcomeDone, isUndo(m.ID):
+		return true
+	case i >= 0 && t.plan.steps[i].awaits:
+		return false
+	}
+	return !t.isCoveredByRefusal(step, m.Attempt)
+}
+
+// noteRefusal adds "STEP:ATTEMPT" to Settled, since no attempt up to the refused one has had an effect.
+func (t *transition) noteRefusal() { t.Settled = append(t.Settled, t.Step+":"+strconv.Itoa(t.Attempt)) }
+
+func (t *transition) isCoveredByRefusal(step string, attempt int) bool {
+	for _, settled := range t.Settled {
+		if refused, number, isNote := strings.Cut(settled, ":"); isNote {
+			last, _ := strconv.Atoi(number)
+			return refused == step && attempt <= last
+		}
+	}
+	return strings.HasPrefix(t.Cause, "step "+t.plan.label(step)+" was refused") // earlier versions write no note
+}
+
+func (t *transition) adoptWhileAdvancing(step string, undone, certain bool) {
+	passes := certain && t.plan.index(step) == t.plan.pivot && t.Pivot != pivotPassed
 	done := slices.Contains(t.Done, step)
 	switch {
 	case slices.Contains(t.Settled, step), slices.Contains(t.Conflicts, step), t.ended() && !(undone && done):
 		return
 	case undone && !slices.Contains(t.Skipped, step):
 		t.Conflicts = append(t.Conflicts, step)
-	case undone, done, slices.Contains(t.Undoable, step):
+	case undone, done, slices.Contains(t.Undoable, step) && !passes:
 		return
 	default:
-		t.Undoable = append(t.Undoable, step)
-		if t.plan.index(step) == t.plan.pivot {
+		t.Undoable = with(t.Undoable, step)
+		if passes {
 			t.Pivot = pivotPassed
 		}
 	}
@@ -79,7 +112,7 @@ func (t *transition) adoptWhileReverting(step string, undone bool) {
 // handleConflicts follows the abandoned history into compensation if that is still possible. Otherwise the saga becomes stuck.
 func (t *transition) handleConflicts() {
 	if t.Phase == Running && t.Pivot == beforePivot {
-		t.compensate(fmt.Sprintf("a reply shows that step %s was undone", t.plan.label(t.Conflicts[0])), t.Attempt > 0)
+		t.compensate(fmt.Sprintf("a reply shows that step %s was undone, or may have been", t.plan.label(t.Conflicts[0])), t.Attempt > 0)
 		return
 	}
 	t.stickAll(t.describeConflict())
@@ -91,9 +124,10 @@ func (t *transition) describeConflict() string {
 		steps += " and step " + t.plan.label(step)
 	}
 	if t.Phase == Running || t.Phase == Completed {
-		return "the saga can no longer compensate, but a reply shows that step " + steps + " was undone; do that again by hand, then skip"
+		return "the saga can no longer compensate, but a reply shows that step " + steps +
+			" was undone, or may have been; do that again by hand, then skip"
 	}
-	return "the saga compensates, but a reply shows that step " + steps + " was done; undo that by hand, then skip"
+	return "the saga compensates, but a reply shows that step " + steps + " was done, or may have been; undo that by hand, then skip"
 }
 
 // settleConflicts continues after an operator has corrected all conflicting steps by hand.

@@ -3,6 +3,7 @@ package saga
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // A release can change the definition between any two transitions. A saga therefore stores what it has done, by step ID, and takes
@@ -58,6 +59,12 @@ func (t *transition) updatePivot() {
 	case t.Step == pivot && t.Attempt > 0 && !t.step().awaits: // an Await has no effect until it is finished
 		t.Pivot = max(t.Pivot, pivotSent)
 	}
+}
+
+// wouldEraseResults reports whether m has the data of a Call that ran before a step which the saga has finished, as in an abandoned
+// history with another order. That data would replace the step's result, so the Call must run again.
+func (t *transition) wouldEraseResults(m *message) bool {
+	return m.Covers != "" && t.Phase == Running && len(without(t.Done, strings.Split(m.Covers, ",")...)) > 0
 }
 
 // canUndo makes the saga stuck if the current step had an Undo, and has lost it by moving to or behind the pivot. An Undo that was

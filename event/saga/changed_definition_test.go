@@ -1,6 +1,7 @@
 package saga_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -99,4 +100,29 @@ func TestPanickingConditionAffectsOneSagaUntilRetry(t *testing.T) {
 	broken = false
 	s.request("a", "retry")
 	require.Equal(t, saga.Status[Order]{Data: pen, Phase: saga.Running, Step: "charge", Attempt: 1}, s.status("a"))
+}
+
+func TestSendThatBecomesCallKeepsDataOfOpenReply(t *testing.T) {
+	for _, keepsApply := range []bool{true, false} {
+		s := newShop(t, topologyOf(newCheckout()))
+		s.start("a", "e1")
+		s.reply(s.command("reserves"), nil)
+		charge, checkout := s.command("charges"), newCheckout()
+		checkout.Steps[1].Do = saga.Call(func(context.Context, saga.Command, Order) (Order, error) { panic("charged twice") })
+		withApply := topologyOf(checkout)
+		if keepsApply {
+			s.Restore(withApply)
+			s.reply(charge, nil)
+		} else {
+			checkout.Steps[1].Apply = nil
+			s.Restore(topologyOf(checkout))
+			s.reply(charge, nil)
+			s.request("a", "retry")
+			require.Contains(t, s.status("a").Reason, "the action is no longer a Send")
+			s.Restore(withApply)
+			s.request("a", "retry")
+		}
+		require.Equal(t, saga.Status[Order]{Data: Order{"pen", 250, "r-7"}, Phase: saga.Running, Step: "ship", Attempt: 1}, s.status("a"))
+		require.Zero(t, s.rows(".signals"))
+	}
 }

@@ -34,7 +34,7 @@ const (
 type Command struct {
 	Key     string    // the saga's key, which must also be the record key of the reply
 	ID      string    // unique among all sagas, and the same in every attempt; at most 102 ASCII characters
-	Undoes  string    // in an Undo, the ID of the command to undo; otherwise empty
+	Undoes  string    // in an Undo, the ID of the command to undo; empty otherwise, and in the Undo of an Await
 	ReplyTo string    // the topic for the reply
 	Attempt int       // 1 for the first attempt
 	Started time.Time // when the saga started; a participant needs the results that it has stored since then

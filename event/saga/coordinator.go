@@ -2,6 +2,8 @@ package saga
 
 import (
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/event"
@@ -36,7 +38,7 @@ type coordinator[S any] struct {
 	data          *state.Value[S]
 	secondaryData *state.Map[string, S] // by saga ID
 
-	signals *state.Map[string, []byte] // the events for the Await steps of open sagas, by command ID
+	signals *state.Map[string, []byte] // the inboxes of the sagas
 
 	warnings logLimiter
 	scratch  []byte
@@ -117,13 +119,17 @@ func notBefore(at, now time.Time) time.Time {
 func (c *coordinator[S]) begin(saga row, now time.Time) *transition {
 	c.loaded, c.command = saga, nil
 	c.current = transition{progress: saga.progress, plan: &c.plan, user: c, now: now.UnixMilli()}
+	c.current.inbox.load(c.signals, &c.current.progress)
 	return &c.current
 }
 
 // finish applies the effects of the current transition, and starts the parallel steps that it has reached.
 func (c *coordinator[S]) finish(ctx *stream.Context[Status[S]], key string, tr trace) {
-	for t := &c.current; t.changed || t.timeout || t.expired; t.launch() {
+	for t := &c.current; t.changed || t.timeout || t.expired || t.signaled; t.launch() {
 		c.applyEffects(ctx, key, tr)
+		if len(t.Branches) == 0 {
+			return
+		}
 		c.begin(row{t.progress, c.loaded.secondary}, time.UnixMilli(t.now))
 	}
 }
@@ -139,6 +145,11 @@ func (c *coordinator[S]) applyEffects(ctx *stream.Context[Status[S]], key string
 	ctx.SetHeaders(tr.appendHeaders(nil))
 	if t.timeout && !silent {
 		ctx.EmitTo(timeoutsTag, t.ownMessage().encode())
+	}
+	t.saveInbox()
+	for _, m := range t.unmatched {
+		m.Tenant = t.Tenant
+		c.reportSignal(ctx, m, tr)
 	}
 	t.mergeBranches()
 	c.store.save(&c.loaded, t, tr)
@@ -172,7 +183,7 @@ func (c *coordinator[S]) sendCommand(ctx *stream.Context[Status[S]], key string,
 	command := Command{
 		Key: key, ID: t.commandID(), ReplyTo: c.replies, Attempt: t.Attempt, Started: time.UnixMilli(t.Started), Retriable: t.retriable(),
 	}
-	if t.undoing() {
+	if t.undoing() && !t.wasSignaled() { // a participant would find no Do for a signal, and undo nothing
 		command.Undoes = command.ID[:len(command.ID)-len(undoSuffix)]
 		command.Forgotten = time.UnixMilli(t.Started - min(c.retain, maxRestartDelay.Milliseconds()))
 	}
@@ -181,6 +192,7 @@ func (c *coordinator[S]) sendCommand(ctx *stream.Context[Status[S]], key string,
 		a.emit(ctx, c.command)
 		return
 	}
+	ctx.SetHeaders(ctx.Headers().With(coversHeader, []byte(strings.Join(append(slices.Clip(t.Done), t.Step), ","))))
 	// The input is often the result of the previous Call. Together, the two copies of the data could exceed the size of a record.
 	ctx.EmitTo(c.callsTag, data)
 	callhooks.Of(ctx).ShrinkInput()
@@ -208,9 +220,6 @@ func (c *coordinator[S]) putData(data S) {
 }
 
 func (c *coordinator[S]) deleteData() {
-	for _, step := range c.current.Signals {
-		c.signals.Delete(c.loaded.ID + ":" + step)
-	}
 	if c.loaded.secondary {
 		c.secondaryData.Delete(c.loaded.ID)
 	} else {

@@ -21,6 +21,14 @@ func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, v
 		meta, _ := event.Read(ctx.Headers())
 		m.Tenant = meta.Tenant
 	}
+	if m.Outcome == outcomeUnmatched {
+		if ctx.Headers().Get(redrivenHeader) == nil {
+			c.discard(ctx, stream.DropUnmatched, fmt.Errorf("key %.120q: signal %q for step %s is unmatched: %s", key, m.EventID, m.Signal, m.Error))
+			return
+		}
+		m.Outcome, m.Error, m.redriven = "", "", true
+		value = m.encodeSignal()
+	}
 	saga, matches := c.store.addressee(m)
 	if matches == 1 && m.ID == "" && m.mayBeEarly() && c.deleteIfExpired(ctx, key, saga, at) { // it is for the key's next saga
 		saga, matches = c.store.addressee(m)
@@ -30,8 +38,7 @@ func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, v
 		c.keep(ctx, m, value)
 		return
 	case 2:
-		c.discard(ctx, stream.DropUnmatched, fmt.Errorf(`cannot %s: several tenants have a saga with this key; `+
-			`name one in the header "tenant"`, m.verb()))
+		c.cannotDeliver(ctx, m, errors.New(`several tenants have a saga with this key; name one in the header "tenant"`))
 		return
 	}
 	t := c.begin(saga, ctx.Now())
@@ -51,6 +58,27 @@ func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, v
 	c.finish(ctx, key, traceOf(ctx.Headers()))
 }
 
+// redrivenHeader marks a record that streamrun dlq redrive has written.
+const redrivenHeader = "weir.dlq.redriven"
+
+// reportSignal writes an unmatched signal to the reply topic, and onMessage drops it when it comes back. Only the current record can
+// become a dead letter, and that is often another one. The topic also keeps the report under other error policies.
+func (c *coordinator[S]) reportSignal(ctx *stream.Context[Status[S]], m *message, tr trace) {
+	m.Outcome, m.Tenant = outcomeUnmatched, m.Tenant[:min(len(m.Tenant), maxEnvelopeBytes)]
+	ctx.SetHeaders(tr.appendHeaders(nil))
+	ctx.EmitTo(timeoutsTag, m.encodeSignal())
+}
+
+// cannotDeliver reports a request or signal that reaches no saga.
+func (c *coordinator[S]) cannotDeliver(ctx *stream.Context[Status[S]], m *message, cause error) {
+	if m.Signal == "" {
+		c.discard(ctx, stream.DropUnmatched, fmt.Errorf("cannot %s: %w", m.Action, cause))
+		return
+	}
+	ctx.SetTime(ctx.Now())
+	c.reportSignal(ctx, m.because(cause.Error()), traceOf(ctx.Headers()))
+}
+
 var errNoSaga = errors.New("no such saga has this key in this partition: it has not started, it has expired, " +
 	"or the record is not partitioned by Murmur2")
 
@@ -60,7 +88,7 @@ func (c *coordinator[S]) keep(ctx *stream.Context[Status[S]], m *message, value 
 	err := c.early.keep(earlyMessage{slices.Clone(value), m.Tenant, m.written}, until)
 	switch {
 	case m.mayBeEarly() && err != nil:
-		c.discard(ctx, stream.DropUnmatched, fmt.Errorf("cannot %s: %w", m.verb(), err))
+		c.cannotDeliver(ctx, m, err)
 	case m.mayBeEarly():
 	case m.Action != "":
 		c.reject(ctx, fmt.Errorf("cannot %s: %w", m.Action, errNoSaga))
@@ -71,7 +99,11 @@ func (c *coordinator[S]) keep(ctx *stream.Context[Status[S]], m *message, value 
 
 func (c *coordinator[S]) onEarlyTimer(ctx *stream.Context[Status[S]], key string, _ time.Time) error {
 	for _, m := range c.early.expire() {
-		c.reject(ctx, fmt.Errorf("key %.120q: cannot %s: %w", key, m.verb(), errNoSaga))
+		if m.Signal != "" {
+			c.cannotDeliver(ctx, m, errNoSaga)
+		} else {
+			c.reject(ctx, fmt.Errorf("key %.120q: cannot %s: %w", key, m.Action, errNoSaga))
+		}
 	}
 	return nil
 }

@@ -56,8 +56,10 @@ func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Recor
 	for _, m := range early {
 		saga, _ = c.store.byID(id)
 		c.begin(saga, now).receive(m)
-		if c.current.ignored != notIgnored && m.mayBeEarly() { // the others were reported when they arrived
-			c.reject(ctx, cmp.Or(c.current.why, fmt.Errorf("cannot %s: the saga no longer needs it", m.verb())))
+		if c.current.ignored == stale && m.Signal != "" {
+			ctx.Drop(stream.DropDuplicate, nil)
+		} else if c.current.ignored != notIgnored && m.mayBeEarly() { // the others were reported when they arrived
+			c.reject(ctx, cmp.Or(c.current.why, fmt.Errorf("cannot %s: the saga no longer needs it", m.Action)))
 		}
 		c.finish(ctx, r.Key, tr)
 	}

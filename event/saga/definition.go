@@ -41,6 +41,14 @@ type stepPlan struct {
 	attempts         int
 }
 
+// timeoutOf returns the timeout of one attempt. That of an Await may be days, which is too long to wait for the reply to its Undo.
+func (s *stepPlan) timeoutOf(undo bool) int64 {
+	if undo && s.awaits {
+		return defaultTimeout.Milliseconds()
+	}
+	return s.timeout
+}
+
 // index returns the position of the named step, or -1.
 func (p *plan) index(name string) int {
 	return slices.IndexFunc(p.steps, func(s stepPlan) bool { return s.name == name })
@@ -96,9 +104,6 @@ func newDefinition[S any](s Saga[S]) (*definition[S], error) {
 		if step.Pivot {
 			d.pivot = min(d.pivot, i)
 		}
-		if step.Do.kind == awaitAction {
-			step.Attempts = 1
-		}
 		d.steps = append(d.steps, stepPlan{
 			name: step.id(), label: step.Name, hasUndo: step.Undo.kind != noAction, attempts: cmp.Or(step.Attempts, defaultAttempts),
 			doCalls: step.Do.kind == callAction, undoCalls: step.Undo.kind == callAction,
@@ -151,7 +156,6 @@ func (s Step[S]) problems(before *plan, replies string) (l problemList) {
 			"remove it",
 			"move the pivot",
 		))
-	l.addIf(s.Apply != nil && s.Do.kind == callAction, "Apply would never run, because a Call returns the new data itself")
 	l.addIf(invalidDuration(s.Timeout), "Timeout must be at least 1ms, or zero for the default")
 	l.addIf(invalidDuration(s.Backoff), "Backoff must be at least 1ms, or zero for the default")
 	l.addIf(s.Attempts < 0, "Attempts must not be negative")
@@ -162,8 +166,9 @@ func (s Step[S]) problems(before *plan, replies string) (l problemList) {
 	l.addIf(s.Undo.kind == awaitAction, "Undo cannot be an Await")
 	if s.Do.kind == awaitAction {
 		l.addIf(s.Timeout == 0, "Timeout is not set; say how long the saga waits")
-		l.addIf(s.Undo.kind != noAction || s.Apply != nil || s.Attempts != 0 || s.Backoff != 0,
-			"an Await sends no command, so it cannot have Undo, Apply, Attempts or Backoff")
+		l.addIf(s.Apply != nil, "an Await sends no command, so it cannot have Apply")
+		l.addIf(s.Undo.kind == noAction && (s.Attempts != 0 || s.Backoff != 0),
+			"an Await sends no command, so it cannot have Attempts or Backoff without an Undo")
 	}
 	if previous := len(before.steps) - 1; s.Parallel && previous < 0 {
 		l.addIf(true, "the first step has no step to be Parallel with")

@@ -27,12 +27,13 @@
 // minute.
 //
 //	record                                                          reason       dead letter under DeadLetter
-//	a duplicate or late reply or signal; a repeated start           duplicate    no
+//	a duplicate or late reply; a repeated signal or start           duplicate    no
 //	a start with a new event ID for a key that is open or retained  duplicate    yes
 //	a malformed reply                                               undecodable  yes
 //	a reply to an unknown saga or an attempt that was not sent      unmatched    yes
 //	a request or signal that matches the sagas of several tenants   unmatched    yes
-//	a cancel request or signal whose saga does not start in time    unmatched    no
+//	a signal that no Await consumes                                 unmatched    yes
+//	a cancel request whose saga does not start in time              unmatched    no
 //	a reply or start without a key                                  null_key     no
 //	a rejected operator request; a tombstone among the starts       unmatched    no
 //
@@ -45,10 +46,13 @@
 // the traceparent and tracestate of the start or reply that led to it. If a start has no event ID, command IDs are derived from its
 // offset.
 //
-// Unknown fields of a reply are ignored. Weir itself writes the outcomes "timeout", "panic" and "ready", the field "state", which holds the
-// data that a Call returned, and the events of an [Await], with the field "signal". An operator's request has the "action" "retry",
-// "skip" or "cancel". With the optional "id" (of the command or the saga) and "attempt", it is rejected if the saga has moved on;
-// a cancel request ignores the attempt. Without an ID, the field or header "tenant" selects among the sagas of a key.
+// Unknown fields of a reply are ignored. Weir itself writes the outcomes "timeout", "panic" and "ready", and "sent" in a restore. The
+// field "state" holds the data that a Call returned, and "covers" the steps that it includes. The event of an [Await] has the fields
+// "signal" and "event_id", and is written again with the outcome "unmatched" to report it.
+//
+// An operator's request has the "action" "retry", "skip" or "cancel". With the optional "id" (of the command or the saga) and "attempt",
+// it is rejected if the saga has moved on; a cancel request ignores the attempt. Without an ID, the field or header "tenant"
+// selects among the sagas of a key.
 //
 // # State and sizes
 //

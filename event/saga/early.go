@@ -94,7 +94,13 @@ func (b *earlyBuffer) take(id, tenant string) (taken []*message) {
 func (b *earlyBuffer) expire() (unreported []*message) {
 	e, _ := b.row.Get()
 	for _, kept := range e.Messages {
-		if m, err := decodeMessage(kept.Value); err == nil && m.mayBeEarly() {
+		m, err := decodeMessage(kept.Value)
+		if err != nil || !m.mayBeEarly() {
+			continue
+		}
+		m.Tenant = kept.Tenant
+		isCopy := func(other *message) bool { return other.EventID == m.EventID && other.Tenant == m.Tenant }
+		if m.EventID == "" || !slices.ContainsFunc(unreported, isCopy) {
 			unreported = append(unreported, m)
 		}
 	}

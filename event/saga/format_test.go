@@ -102,7 +102,7 @@ func TestReplyFormat(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, string(got), string(m.encode()))
 	}
-	signal, err := encodeSignal("a", state, nil)
+	signal, err := encodeSignal("a", "", state, nil)
 	require.NoError(t, err)
 	require.Equal(t, `{"signal":"a","data_base64":"gA=="}`, string(signal))
 	long, err := decodeMessage(c.Reply(nil, errors.New("x"+strings.Repeat("é", 1000))))

@@ -20,7 +20,7 @@ func (t *transition) releasePivot(m *message) {
 	if !t.matchPlan() {
 		return
 	}
-	if t.sendCommand(); m.Outcome != outcomeReady {
+	if t.sendCommand(); m.isReply() {
 		t.send = t.send && m.ID != t.commandID()
 		t.receive(m)
 	}

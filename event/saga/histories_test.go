@@ -19,6 +19,7 @@ import (
 
 	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/event/saga"
+	"github.com/weirstream/weir/internal/job/sagacheck"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -48,9 +49,6 @@ type action struct {
 type savepoint struct{ actions, calls int }
 
 // A history runs the trips of two tenants through releases, restores, repeats and faults.
-//
-// It stays within a limit that the manual states. With a release or a second run, a restored saga can decide differently. The reply to
-// a successful command is then not lost, because the saga could not know of that success.
 type history struct {
 	t    *testing.T
 	rng  *rand.Rand
@@ -78,6 +76,7 @@ type history struct {
 	saved     *savepoint
 	statuses  map[string]saga.Status[Order] // by tenant
 	completed map[string]release            // by tenant: the release that completed the trip
+	courses   map[string]*course            // by tenant
 	forgotten map[string]release            // the same, for a trip that has been started again since
 }
 
@@ -91,13 +90,11 @@ func (h *history) check(ok bool, format string, args ...any) {
 	}
 }
 
-func (h *history) mayLoseSuccess() bool { return h.faulty && !(h.restores && (h.releases || h.reruns)) }
-
 func (h *history) execute(c saga.Command) (err error) {
 	switch roll := h.rng.IntN(24); {
 	case h.faulty && roll == 0:
 		err = errDown
-	case h.mayLoseSuccess() && roll == 1:
+	case h.faulty && roll == 1:
 		_, err = h.world.execute(c, false), errDown
 	default:
 		err = h.world.execute(c, h.faulty && roll < 4)
@@ -121,10 +118,14 @@ func (h *history) call(c saga.Command) (err error) {
 func (h *history) do(a action) (sent []saga.Command) {
 	switch headers := (event.Meta{Tenant: a.tenant}).Headers(); {
 	case a.deploy != nil:
+		previous := h.release
 		h.release = *a.deploy
 		h.retired[approval] = h.retired[approval] || !h.release.has(approval) // see release.topology
 		for _, s := range h.release.steps {
 			h.retired[s.id] = h.retired[s.id] || s.retired
+		}
+		for _, c := range h.courses {
+			c.follow(previous, h.release)
 		}
 		if top := h.release.topology(h.call); h.driver == nil {
 			h.driver, h.now = streamtest.New(h.t, top, streamtest.Clock(noon), streamtest.Partitions(1)), noon
@@ -159,8 +160,12 @@ func (h *history) do(a action) (sent []saga.Command) {
 		if h.statuses[meta.Tenant].Phase == saga.Completed {
 			h.forgotten[meta.Tenant] = h.completed[meta.Tenant]
 		}
+		if h.statuses[meta.Tenant].Step == "" {
+			h.courses[meta.Tenant] = &course{isRerun: h.courses[meta.Tenant] != nil}
+		}
+		h.checkStatus(h.courses[meta.Tenant], r.Value)
 		if r.Value.Phase == saga.Completed {
-			h.completed[meta.Tenant] = h.release
+			h.completed[meta.Tenant] = h.courses[meta.Tenant].owed(h.release)
 		}
 		h.statuses[meta.Tenant] = r.Value
 		h.note("    %s: %+v", meta.Tenant, r.Value)
@@ -190,12 +195,27 @@ func (h *history) run(a action) {
 	h.commands = append(h.commands, h.do(a)...)
 }
 
+// openCommands returns the records that a restore adds to the reply topic.
+func (h *history) openCommands() (records []action) {
+	for _, variable := range []string{"trip.saga", "trip.tenant-sagas"} {
+		for _, row := range h.driver.Store[string, any](variable) {
+			values, err := sagacheck.SentRecords(row)
+			require.NoError(h.t, err)
+			for _, value := range values {
+				records = append(records, action{message: value, at: h.now})
+			}
+		}
+	}
+	return records
+}
+
 // restore goes back to the savepoint, with its release or the current one, and reads both topics again in some order.
 func (h *history) restore() {
-	actions, current, now, lines := h.actions, h.release, h.now, len(h.text)
+	actions, current, now, lines := append(h.actions, h.openCommands()...), h.release, h.now, len(h.text)
 	h.recorded = h.calls[:h.saved.calls]
 	h.driver, h.actions, h.calls, h.statuses = nil, nil, nil, map[string]saga.Status[Order]{}
 	clear(h.forgotten)
+	clear(h.courses)
 	for _, a := range actions[:h.saved.actions] {
 		if !a.written {
 			h.do(a)
@@ -233,7 +253,9 @@ func pick[T any](h *history, queue *[]T) T {
 	return record
 }
 
-func (h *history) answer(c saga.Command) { h.replies = append(h.replies, c.Reply(nil, h.execute(c))) }
+func (h *history) answer(c saga.Command) {
+	h.replies = append(h.replies, c.Reply([]byte(bookedBy(c).step), h.execute(c)))
+}
 
 // drain delivers everything that is in flight.
 func (h *history) drain() {
@@ -272,7 +294,7 @@ func (h *history) randomEvent() {
 		h.run(action{sleep: time.Duration(1+h.rng.IntN(40)) * time.Second})
 	case roll < 72 && len(h.commands) > 0:
 		pick(h, &h.commands)
-	case roll < 73 && len(h.replies) > 0 && h.mayLoseSuccess():
+	case roll < 73 && len(h.replies) > 0:
 		pick(h, &h.replies)
 	case roll < 75 && len(h.executed) > 0:
 		if c := h.executed[h.rng.IntN(len(h.executed))]; h.world.isRepeat(c) {
@@ -294,6 +316,40 @@ func (h *history) randomEvent() {
 	case roll < 93:
 		h.restore()
 	}
+}
+
+// abandonRun restores a savepoint while commands have taken effect without a reply, which random events rarely do.
+func (h *history) abandonRun() {
+	start := func() {
+		for _, tenant := range tenants {
+			h.started[tenant] = h.now
+			h.run(action{start: tenant})
+		}
+	}
+	start()
+	h.note("savepoint")
+	h.saved = &savepoint{len(h.actions), len(h.calls)}
+	if h.reruns && h.rng.IntN(3) == 0 {
+		h.drain()
+		h.run(action{sleep: 2 * tripRetain})
+		start()
+	}
+	if h.releases {
+		h.run(action{deploy: new(h.release.next(h.rng).withStep("car", 1))})
+	}
+	for range h.rng.IntN(12) {
+		if len(h.replies) > 0 {
+			h.run(action{message: pick(h, &h.replies)})
+		} else if len(h.commands) > 0 {
+			h.answer(pick(h, &h.commands))
+		}
+	}
+	for len(h.commands) > 0 {
+		_ = h.execute(pick(h, &h.commands))
+	}
+	h.replies = nil
+	h.restore()
+	h.request("cancel", tenants[0])
 }
 
 var namedStep = regexp.MustCompile(`step ([a-z]+)`)
@@ -325,11 +381,17 @@ func (h *history) recover(tenant string, s saga.Status[Order]) {
 	case says("undo what was done by hand, then retry"):
 		byHand(stepUndone)
 		request = "retry"
+	case says("retry to run it"):
+		request = "retry"
+	case says("deploy a Send or Call with Apply and retry"):
+		h.run(action{deploy: new(h.release.withApply())})
+		request = "retry"
 	case says("do that again by hand, then skip"), s.Phase == saga.Running && says("was refused"), strings.HasPrefix(s.Step, approval):
 		byHand(stepDone)
 	default:
 		request = "retry"
 	}
+	h.courses[tenant].operated = h.courses[tenant].operated || request == "skip"
 	h.request(request, tenant)
 }
 
@@ -414,10 +476,15 @@ func TestGeneratedHistories(t *testing.T) {
 				releases: seed%4 != 0, restores: seed%3 != 0, reruns: seed%8 != 0, faulty: true,
 				world:   participants{map[bookedStep]stepState{}, map[bookedStep]time.Time{}},
 				retired: map[string]bool{}, started: map[string]time.Time{}, forgotten: map[string]release{},
-				statuses: map[string]saga.Status[Order]{}, completed: map[string]release{},
+				statuses: map[string]saga.Status[Order]{}, completed: map[string]release{}, courses: map[string]*course{},
 			}
 			h.run(action{deploy: new(firstRelease(h.rng))})
-			for range 20 + h.rng.IntN(120) {
+			events := 20 + h.rng.IntN(120)
+			if seed%3 == 2 {
+				h.abandonRun()
+				events /= 4
+			}
+			for range events {
 				h.randomEvent()
 			}
 			h.settle()
@@ -428,7 +495,7 @@ func TestGeneratedHistories(t *testing.T) {
 	if cases >= 1000 {
 		for _, situation := range []string{
 			string(saga.Completed), string(saga.Compensated), "restore it and retry", "undo it by hand, then skip",
-			"undo that by hand, then skip", "do that again by hand, then skip", errEarlierRun.Error(),
+			"undo that by hand, then skip", "do that again by hand, then skip", errEarlierRun.Error(), "deploy a Send or Call with Apply and retry",
 		} {
 			require.Contains(t, seen, situation)
 		}

@@ -29,7 +29,7 @@ func approve(o Order, granted bool) (Order, error) {
 	if !granted {
 		return o, errDeclined
 	}
-	return o, nil
+	return withResult(o, []byte(approval))
 }
 
 // needsUndo reports whether a step has an effect that a compensated trip must not keep.
@@ -45,6 +45,7 @@ type releasedStep struct {
 	id, name        string
 	isCall, retired bool
 	parallel        bool // where a definition allows it
+	dropsApply      bool // if it is a Call
 	attempts        int
 }
 
@@ -66,15 +67,31 @@ func firstRelease(rng *rand.Rand) release {
 	return r
 }
 
-func (r release) has(id string) bool {
-	return slices.ContainsFunc(r.steps, func(s releasedStep) bool { return s.id == id })
+func (r release) index(id string) int {
+	return slices.IndexFunc(r.steps, func(s releasedStep) bool { return s.id == id })
 }
+
+func (r release) has(id string) bool { return r.index(id) >= 0 }
 
 func (r release) withStep(id string, at int) release {
 	if !r.has(id) {
 		r.steps = slices.Insert(slices.Clone(r.steps), at, releasedStep{id: id, name: id, parallel: at%2 == 0, attempts: 1})
 	}
 	return r
+}
+
+func (r release) withApply() release {
+	r.steps = slices.Clone(r.steps)
+	for i := range r.steps {
+		r.steps[i].dropsApply = false
+	}
+	return r
+}
+
+// withResult adds the result of a step, which is its ID, to the data.
+func withResult(o Order, result []byte) (Order, error) {
+	o.Receipt += " " + string(result)
+	return o, nil
 }
 
 // next adds, removes, moves, renames, retires or changes a step, or moves the pivot.
@@ -96,7 +113,7 @@ func (r release) next(rng *rand.Rand) release {
 	case 6:
 		s.retired = !s.retired
 	case 7:
-		s.isCall, s.attempts = !s.isCall, 1+rng.IntN(3)
+		s.isCall, s.dropsApply, s.attempts = !s.isCall, rng.IntN(2) == 0, 1+rng.IntN(3)
 	case 8:
 		s.parallel = !s.parallel
 	default:
@@ -122,7 +139,10 @@ func (r release) String() string {
 func (r release) topology(participant func(saga.Command) error) *stream.Topology {
 	never := func(Order) bool { return false }
 	send := saga.Send(reserves, Order.item)
-	call := saga.Call(func(_ context.Context, c saga.Command, o Order) (Order, error) { return o, participant(c) })
+	call := saga.Call(func(_ context.Context, c saga.Command, o Order) (Order, error) {
+		o.Receipt += " " + bookedBy(c).step
+		return o, participant(c)
+	})
 	top := stream.New("shop")
 	trip := saga.Saga[Order]{Name: "trip", Replies: replies.Name, Retain: tripRetain}
 	// With these steps, all releases have the same topics and stores.
@@ -139,10 +159,15 @@ func (r release) topology(participant func(saga.Command) error) *stream.Topology
 		} else if s.isCall {
 			step.Do = call
 		}
+		if s.id != approval && !(s.isCall && s.dropsApply) {
+			step.Apply = withResult
+		}
 		mayBranch := !step.Pivot && (!s.isCall || s.id == approval)
 		step.Parallel, mayJoin = s.parallel && mayJoin && mayBranch, mayBranch
 		if passed = passed || step.Pivot; !passed && needsUndo(s.id) {
 			step.Undo = step.Do
+		} else if !passed && s.id == approval {
+			step.Undo = send
 		}
 		if s.retired {
 			step.If = never
@@ -189,6 +214,7 @@ func (p participants) isRepeat(c saga.Command) bool {
 func (p participants) execute(c saga.Command, refuses bool) error {
 	b := bookedBy(c)
 	switch state := p.states[b]; {
+	case b.step == approval: // a refund, which checkRefund follows
 	case refuses && !p.isRepeat(c):
 		if !c.Retriable {
 			p.set(b, stepRefused, c.Started)

@@ -21,7 +21,11 @@ const (
 	outcomeTimeout = "timeout" // written by the saga's timer
 	outcomePanic   = "panic"   // the function of a Call panicked, or its result cannot be stored
 	outcomeReady   = "ready"   // written by a saga that holds its pivot
+	outcomeSent    = "sent"    // written by a restore for a command that was open
 )
+
+// outcomeUnmatched marks the report of a signal that no Await has consumed.
+const outcomeUnmatched = "unmatched"
 
 // The actions of an operator.
 const (
@@ -44,26 +48,24 @@ type message struct {
 	Data   jsontext.Value `json:"data"`        // the reply's data, if that is JSON
 	Binary []byte         `json:"data_base64"` // the reply's data otherwise
 	State  *[]byte        `json:"state"`       // the encoded saga data that a Call returned
+	Covers string         `json:"covers"`      // the steps whose results State includes, separated by commas; optional
 
-	Signal string `json:"signal"` // the ID of a step; the encoded event is in Binary
+	Signal  string `json:"signal"`   // the ID of a step; the encoded event is in Binary
+	EventID string `json:"event_id"` // see signalID
 
 	Action string `json:"action"`
 	Reason string `json:"reason"`
 	Tenant string `json:"tenant"` // selects one of the key's sagas if there is no ID
 
-	written int64 // the record's timestamp
-}
-
-// verb says what a request or signal would do.
-func (m *message) verb() string {
-	if m.Signal != "" {
-		return fmt.Sprintf("deliver the event for step %.64s", m.Signal)
-	}
-	return m.Action
+	written  int64 // the record's timestamp
+	redriven bool  // the signal was reported, and an operator has sent it again
 }
 
 // mayBeEarly reports whether m can be sent before its saga has started.
 func (m *message) mayBeEarly() bool { return m.Action == actionCancel || m.Signal != "" }
+
+// isReply reports whether m, which names a command, says how an attempt has ended.
+func (m *message) isReply() bool { return m.Outcome != outcomeReady && m.Outcome != outcomeSent }
 
 func (m *message) setError(err error) {
 	m.Outcome, m.Error = outcomeFailed, shorten(err.Error())
@@ -108,7 +110,31 @@ func (m *message) encode() []byte {
 	case m.State != nil:
 		b = append(base64.StdEncoding.AppendEncode(append(b, `,"state":"`...), *m.State), '"')
 	}
+	if m.Covers != "" {
+		b, _ = jsontext.AppendQuote(append(b, `,"covers":`...), m.Covers)
+	}
 	return append(b, '}')
+}
+
+// encodeSignal encodes a signal or its report.
+func (m *message) encodeSignal() []byte {
+	b := []byte{'{'}
+	for _, field := range [][2]string{
+		{"signal", m.Signal}, {"event_id", m.EventID}, {"tenant", m.Tenant}, {"outcome", m.Outcome}, {"error", m.Error},
+	} {
+		if field[1] != "" {
+			b, _ = jsontext.AppendQuote(append(b, `"`+field[0]+`":`...), field[1])
+			b = append(b, ',')
+		}
+	}
+	return append(base64.StdEncoding.AppendEncode(append(b, `"data_base64":"`...), m.Binary), `"}`...)
+}
+
+// because returns a copy of a signal with the reason why it is unmatched.
+func (m *message) because(reason string) *message {
+	report := *m
+	report.Error = reason
+	return &report
 }
 
 // decodeMessage parses and validates a record of the reply topic. Unknown fields are ignored.
@@ -121,6 +147,7 @@ func decodeMessage(value []byte) (*message, error) {
 		return nil, fmt.Errorf("malformed saga reply: %w", err)
 	}
 	m.Error, m.Reason = shorten(m.Error), shorten(m.Reason)
+	m.EventID = limitEventID(m.EventID)
 	return m, nil
 }
 
@@ -128,6 +155,12 @@ func (m *message) validate() error {
 	switch {
 	case m.Action != "" && m.Outcome != "":
 		return errors.New(`it has both "action" and "outcome"`)
+	case m.Signal != "" && !validStepName.MatchString(m.Signal):
+		return fmt.Errorf(`"signal" is %.80q, but must be the ID of a step`, m.Signal)
+	case m.Signal != "" && len(m.Binary) > maxDataBytes:
+		return fmt.Errorf("the signal has %d bytes, but the limit is %d", len(m.Binary), maxDataBytes)
+	case m.Signal != "" && m.Outcome == outcomeUnmatched && m.ID == "":
+		return nil
 	case m.Signal != "" && m.Action+m.Outcome+m.ID != "":
 		return errors.New(`it has "signal", and also "action", "outcome" or "id"`)
 	case m.Signal != "", m.Action == actionRetry, m.Action == actionSkip, m.Action == actionCancel:
@@ -143,7 +176,7 @@ func (m *message) validate() error {
 		if len(m.Binary) > 0 && len(m.Data) > 0 && m.Data.Kind() != 'n' {
 			return errors.New(`it has both "data" and "data_base64"`)
 		}
-	case outcomeRefused, outcomeFailed, outcomeTimeout, outcomePanic:
+	case outcomeRefused, outcomeFailed, outcomeTimeout, outcomePanic, outcomeSent:
 		if m.Attempt < 1 {
 			return fmt.Errorf(`"attempt" is missing or not positive; copy it from the command's %s header`, attemptHeader)
 		}

@@ -131,9 +131,8 @@ func (m *model) request(action string) {
 
 type faultyFunctions struct{ failPrepare, failApply bool }
 
-func (f *faultyFunctions) wants(int) (bool, error) { return true, nil }
-func (f *faultyFunctions) keepSignal(int, []byte)  {}
-func (f *faultyFunctions) applySignal(int) error   { return nil }
+func (f *faultyFunctions) wants(int) (bool, error)       { return true, nil }
+func (f *faultyFunctions) applySignal(int, []byte) error { return nil }
 
 func (f *faultyFunctions) prepare(int, bool) error {
 	return catchPanic(func() error {

@@ -22,6 +22,7 @@ type progress struct {
 	// Skipped lists the steps that an operator has done by hand. Their participants have no record of them, and would undo nothing.
 	Skipped []string `msgpack:"h,omitempty" json:"skipped,omitempty"`
 	// Omitted lists the steps whose condition was false. It is not evaluated again, since the data may have changed.
+	// See also added_steps.go.
 	Omitted []string `msgpack:"o,omitempty" json:"omitted,omitempty"`
 	// Undoable lists the steps that were sent while they had an Undo, and the adopted ones. A later definition does not tell
 	// whether a step behind its pivot had one.
@@ -29,6 +30,7 @@ type progress struct {
 
 	// Settled lists the steps whose late replies are no news: those that a compensation covers, and those that an operator has had
 	// the saga forget. It is complete if AllSettled is set, which earlier releases do not do when they begin to compensate.
+	// See also noteRefusal.
 	Settled    []string `msgpack:"S,omitempty" json:"-"`
 	AllSettled bool     `msgpack:"A,omitempty" json:"-"`
 	// Conflicts lists the steps that an abandoned history has undone although this saga needs them, or has done although this saga
@@ -45,7 +47,7 @@ type progress struct {
 	Branches []branch `msgpack:"B,omitempty" json:"branches,omitempty"`
 	Wake     int64    `msgpack:"W,omitempty" json:"-"` // the deadline of Step, while there are Branches
 
-	// Signals lists the Await steps whose event has arrived and is stored.
+	// Signals lists the Await steps that have an event in format 1. See inbox_rows.go.
 	Signals []string `msgpack:"G,omitempty" json:"signals,omitempty"`
 
 	// Unordered is set until the saga has received a record that was written after its start. See holdPivot.
@@ -120,6 +122,9 @@ func stepOf(commandID string) string {
 	step, _, _ := strings.Cut(rest, ":")
 	return step
 }
+
+// isUndo reports whether a command ID is that of an Undo. A step may itself be named "undo".
+func isUndo(commandID string) bool { return strings.Count(commandID, ":") == 2 }
 
 // with returns list with the names that it lacks.
 func with(list []string, names ...string) []string {

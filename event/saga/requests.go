@@ -65,8 +65,10 @@ func (t *transition) unstick(action string) error {
 func (t *transition) retry() {
 	t.Spent = t.Attempt
 	t.change() // even if the saga stays stuck, so that the operator sees that the retry ran
-	switch {
-	case !t.undoing() || t.step().hasUndo:
+	switch kept := t.inbox.reply(t.Step); {
+	case kept != nil && !t.undoing():
+		t.succeed(&message{Binary: t.inbox.stored.dataOf(*kept)})
+	case !t.undoing() || t.needsUndo():
 		t.sendCommand()
 	case t.canUndo():
 		t.undoNext()

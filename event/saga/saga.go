@@ -49,13 +49,13 @@ type Step[S any] struct {
 	// Pivot marks the point of no return. Once its command is sent, the saga compensates only if that command is refused.
 	Pivot bool
 
-	// Apply merges the data of a successful reply to Do into the saga's data. It is optional, and only for a [Send]. It must have
-	// no side effects. If it fails or panics, the saga becomes stuck.
+	// Apply merges the data of a successful reply to Do into the saga's data. It is optional, and must have no side effects. If it
+	// fails or panics, the saga becomes stuck. A [Call] needs it only if it has replaced a [Send] whose replies may still arrive.
 	Apply func(S, []byte) (S, error)
 
 	Timeout  time.Duration // of each attempt, from when a Send is written or a Call starts to run; 30 seconds by default, required for Await
 	Backoff  time.Duration // before the second attempt; it doubles up to 5 minutes, less up to 50% jitter; the default is 1 second
-	Attempts int           // for Do, and again for Undo; the default is 5
+	Attempts int           // for Do, and again for Undo; the default is 5. An Await waits once, and each attempt of its Undo has 30 seconds
 }
 
 // Action is what a step does or how it is undone. Create one with [Send], [Call] or [Await].

@@ -508,7 +508,6 @@ func TestBuildRejectsInvalidDefinition(t *testing.T) {
 		"already the pivot":                   func(s *definition) { s.Steps[2].Pivot = true },
 		`step 2 ("charge"): Undo would`:       func(s *definition) { s.Steps[1].Undo = s.Steps[0].Undo },
 		`step 3 ("ship"): Undo would`:         func(s *definition) { s.Steps[2].Undo = s.Steps[0].Undo },
-		"Apply would never run":               func(s *definition) { s.Steps[1].Do = saga.Call[Order](nil) },
 		"the function of an action is nil":    func(s *definition) { s.Steps[0].Undo = saga.Send[Order](releases, nil) },
 		"Timeout must be at least 1ms":        func(s *definition) { s.Steps[0].Timeout = 30 },
 		"Backoff must be at least 1ms":        func(s *definition) { s.Steps[0].Backoff = -time.Second },

@@ -1,23 +1,27 @@
 package saga
 
 import (
-	"encoding/base64"
 	"fmt"
-	"slices"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/stream"
 )
 
-// Await returns an action that waits for the first record of events with the saga's key, and merges it into the saga's data with
+// Await returns an action that waits for the next record of events with the saga's key, and merges it into the saga's data with
 // apply. If several tenants have a saga with that key, the record's envelope selects one. The step needs a Timeout.
 //
 // apply must have no side effects. A [stream.Permanent] error refuses the step, as when an approval is denied. After any other error
 // or a panic, the saga becomes stuck.
 //
-// An event that arrives before its step is kept until the saga ends. One that arrives before the saga's start is kept for a day, or
-// for [Saga.Retain] if that is shorter. Events are encoded with the topology's serde for E, in at most 512 KiB; larger ones follow the
-// error policy of events. They pass through the repartition topic "SAGA-STEP-signals", whose watermark also bounds that of the statuses.
+// Each event is consumed by one Await, in order, or is reported as unmatched. Only one that repeats an event ID is a duplicate. Up to 64
+// events wait for each step. One that arrives before the saga's start is kept for a day, or for [Saga.Retain] if that is shorter.
+//
+// The step's Undo runs only if it has accepted an event. That command has no [Command.Undoes], because no command preceded it.
+//
+// Events are encoded with the topology's serde for E, in at most 512 KiB; larger ones follow the error policy of events. They pass
+// through the repartition topic "SAGA-STEP-signals", whose watermark also bounds that of the statuses.
 func Await[S, E any](events stream.Stream[string, E], apply func(S, E) (S, error)) Action[S] {
 	a := Action[S]{kind: awaitAction}
 	if apply == nil {
@@ -25,14 +29,14 @@ func Await[S, E any](events stream.Stream[string, E], apply func(S, E) (S, error
 	}
 	a.connect = func(top *stream.Topology, step string) (stream.Stream[string, []byte], applyFunc[S]) {
 		eventSerde := onceSerde[E](top)
-		encode := func(e E) (encoded []byte, err error) {
+		encode := func(r stream.Record[string, E]) (encoded []byte, err error) {
 			s, err := eventSerde()
 			if err == nil {
-				encoded, err = s.Append(nil, e)
+				encoded, err = s.Append(nil, r.Value)
 			}
-			return encodeSignal(step, encoded, err)
+			return encodeSignal(step, signalID(r.Headers, position(r.Origin, r.Time, r.Time), encoded), encoded, err)
 		}
-		return events.TryMap(encode), func(data S, encoded []byte) (S, error) {
+		return events.TryMapRecord(encode), func(data S, encoded []byte) (S, error) {
 			s, err := eventSerde()
 			var e E
 			if err == nil {
@@ -66,15 +70,38 @@ func repartitionSignals(messages stream.Stream[string, []byte], name string) str
 	return messages.FilterRecord(hasValue).SetHeaders(signalHeaders).Repartition(name)
 }
 
+// maxEventIDBytes limits the IDs that an inbox remembers.
+const maxEventIDBytes = 200
+
+// signalID identifies an event. One without an event ID needs that too, because several Awaits may read it, and a restore reads it again.
+// Its value tells it from other results of the same input.
+func signalID(h stream.Headers, position string, encoded []byte) string {
+	meta, _ := event.Read(h) // the envelope is optional
+	switch {
+	case meta.ID == "":
+		return limitEventID(position + " " + deriveID(string(encoded))[:16])
+	case meta.Source == "":
+		return limitEventID(meta.ID)
+	}
+	return limitEventID(meta.Source + " " + meta.ID)
+}
+
+func limitEventID(id string) string {
+	if len(id) <= maxEventIDBytes && utf8.ValidString(id) {
+		return id
+	}
+	return strings.ToValidUTF8(id[:min(len(id), maxEventIDBytes/2)], "") + " " + deriveID(id)
+}
+
 // encodeSignal returns the message for an event, given the results of its serde.
-func encodeSignal(step string, encoded []byte, err error) ([]byte, error) {
+func encodeSignal(step, eventID string, encoded []byte, err error) ([]byte, error) {
 	if err == nil && len(encoded) > maxDataBytes {
 		err = fmt.Errorf("it has %d bytes, but the limit is %d; store large values elsewhere", len(encoded), maxDataBytes)
 	}
 	if err != nil {
 		return nil, stream.Permanent(fmt.Errorf("cannot encode the event for saga step %s: %w", step, err))
 	}
-	return append(base64.StdEncoding.AppendEncode([]byte(`{"signal":"`+step+`","data_base64":"`), encoded), `"}`...), nil
+	return (&message{Signal: step, EventID: eventID, Binary: encoded}).encodeSignal(), nil
 }
 
 func hasValue(r stream.Record[string, []byte]) bool { return !r.Deleted }
@@ -82,34 +109,4 @@ func hasValue(r stream.Record[string, []byte]) bool { return !r.Deleted }
 func signalHeaders(r stream.Record[string, []byte]) stream.Headers {
 	meta, _ := event.Read(r.Headers) // the envelope is optional
 	return traceOf(r.Headers).appendHeaders(event.Meta{Tenant: meta.Tenant}.Headers())
-}
-
-// signal handles the event for an Await. Only the first counts, unless the step has refused it.
-func (t *transition) signal(m *message) {
-	step := t.plan.index(m.Signal)
-	switch {
-	case t.Phase != Running, t.isFinished(m.Signal), slices.Contains(t.Signals, m.Signal):
-	case step < 0 || !t.plan.steps[step].awaits:
-		t.ignored, t.why = unknown, fmt.Errorf("cannot %s: the saga's definition has no such Await", m.verb())
-	case len(m.Binary) > maxDataBytes:
-		t.ignored, t.why = unknown, fmt.Errorf("cannot %s: it has %d bytes, but the limit is %d", m.verb(), len(m.Binary), maxDataBytes)
-	default:
-		t.user.keepSignal(step, m.Binary)
-		t.Signals = append(t.Signals, m.Signal)
-		t.change()
-		if t.Step == m.Signal && t.Attempt > 0 && t.matchPlan() {
-			t.consumeSignal()
-		}
-	}
-}
-
-// consumeSignal completes the current step with its stored event.
-func (t *transition) consumeSignal() {
-	err := t.user.applySignal(t.plan.index(t.Step))
-	if !stream.IsPermanent(err) {
-		t.finishUnless(err)
-		return
-	}
-	t.Signals, t.Backoff, t.Stuck, t.Acted = without(t.Signals, t.Step), false, false, false // a retry waits for another event
-	t.fail(&message{Outcome: outcomeRefused, Error: shorten(err.Error())})
 }

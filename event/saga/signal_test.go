@@ -55,6 +55,8 @@ func TestSignalCountsWheneverItArrives(t *testing.T) {
 			s.reply(s.command("charges"), nil)
 			s.reply(s.command("shipments"), nil)
 			require.Equal(t, saga.Status[Order]{Data: Order{"pen, accepted by risk", 250, "r-7"}, Phase: saga.Completed}, s.status("a"))
+			require.Equal(t, map[string]int64{"checkout unmatched": 1}, s.drops())
+			s.Sleep(31 * 24 * time.Hour)
 			require.Zero(t, s.rows(".signals")+s.rows(".early"))
 		}
 	})
@@ -77,7 +79,7 @@ func TestRefusedOrMissingSignalCompensates(t *testing.T) {
 	require.Equal(t, saga.Status[Order]{Data: pen, Phase: saga.Compensated, Reason: "step review was refused: rejected by risk"},
 		s.status("rejected"))
 	require.Equal(t, saga.Status[Order]{Data: pen, Phase: saga.Compensated, Reason: "step review timed out"}, s.status("ignored"))
-	require.Equal(t, map[string]int64{"checkout duplicate": 1}, s.drops())
+	require.Equal(t, map[string]int64{"checkout unmatched": 1}, s.drops())
 }
 
 func TestAwaitIsPivotOnlyOnceItsSignalHasArrived(t *testing.T) {

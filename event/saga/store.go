@@ -2,6 +2,7 @@ package saga
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -135,7 +136,7 @@ func (s *store) save(old *row, t *transition, tr trace) {
 		} else if t.wake != 0 {
 			s.timer.Set(time.UnixMilli(t.wake))
 		}
-		if t.changed || len(t.Branches) > 0 {
+		if t.changed || len(t.Branches) > 0 || !slices.Equal(old.Signals, t.Signals) {
 			s.primary.Set(t.progress)
 		}
 	}

@@ -1,7 +1,7 @@
 package saga
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -31,15 +31,15 @@ type userFunctions interface {
 	prepare(step int, undo bool) error
 	// apply updates the saga's data from a successful reply.
 	apply(step int, undo bool, reply *message) error
-	// keepSignal stores the event for an Await, and applySignal updates the saga's data from it. Only a refusal is a Permanent error.
-	keepSignal(step int, event []byte)
-	applySignal(step int) error
+	// applySignal updates the saga's data from the event for an Await. Only a refusal is a Permanent error.
+	applySignal(step int, event []byte) error
 }
 
 // A transition computes the next state of one saga, and the effects, from a start, a message or the timer. Use it once.
 type transition struct {
 	progress // updated in place
 	effects
+	inbox inbox
 
 	plan *plan
 	user userFunctions
@@ -55,6 +55,9 @@ type effects struct {
 	timeout bool  // write a timeout for the current attempt to the reply topic, or the record that a held pivot waits for
 	expired bool  // delete the saga
 	wake    int64 // if not 0, set the timer to this time
+
+	signaled  bool       // a signal has arrived that is no duplicate
+	unmatched []*message // the signals to report
 
 	ignored ignoreReason
 	why     error // set unless ignored is notIgnored or stale
@@ -87,30 +90,30 @@ func (t *transition) fire() {
 	case t.Backoff:
 		t.sendCommand()
 	default:
-		t.timeout, t.wake = true, t.now+max(t.step().timeout, minTimeoutRepeat)
+		t.timeout, t.wake = true, t.now+max(t.step().timeoutOf(t.undoing()), minTimeoutRepeat)
 	}
 }
 
 // receive handles a record of the reply topic.
 func (t *transition) receive(m *message) {
-	if step := cmp.Or(m.Signal, stepOf(m.ID)); m.Signal != "" || m.ID == t.ID+":"+step {
+	if step := stepOf(m.ID); m.ID == t.ID+":"+step {
 		t.focusOn(step)
 	}
 	switch {
-	case t.isExpired(m):
-		t.ignored, t.why = rejected, fmt.Errorf("cannot %s: the record's timestamp is %v before that of the saga's start; send it again",
-			m.verb(), time.Duration(t.Latest-m.written)*time.Millisecond)
-	case m.Action != "":
-		t.request(m)
 	case m.Signal != "":
 		t.signal(m)
+	case t.isExpired(m):
+		t.ignored, t.why = rejected, fmt.Errorf("cannot %s: the record's timestamp is %v before that of the saga's start; send it again",
+			m.Action, time.Duration(t.Latest-m.written)*time.Millisecond)
+	case m.Action != "":
+		t.request(m)
 	case !t.owns(m.ID):
 		t.ignored, t.why = unknown, fmt.Errorf("command %.120q does not belong to saga %s, which has this key", m.ID, t.ID)
 	case t.ended() || m.ID != t.commandID():
 		t.adopt(m)
 	case t.isHeld():
 		t.releasePivot(m)
-	case m.Outcome == outcomeReady:
+	case !m.isReply():
 	case t.Attempt == 0 || m.Outcome != outcomeDone && m.Attempt > t.Attempt && !t.isReplayed(m):
 		t.ignored, t.why = unknown, fmt.Errorf("attempt %d of command %s has not been sent", m.Attempt, m.ID)
 	case !t.matchPlan():
@@ -122,7 +125,7 @@ func (t *transition) receive(m *message) {
 		}
 		t.fail(m)
 	}
-	if !t.changed && t.ignored == notIgnored {
+	if !t.changed && !t.signaled && t.ignored == notIgnored {
 		t.ignored = stale
 	}
 	if t.changed && !t.Unordered {
@@ -138,7 +141,17 @@ func (t *transition) step() *stepPlan { return &t.plan.steps[t.plan.index(t.Step
 
 func (t *transition) succeed(m *message) {
 	t.Unordered = false
-	t.finishUnless(t.user.apply(t.plan.index(t.Step), t.undoing(), m))
+	if t.wouldEraseResults(m) {
+		t.Acted, t.Spent = true, t.Attempt
+		t.sendCommand()
+		return
+	}
+	err := t.user.apply(t.plan.index(t.Step), t.undoing(), m)
+	if errors.Is(err, errNoApply) && t.inbox.reply(t.Step) == nil && len(m.data()) <= maxDataBytes {
+		t.inbox.add(inboxEntry{Step: t.Step, IsReply: true, data: m.data()}) // a retry could not make the participant repeat it
+		t.change()
+	}
+	t.finishUnless(err)
 }
 
 // finishUnless finishes a step that has succeeded, unless its result could not be applied.
@@ -160,11 +173,12 @@ func (t *transition) fail(m *message) {
 	switch {
 	case t.Backoff: // even a refusal waits for the next attempt, so that no decision depends on when the timer fires
 	case m.Outcome == outcomeRefused && !t.retriable() && !t.Acted:
+		t.noteRefusal()
 		t.compensate(reason, false)
 	case t.Stuck: // this attempt has already failed
 	case m.Outcome == outcomePanic:
 		t.stick(reason)
-	case t.Attempt-t.Spent < t.step().attempts:
+	case t.Attempt-t.Spent < t.attempts():
 		t.Backoff, t.Error, t.wake = true, shorten(reason), t.now+t.backoff()
 		t.change()
 	case t.Phase == Running && t.Pivot == beforePivot:
@@ -211,6 +225,7 @@ func (t *transition) finishStep() {
 		return
 	}
 	if !t.isUnknown(t.Step) {
+		t.acceptSignal()
 		t.Done = append(t.Done, t.Step)
 	}
 	if t.Pivot == pivotSent {
@@ -270,7 +285,7 @@ func (t *transition) undoNext() {
 			t.stick(fmt.Sprintf("step %s was skipped, so its participant cannot undo it; undo what was done by hand, then retry",
 				t.plan.label(t.Step)))
 			return
-		default:
+		case t.needsUndo():
 			t.sendCommand()
 			return
 		}
@@ -286,47 +301,49 @@ func (t *transition) enter(step string) {
 
 // sendCommand sends the next attempt of the current command, or omits a step that has just been reached and is not wanted.
 func (t *transition) sendCommand() {
-	step, wanted := t.plan.index(t.Step), true
+	step := t.plan.index(t.Step)
 	if t.Unordered && t.Phase == Running && t.Attempt == 0 && step == t.plan.pivot {
 		t.holdPivot()
 		return
 	}
-	var err error
-	if t.Phase == Running && t.Attempt == 0 {
-		wanted, err = t.user.wants(step)
-	}
-	if err == nil && !wanted {
-		t.Omitted = append(t.Omitted, t.Step)
-		t.doNext()
+	if t.Phase == Running && t.Attempt == 0 && !t.admitStep() {
 		return
 	}
-	if err == nil {
-		err = t.user.prepare(step, t.undoing())
-	}
-	if err != nil {
-		t.updatePivot()
-		t.stick(fmt.Sprintf("the command for %s cannot be built: %v", t.subject(), err))
+	if err := t.user.prepare(step, t.undoing()); err != nil {
+		t.stickUnbuilt(err)
 		return
 	}
-	if t.Phase == Running && t.step().hasUndo {
+	awaits := t.Phase == Running && t.step().awaits
+	if t.Phase == Running && t.step().hasUndo && !awaits {
 		t.Undoable = with(t.Undoable, t.Step)
 	}
 	t.Attempt++
-	awaits := t.Phase == Running && t.step().awaits
 	t.Backoff, t.Stuck, t.send, t.wake = false, false, !awaits, t.now+t.replyTimeout()
 	t.updatePivot()
 	t.change()
-	if awaits && slices.Contains(t.Signals, t.Step) {
-		t.consumeSignal()
+	if awaits {
+		t.consumeSignals()
 	}
+}
+
+func (t *transition) stickUnbuilt(err error) {
+	t.stick(fmt.Sprintf("the command for %s cannot be built: %v", t.subject(), err))
+}
+
+// attempts returns how often the current command is sent. An Await waits once.
+func (t *transition) attempts() int {
+	if t.step().awaits && !t.undoing() {
+		return 1
+	}
+	return t.step().attempts
 }
 
 func (t *transition) replyTimeout() int64 {
 	s := t.step()
 	if t.undoing() && s.undoCalls || !t.undoing() && s.doCalls {
-		return s.timeout + maxCallQueueing
+		return s.timeoutOf(t.undoing()) + maxCallQueueing
 	}
-	return s.timeout
+	return s.timeoutOf(t.undoing())
 }
 
 func (t *transition) stick(reason string) {

@@ -41,6 +41,9 @@ func play(steps, events string) string {
 		case strings.HasSuffix(event, " was done"): // by an abandoned history
 			m := &message{ID: simulatedID + ":" + strings.TrimSuffix(event, " was done"), Attempt: 1, Outcome: outcomeDone}
 			run(func(t *transition) { t.receive(m) })
+		case strings.HasSuffix(event, " was sent"):
+			m := &message{ID: simulatedID + ":" + strings.TrimSuffix(event, " was sent"), Attempt: 1, Outcome: outcomeSent}
+			run(func(t *transition) { t.receive(m) })
 		case event == actionRetry || event == actionSkip || event == actionCancel:
 			run(func(t *transition) { t.receive(&message{Action: event}) })
 		default:
@@ -86,7 +89,13 @@ func TestChangedDefinition(t *testing.T) {
 		{"skip first reports a new reason", "done, done, timeout, deploy a2 b c! d, skip", "a b c => stuck"},
 		{"an inserted step runs", "done, deploy x a b c! d, done, done", "a b x c => running"},
 		{"reordering omits no step", "deploy b a c! d, done, done", "a b c => running"},
-		{"a step inserted too late cannot compensate", "done, done, deploy x a b c! d, done, refused", "a b c x => stuck"},
+		{"a step inserted before a sent pivot is omitted", "done, done, deploy x a b c! d, done, done", "a b c d => completed"},
+		{"a step inserted before a passed pivot is omitted", "done, done, done, deploy x a b c! d, done", "a b c d => completed"},
+		{"a step inserted before a former pivot is omitted", "done, done, deploy x a b c y d!, done, done", "a b c y d => running"},
+		{"a step that moves before a passed pivot runs", "done, done, deploy x d a b c!, done, done", "a b c d => completed"},
+		{"a step that may be new or moved needs an operator", "done, deploy x a! b c d, done", "a b => stuck"},
+		{"retry runs that step", "done, deploy x a! b c d, done, retry", "a b x => running"},
+		{"skip passes that step", "done, deploy x a! b c d, done, skip", "a b c => running"},
 		{"a sent pivot stays one", "done, done, deploy a b c d!, timeout, cancel", "a b c => stuck"},
 		{"a passed pivot stays passed", "done, done, done, deploy a b c d, refused", "a b c d => stuck"},
 		{"a new earlier pivot applies", "done, deploy a! b c d, refused", "a b => stuck"},
@@ -115,9 +124,26 @@ func TestRepliesOfAbandonedHistoryAreAdopted(t *testing.T) {
 		{"a pivot conflicts with compensation", "cancel, done, c was done, retry", "a a:undo => stuck"},
 		{"skip settles an ended saga", "cancel, done, c was done, skip, c was done", "a a:undo => compensated"},
 		{"its Undo settles a conflicting step", "cancel, done, b was done, b:undo was done", "a a:undo => compensated"},
+		{"an open command is no failure", "a was sent, done, a was sent", "a b => running"},
+		{"a step that may be done is undone", "b was sent, refused, done", "a b:undo => compensated"},
+		{"a pivot that may be done is checked by hand", "c was sent, refused", "a => stuck"},
+		{"a pivot that may be done can be refused", "c was sent, done, done, refused", "a b c b:undo => compensating"},
+		{"a refusal covers its attempt", "refused, a was sent", "a => compensated"},
+		{"a step that may be undone conflicts with completion", "done, done, done, done, b:undo was sent", "a b c d => stuck"},
+		{"an open Undo settles no conflict", "cancel, done, b was done, b:undo was sent", "a a:undo => stuck"},
 		{"a refused step has succeeded after all", "done, refused, b was done, done, done", "a b a:undo b:undo => compensated"},
 	} {
 		require.Equal(t, c.want, play("a b c! d", c.events), c.name)
+	}
+}
+
+func TestCallRunsAgainIfItsResultLacksFinishedStep(t *testing.T) {
+	for covers, want := range map[string]string{"": "c", "a,b": "c", "b": "b"} {
+		saga := progress{ID: simulatedID, Phase: Running, Step: "b", Done: []string{"a"}, Attempt: 1}
+		tr := &transition{progress: saga, plan: planOf("a b c"), user: &faultyFunctions{}}
+		tr.receive(&message{ID: saga.commandID(), Outcome: outcomeDone, State: new([]byte), Covers: covers})
+		require.True(t, tr.send)
+		require.Equal(t, want, tr.Step, covers)
 	}
 }
 

@@ -39,6 +39,9 @@ func (c *coordinator[S]) prepare(step int, undo bool) error {
 	return nil
 }
 
+var errNoApply = errors.New("it has data, and the action is no longer a Send; " +
+	"deploy a Send or Call with Apply and retry, or skip to discard the data")
+
 // apply implements userFunctions. The reply shows whether it comes from a Call, because the step may have changed since.
 func (c *coordinator[S]) apply(step int, undo bool, reply *message) error {
 	var data S
@@ -55,6 +58,8 @@ func (c *coordinator[S]) apply(step int, undo bool, reply *message) error {
 	case apply != nil && c.action(step, undo).kind != awaitAction:
 		data = c.getData()
 		err = catchPanic(func() (err error) { data, err = apply(data, reply.data()); return err })
+	case !undo && c.action(step, undo).kind != sendAction && len(reply.data()) > 0:
+		return errNoApply
 	default:
 		return nil
 	}
@@ -64,19 +69,11 @@ func (c *coordinator[S]) apply(step int, undo bool, reply *message) error {
 	return c.setData(data)
 }
 
-func (c *coordinator[S]) signalKey(step int) string { return c.loaded.ID + ":" + c.steps[step].name }
-
-// keepSignal implements userFunctions.
-func (c *coordinator[S]) keepSignal(step int, event []byte) { c.signals.Put(c.signalKey(step), event) }
-
 // applySignal implements userFunctions.
-func (c *coordinator[S]) applySignal(step int) error {
+func (c *coordinator[S]) applySignal(step int, event []byte) error {
 	data := c.getData()
-	event, _ := c.signals.Get(c.signalKey(step))
 	err := catchPanic(func() (err error) { data, err = c.action(step, false).apply(data, event); return err })
-	if stream.IsPermanent(err) {
-		c.signals.Delete(c.signalKey(step))
-	} else if err == nil {
+	if err == nil {
 		err = notRefusal(c.setData(data))
 	}
 	return err
@@ -116,17 +113,21 @@ func (d *definition[S]) encode(dst []byte, data S) ([]byte, error) {
 	return dst, nil
 }
 
+// coversHeader passes message.Covers to a Call.
+const coversHeader = "saga-covers"
+
 // runCall runs the function of a Call and returns its reply. MapDurable calls it concurrently for different sagas.
 func (d *definition[S]) runCall(ctx context.Context, r stream.Record[string, S]) ([]byte, error) {
 	command, err := CommandOf(r.Headers)
 	if err != nil {
 		return nil, err
 	}
-	step, undo := d.index(stepOf(command.ID)), command.Undoes != ""
+	step, undo := d.index(stepOf(command.ID)), isUndo(command.ID)
 	if step < 0 || d.action(step, undo).kind != callAction {
 		return command.Reply(nil, errors.New("the action is no longer a Call")), nil
 	}
-	limited, cancel := context.WithTimeout(event.WithTrace(ctx, r.Headers), time.Duration(d.steps[step].timeout)*time.Millisecond)
+	timeout := time.Duration(d.steps[step].timeoutOf(undo)) * time.Millisecond
+	limited, cancel := context.WithTimeout(event.WithTrace(ctx, r.Headers), timeout)
 	defer cancel()
 	reply := message{ID: command.ID, Attempt: command.Attempt, Outcome: outcomeDone}
 	err = catchPanic(func() error {
@@ -141,7 +142,7 @@ func (d *definition[S]) runCall(ctx context.Context, r stream.Record[string, S])
 		if err != nil {
 			return fmt.Errorf("the call succeeded, but %w", err)
 		}
-		reply.State = &encoded
+		reply.State, reply.Covers = &encoded, string(r.Headers.Get(coversHeader))
 		return nil
 	})
 	if err != nil {

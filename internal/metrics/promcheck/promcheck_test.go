@@ -217,6 +217,15 @@ var scenarios = map[string]scenario{
 		good:   `weir_ingest_rejected_records_total{app="a", reason="too_large"} 5x30`,
 		labels: `{app="a", reason="too_large"}`,
 	},
+	"WeirSagaRecordsUnmatched": {
+		bad: `weir_records_dropped_total{app="a", operator="checkout", reason="unmatched"} 0x20 3x10
+			weir_processor_keys{app="a", operator="checkout", variable="stuck-sagas", task="0_0"} 0x30`,
+		first: `weir_records_dropped_total{app="a", operator="checkout", reason="unmatched"} _x20 1x10
+			weir_processor_keys{app="a", operator="checkout", variable="stuck-sagas", task="0_0"} 0x30`,
+		good: `weir_records_dropped_total{app="a", operator="checkout", reason="duplicate"} 0+9x30
+			weir_processor_keys{app="a", operator="checkout", variable="stuck-sagas", task="0_0"} 0x30`,
+		labels: `{app="a", operator="checkout"}`,
+	},
 	"WeirSagasStuck": {
 		bad: `weir_processor_keys{app="a", operator="checkout", variable="stuck-sagas", task="0_0"} 0x20 1x10
 			weir_processor_keys{app="a", operator="checkout", variable="stuck-sagas", task="0_1"} 0x30`,

@@ -136,6 +136,9 @@ func (r *restore) execute(ctx context.Context) error {
 	if err := r.backUp(ctx); err != nil {
 		return fmt.Errorf("%w\nThe application's state was not changed", err)
 	}
+	if err := r.recordOpenCommands(ctx); err != nil {
+		return fmt.Errorf("%w\nThe application's state was not changed", err)
+	}
 	defer func() {
 		if r.producer != nil {
 			r.producer.client.Close()

@@ -2,7 +2,10 @@ package restore
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/sagacheck"
 )
 
@@ -21,6 +24,39 @@ func (r *restore) checkSagas(ctx context.Context) error {
 		r.report.note("%s", warning)
 	}
 	return err
+}
+
+// recordOpenCommands writes the unanswered commands of the replaced sagas to their reply topics. Such a command may have taken effect,
+// and a restored saga that decides differently would not know of it. Repeated records do no harm.
+func (r *restore) recordOpenCommands(ctx context.Context) error {
+	const batchSize = 10_000
+	if r.target.control.Restoring != nil { // the unfinished restore has written them
+		return nil
+	}
+	for _, n := range r.plan.Sagas() {
+		changelog, replies := r.plan.ChangelogTopic(n), n.Saga.Replies
+		if _, exists := r.target.internal[changelog]; !exists || r.isAtSavepoint(&r.target) {
+			continue
+		}
+		records, err := sagacheck.OpenCommands(ctx, r.topics, n, changelog)
+		if err != nil { // a corrupt changelog may be the reason for the restore
+			fmt.Fprintf(r.job.Out, "Warning: cannot read the open commands of saga %s from topic %s: %v. If its steps have changed since the "+
+				"savepoint, check its participants for commands without a reply.\n", n.Declared(), changelog, err)
+		}
+		for _, record := range records {
+			record.Partition = flow.Murmur2.Place(record.Key, r.topics.Catalog.Known(replies).Partitions)
+		}
+		for batch := range slices.Chunk(records, batchSize) {
+			limited, cancel := context.WithTimeout(ctx, requestTimeout)
+			err := r.client.ProduceSync(limited, batch...).FirstErr()
+			cancel()
+			if err != nil {
+				return fmt.Errorf("cannot record the open commands of saga %s in topic %s, on which a restore needs Write: %w",
+					n.Declared(), replies, err)
+			}
+		}
+	}
+	return nil
 }
 
 // noteSagaReplies says what becomes of the decisions that sagas have made since the savepoint. Only their reply topics record those.

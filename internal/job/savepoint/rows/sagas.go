@@ -28,17 +28,25 @@ func (*SagaReader) HoldsProgress(rowKey []byte) bool {
 
 // Read decodes a progress row that is no tombstone. key is the saga's encoded record key, and aliases rowKey.
 func (s *SagaReader) Read(rowKey, value []byte) (key []byte, p sagadef.Progress, err error) {
+	key, decoded, err := s.Decode(rowKey, value)
+	if err != nil {
+		return nil, p, err
+	}
+	return key, s.node.Saga.ProgressOf(decoded), nil
+}
+
+// Decode is like Read, but returns the whole row.
+func (s *SagaReader) Decode(rowKey, value []byte) (key []byte, decoded any, err error) {
 	k, err := parseKey(s.node, rowKey)
 	if err != nil {
-		return nil, p, fmt.Errorf("cannot read row %q of store %s: %w", rowKey, s.node.Declared(), err)
+		return nil, nil, fmt.Errorf("cannot read row %q of store %s: %w", rowKey, s.node.Declared(), err)
 	}
-	var decoded any
 	r, err := parseRow(value)
 	if err == nil {
 		decoded, err = s.codec.Decode(r.payload)
 	}
 	if err != nil {
-		return nil, p, fmt.Errorf("cannot read the saga of key %q in store %s: %w", k.key, s.node.Declared(), err)
+		return nil, nil, fmt.Errorf("cannot read the saga of key %q in store %s: %w", k.key, s.node.Declared(), err)
 	}
-	return k.key, s.node.Saga.ProgressOf(decoded), nil
+	return k.key, decoded, nil
 }

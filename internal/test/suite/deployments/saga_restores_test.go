@@ -199,6 +199,53 @@ func TestRollbackReadsSagaRepliesAgain(t *testing.T) {
 	})
 }
 
+// Nothing in the reply topic shows that the abandoned release has sent the step.
+func TestRestoredSagaUndoesCommandThatHadNoReply(t *testing.T) {
+	retired := hotel
+	retired.If = func(int64) bool { return false }
+	car := undoableStep("car")
+	good, bad := travelWith(flight, retired, car, pay), travelWith(flight, hotel, car, pay)
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		a.start(good)
+		a.book("", "ann", "bob")
+		a.serve("flight")
+		saved := a.savepoint(good)
+		a.start(bad)
+		a.serve("hotel")
+		require.NoError(t, a.restore(good, restore.Options{Savepoint: saved, ReplayOutputs: true}))
+		a.start(good)
+		for _, key := range []string{"ann", "bob"} {
+			a.cancel(key)
+			a.serve("hotel", "car")
+			require.Equal(t, []string{"flight", "hotel", "car", "car:undo", "hotel:undo", "flight:undo"}, a.commandsOf(key))
+		}
+	})
+}
+
+// A restore reads a signal from its source and from the reply topic.
+func TestRestoreDoesNotRepeatSignal(t *testing.T) {
+	r := func(top *stream.Topology) {
+		first, second := awaitStep(top, time.Hour), awaitStep(top, time.Hour)
+		second.Name = "paid-again"
+		runBooking(top, top.Stream(topic(tripTopic)), flight, first, second, pay)
+	}
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		a.start(r)
+		a.book("", "ann")
+		a.serve()
+		saved := a.savepoint(r)
+		a.signal("ann")
+		a.serve()
+		require.NoError(t, a.restore(r, restore.Options{Savepoint: saved, ReplayOutputs: true}))
+		a.start(r)
+		a.serve()
+		require.Equal(t, []string{"flight"}, a.commandsOf("ann"))
+		a.signal("ann")
+		a.serve()
+		require.Equal(t, []string{"flight", "pay"}, a.commandsOf("ann"))
+	})
+}
+
 func TestRestoreRefusesDeletedSagaReplies(t *testing.T) {
 	simulateAgency(t, func(t *testing.T, a *agency) {
 		var saved string

@@ -99,8 +99,9 @@ type fate struct {
 type view struct {
 	status    saga.Status[string]
 	endedIn   release
-	stuck     string // the reason, if it is
-	attention bool   // the trip is stuck, and the operator has not reacted
+	paidIn    release // in which the pivot was sent
+	stuck     string  // the reason, if it is
+	attention bool    // the trip is stuck, and the operator has not reacted
 }
 
 type trip struct {

@@ -25,6 +25,9 @@ func (w *world) observe(tr *trip, status saga.Status[string], version int64) {
 		tr.ranAgain = true
 		w.seen["ran again"]++
 	}
+	if stepID(status.Step) == pay && stepID(tr.status.Step) != pay {
+		tr.paidIn = w.release
+	}
 	if status.Step == "" && status.Phase != tr.status.Phase {
 		tr.endedIn = w.release
 	}
@@ -137,7 +140,8 @@ func (w *world) verifyEffects() {
 	for _, tr := range w.trips {
 		for _, id := range allSteps {
 			e := all[tr.key][id]
-			switch required := tr.endedIn.index(id) >= 0 && !w.retired[id]; {
+			addedTooLate := w.early[id] && tr.paidIn.index(id) < 0
+			switch required := tr.endedIn.index(id) >= 0 && !w.retired[id] && !addedTooLate; {
 			case len(e.changes) > 2 || !slices.Equal(e.changes, []int{1, -1}[:len(e.changes)]) || e.net < 0 || e.net > 1:
 				w.wrong(tr, "has the changes %v of step %s, and %d in all", e.changes, id, e.net)
 			case !tr.hasEnded():

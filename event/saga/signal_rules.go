@@ -1,0 +1,97 @@
+package saga
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/stream"
+)
+
+// Every signal that is not a duplicate enters the saga's inbox, and leaves it once: an Await consumes it, or it is reported.
+
+// signal handles the event for an Await.
+func (t *transition) signal(m *message) {
+	step := t.plan.index(m.Signal)
+	entry := inboxEntry{Step: m.Signal, EventID: m.EventID, data: m.Binary}
+	switch {
+	case t.inbox.isDuplicate(m):
+		return
+	case step < 0 || !t.plan.steps[step].awaits:
+		t.unmatched = append(t.unmatched, m.because("the saga's definition has no such Await")) // another step may still take its copy
+	case t.isExpired(m):
+		t.reportSignal(entry, "it was written too long before the saga's start")
+	case t.inbox.isFull(m.Signal):
+		t.reportSignal(entry, fmt.Sprintf("%d signals are already waiting for the step", maxWaitingSignals))
+	case t.Phase != Running || t.isFinished(m.Signal):
+		t.inbox.add(entry)
+	default:
+		t.inbox.add(entry)
+		t.focusOn(m.Signal)
+		t.change()
+		if t.Step == m.Signal && t.Attempt > 0 && t.matchPlan() {
+			t.consumeSignals()
+		}
+	}
+	t.signaled = true
+}
+
+func (t *transition) reportSignal(e inboxEntry, reason string) {
+	t.unmatched = append(t.unmatched, t.inbox.reject(e, reason))
+}
+
+// consumeSignals applies the waiting signals of the current step, until one finishes it or the saga compensates.
+func (t *transition) consumeSignals() {
+	for t.Phase == Running && t.inbox.nextSignal(t.Step) != nil {
+		e := t.inbox.claim(t.inbox.nextSignal(t.Step))
+		err := t.user.applySignal(t.plan.index(t.Step), t.inbox.stored.dataOf(e))
+		if !stream.IsPermanent(err) {
+			t.finishUnless(err)
+			return
+		}
+		t.inbox.remove(e)
+		t.Backoff, t.Stuck, t.Acted = false, false, false
+		t.fail(&message{Outcome: outcomeRefused, Error: shorten(err.Error())})
+	}
+}
+
+// acceptSignal consumes the signal that the current step has claimed, if any, because the step is finished.
+func (t *transition) acceptSignal() {
+	e := t.inbox.nextSignal(t.Step)
+	if e == nil || !e.Claimed {
+		return
+	}
+	t.inbox.remove(*e)
+	t.inbox.Received = with(t.inbox.Received, t.Step)
+	if t.step().hasUndo {
+		t.Undoable = with(t.Undoable, t.Step)
+	}
+}
+
+// wasSignaled reports whether a signal has finished the current step, whatever its action is by now.
+func (t *transition) wasSignaled() bool { return slices.Contains(t.inbox.Received, t.Step) }
+
+// needsUndo reports whether the current step has an Undo, and may have had an effect.
+func (t *transition) needsUndo() bool {
+	mayHaveActed := !t.step().awaits || t.wasSignaled() || slices.Contains(t.Undoable, t.Step)
+	return t.step().hasUndo && mayHaveActed
+}
+
+// mayConsume reports whether the saga has an Await left. Until then, the copy of any waiting signal may still arrive for that step.
+func (t *transition) mayConsume() bool {
+	isLeft := func(s stepPlan) bool { return s.awaits && !t.isFinished(s.name) }
+	return t.Phase == Running && (slices.ContainsFunc(t.plan.steps, isLeft) || len(t.unknownSteps()) > 0)
+}
+
+// saveInbox ends a transition. It first removes what the saga can no longer use.
+func (t *transition) saveInbox() {
+	b := &t.inbox
+	b.Waiting = slices.DeleteFunc(b.Waiting, func(e inboxEntry) bool { return e.IsReply && (t.Phase != Running || t.isFinished(e.Step)) })
+	isSignal := func(e inboxEntry) bool { return !e.IsReply }
+	for e := b.find(isSignal); e != nil && !t.mayConsume(); e = b.find(isSignal) {
+		t.reportSignal(*e, fmt.Sprintf("the saga is %s, and waits for no further signal", t.Phase))
+	}
+	if t.expired {
+		*b = inbox{stored: b.stored}
+	}
+	b.save(&t.progress)
+}
