@@ -10,7 +10,7 @@ import (
 
 var partitionedT = []string{"CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY RANGE (id)", "CREATE TABLE t1 PARTITION OF t DEFAULT"}
 
-func TestTableThatLeavesAndReturnsUnnoticedIsCopiedAgain(t *testing.T) {
+func TestTableThatLeavesAndReturnsUnnoticedIsSuspended(t *testing.T) {
 	for name, c := range map[string]struct{ setup, absence []string }{
 		"detached": {append(partitionedT, publishT),
 			[]string{"ALTER TABLE t DETACH PARTITION t1", "INSERT INTO t1 VALUES (1, 1)", "ALTER TABLE t ATTACH PARTITION t1 DEFAULT"}},
@@ -23,6 +23,7 @@ func TestTableThatLeavesAndReturnsUnnoticedIsCopiedAgain(t *testing.T) {
 			p := captureTables(t, c.setup...)
 			p.expect()
 			p.exec(c.absence...)
+			p.acceptDrift(p.expectProblem("topic t may differ"))
 			p.expect(`t snapshot 1 {"id":1,"n":1}`)
 			require.Contains(t, p.logs.String(), "will be copied again")
 			p.exec("VACUUM (FREEZE, ANALYZE) t, pg_inherits, pg_depend", "GRANT SELECT ON t TO PUBLIC", "CREATE INDEX ON t (n)")
@@ -36,7 +37,7 @@ func TestChangedTextOfKeysStopsTheSource(t *testing.T) {
 		"PRIMARY KEY (i, s, n, m))", "INSERT INTO t VALUES (1, 'a', 2, 'ok')", publishT)
 	p.expect(`t snapshot [1,"a",2.0,"ok"] {"i":1,"s":"a","n":2.0,"m":"ok"}`)
 	p.exec("ALTER TABLE t ALTER i TYPE bigint, ALTER s TYPE text, ALTER n TYPE numeric(9, 1)", "ALTER TYPE mood ADD VALUE 'bad' BEFORE 'ok'")
-	p.expect()
+	p.expect(`t snapshot [1,"a",2.0,"ok"] {"i":1,"s":"a","n":2.0,"m":"ok"}`)
 	p.exec("ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'")
 	p.expectStop("key column m", "new topic")
 	p.topics["public.t"] = "v2"
@@ -64,8 +65,10 @@ func TestSwappedTablesDoNotShareATopicUnnoticed(t *testing.T) {
 	p.exec("ALTER TABLE t RENAME TO retired; ALTER TABLE fresh RENAME TO t", "UPDATE retired SET n = 2", "INSERT INTO t VALUES (5, 5)")
 	p.source.session.inspectAt = p.source.session.inspectAt.Add(deadline) // the log is first to show the swap
 	require.NoError(t, p.until(func() bool { return len(p.records) > 0 }))
-	p.expect(`retired snapshot 1 {"id":1,"n":2}`, `t snapshot 5 {"id":5,"n":5}`)
-	require.Contains(t, p.logs.String(), "holds the rows of another table")
+	p.expect(`retired snapshot 1 {"id":1,"n":2}`)
+	p.expectProblem("topic t may differ")
+	mapToNewTopic(p)
+	p.expect(`new snapshot 5 {"id":5,"n":5}`)
 }
 
 func TestKeyFollowsItsColumnWhenAnotherTakesItsName(t *testing.T) {
@@ -83,7 +86,7 @@ func TestKeyFollowsItsColumnWhenAnotherTakesItsName(t *testing.T) {
 				const uuid = "00000000-0000-0000-0000-000000000007"
 				p.exec("ALTER TABLE t DROP junk", "ALTER TABLE t RENAME id TO legacy_id", "ALTER TABLE t ADD id uuid",
 					"UPDATE t SET id = '"+uuid+"' WHERE legacy_id = 1", "DELETE FROM t WHERE legacy_id = 2")
-				p.expect(`t update 1 {"legacy_id":1,"id":"`+uuid+`"}`, "t delete 2")
+				p.expect(`t update 1 {"legacy_id":1,"id":"`+uuid+`"}`, "t delete 2", `t snapshot 1 {"legacy_id":1,"id":"`+uuid+`"}`)
 			})
 		}
 	}
@@ -120,18 +123,6 @@ func TestChangesBeforeADetachReachTheOldTopic(t *testing.T) {
 	p.expect(`t1 snapshot 3 {"id":3,"n":3}`)
 }
 
-func TestTablesWithOneTopicAreReported(t *testing.T) {
-	p := captureTables(t, append(partitionedT, "CREATE TABLE t2 PARTITION OF t FOR VALUES FROM (0) TO (9)", "CREATE SCHEMA archive",
-		"CREATE PUBLICATION pub FOR ALL TABLES")...)
-	p.topics["archive.t"] = "t"
-	p.expect()
-	require.NotContains(t, p.logs.String(), "several tables")
-	p.exec("CREATE TABLE archive.t (id int PRIMARY KEY)")
-	p.expect()
-	p.expect()
-	require.Equal(t, 1, strings.Count(p.logs.String(), "topic=t table=archive.t other_table=public.t"))
-}
-
 func TestRenamedEnumLabelCopiesTheTableAgain(t *testing.T) {
 	for column, value := range map[string]string{"mood": `"%s"`, "moods": `["%s"]`} {
 		p := captureTables(t, "CREATE TYPE mood AS ENUM ('ok')", "CREATE DOMAIN moods AS mood[]",
@@ -147,14 +138,14 @@ func TestRenamedEnumLabelCopiesTheTableAgain(t *testing.T) {
 	}
 }
 
-func TestValuesThatChangeWithoutTheLogAreReported(t *testing.T) {
+func TestValuesThatChangeWithoutTheLogAreCopied(t *testing.T) {
 	p := captureTables(t, simpleTable, "INSERT INTO t VALUES (1, 1)", publishT)
 	p.expect(`t snapshot 1 {"id":1,"n":1}`)
 	p.exec("VACUUM FULL t")
 	p.expect()
 	require.NotContains(t, p.logs.String(), columnsChanged)
 	p.exec("ALTER TABLE t ALTER n TYPE int USING 100 * n")
-	p.expect()
+	p.expect(`t snapshot 1 {"id":1,"n":100}`)
 	require.Contains(t, p.logs.String(), columnsChanged)
 	p.exec("ALTER PUBLICATION pub DROP TABLE t; ALTER PUBLICATION pub ADD TABLE t")
 	p.expect(`t snapshot 1 {"id":1,"n":100}`)

@@ -69,8 +69,8 @@ func TestDeletesOfADroppedPartitionAfterItsKeyWasRenamed(t *testing.T) {
 		"INSERT INTO t VALUES (1)", "CREATE PUBLICATION pub FOR TABLE t")
 	p.expect(`t snapshot 1 {"id":1}`)
 	p.exec("ALTER TABLE t RENAME id TO k")
-	p.expect()
-	p.exec("DELETE FROM t; DROP TABLE t1") // as go doc advises, to get tombstones
+	p.expect(`t snapshot 1 {"k":1}`)
+	p.exec("DELETE FROM t; DROP TABLE t1")
 	p.expect("t delete 1")
 }
 
@@ -80,9 +80,8 @@ func TestPartitionThatIsDetachedChangedAndDroppedUnseenIsReported(t *testing.T) 
 	p.expect(`t snapshot 1 {"id":1}`)
 	p.crash()
 	p.exec("ALTER TABLE t DETACH PARTITION t1", "INSERT INTO t SELECT * FROM t1", "DELETE FROM t1", "DROP TABLE t1")
-	require.NoError(t, p.catchUp())
-	require.Contains(t, p.logs.String(), "they can replace rows of other partitions, so map the table to a new topic")
-	p.take()
+	p.expectProblem("topic t may differ")
+	p.expect()
 	mapToNewTopic(p)
-	p.expect(`new snapshot 1 {"id":1}`)
+	p.expectEqual()
 }

@@ -13,34 +13,28 @@
 // The key is the primary key, or the index of REPLICA IDENTITY USING INDEX. With REPLICA IDENTITY FULL, a table keeps its key for as long
 // as a unique index has those columns. One column gives its value without quotes. Several give a JSON array in the key's column order,
 // such as [42,"abc"]. Keys have the stored text, so 1.0 and 1.00 differ. Renaming a key column, and changing its type among integer types,
-// between varchar and text, or in a numeric's precision, need no new topic. Give each table its own topic, unless their keys cannot
-// collide.
+// between varchar and text, or in a numeric's precision, need no new topic.
 //
 // # Publications
 //
 // Row filters and column lists apply to the snapshot too. PostgreSQL rejects updates of a table with REPLICA IDENTITY FULL if any
 // publication has a column list for it, or if it has a virtual generated column. The source accepts such a table without FULL, and
-// suspends it if a large value is omitted. Operations that the publish option excludes are not captured, and neither are unlogged or
-// foreign partitions.
+// suspends it if a large value is omitted. Operations that the publish option excludes are not captured.
 //
-// The source checks the catalog every 5 s, or at ten times the duration of the check if that is longer. It warns of each of these:
+// The source checks the catalog every 5 s, or at ten times the duration of the check if that is longer. If a topic can lack rows or
+// values, its table is copied again. If it can have keys that the table lacks, it is suspended; see [Options.AcceptDrift]. In detail:
 //
-//   - A table that is published through its schema, its parent or FOR ALL TABLES is rewritten, attached again, or moved back into the
-//     schema. It is copied again. VACUUM FULL and CLUSTER count, because they look like SET UNLOGGED and SET LOGGED.
-//   - A table or partition joins and leaves the publication before it is copied, as while the source is stopped. Its changes are not
-//     captured.
-//   - A table gets another topic, as after a rename. It is copied into the new topic, and the old one may lack its last changes. If ATTACH
-//     or DETACH PARTITION is the cause, the old topic gets the changes up to that statement. The log does not show it, so the source goes
-//     by transaction IDs, and can misjudge the changes of its own transaction and of concurrent ones. If a detached partition stays
-//     published, and is changed and dropped before the next check, the old topic gets those changes too.
-//   - A table takes over the topic of another, as in a swap by renaming. It is copied into the topic, where keys that only the other
-//     table had stay. The same goes for a change of publish_via_partition_root, and rows that are deleted before the new copy.
-//   - A table or partition is dropped, detached or leaves the publication. Its rows stay in the topic; DELETE them first to get
-//     tombstones.
-//   - A key column is replaced by another of the same name. The source assumes that it has the same values.
+//   - A table that is published through its schema, its parent or FOR ALL TABLES is copied again after VACUUM FULL and CLUSTER, which look
+//     like SET UNLOGGED and SET LOGGED in the catalog. It is suspended if its first row was written by the rewrite, which shows the latter.
+//   - A table that gets another topic, as after a rename, is copied into it, and the old one may lack its last changes. If ATTACH or
+//     DETACH PARTITION is the cause, the old topic gets the changes up to that statement. The log does not show it, so the source goes by
+//     transaction IDs, and can misjudge the changes of its own transaction and of concurrent ones. If a detached partition stays
+//     published, and is changed and dropped before the next check, the old topic gets those changes too, once its drift is accepted.
+//   - The source remembers the last 1,000 topics that were left without a table. A table that gets one of them waits.
+//   - A table that joins and leaves the publication before it is copied is not captured, and the source warns of that.
 //
-// Prefer the default of publish_via_partition_root = false. With true, the existing rows of an attached partition and the TRUNCATE of a
-// single partition are not in the log, and the source only warns that the partitions have changed.
+// Prefer the default of publish_via_partition_root = false. With true, the whole table is copied again when one partition is rewritten,
+// or is attached and has rows.
 //
 // An enum label that is added, used and renamed between two checks goes unnoticed if it occurs only in arrays or composite values.
 //
@@ -54,7 +48,7 @@
 // aligned with the log by transaction IDs. The exact snapshot of a replication slot, which the outbox uses, would wait for each open
 // transaction in the cluster, and the log would have to wait for the whole copy.
 //
-// The position of [Tables] has format 2. The source reads format 1, but a release that writes format 1 stops at format 2.
+// The position of [Tables] has format 3. The source reads formats 1 and 2, but a release that writes those stops at format 3.
 //
 // The source reads at most 8 MiB ahead, and sends status updates while it waits for Kafka, so wal_sender_timeout does not end its
 // connection. It decodes pgoutput itself, because pgconn's message API cannot send those while another goroutine reads, and

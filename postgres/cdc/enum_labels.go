@@ -11,7 +11,7 @@ import (
 
 // Renaming an enum label changes rows without a trace in the log, so their table is copied again.
 
-const labelRenamed = "an enum label was renamed, so a table will be copied again"
+const labelRenamed = "an enum label was renamed"
 
 // readLabels sets p.labels and p.enums.
 func (s *session) readLabels(ctx context.Context, p *publication) error {
@@ -83,9 +83,8 @@ func (f *tablesFeed) checkLabels(ctx context.Context, txn *transaction, v *versi
 	case t == nil || t.isKeyless() || !f.pos.followsLog(v.oid):
 	case !f.inspectedAfter(txn):
 		return f.inspectFirst(ctx, txn)
-	case f.pos.Tables[v.oid].Copy != repeatCopy || f.pos.Cursors[v.oid] != nil || f.snapshot.misses(v.oid, txn):
-		f.log.Warn(labelRenamed, "table", t.SQLName, "topic", t.topic)
-		f.copyAgain(v.oid)
+	default:
+		f.refreshAfter(txn, t, labelRenamed)
 	}
 	return nil
 }

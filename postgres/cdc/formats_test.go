@@ -20,9 +20,12 @@ func TestPositionFormatsAreStable(t *testing.T) {
 			`"excluded":{"16384":[{"e":"public.t.c","n":2,"a":["c","d"],"d":"1/20"}]},` +
 			orders + `"r":3,"s":4,"d":5,"x":6,"e":{"16390":"e1/ab"},"rk":["key"],"enc":"f","kf":["id"],` +
 			`"copy":"first","removed":"2/0","moved":7}}}`
+		drifted = `{"format":3,` + start + `"truncates":true,"distinct":["orders"],` +
+			`"layouts":{"16384":{"o":{"w":2,"v":1,"m":9},"n":{"w":4,"d":[2],"h":[3],"v":2,"m":9},"s":"1/20"}},` +
+			`"drifts":{"orders":{"at":"1/30","cause":"c","truncate":true}},` + orders + `"w":4,"v":5,"kx":6,"rf":"ef","ps":{"16390":[7,8]}}}}`
 	)
 	for stored, want := range map[string]string{
-		outbox: outbox, tables: tables,
+		outbox: outbox, tables: tables, drifted: drifted,
 		`{"format":1,` + start + orders + `"copy":"first","after":["42"],"removed":"2/0"}}}`: `{"format":1,` + start +
 			`"cursors":{"16384":["42"]},` + orders + `"copy":"first","removed":"2/0"}}}`,
 	} {
@@ -45,7 +48,7 @@ func TestBadArgumentsArePermanentErrors(t *testing.T) {
 		{dsn + " password=secret port=x", "s", "", "invalid connection string"},
 		{dsn, "s", "42", "not written by package cdc"},
 		{dsn, "s", `{"format":2,"tables":{"1":null}}`, "not written by package cdc"},
-		{dsn, "s", `{"format":3}`, "later version"},
+		{dsn, "s", `{"format":4}`, "later version"},
 		{dsn, "s", `{"format":1,"slot":"other"}`, "belongs to slot other"},
 	} {
 		source := Tables(c.dsn, c.slot, "pub", nil)

@@ -229,6 +229,9 @@ func (p *pipeline) isSettled() bool {
 	if !ok {
 		return p.source.session.pos.Outbox.Drained
 	}
+	if f.inspectAt.IsZero() { // the log has shown something that the next inspection reports
+		return false
+	}
 	for oid, state := range f.pos.Tables {
 		w := f.waiting[oid]
 		isReported := w != nil && w.problem(deadline) != nil && f.reported[w.problem(deadline).Error()]

@@ -22,7 +22,7 @@ const (
 
 func (h *history) chooseOptions() {
 	if h.debezium = h.oneIn(3); h.debezium {
-		h.source.options.Debezium = &Debezium{Prefix: "db", Decimals: DecimalDouble, NoTombstones: h.oneIn(2)}
+		h.source.options.Debezium = &Debezium{Prefix: "db", Decimals: DecimalDouble, NoTombstones: h.oneIn(2), Truncates: !h.oneIn(3)}
 	}
 	h.source.options.Keyless = []string{"public.journal"}
 	h.try("CREATE TABLE journal (v bigint); GRANT SELECT ON journal TO %s; %s FROM generate_series(1, %d)", h.role, journalEntry,
@@ -60,8 +60,10 @@ func (h *history) changeSecret(m *modelTable) {
 	require.NoError(h.t, err)
 	for _, name := range h.query(`SELECT attname::text FROM pg_attribute WHERE attrelid = to_regclass($1) AND attrelid = ANY ($2)
 		AND starts_with(attname, $3)`, m.name, slices.Collect(maps.Keys(stored.Excluded)), secretName) {
-		rename := fmt.Sprintf("ALTER TABLE %s RENAME %s TO %s", m.name, name, h.newName(secretName))
-		h.try("%s", pick(h, rename, rename, "ALTER TABLE "+m.name+" DROP "+name))
+		next := h.newName(secretName)
+		rename := fmt.Sprintf("ALTER TABLE %s RENAME %s TO %s", m.name, name, next)
+		reuse := fmt.Sprintf("%s; %s; ALTER TABLE %s DROP %s, ADD %[4]s text", rename, h.write(m), m.name, next)
+		h.try("%s", pick(h, rename, rename, reuse, "ALTER TABLE "+m.name+" DROP "+name))
 	}
 }
 
@@ -100,7 +102,7 @@ func (h *history) changes(topic string) (changes []modelChange) {
 		if field := keyObject.FindStringSubmatch(c.key); h.debezium && field != nil {
 			c.key = field[2]
 			names[c.key] = slices.Compact(append(names[c.key], field[1]))
-			require.True(h.t, len(names[c.key]) == 1 || h.warned(topic, staleRowsWarning), "%s: key %s has the names %s", topic, c.key, names[c.key])
+			require.Len(h.t, names[c.key], 1, "%s: the names of key %s", topic, c.key)
 		}
 		if c.operation != "delete" && c.operation != "truncate" {
 			c.row = h.decode(envelope.After)

@@ -46,6 +46,8 @@ type history struct {
 	tables []*modelTable
 	names  int
 
+	blurred map[string]bool // by OID; see mayKeepRows
+
 	debezium bool // see migrations_options_test.go
 
 	open     func() // ends the transaction that is open, if any
@@ -58,11 +60,12 @@ type modelTable struct {
 	name, key   string
 	others      []string
 	partitioned bool
+	wasOmitted  bool           // the publication has lacked some or all of its rows
 	partitions  map[int]string // by their range, including detached ones
 }
 
 func newHistory(t *testing.T, seed uint64) *history {
-	h := &history{random: rand.New(rand.NewPCG(seed, 0)), open: func() {}}
+	h := &history{random: rand.New(rand.NewPCG(seed, 0)), open: func() {}, blurred: map[string]bool{}}
 	h.pipeline = captureTables(t, "CREATE SEQUENCE versions", "CREATE TYPE mood AS ENUM ('m0')",
 		"CREATE TABLE steady (id int PRIMARY KEY, v int)", "INSERT INTO steady VALUES (1, 0)")
 	h.role = h.connectAsReader()
@@ -214,7 +217,12 @@ func (h *history) changeColumns(m *modelTable) {
 func (h *history) changeKey(m *modelTable) {
 	name := h.newName("k")
 	primary := strings.Join(h.query("SELECT conname::text FROM pg_constraint WHERE conrelid = to_regclass($1) AND contype = 'p'", m.name), "")
-	switch h.random.IntN(7) {
+	switch h.random.IntN(9) {
+	case 7:
+		h.try("ALTER TABLE %s ADD %s int; UPDATE %[1]s SET %[2]s = %[3]s + 1, v = nextval('versions'); ALTER TABLE %[1]s DROP %[3]s; "+
+			"ALTER TABLE %[1]s RENAME %[2]s TO %[3]s; ALTER TABLE %[1]s ADD PRIMARY KEY (%[3]s)", m.name, name, m.key)
+	case 8:
+		h.createTenants()
 	case 0, 1:
 		successor := pick(h, "", "ALTER TABLE "+m.name+" ADD "+m.key+" "+pick(h, "int DEFAULT 0", "uuid"))
 		if h.try("ALTER TABLE %s RENAME %s TO %s; %s", m.name, m.key, name, successor) {
@@ -235,6 +243,22 @@ func (h *history) changeKey(m *modelTable) {
 	}
 }
 
+// createTenants creates a table whose partitions have their own primary keys, with equal values.
+func (h *history) createTenants() {
+	name := h.newName("tenants")
+	h.try(`CREATE TABLE %s (id int, code int, v bigint DEFAULT nextval('versions')) PARTITION BY LIST (code);
+		CREATE TABLE %[1]s_a PARTITION OF %[1]s (PRIMARY KEY (id)) FOR VALUES IN (1);
+		CREATE TABLE %[1]s_b PARTITION OF %[1]s (PRIMARY KEY (id)) FOR VALUES IN (2); INSERT INTO %[1]s VALUES (5, 1), (5, 2)`, name)
+	if h.listed {
+		h.try("ALTER PUBLICATION pub ADD TABLE %s", name)
+	}
+}
+
+// blur notes that a table or partition may have a drift that the source cannot detect.
+func (h *history) blur(name string) {
+	h.blurred[h.query("SELECT $1::text::regclass::oid::text", name)[0]] = true
+}
+
 // partOf returns the table or one of its partitions.
 func (h *history) partOf(m *modelTable) string {
 	return pick(h, append(slices.Sorted(maps.Values(m.partitions)), m.name)...)
@@ -243,9 +267,16 @@ func (h *history) partOf(m *modelTable) string {
 func (h *history) changeTable(m *modelTable) {
 	switch name := h.newName("t"); h.random.IntN(8) {
 	case 0:
-		h.try("TRUNCATE %s", h.partOf(m))
+		if part := h.partOf(m); h.try("TRUNCATE %s", part) {
+			h.blur(part)
+		}
 	case 1:
-		h.try("ALTER TABLE %s SET %s", h.partOf(m), pick(h, "UNLOGGED", "LOGGED", "LOGGED"))
+		part := h.partOf(m)
+		if !h.oneIn(2) {
+			h.try("ALTER TABLE %s SET LOGGED", part)
+		} else if h.try("ALTER TABLE %s SET UNLOGGED", part) {
+			h.blur(part)
+		}
 	case 2:
 		if h.try("ALTER TABLE %s RENAME TO %s", m.name, name) {
 			m.name = name
@@ -272,7 +303,7 @@ func (h *history) changePartition(m *modelTable) {
 	i := h.random.IntN(modelKeys / partitionKeys)
 	name, bounds := m.partitions[i], fmt.Sprintf("FOR VALUES FROM (%d) TO (%d)", i*partitionKeys, (i+1)*partitionKeys)
 	if name == "" {
-		if name = h.newName("p"); h.try("CREATE TABLE %s PARTITION OF %s %s", name, m.name, bounds) {
+		if name = h.newName("p"); h.try("CREATE %s TABLE %s PARTITION OF %s %s", pick(h, "", "", "", "UNLOGGED"), name, m.name, bounds) {
 			m.partitions[i] = name
 			h.equip(name)
 		}
@@ -293,11 +324,19 @@ func (h *history) changePartition(m *modelTable) {
 }
 
 func (h *history) changePublication(m *modelTable) {
-	if !h.listed {
+	if !h.listed || h.oneIn(4) {
+		h.try("ALTER PUBLICATION pub SET (publish_via_partition_root = %t)", h.oneIn(2))
 		return
 	}
 	drop, add := "ALTER PUBLICATION pub DROP TABLE "+m.name+";", "ALTER PUBLICATION pub ADD TABLE "+m.name
-	h.try("%s", pick(h, drop, add, add, drop+add, drop+add+" WHERE ("+m.key+" > 3)", drop+add+" ("+m.key+", code, v, body)"))
+	statements := pick(h, drop, add, add, drop+add, drop+add+" WHERE ("+m.key+" > 3)", drop+add+" ("+m.key+", code, v, body)")
+	if !h.try("%s", statements) {
+		return
+	}
+	if m.wasOmitted && strings.HasPrefix(statements, drop+add) { // this can replace the evidence before the source has seen it
+		h.blur(m.name)
+	}
+	m.wasOmitted = m.wasOmitted || statements == drop || strings.Contains(statements, "WHERE")
 }
 
 func (h *history) verify() {
@@ -351,6 +390,10 @@ func (h *history) applyRemedy(t *table, problem error) {
 		h.missing[t.topic] = false
 	case says("to a new topic"):
 		h.topics[t.Name] = h.newName("v")
+	case strings.HasPrefix(t.Name, "public.tenants") && (says("the same key") || says("no primary key")):
+		name := strings.TrimPrefix(t.Name, "public.")
+		h.try("ALTER TABLE %s_a DROP CONSTRAINT %[1]s_a_pkey; ALTER TABLE %[1]s_b DROP CONSTRAINT %[1]s_b_pkey; "+
+			"ALTER TABLE %[1]s ADD PRIMARY KEY (code)", name)
 	case says("no primary key"), says("DEFERRABLE"):
 		for _, name := range h.query("SELECT conname::text FROM pg_constraint WHERE conrelid = $1 AND contype = 'p'", t.OID) {
 			h.exec("ALTER TABLE " + t.SQLName + " DROP CONSTRAINT " + name)
@@ -375,9 +418,11 @@ func (h *history) decode(value []byte) modelRow {
 	var columns map[string]any
 	require.NoError(h.t, json.Unmarshal(value, &columns))
 	maps.DeleteFunc(columns, func(name string, _ any) bool { return strings.HasPrefix(name, secretName) }) // see verifyOptions
+	maps.DeleteFunc(columns, func(_ string, value any) bool { return value == nil })                       // older records lack a new column
+	version, _ := columns["v"].(float64)                                                                   // 0 if it was withheld
 	canonical, err := json.Marshal(columns)
 	require.NoError(h.t, err)
-	return modelRow{int64(columns["v"].(float64)), regexp.MustCompile(`\w{100,}`).ReplaceAllString(string(canonical), "large")}
+	return modelRow{int64(version), regexp.MustCompile(`\w{100,}`).ReplaceAllString(string(canonical), "large")}
 }
 
 // tableRows returns the published rows by table and key. The server says which tables, columns and rows are published.
@@ -402,6 +447,7 @@ func (h *history) tableRows() map[string]map[string]modelRow {
 		for _, row := range h.query(fmt.Sprintf("SELECT %s || ' ' || to_json(r) FROM (SELECT %s FROM %s WHERE %s) r -- %s",
 			key, fields[3], fields[2], fields[4], h.newName("q"))) {
 			key, value, _ := strings.Cut(row, " ")
+			require.NotContains(h.t, tables[fields[1]], key, "two rows of %s have one key", fields[1])
 			tables[fields[1]][key] = h.decode([]byte(value))
 		}
 	}
@@ -423,29 +469,35 @@ func (h *history) topicRows(topic string) map[string]modelRow {
 	return rows
 }
 
-const staleRowsWarning = "stay in the topic|keeps its rows"
+// mayKeepRows reports whether a documented exception lets a topic keep rows that its table has lost: a TRUNCATE that Debezium skips or
+// does not see, or a later statement that has hidden SET UNLOGGED, a partition's TRUNCATE or an absence from the publication.
+func (h *history) mayKeepRows(topic string) bool {
+	isBlurred := func(oid uint32) bool { return h.blurred[fmt.Sprint(oid)] }
+	for _, t := range h.source.session.feed.(*tablesFeed).tables {
+		if t.topic == topic && slices.ContainsFunc(slices.Concat(t.Tree, t.Lineage), isBlurred) {
+			return (h.debezium && t.Partitioned) || h.warned(topic, "skipping a TRUNCATE|copied again")
+		}
+	}
+	return h.warned(topic, "skipping a TRUNCATE")
+}
 
 func (h *history) warned(topic, pattern string) bool {
 	return regexp.MustCompile(`level=WARN .*(` + pattern + `).*topic=` + topic + `\b`).Match(h.logs.Bytes())
 }
 
-// matches reports whether a topic equals its table. It fails unless a warning has announced each kind of difference.
+// matches reports whether a topic equals its table. It fails unless mayKeepRows explains the difference.
 func (h *history) matches(name, topic string) bool {
 	warned := func(pattern string) bool { return h.warned(topic, pattern) }
 	want, got := h.tableRows()[name], h.topicRows(topic)
-	if warned("the partitions of a table have changed") {
-		return maps.Equal(want, got)
-	}
-	staleRows := warned(staleRowsWarning)
+	staleRows := h.mayKeepRows(topic)
 	for key, row := range want {
-		require.Equal(h.t, row.V, got[key].V, "version of key %s in topic %s", key, topic)
-		require.True(h.t, row == got[key] || warned("the columns of a table have changed"), "%s has %v instead of %v", topic, got[key], row)
+		require.Equal(h.t, row, got[key], "key %s in topic %s", key, topic)
 	}
 	require.True(h.t, len(want) == len(got) || staleRows, "topic %s has %v instead of %v", topic, got, want)
 
 	latest := map[string]int64{}
 	for _, c := range h.changes(topic) {
-		if v := c.row.V; c.row.JSON != "" && !staleRows {
+		if v := c.row.V; v != 0 && !staleRows {
 			last, seen := latest[c.key]
 			require.True(h.t, !seen || v > last || v == last && c.operation == "snapshot" && warned("again"),
 				"%s: key %s has version %d after %d", topic, c.key, v, last)

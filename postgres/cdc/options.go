@@ -29,6 +29,14 @@ type Options struct {
 	// that it has matched stays excluded for as long as the entry is listed, even if it or its table is renamed or detached.
 	ExcludeColumns []string
 
+	// AcceptDrift lists topics that continue although they may differ from their tables, as after a partition is dropped with its rows.
+	// An entry such as "db.orders@0/16B3748", which the error gives, accepts what has happened up to that point of the log. The topic's
+	// name alone also accepts all later differences.
+	AcceptDrift []string
+
+	// DistinctKeys lists topics whose tables or partitions never have the same key, although no constraint ensures that.
+	DistinctKeys []string
+
 	// CreateTopics, if not nil, makes the source create the topics that do not exist.
 	CreateTopics *NewTopics
 }
@@ -48,6 +56,7 @@ type Debezium struct {
 	Prefix       string      // topic.prefix; required
 	Decimals     DecimalMode // decimal.handling.mode
 	NoTombstones bool        // tombstones.on.delete=false
+	Truncates    bool        // skipped.operations=none: a TRUNCATE is an event, instead of being skipped
 }
 
 // DecimalMode is the representation of numeric and money values in Debezium's format.
@@ -70,6 +79,11 @@ func (o *Options) check() error {
 	for _, column := range o.ExcludeColumns {
 		if strings.Count(column, ".") < 2 {
 			return stop("the list of excluded columns has %q; write it as schema.table.column", column)
+		}
+	}
+	for _, entry := range o.AcceptDrift {
+		if topic, _, err := parseAcceptance(entry); err != nil || topic == "" {
+			return stop("the list of accepted drifts has %q; write it as topic or topic@LSN, such as db.orders@0/16B3748", entry)
 		}
 	}
 	if t := o.CreateTopics; t != nil && (t.Partitions < 0 || t.Replication < 0) {

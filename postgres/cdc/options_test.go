@@ -21,6 +21,8 @@ func (p *pipeline) with(change func(*Options)) *pipeline {
 
 func inDebeziumFormat(o *Options) { o.Debezium = &Debezium{Prefix: "shop"} }
 
+func withTruncateEvents(o *Options) { o.Debezium = &Debezium{Prefix: "shop", Truncates: true} }
+
 // events catches up, and returns the new records in Debezium's format as "topic key op before after".
 func (p *pipeline) events() (lines []string) {
 	p.t.Helper()
@@ -45,6 +47,7 @@ func TestInvalidOptionsArePermanentErrors(t *testing.T) {
 	for want, options := range map[string]Options{
 		"schema.table.column": {ExcludeColumns: []string{"users.password"}},
 		"schema.table":        {Keyless: []string{"log"}},
+		"topic@LSN":           {AcceptDrift: []string{"t@now"}},
 		"topic prefix":        {Debezium: &Debezium{Prefix: "a b"}},
 		"decimal mode":        {Debezium: &Debezium{Prefix: "a", Decimals: "exact"}},
 		"-1 partitions":       {CreateTopics: &NewTopics{Partitions: -1}},
@@ -101,7 +104,7 @@ func TestDebeziumKeysSurviveTheRenameOfTheirColumn(t *testing.T) {
 
 func TestTruncateEventWaitsForATopicThatAcceptsIt(t *testing.T) {
 	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY)", "CREATE TABLE other (id int PRIMARY KEY)",
-		"CREATE PUBLICATION pub FOR TABLE t, other").with(inDebeziumFormat)
+		"CREATE PUBLICATION pub FOR TABLE t, other").with(withTruncateEvents)
 	p.compacted["t"] = true
 	p.expect()
 	p.exec("TRUNCATE t; INSERT INTO t VALUES (1); INSERT INTO other VALUES (1)")
@@ -133,7 +136,7 @@ func TestValuesThatDebeziumsFormatCannotRepresent(t *testing.T) {
 	p.expectStop("column n", "set Debezium's decimal mode to string")
 	p.with(func(o *Options) { o.Debezium.Decimals = DecimalString }).expectStop("column i", "exclude the column")
 	p.with(func(o *Options) { o.ExcludeColumns = []string{"public.t.i"} })
-	require.Equal(t, []string{`t {"id":1} c null {"id":1,"n":"NAN"}`}, p.events())
+	require.Equal(t, []string{`t {"id":1} c null {"id":1,"n":"NAN"}`, `t {"id":1} r null {"id":1,"n":"NAN"}`}, p.events())
 }
 
 func TestOldValuesOfAPartitionThatLacksFullIdentity(t *testing.T) {
@@ -147,11 +150,25 @@ func TestOldValuesOfAPartitionThatLacksFullIdentity(t *testing.T) {
 
 // The topic may only be unavailable, so a source without other tables does not stop.
 func TestTruncateEventOfTheOnlyTableWaits(t *testing.T) {
-	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY)", "CREATE PUBLICATION pub FOR TABLE t").with(inDebeziumFormat)
+	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY)", "CREATE PUBLICATION pub FOR TABLE t").with(withTruncateEvents)
 	p.expect()
 	p.missing["t"] = true
 	p.exec("TRUNCATE t")
 	p.expectProblem("was truncated")
 	p.missing["t"] = false
 	require.Equal(t, []string{`t t null null`}, p.events())
+}
+
+func TestTruncateInDebeziumsFormat(t *testing.T) {
+	for _, truncates := range []bool{false, true} {
+		p := captured(t, simpleTable+"; CREATE PUBLICATION pub FOR ALL TABLES", inDebeziumFormat)
+		p.source.options.Debezium.Truncates, p.compacted["t"] = truncates, !truncates
+		p.exec("TRUNCATE t; INSERT INTO t VALUES (1, 1)")
+		want := []string{`t t null null`, `t {"id":1} c null {"id":1,"n":1}`}
+		if !truncates {
+			want = want[1:]
+		}
+		require.Equal(t, want, p.events(), "no snapshot follows")
+		require.Empty(t, p.problems)
+	}
 }

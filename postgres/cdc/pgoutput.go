@@ -50,6 +50,7 @@ type column struct {
 	Number     int
 	Collation  uint32
 	Large      bool // its values can be stored out of line (TOAST)
+	Filled     bool // it was added with a default, which the older rows have
 	Unreadable bool // the user lacks SELECT on it
 
 	// These fields come from the log.

@@ -8,10 +8,11 @@ import (
 	"github.com/weirstream/weir/internal/runtime/ingest"
 )
 
-// Formats of the position. Format 2 added Behind and Cursors, without which a reader would lose changes.
+// Formats of the position. Format 2 added Behind and Cursors, without which a reader would lose changes. Format 3 added Drifts
+// and Layouts, without which it would resume a topic with wrong rows, or publish an excluded column.
 const (
 	outboxFormat = 1
-	tablesFormat = 2
+	tablesFormat = 3
 )
 
 // maxTablesBytes limits catalogState. It leaves room for what suspensions, copies and removals add, which cannot be refused.
@@ -28,6 +29,10 @@ type position struct {
 	point     // all changes before it are in Kafka, except for the topics in Behind
 	Stops int `json:"stops,omitempty"` // see session.next
 
+	// A source that began with format 1 or 2 keeps this behavior.
+	Truncates bool     `json:"truncates,omitempty"` // as Debezium.Truncates
+	Distinct  []string `json:"distinct,omitempty"`  // as Options.DistinctKeys
+
 	Outbox *outboxState `json:"outbox,omitempty"`
 
 	Behind  map[string]*topicPoint `json:"behind,omitempty"`  // by topic
@@ -41,6 +46,8 @@ type position struct {
 // after each change.
 type catalogState struct {
 	Excluded map[uint32][]exclusion `json:"excluded,omitempty"` // by OID
+	Layouts  map[uint32]layoutRange `json:"layouts,omitempty"`  // by OID
+	Drifts   map[string]drift       `json:"drifts,omitempty"`   // by topic
 	Tables   map[uint32]*tableState `json:"tables,omitempty"`   // by OID
 }
 
@@ -66,6 +73,13 @@ type tableState struct {
 	Shape   uint32 `json:"s,omitempty"` // see table.shape
 	File    uint32 `json:"d,omitempty"` // see table.File
 	Altered uint32 `json:"x,omitempty"` // see table.Altered
+
+	// Formats 1 and 2 lack these fields.
+	Width      int                  `json:"w,omitempty"`  // see layout.Width
+	Values     uint32               `json:"v,omitempty"`  // see table.valueForms
+	KeyAltered uint32               `json:"kx,omitempty"` // see index.altered
+	Filter     string               `json:"rf,omitempty"` // see table.Filter
+	Parts      map[uint32]partState `json:"ps,omitempty"` // of a partitioned table, by OID
 
 	Labels   map[uint32]string `json:"e,omitempty"`   // the enumForm of each column type that has labels
 	Renamed  []string          `json:"rk,omitempty"`  // the names of the key columns in the catalog, if they differ from Key
@@ -131,7 +145,7 @@ func (p *position) tablesChanged() { p.encodedTables = nil }
 func (p *position) encode() (data []byte, err error) {
 	start := *p
 	start.catalogState = catalogState{}
-	if data, err = json.Marshal(&start); err != nil || len(p.Tables)+len(p.Excluded) == 0 {
+	if data, err = json.Marshal(&start); err != nil || len(p.Tables)+len(p.Excluded)+len(p.Drifts) == 0 {
 		return data, err
 	}
 	tables, err := p.encodeTables()

@@ -14,7 +14,7 @@ import (
 
 // publication is the current definition of a publication.
 type publication struct {
-	inserts, updates, truncates bool // which operations it publishes
+	inserts, updates, deletes, truncates bool // which operations it publishes
 
 	tables []*table // in the order of their OIDs
 	byOID  map[uint32]*table
@@ -36,10 +36,15 @@ type table struct {
 	Root        uint32 // OID of the table of that name, if this is a partition of it
 	Partitioned bool
 	Tree        []uint32 // OIDs of the table and its partitions
+	Lineage     []uint32 // OIDs of the table and its ancestors, from the bottom up
+	Routing     []string // the columns by which its ancestors are partitioned; "" for an expression
+	Parts       []part   // in the order of their OIDs
 	Version     string   // see tableVersion
 
-	Columns   []column // those that the log includes
-	RowFilter uint32   // OID of the catalog row that has it, or 0
+	Columns    []column // those that the log includes
+	RowFilter  uint32   // OID of the catalog row that has it, or 0
+	Filter     string   // a hash of the row filter, or ""
+	Attributes layout   // see table.layout
 
 	File       uint32      // changes when the table is rewritten
 	Files      [][2]uint32 // the OID and the File of each partition in Tree that has rows, in that order
@@ -57,9 +62,12 @@ type table struct {
 	// Membership is the OID of the catalog row that puts the table into the publication. It changes if the table is removed and added
 	// again, even between two inspections, and if its row filter or column list changes.
 	Membership uint32
-	// Attachment does the same for a table that is published through its schema, its parent or FOR ALL TABLES. It is a hash of what
+	// AddedAlone says that this row was the first write of its transaction, so another transaction has removed any earlier one.
+	AddedAlone bool
+	// Attachment is Membership for a table that is published through its schema, its parent or FOR ALL TABLES. It is a hash of what
 	// DETACH PARTITION, SET SCHEMA and SET UNLOGGED change permanently. SET UNLOGGED is indistinguishable from other table rewrites.
 	Attachment string
+	Links      string // the input of that hash after the file
 	Partitions string // a hash of a partitioned table's partitions, their attachments and their files
 
 	digest [sha256.Size]byte // of the fields above
@@ -78,8 +86,8 @@ func (s *session) readPublication(ctx context.Context, previous publication) (p 
 		return p, fmt.Errorf("read the tables of publication %s: %w", s.publication, err)
 	}
 	var end string
-	err = s.conn.QueryRow(ctx, `SELECT pubinsert, pubupdate, pubtruncate, pg_current_wal_insert_lsn()::text FROM pg_publication
-		WHERE pubname = $1`, s.publication).Scan(&p.inserts, &p.updates, &p.truncates, &end)
+	err = s.conn.QueryRow(ctx, `SELECT pubinsert, pubupdate, pubdelete, pubtruncate, pg_current_wal_insert_lsn()::text
+		FROM pg_publication WHERE pubname = $1`, s.publication).Scan(&p.inserts, &p.updates, &p.deletes, &p.truncates, &end)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return p, s.missingPublication()
 	} else if err != nil {

@@ -30,13 +30,19 @@ SELECT json_build_object('OID', c.oid::bigint, 'SQLName', format('%I.%I', n.nspn
 	'Unreadable', NOT has_schema_privilege(n.oid, 'USAGE'), 'RowSecurity', row_security_active(c.oid),
 	'Membership', coalesce(member.oid, (SELECT min(oid::bigint) FROM pg_publication_namespace
 		WHERE pnpubid = p.oid AND pnnspid = c.relnamespace), p.oid::bigint),
-	'Attachment', CASE WHEN member.direct IS NOT TRUE THEN left(encode(sha256(concat_ws('/', c.relfilenode,
-		(SELECT string_agg(xmin::text, ',' ORDER BY inhrelid) FROM pg_inherits WHERE inhrelid = ANY (lineage) AND c.relispartition),
-		(SELECT string_agg(xmin::text, ',' ORDER BY objid) FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = ANY (lineage)
-			AND refclassid = 'pg_namespace'::regclass AND member.oid IS NULL AND NOT p.puballtables))::bytea), 'hex'), 8) END,
+	'AddedAlone', coalesce((SELECT cmin::text FROM pg_publication_rel WHERE oid = member.oid::oid),
+		(SELECT cmin::text FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = c.relnamespace)) = '0',
+	'Attachment', CASE WHEN member.direct IS NOT TRUE THEN left(encode(sha256((c.relfilenode::text || links)::bytea), 'hex'), 8) END,
+	'Filter', left(encode(sha256(convert_to(regexp_replace(own.prqual::text, ':(location|list_start|list_end) -?[0-9]+', '', 'g'),
+		'UTF8')), 'hex'), 8),
+	'Links', links, 'Lineage', lineage::bigint[], 'Parts', (` + partsQuery + `),
+	'Routing', (SELECT json_agg(coalesce(attname, '') ORDER BY attname) FROM pg_partitioned_table CROSS JOIN unnest(partattrs::int2[]) k
+		LEFT JOIN pg_attribute ON attrelid = partrelid AND attnum = k WHERE partrelid = ANY (lineage) AND partrelid <> c.oid),
+	'Attributes', (SELECT json_build_object('w', c.relnatts, 'd', json_agg(attnum ORDER BY attnum) FILTER (WHERE attisdropped),
+		'v', sum(xmin::text::bigint) % 4294967296) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0),
 	'Partitions', CASE c.relkind WHEN 'p' THEN left(leaves.hash, 8) END, 'Tree', tree::bigint[],
 	'Files', CASE c.relkind WHEN 'p' THEN leaves.files END, 'NotFull', leaves.not_full,
-	'Obstacles', CASE WHEN leaves.not_full IS NOT NULL THEN (` + obstaclesQuery + `) END)::text
+	'Obstacles', CASE WHEN leaves.not_full IS NOT NULL OR leaves.unlogged THEN (` + obstaclesQuery + `) END)::text
 FROM p, (SELECT oid, bool_or(through_parent) AS through_parent FROM included GROUP BY oid) published
 JOIN pg_class c ON c.oid = published.oid JOIN pg_namespace n ON n.oid = c.relnamespace,
 LATERAL (SELECT c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)),
@@ -47,10 +53,16 @@ LATERAL (SELECT rn.nspname AS namespace, r.relname FROM pg_class r JOIN pg_names
 	WHERE r.oid = root OFFSET 0) named,
 LATERAL (SELECT min(oid::bigint) AS oid, bool_or(prrelid = c.oid) AS direct
 	FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = ANY (lineage)) member,
+LATERAL (SELECT concat_ws('/', '',
+	(SELECT string_agg(xmin::text, ',' ORDER BY inhrelid) FROM pg_inherits WHERE inhrelid = ANY (lineage) AND c.relispartition),
+	(SELECT string_agg(xmin::text, ',' ORDER BY objid) FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = ANY (lineage)
+		AND refclassid = 'pg_namespace'::regclass AND member.oid IS NULL AND NOT p.puballtables)) OFFSET 0) linked(links),
 LATERAL (SELECT r.* FROM (SELECT) one LEFT JOIN pg_publication_rel r ON r.prrelid = c.oid AND r.prpubid = p.oid
 	AND c.relnamespace <> ALL (p.schemas) OFFSET 0) own,
 LATERAL (SELECT json_agg(json_build_object('Name', attname, 'Type', atttypid::bigint, 'Number', attnum, 'Modifier', atttypmod,
 			'Collation', attcollation::bigint, 'Large', attstorage <> 'p',
+			'Filled', CASE c.relkind WHEN 'p' THEN attname = ANY (ARRAY(SELECT m.attname FROM pg_attribute m
+				WHERE m.attrelid = ANY (tree) AND m.atthasmissing)) ELSE atthasmissing END,
 			'Unreadable', NOT has_column_privilege(c.oid, attnum, 'SELECT')) ORDER BY attnum) AS list,
 		sum(xmin::text::bigint) % 4294967296 AS altered
 	FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND CASE WHEN own.prattrs IS NULL
@@ -58,11 +70,29 @@ LATERAL (SELECT json_agg(json_build_object('Name', attname, 'Type', atttypid::bi
 		ELSE attnum = ANY (own.prattrs::int2[]) AND (attgenerated = '' OR $2) END) cols,
 LATERAL (SELECT encode(sha256(string_agg(concat_ws('/', l.oid, l.relfilenode,
 			(SELECT max(xmin::text) FROM pg_inherits WHERE inhrelid = l.oid)), ',' ORDER BY l.oid)::bytea), 'hex') AS hash,
-		json_agg(ARRAY[l.oid, l.relfilenode]::bigint[] ORDER BY l.oid) AS files,
+		json_agg(ARRAY[l.oid, l.relfilenode]::bigint[] ORDER BY l.oid) AS files, bool_or(l.relpersistence <> 'p') AS unlogged,
 		array_agg(l.oid::regclass::text ORDER BY l.oid) FILTER (WHERE l.reltoastrelid <> 0 AND l.relreplident <> 'f') AS not_full
 	FROM pg_class l WHERE l.relkind = 'r' AND l.oid = ANY (tree)) leaves
-WHERE c.relpersistence = 'p' AND CASE WHEN p.pubviaroot THEN c.relkind IN ('r', 'p') AND NOT through_parent ELSE c.relkind = 'r' END
+WHERE CASE WHEN through_parent THEN c.relkind IN ('r', 'f') AND NOT p.pubviaroot
+	ELSE c.relpersistence = 'p' AND (c.relkind = 'r' OR c.relkind = 'p' AND p.pubviaroot) END
 ORDER BY c.oid`
+
+// partsQuery returns the parts of table c. Truncated and Original can be wrongly false, which causes a copy.
+//
+// Truncated: files are numbered by the OID counter. TRUNCATE numbers those of the TOAST table and the indexes directly after the
+// table's. A rewrite creates a temporary table instead, whose row type and array type take the next two numbers.
+//
+// Original: ATTACH PARTITION updates all columns except the system columns, so none still dates from the same command as those.
+const partsQuery = `
+SELECT json_agg(json_build_object('OID', l.oid::bigint, 'SQLName', l.oid::regclass::text, 'File', l.relfilenode::bigint,
+	'Link', (SELECT max(xmin::text::bigint) FROM pg_inherits WHERE inhrelid = l.oid),
+	'Unlogged', l.relkind = 'r' AND l.relpersistence <> 'p', 'Foreign', l.relkind = 'f', 'Full', l.relreplident = 'f',
+	'Truncated', l.relfilenode <> l.oid AND EXISTS (SELECT FROM pg_class x WHERE x.relfilenode::bigint - l.relfilenode::bigint IN (1, 2)
+		AND x.oid = ANY (l.reltoastrelid || ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = l.oid))),
+	'Original', l.oid <> c.oid AND l.relfilenode IN (0, l.oid) AND EXISTS (SELECT FROM pg_attribute a, pg_attribute s
+		WHERE a.attrelid = l.oid AND a.attnum > 0 AND a.attinhcount > 0 AND s.attrelid = l.oid AND s.attnum = -1
+		AND a.xmin = s.xmin AND a.cmin = s.cmin OFFSET 0)) ORDER BY l.oid)
+FROM pg_class l WHERE l.oid = ANY (tree) AND (l.oid <> c.oid OR c.relkind <> 'p')`
 
 // reparentedQuery returns table.Reparented. ATTACH and DETACH PARTITION update all columns of the table that they name, but not those of
 // its partitions. The first transaction of DETACH PARTITION CONCURRENTLY updates only pg_inherits.
@@ -73,10 +103,14 @@ SELECT xid::text::bigint FROM (
 	UNION ALL SELECT xmin FROM pg_inherits WHERE inhrelid = ANY (lineage) AND inhdetachpending) moves(xid)
 ORDER BY age(xid) LIMIT 1`
 
-// indexesQuery returns the indexes by which table c can be keyed, with the preferred one first.
+// indexesQuery returns the indexes by which table c can be keyed, with the preferred one first. A key WITHOUT OVERLAPS has a GiST
+// index, whose operator class does not sort, so the type's default one takes its place.
 const indexesQuery = `
 SELECT json_agg(json_build_object('Deferrable', NOT i.indimmediate, 'Columns', (
-	SELECT json_agg(json_build_object('Name', a.attname, 'Number', a.attnum, 'Operators', o.opcnamespace::regnamespace::text,
+	SELECT json_agg(json_build_object('Name', a.attname, 'Number', a.attnum, 'Altered', a.xmin::text::bigint,
+		'Operators', CASE WHEN NOT i.indisexclusion THEN o.opcnamespace::regnamespace::text ELSE coalesce((
+			SELECT d.opcnamespace::regnamespace::text FROM pg_opclass d JOIN pg_am m ON m.oid = d.opcmethod
+			WHERE m.amname = 'btree' AND d.opcdefault AND d.opcintype = base), 'pg_catalog') END,
 		'Type', format_type(base, modifier), 'BaseType', base::bigint, 'Modifier', modifier,
 		'Labels', (SELECT json_agg(enumlabel ORDER BY e.oid) FROM pg_enum e WHERE enumtypid = base),
 		'Collation', ' COLLATE ' || nullif(i.indcollation[k], 0)::regcollation::text) ORDER BY k)

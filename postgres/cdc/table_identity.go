@@ -52,3 +52,12 @@ func (t *table) toastRemedy() string {
 	return fmt.Sprintf("publish the table without its large columns (%s), or %s, and only then %s",
 		strings.Join(t.omissibleColumns(), ", "), strings.Join(conditions, ", "), run)
 }
+
+// setLogged returns the statement that makes a partition logged, after a space. The obstacles apply to it only from then on.
+func (t *table) setLogged(p part) string {
+	hasObstacles := t.Obstacles.needChoice() || len(t.Obstacles.Ungenerated) > 0
+	if p.Full && hasObstacles {
+		return " ALTER TABLE " + p.SQLName + " REPLICA IDENTITY DEFAULT, SET LOGGED;"
+	}
+	return " ALTER TABLE " + p.SQLName + " SET LOGGED;"
+}

@@ -18,7 +18,8 @@ type keyColumn struct {
 	Number    int
 	Type      string // SQL
 	Collation string // a COLLATE clause, if the type has one
-	Operators string // the schema of the index's comparison operators
+	Operators string // the schema of the operators that sort it
+	Altered   uint32 // the last transaction that altered it
 
 	BaseType uint32 // OID of Type
 	Modifier int32
@@ -37,6 +38,14 @@ func (i index) numbers() (numbers []int) {
 		numbers = append(numbers, k.Number)
 	}
 	return numbers
+}
+
+// altered changes when a column of the index is altered in any way.
+func (i index) altered() (sum uint32) {
+	for _, k := range i.Columns {
+		sum += k.Altered
+	}
+	return sum
 }
 
 // chooseKey sets t.key to the replica identity index, or else the primary key. With REPLICA IDENTITY FULL, the log has the old values

@@ -13,6 +13,7 @@ func TestKeyTypeThatIsChangedAndChangedBack(t *testing.T) {
 	p.exec("ALTER TABLE t ALTER id TYPE numeric(10, 2)", "DELETE FROM t")
 	p.expectProblem("key column id")
 	p.exec("ALTER TABLE t ALTER id TYPE int")
+	p.acceptDrift(p.expectProblem("was rewritten"))
 	p.expectProblem("had another type", "map the table to a new topic")
 	p.expect()
 	mapToNewTopic(p)
@@ -41,6 +42,7 @@ func TestReplacedKeyColumnAfterARenameOfAQuietTable(t *testing.T) {
 		"ALTER TABLE t DROP CONSTRAINT t_pkey; ALTER TABLE t RENAME id TO old; ALTER TABLE t RENAME wide TO id; "+
 			"ALTER TABLE t ADD PRIMARY KEY (id)",
 		"DELETE FROM t")
+	p.acceptDrift(p.expectProblem("was replaced"))
 	require.NoError(t, p.catchUp())
 	require.Empty(t, p.problems)
 	require.Equal(t, []string{`t update 1 {"id":1,"wide":1}`, "t delete 1"}, p.take())
@@ -75,4 +77,19 @@ func TestCopyResumesAfterAKeyWithAnEnum(t *testing.T) {
 	}
 	require.Len(t, keys, 30)
 	require.Len(t, p.records, 30)
+}
+
+func TestCopyResumesAfterAKeyWithoutOverlaps(t *testing.T) {
+	p := captureTables(t)
+	if !p.isAtLeast(postgres18) {
+		return // see TestOnPostgreSQL18
+	}
+	p.exec("CREATE EXTENSION btree_gist", "CREATE TABLE t (id int, during int4range, PRIMARY KEY (id, during WITHOUT OVERLAPS))",
+		"INSERT INTO t SELECT n % 3, int4range(n, n + 1) FROM generate_series(1, 12) n", publishT)
+	p.source.batchRecords = 5
+	p.untilRecords(5)
+	p.crash()
+	p.exec("DELETE FROM t WHERE lower(during) IN (3, 11)")
+	p.expectEqual()
+	require.Len(t, p.records, 12, "eleven rows and one tombstone")
 }

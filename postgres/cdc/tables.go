@@ -13,9 +13,13 @@ type tablesFeed struct {
 	types    typeCatalog
 	debezium *debeziumEncoder // nil unless that is the format
 
+	upgrading bool // the position has come in an earlier format, and was not inspected yet
+
 	published publication
 	tables    map[uint32]*table   // those of published that have a topic, and have left their former one; by OID
 	logged    map[uint32]*version // the latest Relation message of each table
+	described *version            // the latest of all, until the next change
+	relatives map[uint32][]*table // the tables by the OIDs of their ancestors and partitions
 	untracked map[uint32]*untrackedTable
 	warned    map[[2]string]bool // see warnOnce
 
@@ -46,7 +50,12 @@ func (f *tablesFeed) open(ctx context.Context) error {
 	if f.pos.Outbox != nil {
 		return stop("the position in Kafka belongs to cdc.Outbox; give each source its own Config.ID and slot")
 	}
-	if f.pos.Format = tablesFormat; f.pos.Tables == nil {
+	f.upgrading = f.pos.Format != 0 && f.pos.Format < tablesFormat
+	if f.upgrading {
+		f.pos.Truncates = f.options.Debezium != nil
+	}
+	f.pos.Format = tablesFormat
+	if f.pos.Tables == nil {
 		f.pos.Tables = map[uint32]*tableState{}
 	}
 	f.types = typeCatalog{f.conn, f.options.Debezium, map[uint32]*valueType{}}

@@ -15,13 +15,20 @@ type version struct {
 	since  uint32 // the transaction in which the server described it
 	name   *tableName
 	format *rowFormat // nil until a change needs it
+
+	expires lsn    // the commit from which the format must be prepared again, because it may withhold too much
+	next    uint32 // the relation that the server described next; see checkPartition
 }
 
 func (f *tablesFeed) describe(txn *transaction, r *relation) {
 	if f.published.byOID[r.oid] == nil && !f.inspectedAfter(txn) {
 		f.inspectSoon()
 	}
-	f.logged[r.oid] = &version{relation: r, since: txn.xid, name: newTableName(r.schema, r.name)}
+	if f.described != nil && f.described.since == txn.xid {
+		f.described.next = r.oid
+	}
+	f.described = &version{relation: r, since: txn.xid, name: newTableName(r.schema, r.name)}
+	f.logged[r.oid] = f.described
 }
 
 // discardFormat makes the next change of a table prepare its format again.
@@ -32,7 +39,8 @@ func (f *tablesFeed) discardFormat(oid uint32) {
 }
 
 func (f *tablesFeed) apply(ctx context.Context, txn *transaction, c *change) error {
-	if f.applying = txn.commit; c.kind == truncateMessage {
+	f.applying, f.described = txn.commit, nil
+	if c.kind == truncateMessage {
 		return f.truncate(ctx, txn, c)
 	}
 	state, v := f.pos.Tables[c.oid], f.logged[c.oid]
@@ -42,12 +50,23 @@ func (f *tablesFeed) apply(ctx context.Context, txn *transaction, c *change) err
 	if state == nil && f.untracked[c.oid] == nil {
 		f.untracked[c.oid] = &untrackedTable{name: v.relation.name, first: *txn}
 	}
-	if state == nil || !f.lacks(state.Topic, c) || state.hasLeft(txn, v) {
+	if state == nil {
+		f.checkRelatives(txn, c.oid, c)
+		return nil
+	}
+	partition := v.next
+	v.next = 0
+	if !f.lacks(state.Topic, c) || state.hasLeft(txn, v) {
 		return nil
 	}
 	if state.Copy != copied {
 		if f.noteWriter(c.oid, txn); !f.pos.followsLog(c.oid) && !f.snapshot.misses(c.oid, txn) {
 			return nil
+		}
+	}
+	if partition != 0 {
+		if err := f.checkPartition(ctx, txn, f.tables[c.oid], partition); err != nil {
+			return err
 		}
 	}
 	switch err := f.applyRow(ctx, txn, c, state, v); {
@@ -80,7 +99,7 @@ func (v *version) fits(t tuple, required bool) bool {
 
 // applyRow writes an insert, an update or a delete. A stopError concerns only its table.
 func (f *tablesFeed) applyRow(ctx context.Context, txn *transaction, c *change, state *tableState, v *version) error {
-	if v.format == nil {
+	if v.format == nil || txn.commit >= v.expires {
 		if err := f.prepare(ctx, txn, v, state); err != nil {
 			return err
 		}
@@ -133,20 +152,13 @@ func (f *tablesFeed) applyEvent(oid uint32, state *tableState, from *origin, e *
 
 // prepare sets v.format.
 func (f *tablesFeed) prepare(ctx context.Context, txn *transaction, v *version, state *tableState) (err error) {
+	v.format = nil
 	current := f.tables[v.oid]
 	if current != nil {
 		if err := f.confirmDefinition(ctx, txn, current); err != nil {
 			return err
 		}
 		v.name = newTableName(current.Namespace, current.Name)
-		// The inspections miss a change of the columns that is undone between two of them.
-		if !sameColumns(v.columns, current.Columns) {
-			f.warnOnce(current.SQLName, columnsChanged, "table", current.SQLName, "topic", state.Topic)
-		}
-	} else if state.Root != 0 && state.MovedBy == 0 {
-		f.warnOnce(v.relation.name, "writing the last changes of a partition that has left the publication; if it was still published "+
-			"after a DETACH, they can replace rows of other partitions, so map the table to a new topic in that case",
-			"table", v.relation.name, "topic", state.Topic)
 	}
 	key := v.findKey(state, current)
 	if key != nil && current != nil {
@@ -162,7 +174,7 @@ func (f *tablesFeed) prepare(ctx context.Context, txn *transaction, v *version, 
 		state.Key = current.key.names()
 		f.pos.tablesChanged()
 	}
-	if err := f.markLogged(v, current); err != nil {
+	if err := f.withhold(txn, v, key, current); err != nil {
 		return err
 	}
 	v.format, err = f.types.newFormat(ctx, v.columns, key, state.KeyFields)

@@ -14,7 +14,7 @@ import (
 // Columns are excluded by name, and usually because they are confidential, so no migration may publish one. The rule is that an entry of
 // Options.ExcludeColumns holds on to each column that it has ever matched, and to that column in all partitions and children. The position
 // identifies them by OID and attnum, which survive renames and DETACH PARTITION, whether or not the table is being captured.
-// The log has no attnums, so markLogged cannot tell a renamed and dropped column from a later one with its name and index.
+// The log has no attnums; see column_layout.go.
 
 // exclusion is an excluded column of one table.
 type exclusion struct {
@@ -55,15 +55,19 @@ func (f *tablesFeed) readExclusions(ctx context.Context, p *publication) error {
 					found[oid][i].Names, exists = names[max(0, len(names)-maxExclusionNames):], true
 				}
 			}
-			if old.Dropped == 0 {
+			t := p.byOID[oid]
+			isCurrent := t != nil && t.hasColumn(old.Number) // it can have been dropped after p was read
+			if old.Dropped == 0 && !isCurrent {
 				old.Dropped = p.readAt + 1
 			}
-			if !exists && slices.Contains(f.options.ExcludeColumns, old.Entry) && f.pos.retained() < old.Dropped {
+			isInLog := isCurrent || f.pos.retained() < old.Dropped
+			if !exists && slices.Contains(f.options.ExcludeColumns, old.Entry) && isInLog {
 				found[oid] = append(found[oid], old)
 			}
 		}
 	}
 	f.pos.Excluded = found
+	f.updateLayouts(p)
 	for i, t := range p.tables {
 		if isStale := func(c column) bool { return c.excluded != f.isExcluded(t.OID, c.Number) }; slices.ContainsFunc(t.Columns, isStale) {
 			t = new(*t) // a copy may be reading the old one
@@ -131,7 +135,7 @@ func (f *tablesFeed) checkEntries(p *publication) error {
 	matched := map[string]bool{}
 	for oid, known := range f.pos.Excluded {
 		for _, e := range known {
-			if t := p.byOID[oid]; t != nil && slices.ContainsFunc(t.Columns, func(c column) bool { return c.Number == e.Number }) {
+			if t := p.byOID[oid]; t != nil && t.hasColumn(e.Number) {
 				matched[e.Entry] = true
 			}
 		}
@@ -145,61 +149,4 @@ func (f *tablesFeed) checkEntries(p *publication) error {
 		f.warnOnce(list, "the publication does not include some excluded columns", "columns", list)
 	}
 	return nil
-}
-
-// markLogged sets column.excluded in a definition from the log. current is nil if the table has left its topic.
-func (f *tablesFeed) markLogged(v *version, current *table) error {
-	var now []column
-	if current != nil {
-		now = current.Columns
-	}
-	if sameColumns(v.columns, now) {
-		for i, c := range now {
-			v.columns[i].excluded = c.excluded
-		}
-		return nil
-	}
-	listed := f.listedNames()
-	for i, c := range v.columns { // no inspection may have seen a column that has gone since
-		v.columns[i].excluded = slices.Contains(listed, c.Name) && findColumns(now, []string{c.Name}) == nil
-	}
-	for _, e := range f.pos.Excluded[v.oid] {
-		indexes, isCertain := e.locate(v.columns, now)
-		if !isCertain && current == nil {
-			return stop("the log lacks the excluded column %s, which may have had another name", e.Entry)
-		}
-		for _, i := range indexes {
-			if v.columns[i].excluded = true; !isCertain {
-				f.warnOnce(current.SQLName+v.columns[i].Name, "earlier changes omit a column, because it may be an excluded one under another "+
-					"name", "table", current.SQLName, "column", v.columns[i].Name, "topic", current.topic)
-			}
-		}
-	}
-	return nil
-}
-
-// locate returns the indexes of the columns in the log that can be e. now has the table's current columns.
-//
-// As in relation.locate, a column's index is between its current one and attnum - 1. If that leaves several, a known name decides.
-// Otherwise all of them count that do not have the name and a possible index of another current column.
-func (e exclusion) locate(logged, now []column) (indexes []int, isCertain bool) {
-	logged = logged[:min(e.Number, len(logged))]
-	first := len(slices.DeleteFunc(slices.Clone(now), func(c column) bool { return c.Number >= e.Number }))
-	var named []int
-	for i, c := range logged {
-		if slices.Contains(e.Names, c.Name) {
-			named = append(named, i)
-		}
-		other := slices.IndexFunc(now, func(o column) bool { return o.Name == c.Name && !o.excluded })
-		if i >= first && (other < 0 || i < other || i >= now[other].Number) {
-			indexes = append(indexes, i)
-		}
-	}
-	if first == e.Number-1 && e.Dropped == 0 { // it has had only one index
-		return append(named, indexes...), true
-	}
-	if len(named) > 0 {
-		return named, true
-	}
-	return indexes, len(indexes) == 0
 }

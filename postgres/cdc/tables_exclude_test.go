@@ -49,7 +49,8 @@ func TestRenameDoesNotPublishAnExcludedColumn(t *testing.T) {
 	p.exec("ALTER TABLE t RENAME TO people")
 	p.expect(`people snapshot 1 {"id":1}`)
 	p.exec("INSERT INTO people VALUES (4, 7)")
-	p.with(excluding()).expect(`people insert 4 {"id":4,"tax_id":7}`)
+	p.with(excluding()).expect(`people insert 4 {"id":4,"tax_id":7}`,
+		`people snapshot 1 {"id":1,"tax_id":7}`, `people snapshot 4 {"id":4,"tax_id":7}`)
 }
 
 func TestNewPartitionKeepsTheExclusionInDebeziumsFormat(t *testing.T) {
@@ -76,7 +77,7 @@ func TestExcludedColumnThatIsRenamedAndThenDropped(t *testing.T) {
 	p.expect(`t snapshot 1 {"id":1,"n":0}`)
 	p.crash()
 	p.exec("ALTER TABLE t RENAME secret TO deprecated", "UPDATE t SET n = 1", "ALTER TABLE t DROP deprecated", "UPDATE t SET n = 2")
-	p.expect(`t update 1 {"id":1,"n":1}`, `t update 1 {"id":1,"n":2}`)
+	p.expect(`t update 1 {"id":1,"n":1}`, `t update 1 {"id":1,"n":2}`, `t snapshot 1 {"id":1,"n":2}`)
 	p.exec("UPDATE t SET n = 3")
 	p.expect(`t update 1 {"id":1,"n":3}`)
 	p.expect()
@@ -115,6 +116,7 @@ func TestDetachedPartitionKeepsTheExclusion(t *testing.T) {
 		"CREATE PUBLICATION pub FOR ALL TABLES").with(excluding("public.t.secret"))
 	p.expect()
 	p.exec("ALTER TABLE t DETACH PARTITION t1")
+	p.acceptDrift(p.expectProblem("topic t may differ"))
 	p.expect()
 	p.exec("INSERT INTO t VALUES (11, 4242, 0)", "INSERT INTO t1 VALUES (1, 4242, 0)")
 	p.expect(`t insert 11 {"id":11,"n":0}`, `t1 insert 1 {"id":1,"n":0}`)
@@ -125,7 +127,7 @@ func TestAddingAnExcludedColumnKeepsTheOtherValues(t *testing.T) {
 	p.expect()
 	p.with(excluding("public.t.secret"))
 	p.exec("INSERT INTO t VALUES (1, 5)", "ALTER TABLE t ADD secret int; ALTER TABLE t RENAME amount TO cents")
-	p.expect(`t insert 1 {"id":1,"amount":5}`)
+	p.expect(`t insert 1 {"id":1,"amount":5}`, `t snapshot 1 {"id":1,"cents":5}`)
 }
 
 func TestPartitionWithAnotherColumnOrder(t *testing.T) {
@@ -152,4 +154,37 @@ func TestExcludedPartOfAKey(t *testing.T) {
 	p.exec("UPDATE t SET n = 1", "DELETE FROM t")
 	require.Equal(t, []string{`t {"plan":1,"site":2} u null {"plan":1,"n":1}`, `t {"plan":1,"site":2} d {"plan":1,"n":null} null`,
 		`t {"plan":1,"site":2}`}, p.events())
+}
+
+func TestColumnThatMayBeExcludedIsWithheld(t *testing.T) {
+	const insert, row = ";INSERT INTO t (id) VALUES (1);", `{"id":%d,"n":7}`
+	for name, c := range map[string]struct{ columns, migration string }{
+		"successor with its name and index": {"secret int DEFAULT 4242",
+			"ALTER TABLE t RENAME secret TO n" + insert + "ALTER TABLE t DROP n, ADD n int DEFAULT 7"},
+		"neighbor with its name": {"junk int, secret int DEFAULT 4242, n int DEFAULT 7",
+			"ALTER TABLE t DROP junk; ALTER TABLE t RENAME secret TO x; ALTER TABLE t RENAME n TO secret" + insert +
+				"ALTER TABLE t RENAME secret TO n"},
+		"column list": {"n int DEFAULT 7, secret int DEFAULT 4242",
+			"ALTER PUBLICATION pub SET TABLE t (id, secret); ALTER TABLE t RENAME secret TO x" + insert +
+				"ALTER TABLE t RENAME x TO secret; ALTER PUBLICATION pub SET TABLE t"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := captured(t, "CREATE TABLE t (id int PRIMARY KEY, "+c.columns+");"+publishT, excluding("public.t.secret"))
+			p.exec(c.migration, "INSERT INTO t (id) VALUES (2)")
+			require.ElementsMatch(t, []string{fmt.Sprintf(row, 1), fmt.Sprintf(row, 2)}, p.compactedRows())
+			require.NotContains(t, fmt.Sprint(p.take()), "4242")
+			p.exec("INSERT INTO t (id) VALUES (3)")
+			p.expect("t insert 3 " + fmt.Sprintf(row, 3))
+		})
+	}
+}
+
+func TestExcludedColumnWithTheNameOfTheKey(t *testing.T) {
+	const swap = "ALTER TABLE t RENAME id TO x; ALTER TABLE t RENAME secret TO id; ALTER TABLE t RENAME x TO secret"
+	p := captured(t, "CREATE TABLE t (secret int, id int PRIMARY KEY); ALTER TABLE t REPLICA IDENTITY FULL;"+publishT,
+		excluding("public.t.secret"))
+	p.exec(swap, "INSERT INTO t VALUES (4242, 1)", swap)
+	p.expectStop("may have been an excluded column")
+	mapToNewTopic(p)
+	p.expect(`new snapshot 1 {"id":1}`)
 }

@@ -26,9 +26,8 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 		return err
 	}
 	f.chooseTopics(published)
-	f.reportMoves()
+	f.noteDepartures()
 	f.reportUntracked()
-	f.reportSharedTopics()
 	if f.retireTables() {
 		if err := f.flushLog(ctx, published.readAt); err != nil {
 			return err
@@ -39,10 +38,16 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 		if f.tables[t.OID] == nil || f.problems[t.OID] != nil {
 			continue
 		}
-		if err := f.track(t); err != nil {
+		if err := f.track(ctx, t); err != nil {
 			f.problems[t.OID] = err
 		}
 	}
+	if f.conn.IsClosed() { // the callers of testFirstRow tolerate its errors
+		return errors.New("the connection was lost during an inspection of the tables")
+	}
+	f.checkSharedTopics()
+	f.reviewDrifts()
+	f.upgrading = false
 	f.pos.tablesChanged()
 	if err := f.limitTables(); err != nil {
 		return err
@@ -61,9 +66,20 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 // chooseTopics applies the options to a new definition of the publication.
 func (f *tablesFeed) chooseTopics(published publication) {
 	f.published, f.tables, f.problems = published, map[uint32]*table{}, map[uint32]error{}
+	f.relatives = map[uint32][]*table{}
 	for _, t := range published.tables {
-		if t.topic = f.options.topic(t.Name); t.topic != "" {
-			f.tables[t.OID] = t
+		t.topic = f.options.topic(t.Name)
+		if !t.Partitioned && t.Parts[0].bypassesLog() && f.options.acceptsDrift(t.topic, endOfLog) {
+			t.topic = ""
+		}
+		if t.topic == "" {
+			continue
+		}
+		f.tables[t.OID] = t
+		for _, oid := range slices.Concat(t.Lineage, t.Tree) {
+			if oid != t.OID {
+				f.relatives[oid] = append(f.relatives[oid], t)
+			}
 		}
 	}
 }
@@ -98,45 +114,6 @@ func (f *tablesFeed) warnOnce(subject, message string, args ...any) {
 	if key := [2]string{subject, message}; !f.warned[key] {
 		f.warned[key] = true
 		f.log.Warn(message, args...)
-	}
-}
-
-// reportMoves warns about rows that a table leaves behind in a topic.
-func (f *tablesFeed) reportMoves() {
-	vacated := map[string]bool{}
-	for oid, state := range f.pos.Tables {
-		t := f.tables[oid]
-		if !f.pos.followsLog(oid) || state.Removed != 0 || t != nil && t.topic == state.Topic {
-			continue
-		}
-		if vacated[state.Topic] = true; state.isKeyless() {
-			f.log.Warn("a table without a key has left its topic, which keeps its rows; if it returns, it is copied again, so give it a new "+
-				"topic then", "oid", oid, "topic", state.Topic)
-		} else if t == nil {
-			f.log.Warn("a table or partition was dropped, detached or excluded; its rows stay in the topic", "oid", oid, "topic", state.Topic)
-		} else {
-			f.log.Warn("a table has moved to another topic; the old topic keeps its rows, and may lack its last changes",
-				"table", t.SQLName, "old_topic", state.Topic, "topic", t.topic)
-		}
-	}
-	for oid, t := range f.tables {
-		if state := f.pos.Tables[oid]; vacated[t.topic] && (state == nil || state.Topic != t.topic) {
-			f.log.Warn("a table will be copied into a topic that holds the rows of another table; keys that only the other table had "+
-				"stay in the topic", "table", t.SQLName, "topic", t.topic)
-		}
-	}
-}
-
-// reportSharedTopics warns about tables whose keys can collide. Only the user can know that they do not.
-func (f *tablesFeed) reportSharedTopics() {
-	first := map[string]*table{}
-	for _, t := range f.published.tables {
-		if other := first[t.topic]; other == nil {
-			first[t.topic] = t
-		} else if t.topic != "" && other.Name != t.Name && len(t.Indexes) > 0 {
-			f.warnOnce(t.topic, "several tables have one topic, in which rows with the same key replace each other; unless their keys "+
-				"differ, map each table to a new topic", "topic", t.topic, "table", t.Name, "other_table", other.Name)
-		}
 	}
 }
 
@@ -206,13 +183,13 @@ func (f *tablesFeed) chooseKeys() {
 }
 
 // track updates the state of a published table. It returns an error if the table cannot be captured as it is.
-func (f *tablesFeed) track(t *table) error {
+func (f *tablesFeed) track(ctx context.Context, t *table) error {
 	isNew := !f.pos.followsLog(t.OID)
 	if isNew {
 		f.pos.forget(t.OID)
 		f.discardFormat(t.OID) // the key may differ
 	}
-	if err := cmp.Or(t.checkKey(slices.Contains(f.options.Keyless, t.Name)), f.checkIdentity(t, isNew)); err != nil {
+	if err := cmp.Or(f.checkLogged(t), t.checkKey(slices.Contains(f.options.Keyless, t.Name)), f.checkIdentity(t, isNew)); err != nil {
 		return err
 	}
 	state := f.pos.Tables[t.OID]
@@ -225,11 +202,16 @@ func (f *tablesFeed) track(t *table) error {
 	} else if err := cmp.Or(f.compareKey(t, state), f.checkScan(t)); err != nil {
 		return err
 	} else {
-		f.compareRows(t, state)
+		f.compareRows(ctx, t, state)
 	}
 	state.KeyNumbers, state.KeyForms, state.Removed, state.MovedBy = t.key.numbers(), t.keyForms(), 0, 0
 	state.Membership, state.Attachment, state.Partitions, state.Root = t.Membership, t.Attachment, t.Partitions, t.Root
 	state.Shape, state.File, state.Altered, state.Labels = t.shape(), t.File, t.Altered, f.published.labelForms(t)
+	state.Width, state.Values = t.Attributes.Width, t.valueForms(t.Attributes.Width)
+	state.KeyAltered, state.Filter = t.key.altered(), t.Filter
+	if t.Partitioned {
+		state.Parts = statesOf(t.Parts)
+	}
 	if state.Encoding, state.Renamed = t.encoding(f.options.Debezium), nil; !slices.Equal(state.Key, t.key.names()) {
 		state.Renamed = t.key.names()
 	}
@@ -269,43 +251,10 @@ func (f *tablesFeed) compareKey(t *table, state *tableState) error {
 			"map the table to a new topic",
 		), t.SQLName, cmp.Or(encoding, own), t.topic, cmp.Or(state.Encoding, own))
 	}
-	if replaced { // the usual way to widen a key without a long lock
-		f.log.Warn("a key column was replaced by another of the same name; unless it has the same values, map the table to a new topic",
-			"table", t.SQLName, "topic", t.topic)
+	if replaced {
+		f.noteDrift(t.topic, "a key column of table %s was replaced by another of the same name, which may have other values", t.SQLName)
 	}
 	return nil
-}
-
-const columnsChanged = "the columns of a table have changed, but its records keep their form and values until their rows change; " +
-	"to write them all again, publish the table again, or map it to a new topic"
-
-// compareRows handles what has changed a table's rows without a trace in the log.
-func (f *tablesFeed) compareRows(t *table, state *tableState) {
-	reshaped := state.Shape != 0 && state.Shape != t.shape()
-	republished := state.Membership != t.Membership || state.Attachment != t.Attachment || state.Removed != 0
-	relabeled := f.published.isRelabeled(t, state.Labels)
-	switch {
-	case t.isKeyless() && (republished || reshaped || relabeled):
-		f.log.Warn("a table without a key was rewritten, altered or published again; it is not copied again, so its records keep their "+
-			"form, and the topic lacks any rows that were inserted while it was not published", "table", t.SQLName, "topic", t.topic)
-	case t.isKeyless():
-	case republished:
-		f.log.Warn("a table was rewritten, or published again, and will be copied again; rows that were deleted while it was "+
-			"not published, or that a new row filter excludes, stay in the topic", "table", t.SQLName, "topic", t.topic)
-		f.copyAgain(t.OID)
-	case relabeled:
-		f.log.Warn(labelRenamed, "table", t.SQLName, "topic", t.topic)
-		f.copyAgain(t.OID)
-	case reshaped || state.File != t.File && state.Altered != t.Altered && state.Shape != 0:
-		f.log.Warn(columnsChanged, "table", t.SQLName, "topic", t.topic)
-		if f.pos.Cursors[t.OID] != nil { // the order of the keys may differ
-			f.copyAgain(t.OID)
-		}
-	}
-	if state.Partitions != t.Partitions {
-		f.log.Warn("the partitions of a table have changed; with publish_via_partition_root, the log lacks rows that were attached, "+
-			"detached, dropped or truncated with a partition, or written while it was detached or unlogged", "table", t.SQLName, "topic", t.topic)
-	}
 }
 
 // maxDropped is the number of dropped tables or types that a session remembers.

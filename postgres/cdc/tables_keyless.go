@@ -3,6 +3,7 @@ package cdc
 import (
 	"fmt"
 	"hash/crc32"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,6 +69,9 @@ func (f *tablesFeed) checkScan(t *table) error {
 	case cursor[cursorUpdated] != "" && !f.snapshot.has(t.OID):
 		return stop("table %s, which has no key, was updated during a copy that was interrupted, so the rest of the copy would lack the "+
 			"updated rows; map the table to a new topic", t.SQLName)
+	case f.published.seen.xmax > math.MaxUint32 && !f.snapshot.has(t.OID) && !f.options.acceptsDrift(t.topic, 0):
+		f.noteDrift(t.topic, "the copy of table %s, which has no key, was interrupted, and would repeat rows that were inserted since",
+			t.SQLName)
 	}
 	return nil
 }

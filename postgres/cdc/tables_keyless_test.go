@@ -140,8 +140,8 @@ func TestTableWithoutAKeyThatReturnsNeedsANewTopic(t *testing.T) {
 	p.expect(`t snapshot  {"n":1}`)
 	p.exec("ALTER PUBLICATION pub DROP TABLE t")
 	p.expect()
-	require.Contains(t, p.logs.String(), "if it returns, it is copied again, so give it a new topic")
-	mapToNewTopic(p)
 	p.exec("ALTER PUBLICATION pub ADD TABLE t")
+	p.expectProblem("topic t may differ")
+	mapToNewTopic(p)
 	p.expect(`new snapshot  {"n":1}`)
 }

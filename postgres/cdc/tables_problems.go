@@ -35,6 +35,16 @@ func (f *tablesFeed) fail(cause failure) {
 	f.pos.suspend(cause.table.topic)
 }
 
+// holdBack gives a table a problem during an inspection, unless it has one.
+func (f *tablesFeed) holdBack(t *table, problem error) {
+	if f.problems[t.OID] == nil {
+		f.problems[t.OID] = problem
+	}
+	if !f.pos.followsLog(t.OID) {
+		f.pos.forget(t.OID)
+	}
+}
+
 // reviewSuspensions suspends and resumes topics after an inspection.
 func (f *tablesFeed) reviewSuspensions(ctx context.Context) {
 	for oid, cause := range f.failures {
@@ -67,7 +77,9 @@ func (f *tablesFeed) reviewSuspensions(ctx context.Context) {
 // limitTables makes the newest tables wait if the position has no room for them.
 func (f *tablesFeed) limitTables() error {
 	encoded, err := f.pos.encodeTables()
-	excess := len(encoded) - f.tablesBytes
+	drifts, errDrifts := json.Marshal(f.pos.Drifts) // they do not count, so that removing a table makes room
+	err = errors.Join(err, errDrifts)
+	excess := len(encoded) - len(drifts) - f.tablesBytes
 	for i := len(f.published.tables) - 1; i >= 0 && excess > 0 && err == nil; i-- {
 		t := f.published.tables[i]
 		if state := f.pos.Tables[t.OID]; state != nil && !f.pos.followsLog(t.OID) {
@@ -110,7 +122,10 @@ func (f *tablesFeed) report(ctx context.Context) error {
 			continue
 		}
 		err, suspended := f.problemOf(t), f.pos.isSuspended(t.topic)
-		if working = working || !suspended && !isStop(err) || f.failures[t.OID].ofTopic; err == nil {
+		_, hasDrift := f.pos.Drifts[t.topic] // an error would keep it out of the stored position
+		continues := !suspended && !isStop(err)
+		working = working || continues || hasDrift || f.failures[t.OID].ofTopic
+		if err == nil || f.reported[err.Error()] {
 			continue
 		}
 		problems, f.reported[err.Error()] = append(problems, err), true

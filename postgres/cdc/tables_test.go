@@ -123,9 +123,10 @@ func TestSchemaChanges(t *testing.T) {
 	p.crash() // the source reads the following with a catalog that has moved on
 	p.exec("INSERT INTO t VALUES (1, 1)", "ALTER TABLE t ADD s score", "INSERT INTO t VALUES (2, 2, 2)", "DROP DOMAIN score CASCADE",
 		"ALTER TABLE t ALTER n TYPE text", "ALTER TABLE t RENAME id TO key", "UPDATE t SET n = 'x' WHERE key = 1")
-	p.expect(`t insert 1 {"id":1,"n":1}`, `t insert 2 {"id":2,"n":2,"s":2}`, `t update 1 {"key":1,"n":"x"}`)
+	p.expect(`t insert 1 {"id":1,"n":1}`, `t insert 2 {"id":2,"n":2,"s":2}`, `t update 1 {"key":1,"n":"x"}`,
+		`t snapshot 1 {"key":1,"n":"x"}`, `t snapshot 2 {"key":2,"n":"2"}`)
 	p.exec("ALTER TABLE t RENAME key TO k; DELETE FROM t WHERE k = 2")
-	p.expect(`t delete 2`)
+	p.expect(`t delete 2`, `t snapshot 1 {"k":1,"n":"x"}`)
 
 	p.exec("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (n)")
 	p.expectStop("has changed from (k) to (n)", "new topic")
@@ -146,8 +147,7 @@ func TestPartitionedTables(t *testing.T) {
 			p.exec("CREATE TABLE t3 (id int PRIMARY KEY, n int)", "INSERT INTO t3 VALUES (21, 1)",
 				"ALTER TABLE t ATTACH PARTITION t3 FOR VALUES FROM (20) TO (30)")
 			if viaRoot {
-				p.expect()
-				require.Contains(t, p.logs.String(), "the partitions of a table have changed")
+				p.expect(`t snapshot 11 {"id":11,"n":2}`, `t snapshot 12 {"id":12,"n":1}`, `t snapshot 21 {"id":21,"n":1}`)
 			} else {
 				p.expect(`t snapshot 21 {"id":21,"n":1}`)
 			}

@@ -11,6 +11,12 @@ const keepTruncatedRows = "keep the old rows in topic %s with ALTER PUBLICATION 
 
 func (f *tablesFeed) truncate(ctx context.Context, txn *transaction, c *change) error {
 	for _, oid := range c.truncated {
+		if v := f.logged[oid]; v != nil {
+			v.next = 0 // another truncated table, and not a partition
+		}
+		if f.pos.Tables[oid] == nil {
+			f.checkRelatives(txn, oid, c)
+		}
 		t := f.tables[oid]
 		if t == nil || !f.lacks(t.topic, c) {
 			continue
@@ -20,6 +26,9 @@ func (f *tablesFeed) truncate(ctx context.Context, txn *transaction, c *change) 
 		}
 		switch {
 		case !f.pos.followsLog(oid):
+		case f.debezium != nil && !f.debezium.Truncates && !f.pos.Truncates:
+			f.log.Warn("skipping a TRUNCATE, as Debezium does by default; the rows stay in the topic",
+				"table", t.SQLName, "topic", t.topic, "lsn", txn.commit)
 		case !f.inspectedAfter(txn): // it may have been detached or dropped
 			return f.inspectFirst(ctx, txn)
 		case !f.published.truncates:

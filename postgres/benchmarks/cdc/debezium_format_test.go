@@ -29,8 +29,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-const comparedProperties = `skipped.operations=none
-column.exclude.list=public.whole.secret
+const comparedProperties = `column.exclude.list=public.whole.secret
 topic.creation.default.partitions=1
 topic.creation.default.replication.factor=1
 `
@@ -40,7 +39,7 @@ var variants = []struct {
 	cdc.Debezium
 	properties string
 }{
-	{cdc.Debezium{Prefix: "dz_precise"}, ""},
+	{cdc.Debezium{Prefix: "dz_precise", Truncates: true}, "skipped.operations=none\n"},
 	{cdc.Debezium{Prefix: "dz_string", Decimals: cdc.DecimalString}, "decimal.handling.mode=string\n"},
 	{cdc.Debezium{Prefix: "dz_double", Decimals: cdc.DecimalDouble, NoTombstones: true},
 		"decimal.handling.mode=double\ntombstones.on.delete=false\n"},

@@ -14,7 +14,8 @@ import (
 func firstOption() string {
 	for _, name := range []string{
 		"CDC_TOPICS", "CDC_SNAPSHOT", "CDC_KEYLESS", "CDC_EXCLUDE_COLUMNS", "CDC_NEW_TOPIC_PARTITIONS",
-		"CDC_DEBEZIUM_PREFIX", "CDC_DEBEZIUM_DECIMALS", "CDC_DEBEZIUM_TOMBSTONES",
+		"CDC_DEBEZIUM_PREFIX", "CDC_DEBEZIUM_DECIMALS", "CDC_DEBEZIUM_TOMBSTONES", "CDC_DEBEZIUM_SKIP_TRUNCATES",
+		"CDC_ACCEPT_DRIFT", "CDC_DISTINCT_KEYS",
 	} {
 		if os.Getenv(name) != "" {
 			return name
@@ -26,6 +27,7 @@ func firstOption() string {
 // captureOptions returns the options that the variables select, except for the topics.
 func captureOptions() (o cdc.Options, err error) {
 	o.Keyless, o.ExcludeColumns = listVariable("CDC_KEYLESS"), listVariable("CDC_EXCLUDE_COLUMNS")
+	o.AcceptDrift, o.DistinctKeys = listVariable("CDC_ACCEPT_DRIFT"), listVariable("CDC_DISTINCT_KEYS")
 	if o.NoSnapshot, err = isDisabled("CDC_SNAPSHOT"); err != nil {
 		return o, err
 	}
@@ -37,6 +39,9 @@ func captureOptions() (o cdc.Options, err error) {
 		o.CreateTopics = &cdc.NewTopics{Partitions: int32(n)}
 	}
 	d := cdc.Debezium{Prefix: os.Getenv("CDC_DEBEZIUM_PREFIX"), Decimals: cdc.DecimalMode(os.Getenv("CDC_DEBEZIUM_DECIMALS"))}
+	if d.Truncates, err = isDisabled("CDC_DEBEZIUM_SKIP_TRUNCATES"); err != nil {
+		return o, err
+	}
 	if d.NoTombstones, err = isDisabled("CDC_DEBEZIUM_TOMBSTONES"); err != nil || d == (cdc.Debezium{}) {
 		return o, err
 	}

@@ -18,6 +18,18 @@ import (
 	"github.com/weirstream/weir/postgres/outbox"
 )
 
+func TestVariablesOfTheRemedies(t *testing.T) {
+	t.Setenv("CDC_ACCEPT_DRIFT", "a, b@0/10")
+	t.Setenv("CDC_DISTINCT_KEYS", "c")
+	t.Setenv("CDC_DEBEZIUM_PREFIX", "shop")
+	t.Setenv("CDC_DEBEZIUM_SKIP_TRUNCATES", "false")
+	o, err := captureOptions()
+	require.NoError(t, err)
+	require.Equal(t, []string{"a", "b@0/10"}, o.AcceptDrift)
+	require.Equal(t, []string{"c"}, o.DistinctKeys)
+	require.True(t, o.Debezium.Truncates)
+}
+
 func TestChangeCapture(t *testing.T) {
 	pool := pgtest.SharedLogical(t).Pool(t, outbox.Schema, "CREATE TABLE orders (id int PRIMARY KEY)", "INSERT INTO orders VALUES (1)",
 		"CREATE PUBLICATION shop FOR TABLE orders")

@@ -144,12 +144,56 @@ func TestPositionOfAnEarlierReleaseResumes(t *testing.T) {
 	require.Equal(t, []string{"s.t insert 3"}, next(1))
 }
 
+// No table may be copied again or suspended. A TRUNCATE stays an event, and partitions with their own keys keep their topic.
+func TestPositionOfFormat2Resumes(t *testing.T) {
+	relay, err := measure.BuildRelease(t.Context(), "postgres/cmd/weir-relay", filepath.Join(t.TempDir(), "build"), "c6150998")
+	require.NoError(t, err)
+	for _, viaRoot := range []bool{false, true} {
+		options := cdc.Options{ExcludeColumns: []string{"public.t.secret"}}
+		rootKey, ownKey, key, prefix := "", "(PRIMARY KEY (id))", "%d", ""
+		if viaRoot {
+			rootKey, ownKey, key, prefix = ", PRIMARY KEY (id, day)", "", `{"id":%d,"day":%[1]d}`, "shop"
+			options.Debezium, options.Topic = &cdc.Debezium{Prefix: prefix}, func(table string) string { return table }
+		}
+		d := newDatabase(t, "", "CREATE TABLE t (id int, day int, junk int, secret int, n int"+rootKey+") PARTITION BY LIST (day)",
+			"CREATE TABLE t1 PARTITION OF t "+ownKey+" FOR VALUES IN (1); CREATE TABLE t2 PARTITION OF t "+ownKey+" FOR VALUES IN (2)",
+			"ALTER TABLE t DROP junk; CREATE TABLE u (id int, day int, PRIMARY KEY (id, day))",
+			"INSERT INTO t VALUES (1, 1), (2, 2); INSERT INTO u VALUES (1, 1)",
+			fmt.Sprintf("CREATE PUBLICATION pub FOR ALL TABLES WITH (publish_via_partition_root = %t)", viaRoot))
+		topics, slot := []string{"public.t", "public.u", "public.last"}, slotOf(d.Address())
+		brokers := kafkatest.Fake(t, kfake.SeedTopics(1, topics...)).ListenAddrs()
+		cmd := exec.Command(relay)
+		cmd.Env = append(os.Environ(), "WEIR_BROKERS="+brokers[0], "DATABASE_URL="+d.Address(), "CDC_SLOT="+slot, "CDC_PUBLICATION=pub",
+			"WEIR_HTTP=127.0.0.1:0", "CDC_EXCLUDE_COLUMNS=public.t.secret", "CDC_TOPICS={schema}.{table}", "CDC_DEBEZIUM_PREFIX="+prefix)
+		old, next := proc.StartInTest(t, cmd), reader(t, brokers, topics[:2]...)
+		next(3)
+		require.NoError(t, cmd.Process.Signal(os.Interrupt))
+		require.True(t, old.ExitsWithin(t.Context(), deadline))
+
+		d.exec(t, "CREATE TABLE t3 PARTITION OF t "+ownKey+" DEFAULT", "INSERT INTO t VALUES (3, 3); UPDATE t1 SET n = 1",
+			"CREATE TABLE last (id int PRIMARY KEY); INSERT INTO last VALUES (1)")
+		want := []string{fmt.Sprintf("public.t snapshot "+key, 3), fmt.Sprintf("public.t update "+key, 1)}
+		if viaRoot {
+			d.exec(t, "TRUNCATE u")
+			want = []string{fmt.Sprintf("public.t insert "+key, 3), want[1], "public.u truncate "}
+		}
+		in, err := stream.NewIngester(stream.Config{Brokers: brokers, ID: slot}, cdc.TablesWith(d.Address(), slot, "pub", options))
+		require.NoError(t, err)
+		apptest.Start(t, in.Run)
+		require.Equal(t, want, next(len(want)))
+		reader(t, brokers, "public.last")(1) // tables are copied in the order of their creation
+		d.exec(t, "UPDATE t2 SET n = 2")
+		require.Equal(t, []string{fmt.Sprintf("public.t update "+key, 2)}, next(1))
+		kafkatest.Eventually(t, deadline, in.Ready)
+	}
+}
+
 func TestTopicsAreCreatedOnRequest(t *testing.T) {
 	d := newDatabase(t, "", "CREATE TABLE made (id int PRIMARY KEY)", "CREATE TABLE made_log (n int)", "CREATE PUBLICATION pub FOR ALL TABLES",
 		"INSERT INTO made VALUES (1); INSERT INTO made_log VALUES (1)")
 	brokers, slot := kafkatest.Shared(t).Addrs(), slotOf(d.Address())
 	in, err := stream.NewIngester(stream.Config{Brokers: brokers, ID: slot}, cdc.TablesWith(d.Address(), slot, "pub", cdc.Options{
-		Debezium: &cdc.Debezium{Prefix: slot}, Keyless: []string{"public.made_log"},
+		Debezium: &cdc.Debezium{Prefix: slot, Truncates: true}, Keyless: []string{"public.made_log"},
 		CreateTopics: &cdc.NewTopics{Partitions: 3, Configs: map[string]string{"retention.ms": "-1"}},
 	}))
 	require.NoError(t, err)

@@ -1,0 +1,215 @@
+package cdc
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+)
+
+// part is a relation whose changes the log attributes to a table: the table itself, or with publish_via_partition_root, each of its
+// partitions at any level. See partsQuery.
+type part struct {
+	OID     uint32
+	SQLName string
+	File    uint32 // 0 if it is partitioned or foreign
+	Link    uint32 // the transaction that attached it
+
+	Unlogged  bool
+	Foreign   bool
+	Full      bool // it has REPLICA IDENTITY FULL
+	Truncated bool // a TRUNCATE has created its file
+	Original  bool // it was created as a partition and has its first file, so the log has all its rows
+}
+
+// partState is the File and the Link of a part.
+type partState [2]uint32
+
+func statesOf(parts []part) map[uint32]partState {
+	states := map[uint32]partState{}
+	for _, p := range parts {
+		states[p.OID] = partState{p.File, p.Link}
+	}
+	return states
+}
+
+// earlierParts returns the parts that a table had at the last inspection, or nil if they have changed in an unknown way.
+func (t *table) earlierParts(state *tableState) map[uint32]partState {
+	switch {
+	case !t.Partitioned && state.File == 0: // format 1
+		return statesOf(t.Parts)
+	case !t.Partitioned: // compareMembership checks the link
+		return map[uint32]partState{t.OID: {state.File, t.Parts[0].Link}}
+	case len(state.Parts) > 0:
+		return maps.Clone(state.Parts)
+	case state.Partitions == "":
+		return statesOf(nil)
+	}
+	// Formats 1 and 2 have only the hash. New partitions come last.
+	hash, separator := sha256.New(), ""
+	for _, p := range t.Parts {
+		if p.File == 0 {
+			continue
+		}
+		hash.Write(fmt.Appendf(nil, "%s%d/%d/%d", separator, p.OID, p.File, p.Link))
+		separator = ","
+		if fmt.Sprintf("%.4x", hash.Sum(nil)) == state.Partitions {
+			return statesOf(slices.DeleteFunc(slices.Clone(t.Parts), func(o part) bool { return o.OID > p.OID && o.File != 0 }))
+		}
+	}
+	return nil
+}
+
+// partChanges are the changes of a table's parts that a copy repairs.
+type partChanges struct{ rewritten, attached bool }
+
+// compareParts records the drifts of a table's parts, and returns their other changes.
+func (f *tablesFeed) compareParts(ctx context.Context, t *table, state *tableState) (changes partChanges) {
+	earlier := t.earlierParts(state)
+	if earlier == nil {
+		if f.removesRows(state) {
+			f.noteDrift(t.topic, "the partitions of table %s have changed", t.SQLName)
+		}
+		return partChanges{attached: true}
+	}
+	for _, p := range t.Parts {
+		was, existed := earlier[p.OID]
+		delete(earlier, p.OID)
+		switch file, link := was[0], was[1]; {
+		case !existed:
+			changes.attached = changes.attached || f.bringsRows(ctx, t, p)
+		case link != p.Link:
+			changes.attached = true
+			f.noteDrift(t.topic, "partition %s was detached", p.SQLName)
+		case file == p.File:
+		case !p.Truncated:
+			changes.rewritten = true
+			if t.canBeUnlogged() && state.Altered == t.Altered && f.removesRows(state) && f.wasReloaded(ctx, p) {
+				f.noteDrift(t.topic, wasUnlogged, p.SQLName)
+			}
+		case t.Partitioned && f.debezium == nil && !t.isKeyless(): // the log has only the TRUNCATE of a whole table
+			f.addDrift(t.topic, drift{At: f.published.readAt, Cause: "partition " + p.SQLName + " was truncated", Truncate: true})
+		}
+	}
+	if len(earlier) > 0 && f.removesRows(state) {
+		f.noteDrift(t.topic, tableLeft, slices.Min(slices.Collect(maps.Keys(earlier))))
+	}
+	return changes
+}
+
+// bringsRows reports whether a new partition can have rows that are not in the log. Without a key, that is a drift.
+func (f *tablesFeed) bringsRows(ctx context.Context, t *table, p part) bool {
+	if p.Original || p.Foreign {
+		return false
+	}
+	predates, err := f.testFirstRow(ctx, p, fmt.Sprintf("age(r.xmin) >= age('%d'::xid)", p.Link))
+	if t.isKeyless() && predates == "t" {
+		f.noteDrift(t.topic, "partition %s was attached with rows, and its table has no key", p.SQLName)
+	}
+	return err != nil || predates != ""
+}
+
+// wasReloaded reports whether one transaction has written a part's rows and then rebuilt its indexes, as SET LOGGED does. VACUUM FULL and
+// CLUSTER keep each row's xmin, and TRUNCATE rebuilds the indexes first. The catalog does not tell the rewrites apart.
+func (f *tablesFeed) wasReloaded(ctx context.Context, p part) bool {
+	result, err := f.testFirstRow(ctx, p, fmt.Sprintf(`EXISTS (SELECT FROM pg_index JOIN pg_class c ON c.oid = indexrelid
+		WHERE indrelid = %d AND c.relfilenode <> c.oid AND c.xmin = r.xmin AND c.cmin::text::bigint > r.cmin::text::bigint)`, p.OID))
+	return err == nil && result == "t"
+}
+
+// testFirstRow evaluates a condition on the first row r of a part. It returns "t", "f", or "" if there is no row. It gives up on a locked
+// table, because all other tables wait meanwhile.
+func (f *tablesFeed) testFirstRow(ctx context.Context, p part, condition string) (string, error) {
+	results, err := f.conn.PgConn().Exec(ctx, "SET LOCAL lock_timeout = '200ms'; SET LOCAL row_security = off; "+
+		"SET LOCAL synchronize_seqscans = off; SELECT "+condition+" FROM "+p.SQLName+" r LIMIT 1").ReadAll()
+	if err != nil {
+		return "", err
+	}
+	if rows := results[len(results)-1].Rows; len(rows) > 0 {
+		return string(rows[0][0]), nil
+	}
+	return "", nil
+}
+
+const wasUnlogged = "the log lacks the changes of %s from while it was unlogged"
+
+func (p part) bypassesLog() bool { return p.Unlogged || p.Foreign }
+
+// checkLogged returns an error if the changes of a partition do not reach the log.
+func (f *tablesFeed) checkLogged(t *table) error {
+	if !slices.ContainsFunc(t.Parts, part.bypassesLog) || f.options.acceptsDrift(t.topic, endOfLog) {
+		return nil
+	}
+	var captured map[uint32]partState
+	if f.pos.followsLog(t.OID) {
+		captured = t.earlierParts(f.pos.Tables[t.OID])
+	}
+	var names, stale, choices []string
+	statements := ""
+	for _, p := range t.Parts {
+		if !p.bypassesLog() {
+			continue
+		}
+		names = append(names, p.SQLName)
+		if _, has := captured[p.OID]; has {
+			stale = append(stale, p.SQLName)
+		}
+		if p.Unlogged {
+			statements += t.setLogged(p)
+		}
+	}
+	if len(stale) > 0 {
+		f.noteDrift(t.topic, wasUnlogged, stale[0])
+	}
+	if statements != "" && t.isKeyless() {
+		choices = append(choices, "give it a primary key if its rows are updated or deleted, and run"+statements)
+	} else if statements != "" {
+		choices = append(choices, "run"+statements)
+	}
+	choices = append(choices, "detach it", "to do without its changes, add "+t.topic+" to Options.AcceptDrift or CDC_ACCEPT_DRIFT")
+	return stop("partition %s is unlogged or foreign, so the log lacks its changes%s", strings.Join(names, ", "), remedy.OneOf(choices))
+}
+
+// The inspections miss what is undone between two of them. The following functions find it in the log.
+
+const routeChanged = "the changes of the table or partition with OID %d were published under another name, as after a change of " +
+	"publish_via_partition_root"
+
+// checkRelatives handles a change of a relation that is not captured itself, but may be a partition or an ancestor of captured tables.
+func (f *tablesFeed) checkRelatives(txn *transaction, oid uint32, c *change) {
+	for _, t := range f.relatives[oid] {
+		if f.tables[t.OID] == nil || !f.lacks(t.topic, c) {
+			continue
+		}
+		if f.snapshot.misses(t.OID, txn) {
+			f.abandonSnapshot(fmt.Errorf(routeChanged, oid))
+		}
+		if !f.pos.followsLog(t.OID) {
+			continue
+		}
+		f.refreshAfter(txn, t, "its changes were published under another name")
+		keepsKeys := c.kind != truncateMessage && len(c.old.values) == 0
+		if !keepsKeys || t.isKeyless() {
+			f.noteLoggedDrift(txn, t.topic, routeChanged, oid)
+		}
+	}
+}
+
+// checkPartition finds a change of a partition that no longer belongs to its table. The server describes a table and then its partition
+// before the first change of that partition.
+func (f *tablesFeed) checkPartition(ctx context.Context, txn *transaction, t *table, oid uint32) error {
+	switch {
+	case t == nil || !t.Partitioned || !f.removesRows(f.pos.Tables[t.OID]) || slices.Contains(t.Tree, oid):
+	case !f.inspectedAfter(txn):
+		return f.inspectFirst(ctx, txn)
+	case f.pos.followsLog(t.OID):
+		f.noteLoggedDrift(txn, t.topic, tableLeft, oid)
+	default:
+		f.abandonSnapshot(fmt.Errorf("table %s has lost a partition", t.SQLName))
+	}
+	return nil
+}
