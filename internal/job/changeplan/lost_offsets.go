@@ -28,7 +28,7 @@ func checkOffsets(ctx context.Context, k *topics.Manager, layout *topics.Layout,
 	if len(stored) == 0 {
 		return nil
 	}
-	h := history{plan: k.Plan, layout: layout}
+	h := history{plan: k.Plan, layout: layout, knows: c.Next.Knows}
 	if h.bounds, err = topicio.Bounds(ctx, k.Client, topicio.HighWatermark, stored...); err != nil {
 		return err
 	}
@@ -60,7 +60,8 @@ func checkOffsets(ctx context.Context, k *topics.Manager, layout *topics.Layout,
 type history struct {
 	plan      *graph.Plan
 	layout    *topics.Layout
-	bounds    topicio.Ranges // of the internal topics
+	knows     func(topic string) bool // false for an input that the release adds
+	bounds    topicio.Ranges          // of the internal topics
 	committed kadm.OffsetResponses
 }
 
@@ -81,15 +82,20 @@ func (h history) hasOtherInput(s *graph.Sub, topic string) bool {
 }
 
 // startedWithout reports whether some tasks of the sub-topology have started, but only those for which the topic has no partition.
-func (h history) startedWithout(s *graph.Sub, topic string) bool {
+func (h history) startedWithout(s *graph.Sub, topic string) (started bool) {
 	for _, n := range s.Sources {
-		for partition, o := range h.committed[h.plan.TopicOf(n)] {
-			if o.At >= 0 && partition < h.layout.Partitions(topic) {
+		other := h.plan.TopicOf(n)
+		for partition, o := range h.committed[other] {
+			if o.At < 0 || !h.knows(other) {
+				continue
+			}
+			if partition < h.layout.Partitions(topic) {
 				return false
 			}
+			started = true
 		}
 	}
-	return h.hasOtherInput(s, topic)
+	return started
 }
 
 // evidenceOfLoss describes a sign that a partition without a committed offset was processed before, or returns "".

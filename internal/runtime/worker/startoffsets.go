@@ -184,13 +184,13 @@ func (s *startOffsets) isPatternSource(topic string) bool {
 
 const noTask = math.MaxInt32
 
-// firstStartedTask returns the lowest partition with a committed offset in the other input topics of the sub-topology, or noTask. It
-// ignores the inputs that this release adds, which start even if the offsets of the others were lost.
+// firstStartedTask returns the lowest partition with a committed offset in the other input topics of the sub-topology, or noTask. For a
+// named topic, it ignores the inputs that this release adds, which start even if the offsets of the others were lost.
 func (s *startOffsets) firstStartedTask(ctx context.Context, id task.ID, in *task.Input) (int32, error) {
 	first := int32(noTask)
 	for _, n := range s.cfg.Plan.Subs[id.Sub].Sources {
 		topic := s.cfg.Plan.TopicOf(n)
-		if topic == in.Topic || first == 0 || s.cfg.Layout.Added[topic] && !n.Matched {
+		if topic == in.Topic || first == 0 || s.cfg.Layout.Added[topic] && !s.isPatternSource(in.Topic) {
 			continue
 		}
 		got, err := s.offsetsOf(ctx, topic)
