@@ -76,6 +76,7 @@ type everyType struct {
 	Int    *int16
 	Float  float64
 	Text   string
+	Digits string
 	Number json.Number
 	Rat    *big.Rat
 	Bytes  []byte
@@ -96,7 +97,7 @@ func (r everyType) show(field string) string {
 	}
 	return fmt.Sprint(map[string]any{
 		"bool": r.Bool, "float": r.Float, "text": r.Text, "number": r.Number, "list": r.List, "money": r.Money.Text,
-		"time": r.Time.Format(time.RFC3339Nano), "quoted": r.Quoted,
+		"time": r.Time.Format(time.RFC3339Nano), "quoted": r.Quoted, "digits": r.Digits,
 	}[field])
 }
 
@@ -132,7 +133,7 @@ func TestColumnsAreConvertedToTheirFields(t *testing.T) {
 		{"int", decimalType(2), unscaled(1200), "12"},
 		{"int", typed("double"), "12.0", "12"},
 		{"int", typed("string"), `"12"`, "12"},
-		{"text", typed("int32"), "12", "12"},
+		{"digits", typed("int32"), "12", "12"},
 		{"text", decimalType(2), `"BOI="`, "BOI="},
 		{"quoted", typed("string"), `"12"`, "12"},
 		{"time", timeType("Date"), "-1", "1969-12-31T00:00:00Z"},
@@ -159,6 +160,8 @@ func TestColumnsAreNeitherRoundedNorGuessed(t *testing.T) {
 		{"float", "", `{"value":"AQ=="}`},
 		{"bool", typed("string"), `"no"`},
 		{"time", "", "1500"},
+		{"time", timeType("MicroTimestamp"), "9223372036825200000"}, // PostgreSQL's infinity
+		{"time", typed("string"), `"infinity"`},
 		{"text", timeType("Date"), "1500"},
 	} {
 		d := everyTypeDriver(t)
@@ -185,4 +188,24 @@ func TestBytesOfDecimalsAreUnchanged(t *testing.T) {
 	}
 	require.Equal(t, []byte{9}, stored("1"))
 	require.Equal(t, []byte{9}, stored("true"))
+}
+
+func requireOneRow[K any](t *testing.T, keys ...column) {
+	d := streamtest.New(t, tableOf[K, row](), streamtest.Partitions(3))
+	for _, key := range keys {
+		send(d, 0, wrapped(key), creation(key))
+	}
+	var stored []K
+	for key := range d.Store[K, row]("db.t") {
+		stored = append(stored, key)
+	}
+	require.Len(t, stored, 1)
+}
+
+func TestConvertedKeyStaysTheSameAfterAMigration(t *testing.T) {
+	decimals := []column{{"id", typed("int32"), "12"}, {"id", decimalType(2), unscaled(1200)}, {"id", decimalType(4), unscaled(120000)}}
+	requireOneRow[json.Number](t, decimals...)
+	requireOneRow[*big.Rat](t, decimals...)
+	requireOneRow[struct{ ID *big.Rat }](t, decimals...)
+	requireOneRow[time.Time](t, column{"id", timeType("Date"), "1"}, column{"id", timeType("Timestamp"), "86400000"})
 }

@@ -9,14 +9,21 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// redrivenHeader marks a redriven dead letter, also after a repartition topic.
+const redrivenHeader = "weir.dlq.redriven"
+
 // withGuardHeaders returns the headers with which a record passes the repartition topic.
-func withGuardHeaders[K, V any](r stream.Record[*K, *envelope[V]]) stream.Headers {
+func withGuardHeaders[K, V any](r stream.Record[*eventKey[K], *envelope[V]], finder *unitFinder) stream.Headers {
+	if r.Key == nil { // the next operator rejects it
+		return r.Headers
+	}
 	var p position
+	var row rawObject
 	if !r.Deleted {
-		p = r.Value.position
-		if r.Value.units != nil {
-			r.Headers = r.Headers.With(unitsHeader, r.Value.units)
-		}
+		p, row = r.Value.position, r.Value.raw
+	}
+	if header := finder.header(r.Key.raw, row); header != nil {
+		r.Headers = r.Headers.With(unitsHeader, header)
 	}
 	p.Partition, p.Sent = r.Origin.Partition, r.Time.UnixMilli()
 	return r.Headers.With(positionHeader, p.encode())
@@ -45,7 +52,8 @@ func addGuard[K, V any](top *stream.Topology, rows stream.Stream[K, V], name str
 func (g *newestGuard[K, V]) Process(ctx *stream.Context[V], r stream.Record[K, V]) error {
 	if p, ok := decodePosition(r.Headers.Get(positionHeader)); ok { // earlier versions of Weir have written records without one
 		history, now := g.histories.take(r.Key), ctx.Now()
-		outcome := history.add(p, r.Deleted, now)
+		isRedriven := r.Headers.Get(redrivenHeader) != nil
+		outcome := history.add(p, r.Deleted, isRedriven, now)
 		g.histories.put(r.Key, history)
 		g.histories.sweep(now)
 		if outcome == older {
@@ -92,7 +100,7 @@ const (
 	redundant // a tombstone, whose delete event has been judged by a more exact position
 )
 
-func (h *keyHistory) add(p position, deletes bool, now time.Time) outcome {
+func (h *keyHistory) add(p position, deletes, isRedriven bool, now time.Time) outcome {
 	hasOnlyTimestamp := p == position{Partition: p.Partition, Sent: p.Sent}
 	if i := slices.Index(h.Deleting, p.Partition); i >= 0 {
 		h.Deleting = slices.Delete(h.Deleting, i, i+1)
@@ -103,7 +111,7 @@ func (h *keyHistory) add(p position, deletes bool, now time.Time) outcome {
 	if deletes && !hasOnlyTimestamp {
 		h.Deleting = append(h.Deleting, p.Partition)
 	}
-	if h.Newest != nil && p.precedes(*h.Newest) {
+	if h.Newest != nil && p.precedes(*h.Newest, isRedriven) {
 		return older
 	}
 	h.Newest, h.DeletedAt = &p, nil

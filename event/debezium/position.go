@@ -25,10 +25,10 @@ type position struct {
 //
 // No single field can tell. A log starts again after a failover of MySQL or a move to a new database, and an incremental snapshot has no
 // place in it. Clocks have ties and steps, and a connector that restarts processes old changes again. So the majority decides.
-func (p position) precedes(arrived position) bool {
+func (p position) precedes(arrived position, isRedriven bool) bool {
 	byLog, byDatabase := compareKnown(p.Log, arrived.Log), compareKnown(p.Committed, arrived.Committed)
 	byConnector := cmp.Or(compareKnown(p.Processed, arrived.Processed), cmp.Compare(p.Sent, arrived.Sent))
-	if p.Partition == arrived.Partition { // its order is right, except for a redriven event, which nothing shows as newer
+	if p.Partition == arrived.Partition && !isRedriven { // its order is right, unless another tool has written an old event again
 		return byLog < 0 && byConnector < 0 && byDatabase <= 0
 	}
 	return cmp.Or(byLog+byDatabase+byConnector, byLog, byConnector) < 0

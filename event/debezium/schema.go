@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -33,9 +34,16 @@ const (
 // The units of times. They are stored.
 const days, millis, micros, nanos = "days", "milliseconds", "microseconds", "nanoseconds"
 
-// unit says what a decimal or a time counts. It is empty for other types.
+// plainNumber is the unit of integers and floats. It is stored too.
+const plainNumber = "a plain number"
+
+// unit says what a number or a time counts. It is empty for other types.
 func (s *schema) unit() string {
 	switch s.Name {
+	case "":
+		if strings.HasPrefix(s.Type, "int") || s.Type == "float" || s.Type == "double" {
+			return plainNumber
+		}
 	case decimalSchema:
 		return "scale " + s.Parameters.Scale
 	case timeSchemas + "Date", connectSchemas + "Date":

@@ -19,8 +19,8 @@ type envelope[V any] struct {
 	Op    string `json:"op"`
 	After *V     `json:"after"`
 
-	position position // without what only its record can tell
-	units    []byte   // see unitsHeader
+	position position  // without what only its record can tell
+	raw      rawObject // zero if the schema was not needed
 }
 
 // message is a change event, or a wrapper that has one as its payload.
@@ -45,12 +45,10 @@ var rawMessages = serde.JSON[rawMessage]()
 type eventSerde[V any] struct {
 	messages serde.Serde[message[V]]
 	rows     serde.Serde[V]
-	units    *unitFinder
 }
 
-func newEventSerde[K, V any]() serde.Serde[*envelope[V]] {
-	readers := []reflect.Type{reflect.TypeFor[K](), reflect.TypeFor[V]()}
-	return eventSerde[V]{serde.JSON[message[V]](), serde.JSON[V](), &unitFinder{readers: readers}}
+func newEventSerde[V any]() serde.Serde[*envelope[V]] {
+	return eventSerde[V]{serde.JSON[message[V]](), serde.JSON[V]()}
 }
 
 func (s eventSerde[V]) Describe() string { return "json" }
@@ -89,16 +87,16 @@ func (s eventSerde[V]) decodeEnvelope(src []byte) (*envelope[V], error) {
 	}
 	m := cmp.Or(wrapper.Payload, &wrapper.message)
 	e := &envelope[V]{Op: m.Op, position: positionOf(m.Source, m.Millis, m.Micros)}
+	e.raw.schema = *wrapper.Schema.field("after")
 	if m.After == nil {
 		return e, nil
 	}
-	columns := wrapper.Schema.field("after")
-	row, err := s.rows.Decode(convert(*m.After, columns, reflect.TypeFor[V]()))
+	row, err := s.rows.Decode(convert(*m.After, &e.raw.schema, reflect.TypeFor[V]()))
 	if err != nil {
 		return nil, fmt.Errorf("a column does not fit its field (change the field's type or, for a decimal or a time, enable the "+
 			"connector's schemas): %w", err)
 	}
-	e.After, e.units = &row, s.units.header(*m.After, columns)
+	e.After, e.raw.object = &row, *m.After
 	return e, nil
 }
 
@@ -135,13 +133,19 @@ func hasPlaceholder(text []byte) bool {
 	return slices.ContainsFunc(placeholders, func(p []byte) bool { return bytes.Contains(text, p) })
 }
 
+// eventKey is a decoded key, with the columns from which it came.
+type eventKey[K any] struct {
+	Value K
+	raw   rawObject
+}
+
 // keySerde decodes the object of a key's columns. The result is a pointer, so that an event without a key differs from the zero key.
 type keySerde[K any] struct {
 	keys     serde.Serde[K]
 	isObject bool // K has a field per column
 }
 
-func newKeySerde[K any]() serde.Serde[*K] {
+func newKeySerde[K any]() serde.Serde[*eventKey[K]] {
 	return keySerde[K]{serde.JSON[K](), hasColumns(reflect.TypeFor[K]())}
 }
 
@@ -149,49 +153,57 @@ func hasColumns(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && !reflect.PointerTo(t).Implements(reflect.TypeFor[interface{ UnmarshalText([]byte) error }]())
 }
 
-func (s keySerde[K]) Append(dst []byte, k *K) ([]byte, error) {
+func (s keySerde[K]) Append(dst []byte, k *eventKey[K]) ([]byte, error) {
 	if s.isObject {
-		return s.keys.Append(dst, *k)
+		return s.keys.Append(dst, k.Value)
 	}
-	out, err := s.keys.Append(append(dst, `{"key":`...), *k)
+	out, err := s.keys.Append(append(dst, `{"key":`...), k.Value)
 	if err != nil {
 		return dst, err
 	}
 	return append(out, '}'), nil
 }
 
-func (s keySerde[K]) Decode(src []byte) (*K, error) {
+func (s keySerde[K]) Decode(src []byte) (*eventKey[K], error) {
 	key, err := unwrapKey(src)
 	if err != nil {
 		return nil, err
 	}
-	k := new(K)
+	k := &eventKey[K]{raw: rawObject{columns: key.columns, schema: key.schema}} // the object can be a part of src
 	if s.isObject {
-		return k, decodeAllColumns(convert(key.object, &key.schema, reflect.TypeFor[K]()), k)
+		return k, decodeAllColumns(convert(key.object, &key.schema, reflect.TypeFor[K]()), &k.Value)
 	}
 	for name, value := range key.columns {
 		if len(key.columns) == 1 && string(value) != "null" {
-			*k, err = s.keys.Decode(convert(value, key.schema.field(name), reflect.TypeFor[K]()))
+			k.Value, err = s.keys.Decode(convert(value, key.schema.field(name), reflect.TypeFor[K]()))
 			return k, err
 		}
 	}
 	return nil, fmt.Errorf("the key %.100s does not consist of one value; use a struct with a field for each of its columns", key.object)
 }
 
-// rawKey is a key whose columns have yet to be converted.
-type rawKey struct {
+// rawObject is a key or row whose columns have yet to be converted.
+type rawObject struct {
 	object  []byte
 	columns map[string]json.RawMessage
 	schema  schema
 }
 
+// column returns the JSON of a column. A row is split into columns only if that is needed.
+func (o *rawObject) column(name string) []byte {
+	if o.columns == nil && json.Unmarshal(o.object, &o.columns) != nil {
+		return nil
+	}
+	return o.columns[name]
+}
+
 var schemas = serde.JSON[schema]()
 
 // unwrapKey separates a key from its schema, if it has one.
-func unwrapKey(src []byte) (rawKey, error) {
+func unwrapKey(src []byte) (rawObject, error) {
 	var columns map[string]json.RawMessage
 	if err := json.Unmarshal(src, &columns); err != nil || len(columns) == 0 {
-		return rawKey{}, fmt.Errorf("the key %.100q is not a JSON object of columns; use Kafka Connect's JsonConverter for keys", src)
+		return rawObject{}, fmt.Errorf("the key %.100q is not a JSON object of columns; use Kafka Connect's JsonConverter for keys", src)
 	}
 	if payload := columns["payload"]; len(columns) == 2 && columns["schema"] != nil && bytes.HasPrefix(payload, []byte("{")) {
 		key, err := unwrapKey(payload)
@@ -200,7 +212,7 @@ func unwrapKey(src []byte) (rawKey, error) {
 		}
 		return key, err
 	}
-	return rawKey{object: src, columns: columns}, nil
+	return rawObject{object: src, columns: columns}, nil
 }
 
 // decodeAllColumns fails if the struct lacks a column, because rows that differ only in that column would replace each other.

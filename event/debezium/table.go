@@ -6,6 +6,7 @@ package debezium
 
 import (
 	"errors"
+	"reflect"
 
 	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/stream"
@@ -17,7 +18,7 @@ import (
 //
 // Rows are decoded into V as by serde.JSON, after each column has been converted to the type of its field: a bool accepts 0 and 1, for
 // example. If the events have schemas, a decimal can be read into a number, a json.Number or a *big.Rat, and a date or
-// timestamp into a time.Time. These stay right when the column's scale or precision changes. For a field that gets the bare count,
+// timestamp into a time.Time. These stay right when the column's scale or precision changes. For a key or field that gets the bare count,
 // such as a []byte or a time in an integer, that change is an error if the job has read the earlier unit.
 //
 // K is a struct with a field for each column of the key. If the key has one column, K can be the type of its value instead, such as
@@ -27,10 +28,11 @@ import (
 // The source's error policy handles the events that a table cannot apply: a TRUNCATE, an event without a key, and an update in which
 // Debezium has put its placeholder for an unavailable value into a field of V.
 func Table[K, V any](top *stream.Topology, topic string, opts ...stream.SourceOption) stream.Table[K, V] {
-	rows := top.Stream(stream.NewTopic(topic, newKeySerde[K](), newEventSerde[K, V]()), opts...).
-		FilterRecord(func(r stream.Record[*K, *envelope[V]]) bool { return r.Key != nil || !r.Deleted }).
-		SetHeaders(withGuardHeaders[K, V]).
-		TryMapRecord(func(r stream.Record[*K, *envelope[V]]) (*V, error) {
+	finder := &unitFinder{key: reflect.TypeFor[K](), row: reflect.TypeFor[V]()}
+	rows := top.Stream(stream.NewTopic(topic, newKeySerde[K](), newEventSerde[V]()), opts...).
+		FilterRecord(func(r stream.Record[*eventKey[K], *envelope[V]]) bool { return r.Key != nil || !r.Deleted }).
+		SetHeaders(func(r stream.Record[*eventKey[K], *envelope[V]]) stream.Headers { return withGuardHeaders(r, finder) }).
+		TryMapRecord(func(r stream.Record[*eventKey[K], *envelope[V]]) (*V, error) {
 			if r.Key == nil {
 				return nil, errNoKey
 			}
@@ -38,7 +40,7 @@ func Table[K, V any](top *stream.Topology, topic string, opts ...stream.SourceOp
 		}).
 		DeleteWhen(func(row *V) bool { return row == nil }).
 		Map(func(row *V) V { return *row }).
-		SelectKeyRecord(func(r stream.Record[*K, V]) K { return *r.Key }).
+		SelectKeyRecord(func(r stream.Record[*eventKey[K], V]) K { return r.Key.Value }).
 		Repartition(topic + "-by-key")
 	table := addGuard(top, rows, topic+"-newest").ToTable(topic)
 	planhooks.KeepGeneratedNames(top, 2) // SetHeaders and the guard

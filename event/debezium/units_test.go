@@ -74,3 +74,68 @@ func TestUnitIsCheckedOnlyWhereItIsLost(t *testing.T) {
 	create(column{"day", timeType("Date"), "0"})
 	require.ErrorContains(t, d.Fails(func() { create(column{"day", timeType("Timestamp"), "0"}) }), "column day has changed")
 }
+
+// opaqueRow hides which columns it reads.
+type opaqueRow struct{ Size int }
+
+func (r *opaqueRow) UnmarshalJSON(src []byte) error {
+	r.Size = len(src)
+	return nil
+}
+
+func tableOf[K, V any]() *stream.Topology {
+	top := stream.New("app")
+	debezium.Table[K, V](top, "db.t")
+	return top
+}
+
+func TestChangedUnitIsRefusedInEveryFormOfKeyAndRow(t *testing.T) {
+	type record struct{ key, value string }
+	inRow := func(c column) record { return record{`{"id":1}`, creation(c)} }
+	inKey := func(c column) record { return record{wrapped(c), `{"op":"c","after":{}}`} }
+	inBareKey := func(c column) record { return record{wrapped(column{c.name, "", c.value}), creation(c)} }
+	inDelete := func(c column) record { return record{wrapped(c), `{"op":"d"}`} }
+	inTombstone := func(c column) record { return record{wrapped(c), ""} }
+	scales := [2]column{{"c", decimalType(2), unscaled(1250)}, {"c", decimalType(4), unscaled(125000)}}
+	times := [2]column{{"c", timeType("Date"), "1"}, {"c", timeType("Timestamp"), "86400000"}}
+	widened := [2]column{{"c", typed("int32"), "12"}, {"c", decimalType(0), unscaled(12)}}
+	for name, c := range map[string]struct {
+		top     func() *stream.Topology
+		place   func(column) record
+		columns [2]column
+	}{
+		"map":                {tableOf[int64, map[string]json.RawMessage], inRow, scales},
+		"map of integers":    {tableOf[int64, map[string]int64], inRow, times},
+		"raw row":            {tableOf[int64, json.RawMessage], inRow, scales},
+		"opaque row":         {tableOf[int64, opaqueRow], inRow, times},
+		"digits to Base64":   {tableOf[int64, struct{ C string }], inRow, widened},
+		"key of bytes":       {tableOf[[]byte, row], inKey, scales},
+		"key of digits":      {tableOf[string, row], inKey, widened},
+		"key without schema": {tableOf[int64, row], inBareKey, times},
+		"delete":             {tableOf[struct{ C int64 }, row], inDelete, times},
+		"tombstone":          {tableOf[int64, row], inTombstone, times},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, before, after := streamtest.New(t, c.top()), c.place(c.columns[0]), c.place(c.columns[1])
+			send(d, 0, before.key, before.value)
+			d.Restore(c.top())
+			send(d, 0, before.key, before.value)
+			require.ErrorContains(t, d.Fails(func() { send(d, 0, after.key, after.value) }), "column c has changed")
+		})
+	}
+}
+
+func TestChangedUnitIsRefusedByEveryTaskAfterRescaling(t *testing.T) {
+	const rows = 300 // more than store their units
+	d := streamtest.New(t, withDeadLetters())
+	d.Backlog(func() {
+		for id := range rows {
+			send(d, 0, fmt.Sprintf(`{"id":%d}`, id), creation(column{"data", decimalType(2), unscaled(1)}))
+		}
+	})
+	d.Restore(withDeadLetters(), streamtest.Partitions(4))
+	for id := range 20 {
+		send(d, 0, fmt.Sprintf(`{"id":%d}`, rows+id), creation(column{"data", decimalType(4), unscaled(100)}))
+	}
+	require.Equal(t, 20, len(d.ReceivedBytes("dead")))
+}

@@ -91,3 +91,73 @@ func TestBackfillRepairsADebeziumTableAfterAChangeOfScale(t *testing.T) {
 		w.hasRows("out", "ann=1250", "bob=300")
 	})
 }
+
+func TestMigrationAndSnapshotRepairADebeziumTableAfterAChangeOfScale(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.start(capturedCredits(withScale2, "out"))
+		w.capture(creditChange{0, "ann", 1, 2, 100}, creditChange{0, "bob", 2, 2, 200}, creditChange{0, "cat", 3, 2, 300})
+		w.capture(creditChange{0, "ann", 4, 4, 125000}, creditChange{0, "cat", 5, 4, 0})
+		w.hasRows("out", "ann=100", "bob=200")
+		w.deleteRecords("in")
+		w.deploy(capturedCredits(func(r *big.Rat) *big.Rat { return r }, "out").and(func(top *stream.Topology) {
+			for _, name := range []string{"in", "in-by-key"} {
+				top.Migrate(name, func(old struct{ Credit []byte }) (struct{ Credit *big.Rat }, error) {
+					return struct{ Credit *big.Rat }{withScale2(old.Credit)}, nil
+				})
+			}
+		}))
+		w.capture(creditChange{0, "ann", 6, 4, 125000}, creditChange{0, "bob", 6, 4, 20000})
+		w.hasRows("out", "ann=1250", "bob=200")
+	})
+}
+
+func TestRedrivenDebeziumEventDoesNotReplaceAnIncrementalSnapshot(t *testing.T) {
+	type customer struct{ Credit int64 }
+	const failing, repaired = `{"op":"u","after":{"credit":"?"},"source":{"lsn":2},"ts_ms":2}`,
+		`{"op":"u","after":{"credit":2},"source":{"lsn":2},"ts_ms":2}`
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		w.start(func(top *stream.Topology) {
+			debezium.Table[string, customer](top, "in", stream.OnError(stream.DeadLetter("failed"))).
+				Updates().Map(func(c customer) int64 { return c.Credit }).To(topic("out"))
+		})
+		for key, events := range map[string][]string{
+			`{"id":"ann"}`: {failing, `{"op":"r","after":{"credit":3},"source":{"lsn":null},"ts_ms":3}`},
+			`{"id":"bob"}`: {`{"op":"r","after":{"credit":1},"source":{"lsn":null},"ts_ms":1}`, failing},
+		} {
+			for _, event := range events {
+				kafkatest.Produce(t, w.addrs, &kgo.Record{Topic: "in", Key: []byte(key), Value: []byte(event), Timestamp: morning})
+			}
+		}
+		w.hasRows("out", "ann=3", "bob=1")
+		w.redrive(map[string]string{failing: repaired})
+		w.hasRows("out", "ann=3", "bob=2")
+	})
+}
+
+// creditsByDay reads a table whose key is a date.
+func creditsByDay[K any](toTime func(K) time.Time) release {
+	return func(top *stream.Topology) {
+		debezium.Table[K, struct{ Credit int64 }](top, "in", stream.OnError(stream.Skip())).Updates().
+			Map(func(row struct{ Credit int64 }) int64 { return row.Credit }).
+			SelectKeyRecord(func(r stream.Record[K, int64]) string { return toTime(r.Key).UTC().Format(time.DateOnly) }).To(topic("out"))
+	}
+}
+
+func TestBackfillRepairsADebeziumTableAfterItsKeyHasChangedItsUnit(t *testing.T) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		update := func(unit string, day, credit int) {
+			const key = `{"schema":{"fields":[{"field":"day","name":"io.debezium.time.%s"}]},"payload":{"day":%d}}`
+			kafkatest.Produce(t, w.addrs, &kgo.Record{
+				Topic: "in", Timestamp: morning, Key: fmt.Appendf(nil, key, unit, day),
+				Value: fmt.Appendf(nil, `{"op":"u","after":{"credit":%d}}`, credit),
+			})
+		}
+		w.start(creditsByDay(func(days int64) time.Time { return time.Unix(days*86400, 0) }))
+		update("Date", 1, 1)
+		update("Timestamp", 86_400_000, 2)
+		w.hasRows("out", "1970-01-02=1")
+		w.deploy(creditsByDay(stream.Identity[time.Time]).backfill("in-newest", 1))
+		update("Timestamp", 86_400_000, 3)
+		w.hasRows("out", "1970-01-02=3")
+	})
+}

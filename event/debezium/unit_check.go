@@ -1,0 +1,98 @@
+package debezium
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+)
+
+const unitsVariable = "units"
+
+// unitCopies is the number of keys under which a task stores a unit. Entries move with their keys if the partition count changes, and
+// each new task needs one. With 16 times the partitions, about one task in 15 million gets none.
+const unitCopies = 256
+
+// A unitCheck rejects the events whose units differ from the first that its task has accepted. If the task has none, as in a small
+// table, it relies on what the writer of the row has read.
+type unitCheck[K any] struct {
+	store    string
+	stored   *state.Map[K, units]
+	copies   map[string]map[string]int // the number of entries by column and unit; nil until the first check
+	accepted string                    // the last header that has passed, and whose units need no more copies
+}
+
+func newUnitCheck[K any](op *stream.Operator, store string) *unitCheck[K] {
+	return &unitCheck[K]{store: store, stored: op.TaskMap[K, units](unitsVariable)}
+}
+
+func (c *unitCheck[K]) check(key K, header []byte) error {
+	if len(header) == 0 || string(header) == c.accepted {
+		return nil
+	}
+	var row rowUnits
+	if err := json.Unmarshal(header, &row); err != nil {
+		return fmt.Errorf("invalid header %s: %w", unitsHeader, err)
+	}
+	if c.copies == nil {
+		c.copies = map[string]map[string]int{}
+		for _, entry := range c.stored.All() {
+			c.count(entry)
+		}
+	}
+	scarce := units{}
+	for _, column := range slices.Sorted(maps.Keys(row.Current)) {
+		unit, copies := row.Current[column], c.copies[column]
+		if earlier, ok := row.Earlier[column]; ok && len(copies) == 0 {
+			return c.changed(column, earlier, unit)
+		}
+		for earlier := range copies {
+			if earlier != unit {
+				return c.changed(column, earlier, unit)
+			}
+		}
+		if copies[unit] < unitCopies {
+			scarce[column] = unit
+		}
+	}
+	if len(scarce) == 0 {
+		c.accepted = string(header)
+	} else {
+		c.copyTo(key, scarce)
+	}
+	return nil
+}
+
+// copyTo adds units to the entry of a key. It modifies added.
+func (c *unitCheck[K]) copyTo(key K, added units) {
+	entry, _ := c.stored.Get(key)
+	for column := range entry {
+		delete(added, column)
+	}
+	if len(added) > 0 {
+		c.count(added)
+		maps.Copy(added, entry)
+		c.stored.Put(key, added)
+	}
+}
+
+func (c *unitCheck[K]) count(entry units) {
+	for column, unit := range entry {
+		if c.copies[column] == nil {
+			c.copies[column] = map[string]int{}
+		}
+		c.copies[column][unit]++
+	}
+}
+
+func (c *unitCheck[K]) changed(column, from, to string) error {
+	return stream.Permanent(fmt.Errorf("column %s has changed from %s to %s, which its Go type cannot show. Let the job pass "+
+		"these events with the error policy Skip. Then read the column into a *big.Rat, json.Number or time.Time"+remedy.List(
+		"read the topic again with top.Backfill(%q, REVISION)",
+		"migrate the stored rows, and take a new snapshot, unless the column is in the key",
+	), column, from, to, c.store))
+}
