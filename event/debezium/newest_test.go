@@ -170,9 +170,9 @@ func TestOnlyDeletedKeysExpire(t *testing.T) {
 		top := stream.New("app")
 		debezium.Table[int64, row](top, "db.t")
 		d := streamtest.New(t, top, streamtest.Partitions(1), streamtest.Clock(noon.Add(start)))
-		pass := func(days int) {
-			for range days {
-				d.Sleep(day)
+		pass := func(days ...time.Duration) {
+			for _, n := range days {
+				d.Sleep(n * day)
 				send(d, 0, `{"id":0}`, change("other", `"lsn":9`, 9, 9))
 			}
 			send(d, 0, `{"id":1}`, change("old", `"lsn":1`, 1, 1))
@@ -184,7 +184,7 @@ func TestOnlyDeletedKeysExpire(t *testing.T) {
 		pass(29)
 		require.Empty(t, storedName(d, 1))
 		d.CrashAndWipe()
-		pass(61)
+		pass(21, 20, 20)
 		require.Equal(t, "old", storedName(d, 1), "the key is forgotten")
 		require.Equal(t, "new", storedName(d, 2))
 	}
