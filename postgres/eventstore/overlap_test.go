@@ -84,6 +84,22 @@ func TestFirstClaimOfASeatWinsAlthoughItCommitsLast(t *testing.T) {
 	}
 }
 
+func TestUniqueIndexRejectsTheSameClaimLiveAndInARebuild(t *testing.T) {
+	eventstore.ReportWaitsAtOnce(t)
+	b := newBank(t, namesTable("live"), namesTable("rebuilt"))
+	idle, slow := b.begin(), b.begin()
+	b.claim(slow, alice)
+	b.claim(nil, bob)
+	_, err := idle.Exec(b.ctx, "SELECT count(*), txid_current() FROM weir_events") // it appends nothing, so it delays nothing
+	require.NoError(t, err)
+	c, ofBob := b.consumer(ordered(names("live"))), b.outboxRecords()
+	require.ErrorContains(t, c.apply(ofBob...), waiting)
+	require.NoError(t, slow.Commit(b.ctx))
+	require.True(t, stream.IsPermanent(c.apply(ofBob...)))
+	require.ErrorContains(t, b.Rebuild(b.ctx, ordered(names("rebuilt"))), `aggregate "bob"`)
+	require.Equal(t, []string{"alice=1A", "alice=1A"}, []string{b.names("live"), b.names("rebuilt")})
+}
+
 func TestOrderedProjectionWaitsOnlyForEventsThatMayComeFirst(t *testing.T) {
 	eventstore.ReportWaitsAtOnce(t)
 	b := newBank(t, journalTable("journal"))

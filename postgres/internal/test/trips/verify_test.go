@@ -39,15 +39,9 @@ func (w *world) observe(tr *trip, status saga.Status[string], version int64) {
 // stick records that a saga is stuck. Only a service or a restore may be the cause.
 func (w *world) stick(tr *trip, reason string) {
 	tr.stuck, tr.attention = reason, true
-	if tr.scripted || !w.restored && !tr.isExcused() {
+	if tr.scripted || !w.restored && !strings.Contains(reason, "unavailable") {
 		w.wrong(tr, "is stuck: %s", reason)
 	}
-}
-
-// isExcused reports whether a service has failed, or has refused a booking that a release added after the trip's payment.
-func (tr *trip) isExcused() bool {
-	return strings.Contains(tr.stuck, "unavailable") ||
-		strings.Contains(tr.stuck, "was refused") && tr.refused != pay && stepID(tr.status.Step) == tr.refused
 }
 
 var namedStep = regexp.MustCompile(`step ([a-z]+)`)
@@ -140,10 +134,12 @@ func (w *world) verifyEffects() {
 	for _, tr := range w.trips {
 		for _, id := range allSteps {
 			e := all[tr.key][id]
-			addedTooLate := w.early[id] && tr.paidIn.index(id) < 0
+			addedTooLate := w.early[id] && tr.paidIn.index(pay) >= 0 && tr.paidIn.index(id) < 0
 			switch required := tr.endedIn.index(id) >= 0 && !w.retired[id] && !addedTooLate; {
 			case len(e.changes) > 2 || !slices.Equal(e.changes, []int{1, -1}[:len(e.changes)]) || e.net < 0 || e.net > 1:
 				w.wrong(tr, "has the changes %v of step %s, and %d in all", e.changes, id, e.net)
+			case addedTooLate && slices.Contains(bookings, id) && len(e.changes) > 0 && !w.restored: // an abandoned run may have booked it
+				w.wrong(tr, "has run step %s, which was added after its payment", id)
 			case !tr.hasEnded():
 			case tr.status.Phase == saga.Completed && e.net == 0 && (required || len(e.changes) > 0 && !tr.ranAgain && !w.retired[id]):
 				w.wrong(tr, "is completed, but step %s has the changes %v", id, e.changes)
