@@ -44,12 +44,12 @@ func (t *transition) adopt(m *message) {
 // mayHaveSucceeded reports whether the attempt that m names may have had an effect.
 func (t *transition) mayHaveSucceeded(m *message) bool {
 	step := stepOf(m.ID)
-	switch i := t.plan.index(step); {
+	switch {
 	case m.Outcome == outcomeRefused, m.Outcome == outcomeReady:
 		return false
 	case m.Outcome == outcomeDone, isUndo(m.ID):
 		return true
-	case i >= 0 && t.plan.steps[i].awaits:
+	case t.plan.isAwait(step):
 		return false
 	}
 	return !t.isCoveredByRefusal(step, m.Attempt)

@@ -62,9 +62,10 @@ func (t *transition) updatePivot() {
 }
 
 // wouldEraseResults reports whether m has the data of a Call that ran before a step which the saga has finished, as in an abandoned
-// history with another order. That data would replace the step's result, so the Call must run again.
+// history with another order. That data would replace the step's result, so the Call must run again. In a compensation,
+// that concerns the steps whose Undo has yet to be built from the data.
 func (t *transition) wouldEraseResults(m *message) bool {
-	return m.Covers != "" && t.Phase == Running && len(without(t.Done, strings.Split(m.Covers, ",")...)) > 0
+	return m.Covers != "" && len(without(t.Done, strings.Split(m.Covers, ",")...)) > 0
 }
 
 // canUndo makes the saga stuck if the current step had an Undo, and has lost it by moving to or behind the pivot. An Undo that was

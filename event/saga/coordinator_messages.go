@@ -22,12 +22,8 @@ func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, v
 		m.Tenant = meta.Tenant
 	}
 	if m.Outcome == outcomeUnmatched {
-		if ctx.Headers().Get(redrivenHeader) == nil {
-			c.discard(ctx, stream.DropUnmatched, fmt.Errorf("key %.120q: signal %q for step %s is unmatched: %s", key, m.EventID, m.Signal, m.Error))
-			return
-		}
-		m.Outcome, m.Error, m.redriven = "", "", true
-		value = m.encodeSignal()
+		c.onReport(ctx, key, m)
+		return
 	}
 	saga, matches := c.store.addressee(m)
 	if matches == 1 && m.ID == "" && m.mayBeEarly() && c.deleteIfExpired(ctx, key, saga, at) { // it is for the key's next saga
@@ -61,7 +57,26 @@ func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, v
 // redrivenHeader marks a record that streamrun dlq redrive has written.
 const redrivenHeader = "weir.dlq.redriven"
 
-// reportSignal writes an unmatched signal to the reply topic, and onMessage drops it when it comes back. Only the current record can
+// onReport handles the report of an unmatched signal.
+//
+// A redriven report is written once more, as a signal. The redriven record itself has the time of the report, by which it may have
+// expired, and is dropped by a restore that reads the report again.
+func (c *coordinator[S]) onReport(ctx *stream.Context[Status[S]], key string, m *message) {
+	if ctx.Headers().Get(redrivenHeader) != nil {
+		m.Outcome, m.Error, m.Redriven = "", "", true
+		ctx.SetTime(ctx.Now())
+		ctx.SetHeaders(traceHeaders(ctx.Headers()))
+		ctx.EmitTo(timeoutsTag, m.encodeSignal())
+		return
+	}
+	finding := "is unmatched: " + m.Error
+	if saga, matches := c.store.addressee(m); matches == 1 && slices.Contains(c.begin(saga, ctx.Now()).inbox.taken(), m.EventID) {
+		finding = "was reported as unmatched, but the saga has taken it after all; do not settle it, or reverse what you have done"
+	}
+	c.discard(ctx, stream.DropUnmatched, fmt.Errorf("key %.120q: signal %q for step %s %s", key, m.EventID, m.Signal, finding))
+}
+
+// reportSignal writes an unmatched signal to the reply topic, and onReport drops it when it comes back. Only the current record can
 // become a dead letter, and that is often another one. The topic also keeps the report under other error policies.
 func (c *coordinator[S]) reportSignal(ctx *stream.Context[Status[S]], m *message, tr trace) {
 	m.Outcome, m.Tenant = outcomeUnmatched, m.Tenant[:min(len(m.Tenant), maxEnvelopeBytes)]

@@ -48,7 +48,7 @@ func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Recor
 	if err := c.setData(r.Value.Data); err != nil {
 		return stream.Permanent(fmt.Errorf("cannot start a saga: %w", err))
 	}
-	early := c.early.take(id, meta.Tenant)
+	early := mergeCopies(c.early.take(id, meta.Tenant), t.isExpired)
 	c.canceling = t.willBeCanceled(early)
 	defer func() { c.canceling = false }()
 	t.start()

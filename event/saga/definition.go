@@ -54,6 +54,11 @@ func (p *plan) index(name string) int {
 	return slices.IndexFunc(p.steps, func(s stepPlan) bool { return s.name == name })
 }
 
+func (p *plan) isAwait(name string) bool {
+	i := p.index(name)
+	return i >= 0 && p.steps[i].awaits
+}
+
 // label returns the name that users see for a stored step.
 func (p *plan) label(name string) string {
 	if i := p.index(name); i >= 0 {

@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"time"
@@ -99,13 +100,25 @@ func (b *earlyBuffer) expire() (unreported []*message) {
 			continue
 		}
 		m.Tenant = kept.Tenant
-		isCopy := func(other *message) bool { return other.EventID == m.EventID && other.Tenant == m.Tenant }
-		if m.EventID == "" || !slices.ContainsFunc(unreported, isCopy) {
-			unreported = append(unreported, m)
-		}
+		unreported = append(unreported, m)
 	}
 	b.row.Clear()
-	return unreported
+	return mergeCopies(unreported, func(*message) bool { return true })
+}
+
+// mergeCopies combines the equal copies of each expired signal. It then has one report, whose redrive reaches all its steps.
+func mergeCopies(messages []*message, isExpired func(*message) bool) (merged []*message) {
+	for _, m := range messages {
+		i := slices.IndexFunc(merged, func(other *message) bool {
+			return other.Signal != "" && other.EventID == m.EventID && other.Tenant == m.Tenant && bytes.Equal(other.Binary, m.Binary)
+		})
+		if i >= 0 && m.Signal != "" && m.EventID != "" && isExpired(m) {
+			merged[i].addSteps(m.steps()...)
+		} else {
+			merged = append(merged, m)
+		}
+	}
+	return merged
 }
 
 // willBeCanceled reports whether the early messages of a new saga are certain to cancel it. Without a reply among them, the saga

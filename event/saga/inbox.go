@@ -1,6 +1,9 @@
 package saga
 
-import "slices"
+import (
+	"bytes"
+	"slices"
+)
 
 const (
 	maxWaitingSignals = 64   // for each Await of a saga
@@ -31,6 +34,10 @@ type inboxEntry struct {
 	Shared  bool   `json:"shared,omitzero"`  // earlier versions can see the signal
 
 	data []byte // until the entry is stored
+}
+
+func (e inboxEntry) isCopyOf(other inboxEntry) bool {
+	return e.EventID != "" && e.EventID == other.EventID && e.Number != other.Number
 }
 
 func (b *inbox) add(e inboxEntry) {
@@ -70,8 +77,30 @@ func (b *inbox) isDuplicate(m *message) bool {
 		return false
 	}
 	isWaiting := b.find(func(e inboxEntry) bool { return e.EventID == m.EventID && e.Step == m.Signal }) != nil
-	isReported := slices.Contains(b.Reported, m.EventID) && !m.redriven
+	isReported := slices.Contains(b.Reported, m.EventID) && !m.Redriven
 	return isWaiting || isReported || slices.Contains(b.Consumed, m.EventID)
+}
+
+// taken returns the event IDs of the signals that are consumed or waiting.
+func (b *inbox) taken() []string {
+	ids := slices.Clone(b.Consumed)
+	for _, e := range b.Waiting {
+		ids = append(ids, e.EventID)
+	}
+	return without(ids, "")
+}
+
+// mayRepeat reports whether m may be a known signal to which a restore has given another ID.
+func (b *inbox) mayRepeat(m *message) bool {
+	stable, canMove := withoutRepartitionOffset(m.EventID)
+	if !canMove || m.Redriven {
+		return false
+	}
+	known := append(b.taken(), b.Reported...)
+	return !slices.Contains(known, m.EventID) && slices.ContainsFunc(known, func(id string) bool {
+		other, _ := withoutRepartitionOffset(id)
+		return other == stable
+	})
 }
 
 // claim keeps other steps from taking a signal, and returns the entry.
@@ -88,9 +117,15 @@ func (b *inbox) consume(e *inboxEntry) { b.remove(b.claim(e)) }
 // reject removes a signal with its copies, and returns its report.
 func (b *inbox) reject(e inboxEntry, reason string) *message {
 	b.Consumed, b.Reported = without(b.Consumed, e.EventID), remember(b.Reported, e.EventID)
+	report := &message{Signal: e.Step, EventID: e.EventID, Binary: b.stored.dataOf(e), Error: reason}
+	for _, other := range b.Waiting {
+		if other.isCopyOf(e) && bytes.Equal(b.stored.dataOf(other), report.Binary) {
+			report.addSteps(other.Step)
+		}
+	}
 	b.removeCopies(e)
 	b.remove(e)
-	return &message{Signal: e.Step, EventID: e.EventID, Binary: b.stored.dataOf(e), Error: reason}
+	return report
 }
 
 func (b *inbox) remove(e inboxEntry) {
@@ -98,9 +133,7 @@ func (b *inbox) remove(e inboxEntry) {
 }
 
 func (b *inbox) removeCopies(e inboxEntry) {
-	b.Waiting = slices.DeleteFunc(b.Waiting, func(other inboxEntry) bool {
-		return e.EventID != "" && other.EventID == e.EventID && other.Number != e.Number
-	})
+	b.Waiting = slices.DeleteFunc(b.Waiting, func(other inboxEntry) bool { return other.isCopyOf(e) })
 }
 
 func remember(ids []string, id string) []string {

@@ -50,15 +50,25 @@ type message struct {
 	State  *[]byte        `json:"state"`       // the encoded saga data that a Call returned
 	Covers string         `json:"covers"`      // the steps whose results State includes, separated by commas; optional
 
-	Signal  string `json:"signal"`   // the ID of a step; the encoded event is in Binary
-	EventID string `json:"event_id"` // see signalID
+	Signal   string `json:"signal"`   // the ID of a step; the encoded event is in Binary
+	EventID  string `json:"event_id"` // see signalID
+	Also     string `json:"also"`     // other steps that have received the same Binary, separated by commas
+	Redriven bool   `json:"redriven"` // the signal was reported, and an operator has sent it again
 
 	Action string `json:"action"`
 	Reason string `json:"reason"`
 	Tenant string `json:"tenant"` // selects one of the key's sagas if there is no ID
 
-	written  int64 // the record's timestamp
-	redriven bool  // the signal was reported, and an operator has sent it again
+	written int64 // the record's timestamp
+}
+
+// steps returns the steps that a signal is for.
+func (m *message) steps() []string {
+	return without(with([]string{m.Signal}, strings.Split(m.Also, ",")...), "")
+}
+
+func (m *message) addSteps(steps ...string) {
+	m.Also = strings.Join(with(m.steps(), steps...)[1:], ",")
 }
 
 // mayBeEarly reports whether m can be sent before its saga has started.
@@ -120,12 +130,15 @@ func (m *message) encode() []byte {
 func (m *message) encodeSignal() []byte {
 	b := []byte{'{'}
 	for _, field := range [][2]string{
-		{"signal", m.Signal}, {"event_id", m.EventID}, {"tenant", m.Tenant}, {"outcome", m.Outcome}, {"error", m.Error},
+		{"signal", m.Signal}, {"also", m.Also}, {"event_id", m.EventID}, {"tenant", m.Tenant}, {"outcome", m.Outcome}, {"error", m.Error},
 	} {
 		if field[1] != "" {
 			b, _ = jsontext.AppendQuote(append(b, `"`+field[0]+`":`...), field[1])
 			b = append(b, ',')
 		}
+	}
+	if m.Redriven {
+		b = append(b, `"redriven":true,`...)
 	}
 	return append(base64.StdEncoding.AppendEncode(append(b, `"data_base64":"`...), m.Binary), `"}`...)
 }
@@ -133,7 +146,7 @@ func (m *message) encodeSignal() []byte {
 // because returns a copy of a signal with the reason why it is unmatched.
 func (m *message) because(reason string) *message {
 	report := *m
-	report.Error = reason
+	report.Error, report.Redriven = reason, false
 	return &report
 }
 
@@ -157,6 +170,8 @@ func (m *message) validate() error {
 		return errors.New(`it has both "action" and "outcome"`)
 	case m.Signal != "" && !validStepName.MatchString(m.Signal):
 		return fmt.Errorf(`"signal" is %.80q, but must be the ID of a step`, m.Signal)
+	case m.Signal != "" && len(m.Also) > maxEnvelopeBytes:
+		return fmt.Errorf(`"also" has %d bytes, but the limit is %d`, len(m.Also), maxEnvelopeBytes)
 	case m.Signal != "" && len(m.Binary) > maxDataBytes:
 		return fmt.Errorf("the signal has %d bytes, but the limit is %d", len(m.Binary), maxDataBytes)
 	case m.Signal != "" && m.Outcome == outcomeUnmatched && m.ID == "":

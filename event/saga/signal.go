@@ -2,6 +2,7 @@ package saga
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -84,6 +85,18 @@ func signalID(h stream.Headers, position string, encoded []byte) string {
 		return limitEventID(meta.ID)
 	}
 	return limitEventID(meta.Source + " " + meta.ID)
+}
+
+var repartitionedID = regexp.MustCompile(`^(\S+-repartition)/\d+/\d+(@-?\d+ [0-9a-f]{16})$`)
+
+// withoutRepartitionOffset returns the topic, time and value in a signalID that comes from a position in a repartition topic. A restore
+// recreates that topic, so only those stay the same.
+func withoutRepartitionOffset(id string) (stable string, ok bool) {
+	parts := repartitionedID.FindStringSubmatch(id)
+	if parts == nil {
+		return "", false
+	}
+	return parts[1] + parts[2], true
 }
 
 func limitEventID(id string) string {

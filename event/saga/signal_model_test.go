@@ -161,6 +161,15 @@ func TestModelOfSignals(t *testing.T) {
 	}
 }
 
+func TestRedrivenSignalReachesOpenBranch(t *testing.T) {
+	p := planOf("a w1 w2")
+	p.steps[1].parallel = true
+	r := newSignalRun(p)
+	r.receive(message{Signal: "w2", Also: "removed,w1", EventID: "x", Binary: []byte("x"), Redriven: true})
+	r.answer()
+	require.Equal(t, "map[w1:[x]] []", fmt.Sprint(r.consumed, r.reported))
+}
+
 // This test pins a permanent format.
 func TestInboxFormat(t *testing.T) {
 	r := newSignalRun(planOf("w1 a w2"))

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/event"
@@ -93,11 +94,8 @@ func TestExpiredSignalCanBeRedriven(t *testing.T) {
 	letter := s.deadLetter()
 	s.start("a", "e1")
 	s.reply(s.command("reserves"), nil)
-	origin := flow.PlaceOf(replies.Name, 0, 1, letter.Time.UnixMilli())
-	headers := letter.Headers.With(flow.HeaderRedriven, []byte("dead 0/0")).With(flow.HeaderOrigin, []byte(origin))
-	for range 2 {
-		s.SendRecord(replies, stream.Record[string, []byte]{Key: "a", Value: letter.Value, Time: letter.Time, Headers: headers})
-	}
+	s.redrive(letter)
+	s.redrive(letter)
 	require.Equal(t, "pen, accepted by risk", s.status("a").Data.Item)
 	require.Equal(t, map[string]int64{"checkout unmatched": 1, "checkout duplicate": 1}, s.drops())
 }
@@ -132,4 +130,83 @@ func TestUndoOfAwaitHasWhatItReceived(t *testing.T) {
 	s.reply(s.command("releases"), nil)
 	require.Equal(t, slices.Repeat([]string{`first:undo of pen, accepted by risk, undoes ""`}, 2), refunds)
 	require.Equal(t, saga.Compensated, s.status("a").Phase)
+}
+
+func (s *shop) redrive(letter stream.Record[[]byte, []byte]) {
+	origin := flow.PlaceOf(replies.Name, 0, 1, letter.Time.UnixMilli())
+	headers := letter.Headers.With(flow.HeaderRedriven, []byte("dead 0/0")).With(flow.HeaderOrigin, []byte(origin))
+	s.SendRecord(replies, stream.Record[string, []byte]{Key: "a", Value: letter.Value, Time: letter.Time, Headers: headers})
+}
+
+func TestRedrivenSignalsReachEveryAwaitAtAnyAge(t *testing.T) {
+	for _, delay := range []time.Duration{25 * time.Hour, 72 * time.Hour} {
+		s := newShop(t, awaiting(noUndo, "first", "second"))
+		s.accept("risk", "r1")
+		s.accept("audit", "r2")
+		s.Sleep(delay)
+		s.Send(orders, "a", pen, noon.Add(delay))
+		letters := s.ReceivedBytes("dead")
+		require.Len(t, letters, 2)
+		s.redrive(letters[0])
+		s.reply(s.command("reserves"), nil)
+		s.redrive(letters[1])
+		require.Equal(t, "pen, accepted by risk, accepted by audit", s.status("a").Data.Item)
+		require.Empty(t, s.ReceivedBytes("dead"))
+	}
+}
+
+func TestSignalThatHasExpiredAtTheStartIsRedrivenToEveryAwait(t *testing.T) {
+	s := newShop(t, awaiting(noUndo, "first", "second"))
+	s.accept("risk", "r1")
+	s.Sleep(20 * time.Hour)
+	s.accept("audit", "r2")
+	s.Sleep(20 * time.Hour)
+	s.Send(orders, "a", pen, noon.Add(40*time.Hour))
+	s.reply(s.command("reserves"), nil)
+	s.redrive(s.deadLetter())
+	require.Equal(t, "pen, accepted by audit, accepted by risk", s.status("a").Data.Item)
+}
+
+func TestRepeatedSignalOfEndedSagaIsNotReported(t *testing.T) {
+	s := newShop(t, awaiting(noUndo, "first", "second"))
+	s.start("a", "e1")
+	s.accept("risk", "r1")
+	s.accept("audit", "r10")
+	for _, topic := range []string{"reserves", "charges", "shipments"} {
+		s.reply(s.command(topic), nil)
+	}
+	s.CrashAndWipe()
+	s.accept("risk", "r1")
+	require.Empty(t, s.ReceivedBytes("dead"))
+	s.accept("risk", "r2")
+	s.redrive(s.deadLetter())
+	require.Contains(t, string(s.deadLetter().Value), `"event_id":"r2","outcome":"unmatched","error":"the saga is completed`)
+}
+
+// A bad release omits the Await. The restored one reads the reply topic again, and consumes the signal.
+func TestRestoredSagaRefundsSignalThatAbandonedRunHasReported(t *testing.T) {
+	release := func(awaits bool) *stream.Topology {
+		top, checkout := stream.New("shop"), newCheckout()
+		checkout.Steps[0].Undo = saga.Call(func(_ context.Context, _ saga.Command, o Order) (Order, error) { return o, nil })
+		checkout.Steps = slices.Insert(checkout.Steps, 0, saga.Step[Order]{
+			Name: "review", Do: saga.Await(top.Stream(reviews), withReview), Undo: saga.Send(flights, stream.Identity[Order]),
+			Timeout: time.Hour, If: func(Order) bool { return awaits },
+		})
+		checkout.Run(top, top.Stream(orders, stream.OnError(stream.DeadLetter("dead")))).To(statuses)
+		return top
+	}
+	bad := newShop(t, release(false))
+	bad.start("a", "e1")
+	bad.accept("risk", "r1")
+	bad.request("a", "cancel")
+
+	s := newShop(t, release(true))
+	s.start("a", "e1")
+	require.Error(t, s.Fails(func() { s.Restore(stream.New("stopped")) }))
+	for _, r := range bad.ReceivedBytes(replies.Name) {
+		s.Send(replies, "a", r.Value, r.Time)
+	}
+	s.Restore(release(true))
+	assert.Equal(t, []Order{{Item: "pen, accepted by risk", Cents: 250}}, s.Values(flights), "the old result of the Call has erased the signal")
+	assert.Contains(t, string(s.deadLetter().Headers.Get(flow.HeaderError)), "the saga has taken it after all")
 }

@@ -11,32 +11,46 @@ import (
 
 // signal handles the event for an Await.
 func (t *transition) signal(m *message) {
-	step := t.plan.index(m.Signal)
-	entry := inboxEntry{Step: m.Signal, EventID: m.EventID, data: m.Binary}
+	steps := slices.DeleteFunc(m.steps(), func(step string) bool { return !t.plan.isAwait(step) })
 	switch {
 	case t.inbox.isDuplicate(m):
 		return
-	case step < 0 || !t.plan.steps[step].awaits:
+	case len(steps) == 0:
 		t.unmatched = append(t.unmatched, m.because("the saga's definition has no such Await")) // another step may still take its copy
+	case t.inbox.mayRepeat(m):
+		t.rejectSignal(m, "it has no event ID, and the time and value of an earlier signal; "+
+			"ignore it if a restore has repeated that one, otherwise redrive it")
 	case t.isExpired(m):
-		t.reportSignal(entry, "it was written too long before the saga's start")
-	case t.inbox.isFull(m.Signal):
-		t.reportSignal(entry, fmt.Sprintf("%d signals are already waiting for the step", maxWaitingSignals))
-	case t.Phase != Running || t.isFinished(m.Signal):
-		t.inbox.add(entry)
+		t.rejectSignal(m, "it was written too long before the saga's start")
+	case slices.ContainsFunc(steps, t.inbox.isFull):
+		t.rejectSignal(m, fmt.Sprintf("%d signals are already waiting for the step", maxWaitingSignals))
 	default:
-		t.inbox.add(entry)
-		t.focusOn(m.Signal)
-		t.change()
-		if t.Step == m.Signal && t.Attempt > 0 && t.matchPlan() {
-			t.consumeSignals()
-		}
+		t.enqueueSignal(m, steps)
 	}
 	t.signaled = true
 }
 
-func (t *transition) reportSignal(e inboxEntry, reason string) {
-	t.unmatched = append(t.unmatched, t.inbox.reject(e, reason))
+func (t *transition) rejectSignal(m *message, reason string) {
+	report := t.inbox.reject(inboxEntry{Step: m.Signal, EventID: m.EventID, data: m.Binary}, reason)
+	report.addSteps(m.steps()...)
+	t.unmatched = append(t.unmatched, report)
+}
+
+// enqueueSignal adds a copy for each step. If some of them are open, the first one consumes it.
+func (t *transition) enqueueSignal(m *message, steps []string) {
+	for _, step := range steps {
+		t.inbox.add(inboxEntry{Step: step, EventID: m.EventID, data: m.Binary})
+	}
+	openFirst := slices.Concat([]string{t.Step}, t.branchSteps(), steps)
+	i := slices.IndexFunc(openFirst, func(step string) bool { return slices.Contains(steps, step) && !t.isFinished(step) })
+	if t.Phase != Running || i < 0 {
+		return
+	}
+	t.focusOn(openFirst[i])
+	t.change()
+	if t.Step == openFirst[i] && t.Attempt > 0 && t.matchPlan() {
+		t.consumeSignals()
+	}
 }
 
 // consumeSignals applies the waiting signals of the current step, until one finishes it or the saga compensates.
@@ -88,7 +102,7 @@ func (t *transition) saveInbox() {
 	b.Waiting = slices.DeleteFunc(b.Waiting, func(e inboxEntry) bool { return e.IsReply && (t.Phase != Running || t.isFinished(e.Step)) })
 	isSignal := func(e inboxEntry) bool { return !e.IsReply }
 	for e := b.find(isSignal); e != nil && !t.mayConsume(); e = b.find(isSignal) {
-		t.reportSignal(*e, fmt.Sprintf("the saga is %s, and waits for no further signal", t.Phase))
+		t.unmatched = append(t.unmatched, b.reject(*e, fmt.Sprintf("the saga is %s, and waits for no further signal", t.Phase)))
 	}
 	if t.expired {
 		*b = inbox{stored: b.stored}

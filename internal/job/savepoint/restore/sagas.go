@@ -16,6 +16,7 @@ func (r *restore) checkSagas(ctx context.Context) error {
 		return nil
 	}
 	r.noteSagaReplies()
+	r.noteMissingSagas()
 	found, err := sagacheck.Saved(ctx, r.saved, r.comparison)
 	for _, problem := range found.Problems {
 		r.report.note("Sagas will become stuck: %s", problem)
@@ -25,6 +26,22 @@ func (r *restore) checkSagas(ctx context.Context) error {
 	}
 	return err
 }
+
+// noteMissingSagas names the sagas whose open commands cannot be recorded. The loss of a changelog is a reason for a restore, so it must
+// not block one.
+func (r *restore) noteMissingSagas() {
+	if r.target.control.Restoring != nil || r.isAtSavepoint(&r.target) {
+		return
+	}
+	for _, n := range r.plan.Sagas() {
+		changelog := r.plan.ChangelogTopic(n)
+		if _, exists := r.target.internal[changelog]; !exists && r.storedName(changelog) != "" {
+			r.report.note("The open commands of saga %s are unknown, because topic %s does not exist. %s", n.Declared(), changelog, checkCommands)
+		}
+	}
+}
+
+const checkCommands = "If its steps have changed since the savepoint, check its participants for commands without a reply."
 
 // recordOpenCommands writes the unanswered commands of the replaced sagas to their reply topics. Such a command may have taken effect,
 // and a restored saga that decides differently would not know of it. Repeated records do no harm.
@@ -40,8 +57,8 @@ func (r *restore) recordOpenCommands(ctx context.Context) error {
 		}
 		records, err := sagacheck.OpenCommands(ctx, r.topics, n, changelog)
 		if err != nil { // a corrupt changelog may be the reason for the restore
-			fmt.Fprintf(r.job.Out, "Warning: cannot read the open commands of saga %s from topic %s: %v. If its steps have changed since the "+
-				"savepoint, check its participants for commands without a reply.\n", n.Declared(), changelog, err)
+			fmt.Fprintf(r.job.Out, "Warning: cannot read the open commands of saga %s from topic %s: %v. %s\n",
+				n.Declared(), changelog, err, checkCommands)
 		}
 		for _, record := range records {
 			record.Partition = flow.Murmur2.Place(record.Key, r.topics.Catalog.Known(replies).Partitions)

@@ -1,0 +1,98 @@
+package deployments
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/event/saga"
+	"github.com/weirstream/weir/internal/job/savepoint/restore"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+)
+
+const paymentTopic, paymentRetain, paymentTimeout = "installments", 30 * time.Second, 20 * time.Second
+
+// installments waits for a deposit and a balance, which have no event IDs. It refunds the deposit if the balance does not come.
+func installments(top *stream.Topology) {
+	await := saga.Await(top.Stream(topic(paymentTopic)).Repartition("by-trip"), addSignal)
+	saga.Saga[int64]{Name: "booking", Replies: replyTopic, Retain: paymentRetain, Steps: []step{
+		flight,
+		{Name: "deposit", Do: await, Undo: flight.Undo, Timeout: paymentTimeout},
+		{Name: "balance", Do: await, Timeout: paymentTimeout},
+		pay,
+	}}.Run(top, top.Stream(topic(tripTopic), stream.OnError(stream.DeadLetter("failed")))).
+		Map(func(s saga.Status[int64]) string { return string(s.Phase) }).To(stream.NewTopic(phaseTopic, serde.String, serde.String))
+}
+
+func simulateInstallments(t *testing.T, test func(t *testing.T, a *agency)) {
+	simulateForm(t, embedded, func(t *testing.T, w *world) {
+		kafkatest.CreateTopic(t, w.addrs, paymentTopic, partitions, nil)
+		w.start(installments)
+		test(t, &agency{w, map[[2]int64]bool{}})
+	})
+}
+
+func (a *agency) payInstallment(key string) {
+	r := replyRecord(key, []byte("5"))
+	r.Topic = paymentTopic
+	kafkatest.Produce(a.t, a.addrs, r)
+	a.settle()
+}
+
+func TestRestoreKeepsRedrivenSignals(t *testing.T) {
+	simulateInstallments(t, func(t *testing.T, a *agency) {
+		a.payInstallment("ann")
+		a.payInstallment("ann")
+		saved := a.savepoint(installments)
+		<-time.After(paymentRetain + 5*time.Second)
+		a.book("", "ann")
+		a.serve()
+		a.redrive(nil)
+		a.serve()
+		a.hasRows(phaseTopic, "ann=completed")
+
+		require.NoError(t, a.restore(installments, restore.Options{Savepoint: saved, ReplayOutputs: true}))
+		a.start(installments)
+		a.serve()
+		a.hasRows(phaseTopic, "ann=completed")
+		require.Equal(t, []string{"flight", "pay"}, a.commandsOf("ann"))
+	})
+}
+
+func TestSignalThatRestoreMovesToAnotherOffsetCountsOnce(t *testing.T) {
+	simulateInstallments(t, func(t *testing.T, a *agency) {
+		a.book("", "ann")
+		a.serve("flight")
+		saved := a.savepoint(installments)
+		a.serve()
+		a.payInstallment("ann")
+		require.NoError(t, a.restore(installments, restore.Options{Savepoint: saved, ReplayOutputs: true}))
+		a.start(installments)
+		<-time.After(paymentTimeout + 5*time.Second)
+		a.serve()
+		require.Equal(t, []string{"flight", "deposit:undo", "flight:undo"}, a.commandsOf("ann"))
+		require.Len(t, a.read("failed"), 1)
+		require.Contains(t, string(a.lastLetter().Value), "the time and value of an earlier signal")
+
+		a.payInstallment("ann")
+		require.Len(t, a.read("failed"), 2)
+		require.Contains(t, string(a.lastLetter().Value), "the saga is compensated")
+	})
+}
+
+func TestRestorePlanNamesSagaWithoutChangelog(t *testing.T) {
+	simulateInstallments(t, func(t *testing.T, a *agency) {
+		a.book("", "ann")
+		a.serve("flight")
+		saved := a.savepoint(installments)
+		a.serve()
+		a.stop()
+		_, err := a.admin.DeleteTopic(t.Context(), app+"-booking-changelog")
+		require.NoError(t, err)
+		require.NoError(t, restore.Run(t.Context(), a.job(installments), restore.Options{Savepoint: saved, ReplayOutputs: true, NoBackup: true}))
+		require.Contains(t, a.log.String(), "The open commands of saga booking are unknown")
+	})
+}
