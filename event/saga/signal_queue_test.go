@@ -207,6 +207,6 @@ func TestRestoredSagaRefundsSignalThatAbandonedRunHasReported(t *testing.T) {
 		s.Send(replies, "a", r.Value, r.Time)
 	}
 	s.Restore(release(true))
-	assert.Equal(t, []Order{{Item: "pen, accepted by risk", Cents: 250}}, s.Values(flights), "the old result of the Call has erased the signal")
+	assert.Equal(t, []Order{{Item: "pen, accepted by risk", Cents: 250}}, s.Values(flights), "the refund has the signal")
 	assert.Contains(t, string(s.deadLetter().Headers.Get(flow.HeaderError)), "the saga has taken it after all")
 }
