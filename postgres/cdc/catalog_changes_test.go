@@ -37,6 +37,7 @@ func TestChangedTextOfKeysStopsTheSource(t *testing.T) {
 		"PRIMARY KEY (i, s, n, m))", "INSERT INTO t VALUES (1, 'a', 2, 'ok')", publishT)
 	p.expect(`t snapshot [1,"a",2.0,"ok"] {"i":1,"s":"a","n":2.0,"m":"ok"}`)
 	p.exec("ALTER TABLE t ALTER i TYPE bigint, ALTER s TYPE text, ALTER n TYPE numeric(9, 1)", "ALTER TYPE mood ADD VALUE 'bad' BEFORE 'ok'")
+	p.acceptDrift(p.expectProblem("was rewritten"))
 	p.expect(`t snapshot [1,"a",2.0,"ok"] {"i":1,"s":"a","n":2.0,"m":"ok"}`)
 	p.exec("ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'")
 	p.expectStop("key column m", "new topic")

@@ -181,10 +181,13 @@ func (f *tablesFeed) withhold(txn *transaction, v *version, key []int, current *
 	const inDoubt = "some records omit a column that may be an excluded one under another name"
 	switch {
 	case len(doubtful) > 0 && current.isKeyless():
-		f.noteLoggedDrift(txn, current.topic, inDoubt)
+		if !f.options.acceptsDrift(current.topic, txn.commit) { // no version has omitted such values with only a warning
+			f.storeDrift(current.topic, drift{At: max(txn.commit, f.published.readAt), Cause: inDoubt})
+			f.inspectSoon()
+		}
 	case len(doubtful) > 0:
 		f.refreshAfter(txn, current, inDoubt)
-	case !current.writesLike(v.columns): // the inspections miss a change that is undone between two of them
+	case !f.isLenient() && !current.writesLike(v.columns): // the inspections miss a change that is undone between two of them
 		f.refreshAfter(txn, current, columnsChanged)
 	}
 	return nil

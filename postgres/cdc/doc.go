@@ -13,7 +13,7 @@
 // The key is the primary key, or the index of REPLICA IDENTITY USING INDEX. With REPLICA IDENTITY FULL, a table keeps its key for as long
 // as a unique index has those columns. One column gives its value without quotes. Several give a JSON array in the key's column order,
 // such as [42,"abc"]. Keys have the stored text, so 1.0 and 1.00 differ. Renaming a key column, and changing its type among integer types,
-// between varchar and text, or in a numeric's precision, need no new topic.
+// between varchar and text, or in a numeric's precision, need no new topic. A change that rewrites the table must be accepted as a drift.
 //
 // # Publications
 //
@@ -24,8 +24,9 @@
 // The source checks the catalog every 5 s, or at ten times the duration of the check if that is longer. If a topic can lack rows or
 // values, its table is copied again. If it can have keys that the table lacks, it is suspended; see [Options.AcceptDrift]. In detail:
 //
-//   - A table that is published through its schema, its parent or FOR ALL TABLES is copied again after VACUUM FULL and CLUSTER, which look
-//     like SET UNLOGGED and SET LOGGED in the catalog. It is suspended if its first row was written by the rewrite, which shows the latter.
+//   - For a table that is published through its schema, its parent or FOR ALL TABLES, VACUUM FULL, CLUSTER and pg_repack resemble SET
+//     UNLOGGED and SET LOGGED. Nothing follows if one of its first 1,000 rows is older than the previous check. Otherwise it is copied
+//     again if the catalog or those rows show a harmless rewrite, and suspended if they do not.
 //   - A table that gets another topic, as after a rename, is copied into it, and the old one may lack its last changes. If ATTACH or
 //     DETACH PARTITION is the cause, the old topic gets the changes up to that statement. The log does not show it, so the source goes by
 //     transaction IDs, and can misjudge the changes of its own transaction and of concurrent ones. If a detached partition stays
@@ -33,7 +34,7 @@
 //   - The source remembers the last 1,000 topics that were left without a table. A table that gets one of them waits.
 //   - A table that joins and leaves the publication before it is copied is not captured, and the source warns of that.
 //
-// Prefer the default of publish_via_partition_root = false. With true, the whole table is copied again when one partition is rewritten,
+// Prefer the default of publish_via_partition_root = false. With true, the whole table is copied again when one partition needs that,
 // or is attached and has rows.
 //
 // An enum label that is added, used and renamed between two checks goes unnoticed if it occurs only in arrays or composite values.

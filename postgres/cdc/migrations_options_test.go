@@ -17,6 +17,7 @@ import (
 
 const (
 	journalEntry = "INSERT INTO journal SELECT nextval('versions')"
+	rebooking    = "UPDATE bookings SET v = nextval('versions'), room = room + 3 WHERE v = (SELECT min(v) FROM bookings)"
 	secretName   = "secret"
 )
 
@@ -28,9 +29,22 @@ func (h *history) chooseOptions() {
 	h.try("CREATE TABLE journal (v bigint); GRANT SELECT ON journal TO %s; %s FROM generate_series(1, %d)", h.role, journalEntry,
 		h.random.IntN(20))
 	h.missing["journal"] = h.oneIn(6)
+	h.createBookings()
 	if h.listed {
-		h.try("ALTER PUBLICATION pub ADD TABLE journal")
+		h.try("ALTER PUBLICATION pub ADD TABLE journal, bookings")
 	}
+}
+
+// createBookings creates a table whose key has a range, and is WITHOUT OVERLAPS if the server supports that.
+func (h *history) createBookings() {
+	key := "room, during"
+	if h.isAtLeast(postgres18) {
+		h.exec("CREATE EXTENSION btree_gist")
+		key += " WITHOUT OVERLAPS"
+	}
+	h.exec("CREATE TABLE bookings (room int, during int4range, v bigint DEFAULT nextval('versions'), PRIMARY KEY ("+key+"))",
+		"ALTER TABLE bookings REPLICA IDENTITY FULL; GRANT SELECT ON bookings TO "+h.role,
+		"INSERT INTO bookings SELECT n % 3, int4range(n, n + 1) FROM generate_series(1, 6) n")
 }
 
 // excludeSecrets lists the column under each name that a table or partition can get, and gives it to the first table.
@@ -71,7 +85,11 @@ func (h *history) verifyOptions() {
 	for _, r := range h.records {
 		require.NotContains(h.t, string(r.Value), "classified", "topic %s has an excluded column", r.Topic)
 	}
-	var journal []string
+	var bookings, journal []string
+	for _, row := range h.topicRows("bookings") {
+		bookings = append(bookings, fmt.Sprint(row.V))
+	}
+	require.ElementsMatch(h.t, h.query("SELECT v::text FROM bookings"), bookings, "rows of the table with a range in its key")
 	for _, c := range h.changes("journal") {
 		journal = append(journal, fmt.Sprint(c.row.V))
 	}

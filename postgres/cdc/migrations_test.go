@@ -46,7 +46,10 @@ type history struct {
 	tables []*modelTable
 	names  int
 
-	blurred map[string]bool // by OID; see mayKeepRows
+	// By OID; see mayKeepRows.
+	blurred map[string]bool
+	unseen  map[string]time.Time // when it was last truncated or set unlogged
+	checked time.Time            // the start of the last inspection whose position was committed
 
 	debezium bool // see migrations_options_test.go
 
@@ -65,7 +68,7 @@ type modelTable struct {
 }
 
 func newHistory(t *testing.T, seed uint64) *history {
-	h := &history{random: rand.New(rand.NewPCG(seed, 0)), open: func() {}, blurred: map[string]bool{}}
+	h := &history{random: rand.New(rand.NewPCG(seed, 0)), open: func() {}, blurred: map[string]bool{}, unseen: map[string]time.Time{}}
 	h.pipeline = captureTables(t, "CREATE SEQUENCE versions", "CREATE TYPE mood AS ENUM ('m0')",
 		"CREATE TABLE steady (id int PRIMARY KEY, v int)", "INSERT INTO steady VALUES (1, 0)")
 	h.role = h.connectAsReader()
@@ -112,6 +115,9 @@ func (h *history) try(format string, args ...any) bool {
 		sql = "-- " + sql + ": " + err.Error()
 	}
 	h.executed = append(h.executed, sql)
+	if match := conversion.FindStringSubmatch(sql); match != nil && err == nil {
+		h.blurUnseen(match[1])
+	}
 	return err == nil
 }
 
@@ -167,7 +173,8 @@ func (h *history) next() {
 	m := pick(h, h.tables...)
 	switch n := h.random.IntN(20); {
 	case n < 8:
-		if h.try("UPDATE steady SET v = v + 1; %s; %s; %s", journalEntry, h.write(m), pick(h, "", h.write(pick(h, h.tables...)))) {
+		if h.try("UPDATE steady SET v = v + 1; %s; %s; %s; %s", journalEntry, rebooking,
+			h.write(m), pick(h, "", h.write(pick(h, h.tables...)))) {
 			h.steady++
 		}
 	case n < 12:
@@ -191,6 +198,9 @@ func (h *history) next() {
 		steps := 1 + h.random.IntN(6)
 		h.executed = append(h.executed, fmt.Sprint(steps, " batches"))
 		require.NoError(h.t, h.until(func() bool { steps--; return steps == 0 }))
+		if len(h.problems) == 0 { // a table with a problem is compared later
+			h.checked = h.source.session.inspectedAt
+		}
 	}
 }
 
@@ -229,7 +239,7 @@ func (h *history) changeKey(m *modelTable) {
 			m.key = name
 		}
 	case 2:
-		h.try("ALTER TABLE %s ALTER %s TYPE %s", m.name, m.key, pick(h, "bigint", "bigint", "numeric(9, 1)"))
+		h.try("ALTER TABLE %s ALTER %s TYPE %s", m.name, m.key, pick(h, "bigint", "bigint USING "+m.key+" + 1", "numeric(9, 1)"))
 	case 3:
 		if !m.partitioned {
 			h.try("ALTER TABLE %s DROP CONSTRAINT %s%s", m.name, primary,
@@ -254,9 +264,17 @@ func (h *history) createTenants() {
 	}
 }
 
-// blur notes that a table or partition may have a drift that the source cannot detect.
-func (h *history) blur(name string) {
-	h.blurred[h.query("SELECT $1::text::regclass::oid::text", name)[0]] = true
+func (h *history) oidOf(name string) string {
+	return h.query("SELECT $1::text::regclass::oid::text", name)[0]
+}
+
+var conversion = regexp.MustCompile(`^ALTER TABLE (\w+) (ALTER \w+ TYPE|ADD .*(DEFAULT|STORED))`)
+
+// blurUnseen notes that a change of a table's columns explains a rewrite, and so hides an earlier one that the source has not seen.
+func (h *history) blurUnseen(name string) {
+	for _, oid := range append(h.query("SELECT relid::oid::text FROM pg_partition_tree($1::text::regclass)", name), h.oidOf(name)) {
+		h.blurred[oid] = h.blurred[oid] || h.unseen[oid].After(h.checked)
+	}
 }
 
 // partOf returns the table or one of its partitions.
@@ -268,14 +286,16 @@ func (h *history) changeTable(m *modelTable) {
 	switch name := h.newName("t"); h.random.IntN(8) {
 	case 0:
 		if part := h.partOf(m); h.try("TRUNCATE %s", part) {
-			h.blur(part)
+			oid := h.oidOf(part)
+			h.unseen[oid] = time.Now()
+			h.blurred[oid] = h.blurred[oid] || (h.debezium && part != m.name) // Debezium does not see it through the root
 		}
 	case 1:
 		part := h.partOf(m)
 		if !h.oneIn(2) {
 			h.try("ALTER TABLE %s SET LOGGED", part)
 		} else if h.try("ALTER TABLE %s SET UNLOGGED", part) {
-			h.blur(part)
+			h.unseen[h.oidOf(part)] = time.Now()
 		}
 	case 2:
 		if h.try("ALTER TABLE %s RENAME TO %s", m.name, name) {
@@ -334,7 +354,7 @@ func (h *history) changePublication(m *modelTable) {
 		return
 	}
 	if m.wasOmitted && strings.HasPrefix(statements, drop+add) { // this can replace the evidence before the source has seen it
-		h.blur(m.name)
+		h.blurred[h.oidOf(m.name)] = true
 	}
 	m.wasOmitted = m.wasOmitted || statements == drop || strings.Contains(statements, "WHERE")
 }
@@ -433,7 +453,7 @@ func (h *history) tableRows() map[string]map[string]modelRow {
 		(SELECT string_agg(attname, ',') FROM pg_attribute WHERE attrelid = c.oid AND attname = ANY (attnames) AND attnum > 0
 			AND (attgenerated = '' OR current_setting('server_version_num')::int >= 180000)), coalesce(rowfilter, 'true'))
 		FROM pg_publication_tables JOIN pg_class c ON relname = tablename AND relpersistence = 'p'
-		WHERE pubname = 'pub' AND relname <> 'journal'`, h.debezium) {
+		WHERE pubname = 'pub' AND relname NOT IN ('journal', 'bookings')`, h.debezium) {
 		var oid uint32
 		fields := strings.Split(line, "|")
 		_, _ = fmt.Sscan(fields[0], &oid)
@@ -470,7 +490,7 @@ func (h *history) topicRows(topic string) map[string]modelRow {
 }
 
 // mayKeepRows reports whether a documented exception lets a topic keep rows that its table has lost: a TRUNCATE that Debezium skips or
-// does not see, or a later statement that has hidden SET UNLOGGED, a partition's TRUNCATE or an absence from the publication.
+// does not see, or a second rewrite or publication of the table that has hidden the first from the source.
 func (h *history) mayKeepRows(topic string) bool {
 	isBlurred := func(oid uint32) bool { return h.blurred[fmt.Sprint(oid)] }
 	for _, t := range h.source.session.feed.(*tablesFeed).tables {

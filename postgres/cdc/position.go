@@ -29,7 +29,10 @@ type position struct {
 	point     // all changes before it are in Kafka, except for the topics in Behind
 	Stops int `json:"stops,omitempty"` // see session.next
 
+	Checked uint32 `json:"checked,omitempty"` // the last inspection saw all transactions with lower IDs; 0 if unknown
+
 	// A source that began with format 1 or 2 keeps this behavior.
+	Lenient   bool     `json:"lenient,omitempty"`   // see Options.Strict
 	Truncates bool     `json:"truncates,omitempty"` // as Debezium.Truncates
 	Distinct  []string `json:"distinct,omitempty"`  // as Options.DistinctKeys
 
@@ -78,8 +81,10 @@ type tableState struct {
 	Width      int                  `json:"w,omitempty"`  // see layout.Width
 	Values     uint32               `json:"v,omitempty"`  // see table.valueForms
 	KeyAltered uint32               `json:"kx,omitempty"` // see index.altered
+	KeyIndex   uint32               `json:"ki,omitempty"` // see index.OID
 	Filter     string               `json:"rf,omitempty"` // see table.Filter
 	Parts      map[uint32]partState `json:"ps,omitempty"` // of a partitioned table, by OID
+	Checked    *uint32              `json:"c,omitempty"`  // position.Checked of this state, while a problem prevents its update
 
 	Labels   map[uint32]string `json:"e,omitempty"`   // the enumForm of each column type that has labels
 	Renamed  []string          `json:"rk,omitempty"`  // the names of the key columns in the catalog, if they differ from Key

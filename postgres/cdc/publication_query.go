@@ -77,18 +77,12 @@ WHERE CASE WHEN through_parent THEN c.relkind IN ('r', 'f') AND NOT p.pubviaroot
 	ELSE c.relpersistence = 'p' AND (c.relkind = 'r' OR c.relkind = 'p' AND p.pubviaroot) END
 ORDER BY c.oid`
 
-// partsQuery returns the parts of table c. Truncated and Original can be wrongly false, which causes a copy.
-//
-// Truncated: files are numbered by the OID counter. TRUNCATE numbers those of the TOAST table and the indexes directly after the
-// table's. A rewrite creates a temporary table instead, whose row type and array type take the next two numbers.
-//
-// Original: ATTACH PARTITION updates all columns except the system columns, so none still dates from the same command as those.
+// partsQuery returns the parts of table c. Original can be wrongly false, which causes a copy.
+// ATTACH PARTITION updates all columns except the system columns, so none still dates from the same command as those.
 const partsQuery = `
 SELECT json_agg(json_build_object('OID', l.oid::bigint, 'SQLName', l.oid::regclass::text, 'File', l.relfilenode::bigint,
 	'Link', (SELECT max(xmin::text::bigint) FROM pg_inherits WHERE inhrelid = l.oid),
 	'Unlogged', l.relkind = 'r' AND l.relpersistence <> 'p', 'Foreign', l.relkind = 'f', 'Full', l.relreplident = 'f',
-	'Truncated', l.relfilenode <> l.oid AND EXISTS (SELECT FROM pg_class x WHERE x.relfilenode::bigint - l.relfilenode::bigint IN (1, 2)
-		AND x.oid = ANY (l.reltoastrelid || ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = l.oid))),
 	'Original', l.oid <> c.oid AND l.relfilenode IN (0, l.oid) AND EXISTS (SELECT FROM pg_attribute a, pg_attribute s
 		WHERE a.attrelid = l.oid AND a.attnum > 0 AND a.attinhcount > 0 AND s.attrelid = l.oid AND s.attnum = -1
 		AND a.xmin = s.xmin AND a.cmin = s.cmin OFFSET 0)) ORDER BY l.oid)
@@ -106,7 +100,7 @@ ORDER BY age(xid) LIMIT 1`
 // indexesQuery returns the indexes by which table c can be keyed, with the preferred one first. A key WITHOUT OVERLAPS has a GiST
 // index, whose operator class does not sort, so the type's default one takes its place.
 const indexesQuery = `
-SELECT json_agg(json_build_object('Deferrable', NOT i.indimmediate, 'Columns', (
+SELECT json_agg(json_build_object('OID', i.indexrelid::bigint, 'Deferrable', NOT i.indimmediate, 'Columns', (
 	SELECT json_agg(json_build_object('Name', a.attname, 'Number', a.attnum, 'Altered', a.xmin::text::bigint,
 		'Operators', CASE WHEN NOT i.indisexclusion THEN o.opcnamespace::regnamespace::text ELSE coalesce((
 			SELECT d.opcnamespace::regnamespace::text FROM pg_opclass d JOIN pg_am m ON m.oid = d.opcmethod

@@ -9,6 +9,7 @@ import (
 
 // index is a unique index by which a table can be keyed.
 type index struct {
+	OID        uint32
 	Columns    []keyColumn
 	Deferrable bool // it is not checked after each row
 }

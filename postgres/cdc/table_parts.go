@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -19,11 +20,10 @@ type part struct {
 	File    uint32 // 0 if it is partitioned or foreign
 	Link    uint32 // the transaction that attached it
 
-	Unlogged  bool
-	Foreign   bool
-	Full      bool // it has REPLICA IDENTITY FULL
-	Truncated bool // a TRUNCATE has created its file
-	Original  bool // it was created as a partition and has its first file, so the log has all its rows
+	Unlogged bool
+	Foreign  bool
+	Full     bool // it has REPLICA IDENTITY FULL
+	Original bool // it was created as a partition and has its first file, so the log has all its rows
 }
 
 // partState is the File and the Link of a part.
@@ -65,7 +65,12 @@ func (t *table) earlierParts(state *tableState) map[uint32]partState {
 }
 
 // partChanges are the changes of a table's parts that a copy repairs.
-type partChanges struct{ rewritten, attached bool }
+type partChanges struct {
+	moved     bool // a part has another file
+	replaced  bool // and may have had other rows or values since
+	rewritten bool // and may have them still
+	attached  bool
+}
 
 // compareParts records the drifts of a table's parts, and returns their other changes.
 func (f *tablesFeed) compareParts(ctx context.Context, t *table, state *tableState) (changes partChanges) {
@@ -85,14 +90,8 @@ func (f *tablesFeed) compareParts(ctx context.Context, t *table, state *tableSta
 		case link != p.Link:
 			changes.attached = true
 			f.noteDrift(t.topic, "partition %s was detached", p.SQLName)
-		case file == p.File:
-		case !p.Truncated:
-			changes.rewritten = true
-			if t.canBeUnlogged() && state.Altered == t.Altered && f.removesRows(state) && f.wasReloaded(ctx, p) {
-				f.noteDrift(t.topic, wasUnlogged, p.SQLName)
-			}
-		case t.Partitioned && f.debezium == nil && !t.isKeyless(): // the log has only the TRUNCATE of a whole table
-			f.addDrift(t.topic, drift{At: f.published.readAt, Cause: "partition " + p.SQLName + " was truncated", Truncate: true})
+		case file != p.File:
+			f.compareFile(ctx, t, state, p, &changes)
 		}
 	}
 	if len(earlier) > 0 && f.removesRows(state) {
@@ -101,38 +100,37 @@ func (f *tablesFeed) compareParts(ctx context.Context, t *table, state *tableSta
 	return changes
 }
 
+// compareFile handles a part that has another file. A rewrite without a harmless explanation is a drift.
+func (f *tablesFeed) compareFile(ctx context.Context, t *table, state *tableState, p part, changes *partChanges) {
+	changes.moved = true
+	if !t.canBeUnlogged() && state.Altered == t.Altered {
+		return
+	}
+	cause := f.explainRewrite(ctx, p, *cmp.Or(state.Checked, &f.pos.Checked))
+	if cause != rowsKept && cause != rowsTruncated {
+		changes.replaced = true
+		changes.rewritten = changes.rewritten || cause != emptyCompacted
+	}
+	switch {
+	case !t.canBeUnlogged():
+	case f.pos.Drifts[t.topic].Cause == fmt.Sprintf(wasUnlogged, p.SQLName): // checkLogged has seen the reason
+	case cause == rowsTruncated && t.Partitioned && f.debezium == nil && !t.isKeyless(): // the log has only that of a whole table
+		f.addDrift(t.topic, drift{At: f.published.readAt, Cause: "partition " + p.SQLName + " was truncated", Truncate: true})
+	case cause == rowsReloaded && t.isKeyless(), (cause == rowsReloaded || cause == unknownRewrite) && f.removesRows(state):
+		f.noteDrift(t.topic, "%s was rewritten, and the log lacks changes if it was unlogged or truncated", p.SQLName)
+	}
+}
+
 // bringsRows reports whether a new partition can have rows that are not in the log. Without a key, that is a drift.
 func (f *tablesFeed) bringsRows(ctx context.Context, t *table, p part) bool {
 	if p.Original || p.Foreign {
 		return false
 	}
-	predates, err := f.testFirstRow(ctx, p, fmt.Sprintf("age(r.xmin) >= age('%d'::xid)", p.Link))
+	predates, err := f.probe(ctx, fmt.Sprintf("SELECT age(xmin) >= age('%d'::xid) FROM %s LIMIT 1", p.Link, p.SQLName))
 	if t.isKeyless() && predates == "t" {
 		f.noteDrift(t.topic, "partition %s was attached with rows, and its table has no key", p.SQLName)
 	}
 	return err != nil || predates != ""
-}
-
-// wasReloaded reports whether one transaction has written a part's rows and then rebuilt its indexes, as SET LOGGED does. VACUUM FULL and
-// CLUSTER keep each row's xmin, and TRUNCATE rebuilds the indexes first. The catalog does not tell the rewrites apart.
-func (f *tablesFeed) wasReloaded(ctx context.Context, p part) bool {
-	result, err := f.testFirstRow(ctx, p, fmt.Sprintf(`EXISTS (SELECT FROM pg_index JOIN pg_class c ON c.oid = indexrelid
-		WHERE indrelid = %d AND c.relfilenode <> c.oid AND c.xmin = r.xmin AND c.cmin::text::bigint > r.cmin::text::bigint)`, p.OID))
-	return err == nil && result == "t"
-}
-
-// testFirstRow evaluates a condition on the first row r of a part. It returns "t", "f", or "" if there is no row. It gives up on a locked
-// table, because all other tables wait meanwhile.
-func (f *tablesFeed) testFirstRow(ctx context.Context, p part, condition string) (string, error) {
-	results, err := f.conn.PgConn().Exec(ctx, "SET LOCAL lock_timeout = '200ms'; SET LOCAL row_security = off; "+
-		"SET LOCAL synchronize_seqscans = off; SELECT "+condition+" FROM "+p.SQLName+" r LIMIT 1").ReadAll()
-	if err != nil {
-		return "", err
-	}
-	if rows := results[len(results)-1].Rows; len(rows) > 0 {
-		return string(rows[0][0]), nil
-	}
-	return "", nil
 }
 
 const wasUnlogged = "the log lacks the changes of %s from while it was unlogged"
@@ -141,7 +139,7 @@ func (p part) bypassesLog() bool { return p.Unlogged || p.Foreign }
 
 // checkLogged returns an error if the changes of a partition do not reach the log.
 func (f *tablesFeed) checkLogged(t *table) error {
-	if !slices.ContainsFunc(t.Parts, part.bypassesLog) || f.options.acceptsDrift(t.topic, endOfLog) {
+	if !slices.ContainsFunc(t.Parts, part.bypassesLog) || f.acceptsEveryDrift(t.topic) {
 		return nil
 	}
 	var captured map[uint32]partState

@@ -49,11 +49,15 @@ func (t *table) selectColumns(more string) string {
 			names[i] = quoteIdentifier(c.Name)
 		}
 	}
-	only := "ONLY " // children by inheritance are published as tables of their own
+	return "SELECT " + strings.Join(names, ", ") + more + " FROM " + t.ownRows()
+}
+
+// ownRows returns the table for a FROM clause. Children by inheritance are published as tables of their own.
+func (t *table) ownRows() string {
 	if t.Partitioned {
-		only = ""
+		return t.SQLName
 	}
-	return "SELECT " + strings.Join(names, ", ") + more + " FROM " + only + t.SQLName
+	return "ONLY " + t.SQLName
 }
 
 // copyQuery selects the table's rows that pass a filter, in key order. If resume is set, it selects those after the key in its parameters.

@@ -13,7 +13,8 @@ type tablesFeed struct {
 	types    typeCatalog
 	debezium *debeziumEncoder // nil unless that is the format
 
-	upgrading bool // the position has come in an earlier format, and was not inspected yet
+	upgrading bool      // the position has come in an earlier format, and was not inspected yet
+	sampleAt  time.Time // when checkSharedTopics compares keys again
 
 	published publication
 	tables    map[uint32]*table   // those of published that have a topic, and have left their former one; by OID
@@ -52,6 +53,7 @@ func (f *tablesFeed) open(ctx context.Context) error {
 	}
 	f.upgrading = f.pos.Format != 0 && f.pos.Format < tablesFormat
 	if f.upgrading {
+		f.pos.Lenient = true
 		f.pos.Truncates = f.options.Debezium != nil
 	}
 	f.pos.Format = tablesFormat

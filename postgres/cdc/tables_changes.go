@@ -158,6 +158,9 @@ func (f *tablesFeed) prepare(ctx context.Context, txn *transaction, v *version, 
 		if err := f.confirmDefinition(ctx, txn, current); err != nil {
 			return err
 		}
+		if err := f.matchLoggedNames(ctx, txn, v, current); err != nil {
+			return err
+		}
 		v.name = newTableName(current.Namespace, current.Name)
 	}
 	key := v.findKey(state, current)

@@ -22,24 +22,37 @@ func (f *tablesFeed) compareRows(ctx context.Context, t *table, state *tableStat
 	parts := f.compareParts(ctx, t, state)
 	reshaped := state.Shape != 0 && state.Shape != t.shape()
 	converted := parts.rewritten && state.Shape != 0 && state.Altered != t.Altered
-	// A conversion to the same type has no purpose but its USING clause.
-	if converted && !reshaped && state.KeyAltered != 0 && state.KeyAltered != t.key.altered() {
+	// Converting a column creates its indexes again. No trace tells whether the statement had a USING clause.
+	keyRetyped := state.KeyAltered != 0 && state.KeyAltered != t.key.altered() && state.KeyIndex != t.key.OID
+	if parts.replaced && keyRetyped {
 		f.noteDrift(t.topic, "a key column of table %s was rewritten, and may have other values", t.SQLName)
 	}
 	switch {
 	case republished:
 		f.refresh(t, "it was published again")
-	case parts.rewritten && t.canBeUnlogged():
+	case parts.rewritten && t.canBeUnlogged() && !t.Partitioned:
 		f.refresh(t, tableRewritten)
-	case parts.attached:
-		f.refresh(t, "a partition was attached")
 	case f.published.isRelabeled(t, state.Labels):
 		f.refresh(t, labelRenamed)
-	case converted, reshaped && !t.keepsValues(state):
+	case (converted || reshaped) && f.pos.Cursors[t.OID] != nil: // the order of the keys may differ
 		f.refresh(t, columnsChanged)
-	case reshaped && f.pos.Cursors[t.OID] != nil: // the order of the keys may differ
-		f.refresh(t, columnsChanged)
+	case converted, reshaped && !t.keepsValues(state, parts.moved):
+		f.refreshIfStrict(t, columnsChanged)
+	case parts.rewritten && t.Partitioned:
+		f.refreshIfStrict(t, tableRewritten)
+	case parts.attached:
+		f.refreshIfStrict(t, "a partition was attached")
 	}
+}
+
+// refreshIfStrict is refresh for a cause after which the consumers of a lenient source expect no copy.
+func (f *tablesFeed) refreshIfStrict(t *table, cause string) {
+	if !f.isLenient() {
+		f.refresh(t, cause)
+		return
+	}
+	f.log.Warn("the records of a table may be outdated until their rows change; to write them all, publish the table again",
+		"table", t.SQLName, "cause", cause, "topic", t.topic, "remedy", strictAdvice)
 }
 
 // refresh copies a table again, unless it has no key.
@@ -104,10 +117,10 @@ func (t *table) valueForms(width int) uint32 {
 	return crc32.ChecksumIEEE(text)
 }
 
-// keepsValues reports whether the existing records are still right, provided that the table was not rewritten. They may lack new
-// columns that are NULL.
-func (t *table) keepsValues(state *tableState) bool {
-	isFilled := func(c column) bool { return c.Number > state.Width && c.Filled && !c.excluded }
+// keepsValues reports whether the existing records are still right, provided that no column was converted. They may lack new
+// columns that are NULL. moved says that the table has another file, which resets column.Filled.
+func (t *table) keepsValues(state *tableState, moved bool) bool {
+	isFilled := func(c column) bool { return c.Number > state.Width && (c.Filled || moved) && !c.excluded }
 	return state.Width != 0 && state.Values == t.valueForms(state.Width) && !slices.ContainsFunc(t.Columns, isFilled)
 }
 

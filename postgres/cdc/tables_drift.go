@@ -43,6 +43,16 @@ func (o *Options) acceptsDrift(topic string, at lsn) bool {
 	})
 }
 
+// isLenient reports whether the source only warns, as the version that began its position did. Routine work, such as dropping old
+// partitions, would otherwise suspend a topic long after an upgrade.
+func (f *tablesFeed) isLenient() bool { return f.pos.Lenient && !f.options.Strict }
+
+const strictAdvice = "set Options.Strict or CDC_STRICT to have such a topic repaired or suspended in future"
+
+func (f *tablesFeed) acceptsEveryDrift(topic string) bool {
+	return f.isLenient() || f.options.acceptsDrift(topic, endOfLog)
+}
+
 func (d drift) problem(topic string) error {
 	return stop("topic %s may differ from its table in a way that no copy repairs, because %s"+remedy.List(
 		"map the table to a new topic",
@@ -60,11 +70,22 @@ func (f *tablesFeed) noteDrift(topic, format string, args ...any) {
 func (f *tablesFeed) noteLoggedDrift(txn *transaction, topic, format string, args ...any) {
 	if !f.options.acceptsDrift(topic, txn.commit) {
 		f.addDrift(topic, drift{At: max(txn.commit, f.published.readAt), Cause: fmt.Sprintf(format, args...)})
+	}
+	if _, exists := f.pos.Drifts[topic]; exists {
 		f.inspectSoon()
 	}
 }
 
 func (f *tablesFeed) addDrift(topic string, d drift) {
+	if f.isLenient() {
+		f.warnOnce(topic+d.Cause, "a topic may differ from its table", "topic", topic, "cause", d.Cause, "remedy", strictAdvice)
+		return
+	}
+	f.storeDrift(topic, d)
+}
+
+// storeDrift records a drift even if the source is lenient.
+func (f *tablesFeed) storeDrift(topic string, d drift) {
 	earlier, exists := f.pos.Drifts[topic]
 	if earlier.Cause == d.Cause { // the advice must not change while the operator follows it
 		return

@@ -75,21 +75,25 @@ func TestDriftSuspendsTheTopicUntilARemedyIsApplied(t *testing.T) {
 		"replaced key": {plainT, "was replaced", []string{"ALTER TABLE t ADD k int", "UPDATE t SET k = id + 1",
 			"ALTER TABLE t DROP id; ALTER TABLE t RENAME k TO id; ALTER TABLE t ADD PRIMARY KEY (id)"}},
 		"converted key":  {plainT, "was rewritten", []string{"ALTER TABLE t ALTER id TYPE int USING id + 1"}},
+		"widened key":    {plainT, "was rewritten", []string{"ALTER TABLE t ALTER id TYPE bigint USING id + 1"}},
 		"replaced table": {plainT, "was dropped", []string{"DROP TABLE t", simpleTable, "ALTER PUBLICATION pub ADD TABLE t"}},
 		"row filter":     {plainT, "row filter", []string{"ALTER PUBLICATION pub SET TABLE t WHERE (id > 1)", "DELETE FROM t WHERE id = 1"}},
 		"unpublished":    {leavesT, "for a while", []string{"ALTER PUBLICATION pub DROP TABLE t", remove, "ALTER PUBLICATION pub ADD TABLE t"}},
 
-		"to root":            {leavesT, "publish_via", []string{toRoot, remove}},
-		"to leaves":          {rootT, "publish_via", []string{toLeaves, remove}},
-		"to root and back":   {leavesT, "publish_via", []string{toRoot, remove, toLeaves}},
-		"to leaves and back": {rootT, "publish_via", []string{toLeaves, remove, toRoot}},
-		"dropped":            {leavesT, "was dropped", []string{"DROP TABLE t1"}},
-		"dropped via root":   {rootT, "was dropped", []string{"DROP TABLE t1"}},
-		"unlogged":           {leavesT, "was unlogged", unlogged},
-		"unlogged via root":  {rootT, "was unlogged", unlogged},
-		"detached":           {leavesT, "was detached", detached},
-		"detached via root":  {rootT, "was detached", detached},
-		"truncated via root": {rootT, "was truncated", []string{"TRUNCATE t1"}},
+		"to root":              {leavesT, "publish_via", []string{toRoot, remove}},
+		"to leaves":            {rootT, "publish_via", []string{toLeaves, remove}},
+		"to root and back":     {leavesT, "publish_via", []string{toRoot, remove, toLeaves}},
+		"to leaves and back":   {rootT, "publish_via", []string{toLeaves, remove, toRoot}},
+		"dropped":              {leavesT, "was dropped", []string{"DROP TABLE t1"}},
+		"dropped via root":     {rootT, "was dropped", []string{"DROP TABLE t1"}},
+		"unlogged":             {leavesT, "was unlogged", unlogged},
+		"unlogged via root":    {rootT, "was unlogged", unlogged},
+		"unlogged and emptied": {leavesT, "was unlogged", []string{unlogged[0], "DELETE FROM t1", unlogged[2]}},
+		"unlogged and changed": {leavesT, "was unlogged", append(unlogged, "UPDATE t SET n = 0", "ALTER TABLE t ADD extra int DEFAULT 1")},
+		"truncated, reindexed": {rootT, "truncated", []string{"TRUNCATE t1", "REINDEX TABLE t1"}},
+		"detached":             {leavesT, "was detached", detached},
+		"detached via root":    {rootT, "was detached", detached},
+		"truncated via root":   {rootT, "was truncated", []string{"TRUNCATE t1"}},
 		"short-lived via root": {rootT, "was dropped",
 			[]string{"CREATE TABLE t3 PARTITION OF t DEFAULT", "INSERT INTO t VALUES (100)", "DROP TABLE t3"}},
 	} {
@@ -136,6 +140,7 @@ func TestMigrationsThatACopyRepairs(t *testing.T) {
 		for _, migration := range []string{
 			"ALTER TABLE t ADD d int DEFAULT 7", "ALTER TABLE t RENAME d TO e", "ALTER TABLE t ALTER e TYPE int USING e + id",
 			"ALTER TABLE t DROP e", "ALTER TABLE t RENAME n TO m; UPDATE t SET m = 0; ALTER TABLE t RENAME m TO n", "VACUUM FULL t",
+			"ALTER TABLE t ADD f int DEFAULT 1; ALTER TABLE t ALTER f SET DEFAULT 2; CLUSTER t1 USING t1_pkey; CLUSTER t2 USING t2_pkey",
 			"CREATE TABLE t3 (LIKE t); INSERT INTO t3 VALUES (100, 0); ALTER TABLE t ATTACH PARTITION t3 DEFAULT",
 		} {
 			p.exec(migration)
@@ -173,6 +178,19 @@ func TestUnloggedPartition(t *testing.T) {
 
 		p.exec("ALTER TABLE t ATTACH PARTITION t4 DEFAULT")
 		p.with(func(o *Options) { o.AcceptDrift = []string{"new"} }).expectWorking()
+	}
+}
+
+func TestForeignPartition(t *testing.T) {
+	for _, route := range []string{toLeaves, toRoot} {
+		p := captured(t, `CREATE TABLE t (n int) PARTITION BY LIST (n); CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1);
+			CREATE TABLE b (id int PRIMARY KEY); CREATE PUBLICATION pub FOR TABLE t, b;
+			CREATE FOREIGN DATA WRAPPER stub; CREATE SERVER archive FOREIGN DATA WRAPPER stub;`+route, keyless)
+		p.exec("CREATE FOREIGN TABLE t2 PARTITION OF t DEFAULT SERVER archive", "INSERT INTO t VALUES (1)")
+		p.expectProblem("public.t2 is unlogged or foreign", "add t to Options.AcceptDrift")
+		p.with(func(o *Options) { o.AcceptDrift = []string{"t"} }).expect(`t insert  {"n":1}`)
+		require.Empty(t, p.problems)
+		startOver(p)
 	}
 }
 

@@ -109,6 +109,58 @@ func (f *tablesFeed) queryExclusions(ctx context.Context) (map[uint32][]exclusio
 	return found, err
 }
 
+// renamedQuery returns the columns with the names $3 of those tables $2 for which the entries $1 list the column name $4.
+const renamedQuery = `
+SELECT entry, attrelid, attnum FROM pg_attribute JOIN pg_class c ON c.oid = attrelid JOIN pg_namespace n ON n.oid = relnamespace
+JOIN unnest($1::text[]) entry ON entry = concat_ws('.', nspname, relname, $4::text)
+WHERE attrelid = ANY ($2::oid[]) AND attname = ANY ($3::text[]::name[])`
+
+// matchLoggedNames excludes the columns that had a listed name in the log, but lost it before any inspection.
+func (f *tablesFeed) matchLoggedNames(ctx context.Context, txn *transaction, v *version, t *table) error {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	listed, matched := f.listedNames(), false
+	for i, c := range v.columns {
+		isKnown := slices.ContainsFunc(f.pos.Excluded[t.OID], func(e exclusion) bool { return slices.Contains(e.Names, c.Name) })
+		if isKnown || !slices.Contains(listed, c.Name) {
+			continue
+		}
+		names := t.possibleRenames(v.columns, i)
+		if len(names) == 0 {
+			continue
+		}
+		e := exclusion{Names: []string{c.Name}}
+		var oid uint32
+		rows, _ := f.conn.Query(ctx, renamedQuery, f.options.ExcludeColumns, t.Lineage, names, c.Name)
+		if _, err := pgx.ForEachRow(rows, []any{&e.Entry, &oid, &e.Number}, func() error {
+			if !f.isExcluded(oid, e.Number) {
+				f.log.Warn("an excluded column may have been renamed; remove the entry to publish these columns", "entry", e.Entry, "columns", names)
+				f.pos.Excluded[oid], matched = append(f.pos.Excluded[oid], e), true
+				f.pos.tablesChanged()
+			}
+			return nil
+		}); err != nil {
+			return fmt.Errorf("find the excluded columns of table %s: %w", t.SQLName, err)
+		}
+	}
+	if !matched {
+		return nil
+	}
+	f.closeSnapshot() // it would read those columns
+	return f.inspectFirst(ctx, txn)
+}
+
+// possibleRenames returns the published columns that can be logged[i] under a new name.
+func (t *table) possibleRenames(logged []column, i int) (names []string) {
+	past := layoutRange{New: t.layout()}
+	for _, c := range t.Columns {
+		if !c.excluded && findColumns(logged, []string{c.Name}) == nil && slices.Contains(past.indexes(c.Number, len(logged)), i) {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
 // listedNames returns the column names that the entries can have. Each part of an entry can itself contain dots.
 func (f *tablesFeed) listedNames() (names []string) {
 	for _, entry := range f.options.ExcludeColumns {

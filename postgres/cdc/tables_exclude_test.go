@@ -188,3 +188,14 @@ func TestExcludedColumnWithTheNameOfTheKey(t *testing.T) {
 	mapToNewTopic(p)
 	p.expect(`new snapshot 1 {"id":1}`)
 }
+
+func TestExcludedColumnThatOnlyTheLogShowsUnderItsName(t *testing.T) {
+	for _, setup := range []string{plainT, leavesT, rootT} {
+		p := captured(t, setup).with(excluding("public.t.secret"))
+		p.exec("ALTER TABLE t ADD secret int DEFAULT 4242", "UPDATE t SET n = 0 WHERE id = 1", "ALTER TABLE t RENAME secret TO x",
+			"UPDATE t SET n = 5")
+		require.ElementsMatch(t, p.query("SELECT to_json(r)::text FROM (SELECT id, n FROM t) r"), p.compactedRows())
+		require.NotContains(t, fmt.Sprint(p.take()), "4242")
+		startOver(p)
+	}
+}

@@ -40,12 +40,16 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 		}
 		if err := f.track(ctx, t); err != nil {
 			f.problems[t.OID] = err
+			if state := f.pos.Tables[t.OID]; state != nil && state.Checked == nil {
+				state.Checked = new(f.pos.Checked)
+			}
 		}
 	}
-	if f.conn.IsClosed() { // the callers of testFirstRow tolerate its errors
+	f.pos.Checked = uint32(published.seen.xmin)
+	f.checkSharedTopics(ctx)
+	if f.conn.IsClosed() { // the callers of probe tolerate its errors
 		return errors.New("the connection was lost during an inspection of the tables")
 	}
-	f.checkSharedTopics()
 	f.reviewDrifts()
 	f.upgrading = false
 	f.pos.tablesChanged()
@@ -69,7 +73,7 @@ func (f *tablesFeed) chooseTopics(published publication) {
 	f.relatives = map[uint32][]*table{}
 	for _, t := range published.tables {
 		t.topic = f.options.topic(t.Name)
-		if !t.Partitioned && t.Parts[0].bypassesLog() && f.options.acceptsDrift(t.topic, endOfLog) {
+		if !t.Partitioned && t.Parts[0].bypassesLog() && f.acceptsEveryDrift(t.topic) {
 			t.topic = ""
 		}
 		if t.topic == "" {
@@ -208,7 +212,7 @@ func (f *tablesFeed) track(ctx context.Context, t *table) error {
 	state.Membership, state.Attachment, state.Partitions, state.Root = t.Membership, t.Attachment, t.Partitions, t.Root
 	state.Shape, state.File, state.Altered, state.Labels = t.shape(), t.File, t.Altered, f.published.labelForms(t)
 	state.Width, state.Values = t.Attributes.Width, t.valueForms(t.Attributes.Width)
-	state.KeyAltered, state.Filter = t.key.altered(), t.Filter
+	state.KeyAltered, state.KeyIndex, state.Filter, state.Checked = t.key.altered(), t.key.OID, t.Filter, nil
 	if t.Partitioned {
 		state.Parts = statesOf(t.Parts)
 	}

@@ -13,6 +13,7 @@ import (
 // visibility says which transactions a snapshot sees as finished.
 type visibility struct {
 	text    string // as pg_snapshot
+	xmin    uint64
 	xmax    uint64
 	running map[uint64]bool
 }
@@ -28,6 +29,8 @@ func readVisibility(ctx context.Context, conn *pgconn.PgConn) (v visibility, err
 		switch {
 		case err != nil:
 			return v, fmt.Errorf("unexpected snapshot %q", row[0])
+		case i == 0:
+			v.xmin = xid
 		case i == 1:
 			v.xmax = xid
 		case i > 1:

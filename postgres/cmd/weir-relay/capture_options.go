@@ -15,7 +15,7 @@ func firstOption() string {
 	for _, name := range []string{
 		"CDC_TOPICS", "CDC_SNAPSHOT", "CDC_KEYLESS", "CDC_EXCLUDE_COLUMNS", "CDC_NEW_TOPIC_PARTITIONS",
 		"CDC_DEBEZIUM_PREFIX", "CDC_DEBEZIUM_DECIMALS", "CDC_DEBEZIUM_TOMBSTONES", "CDC_DEBEZIUM_SKIP_TRUNCATES",
-		"CDC_ACCEPT_DRIFT", "CDC_DISTINCT_KEYS",
+		"CDC_ACCEPT_DRIFT", "CDC_DISTINCT_KEYS", "CDC_STRICT",
 	} {
 		if os.Getenv(name) != "" {
 			return name
@@ -28,7 +28,10 @@ func firstOption() string {
 func captureOptions() (o cdc.Options, err error) {
 	o.Keyless, o.ExcludeColumns = listVariable("CDC_KEYLESS"), listVariable("CDC_EXCLUDE_COLUMNS")
 	o.AcceptDrift, o.DistinctKeys = listVariable("CDC_ACCEPT_DRIFT"), listVariable("CDC_DISTINCT_KEYS")
-	if o.NoSnapshot, err = isDisabled("CDC_SNAPSHOT"); err != nil {
+	if o.Strict, err = isSetTo("CDC_STRICT", true); err != nil {
+		return o, err
+	}
+	if o.NoSnapshot, err = isSetTo("CDC_SNAPSHOT", false); err != nil {
 		return o, err
 	}
 	if text := os.Getenv("CDC_NEW_TOPIC_PARTITIONS"); text != "" {
@@ -39,10 +42,10 @@ func captureOptions() (o cdc.Options, err error) {
 		o.CreateTopics = &cdc.NewTopics{Partitions: int32(n)}
 	}
 	d := cdc.Debezium{Prefix: os.Getenv("CDC_DEBEZIUM_PREFIX"), Decimals: cdc.DecimalMode(os.Getenv("CDC_DEBEZIUM_DECIMALS"))}
-	if d.Truncates, err = isDisabled("CDC_DEBEZIUM_SKIP_TRUNCATES"); err != nil {
+	if d.Truncates, err = isSetTo("CDC_DEBEZIUM_SKIP_TRUNCATES", false); err != nil {
 		return o, err
 	}
-	if d.NoTombstones, err = isDisabled("CDC_DEBEZIUM_TOMBSTONES"); err != nil || d == (cdc.Debezium{}) {
+	if d.NoTombstones, err = isSetTo("CDC_DEBEZIUM_TOMBSTONES", false); err != nil || d == (cdc.Debezium{}) {
 		return o, err
 	}
 	if o.Debezium = &d; d.Prefix == "" {
@@ -60,11 +63,11 @@ func listVariable(name string) (entries []string) {
 	return entries
 }
 
-func isDisabled(name string) (bool, error) {
+func isSetTo(name string, value bool) (bool, error) {
 	text := os.Getenv(name)
 	enabled, err := strconv.ParseBool(text)
 	if text != "" && err != nil {
 		return false, fmt.Errorf("%s is %q; use true or false", name, text)
 	}
-	return text != "" && !enabled, nil
+	return text != "" && enabled == value, nil
 }

@@ -182,7 +182,7 @@ func TestPositionOfFormat2Resumes(t *testing.T) {
 		apptest.Start(t, in.Run)
 		require.Equal(t, want, next(len(want)))
 		reader(t, brokers, "public.last")(1) // tables are copied in the order of their creation
-		d.exec(t, "UPDATE t2 SET n = 2")
+		d.exec(t, "DROP TABLE t1; ALTER TABLE t ADD extra int DEFAULT 1", "UPDATE t2 SET n = 2")
 		require.Equal(t, []string{fmt.Sprintf("public.t update "+key, 2)}, next(1))
 		kafkatest.Eventually(t, deadline, in.Ready)
 	}

@@ -1,0 +1,50 @@
+package cdc
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// upgraded returns a stopped pipeline whose position began with format 2. Package capture tests the position of a real release.
+func upgraded(t *testing.T, setup string) *pipeline {
+	p := captured(t, setup, func(o *Options) { o.DistinctKeys = []string{"t"} })
+	p.position = bytes.Replace(p.position, []byte(`"format":3`), []byte(`"format":2`), 1)
+	p.with(func(o *Options) { o.DistinctKeys = nil }).expectEqual()
+	p.crash()
+	return p
+}
+
+func TestUpgradedSourceOnlyWarnsUntilItIsStrict(t *testing.T) {
+	for _, setup := range []string{leavesT, rootT} {
+		p := upgraded(t, setup+emptyPartition)
+		p.take()
+		p.exec("DROP TABLE t1", "CREATE UNLOGGED TABLE t4 PARTITION OF t DEFAULT", "INSERT INTO t VALUES (12, 12)", "ALTER TABLE t RENAME n TO m")
+		p.expect(`t insert 12 {"id":12,"n":12}`)
+		require.Empty(t, p.problems)
+		require.Contains(t, p.logs.String(), "Options.Strict")
+
+		p.with(func(o *Options) { o.Strict = true })
+		p.exec("DROP TABLE t3, t4")
+		p.expectProblem("topic t may differ")
+		startOver(p)
+	}
+}
+
+func TestUpgradedSourceSuspendsPartitionsWhoseKeysCollide(t *testing.T) {
+	p := upgraded(t, `CREATE TABLE t (id int, tenant int) PARTITION BY LIST (tenant);
+		CREATE TABLE t1 PARTITION OF t (PRIMARY KEY (id)) FOR VALUES IN (1); CREATE TABLE t2 PARTITION OF t (PRIMARY KEY (id)) DEFAULT;
+		INSERT INTO t VALUES (5, 1), (6, 2);`+publishT)
+	p.exec("INSERT INTO t VALUES (5, 2)")
+	for range 2 {
+		p.expectProblem("can have the same key")
+		p.crash()
+	}
+	require.Len(t, p.records, 2)
+	p.exec("DELETE FROM t2 WHERE id = 5") // its tombstone would remove the other row
+	p.with(func(o *Options) { o.DistinctKeys = []string{"t", "new"} }).expectProblem("have had the same key")
+	mapToNewTopic(p)
+	p.expectEqual()
+	startOver(p)
+}
