@@ -12,8 +12,8 @@ import (
 )
 
 // Serve answers the commands that a [saga.Send] step writes to a topic. It runs f through [Participant.Once], and writes the
-// result to the topic that the command names. f can tell a Do from an Undo by [saga.Command.Undoes]. Its context carries the
-// command's trace; see [event.WithTrace].
+// result to the topic that the command names. f can tell a Do from an Undo by [saga.Command.Undoes], except that the Undo of a
+// [saga.Await] looks like a Do. Its context carries the command's trace; see [event.WithTrace].
 //
 // Serve is a [stream.Stream.MapDurable] with the given name and concurrency n, so a slow command delays only its own saga. A command
 // stays in the app's state until its reply is committed; after a crash, the stored result supplies that reply. A repeated command

@@ -18,7 +18,7 @@ const maxEnvelopeBytes = 16 << 10
 // onStart returns an error for a start that is misplaced or too large, which thus follows the error policy like any invalid input.
 func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Record[string, input[S]]) error {
 	meta, _ := event.Read(r.Headers) // the envelope is optional
-	id := deriveID(c.name, r.Key, meta.Source, meta.Tenant, meta.ID)
+	id := deriveID(c.storedName(), r.Key, meta.Source, meta.Tenant, meta.ID)
 	now, tr := ctx.Now(), traceOf(r.Headers)
 	saga, exists := c.store.byTenant(meta.Tenant)
 	if exists && c.deleteIfExpired(ctx, r.Key, saga, r.Time) {
@@ -37,7 +37,7 @@ func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Recor
 		return err
 	}
 	if meta.ID == "" {
-		id = deriveID(c.name, r.Key, position(r.Origin, r.Time, now))
+		id = deriveID(c.storedName(), r.Key, position(r.Origin, r.Time, now))
 		if saga.secondary && c.store.has(id) { // one input has started the sagas of several tenants
 			id = deriveID(id, meta.Tenant)
 		}

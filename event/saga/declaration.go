@@ -8,12 +8,13 @@ import (
 )
 
 // declare describes the saga to restores, plans and streamrun. The topology must already have its processor.
-func (p *plan) declare(top *stream.Topology, name, replies string) {
+func (p *plan) declare(top *stream.Topology, name, replies string) *sagadef.Definition {
 	d := &sagadef.Definition{Replies: replies, Pivot: p.pivot, ProgressOf: declaredProgress}
 	for _, s := range p.steps {
 		d.Steps = append(d.Steps, s.name)
 	}
 	sagadef.Declare(top, name, d)
+	return d
 }
 
 func declaredProgress(row any) sagadef.Progress {

@@ -20,6 +20,9 @@ var Declare func(topology any, processor string, d *Definition)
 
 // A Definition describes one saga.Saga. It does not change after Declare.
 type Definition struct {
+	// StoredName returns the saga's name from before any Topology.Renamed, once the topology is built. Declare sets it.
+	StoredName func() string
+
 	// Replies is the reply topic. The job writes timeouts and the results of calls to it, but unlike other outputs they are not results
 	// that reprocessing would reproduce: together with the participants' replies, they are the only record of the saga's decisions.
 	Replies string

@@ -190,6 +190,22 @@ func TestRestoreReadsSagaRepliesAgainDownstreamOfRepartition(t *testing.T) {
 	})
 }
 
+func TestRenamedSagaKeepsItsCommandIDs(t *testing.T) {
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		renamed := func(top *stream.Topology) {
+			top.Renamed("booking", "trip")
+			saga.Saga[int64]{Name: "trip", Replies: replyTopic, Steps: []step{mail, flight, hotel, pay, ticket}}.
+				Run(top, top.Stream(topic(tripTopic))).
+				Map(func(s saga.Status[int64]) string { return string(s.Phase) }).To(stream.NewTopic(phaseTopic, serde.String, serde.String))
+		}
+		var saved string
+		a.cancelAcross(travel, func() { saved = a.savepoint(travel) })
+		require.NoError(t, a.restore(renamed, restore.Options{Savepoint: saved, ReplayOutputs: true}))
+		a.start(renamed)
+		a.requireStillCanceled()
+	})
+}
+
 func TestRollbackReadsSagaRepliesAgain(t *testing.T) {
 	simulateAgency(t, func(t *testing.T, a *agency) {
 		var id string
