@@ -51,8 +51,10 @@ func (j job) put(topic, key, row string) {
 }
 
 // appended returns the new values of the topic "out".
-func (j job) appended() (rows []string) {
-	for _, r := range j.ReceivedBytes("out") {
+func (j job) appended() []string { return j.appendedTo("out") }
+
+func (j job) appendedTo(topic string) (rows []string) {
+	for _, r := range j.ReceivedBytes(topic) {
 		rows = append(rows, string(r.Value))
 	}
 	return rows

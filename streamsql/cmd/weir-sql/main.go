@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -23,6 +24,7 @@ const (
 )
 
 func main() {
+	slog.SetDefault(slog.New(slog.NewTextHandler(os.Stderr, nil))) // for the warnings of tables, in the format of the job's log
 	stream.Main(func() *stream.Topology {
 		top, err := compile(os.Getenv("WEIR_SQL"))
 		if err != nil {

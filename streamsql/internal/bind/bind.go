@@ -26,6 +26,7 @@ type Environment struct {
 // File returns the finished plan of a SQL file. Its errors are of type *plan.Error.
 func File(name, text string, env Environment) (*plan.Job, error) {
 	b := &binder{file: &file{name: name, text: strings.TrimPrefix(text, "\ufeff")}, env: env, job: &plan.Job{}, catalog: map[string]*result{}}
+	b.claims = map[string]claim{}
 	statements, err := b.parse()
 	if err != nil {
 		return nil, err
@@ -51,6 +52,7 @@ type binder struct {
 	env     Environment
 	job     *plan.Job
 	catalog map[string]*result // tables and views
+	claims  map[string]claim   // by topic
 }
 
 // statement is the binder's state for one statement.
@@ -72,12 +74,12 @@ type result struct {
 	hasPolicy bool // of a view; see statement
 }
 
-// declaration returns the owner and the topic of a table or view.
-func (r *result) declaration() (_ *plan.Owner, topic string) {
+// owner returns the owner of a table or view.
+func (r *result) owner() *plan.Owner {
 	if r.view != nil {
-		return &r.view.Owner, r.view.Topic
+		return &r.view.Owner
 	}
-	return r.table.Owner, r.table.Topic
+	return r.table.Owner
 }
 
 func (b *binder) positionOf(m proto.Message) plan.Position {

@@ -1,8 +1,6 @@
 package bind
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -12,8 +10,6 @@ import (
 	"github.com/weirstream/weir/streamsql/internal/plan"
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
-
-const defaultHistory = 24 * time.Hour
 
 func (b *binder) createTable(s *ast.CreateStmt) error {
 	owner, err := b.newOwner(s.Relation)
@@ -26,14 +22,18 @@ func (b *binder) createTable(s *ast.CreateStmt) error {
 	b.owner = &owner
 	t := &plan.Table{Common: plan.Common{At: owner.At, Owner: b.owner}, TimeColumn: -1}
 	r := &result{table: t}
+	var columns []*ast.ColumnDef
 	var rest []*ast.Node // constraints and the watermark, which may precede their columns
 	for _, n := range s.TableElts {
 		def := n.GetColumnDef()
 		if _, isWatermark := b.watermarks[def.GetLocation()]; def == nil || isWatermark {
 			rest = append(rest, n)
-		} else if err := b.column(r, def); err != nil {
+			continue
+		}
+		if err := b.column(r, def); err != nil {
 			return err
 		}
+		columns = append(columns, def)
 	}
 	for _, n := range rest {
 		if c := n.GetConstraint(); c != nil {
@@ -48,6 +48,9 @@ func (b *binder) createTable(s *ast.CreateStmt) error {
 	if err := b.tableOptions(t, s.Options); err != nil {
 		return err
 	}
+	if err := b.generatedColumns(t, columns); err != nil {
+		return err
+	}
 	t.Complete()
 	b.catalog[owner.Name] = r
 	r.relation, err = b.add(t)
@@ -58,7 +61,7 @@ func (b *binder) column(r *result, def *ast.ColumnDef) error {
 	if slices.Contains(r.names, def.Colname) {
 		return b.fail(def, "column %s is declared twice; remove one", def.Colname)
 	}
-	t, err := b.typeOf(def.TypeName)
+	t, err := b.columnType(def.TypeName)
 	if err != nil {
 		return err
 	}
@@ -77,6 +80,15 @@ func (b *binder) constraint(r *result, c *ast.Constraint, names []string) error 
 	switch {
 	case c.Contype == ast.ConstrType_CONSTR_NULL:
 		return nil
+	case c.Contype == ast.ConstrType_CONSTR_GENERATED:
+		column := &r.table.Columns[slices.Index(r.names, names[0])]
+		if column.Generated {
+			return b.fail(c, "column %s has two expressions; remove one", column.Name)
+		}
+		column.Generated = true
+		return nil
+	case c.Contype == ast.ConstrType_CONSTR_IDENTITY:
+		return b.fail(c, "identity columns are not supported; generate columns from kafka_partition() and kafka_offset()")
 	case primary && r.table.PrimaryKey != nil:
 		return b.fail(c, "a table has one primary key; list its columns in PRIMARY KEY (a, b)")
 	case !primary && c.Contype != ast.ConstrType_CONSTR_NOTNULL:
@@ -134,51 +146,4 @@ func (b *binder) constantDuration(n *ast.Node, least time.Duration) (time.Durati
 	}
 	d, err := duration(v, least)
 	return d, b.locate(n, err)
-}
-
-func (b *binder) tableOptions(t *plan.Table, options []*ast.Node) error {
-	err := b.applyOptions(options, setters{
-		"topic": topicOption(&t.Topic), "idle": durationOption(&t.Idle), "max_ahead": durationOption(&t.MaxAhead),
-		"history": durationOption(&t.History),
-	})
-	name := t.Owner.Name
-	switch isInput := slices.Contains(b.env.Inputs, name); {
-	case err != nil:
-		return err
-	case isInput && (t.Topic != "" || t.Delay+t.Idle+t.MaxAhead > 0):
-		return t.At.Errorf("the program supplies the rows and the watermark of %s; remove its topic, idle, max_ahead and watermark delay", name)
-	case !isInput && t.Topic == "":
-		return t.At.Errorf("table %s needs a topic to read; add WITH (topic = '%[1]s')", name)
-	case t.TimeColumn < 0 && t.Idle+t.MaxAhead+t.History > 0:
-		return t.At.Errorf("idle, max_ahead and history apply to event time; remove them, or give table %s a WATERMARK", name)
-	case t.PrimaryKey == nil && t.History > 0:
-		return t.At.Errorf("history applies to the versions of a row; remove it, or give table %s a PRIMARY KEY", name)
-	}
-	t.History = cmp.Or(t.History, defaultHistory)
-	return b.claimTopic(t.Topic)
-}
-
-// claimTopic rejects a second use of a topic. Two views would overwrite each other's keys, and two tables would share one watermark.
-// Statements can share only their dead-letter topic: a table would read its own failures again, and a view would mix them with its rows.
-func (b *binder) claimTopic(topic string) error {
-	deadLetters := b.owner.Policy.DeadLetters
-	mixed := func(topic, rowsOf, failuresOf string) error {
-		return b.owner.At.Errorf("topic %s would hold both the rows of %s and the dead letters of %s; choose another for dead_letters",
-			topic, rowsOf, failuresOf)
-	}
-	if topic != "" && topic == deadLetters {
-		return mixed(topic, b.owner.Name, b.owner.Name)
-	}
-	for _, name := range slices.Sorted(maps.Keys(b.catalog)) {
-		switch other, otherTopic := b.catalog[name].declaration(); {
-		case topic != "" && topic == otherTopic:
-			return b.owner.At.Errorf("topic %s already belongs to %s; select from that, combine views with UNION ALL, or use another topic",
-				topic, name)
-		case topic != "" && topic == other.Policy.DeadLetters:
-			return mixed(topic, b.owner.Name, name)
-		case otherTopic != "" && otherTopic == deadLetters:
-			return mixed(otherTopic, name, b.owner.Name)
-		}
-	}
-	return nil
 }

@@ -77,7 +77,7 @@ func (b *binder) viewOptions(v *plan.View, options []*ast.Node) (key []string, e
 	if err := b.applyOptions(options, known); err != nil {
 		return nil, err
 	}
-	return key, b.claimTopic(v.Topic)
+	return key, b.claimTopics(v.Topic, "")
 }
 
 // columnIndexes returns the positions of wanted in names.

@@ -216,6 +216,8 @@ func (s *scope) function(n *ast.FuncCall) (*expr.Expr, error) {
 		return nil, fmt.Errorf("%s cannot contain an aggregate; use HAVING, or compute %s in a subquery in FROM", s.clause.name, name)
 	case !isPlain(n):
 		return nil, fmt.Errorf("%s is not an aggregate; use *, DISTINCT and FILTER with count, sum, avg, min or max", name)
+	case metadataKinds[name] != value.Unknown && s.env.Functions[name] == nil:
+		return s.metadata(name, n.Args)
 	case windowFunctions[name] != "":
 		return nil, fmt.Errorf("%s belongs in FROM; write FROM %s, and GROUP BY window_start", name, windowFunctions[name])
 	default:

@@ -70,6 +70,17 @@ func topicOption(topic *string) func(string) error {
 	}
 }
 
+func boolOption(on *bool) func(string) error {
+	return func(text string) error {
+		v, err := value.Parse(trueConstant.Type, text)
+		if err != nil {
+			return errors.New("use 'true' or 'false'")
+		}
+		*on = v.Bool()
+		return nil
+	}
+}
+
 func durationOption(d *time.Duration) func(string) error {
 	return func(text string) error {
 		v, err := value.Parse(intervalType, text)

@@ -23,6 +23,8 @@ type scope struct {
 	clause  clause       // the one being bound
 	grouped *grouping    // set after GROUP BY, when names still refer to its input
 	ranked  []*expr.Expr // after a ranking function, the expressions of the relation's first columns
+
+	generating *plan.Table // set in the expression of a generated column
 }
 
 // A source is a relation with the names that FROM gives to its columns, in the order of SELECT *.
@@ -85,6 +87,8 @@ func (s *scope) resolve(name []string) (*expr.Expr, error) {
 	switch {
 	case name[len(name)-1] == "":
 		return nil, fmt.Errorf("%s* is not a value; list the columns", text)
+	case len(found) == 1 && s.generating != nil && s.generating.Columns[found[0].index].Generated:
+		return nil, fmt.Errorf("column %s is generated too; repeat its expression, or compute this column in a view", text)
 	case len(found) == 1:
 		return s.reference(found[0].index), nil
 	case len(found) > 1:
@@ -117,7 +121,7 @@ func (s *scope) lookup(name string) (*result, error) {
 		return nil, fmt.Errorf("%s is not defined above this statement; add it with CREATE TABLE or CREATE VIEW (defined so far: %s)",
 			name, cmp.Or(listNames(slices.Sorted(maps.Keys(s.catalog))), "nothing"))
 	}
-	owner, _ := r.declaration()
+	owner := r.owner()
 	if r.view != nil {
 		r.view.IsRead = true
 	}

@@ -17,7 +17,7 @@ var understood = map[protoreflect.Name]string{
 	"CallStmt":          "funccall",
 	"CreateStmt":        "relation table_elts options oncommit",
 	"ColumnDef":         "colname type_name is_local constraints",
-	"Constraint":        "contype conname keys raw_expr is_enforced initially_valid",
+	"Constraint":        "contype conname keys raw_expr is_enforced initially_valid generated_when generated_kind",
 	"DefElem":           "defname arg defaction",
 	"ViewStmt":          "view aliases query options with_check_option",
 	"CreateTableAsStmt": "query into objtype",

@@ -33,6 +33,34 @@ const (
 	maxPrecision = 1000
 )
 
+// columnAliases has further names for the types of a table's columns, with the range of their modifier, if they take one. They neither
+// limit nor round values. Casts do not accept them, because their results would differ from PostgreSQL's.
+var columnAliases = map[string]struct {
+	kind        value.Kind
+	least, most int32
+}{
+	"int2": {kind: value.Int}, "float4": {kind: value.Double}, "uuid": {kind: value.Text}, "json": {kind: value.JSONB},
+	"varchar": {value.Text, 1, 10 << 20}, "timestamp": {value.Timestamp, 0, 6}, "timestamptz": {value.TimestampTZ, 0, 6},
+}
+
+func (b *binder) columnType(n *ast.TypeName) (value.Type, error) {
+	name := builtinName(n.Names)
+	alias, ok := columnAliases[name]
+	t := value.Type{Kind: alias.kind}
+	switch {
+	case !ok:
+		return b.typeOf(n)
+	case len(n.Typmods) == 0:
+		return t, nil
+	case alias.most == 0:
+		return t, b.fail(n, "type %s has no length or precision; remove it", name)
+	}
+	if m := n.Typmods[0].GetAConst().GetIval(); len(n.Typmods) > 1 || m == nil || m.Ival < alias.least || m.Ival > alias.most {
+		return t, b.fail(n, "use %s(n) with n from %d to %d, or plain %s", name, alias.least, alias.most, t)
+	}
+	return t, nil
+}
+
 func (b *binder) typeOf(n *ast.TypeName) (value.Type, error) {
 	name := builtinName(n.Names)
 	kind, ok := kinds[name]

@@ -61,6 +61,14 @@ func Cast(e *Expr, t value.Type) (*Expr, error) {
 	return Expr{Type: t, Op: OpCast, code: unary(convert), strict: true}.withArgs(e).folded(), nil
 }
 
+// Assign converts e for a column of type t, if PostgreSQL does that without an explicit cast.
+func Assign(e *Expr, t value.Type) (*Expr, error) {
+	if from := e.Type.Kind; from != value.Unknown && t.Kind != value.Text && preferred(from) != preferred(t.Kind) {
+		return nil, fmt.Errorf("the column is of type %s, but its expression is of type %s; add a cast, or change the column's type", t, e.Type)
+	}
+	return Cast(e, t)
+}
+
 // coerce is Cast, except that a numeric keeps its precision and scale.
 func coerce(e *Expr, kind value.Kind) (*Expr, error) {
 	if e.Type.Kind == kind {

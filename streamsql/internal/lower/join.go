@@ -48,14 +48,19 @@ func (j *Job) join(n *plan.Join) changes {
 
 func (j *Job) lookup(n *plan.Join) changes {
 	in := n.Inputs[plan.Right]
-	table := j.global(in.From.(*plan.Table))
+	t := in.From.(*plan.Table)
+	table, reader := j.global(t), j.reader(t)
 	in.Key = nil
 	m, columns := operator.NewMatcher(n), operator.NewProjection(in, n.Owner)
 	return j.project(n.Info(), n.Inputs[plan.Left]).LeftJoinGlobal(table, keyOf, func(left change, row *change) change {
 		if row == nil {
 			return m.Left(left, nil)
 		}
-		right, _ := columns.Insertion(*row) // it only picks columns
+		whole, err := reader.CompleteByKey(*row, left.Key)
+		if err != nil { // the stream of the table reports it
+			return m.Left(left, nil)
+		}
+		right, _ := columns.Insertion(whole) // it only picks columns
 		return m.Inner(left, right)
 	})
 }

@@ -31,6 +31,7 @@ type Job struct {
 
 	streams map[plan.Node]changes
 	sources map[*plan.Table]changes
+	readers map[*plan.Table]*operator.TableReader
 	globals map[*plan.Table]stream.GlobalTable[string, change]
 	groups  map[*plan.Aggregate]stream.Table[string, operator.Accumulator]
 	windows map[*plan.Aggregate]stream.WindowedTable[string, operator.Accumulator]

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamsql/internal/operator"
 	"github.com/weirstream/weir/streamsql/internal/plan"
-	"github.com/weirstream/weir/streamsql/internal/value"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -21,7 +21,16 @@ func (j *Job) table(t *plan.Table) changes {
 	rows := s.ToTable(t.Name)
 	j.declareStore(t.Info(), t.Name, t.Signature)
 	j.top.Derived(t.Name)
-	return stream.Changes(rows).Map(func(c stream.Change[change]) change { return change{Old: orZero(c.Old).New, New: orZero(c.New).New} })
+	warnings := j.reader(t).Warnings
+	return stream.Changes(rows).Map(func(c stream.Change[change]) change {
+		update := change{Old: orZero(c.Old).New, New: orZero(c.New).New}
+		warnings.CheckUpdate(update)
+		return update
+	})
+}
+
+func (j *Job) reader(t *plan.Table) *operator.TableReader {
+	return memoized(&j.readers, t, func() *operator.TableReader { return operator.NewTableReader(t) })
 }
 
 func orZero[T any](p *T) (v T) {
@@ -35,32 +44,53 @@ func orZero[T any](p *T) (v T) {
 func (j *Job) source(t *plan.Table) changes {
 	return memoized(&j.sources, t, func() changes {
 		j.locate(t.At)
-		if t.Topic == "" {
-			return j.inputs[t.Owner.Name](policyOf(t.Owner)).TryMapRecord(inputDecoder(t))
+		s := j.read(t)
+		if t.Late != "" {
+			rows := newRowSerde(columnShape{t.Columns, nil, -1})
+			s.Process(t.Owner.Name+"-late", operator.NewLateRows).To(stream.NewTopic(t.Late, j.reader(t).Keys.Raw, rows))
 		}
-		topic, strategy := topicOf(t), watermark.Bounded(t.Delay)
-		if t.TimeColumn >= 0 {
-			topic = topic.Timestamps(func(c change) time.Time { return time.UnixMicro(c.New[t.TimeColumn].Micros()) })
-		}
-		if t.Idle > 0 {
-			strategy = strategy.Idle(t.Idle)
-		}
-		if t.MaxAhead > 0 {
-			strategy = strategy.MaxAhead(t.MaxAhead)
-		}
-		return j.top.Stream(topic, stream.Watermarks(strategy), stream.OnError(policyOf(t.Owner)))
+		return s
 	})
 }
 
-func topicOf(t *plan.Table) stream.Topic[string, change] {
-	return stream.NewTopic(t.Topic, serde.String, newTableSerde(t))
+func (j *Job) read(t *plan.Table) changes {
+	reader := j.reader(t)
+	if t.Topic == "" {
+		return j.inputs[t.Owner.Name](policyOf(t.Owner)).TryMapRecord(inputDecoder(t, reader))
+	}
+	topic := j.topicOf(t, reader.Keys.Raw)
+	if t.HasTimeInValue() {
+		topic = topic.Timestamps(func(c change) time.Time { return time.UnixMicro(c.New[t.TimeColumn].Micros()) })
+	}
+	s := j.top.Stream(topic, stream.Watermarks(strategyOf(t)), stream.OnError(policyOf(t.Owner)))
+	if len(t.Metadata) > 0 {
+		s = s.TryMapRecord(reader.Complete)
+	}
+	return s
+}
+
+func strategyOf(t *plan.Table) watermark.Strategy {
+	strategy := watermark.Bounded(t.Delay)
+	if t.Idle > 0 {
+		strategy = strategy.Idle(t.Idle)
+	}
+	if t.AdvanceWhenIdle {
+		strategy = strategy.AdvanceWhenIdle()
+	}
+	if t.MaxAhead > 0 {
+		strategy = strategy.MaxAhead(t.MaxAhead)
+	}
+	return strategy
+}
+
+func (j *Job) topicOf(t *plan.Table, keys serde.Serde[string]) stream.Topic[string, change] {
+	return stream.NewTopic(t.Topic, keys, newTableSerde(t, j.reader(t)))
 }
 
 // inputDecoder returns the function that makes a row of a Go value's JSON.
-func inputDecoder(t *plan.Table) func(stream.Record[string, []byte]) (change, error) {
-	rows := newTableSerde(t)
+func inputDecoder(t *plan.Table, reader *operator.TableReader) func(stream.Record[string, []byte]) (change, error) {
 	return func(r stream.Record[string, []byte]) (change, error) {
-		c, err := rows.Decode(r.Value)
+		c, err := reader.Decode(r.Value)
 		if err == nil && t.TimeColumn >= 0 && plan.FloorDiv(c.New[t.TimeColumn].Micros(), 1000) != r.Time.UnixMilli() {
 			err = t.At.Errorf("the WATERMARK column of %s is %s, but the record's event time is %s; give the Go topic Timestamps that return it",
 				t.Owner.Name, c.New[t.TimeColumn], r.Time.Format(time.RFC3339Nano))
@@ -74,28 +104,28 @@ func (j *Job) global(t *plan.Table) stream.GlobalTable[string, change] {
 	return memoized(&j.globals, t, func() stream.GlobalTable[string, change] {
 		// Rows are looked up by their Kafka keys, so another key format would silently match nothing. A global table can neither check
 		// keys nor write dead letters, so a stream of the topic does both. It ends in Split, whose branches need no consumer.
-		s := j.source(t)
+		s, keys := j.source(t), j.reader(t).Keys.Text
 		j.locate(t.At)
-		s.TryMapRecord(func(r record) (change, error) { return r.Value, checkKey(t, r) }).Split(hasRow)
+		s.TryMapRecord(func(r record) (change, error) { return r.Value, checkKey(t, keys, r) }).Split(hasRow)
 		policy := stream.Skip()
 		if t.Owner.Policy == (plan.Policy{}) {
 			policy = stream.Fail()
 		}
-		return j.top.GlobalTable(topicOf(t), stream.OnError(policy))
+		return j.top.GlobalTable(j.topicOf(t, keys), stream.OnError(policy))
 	})
 }
 
-func checkKey(t *plan.Table, r record) error {
+func checkKey(t *plan.Table, keys serde.Serde[string], r record) error {
 	if r.Deleted {
 		return nil
 	}
-	var key value.Row
-	for _, column := range t.PrimaryKey {
-		key = append(key, r.Value.New[column])
+	key, err := keys.Decode([]byte(r.Key))
+	if err != nil {
+		return err
 	}
-	if want := value.AppendKey(nil, key); r.Key != string(want) {
+	if want := t.KeyOf(r.Value.New); key != want {
 		return fmt.Errorf("AS OF proctime() would look this row of %s up by the key %q, but it has the key %q; "+
-			"write the topic with such keys, or use a plain JOIN", t.Owner.Name, want, r.Key)
+			"write the topic with such keys, or use a plain JOIN", t.Owner.Name, want, key)
 	}
 	return nil
 }

@@ -17,16 +17,21 @@ import (
 // A rowSerde reads and writes rows as JSON objects.
 type rowSerde struct {
 	columnShape
-	decoder *value.Decoder
+	decode  func([]byte) (change, error)
 	encoder *value.Encoder
 }
 
 func newRowSerde(shape columnShape) *rowSerde {
-	return &rowSerde{shape, value.NewDecoder(shape.columns), value.NewEncoder(shape.columns)}
+	decoder := value.NewDecoder(shape.columns)
+	decode := func(src []byte) (change, error) {
+		row, err := decoder.Decode(src)
+		return change{New: row}, err
+	}
+	return &rowSerde{shape, decode, value.NewEncoder(shape.columns)}
 }
 
-func newTableSerde(t *plan.Table) *rowSerde {
-	return newRowSerde(columnShape{t.Columns, t.PrimaryKey, t.TimeColumn})
+func newTableSerde(t *plan.Table, reader *operator.TableReader) *rowSerde {
+	return &rowSerde{loadedShape(t), reader.Decode, value.NewEncoder(t.Columns)}
 }
 
 func (s *rowSerde) Describe() string { return operator.JSONSerde{}.Describe() }
@@ -35,13 +40,7 @@ func (s *rowSerde) Append(dst []byte, c change) ([]byte, error) {
 	return s.encoder.Append(dst, c.New), nil
 }
 
-func (s *rowSerde) Decode(src []byte) (change, error) {
-	row, err := s.decoder.Decode(src)
-	if err == nil && s.time >= 0 {
-		_, err = operator.EventTime(row[s.time])
-	}
-	return change{New: row}, err
-}
+func (s *rowSerde) Decode(src []byte) (change, error) { return s.decode(src) }
 
 // An encodedSerde writes the rows of a view's table, which are JSON already.
 type encodedSerde struct {
@@ -57,6 +56,28 @@ type columnShape struct {
 }
 
 func shapeOf(v *plan.View) columnShape { return columnShape{v.Columns, v.Key, -1} }
+
+// loadedShape returns the columns that streamrun takes from a file for a table: the ordinary ones, and those that it can turn into
+// the record's key and timestamp. It derives only text keys.
+func loadedShape(t *plan.Table) columnShape {
+	var s columnShape
+	var loaded []int
+	for i, c := range t.Columns {
+		isKey := slices.Equal(t.PrimaryKey, []int{i}) && t.IsExactly(i, plan.KafkaKey)
+		isTimestamp := i == t.TimeColumn && !t.HasTimeInValue()
+		if !c.Generated || isKey || isTimestamp {
+			s.columns, loaded = append(s.columns, c), append(loaded, i)
+		}
+	}
+	for _, column := range t.PrimaryKey {
+		s.key = append(s.key, slices.Index(loaded, column))
+	}
+	if t.KeyFormat != plan.TextKeys || slices.Contains(s.key, -1) {
+		s.key = nil
+	}
+	s.time = slices.Index(loaded, t.TimeColumn)
+	return s
+}
 
 var fieldTypes = map[value.Kind]reflect.Type{
 	value.Bool: reflect.TypeFor[*bool](), value.Int: reflect.TypeFor[*int32](), value.BigInt: reflect.TypeFor[*int64](),

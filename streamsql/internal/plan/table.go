@@ -16,8 +16,16 @@ type Table struct {
 	PrimaryKey []int // nil if the table is append-only
 	TimeColumn int   // -1 without a watermark
 
+	KeyFormat KeyFormat
+	Generated []Generated
+	Metadata  []Metadata // that the generated columns read
+
 	Delay, Idle, MaxAhead time.Duration // of the watermark
 	History               time.Duration // for which an as-of join keeps versions
+	AdvanceWhenIdle       bool
+	Late                  string // the topic for rows behind the watermark, if any
+
+	columnTexts []string // for signatures
 }
 
 // Complete derives the table's properties from its fields.
@@ -27,19 +35,27 @@ func (t *Table) Complete() {
 	if t.AppendOnly && t.watermarked {
 		t.clocks = map[int]clock{t.TimeColumn: {step: 1}}
 	}
+	t.columnTexts = each(t.Columns, func(c value.Column) string { return fmt.Sprintf("%q %s", c.Name, c.Type) })
+	for _, g := range t.Generated {
+		t.columnTexts[g.Column] += " generated (" + t.generatedText(g) + ")"
+	}
+}
+
+// KeyOf returns the primary key of a row in the format of record keys.
+func (t *Table) KeyOf(row value.Row) string {
+	return string(value.AppendKey(nil, each(t.PrimaryKey, func(column int) value.Value { return row[column] })))
 }
 
 func (t *Table) demand() error { return nil }
 
 func (t *Table) arrange() {
-	var columns []string
 	for i := range t.Columns {
-		t.slots[i], columns = i, append(columns, t.columnText(i))
+		t.slots[i] = i
 	}
 	t.Signature = t.origin()
 	if !t.AppendOnly {
 		t.keys = [][]int{t.PrimaryKey}
-		t.Signature = fmt.Sprintf("unbounded table (%s) from %s", strings.Join(columns, ", "), t.Signature)
+		t.Signature = fmt.Sprintf("unbounded table (%s) from %s", strings.Join(t.columnTexts, ", "), t.Signature)
 	}
 }
 
@@ -50,6 +66,4 @@ func (t *Table) origin() string {
 	return "topic " + t.Topic
 }
 
-func (t *Table) columnText(i int) string {
-	return fmt.Sprintf("%q %s", t.Columns[i].Name, t.Columns[i].Type)
-}
+func (t *Table) columnText(i int) string { return t.columnTexts[i] }

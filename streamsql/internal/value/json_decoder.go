@@ -12,12 +12,29 @@ type Column struct {
 	Name            string
 	Type            Type
 	Quoted, NotNull bool
+	Generated       bool // a Decoder leaves it NULL
 }
+
+// An Observer learns of valid input that is probably not what its columns were declared for.
+type Observer interface {
+	// NoFieldMatches reports an object without a field for any column.
+	NoFieldMatches()
+	// UnlikelyTime reports an integer that gives a timestamp outside the years 1971 to 9999.
+	UnlikelyTime(column int, v Value)
+}
+
+// The starts of the years 1971 and 10000.
+const minLikelyTime, endLikelyTime = 365 * Day, 2_932_897 * Day
+
+var errZeroByte = errors.New("the value starts with a zero byte, as those of a schema registry do, but the table has format = 'json'; " +
+	"for another format, decode the topic in Go and pass it to streamsql.Input")
 
 // Decoder reads JSON objects as rows. It is safe for concurrent use.
 type Decoder struct {
+	Observer Observer // optional
+
 	columns  []Column
-	labels   []string       // the name of each column as compact JSON has it
+	labels   []string       // the name of each column as compact JSON has it; empty if it is generated
 	exact    map[string]int // column indexes by name
 	folded   map[string]int // those of unquoted columns, by name in lower case
 	required []int
@@ -26,8 +43,12 @@ type Decoder struct {
 // NewDecoder returns a decoder for rows with these columns.
 func NewDecoder(columns []Column) *Decoder {
 	d := &Decoder{columns: append([]Column(nil), columns...), exact: map[string]int{}, folded: map[string]int{}}
+	d.labels = make([]string, len(columns))
 	for i, column := range columns {
-		d.labels = append(d.labels, jsonLabel(column.Name))
+		if column.Generated {
+			continue
+		}
+		d.labels[i] = jsonLabel(column.Name)
 		d.exact[column.Name] = i
 		if !column.Quoted {
 			d.folded[Lower(column.Name)] = i
@@ -44,6 +65,9 @@ func (d *Decoder) Decode(json []byte) (Row, error) {
 	// The view saves a copy of the input. Every string that outlives this call is cloned or formatted from it.
 	s := scanner{src: unsafe.String(unsafe.SliceData(json), len(json))}
 	if s.peek() != '{' {
+		if strings.HasPrefix(s.src, "\x00") {
+			return nil, errZeroByte
+		}
 		return nil, errors.New("the value must be a JSON object")
 	}
 	row, likely := make(Row, len(d.columns)), 0
@@ -56,6 +80,7 @@ func (d *Decoder) Decode(json []byte) (Row, error) {
 		if !row[i].IsNull() {
 			return nil, fmt.Errorf("column %s matches two fields; if they differ in case, quote the column's name", d.columns[i].Name)
 		}
+		isString := s.peek() == '"'
 		v, err := s.typed(&d.columns[i].Type)
 		if s.err != nil {
 			err = s.err
@@ -63,10 +88,16 @@ func (d *Decoder) Decode(json []byte) (Row, error) {
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", d.columns[i].Name, err)
 		}
+		if !isString && v.isUnlikelyTime() && d.Observer != nil {
+			d.Observer.UnlikelyTime(i, v)
+		}
 		row[i], likely = v, i+1
 	}
 	if s.end(); s.err != nil {
 		return nil, s.err
+	}
+	if likely == 0 && len(d.exact) > 0 && d.Observer != nil {
+		d.Observer.NoFieldMatches()
 	}
 	for _, i := range d.required {
 		if row[i].IsNull() {
@@ -76,9 +107,13 @@ func (d *Decoder) Decode(json []byte) (Row, error) {
 	return row, nil
 }
 
+func (v Value) isUnlikelyTime() bool {
+	return (v.kind == Timestamp || v.kind == TimestampTZ) && (v.Micros() < minLikelyTime || v.Micros() >= endLikelyTime)
+}
+
 // column reads a field name. Fields usually come in the order of the columns, which saves the lookup.
 func (d *Decoder) column(s *scanner, likely int) (index int, ok bool) {
-	if s.peek(); likely < len(d.labels) && s.accept(d.labels[likely]) {
+	if s.peek(); likely < len(d.labels) && d.labels[likely] != "" && s.accept(d.labels[likely]) {
 		return likely, true
 	}
 	name := s.unescape(s.label())
@@ -103,6 +138,9 @@ func (s *scanner) typed(t *Type) (Value, error) {
 		return parseJSONB(s.skip(0), false)
 	case first == '"':
 		return s.typedString(t)
+	case t.Kind == Text:
+		v, err := parseJSONB(s.skip(0), false)
+		return v.Unquote(), err
 	case first == '-' || isDigit(first):
 		return s.typedNumber(t)
 	case t.Kind == Bool && (s.accept("true") || s.accept("false")):
@@ -118,23 +156,15 @@ func wrongType(t *Type, found string) error {
 func (s *scanner) typedString(t *Type) (Value, error) {
 	raw, escaped := s.rawString()
 	text := s.unescape(raw, escaped)
-	switch t.Kind {
-	case Text:
-		if len(text) > MaxText {
-			return Value{}, ErrTextTooLong
-		}
-		if !escaped {
-			text = strings.Clone(text)
-		}
-		return NewText(text), nil
-	case Numeric, Date, Timestamp, TimestampTZ, Interval:
+	switch {
+	case t.Kind != Text:
 		return Parse(*t, text)
-	case Double:
-		if text == "NaN" || text == "Infinity" || text == "-Infinity" {
-			return parseDouble(text)
-		}
+	case len(text) > MaxText:
+		return Value{}, ErrTextTooLong
+	case !escaped:
+		text = strings.Clone(text)
 	}
-	return Value{}, wrongType(t, `"`+raw+`"`)
+	return NewText(text), nil
 }
 
 func (s *scanner) typedNumber(t *Type) (Value, error) {

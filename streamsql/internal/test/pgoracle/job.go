@@ -22,6 +22,7 @@ var ErrRejected = errors.New("rejected")
 type Record struct {
 	Topic, Key, Value string
 	Time              time.Time
+	Headers           stream.Headers
 }
 
 // Job is a SQL job that writes to the topic "result", with its input.
@@ -73,7 +74,7 @@ func (j Job) Run(opts ...streamtest.Option) (rows []string, err error) {
 func (j Job) send(d *streamtest.Driver) {
 	for _, r := range j.Input {
 		topic := stream.NewTopic(r.Topic, serde.String, serde.String)
-		d.SendRecord(topic, stream.Record[string, string]{Key: r.Key, Value: r.Value, Deleted: r.Value == "", Time: r.Time})
+		d.SendRecord(topic, stream.Record[string, string]{Key: r.Key, Value: r.Value, Deleted: r.Value == "", Time: r.Time, Headers: r.Headers})
 	}
 }
 

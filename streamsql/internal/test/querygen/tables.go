@@ -56,15 +56,11 @@ func (g *generator) table(name string) relation {
 	form := tableForms[name]
 	t := &table{relation: relation{name: name, appendOnly: form.key == "", keyed: form.key != ""}}
 	t.columns = []column{{"id", integer}, {"ts", g.eventTime}}
-	columns := "id int, ts " + types[g.eventTime].name
 	for _, k := range kinds {
 		t.columns = append(t.columns, column{string(k), k})
-		columns += fmt.Sprintf(", %c %s", k, types[k].name)
-		if k == numeric {
-			columns += g.choose("numeric column", "", "(12,2)")
-		}
 	}
-	clauses, options := "", ""
+	l := g.layout(t)
+	columns, clauses, options := l.definitions(g, t), "", l.options
 	if t.keyed {
 		clauses = ", PRIMARY KEY (" + g.key(name) + ")"
 	}
@@ -72,10 +68,13 @@ func (g *generator) table(name string) relation {
 		clauses += ", WATERMARK FOR ts AS ts - INTERVAL '5 seconds'"
 	}
 	final, versions := g.fill(t)
-	load := fmt.Sprintf("); INSERT INTO %s SELECT * FROM %s", name, pgoracle.Rows(name, final))
+	for i := range t.input {
+		l.encode(&t.input[i].Record)
+	}
+	load := "); " + l.load(name, final)
 	if name == "rates" {
-		options = ", history = '1 hour'"
-		load += "; CREATE TABLE versions (LIKE rates, deleted boolean); INSERT INTO versions SELECT * FROM " + pgoracle.Rows("versions", versions)
+		options += ", history = '1 hour'"
+		load += "; CREATE TABLE versions (LIKE rates, deleted boolean); " + l.load("versions", versions)
 	}
 	t.definition = fmt.Sprintf("CREATE TABLE %s (%s%s;\n", name, columns, dialects(clauses+") WITH (topic = '"+name+"'"+options+")", load))
 	g.tables = append(g.tables, t)
@@ -134,6 +133,10 @@ func (g *generator) row(t *table, at time.Time) (row map[string]any, key string)
 		case g.sometimes("missing field", 16):
 		case g.sometimes("null field", 10):
 			row[string(k)] = nil
+		case k == text && g.sometimes("other JSON as text", 10):
+			row[string(k)] = json.RawMessage(pick(g, "1.50", "true", `["a"]`))
+		case k != jsonb && g.sometimes("value as string", 10):
+			row[string(k)] = pick(g, types[k].values...)
 		default:
 			row[string(k)] = jsonValue(k, pick(g, types[k].values...))
 		}
@@ -158,10 +161,11 @@ func jsonValue(k kind, value string) any {
 	return value
 }
 
-func marshal(v any) string {
-	encoded, err := json.Marshal(v)
+func marshal(v any) string { return string(must(json.Marshal(v))) }
+
+func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
 	}
-	return string(encoded)
+	return v
 }

@@ -1,0 +1,62 @@
+package bind
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/weirstream/weir/streamsql/internal/plan"
+)
+
+const defaultHistory = 24 * time.Hour
+
+func (b *binder) tableOptions(t *plan.Table, options []*ast.Node) error {
+	known := setters{
+		"topic": topicOption(&t.Topic), "late": topicOption(&t.Late), "history": durationOption(&t.History),
+		"idle": durationOption(&t.Idle), "max_ahead": durationOption(&t.MaxAhead),
+	}
+	name := t.Owner.Name
+	isInput := slices.Contains(b.env.Inputs, name)
+	if !isInput {
+		known["format"], known["key_format"] = checkFormat, keyFormatOption(&t.KeyFormat)
+		known["advance_when_idle"] = boolOption(&t.AdvanceWhenIdle)
+	}
+	switch err := b.applyOptions(options, known); {
+	case err != nil:
+		return err
+	case isInput && (t.Topic != "" || t.Delay+t.Idle+t.MaxAhead > 0):
+		return t.At.Errorf("the program supplies the rows and the watermark of %s; remove its topic, idle, max_ahead and watermark delay", name)
+	case !isInput && t.Topic == "":
+		return t.At.Errorf("table %s needs a topic to read; add WITH (topic = '%[1]s')", name)
+	case t.TimeColumn < 0 && t.Idle+t.MaxAhead+t.History > 0:
+		return t.At.Errorf("idle, max_ahead and history apply to event time; remove them, or give table %s a WATERMARK", name)
+	case t.TimeColumn < 0 && t.Late != "":
+		return t.At.Errorf("no row is late without event time; remove the option late, or give table %s a WATERMARK", name)
+	case t.AdvanceWhenIdle && t.Idle == 0:
+		return t.At.Errorf("advance_when_idle needs the time after which table %s is idle; add idle = '1 minute'", name)
+	case t.PrimaryKey == nil && t.History > 0:
+		return t.At.Errorf("history applies to the versions of a row; remove it, or give table %s a PRIMARY KEY", name)
+	}
+	t.History, t.KeyFormat = cmp.Or(t.History, defaultHistory), cmp.Or(t.KeyFormat, plan.TextKeys)
+	return b.claimTopics(t.Topic, t.Late)
+}
+
+func checkFormat(text string) error {
+	if text != "json" {
+		return errors.New("use 'json', or decode the topic in Go and pass it to streamsql.Input")
+	}
+	return nil
+}
+
+func keyFormatOption(format *plan.KeyFormat) func(string) error {
+	return func(text string) error {
+		*format = plan.KeyFormat(text)
+		if *format != plan.TextKeys && *format != plan.IntegerKeys {
+			return errors.New("use 'text', or 'integer' for the 4 or 8 bytes that Java writes")
+		}
+		return nil
+	}
+}

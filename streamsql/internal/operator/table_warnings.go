@@ -1,0 +1,58 @@
+package operator
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+
+	"github.com/weirstream/weir/streamsql/internal/plan"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+// TableWarnings logs valid records that suggest a mistake in the declaration of their table, once for each mistake.
+//
+// It uses the default logger. Only a processor receives that of the app, and adding one would change the plans of deployed jobs.
+type TableWarnings struct {
+	table           *plan.Table
+	unmatched, keys sync.Once
+	times           []sync.Once // by column
+}
+
+func newTableWarnings(t *plan.Table) *TableWarnings {
+	return &TableWarnings{table: t, times: make([]sync.Once, len(t.Columns))}
+}
+
+func (w *TableWarnings) warn(message string, args ...any) {
+	t := w.table
+	slog.With("table", t.Owner.Name, "at", fmt.Sprintf("%s:%d", t.At.File, t.At.Line)).Warn(message, args...)
+}
+
+// NoFieldMatches implements value.Observer.
+func (w *TableWarnings) NoFieldMatches() {
+	w.unmatched.Do(func() {
+		w.warn("no field of a record matches a column, so all are NULL; check their names, or if the row is nested in a field, " +
+			"declare that as jsonb and the columns with GENERATED ALWAYS AS (field->>'name')")
+	})
+}
+
+// UnlikelyTime implements value.Observer.
+func (w *TableWarnings) UnlikelyTime(column int, v value.Value) {
+	w.times[column].Do(func() {
+		w.warn("an integer timestamp is outside the years 1971 to 9999 when read as milliseconds; for another unit, "+
+			"declare the field as bigint and the time with GENERATED ALWAYS AS (to_timestamp(seconds))",
+			"column", w.table.Columns[column].Name, "value", v.String())
+	})
+}
+
+// CheckUpdate warns if the two rows of one Kafka key differ in their primary key.
+func (w *TableWarnings) CheckUpdate(c Change) {
+	differs := func(column int) bool { return value.Compare(c.Old[column], c.New[column]) != 0 }
+	if c.Old == nil || c.New == nil || !slices.ContainsFunc(w.table.PrimaryKey, differs) {
+		return
+	}
+	w.keys.Do(func() {
+		w.warn("one Kafka key has two primary keys, so a row has replaced an unrelated one; key the topic by the primary key, "+
+			"or remove PRIMARY KEY and select the latest rows with DISTINCT ON", "old", w.table.KeyOf(c.Old), "new", w.table.KeyOf(c.New))
+	})
+}
