@@ -101,12 +101,7 @@ func exchange[T any](t *testing.T, p *peer, request peerRequest, writer, reader 
 		require.NoError(t, err, request.Schema)
 		request.Read = append(request.Read, data)
 	}
-	require.NoError(t, p.in.Encode(request))
-	var response peerResponse
-	require.NoError(t, p.out.Decode(&response))
-	require.Empty(t, response.Error, request.Schema)
-	require.Len(t, response.Read, len(values))
-	require.Len(t, response.Written, len(request.Write))
+	response := p.call(t, request)
 	require.NoError(t, prepareRead(t, reader, request.Topic), request.Schema)
 	for _, w := range response.Written {
 		require.Equal(t, request.Header, len(w.Headers) == 1)
@@ -115,4 +110,14 @@ func exchange[T any](t *testing.T, p *peer, request peerRequest, writer, reader 
 		ours = append(ours, v)
 	}
 	return response.Read, ours
+}
+
+func (p *peer) call(t *testing.T, request peerRequest) (response peerResponse) {
+	t.Helper()
+	require.NoError(t, p.in.Encode(request))
+	require.NoError(t, p.out.Decode(&response))
+	require.Empty(t, response.Error, request.Schema)
+	require.Len(t, response.Read, len(request.Read))
+	require.Len(t, response.Written, len(request.Write))
+	return response
 }

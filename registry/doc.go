@@ -1,5 +1,6 @@
 // Package registry provides [Avro], [JSON] and [Protobuf] serdes for Confluent-compatible schema registries, including
-// Apicurio, Karapace and Redpanda. They interoperate with Confluent's Java serializers.
+// Apicurio, Karapace and Redpanda. They interoperate with Confluent's Java serializers. [AsJSON] reads any of these formats
+// without a Go type.
 //
 // Schemas are registered or checked at startup, before any record is processed. An incompatible schema prevents
 // startup, and the error names the field. Afterwards, the registry is contacted only for unknown schema IDs. While it

@@ -2,6 +2,7 @@ package registry_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 
@@ -57,4 +58,27 @@ func ExampleOneOf() {
 	err = serde.PreparerOf(events).Prepare(context.Background(), serde.Use{Topic: "payments", Write: true})
 	fmt.Println(err, schemas.SubjectExists("payments-Paid"), schemas.SubjectExists("payments-Refunded"))
 	// Output: <nil> true true
+}
+
+func ExampleAsJSON() {
+	schemas := srfake.New()
+	defer schemas.Close()
+	schemas.SeedSchema("payments-value", 1, 7, sr.Schema{Schema: `{"type": "record", "name": "Payment", "fields": [
+		{"name": "account", "type": ["null", "string"]},
+		{"name": "amount", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}},
+		{"name": "due", "type": {"type": "int", "logicalType": "date"}}]}`})
+	client, err := sr.NewClient(sr.URLs(schemas.URL()))
+	if err != nil {
+		log.Fatal(err)
+	}
+	payments := registry.AsJSON(registry.Open(client), sr.TypeAvro)
+
+	// A job passes the serde to stream.NewTopic. The engine then retries a record while its schema is unavailable, as this loop does.
+	record := []byte("\x00\x00\x00\x00\x07" + "\x02\x06ann\x04\x04\xe2\xc2\xc0\x02")
+	text, err := payments.Decode(record)
+	for errors.As(err, new(*serde.TemporaryError)) {
+		text, err = payments.Decode(record)
+	}
+	fmt.Println(string(text), err)
+	// Output: {"account":"ann","amount":12.50,"due":"2026-03-01"} <nil>
 }

@@ -185,19 +185,24 @@ func parseProtobuf(w resolvedSchema) (*descriptorpb.FileDescriptorProto, error) 
 	if w.Type != sr.TypeProtobuf {
 		return nil, wrongTypef("schema type is %v, not PROTOBUF", w.Type)
 	}
-	text := w.Schema.Schema
+	file, _, err := parseProtobufText(w.Schema.Schema)
+	return file, err
+}
+
+// parseProtobufText also returns the parser's result, which is nil for a descriptor.
+func parseProtobufText(text string) (*descriptorpb.FileDescriptorProto, parser.Result, error) {
 	if data, err := base64.StdEncoding.DecodeString(text); err == nil {
 		file := &descriptorpb.FileDescriptorProto{}
-		return file, proto.Unmarshal(data, file)
+		return file, nil, proto.Unmarshal(data, file)
 	}
 	errs := reporter.NewHandler(nil)
 	tree, err := parser.Parse("schema.proto", strings.NewReader(text), errs)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	file, err := parser.ResultFromAST(tree, false, errs)
+	source, err := parser.ResultFromAST(tree, false, errs)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return file.FileDescriptorProto(), nil
+	return source.FileDescriptorProto(), source, nil
 }

@@ -26,7 +26,7 @@ func (s *registered[T]) Prepare(ctx context.Context, u serde.Use) error {
 		} else if u.Write {
 			err = s.register(ctx, f, u)
 		} else {
-			err = s.checkReadable(ctx, f, subject)
+			err = s.checkReadable(ctx, f, subject, "the Go type")
 		}
 	}
 	if err != nil {
@@ -38,7 +38,8 @@ func (s *registered[T]) Prepare(ctx context.Context, u serde.Use) error {
 func (s *registered[T]) subjectFor(u serde.Use) string { return s.subject(u, s.record) }
 
 // checkReadable checks T against the subject's latest version only, because records of older versions may have expired.
-func (s *registered[T]) checkReadable(ctx context.Context, f format[T], subject string) error {
+// reader names the reading side in errors.
+func (s *registered[T]) checkReadable(ctx context.Context, f format[T], subject, reader string) error {
 	s.mu.Lock()
 	if !slices.Contains(s.sources, subject) {
 		s.sources = append(s.sources, subject)
@@ -54,7 +55,7 @@ func (s *registered[T]) checkReadable(ctx context.Context, f format[T], subject 
 	check := s.typeCheck(ctx, []string{subject}, w)
 	check.latest = true
 	if _, err := f.reader(w, check); err != nil {
-		return fmt.Errorf("the Go type cannot decode values of the latest schema, version %d: %w", version, err)
+		return fmt.Errorf("%s cannot decode values of the latest schema, version %d: %w", reader, version, err)
 	}
 	return nil
 }
