@@ -64,18 +64,22 @@ func (k *Manager) Prepare(ctx context.Context) (*Layout, error) {
 			k.warnOfUnknownConfigs(name, err)
 		}
 	}
-	count, err := k.establishedCounts(ctx)
+	layout, err := k.establishedLayout(ctx)
 	if err != nil {
 		return nil, err
 	}
-	layout, err := runningLayout(k.Plan, count)
-	if err != nil {
+	if err = k.prepareInternal(ctx, layout); err == nil {
+		return layout, nil
+	}
+	// Another instance may have created the repartition topics meanwhile, for sources with fewer or more partitions. Its counts then hold.
+	other, otherErr := k.establishedLayout(ctx)
+	if otherErr != nil || slices.Equal(other.Tasks, layout.Tasks) {
 		return nil, err
 	}
-	if err := k.prepareInternal(ctx, layout); err != nil {
+	if err := k.prepareInternal(ctx, other); err != nil {
 		return nil, err
 	}
-	return layout, nil
+	return other, nil
 }
 
 // prepareInternal checks the topology against the existing state, and only then creates the missing internal topics.

@@ -47,6 +47,11 @@ func (k *Manager) SourceLayout(ctx context.Context) (*Layout, error) {
 	if err := k.loadSources(ctx); err != nil {
 		return nil, err
 	}
+	return k.establishedLayout(ctx)
+}
+
+// establishedLayout is SourceLayout for sources that are in the catalog.
+func (k *Manager) establishedLayout(ctx context.Context) (*Layout, error) {
 	count, err := k.establishedCounts(ctx)
 	if err != nil {
 		return nil, err

@@ -3,14 +3,18 @@ package faults
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
@@ -209,6 +213,35 @@ func TestTopicsByPattern(t *testing.T) {
 	p.write("a", 50)
 	p.awaitCounts()
 	require.NoError(t, two.stop())
+}
+
+// An instance that has not seen the widest topic yet can be the first to create the internal topics.
+func TestFirstStartAdoptsPartitionCountsOfFasterInstance(t *testing.T) {
+	t.Parallel()
+	c := shortSessions(t)
+	p := newPatternAppOn(t, c.ListenAddrs(), "counted", 2*time.Second)
+	p.create("wide", 3)
+	p.write("wide", 30)
+	var overtaken atomic.Bool
+	c.ControlKey(int16(kmsg.CreateTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		topics := r.(*kmsg.CreateTopicsRequest).Topics
+		if topics[0].NumPartitions == 3 && !overtaken.Swap(true) {
+			c.SleepControl(func() {
+				other := *r.(*kmsg.CreateTopicsRequest)
+				other.Topics = slices.Clone(topics)
+				for i := range other.Topics {
+					other.Topics[i].NumPartitions = 2
+				}
+				_, err := other.RequestWith(t.Context(), kafkatest.NewClient(t, p.addrs))
+				assert.NoError(t, err)
+			})
+		}
+		return nil, nil, false
+	})
+	cfg := configFor(p.addrs, "one")
+	require.NoError(t, start(t, &instance{cfg: cfg, top: p.top}, (*stream.App).RunUntilEnd).wait())
+	require.True(t, overtaken.Load())
+	p.awaitCounts()
 }
 
 // A store fed directly by a pattern keeps its state and accepts only topics with its own partition count.
