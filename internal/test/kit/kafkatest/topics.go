@@ -59,11 +59,15 @@ func CreateTopic(t testing.TB, addrs []string, name string, partitions int32, co
 	for key, value := range configs {
 		values[key] = &value
 	}
-	if _, err := admin.CreateTopic(ctx, partitions, -1, values, name); err != nil {
+	created, err := admin.CreateTopic(ctx, partitions, -1, values, name)
+	if err != nil {
 		t.Fatalf("create topic %s: %v", name, err)
 	}
 	Eventually(t, helperTimeout, func() error {
-		_, err := leaders(ctx, admin, name)
+		found, err := leaders(ctx, admin, name)
+		if none := (kadm.TopicID{}); err == nil && found.ID != created.ID && found.ID != none && created.ID != none {
+			return fmt.Errorf("the broker still lists a deleted topic %s", name)
+		}
 		return err
 	})
 }
