@@ -12,7 +12,7 @@ var (
 	goHistory   = regexp.MustCompile(`declare top\.DroppedBefore\(.*\)`)
 	goSince     = regexp.MustCompile(`time\.UnixMilli\(-?\d+\), which is `)
 	goIdle      = regexp.MustCompile(`(\S+\.Idle, as in )?(stream\.Watermarks\()?watermark\.Bounded\([^()]*\)\.Idle\([^()]*\)+`)
-	goOnly      = regexp.MustCompile(` To let (it|event time) follow the clock.*AdvanceWhenIdle[^.]*\.`) // has no equivalent in SQL
+	goAdvance   = regexp.MustCompile(` To let (it|event time) follow the clock.*AdvanceWhenIdle[^.]*\.`)
 	goPhrases   = strings.NewReplacer(
 		"rename the operator and declare Topology.Dropped", renameView,
 		"rename the stateful operator and declare Topology.Dropped", renameView,
@@ -60,7 +60,8 @@ func At(where, text string) string {
 	}
 	text = goMigration.ReplaceAllString(text, "to keep the state, revert the change")
 	text = goSince.ReplaceAllString(goHistory.ReplaceAllString(text, renameView), "")
-	text = goIdle.ReplaceAllString(goOnly.ReplaceAllString(text, ""), "the table option idle = '30 seconds'")
+	text = goAdvance.ReplaceAllString(text, " To let $1 follow the clock without input, set advance_when_idle = 'true' beside idle.")
+	text = goIdle.ReplaceAllString(text, "the table option idle = '30 seconds'")
 	text = goCall.ReplaceAllStringFunc(text, func(call string) string {
 		m := goCall.FindStringSubmatch(call)
 		call = "CALL " + strings.ToLower(m[3]) + "(" + strings.ReplaceAll(m[4], `"`, "'") + ")"

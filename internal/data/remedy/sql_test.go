@@ -17,7 +17,8 @@ func TestRemediesFollowTheLanguageOfTheLocation(t *testing.T) {
 		"with watermark.Strategy.Idle, as in " + idle + ")": "with the table option idle = '30 seconds'",
 		"with stream.OnError(stream.Skip()) or DeadLetter":  "with the option on_error = 'skip' or dead_letters = 'topic'",
 
-		"Send. To let event time follow the clock when input stops, use " + idle + ".AdvanceWhenIdle()).": "Send.",
+		"Send. To let event time follow the clock when input stops, use " + idle + ".AdvanceWhenIdle()).": "Send. To let event time follow " +
+			"the clock without input, set advance_when_idle = 'true' beside idle.",
 	} {
 		require.Equal(t, text, At("job.go:3", text))
 		require.Equal(t, want, At("job.sql:3", text))
