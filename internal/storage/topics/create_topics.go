@@ -20,7 +20,15 @@ func (k *Manager) create(ctx context.Context, missing ...topicSpec) error {
 	var errs []error
 	for _, w := range missing {
 		switch err := k.createTopic(ctx, w); {
-		case err == nil, errors.Is(err, kerr.TopicAlreadyExists):
+		case err == nil:
+		case errors.Is(err, kerr.TopicAlreadyExists): // another instance may want other partition counts, which must not be mixed
+			t, err := k.awaitCreated(ctx, w.name)
+			if err != nil {
+				return err
+			}
+			if t.Partitions != w.partitions {
+				return k.check(ctx, w, t)
+			}
 		case client.Permanent(err):
 			errs = append(errs, k.creationProblem(w, err).asError(err))
 		default:

@@ -222,16 +222,14 @@ func TestFirstStartAdoptsPartitionCountsOfFasterInstance(t *testing.T) {
 	p := newPatternAppOn(t, c.ListenAddrs(), "counted", 2*time.Second)
 	p.create("wide", 3)
 	p.write("wide", 30)
+	const repartition = "counted-by-repartition"
 	var overtaken atomic.Bool
 	c.ControlKey(int16(kmsg.CreateTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		topics := r.(*kmsg.CreateTopicsRequest).Topics
-		if topics[0].NumPartitions == 3 && !overtaken.Swap(true) {
+		other := *r.(*kmsg.CreateTopicsRequest)
+		if other.Topics[0].Topic == repartition && !other.ValidateOnly && !overtaken.Swap(true) {
+			other.Topics = slices.Clone(other.Topics)
+			other.Topics[0].NumPartitions = 2
 			c.SleepControl(func() {
-				other := *r.(*kmsg.CreateTopicsRequest)
-				other.Topics = slices.Clone(topics)
-				for i := range other.Topics {
-					other.Topics[i].NumPartitions = 2
-				}
 				_, err := other.RequestWith(t.Context(), kafkatest.NewClient(t, p.addrs))
 				assert.NoError(t, err)
 			})
@@ -240,7 +238,8 @@ func TestFirstStartAdoptsPartitionCountsOfFasterInstance(t *testing.T) {
 	})
 	cfg := configFor(p.addrs, "one")
 	require.NoError(t, start(t, &instance{cfg: cfg, top: p.top}, (*stream.App).RunUntilEnd).wait())
-	require.True(t, overtaken.Load())
+	require.Len(t, c.PartitionInfos(repartition), 2)
+	require.Len(t, c.PartitionInfos("counted-all-changelog"), 2)
 	p.awaitCounts()
 }
 
