@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/callhooks"
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -178,6 +179,7 @@ func (top *Topology) startProcessor(
 	}
 	if n.Kind != graph.Stateless {
 		p.config.Variables = op.variables
+		p.config.Loader, _ = user.(callhooks.Loader)
 	}
 	if p.config.Shared, err = op.openShared(t); err != nil {
 		return nil, err

@@ -37,9 +37,9 @@ type newestGuard[K, V any] struct {
 }
 
 // addGuard passes rows through a newestGuard with the given name.
-func addGuard[K, V any](top *stream.Topology, rows stream.Stream[K, V], name string) stream.Stream[K, V] {
+func addGuard[K, V any](top *stream.Topology, rows stream.Stream[K, V], name string, finder *unitFinder) stream.Stream[K, V] {
 	guarded := rows.Process(name, func(op *stream.Operator) *newestGuard[K, V] {
-		return &newestGuard[K, V]{newHistoryStore[K](op), newUnitCheck[K](op, name)}
+		return &newestGuard[K, V]{newHistoryStore[K](op), newUnitCheck[K](op, name, finder)}
 	})
 	planhooks.Guard(top, name)
 	for _, variable := range append(deletedVariables[:], unitsVariable) {
@@ -47,6 +47,9 @@ func addGuard[K, V any](top *stream.Topology, rows stream.Stream[K, V], name str
 	}
 	return guarded
 }
+
+// Load implements callhooks.Loader.
+func (g *newestGuard[K, V]) Load(callhooks.Key) { g.units.load() }
 
 // Process implements stream.Processor.
 func (g *newestGuard[K, V]) Process(ctx *stream.Context[V], r stream.Record[K, V]) error {

@@ -6,7 +6,7 @@ import (
 	"math/big"
 	"regexp"
 	"strconv"
-	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,6 +24,29 @@ type schema struct {
 
 var noSchema = &schema{}
 
+// A schemaCache keeps the last schema that it has parsed. Each event repeats its schema, which is most of its bytes.
+type schemaCache struct{ last atomic.Pointer[parsedSchema] }
+
+type parsedSchema struct {
+	text   string
+	schema schema
+}
+
+// parse returns a schema that the caller must not modify.
+func (c *schemaCache) parse(text []byte) (*schema, error) {
+	if len(text) == 0 {
+		return noSchema, nil
+	}
+	if last := c.last.Load(); last != nil && last.text == string(text) {
+		return &last.schema, nil
+	}
+	s, err := schemas.Decode(text)
+	if err == nil {
+		c.last.Store(&parsedSchema{string(text), s})
+	}
+	return &s, err
+}
+
 // The names of logical types.
 const (
 	timeSchemas    = "io.debezium.time."
@@ -34,25 +57,18 @@ const (
 // The units of times. They are stored.
 const days, millis, micros, nanos = "days", "milliseconds", "microseconds", "nanoseconds"
 
-// plainNumber is the unit of integers and floats. It is stored too.
-const plainNumber = "a plain number"
-
-// unit says what a number or a time counts. It is empty for other types.
+// unit says what a decimal or a time counts. It is empty for other types.
 func (s *schema) unit() string {
 	switch s.Name {
-	case "":
-		if strings.HasPrefix(s.Type, "int") || s.Type == "float" || s.Type == "double" {
-			return plainNumber
-		}
 	case decimalSchema:
 		return "scale " + s.Parameters.Scale
 	case timeSchemas + "Date", connectSchemas + "Date":
 		return days
 	case timeSchemas + "Timestamp", timeSchemas + "Time", connectSchemas + "Timestamp", connectSchemas + "Time":
 		return millis
-	case timeSchemas + "MicroTimestamp", timeSchemas + "MicroTime":
+	case timeSchemas + "MicroTimestamp", timeSchemas + "MicroTime", timeSchemas + "MicroDuration":
 		return micros
-	case timeSchemas + "NanoTimestamp", timeSchemas + "NanoTime":
+	case timeSchemas + "NanoTimestamp", timeSchemas + "NanoTime", timeSchemas + "NanoDuration":
 		return nanos
 	}
 	return ""
@@ -122,7 +138,7 @@ func variableDecimal(object []byte) *big.Rat {
 	return Decimal(d.Value, *d.Scale)
 }
 
-// instant decodes a count of days or fractions of a second. A time of day is on 1 January 1970.
+// instant decodes a count of days or fractions of a second. A time of day or an interval begins on 1 January 1970.
 func (s *schema) instant(value []byte) (_ time.Time, ok bool) {
 	n, err := strconv.ParseInt(string(value), 10, 64)
 	if err != nil {

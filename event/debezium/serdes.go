@@ -20,7 +20,7 @@ type envelope[V any] struct {
 	After *V     `json:"after"`
 
 	position position  // without what only its record can tell
-	raw      rawObject // zero if the schema was not needed
+	raw      rawObject // zero if there was no schema, and nothing to convert
 }
 
 // message is a change event, or a wrapper that has one as its payload.
@@ -36,7 +36,7 @@ type message[V any] struct {
 // rawMessage is a message whose row has yet to be converted.
 type rawMessage struct {
 	message[json.RawMessage]
-	Schema schema `json:"schema"`
+	Schema json.RawMessage `json:"schema"`
 }
 
 var rawMessages = serde.JSON[rawMessage]()
@@ -45,10 +45,11 @@ var rawMessages = serde.JSON[rawMessage]()
 type eventSerde[V any] struct {
 	messages serde.Serde[message[V]]
 	rows     serde.Serde[V]
+	schemas  *schemaCache
 }
 
 func newEventSerde[V any]() serde.Serde[*envelope[V]] {
-	return eventSerde[V]{serde.JSON[message[V]](), serde.JSON[V]()}
+	return eventSerde[V]{serde.JSON[message[V]](), serde.JSON[V](), new(schemaCache)}
 }
 
 func (s eventSerde[V]) Describe() string { return "json" }
@@ -73,9 +74,9 @@ func (s eventSerde[V]) Decode(src []byte) (*envelope[V], error) {
 	return e, nil
 }
 
-// decodeEnvelope parses the schema only if a column has a unit, or its field does not accept it as it is.
+// decodeEnvelope converts the row only if the event has a schema, or a field does not accept its column as it is.
 func (s eventSerde[V]) decodeEnvelope(src []byte) (*envelope[V], error) {
-	if !bytes.Contains(src, []byte(connectSchemas)) && !bytes.Contains(src, []byte(timeSchemas)) {
+	if !bytes.Contains(src, []byte(`"fields"`)) {
 		if wrapper, err := s.messages.Decode(src); err == nil {
 			m := cmp.Or(wrapper.Payload, &wrapper)
 			return &envelope[V]{Op: m.Op, After: m.After, position: positionOf(m.Source, m.Millis, m.Micros)}, nil
@@ -85,9 +86,13 @@ func (s eventSerde[V]) decodeEnvelope(src []byte) (*envelope[V], error) {
 	if err != nil {
 		return nil, err
 	}
+	described, err := s.schemas.parse(wrapper.Schema)
+	if err != nil {
+		return nil, err
+	}
 	m := cmp.Or(wrapper.Payload, &wrapper.message)
 	e := &envelope[V]{Op: m.Op, position: positionOf(m.Source, m.Millis, m.Micros)}
-	e.raw.schema = *wrapper.Schema.field("after")
+	e.raw.schema = *described.field("after")
 	if m.After == nil {
 		return e, nil
 	}

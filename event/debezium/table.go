@@ -42,7 +42,7 @@ func Table[K, V any](top *stream.Topology, topic string, opts ...stream.SourceOp
 		Map(func(row *V) V { return *row }).
 		SelectKeyRecord(func(r stream.Record[*eventKey[K], V]) K { return r.Key.Value }).
 		Repartition(topic + "-by-key")
-	table := addGuard(top, rows, topic+"-newest").ToTable(topic)
+	table := addGuard(top, rows, topic+"-newest", finder).ToTable(topic)
 	planhooks.KeepGeneratedNames(top, 2) // SetHeaders and the guard
 	return table
 }

@@ -1,10 +1,12 @@
 package debezium
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/state"
@@ -18,16 +20,30 @@ const unitsVariable = "units"
 const unitCopies = 256
 
 // A unitCheck rejects the events whose units differ from the first that its task has accepted. If the task has none, as in a small
-// table, it relies on what the writer of the row has read.
+// table, it relies on the other tasks of its process, and of the process that has written the row.
 type unitCheck[K any] struct {
 	store    string
+	finder   *unitFinder
 	stored   *state.Map[K, units]
-	copies   map[string]map[string]int // the number of entries by column and unit; nil until the first check
+	copies   map[string]map[string]int // the number of entries by column and unit
 	accepted string                    // the last header that has passed, and whose units need no more copies
 }
 
-func newUnitCheck[K any](op *stream.Operator, store string) *unitCheck[K] {
-	return &unitCheck[K]{store: store, stored: op.TaskMap[K, units](unitsVariable)}
+func newUnitCheck[K any](op *stream.Operator, store string, finder *unitFinder) *unitCheck[K] {
+	return &unitCheck[K]{store: store, finder: finder, stored: op.TaskMap[K, units](unitsVariable)}
+}
+
+// load reads the stored units, and shares them with the other tasks of the process.
+func (c *unitCheck[K]) load() {
+	c.copies = map[string]map[string]int{}
+	for _, entry := range c.stored.All() {
+		c.count(entry)
+	}
+	for column, copies := range c.copies {
+		for unit := range copies {
+			c.finder.first.Store(column, unit)
+		}
+	}
 }
 
 func (c *unitCheck[K]) check(key K, header []byte) error {
@@ -38,17 +54,14 @@ func (c *unitCheck[K]) check(key K, header []byte) error {
 	if err := json.Unmarshal(header, &row); err != nil {
 		return fmt.Errorf("invalid header %s: %w", unitsHeader, err)
 	}
-	if c.copies == nil {
-		c.copies = map[string]map[string]int{}
-		for _, entry := range c.stored.All() {
-			c.count(entry)
-		}
-	}
 	scarce := units{}
 	for _, column := range slices.Sorted(maps.Keys(row.Current)) {
 		unit, copies := row.Current[column], c.copies[column]
 		if earlier, ok := row.Earlier[column]; ok && len(copies) == 0 {
 			return c.changed(column, earlier, unit)
+		}
+		if earlier, ok := c.finder.first.Load(column); ok && len(copies) == 0 && earlier != unit {
+			return c.changed(column, earlier.(string), unit)
 		}
 		for earlier := range copies {
 			if earlier != unit {
@@ -89,10 +102,13 @@ func (c *unitCheck[K]) count(entry units) {
 	}
 }
 
-func (c *unitCheck[K]) changed(column, from, to string) error {
+func (c *unitCheck[K]) changed(key, from, to string) error {
+	const none = "a type without a unit"
+	_, column, _ := strings.Cut(key, ":")
 	return stream.Permanent(fmt.Errorf("column %s has changed from %s to %s, which its Go type cannot show. Let the job pass "+
 		"these events with the error policy Skip. Then read the column into a *big.Rat, json.Number or time.Time"+remedy.List(
 		"read the topic again with top.Backfill(%q, REVISION)",
 		"migrate the stored rows, and take a new snapshot, unless the column is in the key",
-	), column, from, to, c.store))
+		"if the key has changed, or the new type cannot read the earlier events, capture the table into a new topic",
+	), column, cmp.Or(from, none), cmp.Or(to, none), c.store))
 }

@@ -10,9 +10,13 @@ import (
 	"time"
 )
 
-// units has the scale or time unit of each column whose field receives only Debezium's count. The program assumes one unit for such a
-// field, so it must not change.
+// units has the scale or time unit of each column whose field can receive Debezium's bare count. The program assumes one unit for such a
+// field, so it must not change. "" stands for a column without one, such as a BIGINT that may become a TIMESTAMP.
+//
+// A key is a prefix and the column's name. Scales and time units are apart, because a field can get a type that applies only one of them.
 type units map[string]string
+
+const scalePrefix, timePrefix = "s:", "t:"
 
 // unitsHeader carries rowUnits through the repartition topic, as JSON.
 const unitsHeader = "debezium-units"
@@ -25,7 +29,7 @@ type rowUnits struct {
 // A unitFinder finds the units of events. It is shared by the tasks of a process.
 type unitFinder struct {
 	key, row reflect.Type
-	first    sync.Map // the first unit of each column
+	first    sync.Map // for each key of units, the unit that a task has stored, or else the first that was read
 }
 
 // header returns the value of unitsHeader for an event, or nil.
@@ -57,18 +61,14 @@ func (f *unitFinder) find(key, row rawObject) units {
 		if hasColumns(f.key) {
 			field = fieldType(f.key, column)
 		}
-		if unit := lostUnit(field, key.schema.field(column), &key); unit != "" {
-			found[column] = unit
-		}
+		found.add(field, key.schema.field(column), &key)
 	}
 	if row.object == nil {
 		return found
 	}
 	for i := range row.schema.Fields {
 		column := &row.schema.Fields[i]
-		if unit := lostUnit(fieldType(f.row, column.Field), column, &row); unit != "" {
-			found[column.Field] = unit
-		}
+		found.add(fieldType(f.row, column.Field), column, &row)
 	}
 	return found
 }
@@ -98,27 +98,31 @@ func elementType(t reflect.Type) reflect.Type {
 	return t
 }
 
-// lostUnit returns the unit of a column if convert passes the column to its field without applying it, and otherwise "".
-func lostUnit(field reflect.Type, column *schema, in *rawObject) string {
-	if field == nil {
-		return ""
+// add adds the units of a column that convert does not apply for its field.
+func (u units) add(field reflect.Type, column *schema, in *rawObject) {
+	if field == nil || column == noSchema {
+		return
 	}
 	field, s := elementType(field), column
 	for s.Items != nil {
 		s = s.Items
 	}
-	var isLost bool
+	scale, timeUnit := "", s.unit()
+	if s.Name == decimalSchema {
+		scale, timeUnit = s.unit(), ""
+	}
 	switch {
-	case s.Name != decimalSchema && s.unit() != plainNumber:
-		isLost = field != reflect.TypeFor[time.Time]()
+	case field == reflect.TypeFor[time.Time](), field.Kind() == reflect.Bool:
 	case field == reflect.TypeFor[big.Rat](), field == reflect.TypeFor[json.Number]():
-	case isOpaque(field): // with decimal.format=NUMERIC, it gets a number instead of Base64
-		isLost = s.Name == decimalSchema && bytes.ContainsRune(in.column(column.Field), '"')
-	default: // a string gets the digits of a plain number, but the Base64 of a decimal
-		isLost = isBytes(field) || field.Kind() == reflect.String
+		u[timePrefix+column.Field] = timeUnit
+	case isOpaque(field):
+		u[timePrefix+column.Field] = timeUnit
+		if scale == "" || bytes.ContainsRune(in.column(column.Field), '"') { // with decimal.format=NUMERIC, it gets a number
+			u[scalePrefix+column.Field] = scale
+		}
+	case isBytes(field), field.Kind() == reflect.String: // these get the Base64 of a decimal, and reject a count of time
+		u[scalePrefix+column.Field] = scale
+	default:
+		u[timePrefix+column.Field] = timeUnit
 	}
-	if !isLost {
-		return ""
-	}
-	return s.unit()
 }

@@ -21,6 +21,10 @@ func TestChangedUnitOfABareCountIsRefusedAfterARestart(t *testing.T) {
 		{"text", decimalType(2), decimalType(4), unscaled(1250), scales},
 		{"money", decimalType(2), decimalType(4), unscaled(1250), scales},
 		{"int", timeType("Timestamp"), timeType("MicroTimestamp"), "1500", times},
+		{"int", typed("int64"), timeType("MicroTimestamp"), "1500", "a type without a unit to microseconds"},
+		{"int", typed("int64"), timeType("MicroDuration"), "1500", "a type without a unit to microseconds"},
+		{"float", timeType("Date"), typed("int64"), "1500", "days to a type without a unit"},
+		{"text", typed("string"), decimalType(2), unscaled(1250), "a type without a unit to scale 2"},
 		{"number", timeType("Date"), timeType("Timestamp"), "1500", "days to milliseconds"},
 		{"list", array(timeType("Time")), array(timeType("MicroTime")), "[1500]", times},
 	} {
@@ -42,12 +46,17 @@ func withDeadLetters() *stream.Topology {
 }
 
 func TestChangedUnitIsRefusedByTasksWithoutRows(t *testing.T) {
-	d := streamtest.New(t, withDeadLetters(), streamtest.Partitions(4))
-	send(d, 0, `{"id":1}`, creation(column{"data", decimalType(2), unscaled(1250)}))
-	for id := range 12 {
-		send(d, id%4, fmt.Sprintf(`{"id":%d}`, id), creation(column{"data", decimalType(4), unscaled(125000)}))
+	for _, restarts := range []bool{false, true} {
+		d := streamtest.New(t, withDeadLetters(), streamtest.Partitions(4))
+		send(d, 0, `{"id":100}`, creation(column{"data", decimalType(2), unscaled(1250)}))
+		if restarts {
+			d.Restore(withDeadLetters(), streamtest.Partitions(4))
+		}
+		for id := range 12 {
+			send(d, id%4, fmt.Sprintf(`{"id":%d}`, id), creation(column{"data", decimalType(4), unscaled(125000)}))
+		}
+		require.Equal(t, 12, len(d.ReceivedBytes("dead")))
 	}
-	require.Len(t, d.ReceivedBytes("dead"), 12)
 }
 
 func TestChangedUnitFollowsTheErrorPolicyAfterARestore(t *testing.T) {

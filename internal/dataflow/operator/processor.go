@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/callhooks"
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/state"
@@ -23,6 +24,7 @@ type Processor struct {
 	Call       *Call
 
 	Variables []state.Declared // if there are none, the processor has no store
+	Loader    callhooks.Loader // may be nil
 	Keyed     bool             // it has per-key state or timers
 	Scheduled bool             // it has task-level schedules (punctuators)
 	Shared    sharedStores
@@ -126,6 +128,13 @@ func openProcessor(t *flow.Env, p Processor, typed typedProcessor) (*processor, 
 	if p.Call != nil { // the store of a shared map has no calls of its own
 		op.UseHeaders(&p.Call.Headers)
 		p.Call.Resumed = progress.Closed
+	}
+	if p.Loader != nil {
+		op.Begin(nil, progress.Closed, progress.Closed, false)
+		p.Loader.Load(callhooks.Key{})
+		if err := op.End(); err != nil {
+			return nil, err
+		}
 	}
 	op.resumed, op.reportedDeadline, op.wall = progress.Closed, op.NextEvent(), op.NextWall()
 	t.Register(op)
