@@ -11,6 +11,9 @@ type Call interface {
 	// DropOlder counts the record as dropped because a newer one of its key has passed.
 	DropOlder()
 
+	// KafkaTime returns the timestamp of the Kafka record that the task has read, in ms, even if Topic.Timestamps has replaced it.
+	KafkaTime() int64
+
 	// ShrinkInput hides the value of the input record, and its headers if they exceed 64 KiB, from the operators that receive the latest
 	// side output. MapDurable would store them for dead letters, in one row with the output.
 	ShrinkInput()

@@ -23,6 +23,10 @@ var (
 	// nor hides a table from redrives and backfills.
 	Guard func(topology any, processor string)
 
+	// Upserts declares that the operators which add creates turn a topic into the upserts of a table, and that the last record of each
+	// Kafka key gives the same rows as all of them. A backfill may then read a compacted topic through them, although they change keys.
+	Upserts func(topology any, add func())
+
 	// KeepGeneratedNames numbers the operators that follow as if so many earlier ones did not exist. It is for operators that a version of
 	// Weir inserts into deployed topologies, whose metrics have the generated names as labels.
 	KeepGeneratedNames func(topology any, inserted int)

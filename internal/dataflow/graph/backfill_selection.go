@@ -206,6 +206,9 @@ func (s *Selection) Replaces(n *Node) bool {
 // NeedsOnlyLatest reports whether the side run needs no more of a source than the last record of each key.
 func (s *Selection) NeedsOnlyLatest(source *Node) bool {
 	keepsKeys := func(n *Node) bool {
+		if n.upserts {
+			return true
+		}
 		p := n.Properties()
 		oneEach := p.Output == Itself || p.Output == OneEach
 		return oneEach && p.Input != LateRecords && !n.merges() && !n.IsSink()

@@ -91,6 +91,7 @@ type Node struct {
 	AnyOrder    bool  // the function of an aggregation or processor does not depend on the order of its records
 	Triggered   bool  // a processor that implements a global window
 	Guards      bool  // a processor that only decides whether a record passes; see Graph.DeclareGuard
+	upserts     bool  // see Graph.DeclareUpserts
 	FromUpdates bool  // an Output that emits changed rows at each commit
 	Combines    bool  // it folds records until the next commit; see Graph.AddCombine
 	SetsPolicy  bool  // it does nothing but change the error policy

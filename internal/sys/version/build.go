@@ -14,6 +14,12 @@ const buildIDBytes = 64 << 10
 // SQLFile is the environment variable that names the file which weir-sql runs. The file is part of the program.
 const SQLFile = "WEIR_SQL"
 
+// The environment variables with which streamrun dev makes the tables or views of a SQL job use JSON rows, whatever their formats.
+const (
+	SQLJSONTables = "WEIR_SQL_JSON_TABLES"
+	SQLJSONViews  = "WEIR_SQL_JSON_VIEWS"
+)
+
 // Build returns an ID that differs between builds of the program. If the executable cannot be read, it is only the version of Weir.
 var Build = sync.OnceValue(func() string {
 	path, _ := os.Executable()
