@@ -2,7 +2,9 @@ package stream
 
 import (
 	"log/slog"
+	"slices"
 
+	"github.com/weirstream/weir/internal/data/callhooks"
 	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -28,6 +30,29 @@ func init() {
 	sagadef.Declare = func(topology any, processor string, d *sagadef.Definition) {
 		topology.(*Topology).graph.DeclareSaga(processor, d)
 	}
+	callhooks.SourcesOf = func(topology any, repartition string) []int {
+		for _, n := range topology.(*Topology).graph.Nodes {
+			if n.Kind == graph.RepartitionSource && n.Name == repartition {
+				return sourcesOf(n)
+			}
+		}
+		return nil
+	}
 	hooks.JobOf = func(app any) *command.Job { return app.(*App).onKafka.CommandJob() }
 	hooks.Override = func(cfg any, r hooks.Replacements) { cfg.(*Config).testHooks = r }
+}
+
+func sourcesOf(n *graph.Node) (ids []int) {
+	for upstream, i := []*graph.Node{n}, 0; i < len(upstream); i++ {
+		node := upstream[i]
+		if node.Kind == graph.Source {
+			ids = append(ids, node.ID)
+		}
+		for _, up := range append(slices.Clip(node.Parents), node.Twin) {
+			if up != nil && up != node.LookupTable && !slices.Contains(upstream, up) {
+				upstream = append(upstream, up)
+			}
+		}
+	}
+	return ids
 }

@@ -173,6 +173,21 @@ func TestEarlyCancelExpiresAndIsCounted(t *testing.T) {
 	}
 }
 
+func TestExpiredCancelCanBeRedriven(t *testing.T) {
+	for _, wait := range []time.Duration{time.Second, 25 * time.Hour} { // it expires by its timestamp, or by its timer
+		s := newShop(t, awaiting(noUndo))
+		s.Send(replies, "a", []byte(`{"action":"cancel","reason":"too dear"}`), noon.Add(-24*time.Hour))
+		s.Sleep(wait)
+		s.start("a", "e1")
+		require.Equal(t, saga.Running, s.status("a").Phase)
+		letter := s.deadLetter()
+		require.Contains(t, string(letter.Value), `{"action":"cancel","reason":"too dear","outcome":"unmatched","error":"`)
+		s.redrive(letter)
+		s.reply(s.command("releases"), nil)
+		require.Equal(t, saga.Status[Order]{Data: pen, Phase: saga.Compensated, Reason: "canceled: too dear"}, s.status("a"))
+	}
+}
+
 // A restore reads an expired request again, without the time that had passed before its start.
 func TestEarlyCancelExpiresByTimestampsInEitherOrder(t *testing.T) {
 	for age, want := range map[time.Duration]saga.Phase{24*time.Hour - time.Millisecond: saga.Compensating, 24 * time.Hour: saga.Running} {

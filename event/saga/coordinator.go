@@ -149,7 +149,7 @@ func (c *coordinator[S]) applyEffects(ctx *stream.Context[Status[S]], key string
 	t.saveInbox()
 	for _, m := range t.unmatched {
 		m.Tenant = t.Tenant
-		c.reportSignal(ctx, m, tr)
+		c.report(ctx, m, tr)
 	}
 	t.mergeBranches()
 	c.store.save(&c.loaded, t, tr)

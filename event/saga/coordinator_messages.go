@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/event"
@@ -47,7 +48,7 @@ func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, v
 	case rejected:
 		c.reject(ctx, t.why)
 	default:
-		if m.Action != "" {
+		if m.Action != "" && t.changed {
 			ctx.Logger().Info("saga accepted an operator's request", "action", m.Action, "reason", m.Reason, "saga_id", t.ID, "step", saga.Step)
 		}
 	}
@@ -57,16 +58,22 @@ func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, v
 // redrivenHeader marks a record that streamrun dlq redrive has written.
 const redrivenHeader = "weir.dlq.redriven"
 
-// onReport handles the report of an unmatched signal.
+// onReport handles the report of an unmatched signal or cancel request.
 //
-// A redriven report is written once more, as a signal. The redriven record itself has the time of the report, by which it may have
+// A redriven report is written once more, without its outcome. The redriven record itself has the time of the report, by which it may have
 // expired, and is dropped by a restore that reads the report again.
 func (c *coordinator[S]) onReport(ctx *stream.Context[Status[S]], key string, m *message) {
 	if ctx.Headers().Get(redrivenHeader) != nil {
+		m.Distinct = strings.HasPrefix(m.Error, mayBeSameEvent)
 		m.Outcome, m.Error, m.Redriven = "", "", true
 		ctx.SetTime(ctx.Now())
 		ctx.SetHeaders(traceHeaders(ctx.Headers()))
-		ctx.EmitTo(timeoutsTag, m.encodeSignal())
+		ctx.EmitTo(timeoutsTag, m.encodeInput())
+		return
+	}
+	if m.Signal == "" {
+		c.discard(ctx, stream.DropUnmatched, fmt.Errorf("key %.120q: a cancel request is unmatched: %s; "+
+			"if it still applies, redrive it or send it again", key, m.Error))
 		return
 	}
 	finding := "is unmatched: " + m.Error
@@ -76,22 +83,22 @@ func (c *coordinator[S]) onReport(ctx *stream.Context[Status[S]], key string, m 
 	c.discard(ctx, stream.DropUnmatched, fmt.Errorf("key %.120q: signal %q for step %s %s", key, m.EventID, m.Signal, finding))
 }
 
-// reportSignal writes an unmatched signal to the reply topic, and onReport drops it when it comes back. Only the current record can
+// report writes an unmatched message to the reply topic, and onReport drops it when it comes back. Only the current record can
 // become a dead letter, and that is often another one. The topic also keeps the report under other error policies.
-func (c *coordinator[S]) reportSignal(ctx *stream.Context[Status[S]], m *message, tr trace) {
+func (c *coordinator[S]) report(ctx *stream.Context[Status[S]], m *message, tr trace) {
 	m.Outcome, m.Tenant = outcomeUnmatched, m.Tenant[:min(len(m.Tenant), maxEnvelopeBytes)]
 	ctx.SetHeaders(tr.appendHeaders(nil))
-	ctx.EmitTo(timeoutsTag, m.encodeSignal())
+	ctx.EmitTo(timeoutsTag, m.encodeInput())
 }
 
 // cannotDeliver reports a request or signal that reaches no saga.
 func (c *coordinator[S]) cannotDeliver(ctx *stream.Context[Status[S]], m *message, cause error) {
-	if m.Signal == "" {
+	if !m.mayBeEarly() {
 		c.discard(ctx, stream.DropUnmatched, fmt.Errorf("cannot %s: %w", m.Action, cause))
 		return
 	}
 	ctx.SetTime(ctx.Now())
-	c.reportSignal(ctx, m.because(cause.Error()), traceOf(ctx.Headers()))
+	c.report(ctx, m.because(cause.Error()), traceOf(ctx.Headers()))
 }
 
 var errNoSaga = errors.New("no such saga has this key in this partition: it has not started, it has expired, " +
@@ -112,13 +119,11 @@ func (c *coordinator[S]) keep(ctx *stream.Context[Status[S]], m *message, value 
 	}
 }
 
-func (c *coordinator[S]) onEarlyTimer(ctx *stream.Context[Status[S]], key string, _ time.Time) error {
+func (c *coordinator[S]) onEarlyTimer(ctx *stream.Context[Status[S]], _ string, _ time.Time) error {
+	var reported arrivals
 	for _, m := range c.early.expire() {
-		if m.Signal != "" {
-			c.cannotDeliver(ctx, m, errNoSaga)
-		} else {
-			c.reject(ctx, fmt.Errorf("key %.120q: cannot %s: %w", key, m.Action, errNoSaga))
-		}
+		c.cannotDeliver(ctx, m, errors.New(reported.explain(&c.plan, m.Signal, m.EventID, errNoSaga.Error())))
+		reported.add(&c.plan, m)
 	}
 	return nil
 }

@@ -39,6 +39,7 @@ type stepPlan struct {
 	parallel         bool
 	timeout, backoff int64
 	attempts         int
+	sources          []int // of an Await; see callhooks.SourcesOf
 }
 
 // timeoutOf returns the timeout of one attempt. That of an Await may be days, which is too long to wait for the reply to its Undo.

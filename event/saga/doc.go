@@ -33,7 +33,7 @@
 //	a reply to an unknown saga or an attempt that was not sent      unmatched    yes
 //	a request or signal that matches the sagas of several tenants   unmatched    yes
 //	a signal that no Await consumes                                 unmatched    yes
-//	a cancel request whose saga does not start in time              unmatched    no
+//	a cancel request whose saga does not start in time              unmatched    yes
 //	a reply or start without a key                                  null_key     no
 //	a rejected operator request; a tombstone among the starts       unmatched    no
 //
@@ -48,7 +48,7 @@
 //
 // Unknown fields of a reply are ignored. Weir itself writes the outcomes "timeout", "panic" and "ready", and "sent" in a restore. The
 // field "state" holds the data that a Call returned, and "covers" the steps that it includes. The event of an [Await] has the fields
-// "signal" and "event_id", and is written again with the outcome "unmatched" to report it.
+// "signal" and "event_id", and is written again with the outcome "unmatched" to report it. So is a cancel request that reaches no saga.
 //
 // An operator's request has the "action" "retry", "skip" or "cancel". With the optional "id" (of the command or the saga) and "attempt",
 // it is rejected if the saga has moved on; a cancel request ignores the attempt. Without an ID, the field or header "tenant"

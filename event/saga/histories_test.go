@@ -352,6 +352,18 @@ func (h *history) abandonRun() {
 	h.request("cancel", tenants[0])
 }
 
+// cancelEarly sends a cancel request some time before its start.
+func (h *history) cancelEarly(tenant string) {
+	h.request("cancel", tenant)
+	h.run(action{sleep: time.Duration(1+h.rng.IntN(3)) * tripRetain / 2})
+	h.started[tenant] = h.now
+	h.run(action{start: tenant})
+	isCanceled := strings.HasPrefix(h.statuses[tenant].Reason, "canceled")
+	isReported := slices.ContainsFunc(h.actions, func(a action) bool { return a.written && strings.Contains(string(a.message), `"cancel"`) })
+	isUndoing := h.statuses[tenant].Phase == saga.Compensating // the reason may be that of a failed Undo
+	h.check(isReported || isCanceled || isUndoing, "an early cancel request takes effect or is reported")
+}
+
 var namedStep = regexp.MustCompile(`step ([a-z]+)`)
 
 // recover applies the remedy that a stuck saga's reason names.
@@ -483,6 +495,8 @@ func TestGeneratedHistories(t *testing.T) {
 			if seed%3 == 2 {
 				h.abandonRun()
 				events /= 4
+			} else if seed%5 == 1 {
+				h.cancelEarly(tenants[0])
 			}
 			for range events {
 				h.randomEvent()

@@ -19,19 +19,21 @@ type inbox struct {
 	Consumed []string     `json:"consumed,omitempty"` // event IDs
 	Reported []string     `json:"reported,omitempty"` // event IDs
 	Received []string     `json:"received,omitempty"` // the steps that a signal has finished
-	Added    int          `json:"added,omitzero"`     // the number of entries so far
+	Arrivals arrivals     `json:"arrivals,omitempty"`
+	Added    int          `json:"added,omitzero"` // the number of entries so far
 
 	stored storedInbox
 }
 
 // An inboxEntry is the copy of a signal for one step, or a reply that its step cannot apply.
 type inboxEntry struct {
-	Number  int    `json:"number"`
-	Step    string `json:"step"`
-	EventID string `json:"event_id,omitempty"` // empty in a signal of an earlier version, which never counts as repeated
-	IsReply bool   `json:"reply,omitzero"`
-	Claimed bool   `json:"claimed,omitzero"` // the step has taken the signal, but could not apply it
-	Shared  bool   `json:"shared,omitzero"`  // earlier versions can see the signal
+	Number   int    `json:"number"`
+	Step     string `json:"step"`
+	EventID  string `json:"event_id,omitempty"` // empty in a signal of an earlier version, which never counts as repeated
+	IsReply  bool   `json:"reply,omitzero"`
+	Claimed  bool   `json:"claimed,omitzero"`  // the step has taken the signal, but could not apply it
+	Shared   bool   `json:"shared,omitzero"`   // earlier versions can see the signal
+	Distinct bool   `json:"distinct,omitzero"` // see message.Distinct
 
 	data []byte // until the entry is stored
 }
@@ -90,17 +92,34 @@ func (b *inbox) taken() []string {
 	return without(ids, "")
 }
 
-// mayRepeat reports whether m may be a known signal to which a restore has given another ID.
-func (b *inbox) mayRepeat(m *message) bool {
-	stable, canMove := withoutRepartitionOffset(m.EventID)
-	if !canMove || m.Redriven {
-		return false
+func (b *inbox) known() []string { return append(b.taken(), b.Reported...) }
+
+// trimArrivals forgets the arrivals of the signals whose IDs are forgotten.
+func (b *inbox) trimArrivals() {
+	if len(b.Arrivals) <= maxKnownSignals {
+		return
 	}
-	known := append(b.taken(), b.Reported...)
-	return !slices.Contains(known, m.EventID) && slices.ContainsFunc(known, func(id string) bool {
-		other, _ := withoutRepartitionOffset(id)
-		return other == stable
-	})
+	kept := arrivals{}
+	for _, id := range b.known() {
+		if steps, exists := b.Arrivals[id]; exists {
+			kept[id] = steps
+		}
+	}
+	b.Arrivals = kept
+}
+
+// earlierForm returns the ID that m may have had before a restore, or "".
+func (b *inbox) earlierForm(m *message) string {
+	own, isDerived := parseDerivedID(m.EventID)
+	if !isDerived || m.Redriven || slices.Contains(b.known(), m.EventID) {
+		return ""
+	}
+	for _, id := range b.known() {
+		if other, _ := parseDerivedID(id); own.mayBeMoved(other) {
+			return id
+		}
+	}
+	return ""
 }
 
 // claim keeps other steps from taking a signal, and returns the entry.

@@ -99,6 +99,7 @@ func (b *inbox) wasShared(step string, data []byte) bool {
 // save writes the changes since load, and updates p.Signals.
 func (b *inbox) save(p *progress) {
 	s := &b.stored
+	b.trimArrivals()
 	b.saveFormat1(p)
 	for _, e := range s.entries {
 		if !hasEntry(b.Waiting, e) {
@@ -116,7 +117,7 @@ func (b *inbox) save(p *progress) {
 		}
 		return
 	}
-	encoded, _ := json.Marshal(b) // all strings are valid UTF-8
+	encoded, _ := json.Marshal(b, json.Deterministic(true)) // all strings are valid UTF-8
 	if !bytes.Equal(encoded, s.encoded) {
 		s.rows.Put(s.key(), encoded)
 	}

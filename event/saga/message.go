@@ -24,7 +24,7 @@ const (
 	outcomeSent    = "sent"    // written by a restore for a command that was open
 )
 
-// outcomeUnmatched marks the report of a signal that no Await has consumed.
+// outcomeUnmatched marks the report of a signal that no Await has consumed, or of a cancel request that has reached no saga.
 const outcomeUnmatched = "unmatched"
 
 // The actions of an operator.
@@ -54,6 +54,7 @@ type message struct {
 	EventID  string `json:"event_id"` // see signalID
 	Also     string `json:"also"`     // other steps that have received the same Binary, separated by commas
 	Redriven bool   `json:"redriven"` // the signal was reported, and an operator has sent it again
+	Distinct bool   `json:"distinct"` // it was redriven although its only fault was that it may be a consumed signal
 
 	Action string `json:"action"`
 	Reason string `json:"reason"`
@@ -126,10 +127,11 @@ func (m *message) encode() []byte {
 	return append(b, '}')
 }
 
-// encodeSignal encodes a signal or its report.
-func (m *message) encodeSignal() []byte {
+// encodeInput encodes a signal or a cancel request, or the report of one.
+func (m *message) encodeInput() []byte {
 	b := []byte{'{'}
 	for _, field := range [][2]string{
+		{"action", m.Action}, {"id", shorten(m.ID)}, {"reason", m.Reason},
 		{"signal", m.Signal}, {"also", m.Also}, {"event_id", m.EventID}, {"tenant", m.Tenant}, {"outcome", m.Outcome}, {"error", m.Error},
 	} {
 		if field[1] != "" {
@@ -137,16 +139,22 @@ func (m *message) encodeSignal() []byte {
 			b = append(b, ',')
 		}
 	}
+	if m.Signal == "" {
+		return append(b[:len(b)-1], '}')
+	}
+	if m.Distinct {
+		b = append(b, `"distinct":true,`...)
+	}
 	if m.Redriven {
 		b = append(b, `"redriven":true,`...)
 	}
 	return append(base64.StdEncoding.AppendEncode(append(b, `"data_base64":"`...), m.Binary), `"}`...)
 }
 
-// because returns a copy of a signal with the reason why it is unmatched.
+// because returns a copy of m with the reason why it is unmatched.
 func (m *message) because(reason string) *message {
 	report := *m
-	report.Error, report.Redriven = reason, false
+	report.Error, report.Redriven, report.Distinct = reason, false, false
 	return &report
 }
 
@@ -166,6 +174,8 @@ func decodeMessage(value []byte) (*message, error) {
 
 func (m *message) validate() error {
 	switch {
+	case m.Action == actionCancel && m.Outcome == outcomeUnmatched && m.Signal == "":
+		return nil
 	case m.Action != "" && m.Outcome != "":
 		return errors.New(`it has both "action" and "outcome"`)
 	case m.Signal != "" && !validStepName.MatchString(m.Signal):

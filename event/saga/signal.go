@@ -2,11 +2,9 @@ package saga
 
 import (
 	"fmt"
-	"regexp"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/weirstream/weir/event"
+	"github.com/weirstream/weir/internal/data/callhooks"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -35,7 +33,7 @@ func Await[S, E any](events stream.Stream[string, E], apply func(S, E) (S, error
 			if err == nil {
 				encoded, err = s.Append(nil, r.Value)
 			}
-			return encodeSignal(step, signalID(r.Headers, position(r.Origin, r.Time, r.Time), encoded), encoded, err)
+			return encodeSignal(step, signalID(r.Headers, r.Origin, r.Time, encoded), encoded, err)
 		}
 		return events.TryMapRecord(encode), func(data S, encoded []byte) (S, error) {
 			s, err := eventSerde()
@@ -61,7 +59,9 @@ func (d *definition[S]) signals(top *stream.Topology) (inputs []stream.Stream[st
 		if a := d.action(i, false); step.awaits {
 			var messages stream.Stream[string, []byte]
 			messages, a.apply = a.connect(top, step.name)
-			inputs = append(inputs, repartitionSignals(messages, d.name+"-"+step.name+"-signals").Map(signalInput[S]))
+			name := d.name + "-" + step.name + "-signals"
+			inputs = append(inputs, repartitionSignals(messages, name).Map(signalInput[S]))
+			d.steps[i].sources = callhooks.SourcesOf(top, name)
 		}
 	}
 	return inputs
@@ -69,41 +69,6 @@ func (d *definition[S]) signals(top *stream.Topology) (inputs []stream.Stream[st
 
 func repartitionSignals(messages stream.Stream[string, []byte], name string) stream.Stream[string, []byte] {
 	return messages.FilterRecord(hasValue).SetHeaders(signalHeaders).Repartition(name)
-}
-
-// maxEventIDBytes limits the IDs that an inbox remembers.
-const maxEventIDBytes = 200
-
-// signalID identifies an event. One without an event ID needs that too, because several Awaits may read it, and a restore reads it again.
-// Its value tells it from other results of the same input.
-func signalID(h stream.Headers, position string, encoded []byte) string {
-	meta, _ := event.Read(h) // the envelope is optional
-	switch {
-	case meta.ID == "":
-		return limitEventID(position + " " + deriveID(string(encoded))[:16])
-	case meta.Source == "":
-		return limitEventID(meta.ID)
-	}
-	return limitEventID(meta.Source + " " + meta.ID)
-}
-
-var repartitionedID = regexp.MustCompile(`^(\S+-repartition)/\d+/\d+(@-?\d+ [0-9a-f]{16})$`)
-
-// withoutRepartitionOffset returns the topic, time and value in a signalID that comes from a position in a repartition topic. A restore
-// recreates that topic, so only those stay the same.
-func withoutRepartitionOffset(id string) (stable string, ok bool) {
-	parts := repartitionedID.FindStringSubmatch(id)
-	if parts == nil {
-		return "", false
-	}
-	return parts[1] + parts[2], true
-}
-
-func limitEventID(id string) string {
-	if len(id) <= maxEventIDBytes && utf8.ValidString(id) {
-		return id
-	}
-	return strings.ToValidUTF8(id[:min(len(id), maxEventIDBytes/2)], "") + " " + deriveID(id)
 }
 
 // encodeSignal returns the message for an event, given the results of its serde.
@@ -114,7 +79,7 @@ func encodeSignal(step, eventID string, encoded []byte, err error) ([]byte, erro
 	if err != nil {
 		return nil, stream.Permanent(fmt.Errorf("cannot encode the event for saga step %s: %w", step, err))
 	}
-	return (&message{Signal: step, EventID: eventID, Binary: encoded}).encodeSignal(), nil
+	return (&message{Signal: step, EventID: eventID, Binary: encoded}).encodeInput(), nil
 }
 
 func hasValue(r stream.Record[string, []byte]) bool { return !r.Deleted }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -32,6 +33,7 @@ type signalRun struct {
 
 	consumed           map[string][]string // by step
 	reported           []string
+	doubted            []string // reported as possible forms of other signals
 	accepted, refunded []string // steps
 }
 
@@ -39,6 +41,7 @@ type signalRun struct {
 func newSignalRun(p *plan) *signalRun {
 	for i, s := range p.steps {
 		p.steps[i].awaits = s.name[0] == 'w'
+		p.steps[i].sources = []int{0}
 	}
 	r := &signalRun{plan: p, saga: progress{ID: "1"}, rows: memoryRows{}, consumed: map[string][]string{}}
 	r.run((*transition).start)
@@ -71,7 +74,11 @@ func (r *signalRun) run(f func(*transition)) {
 	t.saveInbox()
 	t.mergeBranches()
 	for _, m := range t.unmatched {
-		r.reported = append(r.reported, string(m.Binary))
+		if strings.Contains(m.Error, mayBeSameEvent) {
+			r.doubted = with(r.doubted, string(m.Binary))
+		} else {
+			r.reported = append(r.reported, string(m.Binary))
+		}
 	}
 	r.saga = t.progress
 	r.run((*transition).launch)
@@ -83,6 +90,16 @@ func (r *signalRun) signal(step string, events ...string) {
 	for _, e := range events {
 		r.receive(message{Signal: step, EventID: e, Binary: []byte(e)})
 	}
+}
+
+// signalWithoutID sends an event as a step receives it: from the source, mapped, repartitioned, or both.
+func (r *signalRun) signalWithoutID(step, e string, form int) {
+	n := int64(e[0])
+	origin := stream.Origin{Topic: "events", Offset: n}
+	if form >= 2 {
+		origin = stream.Origin{Topic: strings.Repeat(step, 100) + "-repartition", Offset: 2 * n}
+	}
+	r.receive(message{Signal: step, EventID: signalID(nil, origin, time.UnixMilli(n), fmt.Append(nil, form%2)), Binary: []byte(e)})
 }
 
 func (r *signalRun) isWaiting() bool { return r.saga.Phase == Running && r.saga.Step[0] == 'w' }
@@ -119,16 +136,20 @@ func randomSignals(rng *rand.Rand) (p *plan, events []string, topics [][]string)
 }
 
 func TestModelOfSignals(t *testing.T) {
-	for seed := range uint64(2000) {
+	for seed := range uint64(3000) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		p, events, topics := randomSignals(rng)
-		r := newSignalRun(p)
+		r, hasIDs := newSignalRun(p), seed < 2000
 		for n := 0; !r.saga.ended() || len(slices.Concat(topics...)) > 0; n++ {
 			require.Less(t, n, 5000, "seed %d: the saga ends", seed)
 			r.failApply = rng.IntN(10) == 0
 			switch roll, i := rng.IntN(40), rng.IntN(len(topics)); {
 			case roll < 30 && len(topics[i]) > 0:
-				r.signal(p.steps[i].name, topics[i][0])
+				if hasIDs {
+					r.signal(p.steps[i].name, topics[i][0])
+				} else {
+					r.signalWithoutID(p.steps[i].name, topics[i][0], int(seed>>(2*i))%4)
+				}
 				topics[i] = topics[i][1:]
 			case roll < 30:
 			case roll == 30:
@@ -151,6 +172,7 @@ func TestModelOfSignals(t *testing.T) {
 			require.IsIncreasing(t, consumed, "seed %d: signals are consumed in order", seed)
 			handled = append(handled, consumed...)
 		}
+		handled = append(handled, without(r.doubted, handled...)...)
 		require.ElementsMatch(t, events, handled, "seed %d: each signal is consumed or reported, once", seed)
 		if r.saga.Phase == Completed {
 			r.accepted = nil

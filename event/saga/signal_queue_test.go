@@ -31,9 +31,11 @@ func awaiting(undo saga.Action[Order], names ...string) *stream.Topology {
 
 var noUndo saga.Action[Order]
 
-func (s *shop) accept(by, eventID string) {
+func (s *shop) accept(by, eventID string) { s.acceptAt(by, eventID, noon) }
+
+func (s *shop) acceptAt(by, eventID string, at time.Time) {
 	s.SendRecord(reviews, stream.Record[string, Review]{
-		Key: "a", Value: Review{by, true}, Time: noon, Headers: event.Meta{ID: eventID}.Headers(),
+		Key: "a", Value: Review{by, true}, Time: at, Headers: event.Meta{ID: eventID}.Headers(),
 	})
 }
 
@@ -51,9 +53,9 @@ func TestEachSignalSatisfiesOneAwait(t *testing.T) {
 			s := newShop(t, awaiting(noUndo, "first", "second"), vary)
 			s.start("a", "e1")
 			s.reply(s.command("reserves"), nil)
-			for _, id := range ids {
+			for i, id := range ids {
 				require.Empty(t, s.commands("charges"))
-				s.accept("risk", id)
+				s.acceptAt("risk", id, noon.Add(time.Duration(i)*time.Millisecond))
 			}
 			s.command("charges")
 			require.Equal(t, "pen, accepted by risk, accepted by risk", s.status("a").Data.Item)

@@ -12,12 +12,15 @@ import (
 // signal handles the event for an Await.
 func (t *transition) signal(m *message) {
 	steps := slices.DeleteFunc(m.steps(), func(step string) bool { return !t.plan.isAwait(step) })
-	switch {
+	isNewCopy := t.inbox.Arrivals.add(t.plan, m)
+	switch earlier := t.inbox.earlierForm(m); {
 	case t.inbox.isDuplicate(m):
+		t.ignored, t.signaled = stale, isNewCopy
 		return
 	case len(steps) == 0:
 		t.unmatched = append(t.unmatched, m.because("the saga's definition has no such Await")) // another step may still take its copy
-	case t.inbox.mayRepeat(m):
+	case earlier != "":
+		m.addSteps(t.inbox.Arrivals[earlier]...) // its further copies will count as duplicates
 		t.rejectSignal(m, "it has no event ID, and the time and value of an earlier signal; "+
 			"ignore it if a restore has repeated that one, otherwise redrive it")
 	case t.isExpired(m):
@@ -31,6 +34,7 @@ func (t *transition) signal(m *message) {
 }
 
 func (t *transition) rejectSignal(m *message, reason string) {
+	reason = t.inbox.Arrivals.explain(t.plan, m.Signal, m.EventID, reason)
 	report := t.inbox.reject(inboxEntry{Step: m.Signal, EventID: m.EventID, data: m.Binary}, reason)
 	report.addSteps(m.steps()...)
 	t.unmatched = append(t.unmatched, report)
@@ -39,7 +43,7 @@ func (t *transition) rejectSignal(m *message, reason string) {
 // enqueueSignal adds a copy for each step. If some of them are open, the first one consumes it.
 func (t *transition) enqueueSignal(m *message, steps []string) {
 	for _, step := range steps {
-		t.inbox.add(inboxEntry{Step: step, EventID: m.EventID, data: m.Binary})
+		t.inbox.add(inboxEntry{Step: step, EventID: m.EventID, Distinct: m.Distinct, data: m.Binary})
 	}
 	openFirst := slices.Concat([]string{t.Step}, t.branchSteps(), steps)
 	i := slices.IndexFunc(openFirst, func(step string) bool { return slices.Contains(steps, step) && !t.isFinished(step) })
@@ -56,6 +60,9 @@ func (t *transition) enqueueSignal(m *message, steps []string) {
 // consumeSignals applies the waiting signals of the current step, until one finishes it or the saga compensates.
 func (t *transition) consumeSignals() {
 	for t.Phase == Running && t.inbox.nextSignal(t.Step) != nil {
+		if t.rejectIfInDoubt(*t.inbox.nextSignal(t.Step)) {
+			continue
+		}
 		e := t.inbox.claim(t.inbox.nextSignal(t.Step))
 		err := t.user.applySignal(t.plan.index(t.Step), t.inbox.stored.dataOf(e))
 		if !stream.IsPermanent(err) {
@@ -66,6 +73,18 @@ func (t *transition) consumeSignals() {
 		t.Backoff, t.Stuck, t.Acted = false, false, false
 		t.fail(&message{Outcome: outcomeRefused, Error: shorten(err.Error())})
 	}
+}
+
+// rejectIfInDoubt rejects a signal that another step may have consumed in another form, and reports whether it did. That is not known when
+// the signal arrives, since the other step may never take its form.
+func (t *transition) rejectIfInDoubt(e inboxEntry) bool {
+	other := t.inbox.Arrivals.otherForm(t.plan, e.Step, e.EventID, t.inbox.Consumed)
+	if other == "" || e.Claimed || e.Distinct {
+		return false
+	}
+	reason := mayBeSameEvent + other + ", which another Await has consumed; redrive it only if it is not, and give each signal an event ID"
+	t.unmatched = append(t.unmatched, t.inbox.reject(e, reason))
+	return true
 }
 
 // acceptSignal consumes the signal that the current step has claimed, if any, because the step is finished.
@@ -102,7 +121,8 @@ func (t *transition) saveInbox() {
 	b.Waiting = slices.DeleteFunc(b.Waiting, func(e inboxEntry) bool { return e.IsReply && (t.Phase != Running || t.isFinished(e.Step)) })
 	isSignal := func(e inboxEntry) bool { return !e.IsReply }
 	for e := b.find(isSignal); e != nil && !t.mayConsume(); e = b.find(isSignal) {
-		t.unmatched = append(t.unmatched, b.reject(*e, fmt.Sprintf("the saga is %s, and waits for no further signal", t.Phase)))
+		reason := fmt.Sprintf("the saga is %s, and waits for no further signal", t.Phase)
+		t.unmatched = append(t.unmatched, b.reject(*e, b.Arrivals.explain(t.plan, e.Step, e.EventID, reason)))
 	}
 	if t.expired {
 		*b = inbox{stored: b.stored}

@@ -56,8 +56,8 @@ type effects struct {
 	expired bool  // delete the saga
 	wake    int64 // if not 0, set the timer to this time
 
-	signaled  bool       // a signal has arrived that is no duplicate
-	unmatched []*message // the signals to report
+	signaled  bool       // store the inbox and write the reports, even if nothing else has changed
+	unmatched []*message // the signals and cancel requests to report
 
 	ignored ignoreReason
 	why     error // set unless ignored is notIgnored or stale
@@ -103,8 +103,9 @@ func (t *transition) receive(m *message) {
 	case m.Signal != "":
 		t.signal(m)
 	case t.isExpired(m):
-		t.ignored, t.why = rejected, fmt.Errorf("cannot %s: the record's timestamp is %v before that of the saga's start; send it again",
-			m.Action, time.Duration(t.Latest-m.written)*time.Millisecond)
+		age := time.Duration(t.Latest-m.written) * time.Millisecond
+		t.unmatched = append(t.unmatched, m.because(fmt.Sprintf("its timestamp is %v before that of the saga's start", age)))
+		t.signaled = true
 	case m.Action != "":
 		t.request(m)
 	case !t.owns(m.ID):

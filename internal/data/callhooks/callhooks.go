@@ -28,3 +28,7 @@ type Key struct{}
 
 // Of returns the Call of a stream.Context.
 func Of(ctx context.Context) Call { return ctx.Value(Key{}).(Call) }
+
+// SourcesOf returns the node IDs of the sources whose records can reach the named repartition of a *stream.Topology.
+// Package stream sets it.
+var SourcesOf func(topology any, repartition string) []int
