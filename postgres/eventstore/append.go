@@ -203,7 +203,7 @@ func (s *Store[S, E]) write(ctx context.Context, tx pgx.Tx, id ID, command event
 	}
 	if len(events) > 0 { // the clock is read after the decision, so that the events follow all events that it could see
 		b.Queue(announceAppend)
-		b.Queue(`UPDATE weir_aggregates SET version = $4, recorded_at = greatest($5, clock_timestamp())
+		b.Queue(`UPDATE weir_aggregates SET version = $4, recorded_at = greatest($5, `+s.clock.now()+`)
 			WHERE aggregate = $1 AND tenant = $2 AND key = $3 RETURNING recorded_at`,
 			a.Name, id.Tenant, id.Key, h.version, h.time).QueryRow(func(row pgx.Row) error { return row.Scan(&h.time) })
 	}

@@ -20,10 +20,6 @@ const (
 
 	// maxEarlyAttempts limits how often a held-back aggregate is tried at its own events, because each failure costs a transaction.
 	maxEarlyAttempts = 4
-
-	// relistedTime is the age up to which events are listed again. That finds those from after a step back of the server's clock, and
-	// retries the aggregates that were held back recently.
-	relistedTime = 10 * time.Second
 )
 
 // listSize is the number of events that one query lists. It is large because each query scans a table without the time index.
@@ -57,11 +53,10 @@ type listedEvent struct {
 	applied int64 // the projection's version of the aggregate
 }
 
-// run applies the events with a time from from to until. now is the database's clock before the call.
-func (c *catchUp[S, E]) run(ctx context.Context, from, until, now time.Time) error {
+// run applies the events with a time from from to until. until must not be after the latest visible event.
+func (c *catchUp[S, E]) run(ctx context.Context, from, until time.Time) error {
 	if c.projection.Ordered {
-		final := time.UnixMicro(min(until.UnixMicro(), now.UnixMicro()))
-		if err := c.retry(ctx, func() error { return c.store.horizon.await(ctx, final) }); err != nil {
+		if err := c.retry(ctx, func() error { return c.store.horizon.await(ctx, until) }); err != nil {
 			return err
 		}
 	}
@@ -79,11 +74,6 @@ func (c *catchUp[S, E]) run(ctx context.Context, from, until, now time.Time) err
 		}
 		if err := c.applyAll(ctx, steps); err != nil {
 			return err
-		}
-		if c.projection.Ordered {
-			if err := c.saveResumeTime(ctx, min(last.time.UnixMicro(), now.Add(-relistedTime).UnixMicro())); err != nil {
-				return err
-			}
 		}
 		more = len(listed) == listSize
 	}
@@ -109,19 +99,9 @@ func (c *catchUp[S, E]) list(ctx context.Context, after listedEvent, until time.
 	return listed, err
 }
 
-// saveResumeTime stores the time, in Unix microseconds, from which the live consumer lists events. It is the version of a progress
-// row with the zero ID, which no aggregate has, so deleting a projection's progress resets it too.
-func (c *catchUp[S, E]) saveResumeTime(ctx context.Context, micros int64) error {
-	return c.retry(ctx, func() error {
-		return c.store.access.Transact(ctx, catchUpLockTimeout, func(tx pgx.Tx) error {
-			p := projectionTx[S, E]{store: c.store, projection: c.projection, tx: tx, cursors: []*cursor{{applied: micros}}}
-			return p.save(ctx)
-		})
-	})
-}
-
 // retryHeld tries the held-back aggregates again for as long as that applies an event. An event may depend on a later one of
-// another aggregate, if its transaction appended it first and then waited for the other.
+// another aggregate, if its transaction appended it first and then waited for the other. The position of an Ordered projection
+// rejects such an event.
 func (c *catchUp[S, E]) retryHeld(ctx context.Context) error {
 	for len(c.held) > 0 {
 		var steps []eventRef
@@ -198,7 +178,10 @@ func (c *catchUp[S, E]) hold(step eventRef, err error) {
 		h = &heldBack{rank: len(c.held)}
 		c.held[step.id] = h
 	}
-	h.err, h.target, h.attempts = err, max(h.target, step.version), h.attempts+1
+	if h.err == nil || !errors.Is(err, errOvertaken) { // keep the reason why it was overtaken
+		h.err = err
+	}
+	h.target, h.attempts = max(h.target, step.version), h.attempts+1
 }
 
 // release ends the hold of the aggregates that the completed steps have brought up to date.

@@ -17,6 +17,7 @@
 // An event's time is the database's clock when it is appended, after the command's decision and before the commit. The events of one
 // command have the same time, and times never decrease within an aggregate. Unless the clock is set back, an event is later than every
 // event that its command could see, so rebuilds and Ordered projections apply events in time order. That is not the order of commits.
+// With the time index, it also holds if the clock is set back by up to a minute, except at SERIALIZABLE.
 //
 // Each aggregate has one snapshot, so a read as of an earlier time replays from the first event. Snapshots can be deleted at any time,
 // and one that cannot be decoded is ignored.
@@ -33,8 +34,8 @@
 // events come from the store, the live consumer, gap filling and rebuilds share one code path, at the cost of a query per 256 events.
 // The live consumer fills a gap in one transaction of at most two minutes, whereas [Store.Rebuild] has no such limit.
 //
-// An Ordered projection has one more progress row, with an empty key, that holds the time up to which it has read the store. Each batch
-// lists the events from that time, which stays 10 s behind the clock so that uncommitted events are not passed over.
+// An Ordered projection has one more progress row, with an empty key, that holds the time of the last event applied. Each batch
+// lists the events from that time, and an earlier event is rejected.
 //
 // # Tables
 //

@@ -15,8 +15,11 @@ import (
 // their INSERT takes anyway.
 const announceAppend = "LOCK TABLE weir_events IN ROW EXCLUSIVE MODE"
 
-// selectAppenders returns the time before it reads the locks, and the transactions that hold the one of announceAppend.
-const selectAppenders = `SELECT statement_timestamp(), array_agg(virtualtransaction), array_agg(coalesce(pid, 0)) FROM pg_locks
+// selectLatest returns the time of the latest visible event of the store $1.
+const selectLatest = "SELECT coalesce(max(recorded_at), 'epoch') FROM weir_events WHERE aggregate = $1"
+
+// selectAppenders returns that time from before it reads the locks, and the transactions that hold the one of announceAppend.
+const selectAppenders = `SELECT (` + selectLatest + `), array_agg(virtualtransaction), array_agg(coalesce(pid, 0)) FROM pg_locks
 	WHERE locktype = 'relation' AND relation = 'weir_events'::regclass AND mode = 'RowExclusiveLock' AND granted
 	AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`
 
@@ -25,19 +28,22 @@ var maxSilentWait = 3 * time.Second
 
 // A horizon finds the time up to which the sequence of events is final, because no open transaction can still commit an earlier one.
 //
-// A transaction holds its lock from before its events get their time until they are visible. Its events are therefore later than the
-// last poll that did not see the lock.
+// A transaction holds its lock from before its events get their time until they are visible. Its events are therefore later than
+// those that were visible at the last poll that did not see the lock; see eventClock.
 type horizon struct {
-	db   dbaccess.DB
-	turn chan struct{} // held during a poll; guards the other fields
+	db        dbaccess.DB
+	aggregate string
+	turn      chan struct{} // held during a poll; guards the other fields
 
-	polled time.Time            // by the database's clock
+	polled time.Time            // of the latest event at the last poll
 	open   map[string]time.Time // for each transaction that the last poll saw, a time before its events
 }
 
-func newHorizon(db dbaccess.DB) *horizon { return &horizon{db: db, turn: make(chan struct{}, 1)} }
+func newHorizon(db dbaccess.DB, aggregate string) *horizon {
+	return &horizon{db: db, aggregate: aggregate, turn: make(chan struct{}, 1)}
+}
 
-// await returns once all events up to t are visible. t must not be ahead of the database's clock.
+// await returns once all events up to t are visible. t must not be after the latest visible event.
 func (h *horizon) await(ctx context.Context, t time.Time) error {
 	start := time.Now()
 	for wait := firstPoll; ; wait = min(wait+wait/2, maxPoll) {
@@ -65,11 +71,11 @@ func (h *horizon) poll(ctx context.Context, t time.Time) (awaited []int32, err e
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	var now time.Time
+	var latest time.Time
 	var transactions []string
 	var pids []int32
 	if err := h.db.WithConn(ctx, func(conn *pgx.Conn) error {
-		return conn.QueryRow(ctx, selectAppenders, unprepared).Scan(&now, &transactions, &pids)
+		return conn.QueryRow(ctx, selectAppenders, unprepared, h.aggregate).Scan(&latest, &transactions, &pids)
 	}); err != nil {
 		return nil, err
 	}
@@ -84,6 +90,6 @@ func (h *horizon) poll(ctx context.Context, t time.Time) (awaited []int32, err e
 			awaited = append(awaited, pids[i])
 		}
 	}
-	h.polled, h.open = now, open
+	h.polled, h.open = latest, open
 	return awaited, nil
 }

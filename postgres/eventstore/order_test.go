@@ -3,9 +3,11 @@ package eventstore_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -181,17 +183,106 @@ func TestOrderedProjectionWaitsForNoRejectedEvent(t *testing.T) {
 	require.Equal(t, map[string]int{"applied": 1, "filled": 1, "duplicate": 1}, b.counts("journal"))
 }
 
-func TestOrderedProjectionFindsAnEventFromAfterTheClockWasSetBack(t *testing.T) {
+// runAhead gives the first event of an aggregate the time of a clock that is ahead, and is set back afterwards.
+func (b *bank) runAhead(id eventstore.ID, interval string) {
+	require.NoError(b.t, b.Check(b.ctx))
+	b.exec("INSERT INTO weir_aggregates VALUES ('account', '', $1, 0, now() + $2::text::interval)", id.Key, interval)
+}
+
+func TestOrderedProjectionEqualsItsRebuildAfterTheClockIsSetBack(t *testing.T) {
+	b := newBank(t, journalTable("live"), journalTable("rebuilt"))
+	c := b.consumer(ordered(journal("live")))
+	b.runAhead(bob, "59 seconds")
+	for _, id := range []eventstore.ID{bob, alice, bob} {
+		b.deposits(id, 1)
+		require.NoError(t, c.apply(b.outboxRecords()...))
+	}
+	require.NoError(t, b.Rebuild(b.ctx, ordered(journal("rebuilt"))))
+	require.Equal(t, "bob1 alice1 bob2", b.journal("live"))
+	require.Equal(t, "bob1 alice1 bob2", b.journal("rebuilt"))
+}
+
+func TestOrderedProjectionRejectsAnEventFromAClockThatWasSetFarBack(t *testing.T) {
 	b := newBank(t, journalTable("journal"))
 	c := b.consumer(ordered(journal("journal")))
-	require.NoError(t, b.Check(b.ctx))
-	b.exec("INSERT INTO weir_aggregates VALUES ('account', '', 'bob', 0, '2999-01-01')")
+	b.runAhead(bob, "1 year")
 	b.deposits(bob, 1)
 	require.NoError(t, c.apply(b.outboxRecords()...))
 	b.deposits(alice, 1)
+	require.ErrorContains(t, c.apply(b.outboxRecords()...), "call Rebuild without Ordered")
+	require.Equal(t, "bob1", b.journal("journal"))
+	require.NoError(t, b.Rebuild(b.ctx, journal("journal")))
+	require.Equal(t, "bob1 alice1", b.journal("journal"))
+}
+
+func TestSerializableCommandsDoNotReadTheLatestEvent(t *testing.T) {
+	b := newBank(t)
 	b.deposits(bob, 1)
-	require.NoError(t, c.apply(b.outboxRecords()[1]))
-	require.Equal(t, "bob1 alice1 bob2", b.journal("journal"))
+	tx := b.begin()
+	_, err := tx.Exec(b.ctx, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
+	require.NoError(t, err)
+	_, err = b.Append(b.ctx, tx, alice, 0, event.Meta{}, noted{})
+	require.NoError(t, err)
+	require.Equal(t, "0", b.text("SELECT count(*) FROM pg_locks WHERE mode = 'SIReadLock' AND relation = 'weir_events_by_time'::regclass"))
+}
+
+func TestRejectedClaimStaysRejectedWhenItsSeatIsVacated(t *testing.T) {
+	for _, sameTime := range []bool{false, true} {
+		b := newBank(t, namesTable("live"), namesTable("rebuilt"))
+		b.rename(bob, "x")
+		b.rename(alice, "x")
+		b.rename(bob, "y")
+		b.rename(eventstore.ID{Key: "carol"}, "x")
+		b.exec("ALTER TABLE weir_events DISABLE TRIGGER ALL")
+		b.exec(`UPDATE weir_events SET recorded_at = (SELECT recorded_at FROM weir_events WHERE key = 'alice')
+			WHERE version = 2 AND $1`, sameTime)
+		r, c := b.outboxRecords(), b.consumer(ordered(names("live")))
+		require.ErrorContains(t, c.apply(r[1]), map[bool]string{false: "duplicate key", true: "has applied later events"}[sameTime])
+		require.NoError(t, c.apply(r[2]))
+		require.ErrorContains(t, c.apply(r[1]), "has applied later events")
+		require.NoError(t, c.apply(r[3]))
+		require.ErrorContains(t, b.Rebuild(b.ctx, ordered(names("rebuilt"))), "duplicate key")
+		require.Equal(t, "bob=y carol=x", b.names("live"))
+		require.Equal(t, "bob=y carol=x", b.names("rebuilt"))
+	}
+}
+
+// Accounts claim a few names while the clock is set back, and records are delivered late and repeatedly.
+func TestGeneratedConflictsHaveOneResult(t *testing.T) {
+	seed := rand.Uint64()
+	t.Log("seed", seed)
+	b, random := newBank(t, namesTable("live"), namesTable("rebuilt")), rand.New(rand.NewPCG(seed, 0))
+	c := b.consumer(ordered(names("live")))
+	deliver := func(r record) {
+		err := c.apply(r)
+		require.True(t, err == nil || stream.IsPermanent(err), err)
+	}
+	var records []record
+	want, held := map[string]string{}, map[string]bool{}
+	for n := range 80 {
+		key, name := fmt.Sprint(10+n/5+random.IntN(4)), fmt.Sprint(random.IntN(4+n/3))
+		if want[key] == "" && !held[key] && random.IntN(4) == 0 {
+			b.runAhead(eventstore.ID{Key: key}, fmt.Sprint(random.IntN(59), " seconds"))
+		}
+		b.rename(eventstore.ID{Key: key}, name)
+		isTaken := want[key] != name && slices.Contains(slices.Collect(maps.Values(want)), name)
+		held[key] = held[key] || isTaken
+		if !held[key] {
+			want[key] = name
+		}
+		records = append(records, b.outboxRecords()...)
+		deliver(records[max(0, n-random.IntN(8))])
+	}
+	deliver(records[len(records)-1])
+	if err := b.Rebuild(b.ctx, ordered(names("rebuilt"))); err != nil {
+		require.ErrorContains(t, err, "duplicate key")
+	}
+	var rows []string
+	for _, key := range slices.Sorted(maps.Keys(want)) {
+		rows = append(rows, key+"="+want[key])
+	}
+	require.Equal(t, strings.Join(rows, " "), b.names("live"))
+	require.Equal(t, b.names("live"), b.names("rebuilt"))
 }
 
 func TestOrderedProjectionListsOldEventsOnce(t *testing.T) {

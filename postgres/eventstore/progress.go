@@ -48,6 +48,7 @@ type projectionTx[S, E any] struct {
 	steps      []eventRef // each advances an aggregate to a version; they are taken in order
 	cursors    []*cursor  // sorted by ID, so that concurrent transactions lock in the same order
 	byID       map[ID]*cursor
+	position   *position // nil unless the projection is Ordered
 }
 
 func newProjectionTx[S, E any](s *Store[S, E], projection Projection[E], tx pgx.Tx, steps []eventRef) *projectionTx[S, E] {
@@ -56,6 +57,10 @@ func newProjectionTx[S, E any](s *Store[S, E], projection Projection[E], tx pgx.
 		if p.byID[step.id] == nil {
 			p.byID[step.id] = &cursor{id: step.id}
 		}
+	}
+	if projection.Ordered {
+		p.position = &position{projection: projection.Name, aggregate: s.aggregate.Name}
+		p.byID[ID{}] = &p.position.row
 	}
 	p.cursors = slices.SortedFunc(maps.Values(p.byID), func(a, b *cursor) int { return a.id.compare(b.id) })
 	return p
@@ -158,6 +163,9 @@ func (p *projectionTx[S, E]) advance(ctx context.Context, visit func(event.Meta)
 				err = missingEvent(version)
 			} else if err = visit(events[0].meta); err == nil {
 				err = p.apply(ctx, events[0])
+			}
+			if err == nil && p.position != nil { // after Apply, so that an event that is still rejected reports that cause
+				err = p.position.moveTo(ctx, p.tx, events[0].meta)
 			}
 			if err != nil {
 				return false, &eventError{c.id, version, err}

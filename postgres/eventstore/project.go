@@ -33,9 +33,11 @@ type Projection[E any] struct {
 	// their Kafka partitions. Set it if one aggregate's rows depend on another's, as with a unique index on a name that one aggregate
 	// releases and another takes. Partitions then wait for each other, and a new projection first applies all past events.
 	//
-	// An event is applied only once no open transaction can commit an earlier one, so the order is the same live and in a rebuild,
-	// unless an aggregate is held back or the server's clock is set back. A transaction that has appended events therefore delays the
-	// projection until it ends, and must not wait for it.
+	// An event is applied only once no open transaction can commit an earlier one. A transaction that has appended events therefore delays
+	// the projection until it ends, and must not wait for it.
+	//
+	// An event is never applied after a later one, so the order is the same live and in a rebuild. Once other aggregates have passed a
+	// rejected event, its aggregate stays behind until the projection is rebuilt from the start.
 	Ordered bool
 }
 
@@ -57,7 +59,7 @@ func (p Projection[E]) check() error {
 //
 // The stream's error policy applies to a record that is not an event of this store, and to one whose event, or an earlier
 // event of the aggregate, is rejected or cannot be decoded. Only that aggregate stays behind. Once the cause is corrected, its
-// next record, a redrive or [Store.Rebuild] brings it up to date.
+// next record, a redrive or [Store.Rebuild] brings it up to date, within the limits of [Projection.Ordered].
 func (s *Store[S, E]) Project(p Projection[E]) stream.Database[string, E] {
 	sink := &projectionSink[S, E]{store: s, projection: p}
 	sink.Database = postgres.Batch(s.db, sink.write)
@@ -112,20 +114,23 @@ func (s *projectionSink[S, E]) applyInOrder(ctx context.Context, records []strea
 	if !s.projection.Ordered || len(records) == 0 {
 		return 0, nil
 	}
-	var until, now time.Time
+	var tenants, keys []string
+	var versions []int64
 	received := map[eventRef]bool{}
 	for _, r := range records {
 		if m, err := s.envelope(r); err == nil {
-			if received[eventRef{idOf(m), m.Version}] = true; m.Time.After(until) {
-				until = m.Time
-			}
+			received[eventRef{idOf(m), m.Version}] = true
+			tenants, keys, versions = append(tenants, m.Tenant), append(keys, m.AggregateID), append(versions, m.Version)
 		}
 	}
-	var resume int64 // see saveResumeTime
+	var until time.Time // from the store: with a wrong time in a header, write would apply an event before earlier ones
+	var resume int64    // see position
 	if err := s.store.access.WithConn(ctx, func(conn *pgx.Conn) error {
-		return conn.QueryRow(ctx, `SELECT now(), coalesce((SELECT version FROM weir_projections
-			WHERE projection = $1 AND aggregate = $2 AND tenant = '' AND key = ''), 0)`,
-			unprepared, s.projection.Name, s.store.aggregate.Name).Scan(&now, &resume)
+		return conn.QueryRow(ctx, `SELECT coalesce(max((SELECT recorded_at FROM weir_events
+				WHERE aggregate = $2 AND tenant = r.tenant AND key = r.key AND version = r.version)), 'epoch'),
+			coalesce((SELECT version FROM weir_projections WHERE projection = $1 AND aggregate = $2 AND tenant = '' AND key = ''), 0)
+			FROM unnest($3::text[], $4::text[], $5::bigint[]) r(tenant, key, version)`,
+			unprepared, s.projection.Name, s.store.aggregate.Name, tenants, keys, versions).Scan(&until, &resume)
 	}); err != nil {
 		return 0, err
 	}
@@ -140,7 +145,7 @@ func (s *projectionSink[S, E]) applyInOrder(ctx context.Context, records []strea
 			}
 		},
 	}
-	err = c.run(ctx, time.UnixMicro(resume), until, now)
+	err = c.run(ctx, time.UnixMicro(resume), until)
 	return c.committed.applied, err
 }
 

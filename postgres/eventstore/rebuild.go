@@ -26,7 +26,7 @@ const (
 //
 // Outages, deadlocks and [stream.Temporary] errors are retried until ctx is done. If an event is rejected or cannot be decoded,
 // its aggregate stays at the previous version; Rebuild completes the others and tries it again. It then returns an error that lists
-// the first ten aggregates that are still behind. Any other error stops it.
+// the first ten aggregates that are still behind. Any other error stops it. See [Projection.Ordered] for when a retry is too late.
 func (s *Store[S, E]) Rebuild(ctx context.Context, p Projection[E]) error {
 	if err := p.check(); err != nil {
 		return err
@@ -45,20 +45,19 @@ func (s *Store[S, E]) rebuild(ctx context.Context, p Projection[E]) error {
 	if err := c.retry(ctx, func() error { return s.check(ctx, nil, rebuilder) }); err != nil {
 		return err
 	}
-	var now, latest time.Time
+	var latest time.Time
 	var lost []eventRef
 	if err := c.retry(ctx, func() error {
 		return s.access.WithConn(ctx, func(conn *pgx.Conn) (err error) {
 			if lost, err = s.lostEvents(ctx, conn); err != nil {
 				return err
 			}
-			return conn.QueryRow(ctx, "SELECT clock_timestamp(), greatest(now(), max(recorded_at)) FROM weir_aggregates WHERE aggregate = $1",
-				unprepared, s.aggregate.Name).Scan(&now, &latest)
+			return conn.QueryRow(ctx, selectLatest, unprepared, s.aggregate.Name).Scan(&latest)
 		})
 	}); err != nil {
 		return err
 	}
-	if err := c.run(ctx, time.UnixMicro(0), latest, now); err != nil {
+	if err := c.run(ctx, time.UnixMicro(0), latest); err != nil {
 		return err
 	}
 	if err := c.applyAll(ctx, lost); err != nil || len(c.held) == 0 {

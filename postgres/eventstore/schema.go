@@ -133,12 +133,17 @@ const (
 	roleCount
 )
 
-func (r role) tables(snapshots bool) (tables []dbaccess.Table) {
+func (r role) tables(snapshots bool, clock *eventClock) (tables []dbaccess.Table) {
 	readWrite := []string{"SELECT", "INSERT", "UPDATE"}
 	switch r {
 	case writer:
 		events := eventsTable("SELECT", "INSERT")
-		events.Check = checkImmutable
+		events.Check = func(ctx context.Context, conn *pgx.Conn) error {
+			if err := checkImmutable(ctx, conn); err != nil {
+				return err
+			}
+			return clock.findIndex(ctx, conn)
+		}
 		tables = []dbaccess.Table{
 			events, aggregatesTable(readWrite...), commandsTable("SELECT", "INSERT"),
 			{Name: "weir_outbox", Create: outbox.Schema, Privileges: []string{"INSERT"}},
@@ -161,7 +166,7 @@ func (r role) tables(snapshots bool) (tables []dbaccess.Table) {
 		events.Check = checkTimeIndex
 		tables = []dbaccess.Table{events, projectionsTable(readWrite...)}
 	case rebuilder:
-		tables = append(projector.tables(false), aggregatesTable("SELECT"))
+		tables = append(projector.tables(false, clock), aggregatesTable("SELECT"))
 	case awaiter:
 		tables = []dbaccess.Table{projectionsTable("SELECT")}
 	}
@@ -183,11 +188,15 @@ func checkImmutable(ctx context.Context, conn *pgx.Conn) error {
 	return err
 }
 
-func checkTimeIndex(ctx context.Context, conn *pgx.Conn) error {
-	var found bool
-	err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_index WHERE indrelid = 'weir_events'::regclass AND indisvalid
+func hasTimeIndex(ctx context.Context, conn *pgx.Conn) (found bool, err error) {
+	err = conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_index WHERE indrelid = 'weir_events'::regclass AND indisvalid
 		AND indpred IS NULL AND pg_get_indexdef(indexrelid, 1, true) = 'aggregate' AND pg_get_indexdef(indexrelid, 2, true) = 'recorded_at')`,
 		unprepared).Scan(&found)
+	return found, err
+}
+
+func checkTimeIndex(ctx context.Context, conn *pgx.Conn) error {
+	found, err := hasTimeIndex(ctx, conn)
 	if err == nil && !found {
 		return stream.Permanent(errors.New("table weir_events has no valid index on (aggregate, recorded_at), which an Ordered projection " +
 			"needs; the table's owner can run this while commands continue:\nCREATE INDEX CONCURRENTLY " + timeIndex))

@@ -54,6 +54,7 @@ type Store[S, E any] struct {
 	access    dbaccess.DB
 	err       error             // why the definition is invalid
 	snapshots *snapshotCodec[S] // nil if disabled
+	clock     eventClock
 	horizon   *horizon
 	counters  *prometheus.CounterVec
 	checked   [roleCount]atomic.Bool
@@ -64,7 +65,7 @@ type Store[S, E any] struct {
 func New[S, E any](db *postgres.DB, a Aggregate[S, E]) *Store[S, E] {
 	a.MaxEventBytes = cmp.Or(a.MaxEventBytes, defaultMaxEventBytes)
 	s := &Store[S, E]{aggregate: a, db: db, access: dbaccess.Of(db), counters: newCounters(a.Name)}
-	s.horizon = newHorizon(s.access)
+	s.horizon = newHorizon(s.access, a.Name)
 	switch s.err = checkName("Aggregate.Name", a.Name); {
 	case s.err != nil:
 	case db == nil:
@@ -98,7 +99,7 @@ func (s *Store[S, E]) check(ctx context.Context, held pgx.Tx, r role) error {
 	}
 	err := s.prepareSerde(ctx, r)
 	if err == nil {
-		err = s.access.Prepare(ctx, held, r.tables(s.snapshots != nil)...)
+		err = s.access.Prepare(ctx, held, r.tables(s.snapshots != nil, &s.clock)...)
 	}
 	s.checked[r].Store(err == nil)
 	if err != nil {
