@@ -99,9 +99,10 @@ type fate struct {
 type view struct {
 	status    saga.Status[string]
 	endedIn   release
-	paidIn    release // in which the pivot was sent
-	stuck     string  // the reason, if it is
-	attention bool    // the trip is stuck, and the operator has not reacted
+	paidIn    release  // in which the pivot was sent
+	tooLate   []string // the steps that paidIn lacks, and that preceded the pivot when the trip came to them
+	stuck     string   // the reason, if it is
+	attention bool     // the trip is stuck, and the operator has not reacted
 }
 
 type trip struct {

@@ -26,13 +26,29 @@ func (w *world) observe(tr *trip, status saga.Status[string], version int64) {
 		w.seen["ran again"]++
 	}
 	if stepID(status.Step) == pay && stepID(tr.status.Step) != pay {
-		tr.paidIn = w.release
+		tr.paidIn, tr.tooLate = w.release, nil
+	}
+	if stepID(status.Step) != stepID(tr.status.Step) && tr.paidIn.index(pay) >= 0 {
+		tr.passOver(w.release, stepID(status.Step))
 	}
 	if status.Step == "" && status.Phase != tr.status.Phase {
 		tr.endedIn = w.release
 	}
 	if tr.status, tr.stuck, tr.attention = status, "", false; status.Stuck {
 		w.stick(tr, status.Reason)
+	}
+}
+
+// passOver notes the steps that a paid trip must omit on its way to the step next, or to its end. A step before the pivot may be refused,
+// and the payment could then not be undone.
+func (tr *trip) passOver(r release, next string) {
+	for _, s := range r.steps[:r.index(pay)] {
+		if s.id == next {
+			return
+		}
+		if tr.paidIn.index(s.id) < 0 {
+			tr.tooLate = append(slices.Clip(tr.tooLate), s.id)
+		}
 	}
 }
 
@@ -134,11 +150,11 @@ func (w *world) verifyEffects() {
 	for _, tr := range w.trips {
 		for _, id := range allSteps {
 			e := all[tr.key][id]
-			addedTooLate := w.early[id] && tr.paidIn.index(pay) >= 0 && tr.paidIn.index(id) < 0
-			switch required := tr.endedIn.index(id) >= 0 && !w.retired[id] && !addedTooLate; {
+			addedAfterPayment := tr.paidIn.index(pay) >= 0 && tr.paidIn.index(id) < 0
+			switch required := tr.endedIn.index(id) >= 0 && !w.retired[id] && !slices.Contains(tr.tooLate, id); {
 			case len(e.changes) > 2 || !slices.Equal(e.changes, []int{1, -1}[:len(e.changes)]) || e.net < 0 || e.net > 1:
 				w.wrong(tr, "has the changes %v of step %s, and %d in all", e.changes, id, e.net)
-			case addedTooLate && slices.Contains(bookings, id) && len(e.changes) > 0 && !w.restored: // an abandoned run may have booked it
+			case addedAfterPayment && slices.Contains(bookings, id) && len(e.changes) > 0 && !w.restored: // an abandoned run may have booked it
 				w.wrong(tr, "has run step %s, which was added after its payment", id)
 			case !tr.hasEnded():
 			case tr.status.Phase == saga.Completed && e.net == 0 && (required || len(e.changes) > 0 && !tr.ranAgain && !w.retired[id]):

@@ -55,7 +55,6 @@ type world struct {
 	release  release
 	job      *apptest.Run
 	queries  http.Handler
-	early    map[string]bool // the steps that have preceded the pivot in any release
 	retired  map[string]bool // in any release so far
 	restored bool
 
@@ -74,7 +73,6 @@ func newWorld(t *testing.T, seed uint64) *world {
 	app := fmt.Sprint("trips-", rand.Uint32())
 	w := &world{
 		t: t, rng: rand.New(rand.NewPCG(seed, 3)), seen: map[string]int{}, stateDir: t.TempDir(), retired: map[string]bool{},
-		early: map[string]bool{},
 		names: topics{app, app + "-starts", app + "-approvals", app + "-replies", app + "-commands", app + "-statuses"},
 		byKey: map[string]*trip{}, written: map[partition]int64{}, read: map[partition]int64{},
 	}
@@ -143,8 +141,7 @@ func (w *world) stop() {
 func (w *world) deploy(r release) {
 	w.stop()
 	w.t.Logf("with %d trips, of which %d are open, deploy %v", len(w.trips), len(w.trips)-w.count((*trip).isSettled), r)
-	for i, s := range r.steps {
-		w.early[s.id] = w.early[s.id] || i < r.index(pay)
+	for _, s := range r.steps {
 		w.retired[s.id] = w.retired[s.id] || s.retired
 	}
 	app := w.build(r)
