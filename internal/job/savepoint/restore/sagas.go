@@ -2,10 +2,13 @@ package restore
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/sagacheck"
 )
 
@@ -16,7 +19,7 @@ func (r *restore) checkSagas(ctx context.Context) error {
 		return nil
 	}
 	r.noteSagaReplies()
-	r.noteMissingSagas()
+	r.checkMissingSagas()
 	found, err := sagacheck.Saved(ctx, r.saved, r.comparison)
 	for _, problem := range found.Problems {
 		r.report.note("Sagas will become stuck: %s", problem)
@@ -27,21 +30,44 @@ func (r *restore) checkSagas(ctx context.Context) error {
 	return err
 }
 
-// noteMissingSagas names the sagas whose open commands cannot be recorded. The loss of a changelog is a reason for a restore, so it must
-// not block one.
-func (r *restore) noteMissingSagas() {
+// checkMissingSagas handles the sagas whose open commands cannot be recorded. If the application has lost its changelog, nothing shows
+// which definitions have run since the savepoint. A fork or another cluster never had one, and with the saved steps sends the same
+// commands.
+func (r *restore) checkMissingSagas() {
 	if r.target.control.Restoring != nil || r.isAtSavepoint(&r.target) {
 		return
 	}
+	isElsewhere := r.isFork() || !r.sameCluster()
 	for _, n := range r.plan.Sagas() {
 		changelog := r.plan.ChangelogTopic(n)
-		if _, exists := r.target.internal[changelog]; !exists && r.storedName(changelog) != "" {
-			r.report.note("The open commands of saga %s are unknown, because topic %s does not exist. %s", n.Declared(), changelog, checkCommands)
+		switch _, exists := r.target.internal[changelog]; {
+		case exists, r.storedName(changelog) == "":
+		case isElsewhere && r.hasSavedSteps(n):
+			r.report.note("Saga %s has the steps of the savepoint. If the original application has run other steps since, check their "+
+				"participants for commands without a reply.", n.Declared())
+		default:
+			r.report.require(r.opts.AcceptGap, acceptGap, unknownCommands, n.Declared(), "topic "+changelog+" does not exist")
 		}
 	}
 }
 
-const checkCommands = "If its steps have changed since the savepoint, check its participants for commands without a reply."
+const unknownCommands = "the open commands of saga %s are unknown, because %s: one that the restored steps do not send again is never " +
+	"undone, so restore with the release that ran last, or settle the commands without a reply at their participants"
+
+// hasSavedSteps reports whether the savepoint is known to have the steps and the pivot of the saga n.
+func (r *restore) hasSavedSteps(n *graph.Node) bool {
+	var saved describe.Topology
+	if json.Unmarshal(r.manifest.Topology, &saved) != nil { // the release was unknown
+		return false
+	}
+	pivot := ""
+	if n.Saga.Pivot < len(n.Saga.Steps) {
+		pivot = n.Saga.Steps[n.Saga.Pivot]
+	}
+	return slices.ContainsFunc(saved.Sagas(), func(s describe.Saga) bool {
+		return n.HasName(s.Name) && slices.Equal(s.Steps, n.Saga.Steps) && s.Pivot == pivot
+	})
+}
 
 // recordOpenCommands writes the unanswered commands of the replaced sagas to their reply topics. Such a command may have taken effect,
 // and a restored saga that decides differently would not know of it. Repeated records do no harm.
@@ -57,8 +83,11 @@ func (r *restore) recordOpenCommands(ctx context.Context) error {
 		}
 		records, err := sagacheck.OpenCommands(ctx, r.topics, n, changelog)
 		if err != nil { // a corrupt changelog may be the reason for the restore
-			fmt.Fprintf(r.job.Out, "Warning: cannot read the open commands of saga %s from topic %s: %v. %s\n",
-				n.Declared(), changelog, err, checkCommands)
+			problem := fmt.Sprintf(unknownCommands, n.Declared(), fmt.Sprintf("topic %s cannot be read (%v)", changelog, err))
+			if !r.opts.AcceptGap && r.manifest.Handover == nil { // a handover has the current sagas
+				return fmt.Errorf("%s; to accept that, run streamrun restore with %s", problem, acceptGap)
+			}
+			fmt.Fprintf(r.job.Out, "Warning: %s.\n", problem)
 		}
 		for _, record := range records {
 			record.Partition = flow.Murmur2.Place(record.Key, r.topics.Catalog.Known(replies).Partitions)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/event/saga"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
@@ -83,16 +84,33 @@ func TestSignalThatRestoreMovesToAnotherOffsetCountsOnce(t *testing.T) {
 	})
 }
 
-func TestRestorePlanNamesSagaWithoutChangelog(t *testing.T) {
-	simulateInstallments(t, func(t *testing.T, a *agency) {
-		a.book("", "ann")
-		a.serve("flight")
-		saved := a.savepoint(installments)
-		a.serve()
-		a.stop()
-		_, err := a.admin.DeleteTopic(t.Context(), app+"-booking-changelog")
-		require.NoError(t, err)
-		require.NoError(t, restore.Run(t.Context(), a.job(installments), restore.Options{Savepoint: saved, ReplayOutputs: true, NoBackup: true}))
-		require.Contains(t, a.log.String(), "The open commands of saga booking are unknown")
-	})
+func TestRestoreWithoutCurrentSagasNeedsConsent(t *testing.T) {
+	const changelog = app + "-booking-changelog"
+	changed := travelWith(mail, flight, pay, ticket)
+	for name, lose := range map[string]func(a *agency){
+		"deleted": func(a *agency) {
+			_, err := a.admin.DeleteTopic(a.t.Context(), changelog)
+			require.NoError(a.t, err)
+		},
+		"corrupt": func(a *agency) {
+			kafkatest.Produce(a.t, a.addrs, &kgo.Record{Topic: changelog, Key: []byte("saga\x00ann"), Value: []byte{0xc1}})
+		},
+		"fork": func(a *agency) { a.id = "fork" },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulateForm(t, embedded, func(t *testing.T, w *world) {
+				a := &agency{w, map[[2]int64]bool{}}
+				a.start(travel)
+				a.book("", "ann")
+				a.serve("flight")
+				o := restore.Options{Savepoint: a.savepoint(travel), ReplayOutputs: true, NoBackup: true}
+				a.serve("hotel")
+				a.stop()
+				lose(a)
+				require.ErrorContains(t, a.restore(changed, o), "the open commands of saga booking are unknown")
+				o.AcceptGap = true
+				require.NoError(t, a.restore(changed, o))
+			})
+		})
+	}
 }
