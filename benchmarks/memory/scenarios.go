@@ -41,6 +41,7 @@ var scenarios = []scenario{
 	{name: "join-distinct", records: 200_000, outputs: 100_000, record: joinRecord(200_000), build: pairs},
 	{name: "join-one-key", records: 200_000, outputs: 100_000, record: joinRecord(1), build: pairs},
 	{name: "join-backlog", records: 4_000_000, outputs: 20_000, record: backlogRecord, build: sampledPairs, partitions: 32, limitMiB: 128},
+	{name: "as-of", records: 2_000_000, outputs: 1_000_000, record: versionRecord, build: pairsAsOf, partitions: 256, limitMiB: 128},
 	{
 		name: "combining", records: 4_000_000, outputs: 1_000_000, record: repeatedRecord, build: regroupedCounts, partitions: 256, limitMiB: 128,
 	},
@@ -96,6 +97,14 @@ func backlogRecord(name string, i int) *kgo.Record {
 	return r
 }
 
+// versionRecord returns ten versions of each of 100,000 keys, and a record of 200 bytes for each version.
+func versionRecord(name string, i int) *kgo.Record {
+	return &kgo.Record{
+		Topic: name + []string{".left", ".right"}[i%2], Key: fmt.Append(nil, i/2%100_000), Value: make([]byte, []int{200, 8}[i%2]),
+		Timestamp: start.Add(time.Duration(i/2) * time.Millisecond),
+	}
+}
+
 // repeatedRecord returns four records for each key, which makes combining worthwhile.
 func repeatedRecord(name string, i int) *kgo.Record {
 	key := fmt.Append(nil, i/4)
@@ -146,4 +155,10 @@ func plainKey[V any](r stream.Record[string, V]) string { return r.Key }
 func pairs(left, right func() input) stream.Stream[string, int64] {
 	within := join.Within(time.Millisecond).Grace(time.Hour)
 	return left().Join("pairs", right(), within, func(l, r []byte) int64 { return length(l) + length(r) })
+}
+
+// pairsAsOf buffers all its records to the end.
+func pairsAsOf(left, right func() input) stream.Stream[string, int64] {
+	versions := right().ToVersionedTable("versions", time.Hour)
+	return left().JoinAsOf("pairs", versions, time.Hour, func(l, r []byte) int64 { return length(l) + length(r) })
 }
