@@ -188,6 +188,10 @@ func (c *comparer) checkContinuity(change *Change) {
 	const separately = "deploy that change in a release of its own first"
 	switch s, n := c.Backfill, change.Node; {
 	case !s.Existing[n.ID]:
+	case c.movesToNewTasks(n) && !n.ResumesFromWatermark(): // nothing of its old tasks is needed
+	case c.movesToNewTasks(n) && (s.Retimed[n.ID] || change.FromPartitions != change.ToPartitions):
+		c.refuseBackfill("%s moves to other tasks, which cannot tell what results it has emitted; give it another name and a new sink",
+			change.subject())
 	case change.FromPartitions != change.ToPartitions && min(change.FromPartitions, change.ToPartitions) > 0:
 		c.refuseBackfill("%s also changes its partition count; "+separately, change.subject())
 	case s.Copied[n.ID] && len(change.Migrate) > 0:
@@ -196,6 +200,12 @@ func (c *comparer) checkContinuity(change *Change) {
 		c.refuseBackfill("%s has another grace period, or its watermark follows other inputs, bounds or delays, so its sinks would lose or "+
 			"repeat results; "+separately+" (a new version of Weir can be such a change)", change.subject())
 	}
+}
+
+// movesToNewTasks reports whether n is a filled store whose tasks read only new repartition topics.
+func (c *comparer) movesToNewTasks(n *graph.Node) bool {
+	isDeployed := func(in *graph.Node) bool { return in.Twin == nil || c.Backfill.Existing[in.Twin.ID] }
+	return c.Backfill.Filled[n.ID] && !slices.ContainsFunc(c.plan.SubOf(n).Sources, isDeployed)
 }
 
 // checkSuccession refuses to let other windows continue an existing sink. At the cut, they have not closed over the same records as the
