@@ -140,7 +140,7 @@ func mergeInputs[K, A any](c Cogrouped[K, A], storeValues bool) handle[K, operat
 	out := &outlet[K, operator.Contribution[A]]{node: n}
 	for i, in := range ins {
 		requireFuncs(c.top, n, in.add)
-		n.KeyChanged = n.KeyChanged || in.node.KeyChanged
+		n.KeyChanged, n.OneTask = n.KeyChanged || in.node.KeyChanged, n.OneTask && in.node.OneTask
 		in.attach(i, storeValues, n, out)
 	}
 	return handle[K, operator.Contribution[A]]{top: c.top, at: out}

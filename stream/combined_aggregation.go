@@ -66,5 +66,8 @@ func init() {
 	planhooks.NeverFails = func(top any, name string) { top.(*Topology).graph.NeverFails(name) }
 	planhooks.SingleWriter = func(top any, name string) { top.(*Topology).graph.SingleWriter(name) }
 	planhooks.MergeValues = func(top any, name string) { top.(*Topology).graph.MergeValues(name) }
+	planhooks.InitialRecord = func(top any, name, key string, value any) {
+		top.(*Topology).graph.SetInitialRecord(name, graph.InitialRecord{Key: key, Value: value})
+	}
 	planhooks.ForceCombining = func(top any, mode func() planhooks.Combining) { top.(*Topology).graph.ForcedCombining = mode }
 }

@@ -193,7 +193,7 @@ func (j *foreignJoin[K, V, K2, V2, O]) attachRight(
 	check := n.Check
 	n.Check = func(n *graph.Node) error {
 		err := check(n)
-		if right.node.KeyChanged {
+		if right.node.NeedsRepartition() {
 			err = errors.Join(err, errKeyChanged)
 		}
 		if value, verr := valueSerdeOf[V](j.top); verr == nil {

@@ -138,7 +138,7 @@ func joinNode(top *Topology, left, right *graph.Node, name string, kind join.Kin
 	if err != nil {
 		top.graph.Fail(n, err)
 	}
-	changed, lost := left.KeyChanged || right.KeyChanged, left.WindowLost || right.WindowLost
+	changed, lost := left.NeedsRepartition() || right.NeedsRepartition(), left.WindowLost || right.WindowLost
 	n.KeyChanged, n.WindowLost, n.Windowed = false, false, false
 	n.Delay = w.HoldMs(kind)
 	n.Grace = w.GraceMs()

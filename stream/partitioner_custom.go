@@ -107,7 +107,7 @@ var errKeyChanged = errors.New("the key was changed by SelectKey, so equal keys 
 
 // checkPartitionedByKey returns an error if equal keys may reach n on different partitions.
 func checkPartitionedByKey(n *graph.Node) error {
-	if n.KeyChanged {
+	if n.NeedsRepartition() {
 		return errKeyChanged
 	}
 	return checkUpstreamPartitioning(n)

@@ -100,7 +100,7 @@ func (top *Topology) checkProcessor(n *graph.Node, types processorTypes, declare
 	}
 	if len(op.variables) == 0 {
 		n.Kind = graph.Stateless
-		if len(op.shared) > 0 && n.KeyChanged {
+		if len(op.shared) > 0 && n.NeedsRepartition() {
 			errs = append(errs, errKeyChanged)
 		}
 		return errors.Join(errs...)
@@ -123,7 +123,7 @@ func (top *Topology) checkProcessor(n *graph.Node, types processorTypes, declare
 	switch {
 	case op.keyed:
 		err = errors.Join(checkPartitionedByKey(n), err)
-	case n.KeyChanged:
+	case n.NeedsRepartition():
 		err = errors.Join(errKeyChanged, err)
 	}
 	return errors.Join(append(errs, err)...)

@@ -49,6 +49,9 @@ func (top *Topology) partitionLocator(n *graph.Node, t *goType, topic any) func(
 		return place(topic, operator.SchemaHeadersOf(topic, nil).Key(r), partitions)
 	}
 	return func(key []byte, partitions int32) (int32, error) {
+		if n.OneTask && partitions == 1 { // a store can have keys of another type there
+			return 0, nil
+		}
 		stateSerde, err := stored()
 		if n.CustomPartitioner == nil && isSame() {
 			return n.Partitioner.Place(n.Partitioner.Part(key, serde.WindowBytes(stateSerde)), partitions), nil

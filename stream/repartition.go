@@ -4,11 +4,16 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/serde"
 )
+
+func init() {
+	planhooks.Untimed = func(top any, name string) { top.(*Topology).graph.DeclareUntimed(name) }
+}
 
 // Repartition sends each record through the repartition topic called name to the task that owns its key. Event time,
 // watermarks and headers are preserved.
@@ -87,7 +92,7 @@ func (r *repartitionTopic) add(parent *graph.Node, name string, opts []TopicOpti
 	in := top.graph.Add(graph.RepartitionSource, graph.OpRepartitionSource, name)
 	out.Topic, out.Partitions, out.Twin = name, int32(r.partitions), in
 	in.Topic, in.Partitions, in.Twin = name, int32(r.partitions), out
-	in.Policy, in.Windowed = out.Policy, out.Windowed
+	in.Policy, in.Windowed, in.OneTask = out.Policy, out.Windowed, r.partitions == 1
 	in.CustomPartitioner, out.CustomPartitioner = r.custom, r.custom
 	top.declareRecords(in, wrapper, top.keyRows(r.key, ""), top.valueRows(user, ""))
 	setPartitioner(in, repartitionPartitioner(parent, r.topicSettings, r.windowed))

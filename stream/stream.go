@@ -158,7 +158,7 @@ func (s Stream[K, V]) Merge[_ OnDemand](others ...Stream[K, V]) Stream[K, V] {
 		s.h.top.graph.Fail(n, errOtherTopology)
 	}
 	for _, p := range parents[1:] {
-		n.KeyChanged = n.KeyChanged || p.KeyChanged
+		n.KeyChanged, n.OneTask = n.KeyChanged || p.KeyChanged, n.OneTask && p.OneTask
 		n.WindowLost = n.WindowLost || p.WindowLost
 	}
 	out := &outlet[K, V]{node: n}

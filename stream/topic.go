@@ -81,6 +81,8 @@ type topicSettings struct {
 
 // Partitions sets the partition count of a repartition topic. By default, a new topic matches the upstream input topics, and an
 // existing one keeps its count when they grow.
+//
+// After Partitions(1), all keys are in one task, so SelectKey needs no further repartition.
 func Partitions(n int) TopicOption { return func(s *topicSettings) { s.partitions = n } }
 
 // SkipUnchanged is an option for [Table.GroupBy] that reduces repartition traffic: a row update whose new value equals

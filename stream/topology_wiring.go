@@ -87,7 +87,11 @@ func attachInput[K, V, Op any](
 		if err != nil {
 			return nil, err
 		}
-		return gated(t, o, n, port, push(op)), nil
+		input := gated(t, o, n, port, push(op))
+		if n.Initial != nil {
+			t.InitialPush[n.ID] = input
+		}
+		return input, nil
 	})
 }
 

@@ -27,6 +27,14 @@ var (
 	// Kafka key gives the same rows as all of them. A backfill may then read a compacted topic through them, although they change keys.
 	Upserts func(topology any, add func())
 
+	// Untimed declares that no operator downstream of a repartition topic judges its records by event time. The watermark of its reader
+	// then ignores it, unless that has no other input.
+	Untimed func(topology any, repartition string)
+
+	// InitialRecord declares a record that an aggregation or processor receives before any input, if the task that owns the key starts
+	// without a row in that store. The record must leave a row that is never deleted. The value must have the type of the store's input.
+	InitialRecord func(topology any, store, key string, value any)
+
 	// KeepGeneratedNames numbers the operators that follow as if so many earlier ones did not exist. It is for operators that a version of
 	// Weir inserts into deployed topologies, whose metrics have the generated names as labels.
 	KeepGeneratedNames func(topology any, inserted int)

@@ -50,6 +50,10 @@ type Context struct {
 	Env *Env
 }
 
+// InitialTime is the event time of an initial record; see planhooks.InitialRecord. The wall clock would be ahead of a backlog, and would
+// stay the timestamp of the row.
+const InitialTime = 0
+
 // Drop counts a record dropped at node for reason r.
 func (c *Context) Drop(node int32, r Reason) {
 	c.Env.Drops[DropKey{node, r}] += c.Env.Partials.recordsAt(node)

@@ -58,7 +58,8 @@ type Env struct {
 	Backfill *Backfill // nil unless the task belongs to a side run
 	failedAt []int     // in a side run: the nodes that have rejected a record; see Failures
 
-	Globals map[int]Global // global tables, by node
+	Globals     map[int]Global // global tables, by node
+	InitialPush map[int]any    // by node: the Push of each store that has an initial record
 
 	// Life is canceled when the task must stop.
 	Life  context.Context

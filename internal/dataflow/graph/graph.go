@@ -120,6 +120,7 @@ type Node struct {
 	Reader     *Reader
 	Redeclared *Reader  // set on an additional declaration of the parent's topic
 	Pattern    *Pattern // topic pattern; nil after Plan.Expand
+	untimed    bool     // see planhooks.Untimed
 
 	// Database sink.
 	Database *flow.Database
@@ -134,7 +135,8 @@ type Node struct {
 	Grace       int64        // grace period, in ms
 	Horizon     int64        // how long after its event time a record can be checked for duplicates, in ms; 0 if not applicable
 
-	Timers []string // the declared names of a processor's timers; see Graph.StoredTimerName
+	Initial *InitialRecord // nil for most stores
+	Timers  []string       // the declared names of a processor's timers; see Graph.StoredTimerName
 
 	// Global table: the constructor, which takes the cache size in bytes.
 	NewGlobal func(rows *state.Global, bytes int64) flow.Global
@@ -185,11 +187,16 @@ type Node struct {
 // Attr holds the stream attributes that a node inherits from its first parent.
 type Attr struct {
 	Policy     *flow.Policy // error policy for user functions and sinks; nil selects the app's default
-	KeyChanged bool         // equal keys may be on different partitions
+	KeyChanged bool         // records were partitioned by another key
+	OneTask    bool         // all records have passed a repartition topic that is configured with one partition
 	WindowLost bool         // results are windowed, but no user function has had access to the window
 	Windowed   bool
 	InnerKey   bool // windowed keys are partitioned without their window
 }
+
+// NeedsRepartition reports whether a change of key has left equal keys in different tasks. OneTask is enough to rule that out, because
+// the other inputs of a sub-topology with a store must have the same partition count.
+func (a Attr) NeedsRepartition() bool { return a.KeyChanged && !a.OneTask }
 
 // A Reader describes how a source reads its topic.
 type Reader struct {

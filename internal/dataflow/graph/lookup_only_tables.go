@@ -2,13 +2,18 @@ package graph
 
 import "slices"
 
-// markLookupOnly marks the sources that only feed lookup tables. They are excluded from the task's watermark, because
-// they send no records that a window or timer would have to wait for. A source whose updates reach an event-time
+// DeclareUntimed implements planhooks.Untimed.
+func (g *Graph) DeclareUntimed(repartition string) {
+	g.declareAfterCheck(repartition, func(sink *Node) { sink.Twin.untimed = true })
+}
+
+// markLookupOnly marks the sources that only feed lookup tables, or are declared untimed. They are excluded from the task's watermark,
+// because they send no records that a window or timer would have to wait for. A source whose updates reach an event-time
 // operator is not marked. The edits of a table are always excluded.
 func (p *Plan) markLookupOnly() {
 	for _, s := range p.Subs {
 		component := p.components(s)
-		drivesWatermark := func(n *Node) bool { return !p.isLookupOnly(s, component, n) }
+		drivesWatermark := func(n *Node) bool { return !n.untimed && !p.isLookupOnly(s, component, n) }
 		anyDrives := slices.ContainsFunc(s.dataSources(), drivesWatermark) // at least one source must drive the watermark
 		for _, n := range s.Sources {
 			n.LookupOnly = n.ServesEdits() || anyDrives && !drivesWatermark(n)

@@ -18,6 +18,9 @@ func (t *limitChecker) checkLimits(c *flow.Context, to *flow.Topic, key, value [
 		t.now = c.Env.Now()
 	}
 	rejection = to.CheckRecord(key, value, c.Headers, c.Time, t.now)
+	if rejection != nil && rejection.Reason == flow.Past && c.Time == flow.InitialTime && c.Source == nil {
+		return t.now, nil // a result of an initial record has no event time to keep
+	}
 	if rejection == nil || rejection.Reason != flow.Future {
 		return c.Time, rejection
 	}

@@ -34,6 +34,11 @@ func (t *Task) Step(limit int) (more bool, err error) {
 	if t.meter != nil {
 		defer t.meter.addBusy(time.Now())
 	}
+	if t.uninitialized != nil {
+		if err := t.pushInitialRecords(); err != nil {
+			return false, err
+		}
+	}
 	if len(t.order.laned) > 0 || t.endUndecided {
 		t.followLanes()
 		t.updateFired()
@@ -67,7 +72,9 @@ func (t *Task) Step(limit int) (more bool, err error) {
 	return t.hasWork(), nil
 }
 
-func (t *Task) hasWork() bool { return t.Due() || t.hasInput() || t.callsReady() || t.hasEndToPass() }
+func (t *Task) hasWork() bool {
+	return t.Due() || t.hasInput() || t.callsReady() || t.hasEndToPass() || t.uninitialized != nil
+}
 
 func (t *Task) hasInput() bool { return t.chooseInput(&head{}) }
 

@@ -138,6 +138,8 @@ type Task struct {
 	followsClock bool          // see graph.Plan.FollowsClock
 	clockDriven  map[int][]*op // by repartition sink: the operators that the wall clock can make send records there
 
+	uninitialized []*op // the stores that await their initial records
+
 	catchUp catchUp
 	wall    wallShare
 	retry   *retryState // nil unless a transient serde error is being retried
@@ -209,7 +211,7 @@ func New(cfg Config) (*Task, error) {
 	t.flow.Globals, t.flow.AtLeastOnce, t.flow.ExactBackoff = cfg.Globals, cfg.AtLeastOnce, cfg.ExactBackoff
 	t.flow.ForcedCombining, t.flow.Partials.Dropped = cfg.Plan.ForcedCombining, cfg.Plan.Dropped
 	t.flow.Partials.Allowed = func() bool { return t.order.negotiated >= repartition.OrderedFormat }
-	t.ctx.Env = t.flow
+	t.ctx.Env, t.flow.InitialPush = t.flow, map[int]any{}
 	if cfg.Plan.Slice != nil {
 		t.joinSideRun(cfg.Plan.Slice)
 	}
@@ -233,7 +235,7 @@ func New(cfg Config) (*Task, error) {
 	t.trackFrontiers()
 	t.endUndecided = t.mayHaveEnded()
 	t.updateFired()
-	return t, nil
+	return t, t.findInitialRecords()
 }
 
 // resume restores offsets and watermarks from the last commit.

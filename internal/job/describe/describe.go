@@ -209,7 +209,8 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	o := Operator{
 		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op.Name, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
 		LooksUp: n.LooksUp(), Timing: timing(p, n), Saga: sagaOf(n.Saga), Signature: n.Signature, Stated: n.Properties(),
-		Rekeyed: n.Kind == graph.Sink && n.KeyChanged, Feedback: n.Feedback, CombinesFor: combinesFor(p, n), NotCombined: n.NotCombined,
+		Rekeyed: n.Kind == graph.Sink && n.NeedsRepartition(), Feedback: n.Feedback,
+		CombinesFor: combinesFor(p, n), NotCombined: n.NotCombined,
 	}
 	if n.Declared() != n.Name {
 		o.Renamed = n.Declared()
