@@ -51,6 +51,7 @@ func TestRowsOfOneCommitAreCombined(t *testing.T) {
 	} {
 		for _, policy := range []string{"fail", "skip"} {
 			j := inOneCommit(t, `CREATE MATERIALIZED VIEW v WITH (topic = 'out', key = 'x', on_error = '`+policy+`') AS `+c.query)
+			j.latest() // the row for no input
 			for n := 1; n <= 50; n++ {
 				if strings.Contains(c.query, "items") {
 					j.put("items", fmt.Sprint(n), fmt.Sprintf(`{"id":%d,"n":%[1]d}`, n))
@@ -58,7 +59,8 @@ func TestRowsOfOneCommitAreCombined(t *testing.T) {
 					j.event("events", n, 1000+n)
 				}
 			}
-			require.Equal(t, []string{fmt.Sprintf(`{"x":%d}`, c.x)}, j.appended(), c.query)
+			want := append(make([]string, len(j.rows)), fmt.Sprintf(`{"x":%d}`, c.x)) // after a tombstone for that row
+			require.ElementsMatch(t, want, j.appended(), c.query)
 			require.Equal(t, c.records, j.repartitioned(c.topic), "%s: %s", policy, c.query)
 		}
 	}

@@ -34,6 +34,7 @@ const (
 var systems = []string{weirSQL, weirDSL, flinkSQL, flinkHeap}
 
 type settings struct {
+	consistency                                     string
 	only, systems, profiles, flinkSettings          string
 	events, warmUp, reps, memoryMiB, smallMemoryMiB int
 	commitInterval, duration, timeout               time.Duration
@@ -73,6 +74,7 @@ func parseFlags() (s settings, err error) {
 	usual := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "q23" })
 	flag.StringVar(&s.only, "only", strings.Join(usual, ","), "queries and memory cases")
 	flag.StringVar(&s.systems, "sys", strings.Join(systems, ","), "systems")
+	flag.StringVar(&s.consistency, "consistency", "eventual", "of Weir's SQL queries: eventual or serial")
 	flag.IntVar(&s.events, "n", 400_000, "measured events, at least")
 	flag.DurationVar(&s.duration, "duration", time.Minute, "give a query with state a backlog that takes Flink about this long")
 	flag.IntVar(&s.warmUp, "warmup", 200_000, "events that each job processes before the measurement")
@@ -169,7 +171,7 @@ func (b *bench) runQuery(ctx context.Context, q query, system string, input quer
 		case weirDSL:
 			return b.startWeir(q.name+" "+id, id, b.memoryMiB)
 		}
-		return b.startWeir(q.script(id), id, b.memoryMiB)
+		return b.startWeir(fmt.Sprintf("SET consistency = '%s';\n%s", b.consistency, q.script(id)), id, b.memoryMiB)
 	}
 	res := result{Query: q.name, System: system}
 	err := b.withRun(ctx, id, topics, start, func(r *run) error { return r.measure(ctx, input.backlog, v, &res) })

@@ -26,7 +26,7 @@ type Environment struct {
 // File returns the finished plan of a SQL file. Its errors are of type *plan.Error.
 func File(name, text string, env Environment) (*plan.Job, error) {
 	b := &binder{file: &file{name: name, text: strings.TrimPrefix(text, "\ufeff")}, env: env, job: &plan.Job{}, catalog: map[string]*result{}}
-	b.claims = map[string]claim{}
+	b.claims, b.settings = map[string]claim{}, map[string]plan.Position{}
 	statements, err := b.parse()
 	if err != nil {
 		return nil, err
@@ -53,6 +53,8 @@ type binder struct {
 	job     *plan.Job
 	catalog map[string]*result // tables and views
 	claims  map[string]claim   // by topic
+
+	settings map[string]plan.Position
 }
 
 // statement is the binder's state for one statement.
@@ -130,17 +132,6 @@ func (b *binder) bindStatement(n *ast.Node) error {
 		}
 	}
 	return b.errorf(b.at, "a query needs a view for its result; begin with CREATE MATERIALIZED VIEW name WITH (topic = '...') AS")
-}
-
-func (b *binder) set(s *ast.VariableSetStmt) error {
-	switch {
-	case s.Name != "application_name" || len(s.Args) != 1 || s.Args[0].GetAConst().GetSval().GetSval() == "":
-		return b.errorf(b.at, "the only setting is SET application_name = 'name'; pass others as flags or in a configuration file")
-	case b.job.Application != "":
-		return b.errorf(b.at, "application_name is already set in line %d; remove one of them", b.job.ApplicationAt.Line)
-	}
-	b.job.Application, b.job.ApplicationAt = s.Args[0].GetAConst().GetSval().Sval, b.position(b.at)
-	return nil
 }
 
 // declare binds a CALL statement.

@@ -238,8 +238,8 @@ func (s *scope) exists(link *ast.SubLink) (r plan.Relation, err error) {
 	return r, err
 }
 
-// singleRow checks that a subquery has at most one row. It returns a relation with its value, and the value while that has no row. An
-// aggregate emits nothing before its first input, but a count is 0 until then.
+// singleRow checks that a subquery has at most one row. It returns a relation with its value, and the value while that has no row. Outer
+// rows can arrive before an aggregate has emitted anything, and a count is 0 until then.
 func singleRow(r plan.Relation) (_ plan.Relation, otherwise value.Value, err error) {
 	switch n := r.From.(type) {
 	case *plan.Top:
@@ -248,6 +248,7 @@ func singleRow(r plan.Relation) (_ plan.Relation, otherwise value.Value, err err
 		}
 	case *plan.Aggregate:
 		if empty, ok := n.EmptyRow(); ok {
+			n.ReadWithDefault()
 			e := r.Columns[0]
 			for _, filter := range slices.Backward(r.Filters) {
 				if e, err = expr.Call("case", filter, e, expr.Null()); err != nil {

@@ -18,7 +18,8 @@ func (j *Job) aggregate(n *plan.Aggregate) changes {
 	g := operator.NewAggregation(n)
 	switch {
 	case n.NeedsProcessor():
-		if canCombine(n.Info()) {
+		j.emitEmptyRow(n)
+		if j.canCombine(n.Info()) {
 			planhooks.MergeValues(j.top, n.Name)
 		}
 		return settled(n, process(j, n.Info(), combined(j, n.Info(), operator.LocalGroup(n)), operator.NewGroup(n)))
@@ -55,6 +56,7 @@ func (j *Job) groupTable(n *plan.Aggregate) stream.Table[string, accumulator] {
 	return memoized(&j.groups, n, func() stream.Table[string, accumulator] {
 		defer j.declareStore(n.Info(), n.Name, n.StoreSignature())
 		j.allowCombining(n)
+		j.emitEmptyRow(n)
 		return j.keyed(n.Info(), n.Inputs[0], "input").GroupByKey().Summarize(n.Name, operator.NewAggregation(n).Summary())
 	})
 }
@@ -71,6 +73,13 @@ func (j *Job) windowTable(n *plan.Aggregate) stream.WindowedTable[string, accumu
 		fixed := window.Hopping(millis(w.Size), millis(w.Advance)).Offset(millis(plan.FloorMod(w.Offset+n.ShiftMs, w.Advance)))
 		return grouped.Windowed(fixed).Summarize(n.Name, summary)
 	})
+}
+
+// emitEmptyRow starts an aggregate without GROUP BY with a change that has no rows.
+func (j *Job) emitEmptyRow(n *plan.Aggregate) {
+	if n.EmitsEmptyRow {
+		planhooks.InitialRecord(j.top, n.Name, "[]", change{})
+	}
 }
 
 // allowCombining lets the engine combine the input of an aggregation. Its failures arise only when results are computed.

@@ -35,7 +35,7 @@ func (j *Job) renamesOf(name string) (chain []plan.Declaration) {
 }
 
 func (j *Job) declareStore(n *plan.Common, name, signature string) {
-	j.declareName(n, name, signature)
+	j.declareName(n, name, j.withConsistency(n, signature))
 	j.declareBackfill(n.Owner, name)
 	j.locate(n.At)
 }

@@ -28,6 +28,7 @@ type Input func(stream.ErrorPolicy) stream.Stream[string, []byte]
 type Job struct {
 	top    *stream.Topology
 	inputs map[string]Input
+	serial bool
 
 	streams map[plan.Node]changes
 	sources map[*plan.Table]changes
@@ -43,7 +44,7 @@ type Job struct {
 
 // Add adds a plan to a topology.
 func Add(top *stream.Topology, p *plan.Job, inputs map[string]Input) *Job {
-	j := &Job{top: top, inputs: inputs, declarations: p.Declarations, owners: map[string]bool{}}
+	j := &Job{top: top, inputs: inputs, serial: p.Serial, declarations: p.Declarations, owners: map[string]bool{}}
 	defer top.Locate("")
 	operator.UseSerdes(top)
 	for _, n := range p.Nodes {
@@ -88,6 +89,9 @@ func (j *Job) changesOf(node plan.Node) changes {
 	return memoized(&j.streams, node, func() (s changes) {
 		switch n := node.(type) {
 		case *plan.Table:
+			if j.serial {
+				return j.inOneTask(n, j.table(n))
+			}
 			return j.table(n)
 		case *plan.Union:
 			return j.union(n)
@@ -138,20 +142,23 @@ func (j *Job) keyed(n *plan.Common, in plan.Input, role string) changes {
 }
 
 // canCombine reports whether the only input of n is append-only, and passes through a repartition.
-func canCombine(n *plan.Common) bool {
-	return n.Inputs[0].From.Info().AppendOnly && !n.Inputs[0].HasKeyAlready(n.Owner)
+func (j *Job) canCombine(n *plan.Common) bool {
+	return !j.serial && n.Inputs[0].From.Info().AppendOnly && !n.Inputs[0].HasKeyAlready(n.Owner)
 }
 
 // combined is keyed for a node with one input. If it canCombine, each writer of its repartition applies a combiner.
 func combined[A any](j *Job, n *plan.Common, open func() stream.Combiner[change, A]) changes {
 	in := n.Inputs[0]
-	if !canCombine(n) {
+	if !j.canCombine(n) {
 		return j.keyed(n, in, "input")
 	}
 	return j.repartition(n, j.project(n, in).SelectKey(keyOf).Combine(open), in, "input")
 }
 
 func (j *Job) repartition(n *plan.Common, s changes, in plan.Input, role string) changes {
+	if j.serial {
+		return s
+	}
 	name := n.Name + "-" + role
 	s = s.Repartition(name, stream.Partitions(n.Owner.Partitions))
 	j.declareName(n, name, in.Signature())

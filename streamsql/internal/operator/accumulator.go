@@ -97,7 +97,9 @@ func (g *Aggregation) Summary() aggregate.Aggregate[Change, Accumulator] {
 			if len(*a) == 0 {
 				*a = g.start(row)
 			}
-			g.addPlain(*a, row)
+			if row != nil { // it is nil in the initial record
+				g.addPlain(*a, row)
+			}
 		},
 		Merge: func(into *Accumulator, other Accumulator) {
 			if len(*into) == 0 {

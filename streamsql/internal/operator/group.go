@@ -76,6 +76,9 @@ func (g *Group) Process(ctx *context, r record) error {
 
 // insert applies a change of append-only input.
 func (g *Group) insert(a Accumulator, c Change) error {
+	if c.New == nil { // the initial record
+		return nil
+	}
 	g.addPlain(a, c.New)
 	for _, set := range g.sets {
 		if v, members := g.membersWith(set, c.New); members != 0 {

@@ -47,6 +47,11 @@ type Aggregate struct {
 	// Otherwise, groups by a window bound have a Closing.
 	Closing *Closing
 
+	// Without GROUP BY; see Job.planEmptyRows.
+	EmitsEmptyRow bool   // before its first input
+	EmptyRowFails *Owner // the view because of which it does not
+	defaults      int    // the readers that do not need it
+
 	in     Relation
 	width  int          // the number of GROUP BY expressions
 	group  []*expr.Expr // those that are not in bounds
@@ -136,10 +141,15 @@ func (a *Aggregate) HasDistinct() bool { return hasDistinct(a.Calls) }
 
 // EmptyRow returns the logical row that an aggregate without GROUP BY has for no input, or false if it has GROUP BY.
 func (a *Aggregate) EmptyRow() (value.Row, bool) {
-	return each(a.calls, func(c Call) value.Value {
-		result, _ := c.Result(make([]value.Value, c.Width)) // an empty state cannot overflow
-		return result
-	}), a.width == 0
+	return each(a.calls, Call.emptyResult), a.width == 0
+}
+
+// ReadWithDefault notes that one reader substitutes EmptyRow for a missing row itself.
+func (a *Aggregate) ReadWithDefault() { a.defaults++ }
+
+func (c Call) emptyResult() value.Value {
+	result, _ := c.Result(make([]value.Value, c.Width)) // an empty state cannot overflow
+	return result
 }
 
 func hasDistinct(calls []Call) bool {

@@ -37,6 +37,7 @@ func (e *Error) Error() string {
 type Job struct {
 	Application   string
 	ApplicationAt Position
+	Serial        bool   // connected views run in one task
 	Nodes         []Node // each after its inputs
 	Views         []*View
 	Declarations  []Declaration

@@ -62,11 +62,15 @@ func (j *Job) Finish() error {
 				return err
 			}
 		}
+		if v.Partitions > 0 && j.Serial {
+			return v.At.Errorf("with consistency = 'serial', view %s runs in one task; remove partitions, or that setting", v.Name)
+		}
 		if v.Partitions > 0 && !repartitions[&v.Owner] && v.Delivery != Counted && v.Delivery != Rekeyed {
 			return v.At.Errorf("view %s runs in the tasks of its input, so partitions would have no effect; remove the option, and "+
 				"give the input more partitions if you need more tasks", v.Name)
 		}
 	}
+	j.planEmptyRows()
 	return j.checkBackfills()
 }
 

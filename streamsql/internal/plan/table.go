@@ -59,6 +59,14 @@ func (t *Table) arrange() {
 	}
 }
 
+// RowSignature says what the table's whole rows mean.
+func (t *Table) RowSignature() string {
+	if t.AppendOnly {
+		return fmt.Sprintf("rows (%s) from %s", strings.Join(t.columnTexts, ", "), t.Signature)
+	}
+	return "changes of " + t.Signature
+}
+
 func (t *Table) origin() string {
 	if t.Topic == "" {
 		return "input " + t.Owner.Name

@@ -18,6 +18,8 @@ import (
 type Query struct {
 	Job      pgoracle.Job
 	Postgres string // creates the final tables and the view "result"
+	// Prefixes has statements to run in order. After the one at index i, the tables have the first i records of the input.
+	Prefixes []string
 }
 
 // Case is everything that a seed determines.
@@ -211,16 +213,18 @@ func (g *generator) observe(r relation) {
 	}
 	q := Query{Job: pgoracle.Job{AppendOnly: r.appendOnly, Backlog: g.sometimes("backlog", 5)}}
 	var arrivals []arrival
+	q.Prefixes = []string{""}
 	for _, t := range g.tables {
 		if !mentions(sql, t.name) {
 			continue
 		}
 		sql = t.definition + sql
+		q.Prefixes[0] += "DELETE FROM " + t.name + ";"
 		arrivals = append(arrivals, t.input...)
 	}
 	slices.SortStableFunc(arrivals, func(a, b arrival) int { return a.second - b.second })
 	for _, a := range arrivals {
-		q.Job.Input = append(q.Job.Input, a.Record)
+		q.Job.Input, q.Prefixes = append(q.Job.Input, a.Record), append(q.Prefixes, a.load)
 	}
 	q.Job.SQL, q.Postgres = split(sql)
 	g.parts = append(g.parts, q)

@@ -40,7 +40,12 @@ func openPostgres(t *testing.T) *pgoracle.DB {
 	return db
 }
 
-func TestQueriesEqualPostgres(t *testing.T) {
+func TestQueriesEqualPostgres(t *testing.T) { forEachSeed(t, compareFinalRows) }
+
+// A comparison runs a query that db has as a view, and returns the number of its final rows. layout has options for every run.
+type comparison func(db *pgoracle.DB, q Query, seed int, vary streamtest.Option, layout ...streamtest.Option) (int, error)
+
+func forEachSeed(t *testing.T, check comparison) {
 	db := openPostgres(t)
 	variants, runs, nonEmpty, total := 0, 0, 0, 0
 	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
@@ -54,7 +59,7 @@ func TestQueriesEqualPostgres(t *testing.T) {
 			copyRow(t, vary)
 			for seed := first; seed < min(first+batch, end); seed++ {
 				if *allVariants || seed%variants == variant {
-					rows := checkSeed(t, db, seed, vary)
+					rows := checkSeed(t, db, seed, vary, check)
 					runs, nonEmpty, total = runs+1, nonEmpty+min(rows, 1), total+rows
 				}
 			}
@@ -90,29 +95,33 @@ func switching(seed int) func() planhooks.Combining {
 	}
 }
 
+func compareFinalRows(db *pgoracle.DB, q Query, seed int, vary streamtest.Option, layout ...streamtest.Option) (int, error) {
+	run := func(opts ...streamtest.Option) (int, error) {
+		rows, err := q.Job.Run(append(opts, layout...)...)
+		if err != nil {
+			return 0, err
+		}
+		return len(rows), db.Compare("result", rows)
+	}
+	random := rand.New(rand.NewPCG(uint64(seed), 0))
+	q.Job.Combining = []func() planhooks.Combining{always(planhooks.Buffered), always(planhooks.Off), switching(seed)}[random.IntN(3)]
+	if rows, err := run(vary); err != nil {
+		return rows, err
+	}
+	// Most variants commit too often for rows to share an accumulator.
+	q.Job.Combining = []func() planhooks.Combining{always(planhooks.Buffered), switching(seed)}[random.IntN(2)]
+	return run(streamtest.CommitEvery(5 + random.IntN(60)))
+}
+
 // checkSeed returns the number of rows of a seed's query. If they are wrong, it reports the innermost subquery that is wrong too.
-func checkSeed(t *testing.T, db *pgoracle.DB, seed int, vary streamtest.Option) int {
+func checkSeed(t *testing.T, db *pgoracle.DB, seed int, vary streamtest.Option, check comparison) int {
 	c := Generate(uint64(seed))
 	compare := func(q Query) (int, error) {
 		require.NoError(t, db.Reset())
 		if err := db.Exec(q.Postgres); err != nil {
 			return 0, fmt.Errorf("PostgreSQL rejects the query: %w", err)
 		}
-		run := func(opts ...streamtest.Option) (int, error) {
-			rows, err := q.Job.Run(append(opts, streamtest.Partitions(c.Partitions), streamtest.Seed(uint64(seed)))...)
-			if err != nil {
-				return 0, err
-			}
-			return len(rows), db.Compare("result", rows)
-		}
-		random := rand.New(rand.NewPCG(uint64(seed), 0))
-		q.Job.Combining = []func() planhooks.Combining{always(planhooks.Buffered), always(planhooks.Off), switching(seed)}[random.IntN(3)]
-		if rows, err := run(vary); err != nil {
-			return rows, err
-		}
-		// Most variants commit too often for rows to share an accumulator.
-		q.Job.Combining = []func() planhooks.Combining{always(planhooks.Buffered), switching(seed)}[random.IntN(2)]
-		return run(streamtest.CommitEvery(5 + random.IntN(60)))
+		return check(db, q, seed, vary, streamtest.Partitions(c.Partitions), streamtest.Seed(uint64(seed)))
 	}
 	rows, err := compare(c.Query)
 	if err == nil {

@@ -157,10 +157,7 @@ func (g *generator) groupBy(in input, keys []column, subqueries bool) relation {
 	r := g.project(in, outputs)
 	r.appendOnly, r.keyed, r.unique = false, true, r.columns[:len(keys)]
 	var having []string
-	if len(keys) == 0 {
-		// Whether an empty input has a row depends on whether it ever had one. Scalar subqueries cover empty inputs.
-		having = append(having, "count(*) > 0")
-	} else {
+	if len(keys) > 0 {
 		r.sql += " GROUP BY " + list(g.references("GROUP BY", keys, r.columns))
 	}
 	if g.sometimes("HAVING", 5) {

@@ -46,6 +46,7 @@ type table struct {
 type arrival struct {
 	pgoracle.Record
 	second int
+	load   string // brings the table in PostgreSQL to its rows after the record
 }
 
 // table returns one of tableForms, and creates it on first use.
@@ -67,7 +68,7 @@ func (g *generator) table(name string) relation {
 	if form.watermark {
 		clauses += ", WATERMARK FOR ts AS ts - INTERVAL '5 seconds'"
 	}
-	final, versions := g.fill(t)
+	final, versions := g.fill(t, l.load)
 	for i := range t.input {
 		l.encode(&t.input[i].Record)
 	}
@@ -82,7 +83,7 @@ func (g *generator) table(name string) relation {
 }
 
 // fill generates a table's input. It returns the final rows, and all versions including deletions.
-func (g *generator) fill(t *table) (final, versions []string) {
+func (g *generator) fill(t *table, load func(table string, rows []string) string) (final, versions []string) {
 	rows, second, count := map[string]string{}, 0, 12
 	if t.keyed {
 		count = 20
@@ -91,7 +92,7 @@ func (g *generator) fill(t *table) (final, versions []string) {
 		second += pick(g, 1, 1, 2, 2, 3, 5)
 		at := start.Add(time.Duration(second) * time.Second)
 		row, key := g.row(t, at)
-		a := arrival{pgoracle.Record{Topic: t.name, Key: key, Value: marshal(row), Time: at}, second}
+		a := arrival{pgoracle.Record{Topic: t.name, Key: key, Value: marshal(row), Time: at}, second, ""}
 		switch {
 		case t.appendOnly:
 			a.Key = fmt.Sprint(i)
@@ -105,6 +106,7 @@ func (g *generator) fill(t *table) (final, versions []string) {
 		if rows[a.Key] = a.Value; a.Value == "" {
 			delete(rows, a.Key)
 		}
+		a.load = "DELETE FROM " + t.name + "; " + load(t.name, slices.Sorted(maps.Values(rows)))
 		switch t.name {
 		case "lookup":
 			a.second = 0

@@ -1,0 +1,25 @@
+package bind
+
+import "github.com/sqlc-dev/oliphant/ast"
+
+// set binds a SET statement, which applies to the whole file.
+func (b *binder) set(s *ast.VariableSetStmt) error {
+	if earlier, ok := b.settings[s.Name]; ok {
+		return b.errorf(b.at, "%s is already set in line %d; remove one of them", s.Name, earlier.Line)
+	}
+	var text string
+	if len(s.Args) == 1 {
+		text = s.Args[0].GetAConst().GetSval().GetSval()
+	}
+	switch at := b.position(b.at); {
+	case s.Name == "application_name" && text != "":
+		b.job.Application, b.job.ApplicationAt = text, at
+	case s.Name == "consistency" && (text == "serial" || text == "eventual"):
+		b.job.Serial = text == "serial"
+	default:
+		return at.Errorf("the settings are SET application_name = 'name' and SET consistency = 'serial' or 'eventual'; " +
+			"pass others as flags or in a configuration file")
+	}
+	b.settings[s.Name] = b.position(b.at)
+	return nil
+}
