@@ -1,8 +1,13 @@
 package stream
 
 import (
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
+
+func init() {
+	planhooks.FollowsClock = func(top any, name string) { top.(*Topology).graph.DeclareFollowsClock(name) }
+}
 
 // Locate sets the location of the operators and declarations that are added from now on, such as "job.sql:12". Errors, "streamrun
 // describe" and the console show it instead of the calling Go code, which an empty location selects again. For a location in a .sql

@@ -39,6 +39,10 @@ var (
 	// Weir inserts into deployed topologies, whose metrics have the generated names as labels.
 	KeepGeneratedNames func(topology any, inserted int)
 
+	// FollowsClock declares that the wall-clock timers of a processor only bring its output up to date, however late they fire. A backfill
+	// can then fill it. The timers wait during the side run, and fire in the new release.
+	FollowsClock func(topology any, processor string)
+
 	// ForceCombining is for tests. Each buffer calls mode whenever it is empty, possibly on several goroutines at once.
 	ForceCombining func(topology any, mode func() Combining)
 )

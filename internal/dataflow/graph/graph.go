@@ -94,6 +94,7 @@ type Node struct {
 	upserts     bool  // see Graph.DeclareUpserts
 	FromUpdates bool  // an Output that emits changed rows at each commit
 	Combines    bool  // it folds records until the next commit; see Graph.AddCombine
+	catchesUp   bool  // see planhooks.FollowsClock
 	SetsPolicy  bool  // it does nothing but change the error policy
 
 	// Partial aggregates, for stores.

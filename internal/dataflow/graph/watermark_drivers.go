@@ -76,6 +76,14 @@ func (n *Node) HasWallClockTimers() bool { return n.hasVariable("wall-timer", "w
 // HasCancelableWallTimers is like HasWallClockTimers, without the schedules, which no record can cancel.
 func (n *Node) HasCancelableWallTimers() bool { return n.hasVariable("wall-timer") }
 
+// DependsOnPastClock reports whether the results of n depend on when its wall-clock timers have fired, which no backfill can repeat.
+func (n *Node) DependsOnPastClock() bool { return n.HasWallClockTimers() && !n.catchesUp }
+
+// DeclareFollowsClock implements planhooks.FollowsClock.
+func (g *Graph) DeclareFollowsClock(processor string) {
+	g.declareAfterCheck(processor, func(n *Node) { n.catchesUp = true })
+}
+
 func (n *Node) hasVariable(kinds ...string) bool {
 	if n.Store == nil {
 		return false

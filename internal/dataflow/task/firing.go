@@ -149,7 +149,14 @@ func (t *Task) findDeadline() {
 		if deadline := ahead(o.Deadline(), o.delay); deadline <= o.limit.current() {
 			o.stage.deadline = min(o.stage.deadline, deadline)
 		}
-		t.wallDeadline = min(t.wallDeadline, o.nextWallTimer())
+		t.lowerWallDeadline(o.nextWallTimer())
+	}
+}
+
+// lowerWallDeadline notes a wall-clock timer. The side run of a backfill fires none, because it must write only in response to input.
+func (t *Task) lowerWallDeadline(at int64) {
+	if t.cfg.Plan.Slice == nil {
+		t.wallDeadline = min(t.wallDeadline, at)
 	}
 }
 

@@ -227,7 +227,7 @@ func New(cfg Config) (*Task, error) {
 	if err := t.openOrder(); err != nil {
 		return t, err
 	}
-	t.flow.OnLowerWallDeadline(func(at int64) { t.wallDeadline = min(t.wallDeadline, at) })
+	t.flow.OnLowerWallDeadline(t.lowerWallDeadline)
 	t.findDeadline()
 	t.committed = t.summarize()
 	t.beginCatchUp()

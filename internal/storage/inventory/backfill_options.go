@@ -46,7 +46,7 @@ func (c *comparer) checkReplayable(n *graph.Node) {
 		c.refuseBackfill("%s %s, so it cannot process old records as it did%s", subjectOf(n), obstacle, remedy.OneOf(remedies))
 	}
 	switch globals := slices.DeleteFunc(slices.Clone(n.Globals), s.UsesCurrentRows); {
-	case n.HasWallClockTimers():
+	case n.DependsOnPastClock():
 		refuse("has wall-clock timers")
 	case n.Properties().Calls == graph.DurableCalls: // the deployed release has queued records that the side run would count too
 		refuse("makes external calls from a queue")

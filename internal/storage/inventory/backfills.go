@@ -180,7 +180,7 @@ func (c *comparer) checkBackfill() {
 
 // hasPendingWork reports whether checkReplayable refuses an operator whatever the options are.
 func hasPendingWork(n *graph.Node) bool {
-	return n.Properties().Calls == graph.DurableCalls || n.HasWallClockTimers()
+	return n.Properties().Calls == graph.DurableCalls || n.DependsOnPastClock()
 }
 
 // checkContinuity refuses a second change to deployed state that the side run must read, or must meet at the cut.
