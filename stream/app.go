@@ -76,6 +76,7 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 	plan.Dropped, plan.ResumeWatermarks = slices.Concat(plan.Dropped, cfg.DropState), maps.Clone(cfg.ResumeWatermarks)
 	cfg.applyDefaults()
 	cfg.Logger = remedy.Logger(plan.SQLLocation(), cfg.Logger)
+	plan.SQL.SetLog(cfg.Logger)
 	cfg.Client = client.UsableOptions(cfg.Client, cfg.Logger)
 	queries, _ := cfg.queryAddress() // already validated by check
 	e := engine.New(engine.Config{
@@ -229,6 +230,9 @@ func (a *App) run(ctx context.Context, toEnd bool) error {
 		return errAlreadyRun
 	}
 	a.log.Info("starting", "app", a.name, "weir", version.Weir())
+	for _, warning := range a.plan.SQL.Warnings() {
+		a.log.Warn(warning)
+	}
 	if err := command.CheckMayProcess(a.onKafka.Brokers()); err != nil {
 		return err
 	}

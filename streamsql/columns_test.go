@@ -2,7 +2,6 @@ package streamsql_test
 
 import (
 	"fmt"
-	"log"
 	"strings"
 	"testing"
 	"time"
@@ -134,7 +133,7 @@ func TestEditOfAGeneratedColumn(t *testing.T) {
 	j := start(t, topology(t, sql))
 	j.put("t", "a", `{"n":1}`)
 	for old, edit := range map[string]string{"n + 1": "n + 2", "'h'": "'g'", "n int": "n bigint", "'t'": "'t', key_format = 'integer'"} {
-		require.ErrorContains(t, j.Fails(func() { j.Restore(topology(t, strings.Replace(sql, old, edit, 1))) }), "v-group", edit)
+		require.ErrorContains(t, j.Fails(func() { j.Restore(topology(t, strings.Replace(sql, old, edit, 1))) }), "table t,", edit)
 	}
 	harmless := strings.NewReplacer("STORED", "", "n int", "o bigint GENERATED ALWAYS AS (kafka_offset()), n smallint")
 	j.Restore(topology(t, harmless.Replace(sql)))
@@ -155,10 +154,16 @@ func TestInputHasGeneratedColumnsWithoutMetadata(t *testing.T) {
 	require.Equal(t, []string{`{"m":42}`}, j.appended())
 }
 
+// A logRecorder collects the log of a driver.
+type logRecorder struct {
+	testing.TB
+	text *strings.Builder
+}
+
+func (r logRecorder) Log(args ...any) { fmt.Fprintln(r.text, args...) }
+
 func TestLikelyMistakesAreLoggedOnce(t *testing.T) {
 	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
 	const appended, keyed = "id numeric, ts timestamp", "id numeric PRIMARY KEY"
 	for _, c := range []struct{ columns, valid, mistaken, warning string }{
 		{appended, `{"ID":null}`, `{"after":{"id":1}}`, "no field of a record matches"},
@@ -168,11 +173,11 @@ func TestLikelyMistakesAreLoggedOnce(t *testing.T) {
 		{keyed, `{"id":1.0}`, `{"id":2}`, "table=t at=job.sql:2 old=1 new=2"},
 	} {
 		logged.Reset()
-		j := start(t, topology(t, `CREATE TABLE t (`+c.columns+`) WITH (topic = 't');`+view+`SELECT * FROM t`))
+		j := start(logRecorder{t, &logged}, topology(t, `CREATE TABLE t (`+c.columns+`) WITH (topic = 't');`+view+`SELECT * FROM t`))
 		j.put("t", "1", `{"id":1}`)
 		j.put("t", "1", c.valid)
 		require.Empty(t, logged.String())
-		for _, row := range []string{c.mistaken, c.valid, c.mistaken} {
+		for _, row := range []string{c.mistaken, c.valid, strings.Replace(c.mistaken, "0}", "1}", 1)} { // the driver omits equal lines
 			j.put("t", "1", row)
 		}
 		require.Contains(t, logged.String(), c.warning)

@@ -58,46 +58,55 @@ func TestEditKeepsState(t *testing.T) {
 }
 
 func TestEditIsRefused(t *testing.T) {
-	for name, c := range map[string]struct{ old, new, store string }{
-		"literal":           {"n * 2", "n * 3", "totals-group"},
-		"aggregate":         {"sum(", "max(", "totals-group"},
-		"distinct":          {"sum(", "sum(DISTINCT ", "totals-group"},
-		"group key":         {"FROM sales", "FROM (SELECT lower(k) AS k, n FROM sales) s", "totals-group"},
-		"column type":       {"n int)", "n bigint)", "totals-group"},
-		"source topic":      {"'sales'", "'sales-2'", "totals-group"},
-		"updating filter":   {"n < 100", "n < 200", "best-top"},
-		"limit":             {"LIMIT 3", "LIMIT 4", "best-top"},
-		"direction":         {"BY n LIMIT", "BY n DESC LIMIT", "best-top"},
-		"join kind":         {" JOIN ", " LEFT JOIN ", "v-join"},
-		"join order":        {"best JOIN totals", "totals JOIN best", "v-join"},
-		"view key":          {"'out'", "'out', key = 'id, sold'", "v-keys"},
-		"undeclared rename": {"totals", "sums", "totals-group"},
-		"new view of table": {bestView, bestView + `CREATE MATERIALIZED VIEW a AS SELECT sum(n) FROM items;`, "a-group"},
-		"new view of view":  {bestView, bestView + `CREATE MATERIALIZED VIEW copied AS SELECT * FROM totals;`, "copied"},
+	const ownEdit, inputEdit = " has changed in its ", " has changed only because of its input, "
+	const added = bestView + "CREATE MATERIALIZED VIEW a AS "
+	for name, c := range map[string]struct{ old, new, want string }{
+		"literal":           {"n * 2", "n * 3", "totals" + ownEdit + "SELECT list,"},
+		"downstream":        {"n * 2", "n * 3", "v" + inputEdit + "view totals,"},
+		"upstream":          {"total, sold FROM", "total FROM", "totals has the same text, but the views that read it need other"},
+		"aggregate":         {"sum(", "max(", "totals" + ownEdit + "SELECT list,"},
+		"distinct":          {"sum(", "sum(DISTINCT ", "totals" + ownEdit + "SELECT list,"},
+		"group key":         {"FROM sales", "FROM (SELECT lower(k) AS k, n FROM sales) s", "totals" + ownEdit + "FROM clause and SELECT list,"},
+		"column type":       {"n int)", "n bigint)", "totals" + inputEdit + "table sales,"},
+		"source topic":      {"'sales'", "'sales-2'", "totals" + inputEdit + "table sales,"},
+		"updating filter":   {"n < 100", "n < 200", "best" + ownEdit + "WHERE clause,"},
+		"limit":             {"LIMIT 3", "LIMIT 4", "best" + ownEdit + "LIMIT,"},
+		"direction":         {"BY n LIMIT", "BY n DESC LIMIT", "best" + ownEdit + "ORDER BY clause,"},
+		"join kind":         {" JOIN ", " LEFT JOIN ", "v" + ownEdit + "FROM clause,"},
+		"join order":        {"best JOIN totals", "totals JOIN best", "v" + ownEdit + "FROM clause,"},
+		"view key":          {"'out'", "'out', key = 'id, sold'", "v" + ownEdit + "option key,"},
+		"consistency":       {salesTable, serial + salesTable, "v has changed from eventual to serial consistency,"},
+		"undeclared rename": {"totals", "sums", "totals is no longer in the file"},
+		"new view of table": {bestView, added + `SELECT sum(n) FROM items;`, "a is new, so it would lack"},
+		"new view of view":  {bestView, added + `SELECT * FROM totals;`, "a is new, so it would lack"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			j, release := edited(t, c.old, c.new)
-			err := j.Fails(func() { j.Restore(topology(t, release)) })
-			require.ErrorContains(t, err, c.store)
-			require.NotContains(t, err.Error(), "declare top.")
+			refusal := j.Fails(func() { j.Restore(topology(t, release)) }).Error()
+			require.Contains(t, position.ReplaceAllString(refusal, ""), "view "+c.want)
+			require.NotRegexp(t, internalName, refusal)
+			require.LessOrEqual(t, strings.Count(refusal, "view v at job.sql:"), 1)
 		})
 	}
 }
 
 func TestRemovedViewIsDropped(t *testing.T) {
-	j := start(t, topology(t, deployed+`CREATE MATERIALIZED VIEW a AS SELECT count(*) FROM sales`))
-	j.put("sales", "", `{"k":"a","n":1}`)
-	require.ErrorContains(t, j.Fails(func() { j.Restore(topology(t, deployed)) }), `CALL dropped('a-group')`)
-	j.Restore(topology(t, deployed+`CALL dropped('a-group'); CALL dropped('a')`))
-	j.put("items", "1", `{"id":1,"k":"a","n":1}`)
-	require.Equal(t, map[string]string{"1": `{"id":1,"total":2,"sold":1}`}, j.latest())
+	const other = `CREATE MATERIALIZED VIEW ab AS SELECT max(n) FROM sales;`
+	for _, calls := range []string{`CALL dropped('a')`, `CALL dropped('a-group'); CALL dropped('a')`} {
+		j := start(t, topology(t, deployed+other+`CREATE MATERIALIZED VIEW a AS SELECT count(*) FROM sales`))
+		j.put("sales", "", `{"k":"a","n":1}`)
+		require.ErrorContains(t, j.Fails(func() { j.Restore(topology(t, deployed+calls)) }), "add CALL dropped('ab');\n")
+		j.Restore(topology(t, deployed+other+calls))
+		j.put("items", "1", `{"id":1,"k":"a","n":1}`)
+		require.Equal(t, map[string]string{"1": `{"id":1,"total":2,"sold":1}`}, j.latest())
+	}
 }
 
 func TestFilterOfAnUpdatingWindowCannotChange(t *testing.T) {
 	const query = view + `SELECT window_start, count(*) FROM ` + seconds + ` GROUP BY window_start`
 	j := start(t, topology(t, query))
 	j.event("events", 1, 1000)
-	require.ErrorContains(t, j.Fails(func() { j.Restore(topology(t, query+` HAVING count(*) > 5`)) }), "v-window")
+	require.ErrorContains(t, j.Fails(func() { j.Restore(topology(t, query+` HAVING count(*) > 5`)) }), "in its HAVING clause")
 }
 
 func TestAddedWindowSkipsTheOneThatHasBegun(t *testing.T) {
@@ -122,7 +131,7 @@ func TestExchangingLookalikesIsRefused(t *testing.T) {
 	} {
 		j := start(t, topology(t, counts+view+fmt.Sprintf(c.query, c.a, c.b)))
 		j.event("events", 1, 1000)
-		require.ErrorContains(t, j.Fails(func() { j.Restore(topology(t, counts+view+fmt.Sprintf(c.query, c.b, c.a))) }), "is now defined as")
+		require.ErrorContains(t, j.Fails(func() { j.Restore(topology(t, counts+view+fmt.Sprintf(c.query, c.b, c.a))) }), "has changed in its")
 	}
 }
 

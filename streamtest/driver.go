@@ -89,6 +89,7 @@ func New(t testing.TB, top *stream.Topology, opts ...Option) *Driver {
 	if d.plan, err = hooks.PlanOf(top, ""); err != nil {
 		t.Fatalf("streamtest: invalid topology:\n%v", err)
 	}
+	d.plan.SQL.SetLog(d.log)
 	if err := d.plan.Prepare(t.Context(), false); err != nil {
 		t.Fatalf("streamtest: cannot start the app: %v", err)
 	}

@@ -41,6 +41,7 @@ func (d *Driver) Restore(top *stream.Topology, opts ...Option) {
 		return
 	}
 	d.stop(nil)
+	r.plan.SQL.SetLog(d.log)
 	r.apply()
 	d.pending, d.bounded = 0, false
 	d.crash(true)

@@ -19,7 +19,7 @@ var (
 		"declare Topology.Renamed", "add "+callRenamed,
 		"declare top.Renamed", "add "+callRenamed,
 		"Topology.Renamed", "CALL renamed",
-		"declare Topology.Dropped", "add CALL dropped('store');",
+		"declare Topology.Dropped", "add CALL dropped('name');",
 		"a store or GroupBy", "a store or repartition topic",
 		"GroupBy or Repartition", "repartition topic",
 		"the Backfill call", "CALL backfill",
@@ -46,7 +46,7 @@ var (
 const (
 	skipOption  = "the option on_error = 'skip'"
 	callRenamed = "CALL renamed('old-name', 'new-name');"
-	renameView  = "rename the view and add CALL dropped('store'); for each of its old stores"
+	renameView  = "rename the view and add CALL dropped('old-name');"
 )
 
 // IsSQL reports whether a location, such as "job.sql:12", is in a SQL file.

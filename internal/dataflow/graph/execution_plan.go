@@ -24,6 +24,7 @@ type Plan struct {
 
 	Globals []*Node // global tables
 	Slice   *Slice  // nil unless this is the plan of a side run
+	SQL     SQLFiles
 
 	// Decisions about existing state, from the topology and the settings.
 	Dropped          []string             // stores ("name") and fields ("name:field") that may be abandoned
@@ -92,7 +93,7 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 	if len(g.Nodes) == 0 {
 		errs = append(errs, errors.New("the topology is empty: add a source"))
 	}
-	p := &Plan{App: app, Nodes: g.Nodes, ForcedCombining: g.ForcedCombining, codec: g.Codec, savesInput: &sync.Map{}}
+	p := &Plan{App: app, Nodes: g.Nodes, SQL: g.SQL, ForcedCombining: g.ForcedCombining, codec: g.Codec, savesInput: &sync.Map{}}
 	for _, n := range g.Nodes {
 		if n.Policy == nil || n.Policy == g.defaultPolicy {
 			n.Policy = defaultPolicy

@@ -28,6 +28,7 @@ type Graph struct {
 	Location   string         // replaces the Go caller in new declarations, unless empty
 	AfterCheck []func() error // called by Build after the nodes are checked and renamed
 	Codec      CodecFunc
+	SQL        SQLFiles
 
 	ForcedCombining func() planhooks.Combining // nil except in tests
 

@@ -8,7 +8,7 @@ import (
 // copyNodes returns a plan whose nodes may be changed. It has no sub-topologies until split is called.
 func (p *Plan) copyNodes() *Plan {
 	next := &Plan{App: p.App, Names: slices.Clone(p.Names), Dropped: p.Dropped, ResumeWatermarks: p.ResumeWatermarks}
-	next.ForcedCombining = p.ForcedCombining
+	next.SQL, next.ForcedCombining = p.SQL, p.ForcedCombining
 	next.codec, next.savesInput = p.codec, &sync.Map{}
 	for _, n := range p.Nodes {
 		copied := *n

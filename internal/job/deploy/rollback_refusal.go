@@ -24,6 +24,12 @@ func (d *deployment) checkRollback(ctx context.Context) error {
 	drops, causes := d.lostState()
 	for _, problem := range d.comparison.Problems {
 		causes = append(causes, remedy.Cause(problem))
+	}
+	var detailed []string // Problems does not name the stores of a SQL job
+	for _, change := range d.comparison.Changes {
+		detailed = append(detailed, change.Problems...)
+	}
+	for _, problem := range append(detailed, d.comparison.Problems...) {
 		if m := proposedDrop.FindStringSubmatch(problem); m != nil && !slices.Contains(drops, m[1]) {
 			drops = append(drops, m[1])
 		}

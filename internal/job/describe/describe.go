@@ -25,6 +25,8 @@ type Topology struct {
 	// Globals lists the global tables, which belong to no sub-topology.
 	Globals []Operator `json:"global_tables,omitempty"`
 	Topics  []Topic    `json:"topics"`
+	// Warnings lists likely mistakes in a SQL file, each with its position.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // A Sub is a sub-topology.
@@ -186,7 +188,7 @@ var kinds = map[graph.Kind]string{
 // Of returns the description of a plan. No method of Topology may mention a plan or a node: every package that uses
 // Topology would then recompile the generic code reachable from plans, including Pebble's.
 func Of(p *graph.Plan, guarantee string) *Topology {
-	t := &Topology{Format: Format, App: p.App, Guarantee: guarantee, Fingerprint: p.Fingerprint()}
+	t := &Topology{Format: Format, App: p.App, Guarantee: guarantee, Fingerprint: p.Fingerprint(), Warnings: p.SQL.Warnings()}
 	for _, s := range p.Subs {
 		t.Subs = append(t.Subs, Sub{ID: s.ID, Ordered: orderDependents(p, s)})
 	}

@@ -60,6 +60,9 @@ func (t *Topology) Text(w io.Writer) error {
 		fmt.Fprintf(tw, "  %s\t%s\t%s\t%s\n", topic.Name, strings.Join(topic.Roles, ", "), encoding(topic.Key, topic.Value), partitions)
 	}
 	t.writeDeclarations(tw)
+	if len(t.Warnings) > 0 {
+		fmt.Fprintf(tw, "\nwarnings\n  %s\n", strings.Join(t.Warnings, "\n  "))
+	}
 	return tw.Flush()
 }
 

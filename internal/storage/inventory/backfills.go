@@ -26,12 +26,7 @@ func (c *comparer) backfillRemedy(n *graph.Node) string {
 	n = c.resultOf(n)
 	stores := []*graph.Node{n}
 	if n.Derived || n.Signature != "" {
-		usable := map[int]bool{}
-		for _, other := range c.plan.Nodes {
-			_, ok := c.deployed(other)
-			usable[other.ID] = ok && (other.IsSink() || !c.entryOf(other).isRedefined(other))
-		}
-		stores = c.plan.BackfillRoots(n, usable)
+		stores = c.plan.BackfillRoots(n, c.usableNodes())
 	} else {
 		stores = append(stores, c.recomputedInputs(n)...)
 	}
@@ -44,6 +39,16 @@ func (c *comparer) backfillRemedy(n *graph.Node) string {
 		calls = append(calls, backfillCall(store, c.entryOf(store).Revision+1, since))
 	}
 	return c.offer(remedy.At(n.Where, "declare "+strings.Join(calls, " and ")+` and run "streamrun deploy"`), append(stores, n), since)
+}
+
+// usableNodes returns the deployed stores and sinks that keep their definitions, by ID.
+func (c *comparer) usableNodes() map[int]bool {
+	usable := map[int]bool{}
+	for _, n := range c.plan.Nodes {
+		_, ok := c.deployed(n)
+		usable[n.ID] = ok && (n.IsSink() || !c.entryOf(n).isRedefined(n))
+	}
+	return usable
 }
 
 func backfillCall(store *graph.Node, revision int, since time.Time) string {
@@ -250,6 +255,8 @@ func (c *comparer) checkHeldUpdates(store *graph.Node) {
 func (c *comparer) checkViewInputs(view, of *graph.Node) {
 	for _, in := range of.InputStores() {
 		switch s := c.Backfill; {
+		case !s.Filled[in.ID] && !s.Copied[in.ID] && c.statements.of(in) != nil:
+			c.recomputed = append(c.recomputed, c.statements.of(in))
 		case !s.Filled[in.ID] && in.OpenTable == nil && view.Derived:
 			c.refuseBackfill("%s must match what %s has emitted, which the backfill has to compute again; to fill both, also %s",
 				subjectOf(view), subjectOf(in), c.backfillRemedy(in))
@@ -289,7 +296,7 @@ func (c *comparer) describeBackfill() {
 		}
 		if s.Filled[n.ID] && n.Kind == graph.Stateful {
 			for _, to := range s.Unfilled(n) {
-				stale = append(stale, to.Declared())
+				stale = append(stale, c.statements.nameOf(to))
 			}
 		}
 	}

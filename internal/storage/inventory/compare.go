@@ -19,6 +19,7 @@ import (
 func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparison {
 	c := newComparer(p.App, stored, f)
 	c.plan, c.nodes, c.drops = p, nodesOf(p), slices.Concat(p.Dropped, f.Drop)
+	c.statements, c.Next.Statements = statementsOf(p, c.stored), definitionsOf(p)
 	c.selectBackfill()
 	want := Of(p, tasks)
 	for _, name := range slices.Sorted(maps.Keys(want)) {
@@ -57,6 +58,8 @@ type comparer struct {
 	facts  Facts
 	nodes  map[string]*graph.Node // by topic
 	drops  []string
+
+	recomputed []*statement // that a declared backfill must fill too
 }
 
 func newComparer(app string, stored *Inventory, f Facts) *comparer {
@@ -80,9 +83,12 @@ func (c *comparer) finish() *Comparison {
 	var problems []string
 	for _, change := range c.Changes {
 		c.translate(change.Node, change.Problems)
-		problems = append(problems, change.Problems...)
+		if c.statements.byPart[change.Name] == nil {
+			problems = append(problems, change.Problems...)
+		}
 	}
 	c.translate(nil, c.Problems)
+	problems = append(problems, c.reportByStatement()...)
 	switch c.Problems = append(problems, c.Problems...); {
 	case len(c.Problems) > 0:
 		c.Verdict = Refused
@@ -253,11 +259,12 @@ func (c *comparer) compareOrphans() {
 		change := Change{Role: t.Role, Action: Orphaned}
 		change.Name = cmp.Or(t.Store, strings.TrimSuffix(strings.TrimPrefix(name, c.facts.App+"-"), "-"+t.Role))
 		c.describeData(&change, name)
+		c.statements.addOrphan(&change, c.stored)
 		// Earlier versions of Weir abandoned stores without asking, and may not have run long enough to set Unused. If the topology
 		// adds no store in return, it may be the very one that has been running.
 		abandonedEarlier := t.Unused != nil || !t.isTracked() && !addsStore
 		switch {
-		case c.dropped(&change, ""):
+		case c.dropped(&change, ""), c.droppedWithStatement(&change):
 			change.Action = Dropped
 		case c.facts.Empty[name]:
 			change.note("empty")

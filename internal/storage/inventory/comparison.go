@@ -83,6 +83,8 @@ type Change struct {
 	Topic  string `json:"topic,omitempty"`        // empty if the topology does not use it
 	Stored string `json:"stored_topic,omitempty"` // empty if there is no stored data
 
+	Statement string `json:"statement,omitempty"` // the name of the SQL table or view that has the topic
+
 	FromPartitions int32 `json:"from_partitions,omitempty"` // 0 if unknown
 	ToPartitions   int32 `json:"to_partitions,omitempty"`
 	Bytes          int64 `json:"bytes"` // -1 if unknown
@@ -101,7 +103,8 @@ type Change struct {
 	// MustDrain says that the topic stays, but is refused if it is in Facts.Unprocessed. A deployment drains it.
 	MustDrain bool `json:"-"`
 
-	newFields []string // zero in the stored values
+	newFields           []string // zero in the stored values
+	lacksDeletedRecords bool     // it is refused because of what a source has lost
 }
 
 func (c *Change) note(format string, args ...any) {
@@ -154,6 +157,7 @@ type Comparison struct {
 	StoredKeyOf func(*graph.Node) string `json:"-"`
 
 	historyLossOf func(*graph.Selection) (stores, consent string) // see comparer.historyLoss
+	statements    statements
 }
 
 // RequireRestore adds a reason for NeedsRestore that Compare cannot see. A refusal or a backfill takes precedence.
@@ -172,7 +176,7 @@ func (c *Comparison) RequireStop(reason string) {
 
 // Refuse adds a reason for Refused that Compare cannot see.
 func (c *Comparison) Refuse(problem string) {
-	c.Verdict, c.Problems = Refused, append(c.Problems, problem)
+	c.Verdict, c.Problems = Refused, append(c.Problems, c.statements.reword(problem))
 }
 
 // Restored returns the inventory to write after a savepoint was restored for the topology p. ids holds the new topic IDs.

@@ -17,7 +17,7 @@ func (c *Comparison) WriteText(w io.Writer) {
 		var text strings.Builder
 		table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, "NAME\tROLE\tACTION\tSIZE\tSTART\tDETAILS")
-		for _, change := range c.Changes {
+		for _, change := range c.ByStatement(c.Changes) {
 			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", change.Name, change.Role, change.Action, change.size(), cmp.Or(change.Start, "-"),
 				strings.Join(change.Notes, "; "))
 		}

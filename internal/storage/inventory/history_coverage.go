@@ -178,6 +178,7 @@ func (c *comparer) compareExpiredSources(store *Change) {
 		if !remedy.IsSQL(n.Where) {
 			advice = remedy.List(skip, fmt.Sprintf("to accept that, declare top.FromNow(%q, %q)", store.Name, source.Topic))
 		}
+		store.lacksDeletedRecords = true
 		store.refuseIncomplete("%s reads the new source %s, which has deleted old records, so its first windows may be partial%s",
 			store.subject(), source.Topic, advice)
 	}

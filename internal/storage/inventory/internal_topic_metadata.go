@@ -16,6 +16,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/data/shape"
 	"github.com/weirstream/weir/state"
 )
@@ -69,6 +70,9 @@ type Inventory struct {
 	LogIDs map[string]string `json:"log_ids,omitempty"`
 	// Outline describes the last topology, or is nil if its version of Weir did not record it.
 	Outline *Outline `json:"outline,omitempty"`
+	// Statements holds the SQL tables and views of the last topology, by stored name. Earlier versions of Weir erase it. It is not part of
+	// Outline, which identifies a release.
+	Statements map[string]planhooks.Definition `json:"statements,omitempty"`
 
 	Control
 }

@@ -69,7 +69,7 @@ func (c *comparer) historyLoss(s *graph.Selection) (stores, consent string) {
 		if !lost {
 			continue
 		}
-		subjects = append(subjects, subjectOf(n))
+		subjects = appendOnce(subjects, c.statements.reword(subjectOf(n)))
 		calls = append(calls, fmt.Sprintf("top.DroppedBefore(%q, time.UnixMilli(%d))", n.Declared(), before))
 		if !s.Filled[n.ID] {
 			fills = append(fills, backfillCall(n, c.entryOf(n).Revision+1, s.Since))

@@ -33,6 +33,7 @@ func (c *comparer) compareReturningSources() {
 		switch {
 		case len(stale) > 0:
 			if store := c.changeOf(stale[0]); len(store.Problems) == 0 {
+				store.lacksDeletedRecords = true
 				store.refuseIncomplete("%s would miss changes that topic %s has lost since the application last read it; %s",
 					store.subject(), source.Topic, c.fillRemedy(store))
 			}

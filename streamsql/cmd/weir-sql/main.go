@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -24,7 +23,6 @@ const (
 )
 
 func main() {
-	slog.SetDefault(slog.New(slog.NewTextHandler(os.Stderr, nil))) // for the warnings of tables, in the format of the job's log
 	stream.Main(func() *stream.Topology {
 		top, err := compile(os.Getenv("WEIR_SQL"))
 		if err != nil {

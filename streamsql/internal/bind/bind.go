@@ -39,6 +39,7 @@ func File(name, text string, env Environment) (*plan.Job, error) {
 		if err := b.bindStatement(s.Stmt); err != nil {
 			return nil, err
 		}
+		b.recordStatement(s.Stmt)
 	}
 	if err := b.checkNothingIsLeft(); err != nil {
 		return nil, err
@@ -64,6 +65,7 @@ type statement struct {
 	hasPolicy   bool   // the statement has an option for its error policy
 	policyFrom  string // otherwise the table or view whose policy it has taken
 	emitOnClose bool
+	reads       []string // tables and views
 }
 
 // A result is a relation whose columns have names: a table, a view or a query.
@@ -158,7 +160,7 @@ func (b *binder) declare(call *ast.FuncCall) error {
 		}
 	}
 	if d.Name == "" {
-		return d.At.Errorf("unknown call; use backfill('view', 1), backfill('view', 1, 'since'), renamed('old', 'new') or dropped('store')")
+		return d.At.Errorf("unknown call; use backfill('view', 1), backfill('view', 1, 'since'), renamed('old', 'new') or dropped('view')")
 	}
 	b.job.Declarations = append(b.job.Declarations, d)
 	return nil

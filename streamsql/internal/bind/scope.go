@@ -117,6 +117,7 @@ func (s *scope) lookup(name string) (*result, error) {
 		}
 	}
 	r := s.catalog[name]
+	s.reads = append(s.reads, name)
 	if r == nil {
 		return nil, fmt.Errorf("%s is not defined above this statement; add it with CREATE TABLE or CREATE VIEW (defined so far: %s)",
 			name, cmp.Or(listNames(slices.Sorted(maps.Keys(s.catalog))), "nothing"))

@@ -84,7 +84,7 @@ var rejections = map[string]string{
 	"WindowDef.start_offset":          noFrames,
 	"WindowDef.end_offset":            noFrames,
 	"InsertStmt":                      "INSERT is not supported; write results with CREATE MATERIALIZED VIEW name WITH (topic = '...') AS",
-	"DropStmt":                        "DROP is not supported; remove the definition, and give up its state with CALL dropped('store')",
+	"DropStmt":                        "DROP is not supported; remove the definition, and give up its state with CALL dropped('view')",
 	"GroupingSet":                     "grouping sets are not supported; combine one GROUP BY for each with UNION ALL",
 	"RowExpr":                         "row values are not supported; list or compare the columns one by one",
 	"SQLValueFunction":                "the current time and user would differ when a row is processed again; use a column of the row",

@@ -41,17 +41,23 @@ func (j *Job) declareStore(n *plan.Common, name, signature string) {
 }
 
 // declareBackfill applies the backfill of an owner to one of its stores, or to its topic.
-func (j *Job) declareBackfill(owner *plan.Owner, name string) {
+func (j *Job) declareBackfill(owner *plan.Owner, name string) { j.backfill(owner.Name, name) }
+
+// backfill declares the last call with the highest revision for a store or its owner, so a printed call can be appended to any file.
+func (j *Job) backfill(owner, name string) {
+	var latest plan.Declaration
 	for _, d := range j.declarations {
-		if d.Procedure == plan.Backfill && d.Name == owner.Name {
-			j.backfill(name, d)
+		applies := d.Name == owner || (d.Name == name && !j.owners[name])
+		if d.Procedure == plan.Backfill && applies && d.Revision >= latest.Revision {
+			latest = d
 		}
 	}
-}
-
-func (j *Job) backfill(name string, d plan.Declaration) {
-	j.locate(d.At)
-	j.top.Backfill(name, d.Revision, stream.Since(d.Since), stream.CorrectSinks())
+	if latest.Revision == 0 || j.filled[name] {
+		return
+	}
+	j.filled[name] = true
+	j.locate(latest.At)
+	j.top.Backfill(name, latest.Revision, stream.Since(latest.Since), stream.CorrectSinks())
 }
 
 // declareByStoreName passes on the declarations that do not name a table or view.
@@ -64,12 +70,12 @@ func (j *Job) declareByStoreName() {
 	}
 	for _, d := range j.declarations {
 		switch j.locate(d.At); {
-		case d.Procedure == plan.Dropped:
+		case d.Procedure == plan.Dropped && !j.owners[d.Name]:
 			j.top.Dropped(d.Name)
 		case d.Procedure == plan.Renamed && !applied[d.At]:
 			j.top.Renamed(d.OldName, d.Name)
 		case d.Procedure == plan.Backfill && !j.owners[d.Name]:
-			j.backfill(d.Name, d)
+			j.backfill(d.Name, d.Name)
 		}
 	}
 }

@@ -40,22 +40,26 @@ type Job struct {
 
 	declarations []plan.Declaration
 	owners       map[string]bool // the names of tables and views
+	filled       map[string]bool // the stores and topics whose backfill is declared
 }
 
 // Add adds a plan to a topology.
 func Add(top *stream.Topology, p *plan.Job, inputs map[string]Input) *Job {
-	j := &Job{top: top, inputs: inputs, serial: p.Serial, declarations: p.Declarations, owners: map[string]bool{}}
+	j := &Job{top: top, inputs: inputs, serial: p.Serial, declarations: p.Declarations, owners: map[string]bool{}, filled: map[string]bool{}}
 	defer top.Locate("")
 	operator.UseSerdes(top)
 	for _, n := range p.Nodes {
 		j.owners[n.Info().Owner.Name] = true
 	}
+	for _, v := range p.Views {
+		j.owners[v.Name] = true
+	}
 	// Tasks are numbered in the order of declaration, which must not depend on the order of the statements.
 	for _, v := range slices.SortedFunc(slices.Values(p.Views), func(a, b *plan.View) int { return cmp.Compare(a.Name, b.Name) }) {
-		j.owners[v.Name] = true
 		j.deliver(v)
 	}
 	j.declareByStoreName()
+	j.declareFile(p)
 	return j
 }
 

@@ -1,20 +1,21 @@
 package operator
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/streamsql/internal/plan"
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
 // TableWarnings logs valid records that suggest a mistake in the declaration of their table, once for each mistake.
-//
-// It uses the default logger. Only a processor receives that of the app, and adding one would change the plans of deployed jobs.
 type TableWarnings struct {
 	table           *plan.Table
+	log             atomic.Pointer[slog.Logger]
 	unmatched, keys sync.Once
 	times           []sync.Once // by column
 }
@@ -23,9 +24,12 @@ func newTableWarnings(t *plan.Table) *TableWarnings {
 	return &TableWarnings{table: t, times: make([]sync.Once, len(t.Columns))}
 }
 
+// SetLog replaces the default logger by that of the app.
+func (w *TableWarnings) SetLog(log *slog.Logger) { w.log.Store(log) }
+
 func (w *TableWarnings) warn(message string, args ...any) {
-	t := w.table
-	slog.With("table", t.Owner.Name, "at", fmt.Sprintf("%s:%d", t.At.File, t.At.Line)).Warn(message, args...)
+	t, log := w.table, cmp.Or(w.log.Load(), slog.Default())
+	log.With("table", t.Owner.Name, "at", fmt.Sprintf("%s:%d", t.At.File, t.At.Line)).Warn(message, args...)
 }
 
 // NoFieldMatches implements value.Observer.

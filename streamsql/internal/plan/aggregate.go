@@ -52,6 +52,8 @@ type Aggregate struct {
 	EmptyRowFails *Owner // the view because of which it does not
 	defaults      int    // the readers that do not need it
 
+	emptyRowIsInvalid bool // it fails whatever the other rows are
+
 	in     Relation
 	width  int          // the number of GROUP BY expressions
 	group  []*expr.Expr // those that are not in bounds

@@ -15,7 +15,7 @@ import (
 func (j *Job) planEmptyRows() {
 	for _, n := range j.Nodes {
 		if a, ok := n.(*Aggregate); ok && a.width == 0 && len(a.readers) > a.defaults {
-			a.EmptyRowFails = j.failsOnEmptyRow(a)
+			a.EmptyRowFails, a.emptyRowIsInvalid = j.failsOnEmptyRow(a)
 			a.EmitsEmptyRow = a.EmptyRowFails == nil
 		}
 	}
@@ -34,8 +34,8 @@ func (f *influence) add(column int, constant *expr.Expr) {
 	f.columns[column] = constant
 }
 
-// failsOnEmptyRow returns the first view in which the empty row of a could fail, or nil.
-func (j *Job) failsOnEmptyRow(a *Aggregate) *Owner {
+// failsOnEmptyRow returns the first view in which the empty row of a could fail, or nil, and whether it fails by itself.
+func (j *Job) failsOnEmptyRow(a *Aggregate) (_ *Owner, alone bool) {
 	reached := map[Node]*influence{a: {columns: map[int]*expr.Expr{}}}
 	for i, c := range a.Calls {
 		reached[a].add(i, expr.Const(c.emptyResult(), c.Type))
@@ -43,7 +43,7 @@ func (j *Job) failsOnEmptyRow(a *Aggregate) *Owner {
 	for _, n := range j.Nodes {
 		var t trial
 		if out := t.node(n, reached); t.failed {
-			return n.Info().Owner
+			return n.Info().Owner, t.alone
 		} else if out != nil {
 			reached[n] = out
 		}
@@ -51,16 +51,17 @@ func (j *Job) failsOnEmptyRow(a *Aggregate) *Owner {
 	for _, v := range j.Views {
 		var t trial
 		if t.input(v.Output, reached[v.Output.From], func(int, *expr.Expr) {}); t.failed {
-			return &v.Owner
+			return &v.Owner, t.alone
 		}
 	}
-	return nil
+	return nil, false
 }
 
 // A trial evaluates expressions as far as an empty row determines them.
 type trial struct {
 	*influence
 	failed bool
+	alone  bool // an expression has failed that reads nothing else
 }
 
 // node returns the influence on the rows of n, or nil if there is none.
@@ -124,7 +125,7 @@ func (t *trial) evaluate(e *expr.Expr) (constant *expr.Expr, depends bool) {
 		if err == nil {
 			return expr.Const(v, e.Type), true
 		}
-		t.failed = true
+		t.failed, t.alone = true, true
 	case e.Op == "case":
 		t.branches(e.Args)
 	case slices.Contains([]string{"/", "%", "mod", "div"}, e.Op):

@@ -40,6 +40,7 @@ type Job struct {
 	Serial        bool   // connected views run in one task
 	Nodes         []Node // each after its inputs
 	Views         []*View
+	Statements    []Statement
 	Declarations  []Declaration
 }
 

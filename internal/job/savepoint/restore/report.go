@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // A report collects what the operator must know before a restore.
@@ -74,7 +76,13 @@ func (r *restore) printPlan() {
 	_, _, backup := r.backupPlan()
 	fmt.Fprintf(out, "Target:           application %s on %s\nSafety savepoint: %s\n", r.plan.App, where, backup)
 	var lines []string
-	for _, c := range r.comparison.Changes {
+	changes := slices.Clone(r.comparison.Changes)
+	for i, c := range changes {
+		if r.isDropped(c) {
+			changes[i].Action = inventory.Dropped
+		}
+	}
+	for _, c := range r.comparison.ByStatement(changes) {
 		lines = append(lines, r.describeChange(c))
 	}
 	printSection(out, "State", lines)

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -44,7 +43,7 @@ func TestJoinAndTopStayExactAfterKillAndRescale(t *testing.T) {
 	saved, err := filepath.Glob(backups + "/*")
 	require.NoError(t, err)
 	require.Len(t, saved, 1)
-	require.Contains(t, s.run(1, "restore", s.file(strings.Replace(shopSQL, "DESC", "ASC", 1)), saved[0]), "is now defined as")
+	require.Contains(t, s.run(1, "restore", s.file(strings.Replace(shopSQL, "DESC", "ASC", 1)), saved[0]), "in its OVER clause")
 	grown, err := kadm.NewClient(kafkatest.NewClient(t, s.brokers)).UpdatePartitions(t.Context(), 3, s.app+"-orders", s.app+"-customers")
 	require.NoError(t, err)
 	require.NoError(t, grown.Error())
@@ -78,13 +77,13 @@ func (s *shop) checkInspection(file string) {
 	require.NoError(t, console.Stop(t, syscall.SIGTERM))
 }
 
-var backfillCall = regexp.MustCompile(`CALL backfill\('[^']+', \d+\);`)
+var printedCall = regexp.MustCompile(`CALL (backfill|dropped)\('\w+'(, \d+)?\);`)
 
 // deployWithRemedy adds the calls that the refusal of a release prints, and puts it in the place of the running job.
 func (s *shop) deployWithRemedy(job *streamruntest.Process, text string) *streamruntest.Process {
 	refusal := s.run(1, "plan", s.file(text))
-	require.NotRegexp(s.t, `top\.[A-Z]|Topology\.`, refusal)
-	calls := slices.Compact(slices.Sorted(slices.Values(backfillCall.FindAllString(refusal, -1))))
+	require.NotRegexp(s.t, `top\.[A-Z]|Topology\.|#|\w-(group|join|top|keys|rows|serial)\b`, refusal)
+	calls := printedCall.FindAllString(refusal, -1)
 	file := s.file(text + strings.Join(calls, "\n"))
 	s.run(0, "deploy", file, s.t.TempDir())
 	require.NoError(s.t, job.Stop(s.t, syscall.SIGTERM))
@@ -132,7 +131,7 @@ func TestPrintedRemediesBackfillNewAndChangedViews(t *testing.T) {
 
 	double := strings.NewReplacer("customer, sum(amount)", "customer, sum(2 * amount)", "APP-spent", "APP-doubled")
 	changed := shopSQL + double.Replace(addedViews)
-	require.Regexp(t, `store spent-\w+ at shop.sql:10 is now defined as`, s.run(1, "run", s.file(changed), "--state-dir", t.TempDir()))
+	require.Regexp(t, `view spent at shop.sql:10:26 has changed in its`, s.run(1, "run", s.file(changed), "--state-dir", t.TempDir()))
 	job = s.deployWithRemedy(job, changed)
 	check("doubled", 2, 0)
 

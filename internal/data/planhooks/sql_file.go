@@ -1,0 +1,36 @@
+package planhooks
+
+import "log/slog"
+
+// AddSQLFile tells the topology about the file from which some of its operators were compiled.
+var AddSQLFile func(topology any, file *SQLFile)
+
+// A SQLFile holds what messages need in order to speak of tables and views instead of operators.
+type SQLFile struct {
+	Name       string       // as in the locations of its operators
+	Statements []*Statement // each after those that it reads
+	Dropped    []string     // tables and views whose abandoned stores are given up
+	Warnings   []string     // about the text, each with its position
+
+	SetLog func(*slog.Logger) // receives the app's logger before any record is read
+}
+
+// A Statement is a table or view. Each of its stores and internal topics has its name, alone or followed by a hyphen and a suffix.
+type Statement struct {
+	Name       string
+	StoredName string // before all renames
+	Where      string // file:line:column
+	Reads      []string
+	Definition
+}
+
+// A Definition is what the inventory records of a statement. It only selects the words of messages; signatures decide the verdict.
+type Definition struct {
+	Kind string `json:"kind"` // table or view
+	// Serial repeats the end of the signatures, which the inventory cuts off if they are long.
+	Serial bool `json:"serial,omitempty"`
+	// Clauses holds a digest of each part of the text, by a phrase such as "WHERE clause".
+	Clauses map[string]string `json:"clauses,omitempty"`
+	// Columns holds digests of the "names", "types" and "expressions" of the columns of an updating view.
+	Columns map[string]string `json:"columns,omitempty"`
+}

@@ -1,0 +1,58 @@
+package graph
+
+import (
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/data/planhooks"
+)
+
+// SQLFiles lists the files that were compiled into a topology.
+type SQLFiles []*planhooks.SQLFile
+
+// Statements returns the tables and views, each after those that it reads.
+func (files SQLFiles) Statements() (all []*planhooks.Statement) {
+	for _, f := range files {
+		all = append(all, f.Statements...)
+	}
+	return all
+}
+
+// StatementOf returns the table or view that has a store, repartition topic or database sink. It returns nil for other nodes.
+func (files SQLFiles) StatementOf(n *Node) *planhooks.Statement {
+	if n.Kind != Stateful && n.Kind != RepartitionSink && n.Kind != Database {
+		return nil
+	}
+	name, _, _ := strings.Cut(n.Declared(), "-")
+	for _, f := range files {
+		i := slices.IndexFunc(f.Statements, func(s *planhooks.Statement) bool { return s.Name == name })
+		if i >= 0 && strings.HasPrefix(n.Where, f.Name+":") {
+			return f.Statements[i]
+		}
+	}
+	return nil
+}
+
+// Dropped lists the tables and views that CALL dropped names.
+func (files SQLFiles) Dropped() (all []string) {
+	for _, f := range files {
+		all = append(all, f.Dropped...)
+	}
+	return all
+}
+
+// Warnings returns the compiler's warnings.
+func (files SQLFiles) Warnings() (all []string) {
+	for _, f := range files {
+		all = append(all, f.Warnings...)
+	}
+	return all
+}
+
+// SetLog sets the logger for warnings about records.
+func (files SQLFiles) SetLog(log *slog.Logger) {
+	for _, f := range files {
+		f.SetLog(log)
+	}
+}

@@ -1,0 +1,218 @@
+package inventory
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
+// The author of a SQL file knows tables and views, and none of the stores that they are compiled to. Compare judges stores as in any job,
+// and then reports them by statement. Comparison.Changes keeps the details.
+
+// A statement is a table or view of the topology, or of the stored state. Where is empty if the topology no longer has it.
+type statement struct {
+	planhooks.Statement
+	deployed planhooks.Definition // zero if it is new, or was recorded by a version of Weir without definitions
+	stores   []*graph.Node
+}
+
+func (s *statement) isRemoved() bool { return s.Where == "" }
+
+func (s *statement) title() string { return s.Kind + " " + s.Name }
+
+func (s *statement) subject() string {
+	if s.isRemoved() {
+		return s.title()
+	}
+	return s.title() + " at " + s.Where
+}
+
+// statements finds the statement of a store or internal topic. It is empty for a job without SQL.
+type statements struct {
+	list   []*statement          // in the order of the file, and then the removed ones
+	byPart map[string]*statement // by Change.Name
+}
+
+// definitionsOf returns the value of Inventory.Statements.
+func definitionsOf(p *graph.Plan) (definitions map[string]planhooks.Definition) {
+	for _, s := range p.SQL.Statements() {
+		put(&definitions, s.StoredName, s.Definition)
+	}
+	return definitions
+}
+
+func statementsOf(p *graph.Plan, stored *Inventory) (all statements) {
+	declared := map[*planhooks.Statement]*statement{}
+	for _, s := range p.SQL.Statements() {
+		declared[s] = &statement{Statement: *s, deployed: stored.Statements[s.StoredName]}
+		all.list = append(all.list, declared[s])
+	}
+	for _, n := range p.Nodes {
+		if s := declared[p.SQL.StatementOf(n)]; s != nil {
+			put(&all.byPart, n.Declared(), s)
+			if n.Kind == graph.Stateful {
+				s.stores = append(s.stores, n)
+			}
+		}
+	}
+	return all
+}
+
+func (all *statements) find(matches func(*statement) bool) *statement {
+	if i := slices.IndexFunc(all.list, matches); i >= 0 {
+		return all.list[i]
+	}
+	return nil
+}
+
+// of returns the statement of a node, or nil.
+func (all *statements) of(n *graph.Node) *statement {
+	if n.Kind == graph.Sink { // it has the name of its topic
+		return nil
+	}
+	return all.byPart[n.Declared()]
+}
+
+// nameOf returns the name by which the user knows a store or sink.
+func (all *statements) nameOf(n *graph.Node) string {
+	if s := all.of(n); s != nil {
+		return s.Name
+	}
+	return n.Declared()
+}
+
+// addOrphan finds the statement of a topic that the topology no longer has. Only generated topics have a signature.
+func (all *statements) addOrphan(orphan *Change, stored *Inventory) {
+	name, suffix, _ := strings.Cut(orphan.Name, "-")
+	deployed, isRecorded := stored.Statements[name]
+	isGenerated := stored.Topics[orphan.Stored].Signature != "" || (isRecorded && orphan.Role == DatabaseLog)
+	if len(all.list) == 0 || !isGenerated {
+		return
+	}
+	s := all.find(func(s *statement) bool { return s.StoredName == name })
+	if s == nil {
+		s = &statement{Statement: planhooks.Statement{Name: name, StoredName: name}, deployed: deployed}
+		s.Kind = cmp.Or(deployed.Kind, "view")
+		if suffix == "rows" || suffix == "serial" {
+			s.Kind = "table"
+		}
+		all.list = append(all.list, s)
+	}
+	put(&all.byPart, orphan.Name, s)
+}
+
+// droppedWithStatement reports whether CALL dropped names the statement of an orphan. That never gives up records on their way to a
+// remaining store or to a database.
+func (c *comparer) droppedWithStatement(orphan *Change) bool {
+	s := c.statements.byPart[orphan.Name]
+	if s == nil || orphan.Role == DatabaseLog {
+		return false
+	}
+	if orphan.Role == Repartition && c.stored.Outline.FeedsAnyOf(orphan.Stored, c.Next.Outline) {
+		return false
+	}
+	if dropped := c.plan.SQL.Dropped(); !slices.Contains(dropped, s.Name) && !slices.Contains(dropped, s.StoredName) {
+		return false
+	}
+	c.AppliedDrops = append(c.AppliedDrops, orphan.Name)
+	return true
+}
+
+// partMention matches the result of Change.subject, with the location that may follow it.
+var partMention = regexp.MustCompile(`\b(?:store|repartition|database sink) ([\w-]+)(?: at \S+:\d+)?`)
+
+// firstIn returns the statement of the first store or internal topic that a message mentions, or nil.
+func (all *statements) firstIn(text string) *statement {
+	if m := partMention.FindStringSubmatch(text); m != nil {
+		return all.byPart[m[1]]
+	}
+	return nil
+}
+
+// reword replaces the stores and internal topics in a message by their statements.
+func (all *statements) reword(text string) string {
+	return partMention.ReplaceAllStringFunc(text, func(mention string) string {
+		if s := all.firstIn(mention); s != nil {
+			return s.subject()
+		}
+		return mention
+	})
+}
+
+// ByStatement returns changes for display, in which the topics of each table or view of a SQL file are one entry without Topic and Node.
+func (c *Comparison) ByStatement(changes []Change) (merged []Change) {
+	parts := map[*statement][]Change{}
+	for _, change := range changes {
+		s := c.statements.byPart[change.Name]
+		parts[s] = append(parts[s], change)
+	}
+	for _, s := range c.statements.list {
+		if len(parts[s]) > 0 {
+			merged = append(merged, s.merge(parts[s]))
+		}
+	}
+	return append(merged, parts[nil]...)
+}
+
+// precedence orders the actions by which of them describes a statement whose stores have several.
+var precedence = []Action{Kept, Renamed, StartsEmpty, Dropped, Orphaned, Migrated, Rekeyed, Backfilled, Incomplete, Incompatible}
+
+func (s *statement) merge(parts []Change) Change {
+	merged := Change{Name: s.Name, Role: s.Kind}
+	if !s.isRemoved() {
+		merged.note("at %s", s.Where)
+	}
+	if s.StoredName != s.Name {
+		merged.note("stored as %s", s.StoredName)
+	}
+	weight := func(part Change) int {
+		w := slices.Index(precedence, part.Action)
+		if part.Role == Changelog {
+			w += len(precedence)
+		}
+		if part.Node != nil {
+			w += 2 * len(precedence)
+		}
+		return w
+	}
+	main := slices.MaxFunc(parts, func(a, b Change) int { return weight(a) - weight(b) })
+	merged.Action = main.Action
+	for _, part := range parts {
+		merged.Stored, merged.Start = cmp.Or(merged.Stored, part.Stored), cmp.Or(main.Start, merged.Start, part.Start)
+		if merged.Bytes < 0 || part.Bytes < 0 {
+			merged.Bytes = -1
+		} else {
+			merged.Bytes += part.Bytes
+		}
+		notes := part.Notes
+		if part.Node == nil && part.Role == Changelog && !s.isRemoved() {
+			notes = []string{fmt.Sprintf("the state of an earlier query is %s", part.Action)}
+		}
+		for _, note := range notes {
+			if !strings.HasPrefix(note, "stored as ") {
+				merged.Notes = appendOnce(merged.Notes, note)
+			}
+		}
+	}
+	return merged
+}
+
+func appendOnce[T comparable](list []T, v T) []T {
+	if slices.Contains(list, v) {
+		return list
+	}
+	return append(list, v)
+}
+
+// enumerate joins words as in "a, b and c".
+func enumerate(words []string) string {
+	if last := len(words) - 1; last > 0 {
+		return strings.Join(words[:last], ", ") + " and " + words[last]
+	}
+	return strings.Join(words, "")
+}

@@ -1,0 +1,143 @@
+package streamsql_test
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/storage/inventory"
+)
+
+var (
+	position     = regexp.MustCompile(` at job\.sql:\d+:\d+`)
+	internalName = regexp.MustCompile(`#|top\.[A-Z]|\w-(group|window|join|top|union|keys|rows|serial)\b|\bstore \w`)
+	printedCalls = regexp.MustCompile(`(CALL \w+\([^()]*\); ?)+`)
+)
+
+func planOf(t *testing.T, sql string) (_ *graph.Plan, tasks []int32) {
+	p, err := hooks.PlanOf(topology(t, sql), "")
+	require.NoError(t, err)
+	return p, slices.Repeat([]int32{1}, len(p.Subs))
+}
+
+func inventoryOf(t *testing.T, sql string) *inventory.Inventory {
+	p, tasks := planOf(t, sql)
+	return inventory.New(p, tasks, nil)
+}
+
+// compare returns what "streamrun plan" prints for a release, if all stores and internal topics hold data.
+func compare(t *testing.T, stored *inventory.Inventory, sql string) (inventory.Verdict, string) {
+	p, tasks := planOf(t, sql)
+	c := inventory.Compare(p, tasks, stored, inventory.Facts{})
+	var text strings.Builder
+	c.WriteText(&text)
+	require.NotRegexp(t, internalName, text.String())
+	return c.Verdict, text.String()
+}
+
+func TestPrintedCallsAreAcceptedBetweenAnyTwoReleases(t *testing.T) {
+	edit := func(old, new string) string { return strings.ReplaceAll(deployed, old, new) }
+	releases := []string{
+		deployed, serial + deployed, edit("n * 2", "n * 3"), edit("LIMIT 3", "LIMIT 4"), edit(" JOIN ", " LEFT JOIN "),
+		edit("total, sold FROM", "total FROM"), edit("n int)", "n bigint)"), edit("'out'", "'out', key = 'id, sold'"),
+		edit("LIMIT 3", "LIMIT 5") + `CALL backfill('best-top', 3); CALL backfill('v', 2);`,
+		deployed + `CREATE MATERIALIZED VIEW a AS SELECT sum(total) FROM v JOIN rates ON n = id;`,
+		deployed + `CREATE MATERIALIZED VIEW a AS SELECT max(n) FROM (SELECT n FROM items UNION ALL SELECT n FROM sales) u;`,
+		salesTable + view + `SELECT k, count(*) FROM sales GROUP BY k;`,
+		salesTable + view + `SELECT * FROM sales;`,
+	}
+	for _, before := range releases {
+		recorded, released := inventoryOf(t, before), inventoryOf(t, before)
+		released.Statements = nil
+		for _, stored := range []*inventory.Inventory{recorded, released} {
+			for _, after := range releases {
+				verdict, refusal := compare(t, stored, after)
+				if verdict != inventory.Refused {
+					continue
+				}
+				calls := printedCalls.FindAllString(refusal, -1)
+				require.Len(t, calls, 1, refusal)
+				verdict, text := compare(t, stored, after+calls[0])
+				require.NotEqual(t, inventory.Refused, verdict, "%s\n%s\n%s\n%s", before, after, refusal, text)
+			}
+		}
+	}
+}
+
+func TestRefusalRecognizesARename(t *testing.T) {
+	stored, release := inventoryOf(t, deployed), strings.ReplaceAll(deployed, "totals", "sums")
+	_, refusal := compare(t, stored, release)
+	verdict, text := compare(t, stored, release+printedCalls.FindString(refusal))
+	require.Equal(t, inventory.Rolling, verdict, refusal)
+	require.Regexp(t, `sums +view +renamed .* stored as totals\n`, text)
+}
+
+func TestRefusalOffersNoBackfillOfALookup(t *testing.T) {
+	const query = view + `SELECT sum(r.n) FROM events JOIN rates FOR SYSTEM_TIME AS OF proctime() r USING (k)`
+	_, refusal := compare(t, inventoryOf(t, query), strings.Replace(query, "sum", "max", 1))
+	require.NotContains(t, refusal, "CALL backfill")
+	require.Contains(t, refusal, "to start empty")
+}
+
+func TestOtherWindowsNeedANewTopic(t *testing.T) {
+	const query = view + `SELECT window_start, count(*) FROM tumble(events, ts, INTERVAL '1 hour') GROUP BY 1;`
+	stored, release := inventoryOf(t, query), strings.Replace(query, "1 hour", "2 hours", 1)
+	_, refusal := compare(t, stored, release)
+	require.Contains(t, refusal, "write to an empty topic instead of out")
+	verdict, _ := compare(t, stored, strings.Replace(release, "'out'", "'new'", 1)+printedCalls.FindString(refusal))
+	require.Equal(t, inventory.NeedsBackfill, verdict)
+}
+
+func TestPlanWarnsOfMixedRows(t *testing.T) {
+	for columns, want := range map[string]string{
+		"sold, total": "", "total, sold AS n": "names", "total, sold + 1 AS sold": "expressions", "total, sold::text": "expressions and types",
+	} {
+		stored, release := inventoryOf(t, deployed), strings.Replace(deployed, "total, sold FROM", columns+" FROM", 1)
+		verdict, text := compare(t, stored, release)
+		require.Equal(t, inventory.Rolling, verdict)
+		if want != "" {
+			require.Contains(t, position.ReplaceAllString(text, ""), "the columns of view v have other "+want+",")
+			verdict, text = compare(t, stored, release+printedCalls.FindString(text))
+			require.Equal(t, inventory.NeedsBackfill, verdict)
+		}
+		require.NotContains(t, text, "will mix")
+		stored.Statements = nil
+		_, text = compare(t, stored, release)
+		require.NotContains(t, text, "will mix")
+	}
+}
+
+func TestDroppingAViewInUseKeepsItsState(t *testing.T) {
+	verdict, text := compare(t, inventoryOf(t, deployed), deployed+`CALL dropped('v')`)
+	require.Equal(t, inventory.Rolling, verdict)
+	require.Contains(t, text, "CALL dropped('v') has no effect")
+}
+
+func TestQueryWarnings(t *testing.T) {
+	const noKey, noRow = "this join of view v has no key", "this aggregate of view v has no row"
+	for query, want := range map[string]string{
+		`count(*) FROM events, items`:                                            noKey,
+		`count(*) FROM events e, items i WHERE e.k = i.k OR e.n = i.n`:           noKey,
+		`count(*) FROM events e, items i, rates r WHERE e.k = r.k AND i.n = r.n`: noKey,
+		`count(*) FROM events e, rates r, items i WHERE e.k = r.k AND i.n = r.n`: "",
+		`id FROM items WHERE n > (SELECT avg(n) FROM items)`:                     "",
+		`id, (SELECT n FROM rates ORDER BY n LIMIT 1) FROM items`:                "",
+		`id FROM items WHERE EXISTS (SELECT 1 FROM rates)`:                       "",
+		`count(*)` + twoCounts + `, items`:                                       "",
+		`2 / (a.n + b.n)` + twoCounts:                                            noRow,
+		`2 / nullif(a.n + b.n, 0)` + twoCounts:                                   "",
+		`count(n) / count(*) FROM events`:                                        "",
+	} {
+		p, _ := planOf(t, view+"SELECT "+query)
+		if want == "" {
+			require.Empty(t, p.SQL.Warnings(), query)
+		} else {
+			require.Regexp(t, `^job.sql:2:\d+: `+want, strings.Join(p.SQL.Warnings(), "\n"), query)
+		}
+	}
+}

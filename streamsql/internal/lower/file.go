@@ -1,0 +1,45 @@
+package lower
+
+import (
+	"fmt"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+)
+
+// declareFile gives the topology what it needs for messages about the file.
+func (j *Job) declareFile(p *plan.Job) {
+	file := &planhooks.SQLFile{Warnings: p.Warnings(), SetLog: j.setLog}
+	for _, s := range p.Statements {
+		file.Name = filepath.Base(s.At.File)
+		file.Statements = append(file.Statements, j.statement(s))
+	}
+	for _, d := range j.declarations {
+		if d.Procedure == plan.Dropped {
+			file.Dropped = append(file.Dropped, d.Name)
+		}
+	}
+	planhooks.AddSQLFile(j.top, file)
+}
+
+func (j *Job) statement(s plan.Statement) *planhooks.Statement {
+	declared := &planhooks.Statement{
+		Name: s.Name, StoredName: s.Name, Where: fmt.Sprintf("%s:%d:%d", filepath.Base(s.At.File), s.At.Line, s.At.Column), Reads: s.Reads,
+		Definition: planhooks.Definition{Kind: "table", Serial: j.serial, Clauses: s.Clauses},
+	}
+	if s.View != nil {
+		declared.Kind, declared.Columns = "view", s.View.ColumnDigests()
+	}
+	for _, d := range j.renamesOf(s.Name) {
+		declared.StoredName = d.OldName
+	}
+	return declared
+}
+
+func (j *Job) setLog(log *slog.Logger) {
+	for _, r := range j.readers {
+		r.Warnings.SetLog(log)
+	}
+}

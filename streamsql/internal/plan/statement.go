@@ -1,0 +1,34 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+)
+
+// A Statement describes a table or view for the messages about an edit.
+type Statement struct {
+	*Owner
+	View    *View             // nil for a table
+	Reads   []string          // the tables and views that it names
+	Clauses map[string]string // a digest of each part of its text
+}
+
+// ColumnDigests returns digests of the names, types and expressions of the columns of an updating view, or nil for any other view.
+// They ignore the order of the columns, as the readers of JSON do.
+func (v *View) ColumnDigests() map[string]string {
+	if v.Delivery == Undelivered || v.Delivery == Appended {
+		return nil
+	}
+	texts := map[string][]string{}
+	for i, c := range v.Columns {
+		texts["names"] = append(texts["names"], c.Name)
+		texts["types"] = append(texts["types"], c.Name+" "+c.Type.String())
+		texts["expressions"] = append(texts["expressions"], c.Name+" "+v.Output.format(v.Output.Columns[i]))
+	}
+	digests := map[string]string{}
+	for aspect, list := range texts {
+		slices.Sort(list)
+		digests[aspect] = digest(strings.Join(list, "\n"))
+	}
+	return digests
+}

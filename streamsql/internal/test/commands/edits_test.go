@@ -1,0 +1,51 @@
+package commands
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestDescribeAndDevWarnOfAJoinWithoutAKey(t *testing.T) {
+	file := write(t, "pairs.sql", `SET application_name = 'pairs'; CREATE TABLE t (n int) WITH (topic = 't');
+CREATE MATERIALIZED VIEW pairs WITH (topic = 'pairs') AS SELECT a.n FROM t a, t b;`)
+	const warning = "pairs.sql:2:79: this join of view pairs has no key"
+	require.Contains(t, run(t, 0, "describe", file), warning)
+	require.Contains(t, run(t, 0, "dev", file, "--once", "--load", "t="+write(t, "t.jsonl", `{"n":1}`)), warning)
+}
+
+func TestTableWarningsFollowTheLogLevel(t *testing.T) {
+	s := newShop(t)
+	s.change(50)
+	for level, want := range map[string]int{"warn": 1, "error": 0} {
+		file := s.file(`SET application_name = 'APP-` + level + `'; CREATE TABLE t (other int) WITH (topic = 'APP-orders');
+CREATE MATERIALIZED VIEW v WITH (topic = 'APP-visits') AS SELECT * FROM t`)
+		require.Equal(t, want, strings.Count(s.run(0, "run", file, "--once", "--log-level", level), "no field of a record"))
+	}
+}
+
+func TestPrintedCallsReplaceAQueryAndItsColumns(t *testing.T) {
+	s := newShop(t)
+	s.change(200)
+	job := s.start(s.file(shopSQL))
+	s.awaitViews(job)
+
+	tables, _, _ := strings.Cut(shopSQL, "CREATE MATERIALIZED")
+	release := tables + `CREATE MATERIALIZED VIEW best WITH (topic = 'APP-best') AS SELECT region, count(*) AS m FROM customers GROUP BY 1;`
+	calls := printedCall.FindAllString(s.run(1, "plan", s.file(release)), -1)
+	require.ElementsMatch(t, calls,
+		[]string{"CALL backfill('best', 1);", "CALL dropped('best');", "CALL dropped('orders');", "CALL dropped('traffic');"})
+	job = s.deployWithRemedy(job, release)
+	job.AwaitOutput(t, &job.Err, `msg="(task started)"`)
+
+	release = strings.Replace(release, "AS m", "AS n", 1) + strings.Join(calls, "")
+	warning := s.run(0, "plan", s.file(release))
+	require.Contains(t, warning, "the columns of view best at shop.sql:5:26 have other names")
+	file := s.file(release + printedCall.FindString(warning))
+	require.NotRegexp(t, `will mix|\b(store|:) best-`, s.run(0, "deploy", file, t.TempDir()))
+	require.NotContains(t, s.run(0, "plan", file), "will mix")
+	require.NoError(t, job.Stop(t, syscall.SIGTERM))
+	s.await(s.start(file), "best", s.regionRows())
+}
