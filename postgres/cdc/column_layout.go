@@ -1,6 +1,10 @@
 package cdc
 
-import "slices"
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+)
 
 // The log lists a table's columns by name, in the order of their attnums. Any column can have had any name between two inspections, so
 // only the order and the number of the columns prove which one is which. A column that can be an excluded one is withheld.
@@ -33,11 +37,24 @@ func (l layout) has(n int) bool {
 	return n <= l.Width && !slices.Contains(l.Dropped, n) && !slices.Contains(l.Hidden, n)
 }
 
+// index returns the number of logged columns before an attnum.
+func (l layout) index(number int) (count int) {
+	for n := 1; n < number; n++ {
+		if l.has(n) {
+			count++
+		}
+	}
+	return count
+}
+
 // layoutRange is a layout from before the retained log, and the latest one.
 type layoutRange struct {
 	Old   layout `json:"o,omitzero"`
 	New   layout `json:"n"`
 	Since lsn    `json:"s,omitempty"` // the log has New from here on
+
+	Leading int    `json:"l,omitempty"` // the number of columns of New before the last excluded one
+	Digest  uint32 `json:"d,omitempty"` // of those columns
 }
 
 // at returns the range for the transactions from a commit on, with Old set.
@@ -51,7 +68,7 @@ func (r layoutRange) at(commit lsn) layoutRange {
 // update returns the range after an inspection.
 func (r layoutRange) update(now layout, retained, readAt lsn) layoutRange {
 	if now.Version != r.New.Version || now.Membership != r.New.Membership || !slices.Equal(now.Hidden, r.New.Hidden) {
-		return layoutRange{r.at(retained).Old, now, readAt}
+		return layoutRange{Old: r.at(retained).Old, New: now, Since: readAt}
 	}
 	if retained >= r.Since {
 		return layoutRange{New: now}
@@ -94,12 +111,33 @@ func (f *tablesFeed) updateLayouts(p *publication) {
 	for oid := range f.pos.Excluded {
 		r, known := f.pos.Layouts[oid]
 		if t := p.byOID[oid]; t != nil {
-			layouts[oid] = r.update(t.layout(), f.pos.retained(), p.readAt)
+			r = r.update(t.layout(), f.pos.retained(), p.readAt)
+			r.Leading = 0
+			for i, c := range t.Columns {
+				if f.isExcluded(oid, c.Number) {
+					r.Leading = i
+				}
+			}
+			r.Digest = digestOf(t.Columns[:r.Leading])
+			layouts[oid] = r
 		} else if known {
 			layouts[oid] = r
 		}
 	}
 	f.pos.Layouts = layouts
+}
+
+func digestOf(columns []column) uint32 {
+	var text []byte
+	for _, c := range columns {
+		text = fmt.Appendln(text, c.Name, c.Type)
+	}
+	return crc32.ChecksumIEEE(text)
+}
+
+// mayHaveMoved reports whether an excluded column can have another index than at the last inspection, because an earlier one was dropped.
+func (r layoutRange) mayHaveMoved(logged []column) bool {
+	return len(logged) < r.Leading || digestOf(logged[:r.Leading]) != r.Digest
 }
 
 // markLogged sets column.excluded in a definition from the log. It returns the indexes of those that may be other columns.
@@ -125,9 +163,10 @@ func (f *tablesFeed) markLogged(txn *transaction, v *version) (doubtful []int, _
 	if byName {
 		return nil, nil
 	}
+	hasMoved := txn.commit >= r.Since && r.mayHaveMoved(v.columns)
 	for _, e := range exclusions {
-		if t == nil && !r.confirms(e, v.columns) {
-			return nil, stop("the log lacks the excluded column %s, which may have had another name", e.Entry)
+		if t == nil && (hasMoved || !r.confirms(e, v.columns)) {
+			return nil, stop("the log does not identify the excluded column %s, which may have had another name", e.Entry)
 		}
 		indexes := r.indexes(e.Number, len(v.columns))
 		isCertain := len(indexes) == 1 && r.Old.has(e.Number) && r.New.has(e.Number) && r.Old.Membership == r.New.Membership
@@ -161,7 +200,7 @@ func (r layoutRange) confirms(e exclusion, logged []column) bool {
 	if i < 0 {
 		return e.Number <= r.New.Width && !r.New.has(e.Number)
 	}
-	return r.New.Width == 0 || i == e.Number-1 || slices.Contains(r.indexes(e.Number, len(logged)), i)
+	return r.New.Width == 0 || i == r.New.index(e.Number) || slices.Contains(r.indexes(e.Number, len(logged)), i)
 }
 
 // withhold marks the excluded columns of a definition from the log, and has a later copy supply the values that its records lack.
@@ -181,13 +220,10 @@ func (f *tablesFeed) withhold(txn *transaction, v *version, key []int, current *
 	const inDoubt = "some records omit a column that may be an excluded one under another name"
 	switch {
 	case len(doubtful) > 0 && current.isKeyless():
-		if !f.options.acceptsDrift(current.topic, txn.commit) { // no version has omitted such values with only a warning
-			f.storeDrift(current.topic, drift{At: max(txn.commit, f.published.readAt), Cause: inDoubt})
-			f.inspectSoon()
-		}
+		f.noteLoggedDrift(txn, current.topic, inDoubt)
 	case len(doubtful) > 0:
 		f.refreshAfter(txn, current, inDoubt)
-	case !f.isLenient() && !current.writesLike(v.columns): // the inspections miss a change that is undone between two of them
+	case !current.writesLike(v.columns): // the inspections miss a change that is undone between two of them
 		f.refreshAfter(txn, current, columnsChanged)
 	}
 	return nil

@@ -46,11 +46,6 @@ type history struct {
 	tables []*modelTable
 	names  int
 
-	// By OID; see mayKeepRows.
-	blurred map[string]bool
-	unseen  map[string]time.Time // when it was last truncated or set unlogged
-	checked time.Time            // the start of the last inspection whose position was committed
-
 	debezium bool // see migrations_options_test.go
 
 	open     func() // ends the transaction that is open, if any
@@ -63,14 +58,14 @@ type modelTable struct {
 	name, key   string
 	others      []string
 	partitioned bool
-	wasOmitted  bool           // the publication has lacked some or all of its rows
 	partitions  map[int]string // by their range, including detached ones
 }
 
 func newHistory(t *testing.T, seed uint64) *history {
-	h := &history{random: rand.New(rand.NewPCG(seed, 0)), open: func() {}, blurred: map[string]bool{}, unseen: map[string]time.Time{}}
+	h := &history{random: rand.New(rand.NewPCG(seed, 0)), open: func() {}}
 	h.pipeline = captureTables(t, "CREATE SEQUENCE versions", "CREATE TYPE mood AS ENUM ('m0')",
-		"CREATE TABLE steady (id int PRIMARY KEY, v int)", "INSERT INTO steady VALUES (1, 0)")
+		"CREATE TABLE steady (id int PRIMARY KEY, v int)", "INSERT INTO steady VALUES (1, 0)",
+		"CREATE UNLOGGED TABLE skipped (part oid, content jsonb)")
 	h.role = h.connectAsReader()
 	h.source.interval, h.source.batchRecords = 20*time.Millisecond, pick(h, 1, 3, 10, maxBatchRecords)
 	h.source.snapshotAge = pick(h, 0, maxSnapshotAge, maxSnapshotAge)
@@ -115,9 +110,6 @@ func (h *history) try(format string, args ...any) bool {
 		sql = "-- " + sql + ": " + err.Error()
 	}
 	h.executed = append(h.executed, sql)
-	if match := conversion.FindStringSubmatch(sql); match != nil && err == nil {
-		h.blurUnseen(match[1])
-	}
 	return err == nil
 }
 
@@ -198,9 +190,6 @@ func (h *history) next() {
 		steps := 1 + h.random.IntN(6)
 		h.executed = append(h.executed, fmt.Sprint(steps, " batches"))
 		require.NoError(h.t, h.until(func() bool { steps--; return steps == 0 }))
-		if len(h.problems) == 0 { // a table with a problem is compared later
-			h.checked = h.source.session.inspectedAt
-		}
 	}
 }
 
@@ -264,17 +253,13 @@ func (h *history) createTenants() {
 	}
 }
 
-func (h *history) oidOf(name string) string {
-	return h.query("SELECT $1::text::regclass::oid::text", name)[0]
-}
-
-var conversion = regexp.MustCompile(`^ALTER TABLE (\w+) (ALTER \w+ TYPE|ADD .*(DEFAULT|STORED))`)
-
-// blurUnseen notes that a change of a table's columns explains a rewrite, and so hides an earlier one that the source has not seen.
-func (h *history) blurUnseen(name string) {
-	for _, oid := range append(h.query("SELECT relid::oid::text FROM pg_partition_tree($1::text::regclass)", name), h.oidOf(name)) {
-		h.blurred[oid] = h.blurred[oid] || h.unseen[oid].After(h.checked)
+// truncate empties a table or partition. If Debezium would write no event for that, the table "skipped" gets the rows.
+func (h *history) truncate(name string) {
+	isSkipped := fmt.Sprint(h.debezium)
+	if h.debezium && h.source.options.Debezium.Truncates { // the server omits that of a partition if it publishes the root
+		isSkipped = fmt.Sprintf("(SELECT pubviaroot AND relispartition FROM pg_publication, pg_class WHERE relname = '%s')", name)
 	}
+	h.try("INSERT INTO skipped SELECT tableoid, to_jsonb(r) FROM %s r WHERE %s; TRUNCATE %[1]s", name, isSkipped)
 }
 
 // partOf returns the table or one of its partitions.
@@ -285,18 +270,9 @@ func (h *history) partOf(m *modelTable) string {
 func (h *history) changeTable(m *modelTable) {
 	switch name := h.newName("t"); h.random.IntN(8) {
 	case 0:
-		if part := h.partOf(m); h.try("TRUNCATE %s", part) {
-			oid := h.oidOf(part)
-			h.unseen[oid] = time.Now()
-			h.blurred[oid] = h.blurred[oid] || (h.debezium && part != m.name) // Debezium does not see it through the root
-		}
+		h.truncate(h.partOf(m))
 	case 1:
-		part := h.partOf(m)
-		if !h.oneIn(2) {
-			h.try("ALTER TABLE %s SET LOGGED", part)
-		} else if h.try("ALTER TABLE %s SET UNLOGGED", part) {
-			h.unseen[h.oidOf(part)] = time.Now()
-		}
+		h.try("ALTER TABLE %s SET %s", h.partOf(m), pick(h, "UNLOGGED", "LOGGED"))
 	case 2:
 		if h.try("ALTER TABLE %s RENAME TO %s", m.name, name) {
 			m.name = name
@@ -349,14 +325,7 @@ func (h *history) changePublication(m *modelTable) {
 		return
 	}
 	drop, add := "ALTER PUBLICATION pub DROP TABLE "+m.name+";", "ALTER PUBLICATION pub ADD TABLE "+m.name
-	statements := pick(h, drop, add, add, drop+add, drop+add+" WHERE ("+m.key+" > 3)", drop+add+" ("+m.key+", code, v, body)")
-	if !h.try("%s", statements) {
-		return
-	}
-	if m.wasOmitted && strings.HasPrefix(statements, drop+add) { // this can replace the evidence before the source has seen it
-		h.blurred[h.oidOf(m.name)] = true
-	}
-	m.wasOmitted = m.wasOmitted || statements == drop || strings.Contains(statements, "WHERE")
+	h.try("%s", pick(h, drop, add, add, drop+add, drop+add+" WHERE ("+m.key+" > 3)", drop+add+" ("+m.key+", code, v, body)"))
 }
 
 func (h *history) verify() {
@@ -489,35 +458,37 @@ func (h *history) topicRows(topic string) map[string]modelRow {
 	return rows
 }
 
-// mayKeepRows reports whether a documented exception lets a topic keep rows that its table has lost: a TRUNCATE that Debezium skips or
-// does not see, or a second rewrite or publication of the table that has hidden the first from the source.
-func (h *history) mayKeepRows(topic string) bool {
-	isBlurred := func(oid uint32) bool { return h.blurred[fmt.Sprint(oid)] }
+// wasSkipped reports whether a TRUNCATE without an event has removed a row from the table of a topic, at that version or a later one.
+func (h *history) wasSkipped(topic, key string, row modelRow) bool {
+	var parts []uint32
 	for _, t := range h.source.session.feed.(*tablesFeed).tables {
-		if t.topic == topic && slices.ContainsFunc(slices.Concat(t.Tree, t.Lineage), isBlurred) {
-			return (h.debezium && t.Partitioned) || h.warned(topic, "skipping a TRUNCATE|copied again")
+		if t.topic == topic {
+			parts = append(parts, t.Tree...)
 		}
 	}
-	return h.warned(topic, "skipping a TRUNCATE")
+	return slices.Contains(h.query(`SELECT value FROM skipped, jsonb_each_text(content)
+		WHERE part = ANY ($1) AND (content -> 'v')::bigint >= $2 AND key ~ '^(id|code|k\d+)$' AND value IS NOT NULL`, parts, row.V), key)
 }
 
 func (h *history) warned(topic, pattern string) bool {
 	return regexp.MustCompile(`level=WARN .*(` + pattern + `).*topic=` + topic + `\b`).Match(h.logs.Bytes())
 }
 
-// matches reports whether a topic equals its table. It fails unless mayKeepRows explains the difference.
+// matches reports whether a topic equals its table. It fails unless the only difference is the rows of a skipped TRUNCATE.
 func (h *history) matches(name, topic string) bool {
 	warned := func(pattern string) bool { return h.warned(topic, pattern) }
 	want, got := h.tableRows()[name], h.topicRows(topic)
-	staleRows := h.mayKeepRows(topic)
 	for key, row := range want {
 		require.Equal(h.t, row, got[key], "key %s in topic %s", key, topic)
 	}
-	require.True(h.t, len(want) == len(got) || staleRows, "topic %s has %v instead of %v", topic, got, want)
+	for key, row := range got {
+		_, exists := want[key]
+		require.True(h.t, exists || h.wasSkipped(topic, key, row), "topic %s has kept key %s: %v", topic, key, row)
+	}
 
 	latest := map[string]int64{}
 	for _, c := range h.changes(topic) {
-		if v := c.row.V; v != 0 && !staleRows {
+		if v := c.row.V; v != 0 {
 			last, seen := latest[c.key]
 			require.True(h.t, !seen || v > last || v == last && c.operation == "snapshot" && warned("again"),
 				"%s: key %s has version %d after %d", topic, c.key, v, last)

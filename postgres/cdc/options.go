@@ -34,10 +34,6 @@ type Options struct {
 	// name alone also accepts all later differences.
 	AcceptDrift []string
 
-	// Strict concerns only an ID whose position began with format 1 or 2. Such a source only warns of a drift, and does not copy a table
-	// again after a change of its columns or partitions. With Strict, it behaves as a new one does.
-	Strict bool
-
 	// DistinctKeys lists topics whose tables or partitions never have the same key, although no constraint ensures that.
 	DistinctKeys []string
 

@@ -32,7 +32,6 @@ type position struct {
 	Checked uint32 `json:"checked,omitempty"` // the last inspection saw all transactions with lower IDs; 0 if unknown
 
 	// A source that began with format 1 or 2 keeps this behavior.
-	Lenient   bool     `json:"lenient,omitempty"`   // see Options.Strict
 	Truncates bool     `json:"truncates,omitempty"` // as Debezium.Truncates
 	Distinct  []string `json:"distinct,omitempty"`  // as Options.DistinctKeys
 
@@ -51,7 +50,8 @@ type catalogState struct {
 	Excluded map[uint32][]exclusion `json:"excluded,omitempty"` // by OID
 	Layouts  map[uint32]layoutRange `json:"layouts,omitempty"`  // by OID
 	Drifts   map[string]drift       `json:"drifts,omitempty"`   // by topic
-	Tables   map[uint32]*tableState `json:"tables,omitempty"`   // by OID
+	Departed []departure            `json:"departed,omitempty"`
+	Tables   map[uint32]*tableState `json:"tables,omitempty"` // by OID
 }
 
 // topicPoint is the point of a topic that is suspended, or is catching up after a suspension. The tables of a topic share it, so that
@@ -84,6 +84,7 @@ type tableState struct {
 	KeyIndex   uint32               `json:"ki,omitempty"` // see index.OID
 	Filter     string               `json:"rf,omitempty"` // see table.Filter
 	Parts      map[uint32]partState `json:"ps,omitempty"` // of a partitioned table, by OID
+	Rewrites   map[uint32]int       `json:"rw,omitempty"` // the known traces of each part; see rewriteTrace
 	Checked    *uint32              `json:"c,omitempty"`  // position.Checked of this state, while a problem prevents its update
 
 	Labels   map[uint32]string `json:"e,omitempty"`   // the enumForm of each column type that has labels
@@ -150,7 +151,7 @@ func (p *position) tablesChanged() { p.encodedTables = nil }
 func (p *position) encode() (data []byte, err error) {
 	start := *p
 	start.catalogState = catalogState{}
-	if data, err = json.Marshal(&start); err != nil || len(p.Tables)+len(p.Excluded)+len(p.Drifts) == 0 {
+	if data, err = json.Marshal(&start); err != nil || len(p.Tables)+len(p.Excluded)+len(p.Drifts)+len(p.Departed) == 0 {
 		return data, err
 	}
 	tables, err := p.encodeTables()

@@ -62,8 +62,6 @@ type table struct {
 	// Membership is the OID of the catalog row that puts the table into the publication. It changes if the table is removed and added
 	// again, even between two inspections, and if its row filter or column list changes.
 	Membership uint32
-	// AddedAlone says that this row was the first write of its transaction, so another transaction has removed any earlier one.
-	AddedAlone bool
 	// Attachment is Membership for a table that is published through its schema, its parent or FOR ALL TABLES. It is a hash of what
 	// DETACH PARTITION, SET SCHEMA and SET UNLOGGED change permanently. SET UNLOGGED is indistinguishable from other table rewrites.
 	Attachment string

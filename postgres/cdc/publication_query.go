@@ -30,8 +30,6 @@ SELECT json_build_object('OID', c.oid::bigint, 'SQLName', format('%I.%I', n.nspn
 	'Unreadable', NOT has_schema_privilege(n.oid, 'USAGE'), 'RowSecurity', row_security_active(c.oid),
 	'Membership', coalesce(member.oid, (SELECT min(oid::bigint) FROM pg_publication_namespace
 		WHERE pnpubid = p.oid AND pnnspid = c.relnamespace), p.oid::bigint),
-	'AddedAlone', coalesce((SELECT cmin::text FROM pg_publication_rel WHERE oid = member.oid::oid),
-		(SELECT cmin::text FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = c.relnamespace)) = '0',
 	'Attachment', CASE WHEN member.direct IS NOT TRUE THEN left(encode(sha256((c.relfilenode::text || links)::bytea), 'hex'), 8) END,
 	'Filter', left(encode(sha256(convert_to(regexp_replace(own.prqual::text, ':(location|list_start|list_end) -?[0-9]+', '', 'g'),
 		'UTF8')), 'hex'), 8),

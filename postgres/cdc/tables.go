@@ -16,6 +16,8 @@ type tablesFeed struct {
 	upgrading bool      // the position has come in an earlier format, and was not inspected yet
 	sampleAt  time.Time // when checkSharedTopics compares keys again
 
+	lastListed uint32 // the greatest table.Membership before the current inspection
+
 	published publication
 	tables    map[uint32]*table   // those of published that have a topic, and have left their former one; by OID
 	logged    map[uint32]*version // the latest Relation message of each table
@@ -53,7 +55,6 @@ func (f *tablesFeed) open(ctx context.Context) error {
 	}
 	f.upgrading = f.pos.Format != 0 && f.pos.Format < tablesFormat
 	if f.upgrading {
-		f.pos.Lenient = true
 		f.pos.Truncates = f.options.Debezium != nil
 	}
 	f.pos.Format = tablesFormat

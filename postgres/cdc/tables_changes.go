@@ -74,6 +74,7 @@ func (f *tablesFeed) apply(ctx context.Context, txn *transaction, c *change) err
 		return err
 	case f.tables[c.oid] == nil: // the table has left the topic, so nothing could repair the change
 		f.warnOnce(v.relation.name, "the topic lacks changes of a table that has left it", "topic", state.Topic, "error", err)
+		f.noteLoggedDrift(txn, state.Topic, "it lacks changes of table %s, which has left it", v.relation.name)
 	case !f.pos.followsLog(c.oid): // a later snapshot will include the change
 		f.abandonSnapshot(err)
 	default:

@@ -18,7 +18,7 @@ const (
 
 // compareRows applies that rule to a table that has records.
 func (f *tablesFeed) compareRows(ctx context.Context, t *table, state *tableState) {
-	republished := f.compareMembership(t, state)
+	republished := f.compareMembership(ctx, t, state)
 	parts := f.compareParts(ctx, t, state)
 	reshaped := state.Shape != 0 && state.Shape != t.shape()
 	converted := parts.rewritten && state.Shape != 0 && state.Altered != t.Altered
@@ -37,22 +37,12 @@ func (f *tablesFeed) compareRows(ctx context.Context, t *table, state *tableStat
 	case (converted || reshaped) && f.pos.Cursors[t.OID] != nil: // the order of the keys may differ
 		f.refresh(t, columnsChanged)
 	case converted, reshaped && !t.keepsValues(state, parts.moved):
-		f.refreshIfStrict(t, columnsChanged)
+		f.refresh(t, columnsChanged)
 	case parts.rewritten && t.Partitioned:
-		f.refreshIfStrict(t, tableRewritten)
+		f.refresh(t, tableRewritten)
 	case parts.attached:
-		f.refreshIfStrict(t, "a partition was attached")
+		f.refresh(t, "a partition was attached")
 	}
-}
-
-// refreshIfStrict is refresh for a cause after which the consumers of a lenient source expect no copy.
-func (f *tablesFeed) refreshIfStrict(t *table, cause string) {
-	if !f.isLenient() {
-		f.refresh(t, cause)
-		return
-	}
-	f.log.Warn("the records of a table may be outdated until their rows change; to write them all, publish the table again",
-		"table", t.SQLName, "cause", cause, "topic", t.topic, "remedy", strictAdvice)
 }
 
 // refresh copies a table again, unless it has no key.
@@ -78,16 +68,18 @@ func (f *tablesFeed) willCopy(txn *transaction, t *table) bool {
 }
 
 // compareMembership reports whether a table was published again.
-func (f *tablesFeed) compareMembership(t *table, state *tableState) bool {
+func (f *tablesFeed) compareMembership(ctx context.Context, t *table, state *tableState) bool {
 	relisted := state.Membership != t.Membership
 	relinked := state.Attachment != t.Attachment && state.Attachment != t.attachmentWith(state.File)
 	// Format 1 lacks the file, so a rewrite looks like a new link.
 	wasAway := relinked && state.Shape != 0 && state.Attachment != "" && t.Attachment != ""
 	switch {
-	case wasAway, relisted && t.AddedAlone, state.Removed != 0:
+	case wasAway, state.Removed != 0:
 		f.noteDrift(t.topic, "table %s was detached or outside of the publication for a while", t.SQLName)
 	case relisted && t.Filter != "" && t.Filter != state.Filter && f.removesRows(state):
 		f.noteDrift(t.topic, "table %s has another row filter", t.SQLName)
+	case relisted && !f.stayedListed(ctx, t, state):
+		f.noteDrift(t.topic, "table %s may have been outside of the publication for a while", t.SQLName)
 	}
 	return relisted || relinked || state.Removed != 0
 }

@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -43,14 +44,8 @@ func (o *Options) acceptsDrift(topic string, at lsn) bool {
 	})
 }
 
-// isLenient reports whether the source only warns, as the version that began its position did. Routine work, such as dropping old
-// partitions, would otherwise suspend a topic long after an upgrade.
-func (f *tablesFeed) isLenient() bool { return f.pos.Lenient && !f.options.Strict }
-
-const strictAdvice = "set Options.Strict or CDC_STRICT to have such a topic repaired or suspended in future"
-
 func (f *tablesFeed) acceptsEveryDrift(topic string) bool {
-	return f.isLenient() || f.options.acceptsDrift(topic, endOfLog)
+	return f.options.acceptsDrift(topic, endOfLog)
 }
 
 func (d drift) problem(topic string) error {
@@ -77,15 +72,6 @@ func (f *tablesFeed) noteLoggedDrift(txn *transaction, topic, format string, arg
 }
 
 func (f *tablesFeed) addDrift(topic string, d drift) {
-	if f.isLenient() {
-		f.warnOnce(topic+d.Cause, "a topic may differ from its table", "topic", topic, "cause", d.Cause, "remedy", strictAdvice)
-		return
-	}
-	f.storeDrift(topic, d)
-}
-
-// storeDrift records a drift even if the source is lenient.
-func (f *tablesFeed) storeDrift(topic string, d drift) {
 	earlier, exists := f.pos.Drifts[topic]
 	if earlier.Cause == d.Cause { // the advice must not change while the operator follows it
 		return
@@ -136,8 +122,41 @@ func (f *tablesFeed) noteDepartures() {
 			f.noteDrift(state.Topic, routeChanged, oid)
 		case state.Root == 0 || f.removesRows(state):
 			f.noteDrift(state.Topic, tableLeft, oid)
+		case state.isKeyless():
+			f.pos.Departed = append(f.pos.Departed, departure{oid, state.Topic})
 		}
 	}
+}
+
+// departure is a partition without a key that has left a topic. That is no drift, because such a topic never loses rows.
+type departure struct {
+	OID   uint32 `json:"o"`
+	Topic string `json:"t"`
+}
+
+// noteReturns records a drift for each departed partition that has its topic again, and forgets those that were dropped.
+func (f *tablesFeed) noteReturns(ctx context.Context) error {
+	if len(f.pos.Departed) == 0 {
+		return nil
+	}
+	var departed, dropped []uint32
+	for _, d := range f.pos.Departed {
+		departed = append(departed, d.OID)
+	}
+	const query = "SELECT ARRAY(SELECT o FROM unnest($1::oid[]) o WHERE NOT EXISTS (SELECT FROM pg_class WHERE oid = o))"
+	if err := f.conn.QueryRow(ctx, query, departed).Scan(&dropped); err != nil {
+		return fmt.Errorf("find the partitions that have left their topics: %w", err)
+	}
+	var remaining []departure
+	for _, d := range f.pos.Departed {
+		if t := f.tables[d.OID]; t != nil && t.topic == d.Topic {
+			f.noteDrift(d.Topic, "partition %s, which has no key, has returned, and a copy would repeat its rows", t.SQLName)
+		} else if !slices.Contains(dropped, d.OID) {
+			remaining = append(remaining, d)
+		}
+	}
+	f.pos.Departed = remaining
+	return nil
 }
 
 const tableLeft = "it keeps any rows of the table or partition with OID %d, which was dropped, detached, unpublished or given another topic"

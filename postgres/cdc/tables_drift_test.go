@@ -17,6 +17,10 @@ const (
 	toRoot    = "ALTER PUBLICATION pub SET (publish_via_partition_root = true)"
 	toLeaves  = "ALTER PUBLICATION pub SET (publish_via_partition_root = false)"
 
+	unlistT  = "ALTER PUBLICATION pub DROP TABLE t;"
+	listT    = "ALTER PUBLICATION pub ADD TABLE t"
+	convertN = "ALTER TABLE t ALTER n TYPE int USING n + 1"
+
 	plainT  = simpleTable + threeRows + publishT
 	leavesT = twoPartitions + threeRows + publishT
 	rootT   = leavesT + ";" + toRoot
@@ -80,6 +84,14 @@ func TestDriftSuspendsTheTopicUntilARemedyIsApplied(t *testing.T) {
 		"row filter":     {plainT, "row filter", []string{"ALTER PUBLICATION pub SET TABLE t WHERE (id > 1)", "DELETE FROM t WHERE id = 1"}},
 		"unpublished":    {leavesT, "for a while", []string{"ALTER PUBLICATION pub DROP TABLE t", remove, "ALTER PUBLICATION pub ADD TABLE t"}},
 
+		"unpublished, copied":  {leavesT, "for a while", []string{unlistT, remove, listT, unlistT + listT}},
+		"unpublished briefly":  {leavesT, "for a while", []string{unlistT + remove + ";" + listT}},
+		"filtered, copied":     {plainT, "for a while", []string{unlistT + listT + " WHERE (id > 1)", "DELETE FROM t", unlistT + listT}},
+		"unlogged, converted":  {leavesT, "was unlogged", append(unlogged, convertN)},
+		"unlogged, compacted":  {leavesT, "was unlogged", append(unlogged, "VACUUM FULL t1")},
+		"unlogged, analyzed":   {leavesT, "was unlogged", []string{unlogged[0], "DELETE FROM t1", unlogged[2], "ANALYZE t1"}},
+		"truncated, converted": {rootT, "was truncated", []string{"TRUNCATE t1", convertN}},
+
 		"to root":              {leavesT, "publish_via", []string{toRoot, remove}},
 		"to leaves":            {rootT, "publish_via", []string{toLeaves, remove}},
 		"to root and back":     {leavesT, "publish_via", []string{toRoot, remove, toLeaves}},
@@ -134,12 +146,24 @@ func TestTopicThatKeepsRowsByChoiceContinues(t *testing.T) {
 	}
 }
 
+func TestRepeatedRequestsForACopyDoNotSuspend(t *testing.T) {
+	p := captured(t, plainT+"; CREATE TABLE b (id int PRIMARY KEY); ALTER PUBLICATION pub ADD TABLE b")
+	const both = "ALTER PUBLICATION pub DROP TABLE b, t; ALTER PUBLICATION pub ADD TABLE b, t"
+	for _, request := range []string{unlistT + listT, both, both, unlistT + listT} {
+		p.take()
+		p.exec(request)
+		p.expectEqual()
+		p.crash()
+	}
+	startOver(p)
+}
+
 func TestMigrationsThatACopyRepairs(t *testing.T) {
-	for _, setup := range []string{leavesT, rootT} {
+	for _, setup := range []string{leavesT, rootT + "; ALTER PUBLICATION pub SET (publish = 'insert, update, delete')"} {
 		p := captured(t, setup)
 		for _, migration := range []string{
 			"ALTER TABLE t ADD d int DEFAULT 7", "ALTER TABLE t RENAME d TO e", "ALTER TABLE t ALTER e TYPE int USING e + id",
-			"ALTER TABLE t DROP e", "ALTER TABLE t RENAME n TO m; UPDATE t SET m = 0; ALTER TABLE t RENAME m TO n", "VACUUM FULL t",
+			"ALTER TABLE t DROP e", "ALTER TABLE t RENAME n TO m; UPDATE t SET m = 0; ALTER TABLE t RENAME m TO n", "VACUUM FULL t", convertN,
 			"ALTER TABLE t ADD f int DEFAULT 1; ALTER TABLE t ALTER f SET DEFAULT 2; CLUSTER t1 USING t1_pkey; CLUSTER t2 USING t2_pkey",
 			"CREATE TABLE t3 (LIKE t); INSERT INTO t3 VALUES (100, 0); ALTER TABLE t ATTACH PARTITION t3 DEFAULT",
 		} {

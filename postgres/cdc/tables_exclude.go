@@ -120,8 +120,13 @@ func (f *tablesFeed) matchLoggedNames(ctx context.Context, txn *transaction, v *
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	listed, matched := f.listedNames(), false
+	r := f.pos.Layouts[t.OID].at(txn.commit)
 	for i, c := range v.columns {
-		isKnown := slices.ContainsFunc(f.pos.Excluded[t.OID], func(e exclusion) bool { return slices.Contains(e.Names, c.Name) })
+		isKnown := slices.ContainsFunc(f.pos.Excluded[t.OID], func(e exclusion) bool {
+			// A column that was excluded after this change may have taken the name from the logged one.
+			fits := r.Old.has(e.Number) || slices.Contains(r.indexes(e.Number, len(v.columns)), i)
+			return fits && slices.Contains(e.Names, c.Name)
+		})
 		if isKnown || !slices.Contains(listed, c.Name) {
 			continue
 		}
@@ -154,7 +159,9 @@ func (f *tablesFeed) matchLoggedNames(ctx context.Context, txn *transaction, v *
 func (t *table) possibleRenames(logged []column, i int) (names []string) {
 	past := layoutRange{New: t.layout()}
 	for _, c := range t.Columns {
-		if !c.excluded && findColumns(logged, []string{c.Name}) == nil && slices.Contains(past.indexes(c.Number, len(logged)), i) {
+		indexes := past.indexes(c.Number, len(logged))
+		hasItsName := slices.ContainsFunc(indexes, func(n int) bool { return logged[n].Name == c.Name })
+		if !c.excluded && !hasItsName && slices.Contains(indexes, i) {
 			names = append(names, c.Name)
 		}
 	}

@@ -171,6 +171,9 @@ func TestColumnThatMayBeExcludedIsWithheld(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := captured(t, "CREATE TABLE t (id int PRIMARY KEY, "+c.columns+");"+publishT, excluding("public.t.secret"))
 			p.exec(c.migration, "INSERT INTO t (id) VALUES (2)")
+			if name == "column list" { // the listing in between may have had a row filter
+				p.acceptDrift(p.expectProblem("for a while"))
+			}
 			require.ElementsMatch(t, []string{fmt.Sprintf(row, 1), fmt.Sprintf(row, 2)}, p.compactedRows())
 			require.NotContains(t, fmt.Sprint(p.take()), "4242")
 			p.exec("INSERT INTO t (id) VALUES (3)")
@@ -196,6 +199,27 @@ func TestExcludedColumnThatOnlyTheLogShowsUnderItsName(t *testing.T) {
 			"UPDATE t SET n = 5")
 		require.ElementsMatch(t, p.query("SELECT to_json(r)::text FROM (SELECT id, n FROM t) r"), p.compactedRows())
 		require.NotContains(t, fmt.Sprint(p.take()), "4242")
+		startOver(p)
+	}
+}
+
+func TestExcludedColumnWhoseNameIsTakenBeforeAnInspection(t *testing.T) {
+	for _, successor := range []string{"ALTER TABLE t ADD secret int", "ALTER TABLE t RENAME n TO secret; ALTER TABLE t RENAME x TO n"} {
+		p := captured(t, plainT).with(excluding("public.t.secret"))
+		p.exec("ALTER TABLE t ADD secret int DEFAULT 4242", "UPDATE t SET n = 0", "ALTER TABLE t RENAME secret TO x", successor,
+			"INSERT INTO t VALUES (3)")
+		require.Len(t, p.compactedRows(), 4)
+		require.NotContains(t, fmt.Sprint(p.take()), "4242")
+		startOver(p)
+	}
+}
+
+func TestExcludedColumnWhoseNameIsTakenBeforeItsTableIsDropped(t *testing.T) {
+	const dropJunk = "ALTER TABLE t DROP junk;"
+	for seen, unseen := range map[string]string{dropJunk: "", "": dropJunk} {
+		p := captured(t, "CREATE TABLE t (id int PRIMARY KEY, junk int, secret int);"+seen+publishT, excluding("public.t.secret"))
+		p.exec(unseen+"ALTER TABLE t RENAME secret TO x; ALTER TABLE t ADD secret int", "INSERT INTO t VALUES (1, 4242)", "DROP TABLE t")
+		p.expect()
 		startOver(p)
 	}
 }

@@ -26,7 +26,13 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 		return err
 	}
 	f.chooseTopics(published)
+	for _, state := range f.pos.Tables {
+		f.lastListed = max(f.lastListed, state.Membership)
+	}
 	f.noteDepartures()
+	if err := f.noteReturns(ctx); err != nil {
+		return err
+	}
 	f.reportUntracked()
 	if f.retireTables() {
 		if err := f.flushLog(ctx, published.readAt); err != nil {

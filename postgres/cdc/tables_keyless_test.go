@@ -145,3 +145,17 @@ func TestTableWithoutAKeyThatReturnsNeedsANewTopic(t *testing.T) {
 	mapToNewTopic(p)
 	p.expect(`new snapshot  {"n":1}`)
 }
+
+func TestPartitionWithoutAKeyThatReturnsNeedsANewTopic(t *testing.T) {
+	p := captureTables(t, "CREATE TABLE t (n int) PARTITION BY LIST (n); CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1)",
+		"CREATE TABLE t2 PARTITION OF t DEFAULT; INSERT INTO t VALUES (1)", publishT).with(keyless)
+	p.expect(`t snapshot  {"n":1}`)
+	p.exec("ALTER TABLE t DETACH PARTITION t1", "DROP TABLE t2")
+	p.expect()
+	require.Len(t, p.source.session.pos.Departed, 1)
+	p.crash()
+	p.exec("ALTER TABLE t ATTACH PARTITION t1 DEFAULT")
+	p.expectProblem("would repeat its rows")
+	mapToNewTopic(p)
+	p.expect(`new snapshot  {"n":1}`)
+}

@@ -40,9 +40,9 @@ func (f *tablesFeed) checkSharedTopics(ctx context.Context) {
 		a, b := tables[0], tables[max(i, 1)]
 		if isSampleDue && slices.Contains(f.pos.Distinct, topic) && f.findsCollision(ctx, tables) {
 			f.pos.Distinct = slices.DeleteFunc(f.pos.Distinct, func(name string) bool { return name == topic })
-			f.storeDrift(topic, drift{At: f.published.readAt, Cause: "rows of several tables or partitions have had the same key"})
+			f.addDrift(topic, drift{At: f.published.readAt, Cause: "rows of several tables or partitions have had the same key"})
 		}
-		if f.isLenient() && slices.Contains(f.pos.Distinct, topic) {
+		if slices.Contains(f.pos.Distinct, topic) {
 			f.warnOnce(topic, "several tables have had one topic since an earlier version, and their keys are assumed to be distinct",
 				"topic", topic, "table", a.SQLName, "other_table", b.SQLName, "error", collisionError(a, b))
 			continue

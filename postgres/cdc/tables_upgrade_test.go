@@ -16,17 +16,13 @@ func upgraded(t *testing.T, setup string) *pipeline {
 	return p
 }
 
-func TestUpgradedSourceOnlyWarnsUntilItIsStrict(t *testing.T) {
+func TestUpgradedSourceCopiesAndSuspendsLikeANewOne(t *testing.T) {
 	for _, setup := range []string{leavesT, rootT} {
 		p := upgraded(t, setup+emptyPartition)
-		p.take()
-		p.exec("DROP TABLE t1", "CREATE UNLOGGED TABLE t4 PARTITION OF t DEFAULT", "INSERT INTO t VALUES (12, 12)", "ALTER TABLE t RENAME n TO m")
-		p.expect(`t insert 12 {"id":12,"n":12}`)
-		require.Empty(t, p.problems)
-		require.Contains(t, p.logs.String(), "Options.Strict")
-
-		p.with(func(o *Options) { o.Strict = true })
-		p.exec("DROP TABLE t3, t4")
+		require.Len(t, p.records, 3)
+		p.exec("ALTER TABLE t RENAME n TO m")
+		p.expectEqual()
+		p.exec("DROP TABLE t1")
 		p.expectProblem("topic t may differ")
 		startOver(p)
 	}

@@ -15,7 +15,7 @@ func firstOption() string {
 	for _, name := range []string{
 		"CDC_TOPICS", "CDC_SNAPSHOT", "CDC_KEYLESS", "CDC_EXCLUDE_COLUMNS", "CDC_NEW_TOPIC_PARTITIONS",
 		"CDC_DEBEZIUM_PREFIX", "CDC_DEBEZIUM_DECIMALS", "CDC_DEBEZIUM_TOMBSTONES", "CDC_DEBEZIUM_SKIP_TRUNCATES",
-		"CDC_ACCEPT_DRIFT", "CDC_DISTINCT_KEYS", "CDC_STRICT",
+		"CDC_ACCEPT_DRIFT", "CDC_DISTINCT_KEYS",
 	} {
 		if os.Getenv(name) != "" {
 			return name
@@ -28,9 +28,6 @@ func firstOption() string {
 func captureOptions() (o cdc.Options, err error) {
 	o.Keyless, o.ExcludeColumns = listVariable("CDC_KEYLESS"), listVariable("CDC_EXCLUDE_COLUMNS")
 	o.AcceptDrift, o.DistinctKeys = listVariable("CDC_ACCEPT_DRIFT"), listVariable("CDC_DISTINCT_KEYS")
-	if o.Strict, err = isSetTo("CDC_STRICT", true); err != nil {
-		return o, err
-	}
 	if o.NoSnapshot, err = isSetTo("CDC_SNAPSHOT", false); err != nil {
 		return o, err
 	}

@@ -20,7 +20,6 @@ import (
 
 func TestVariablesOfTheRemedies(t *testing.T) {
 	t.Setenv("CDC_ACCEPT_DRIFT", "a, b@0/10")
-	t.Setenv("CDC_STRICT", "true")
 	t.Setenv("CDC_DISTINCT_KEYS", "c")
 	t.Setenv("CDC_DEBEZIUM_PREFIX", "shop")
 	t.Setenv("CDC_DEBEZIUM_SKIP_TRUNCATES", "false")
@@ -29,7 +28,6 @@ func TestVariablesOfTheRemedies(t *testing.T) {
 	require.Equal(t, []string{"a", "b@0/10"}, o.AcceptDrift)
 	require.Equal(t, []string{"c"}, o.DistinctKeys)
 	require.True(t, o.Debezium.Truncates)
-	require.True(t, o.Strict)
 }
 
 func TestChangeCapture(t *testing.T) {

@@ -144,7 +144,7 @@ func TestPositionOfAnEarlierReleaseResumes(t *testing.T) {
 	require.Equal(t, []string{"s.t insert 3"}, next(1))
 }
 
-// No table may be copied again or suspended. A TRUNCATE stays an event, and partitions with their own keys keep their topic.
+// The upgrade neither copies nor suspends a table. A TRUNCATE stays an event, and partitions with their own keys keep their topic.
 func TestPositionOfFormat2Resumes(t *testing.T) {
 	relay, err := measure.BuildRelease(t.Context(), "postgres/cmd/weir-relay", filepath.Join(t.TempDir(), "build"), "c6150998")
 	require.NoError(t, err)
@@ -182,9 +182,18 @@ func TestPositionOfFormat2Resumes(t *testing.T) {
 		apptest.Start(t, in.Run)
 		require.Equal(t, want, next(len(want)))
 		reader(t, brokers, "public.last")(1) // tables are copied in the order of their creation
-		d.exec(t, "DROP TABLE t1; ALTER TABLE t ADD extra int DEFAULT 1", "UPDATE t2 SET n = 2")
+		d.exec(t, "UPDATE t2 SET n = 2")
 		require.Equal(t, []string{fmt.Sprintf("public.t update "+key, 2)}, next(1))
 		kafkatest.Eventually(t, deadline, in.Ready)
+
+		d.exec(t, "DROP TABLE t1")
+		kafkatest.Eventually(t, deadline, func() error {
+			if in.Ready() == nil {
+				return fmt.Errorf("topic %s is not suspended", topics[0])
+			}
+			return nil
+		})
+		require.ErrorContains(t, in.Ready(), "topic public.t may differ")
 	}
 }
 
