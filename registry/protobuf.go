@@ -180,12 +180,15 @@ func find(in []*descriptorpb.DescriptorProto, name string) []int {
 // conflict implements format. Protobuf compatibility is left to the registry.
 func (f *protobufFormat[T]) conflict(_, _ resolvedSchema) error { return nil }
 
-// parseProtobuf reads a file: its source text, or its descriptor in base64.
+// parseProtobuf reads a file: its source text, or its descriptor in base64. Its messages are in the order of their indexes.
 func parseProtobuf(w resolvedSchema) (*descriptorpb.FileDescriptorProto, error) {
 	if w.Type != sr.TypeProtobuf {
 		return nil, wrongTypef("schema type is %v, not PROTOBUF", w.Type)
 	}
-	file, _, err := parseProtobufText(w.Schema.Schema)
+	file, source, err := parseProtobufText(w.Schema.Schema)
+	if source != nil {
+		moveMapEntriesLast(file.MessageType)
+	}
 	return file, err
 }
 
