@@ -73,7 +73,7 @@ func TestAsJSONReadsConfluent(t *testing.T) {
 func convertWritten(t *testing.T, p *peer, r *registry.Registry, format sr.SchemaType, request peerRequest) (texts []string) {
 	t.Helper()
 	request.Format = format.String()
-	response, values := p.call(t, request), registry.AsJSON(r, format)
+	response, values := p.Call(t, request), registry.AsJSON(r, format)
 	require.NoError(t, prepareRead(t, values, request.Topic), request.Schema)
 	for _, w := range response.Written {
 		text, err := decode(t, values, operator.SchemaHeadersOf(nil, values).Value(&kgo.Record{Value: w.Value, Headers: w.Headers}))

@@ -24,7 +24,7 @@ var timeWriters = map[string]timeWriter{
 	"org.apache.kafka.connect.data.Time":      inUnit(time.Millisecond, (*conversion).writeTimeOfDay),
 	"org.apache.kafka.connect.data.Timestamp": orInfinity(inUnit(time.Millisecond, (*conversion).writeInstant)),
 
-	"io.debezium.time.Date":           (*conversion).writeDate,
+	"io.debezium.time.Date":           (*conversion).writeDebeziumDate,
 	"io.debezium.time.Time":           inUnit(time.Millisecond, (*conversion).writeTimeOfDay),
 	"io.debezium.time.MicroTime":      inUnit(time.Microsecond, (*conversion).writeTimeOfDay),
 	"io.debezium.time.NanoTime":       inUnit(time.Nanosecond, (*conversion).writeTimeOfDay),
@@ -52,6 +52,18 @@ func orInfinity(finite timeWriter) timeWriter {
 		default:
 			finite(c, n)
 		}
+	}
+}
+
+// writeDebeziumDate recognizes the numbers that Debezium sends for PostgreSQL's infinite dates.
+func (c *conversion) writeDebeziumDate(days int64) {
+	switch days {
+	case 2146033979:
+		c.write(`"infinity"`)
+	case -2147472691:
+		c.write(`"-infinity"`)
+	default:
+		c.writeDate(days)
 	}
 }
 
