@@ -5,10 +5,7 @@
 package debezium
 
 import (
-	"errors"
-	"reflect"
-
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/debezium"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -28,23 +25,5 @@ import (
 // The source's error policy handles the events that a table cannot apply: a TRUNCATE, an event without a key, and an update in which
 // Debezium has put its placeholder for an unavailable value into a field of V.
 func Table[K, V any](top *stream.Topology, topic string, opts ...stream.SourceOption) stream.Table[K, V] {
-	finder := &unitFinder{key: reflect.TypeFor[K](), row: reflect.TypeFor[V]()}
-	rows := top.Stream(stream.NewTopic(topic, newKeySerde[K](), newEventSerde[V]()), opts...).
-		FilterRecord(func(r stream.Record[*eventKey[K], *envelope[V]]) bool { return r.Key != nil || !r.Deleted }).
-		SetHeaders(func(r stream.Record[*eventKey[K], *envelope[V]]) stream.Headers { return withGuardHeaders(r, finder) }).
-		TryMapRecord(func(r stream.Record[*eventKey[K], *envelope[V]]) (*V, error) {
-			if r.Key == nil {
-				return nil, errNoKey
-			}
-			return r.Value.After, nil
-		}).
-		DeleteWhen(func(row *V) bool { return row == nil }).
-		Map(func(row *V) V { return *row }).
-		SelectKeyRecord(func(r stream.Record[*eventKey[K], V]) K { return r.Key.Value }).
-		Repartition(topic + "-by-key")
-	table := addGuard(top, rows, topic+"-newest", finder).ToTable(topic)
-	planhooks.KeepGeneratedNames(top, 2) // SetHeaders and the guard
-	return table
+	return debezium.Table[K, V](top, topic, opts...)
 }
-
-var errNoKey = errors.New("the change event has no key; give the table a primary key, or set Debezium's message.key.columns")

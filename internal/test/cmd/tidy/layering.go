@@ -22,7 +22,7 @@ var layers = map[string][]string{
 	"s3":         {"internal"},
 	"event":      {"serde", "window", "watermark", "state", "stream"},
 	"bridge":     {"serde", "stream", "event"},
-	"streamsql":  {"serde", "window", "watermark", "state", "join", "aggregate", "stream"},
+	"streamsql":  {"serde", "window", "watermark", "state", "join", "aggregate", "stream", "registry"},
 	"streamtest": {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream"},
 	"postgres":   {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream", "streamtest", "event"},
 	"cmd": {
@@ -42,6 +42,8 @@ var sharedInternals = map[string][]string{
 	"internal/data/remedy":     {"serde", "registry", "event", "bridge"},
 	"internal/data/sagadef":    {"event"},
 	"internal/data/serdehooks": {"serde", "event"},
+	"internal/debezium":        {"event", "streamsql"},
+	"internal/sys/version":     {"streamsql"},
 	"internal/kafka/client":    {"bridge"},
 	"internal/runtime/ingest":  {"bridge"},
 }
@@ -100,6 +102,8 @@ func mayImport(from, to string) bool {
 		return true
 	case isTestOnly:
 		return top(from) == "benchmarks"
+	case from == "internal/debezium": // it is the part of package event that streamsql shares
+		return mayImport("event", to)
 	case top(from) == "internal" && top(to) == "internal":
 		return internalLayer(from) >= 0 && internalLayer(from) <= internalLayer(to)
 	case top(from) == top(to), within(from, "state") && within(to, "internal/data"):

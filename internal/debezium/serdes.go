@@ -63,12 +63,12 @@ func (s eventSerde[V]) Decode(src []byte) (*envelope[V], error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkOperation(e.Op, e.After != nil); err != nil {
+	if err := checkOperation(e.Op, e.After != nil, "read the topic with Topology.Table"); err != nil {
 		return nil, err
 	}
 	if hasPlaceholder(src) { // it may be in the old row, or in a column that V lacks
 		if row, err := s.Append(nil, e); err != nil || hasPlaceholder(row) {
-			return nil, errors.Join(errUnavailable, err)
+			return nil, errors.Join(unavailableError("remove the column's field from the Go type"), err)
 		}
 	}
 	return e, nil
@@ -82,17 +82,12 @@ func (s eventSerde[V]) decodeEnvelope(src []byte) (*envelope[V], error) {
 			return &envelope[V]{Op: m.Op, After: m.After, position: positionOf(m.Source, m.Millis, m.Micros)}, nil
 		}
 	}
-	wrapper, err := rawMessages.Decode(src)
+	m, after, err := s.schemas.unwrapEvent(src)
 	if err != nil {
 		return nil, err
 	}
-	described, err := s.schemas.parse(wrapper.Schema)
-	if err != nil {
-		return nil, err
-	}
-	m := cmp.Or(wrapper.Payload, &wrapper.message)
 	e := &envelope[V]{Op: m.Op, position: positionOf(m.Source, m.Millis, m.Micros)}
-	e.raw.schema = *described.field("after")
+	e.raw.schema = *after
 	if m.After == nil {
 		return e, nil
 	}
@@ -105,7 +100,18 @@ func (s eventSerde[V]) decodeEnvelope(src []byte) (*envelope[V], error) {
 	return e, nil
 }
 
-func checkOperation(op string, hasRow bool) error {
+// unwrapEvent returns an event and the schema of its row.
+func (c *schemaCache) unwrapEvent(src []byte) (*message[json.RawMessage], *schema, error) {
+	wrapper, err := rawMessages.Decode(src)
+	if err != nil {
+		return nil, nil, err
+	}
+	described, err := c.parse(wrapper.Schema)
+	return cmp.Or(wrapper.Payload, &wrapper.message), described.field("after"), err
+}
+
+// checkOperation rejects the events that a table cannot apply. ifUnwrapped is the remedy for a value that is a plain row.
+func checkOperation(op string, hasRow bool, ifUnwrapped string) error {
 	switch op {
 	case "r", "c", "u", "d":
 		if hasRow == (op == "d") {
@@ -118,8 +124,8 @@ func checkOperation(op string, hasRow bool) error {
 			"skip the event, which keeps the old rows",
 		))
 	}
-	return fmt.Errorf("the value is not a Debezium change event, because its op is %.20q; if ExtractNewRecordState has unwrapped it, "+
-		"read the topic with Topology.Table", op)
+	return fmt.Errorf("the value is not a Debezium change event, because its op is %.20q; if ExtractNewRecordState has unwrapped it, %s",
+		op, ifUnwrapped)
 }
 
 // placeholder is the default of Debezium's unavailable.value.placeholder.
@@ -131,8 +137,10 @@ var placeholders = [][]byte{
 	[]byte("b68a35a7-17ad-35b3-af2a-ae46edb4545a"),
 }
 
-var errUnavailable = errors.New("the change event has Debezium's placeholder instead of a large value that an UPDATE did not change" +
-	remedy.List("set REPLICA IDENTITY FULL on the table, and take a new snapshot", "remove the column's field from the Go type"))
+func unavailableError(withoutColumn string) error {
+	return errors.New("the change event has Debezium's placeholder instead of a large value that an UPDATE did not change" +
+		remedy.List("set REPLICA IDENTITY FULL on the table, and take a new snapshot", withoutColumn))
+}
 
 func hasPlaceholder(text []byte) bool {
 	return slices.ContainsFunc(placeholders, func(p []byte) bool { return bytes.Contains(text, p) })

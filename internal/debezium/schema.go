@@ -109,7 +109,7 @@ func (s *schema) number(value []byte) *big.Rat {
 	case 'f':
 		return new(big.Rat)
 	case '{':
-		return variableDecimal(value)
+		return Decimal(variableDecimal(value))
 	case '"':
 		if s.Type != "string" && mayBeBase64(value) {
 			return nil
@@ -126,16 +126,16 @@ func (s *schema) number(value []byte) *big.Rat {
 // mayBeBase64 reports whether a value is a string that could stand for bytes even if it looks like a number, as "1250" does.
 func mayBeBase64(value []byte) bool { return value[0] == '"' && !bytes.Contains(value, []byte(".")) }
 
-// variableDecimal decodes a decimal whose type has no scale, or returns nil.
-func variableDecimal(object []byte) *big.Rat {
+// variableDecimal decodes a decimal whose type has no scale, or returns no bytes.
+func variableDecimal(object []byte) (unscaled []byte, scale int16) {
 	var d struct {
 		Scale *int16 `json:"scale"`
 		Value []byte `json:"value"`
 	}
 	if json.Unmarshal(object, &d) != nil || d.Scale == nil {
-		return nil
+		return nil, 0
 	}
-	return Decimal(d.Value, *d.Scale)
+	return d.Value, *d.Scale
 }
 
 // instant decodes a count of days or fractions of a second. A time of day or an interval begins on 1 January 1970.

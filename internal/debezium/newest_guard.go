@@ -25,8 +25,7 @@ func withGuardHeaders[K, V any](r stream.Record[*eventKey[K], *envelope[V]], fin
 	if header := finder.header(r.Key.raw, row); header != nil {
 		r.Headers = r.Headers.With(unitsHeader, header)
 	}
-	p.Partition, p.Sent = r.Origin.Partition, r.Time.UnixMilli()
-	return r.Headers.With(positionHeader, p.encode())
+	return Position{p}.AddTo(r.Headers, r.Origin.Partition, r.Time.UnixMilli())
 }
 
 // A newestGuard drops the records that a newer one of their key has overtaken. That happens when a key moves to another partition, because
