@@ -8,8 +8,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 
+	"github.com/weirstream/weir/internal/sys/version"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/bind"
 	"github.com/weirstream/weir/streamsql/internal/expr"
@@ -61,6 +63,9 @@ func parse(filename, text string, opts []Option) (*plan.Job, *settings, error) {
 		}
 	}
 	p, err := bind.File(filename, text, bind.Environment{Functions: s.functions, Inputs: slices.Sorted(maps.Keys(s.inputs))})
+	if err == nil {
+		p.UseJSONRows(os.Getenv(version.SQLJSONTables) != "", os.Getenv(version.SQLJSONViews) != "")
+	}
 	return p, s, err
 }
 

@@ -26,6 +26,7 @@ import (
 
 const (
 	weirSQL   = "sql"
+	weirAvro  = "sql-avro" // runs only on request
 	weirDSL   = "dsl"
 	flinkSQL  = "flink"
 	flinkHeap = "flink-heap"
@@ -73,7 +74,7 @@ func parseFlags() (s settings, err error) {
 	// With the generator's hot persons, q23 writes over a hundred rows per bid.
 	usual := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "q23" })
 	flag.StringVar(&s.only, "only", strings.Join(usual, ","), "queries and memory cases")
-	flag.StringVar(&s.systems, "sys", strings.Join(systems, ","), "systems")
+	flag.StringVar(&s.systems, "sys", strings.Join(systems, ","), "systems; "+weirAvro+" is sql with Avro input")
 	flag.StringVar(&s.consistency, "consistency", "eventual", "of Weir's SQL queries: eventual or serial")
 	flag.IntVar(&s.events, "n", 400_000, "measured events, at least")
 	flag.DurationVar(&s.duration, "duration", time.Minute, "give a query with state a backlog that takes Flink about this long")
@@ -90,7 +91,7 @@ func parseFlags() (s settings, err error) {
 		return s, errors.New("-n and -warmup must be at least 20000, -reps at least 1, and there are no arguments besides flags")
 	}
 	return s, errors.Join(measure.Among("query", names, measure.List(s.only)...),
-		measure.Among("system", systems, measure.List(s.systems)...))
+		measure.Among("system", append(systems, weirAvro), measure.List(s.systems)...))
 }
 
 func (b *bench) runAll() (err error) {
@@ -124,6 +125,7 @@ func (b *bench) runAll() (err error) {
 		}
 	}
 	writeTables(os.Stderr, b.results)
+	writeAvroRatios(os.Stderr, b.results)
 	return errors.Join(err, ctx.Err())
 }
 
@@ -160,6 +162,14 @@ func (b *bench) runQuery(ctx context.Context, q query, system string, input quer
 	for _, t := range q.tables() {
 		topics = append(topics, t.topic)
 	}
+	script := q.script(id)
+	var env []string
+	if system == weirAvro {
+		avro := newAvroInput(q, id)
+		defer avro.registry.Close()
+		script, env = avro.script(script), avro.environment()
+		input.warmUp, input.backlog = avro.encode(input.warmUp), avro.encode(input.backlog)
+	}
 	start := func() (*job, error) {
 		// A global table must be complete before the job starts.
 		if err := b.send(ctx, id, input.warmUp, atOnce); err != nil {
@@ -171,7 +181,7 @@ func (b *bench) runQuery(ctx context.Context, q query, system string, input quer
 		case weirDSL:
 			return b.startWeir(q.name+" "+id, id, b.memoryMiB)
 		}
-		return b.startWeir(fmt.Sprintf("SET consistency = '%s';\n%s", b.consistency, q.script(id)), id, b.memoryMiB)
+		return b.startWeir(fmt.Sprintf("SET consistency = '%s';\n%s", b.consistency, script), id, b.memoryMiB, env...)
 	}
 	res := result{Query: q.name, System: system}
 	err := b.withRun(ctx, id, topics, start, func(r *run) error { return r.measure(ctx, input.backlog, v, &res) })

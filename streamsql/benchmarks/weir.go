@@ -47,7 +47,7 @@ func runAsJob(text string) {
 	})
 }
 
-func (b *bench) startWeir(text, id string, limitMiB int) (*job, error) {
+func (b *bench) startWeir(text, id string, limitMiB int, env ...string) (*job, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -55,6 +55,7 @@ func (b *bench) startWeir(text, id string, limitMiB int) (*job, error) {
 	cmd := exec.Command(self, "-brokers", b.addr, "-state-dir", filepath.Join(b.dir, id), "-workers", "1", "-log-level", "warn",
 		"-commit-interval", b.commitInterval.String(), "-compression", "none", "-memory-limit", fmt.Sprint(limitMiB, "MiB"))
 	cmd.Env = append(measure.JobEnv(), jobVariable+"="+text)
+	cmd.Env = append(cmd.Env, env...)
 	if b.profiles != "" {
 		cmd.Env = append(cmd.Env, profileVariable+"="+filepath.Join(b.profiles, id+".pprof"))
 	}

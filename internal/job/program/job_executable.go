@@ -30,8 +30,9 @@ type Program struct {
 	Name string // target as the user specified it, for messages
 	Job  *describe.Job
 
-	tempDir string // removed by Close
-	sql     *SQL   // nil unless the binary is weir-sql
+	tempDir string   // removed by Close
+	sql     *SQL     // nil unless the binary is weir-sql
+	sqlEnv  []string // see UseJSONRows
 }
 
 // Open resolves target to a job binary and loads its description, passing args to the binary. target is a job package

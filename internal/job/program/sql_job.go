@@ -47,7 +47,7 @@ func IsSQL(target string) bool {
 
 // Environ returns the environment in which the job binary must run, with the given variables added.
 func (p *Program) Environ(more ...string) []string {
-	env := slices.Concat(os.Environ(), more)
+	env := slices.Concat(os.Environ(), p.sqlEnv, more)
 	if p.sql != nil {
 		env = append(env, version.SQLFile+"="+p.sqlPath())
 	}
@@ -55,6 +55,20 @@ func (p *Program) Environ(more ...string) []string {
 		env = append(env, describe.CheckBrokers+"=1")
 	}
 	return env
+}
+
+// UseJSONRows makes the views of a SQL job write JSON rows whatever their formats, and optionally makes its tables read them. It leaves
+// other jobs unchanged.
+func (p *Program) UseJSONRows(ctx context.Context, tables bool, args []string) (err error) {
+	if p.sql == nil {
+		return nil
+	}
+	p.sqlEnv = []string{version.SQLJSONViews + "=1"}
+	if tables {
+		p.sqlEnv = append(p.sqlEnv, version.SQLJSONTables+"=1")
+	}
+	p.Job, err = p.describe(ctx, describeTimeout, args)
+	return err
 }
 
 // sqlPath has a directory of its own, because an extracted binary may have the same name.

@@ -66,6 +66,7 @@ func (b *binder) column(r *result, def *ast.ColumnDef) error {
 		return err
 	}
 	r.names = append(r.names, def.Colname)
+	r.table.TimeUnits = append(r.table.TimeUnits, timeUnit(t, def.TypeName))
 	r.table.Columns = append(r.table.Columns, value.Column{Name: def.Colname, Type: t, Quoted: b.text[def.Location] == '"'})
 	for _, c := range def.Constraints {
 		if err := b.constraint(r, c.GetConstraint(), []string{def.Colname}); err != nil {

@@ -39,6 +39,9 @@ func (b *binder) createView(header *ast.IntoClause, query *ast.Node, materialize
 		}
 		v.Columns = append(v.Columns, value.Column{Name: name, Type: r.relation.Columns[i].Type, Quoted: true})
 	}
+	if err := checkViewFormat(v); err != nil {
+		return err
+	}
 	if v.Key, err = columnIndexes(r.names, key); err != nil {
 		return v.At.Errorf("option key: %v", err)
 	}
@@ -67,6 +70,7 @@ func (b *binder) viewOptions(v *plan.View, options []*ast.Node) (key []string, e
 	}}
 	if v.Materialized {
 		known["topic"] = topicOption(&v.Topic)
+		known["format"] = choiceOption(&v.Format, plan.JSON, plan.Avro)
 		known["key"] = func(text string) error {
 			for name := range strings.SplitSeq(text, ",") {
 				key = append(key, identifier(strings.TrimSpace(name)))

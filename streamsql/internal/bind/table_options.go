@@ -2,7 +2,6 @@ package bind
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"time"
 
@@ -21,7 +20,7 @@ func (b *binder) tableOptions(t *plan.Table, options []*ast.Node) error {
 	name := t.Owner.Name
 	isInput := slices.Contains(b.env.Inputs, name)
 	if !isInput {
-		known["format"], known["key_format"] = checkFormat, keyFormatOption(&t.KeyFormat)
+		addEncodingOptions(known, &t.Encoding)
 		known["advance_when_idle"] = boolOption(&t.AdvanceWhenIdle)
 	}
 	switch err := b.applyOptions(options, known); {
@@ -40,23 +39,9 @@ func (b *binder) tableOptions(t *plan.Table, options []*ast.Node) error {
 	case t.PrimaryKey == nil && t.History > 0:
 		return t.At.Errorf("history applies to the versions of a row; remove it, or give table %s a PRIMARY KEY", name)
 	}
-	t.History, t.KeyFormat = cmp.Or(t.History, defaultHistory), cmp.Or(t.KeyFormat, plan.TextKeys)
+	t.History = cmp.Or(t.History, defaultHistory)
+	if err := completeEncoding(t); err != nil {
+		return err
+	}
 	return b.claimTopics(t.Topic, t.Late)
-}
-
-func checkFormat(text string) error {
-	if text != "json" {
-		return errors.New("use 'json', or decode the topic in Go and pass it to streamsql.Input")
-	}
-	return nil
-}
-
-func keyFormatOption(format *plan.KeyFormat) func(string) error {
-	return func(text string) error {
-		*format = plan.KeyFormat(text)
-		if *format != plan.TextKeys && *format != plan.IntegerKeys {
-			return errors.New("use 'text', or 'integer' for the 4 or 8 bytes that Java writes")
-		}
-		return nil
-	}
 }

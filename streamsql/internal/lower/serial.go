@@ -15,6 +15,9 @@ func (j *Job) inOneTask(t *plan.Table, s changes) changes {
 	if !t.AppendOnly { // skipping a change would lose a retraction
 		s = s.OnError(stream.Fail())
 	}
+	if t.IsRekeyed() { // its repartition by key has done that
+		return s
+	}
 	name := t.Owner.Name + "-serial"
 	s = s.Repartition(name, stream.Partitions(1))
 	j.declareName(t.Info(), name, t.RowSignature())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamsql/internal/format"
 	"github.com/weirstream/weir/streamsql/internal/operator"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 	"github.com/weirstream/weir/watermark"
@@ -58,7 +59,14 @@ func (j *Job) read(t *plan.Table) changes {
 	if t.Topic == "" {
 		return j.inputs[t.Owner.Name](policyOf(t.Owner)).TryMapRecord(inputDecoder(t, reader))
 	}
-	topic := j.topicOf(t, reader.Keys.Raw)
+	if t.IsRekeyed() {
+		return j.readRekeyed(t)
+	}
+	keys := reader.Keys.Raw
+	if t.KeyFormat.UsesRegistry() {
+		keys = format.TextKeys(t)
+	}
+	topic := j.topicOf(t, keys)
 	if t.HasTimeInValue() {
 		topic = topic.Timestamps(func(c change) time.Time { return time.UnixMicro(c.New[t.TimeColumn].Micros()) })
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/streamsql/internal/format"
 	"github.com/weirstream/weir/streamsql/internal/operator"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 	"github.com/weirstream/weir/streamsql/internal/value"
@@ -30,7 +32,10 @@ func newRowSerde(shape columnShape) *rowSerde {
 	return &rowSerde{shape, decode, value.NewEncoder(shape.columns)}
 }
 
-func newTableSerde(t *plan.Table, reader *operator.TableReader) *rowSerde {
+func newTableSerde(t *plan.Table, reader *operator.TableReader) serde.Serde[change] {
+	if t.Format != plan.JSON {
+		return reader.Values.Serde(reader.Decode)
+	}
 	return &rowSerde{loadedShape(t), reader.Decode, value.NewEncoder(t.Columns)}
 }
 
@@ -46,6 +51,23 @@ func (s *rowSerde) Decode(src []byte) (change, error) { return s.decode(src) }
 type encodedSerde struct {
 	operator.JSONSerde
 	columnShape
+}
+
+// rowsSerde returns the serde for the topic of a view without a table.
+func rowsSerde(v *plan.View) serde.Serde[change] {
+	if v.Format == plan.Avro {
+		return format.AvroWriter(v, func(c change) (value.Row, error) { return c.New, nil })
+	}
+	return newRowSerde(shapeOf(v))
+}
+
+// updatesSerde returns the serde for the topic of a view with a table.
+func updatesSerde(v *plan.View) serde.Serde[operator.JSON] {
+	if v.Format == plan.Avro {
+		decoder := value.NewDecoder(v.Columns)
+		return format.AvroWriter(v, func(row operator.JSON) (value.Row, error) { return decoder.Decode([]byte(row)) })
+	}
+	return encodedSerde{columnShape: shapeOf(v)}
 }
 
 // A columnShape tells streamrun the columns of a topic.
@@ -72,7 +94,7 @@ func loadedShape(t *plan.Table) columnShape {
 	for _, column := range t.PrimaryKey {
 		s.key = append(s.key, slices.Index(loaded, column))
 	}
-	if t.KeyFormat != plan.TextKeys || slices.Contains(s.key, -1) {
+	if t.KeyFormat != plan.Text || slices.Contains(s.key, -1) {
 		s.key = nil
 	}
 	s.time = slices.Index(loaded, t.TimeColumn)

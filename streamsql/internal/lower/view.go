@@ -14,10 +14,10 @@ func (j *Job) deliver(v *plan.View) {
 	if v.HasTable() {
 		if table := j.Table(v); v.Topic != "" {
 			j.locate(v.At)
-			table.Updates().To(stream.NewTopic(v.Topic, serde.String, encodedSerde{columnShape: shapeOf(v)}))
+			table.Updates().To(stream.NewTopic(v.Topic, serde.String, updatesSerde(v)))
 		}
 	} else if v.Topic != "" {
-		j.records(v).To(stream.NewTopic(v.Topic, serde.String, newRowSerde(shapeOf(v))))
+		j.records(v).To(stream.NewTopic(v.Topic, serde.String, rowsSerde(v)))
 		if !v.HasStores { // otherwise a new sink is filled with them
 			j.declareBackfill(&v.Owner, v.Topic)
 		}

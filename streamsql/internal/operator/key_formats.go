@@ -17,9 +17,12 @@ type KeyFormat struct {
 	Text serde.Serde[string]
 }
 
-var keyFormats = map[plan.KeyFormat]KeyFormat{
-	plan.TextKeys:    {serde.String, serde.String},
-	plan.IntegerKeys: {rawIntegerKey{}, integerKey{}},
+// keyFormatOf treats the keys of a registry or an envelope as text, because their source has decoded them.
+func keyFormatOf(t *plan.Table) KeyFormat {
+	if t.KeyFormat == plan.Integer {
+		return KeyFormat{rawIntegerKey{}, integerKey{}}
+	}
+	return KeyFormat{serde.String, serde.String}
 }
 
 // integerKey reads the keys of Java's IntegerSerializer and LongSerializer as decimal text.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/streamsql/internal/expr"
+	"github.com/weirstream/weir/streamsql/internal/format"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
@@ -15,10 +16,10 @@ import (
 // its event time from there. If the table reads metadata, Complete or CompleteByKey computes the other columns.
 type TableReader struct {
 	Keys     KeyFormat
+	Values   *format.Values
 	Warnings *TableWarnings
 
 	table                   *plan.Table
-	decodeValue             func([]byte) (value.Row, error) // returns a new row with the ordinary columns
 	fromValue, fromMetadata []generatedColumn
 }
 
@@ -29,10 +30,8 @@ type generatedColumn struct {
 
 // NewTableReader compiles the columns of t.
 func NewTableReader(t *plan.Table) *TableReader {
-	r := &TableReader{Keys: keyFormats[t.KeyFormat], Warnings: newTableWarnings(t), table: t}
-	decoder := value.NewDecoder(t.Columns)
-	decoder.Observer = r.Warnings
-	r.decodeValue = decoder.Decode
+	r := &TableReader{Keys: keyFormatOf(t), Warnings: newTableWarnings(t), table: t}
+	r.Values = format.NewValues(t, r.Warnings)
 	for _, g := range t.Generated {
 		if c := (generatedColumn{g, expr.Compile(g.Expr)}); len(t.MetadataOf(g)) == 0 {
 			r.fromValue = append(r.fromValue, c)
@@ -45,11 +44,17 @@ func NewTableReader(t *plan.Table) *TableReader {
 
 // Decode returns the row of a record's value. The columns that need metadata are NULL.
 func (r *TableReader) Decode(src []byte) (Change, error) {
-	row, err := r.decodeValue(src)
-	if err == nil {
-		err = r.generate(row, r.fromValue)
+	e, err := r.DecodeEvent(src)
+	return Change{New: e.Row}, err
+}
+
+// DecodeEvent is like Decode, for a table that may have an envelope.
+func (r *TableReader) DecodeEvent(src []byte) (format.Event, error) {
+	e, err := r.Values.Decode(src)
+	if err == nil && e.Row != nil {
+		err = r.generate(e.Row, r.fromValue)
 	}
-	return Change{New: row}, err
+	return e, err
 }
 
 // generate sets some columns of a row, and checks its event time if it has that by then.
@@ -121,7 +126,7 @@ func (r *TableReader) metadata(m plan.Metadata, rec *record) (value.Value, error
 
 func (r *TableReader) key(raw string) (value.Value, error) {
 	// A stream.Record does not tell an empty key from none. But an updating table drops the latter, so its rows have the former.
-	canBeEmpty := !r.table.AppendOnly && r.table.KeyFormat == plan.TextKeys
+	canBeEmpty := !r.table.AppendOnly && r.table.KeyFormat != plan.Integer
 	if raw == "" && !canBeEmpty {
 		return value.Value{}, nil
 	}

@@ -29,15 +29,6 @@ const (
 	KafkaOffset    = "kafka_offset"
 )
 
-// KeyFormat is the encoding of a table's Kafka keys. Signatures store it.
-type KeyFormat string
-
-// The formats of keys.
-const (
-	TextKeys    KeyFormat = "text"
-	IntegerKeys KeyFormat = "integer"
-)
-
 // MetadataOf returns the metadata that a generated column reads.
 func (t *Table) MetadataOf(g Generated) (read []Metadata) {
 	for _, i := range columnsOf(g.Expr) {

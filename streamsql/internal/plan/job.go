@@ -66,8 +66,9 @@ type View struct {
 	Columns      []value.Column
 	Materialized bool
 	Topic        string
-	Key          []int // indexes of Columns; nil if there is no key, and empty if there is at most one row
-	IsRead       bool  // by another view
+	Format       Format // of the topic; empty for JSON
+	Key          []int  // indexes of Columns; nil if there is no key, and empty if there is at most one row
+	IsRead       bool   // by another view
 
 	// Set by Job.Finish, for a materialized view.
 	Output    Input

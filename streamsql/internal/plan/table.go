@@ -16,7 +16,7 @@ type Table struct {
 	PrimaryKey []int // nil if the table is append-only
 	TimeColumn int   // -1 without a watermark
 
-	KeyFormat KeyFormat
+	Encoding
 	Generated []Generated
 	Metadata  []Metadata // that the generated columns read
 
@@ -55,7 +55,7 @@ func (t *Table) arrange() {
 	t.Signature = t.origin()
 	if !t.AppendOnly {
 		t.keys = [][]int{t.PrimaryKey}
-		t.Signature = fmt.Sprintf("unbounded table (%s) from %s", strings.Join(t.columnTexts, ", "), t.Signature)
+		t.Signature = fmt.Sprintf("unbounded table (%s) from %s", strings.Join(t.columnTexts, ", "), t.Signature+t.rekeyingText())
 	}
 }
 

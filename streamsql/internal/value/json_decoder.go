@@ -26,8 +26,9 @@ type Observer interface {
 // The starts of the years 1971 and 10000.
 const minLikelyTime, endLikelyTime = 365 * Day, 2_932_897 * Day
 
-var errZeroByte = errors.New("the value starts with a zero byte, as those of a schema registry do, but the table has format = 'json'; " +
-	"for another format, decode the topic in Go and pass it to streamsql.Input")
+// ErrZeroByte reports a value that is probably in a registry's format.
+var ErrZeroByte = errors.New("the value starts with a zero byte, as those of a schema registry do, but the table has format = 'json'; " +
+	"use format = 'avro', 'protobuf' or 'json_schema'")
 
 // Decoder reads JSON objects as rows. It is safe for concurrent use.
 type Decoder struct {
@@ -61,17 +62,21 @@ func NewDecoder(columns []Column) *Decoder {
 }
 
 // Decode reads one object. Missing fields are NULL, and fields without a column are only validated. The row does not refer to json.
-func (d *Decoder) Decode(json []byte) (Row, error) {
+func (d *Decoder) Decode(json []byte) (Row, error) { return d.DecodeWith(json, nil) }
+
+// DecodeWith is like Decode, but read converts the fields, unless it is nil.
+func (d *Decoder) DecodeWith(json []byte, read FieldReader) (Row, error) {
 	// The view saves a copy of the input. Every string that outlives this call is cloned or formatted from it.
 	s := scanner{src: unsafe.String(unsafe.SliceData(json), len(json))}
 	if s.peek() != '{' {
 		if strings.HasPrefix(s.src, "\x00") {
-			return nil, errZeroByte
+			return nil, ErrZeroByte
 		}
 		return nil, errors.New("the value must be a JSON object")
 	}
 	row, likely := make(Row, len(d.columns)), 0
 	for more := s.open('}', 0); more; more = s.next('}') {
+		start := s.at
 		i, ok := d.column(&s, likely)
 		if !ok {
 			s.skip(1)
@@ -80,15 +85,21 @@ func (d *Decoder) Decode(json []byte) (Row, error) {
 		if !row[i].IsNull() {
 			return nil, fmt.Errorf("column %s matches two fields; if they differ in case, quote the column's name", d.columns[i].Name)
 		}
-		isString := s.peek() == '"'
-		v, err := s.typed(&d.columns[i].Type)
+		assumesUnit := s.peek() != '"' && read == nil
+		var v Value
+		var err error
+		if read == nil {
+			v, err = s.typed(&d.columns[i].Type)
+		} else {
+			v, err = s.fieldWith(read, i, start)
+		}
 		if s.err != nil {
 			err = s.err
 		}
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", d.columns[i].Name, err)
 		}
-		if !isString && v.isUnlikelyTime() && d.Observer != nil {
+		if assumesUnit && v.isUnlikelyTime() && d.Observer != nil {
 			d.Observer.UnlikelyTime(i, v)
 		}
 		row[i], likely = v, i+1

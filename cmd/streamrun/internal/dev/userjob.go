@@ -109,6 +109,11 @@ func runUserJob(cmd *cobra.Command, target string, args []string, o *options) (e
 		return cli.Failed(ignoreIfCanceled(ctx, err))
 	}
 	defer p.Close()
+	if len(o.brokers) == 0 { // the topics of a cluster have other readers and writers, which rely on their formats
+		if err := p.UseJSONRows(ctx, len(loads) > 0, args); err != nil {
+			return cli.Failed(ignoreIfCanceled(ctx, err))
+		}
+	}
 	s := newSession(cmd, o)
 	if err := s.checkSaves(p.Job.Topology); err != nil {
 		return cli.Failed(err)

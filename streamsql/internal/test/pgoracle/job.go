@@ -83,6 +83,10 @@ func (j Job) fold(records []stream.Record[[]byte, []byte]) ([]string, error) {
 	var rows []string
 	latest := map[string]string{}
 	for _, r := range records {
+		var err error
+		if r.Value, err = asJSON(r.Value); err != nil {
+			return nil, err
+		}
 		appended := j.AppendOnly || r.Key == nil
 		switch {
 		case appended && r.Value == nil:

@@ -23,13 +23,15 @@ type layout struct {
 	updates   []string          // the assignments for PostgreSQL
 	extra     string            // the definition of a column that only generated ones read
 	options   string
-	keyBytes  int // of an integer key
-	moves     []func(r *pgoracle.Record, fields map[string]json.RawMessage)
+	encoding
+	keyBytes int // of an integer key
+	moves    []func(r *pgoracle.Record, fields map[string]json.RawMessage)
 }
 
 func (g *generator) layout(t *table) *layout {
 	l := &layout{generated: map[string]string{}}
-	if !g.sometimes("generated columns", 2) {
+	l.chooseEncoding(g, t)
+	if l.format == "text" || !g.sometimes("generated columns", 2) {
 		return l
 	}
 	if t.keyed {
@@ -69,7 +71,9 @@ func (l *layout) move(name, expression string, put func(r *pgoracle.Record, fiel
 
 func (l *layout) keyColumn(g *generator, t *table) {
 	expression := "(kafka_key()::jsonb->>1)::int"
-	if g.key(t.name) == "id" {
+	if l.hasRecordKey() {
+		expression = "(kafka_key()::jsonb->>'id')::int"
+	} else if g.key(t.name) == "id" {
 		expression = "kafka_key()::int"
 		l.keyBytes = map[string]int{"int": 4, "long": 8}[g.choose("key format", "text", "int", "long")]
 	}
@@ -90,7 +94,7 @@ func (l *layout) timeColumn(g *generator) {
 		})
 		return
 	}
-	l.extra = ", meta jsonb"
+	l.extra += ", meta jsonb"
 	l.move("ts", "(meta->>'dt')::"+types[g.eventTime].name, func(_ *pgoracle.Record, fields map[string]json.RawMessage, text string) {
 		fields["meta"] = json.RawMessage(marshal(map[string]string{"dt": text}))
 	})
@@ -139,16 +143,14 @@ func (l *layout) load(name string, rows []string) string {
 
 // encode rearranges a record that has a plain row and a text key.
 func (l *layout) encode(r *pgoracle.Record) {
+	defer l.serialize(r)
 	if l.keyBytes > 0 {
 		r.Key = string(binary.BigEndian.AppendUint64(nil, must(strconv.ParseUint(r.Key, 10, 64)))[8-l.keyBytes:])
 	}
 	if r.Value == "" || len(l.moves) == 0 {
 		return
 	}
-	var fields map[string]json.RawMessage
-	if err := json.Unmarshal([]byte(r.Value), &fields); err != nil {
-		panic(err)
-	}
+	fields := unmarshal[object](r.Value)
 	for _, move := range l.moves {
 		move(r, fields)
 	}

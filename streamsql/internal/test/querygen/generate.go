@@ -204,6 +204,7 @@ func (g *generator) observe(r relation) {
 	if hasOwnTasks(r.sql) && g.sometimes("partitions option", 5) {
 		options += fmt.Sprint(", partitions = ", 1+g.IntN(4))
 	}
+	options += g.viewFormat(r)
 	sql := "CREATE " + dialects("MATERIALIZED VIEW result WITH ("+options+")", "VIEW result")
 	sql += " AS " + g.statement(r) + ";"
 	for _, v := range slices.Backward(g.views) {

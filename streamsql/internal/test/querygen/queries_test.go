@@ -22,6 +22,7 @@ import (
 
 func TestMain(m *testing.M) {
 	tier.IntegrationPackage()
+	defer pgoracle.Registry().Close()
 	m.Run()
 }
 

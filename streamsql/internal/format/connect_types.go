@@ -1,0 +1,89 @@
+package format
+
+import (
+	"encoding/json"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/internal/debezium"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+const day = 24 * time.Hour
+
+// applySchema rewrites decimals as numbers and times as strings, by the schema within a JSON event. registry.AsJSON does that for the
+// other formats.
+func applySchema(t debezium.Type, text string) (string, error) {
+	if element, isArray := t.Element(); isArray && text[0] == '[' {
+		return applyToElements(element, text)
+	}
+	if numeral, ok := t.Decimal([]byte(text)); ok {
+		return numeral, nil
+	}
+	unit, fromEpoch := t.TimeUnit()
+	if unit == 0 || text == "null" {
+		return text, nil
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		return "", err
+	}
+	if !fromEpoch {
+		micros, err := inMicros(value.Interval, n, unit)
+		return strconv.Quote(value.NewInterval(0, 0, micros).String()), err
+	}
+	kind := value.Timestamp
+	if unit == day {
+		kind = value.Date
+	}
+	v, err := instant(kind, n, unit)
+	quoted, _ := v.MarshalJSON()
+	return string(quoted), err
+}
+
+func applyToElements(t debezium.Type, array string) (_ string, err error) {
+	var elements []json.RawMessage
+	if err := json.Unmarshal([]byte(array), &elements); err != nil {
+		return "", err
+	}
+	texts := make([]string, len(elements))
+	for i, element := range elements {
+		if texts[i], err = applySchema(t, string(element)); err != nil {
+			return "", err
+		}
+	}
+	return "[" + strings.Join(texts, ",") + "]", nil
+}
+
+// The counts with which Debezium writes PostgreSQL's infinities. For timestamps, it also uses those beyond.
+const (
+	infiniteDate, minusInfiniteDate           = 2146033979, -2147472691
+	infiniteTimestamp, minusInfiniteTimestamp = 9223372036825200000, -9223372036832400000
+)
+
+// instant converts a count of units since 1970.
+func instant(kind value.Kind, n int64, unit time.Duration) (value.Value, error) {
+	switch {
+	case n >= infiniteTimestamp, unit == day && n == infiniteDate:
+		return value.NewTimestamp(kind, value.PlusInfinity), nil
+	case n <= minusInfiniteTimestamp, unit == day && n == minusInfiniteDate:
+		return value.NewTimestamp(kind, value.MinusInfinity), nil
+	}
+	micros, err := inMicros(kind, n, unit)
+	if err != nil {
+		return value.Value{}, err
+	}
+	return value.CheckedTimestamp(kind, micros)
+}
+
+func inMicros(kind value.Kind, n int64, unit time.Duration) (int64, error) {
+	if unit == time.Nanosecond {
+		return time.Duration(n).Round(time.Microsecond).Microseconds(), nil
+	}
+	micros, ok := value.Mul64(n, unit.Microseconds())
+	if !ok {
+		return 0, value.OutOfRange(kind)
+	}
+	return micros, nil
+}

@@ -1,0 +1,83 @@
+package format
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/debezium"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+// An Event is the decoded value of a record.
+type Event struct {
+	Row      value.Row         // nil if the event deletes it
+	Position debezium.Position // zero without an envelope
+}
+
+// DeepCopy tells the engine that an Event needs no copying.
+func (e Event) DeepCopy() Event { return e }
+
+// Values decodes the values of a table's records. It is safe for concurrent use.
+type Values struct {
+	table   *plan.Table
+	subject *subject[json.RawMessage] // nil without a registry
+	rows    *value.Decoder
+	events  debezium.Parser
+}
+
+// NewValues returns the decoder of a table.
+func NewValues(t *plan.Table, observer value.Observer) *Values {
+	v := &Values{table: t, subject: jsonSubject(t.Format), rows: value.NewDecoder(t.Columns)}
+	v.rows.Observer = observer
+	return v
+}
+
+// Serde returns the serde for a function that calls Decode.
+func (v *Values) Serde[T any](decode func([]byte) (T, error)) serde.Serde[T] {
+	return newSourceSerde(strings.TrimPrefix(v.table.Envelope+"-"+string(v.table.Format), "-"), v.subject, decode)
+}
+
+// Decode returns a new row with the ordinary columns.
+func (v *Values) Decode(src []byte) (e Event, err error) {
+	if v.subject != nil {
+		if src, err = v.subject.decode(src); err != nil {
+			return e, err
+		}
+	}
+	switch {
+	case v.table.Envelope != "":
+		return v.changeEvent(src)
+	case v.table.Format == plan.Text:
+		e.Row, err = textRow(v.table.Columns, string(src))
+	default:
+		e.Row, err = v.rows.Decode(src)
+	}
+	return e, err
+}
+
+func textRow(columns []value.Column, text string) (_ value.Row, err error) {
+	row := make(value.Row, len(columns))
+	i := slices.IndexFunc(columns, func(c value.Column) bool { return !c.Generated })
+	if row[i], err = value.Parse(columns[i].Type, text); err != nil {
+		return nil, fmt.Errorf("column %s: %w", columns[i].Name, err)
+	}
+	return row, nil
+}
+
+func (v *Values) changeEvent(src []byte) (Event, error) {
+	if len(src) > 0 && src[0] == 0 {
+		return Event{}, value.ErrZeroByte
+	}
+	after, position, err := v.events.Event(src)
+	if err != nil || after.JSON == nil {
+		return Event{Position: position}, err
+	}
+	row, err := v.rows.DecodeWith(after.JSON, func(column int, name, text string) (value.Value, error) {
+		return newEventColumn(v.table, column, v.table.Format, after.Type.Field(name)).read(text)
+	})
+	return Event{row, position}, err
+}
