@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/weirstream/weir/internal/data/avrohooks"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -21,7 +22,7 @@ import (
 //
 // The result may be nested 1,000 levels deep. Its size is limited to 1 MiB plus 1,000 times that of the payload, and to 64 MiB.
 func AsJSON(r *Registry, schemaType sr.SchemaType) serde.Serde[json.RawMessage] {
-	f := asJSONFormat{schemaType}
+	f := asJSONFormat{schemaType: schemaType}
 	return &asJSON{schemaType: schemaType, reader: newSerde(r, settingsOf(nil), func(resolvedSchema) format[json.RawMessage] { return f })}
 }
 
@@ -65,7 +66,10 @@ var converterBuilders = map[sr.SchemaType]func(w resolvedSchema) (converter, err
 }
 
 // asJSONFormat is a format without a schema of its own.
-type asJSONFormat struct{ schemaType sr.SchemaType }
+type asJSONFormat struct {
+	schemaType sr.SchemaType
+	learn      func(prefix string, fields []avrohooks.Field) // optional
+}
 
 func (asJSONFormat) own() (resolvedSchema, string, error) { return resolvedSchema{}, "", nil }
 func (asJSONFormat) mismatch(bool) error                  { return nil }
@@ -88,6 +92,9 @@ func (f asJSONFormat) reader(w resolvedSchema, _ typeCheck) (_ decoder[json.RawM
 	convert, err := converterBuilders[w.Type](w)
 	if err != nil {
 		return nil, err
+	}
+	if f.learn != nil {
+		f.learn(w.id.prefix(), avroFields(w))
 	}
 	return convert.decode, nil
 }

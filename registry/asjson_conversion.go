@@ -33,23 +33,29 @@ type conversion struct {
 
 var conversions = sync.Pool{New: func() any { return new(conversion) }}
 
-func (convert converter) decode(src []byte) (text json.RawMessage, err error) {
+func (convert converter) decode(src []byte) (json.RawMessage, error) {
+	text, rest, err := convert.decodeFirst(src)
+	if err == nil && len(rest) > 0 {
+		return nil, fmt.Errorf("%d unexpected bytes after the value", len(rest))
+	}
+	return text, err
+}
+
+// decodeFirst converts the value at the start of src.
+func (convert converter) decodeFirst(src []byte) (text, rest []byte, err error) {
 	c := conversions.Get().(*conversion)
 	c.in = src
 	c.limit = int(min(baseConvertedBytes+maxExpansion*int64(len(src)), maxConvertedBytes))
 	convert(c)
-	if len(c.in) > 0 {
-		c.failf("%d unexpected bytes after the value", len(c.in))
-	}
 	if c.ok() {
 		text = bytes.Clone(c.out)
 	}
-	err = c.err
+	rest, err = c.in, c.err
 	if cap(c.out) <= baseConvertedBytes {
 		*c = conversion{out: c.out[:0]}
 		conversions.Put(c)
 	}
-	return text, err
+	return text, rest, err
 }
 
 func (c *conversion) failf(format string, args ...any) {

@@ -28,6 +28,14 @@ func (id schemaID) String() string {
 	return strconv.Itoa(id.number)
 }
 
+// prefix returns the bytes that precede the payloads of the schema.
+func (id schemaID) prefix() string {
+	if id.isGUID {
+		return string(append([]byte{guidMagic}, id.guid[:]...))
+	}
+	return string(binary.BigEndian.AppendUint32([]byte{idMagic}, uint32(id.number)))
+}
+
 // cutSchemaID splits a key or value into its schema ID and the remaining bytes.
 func cutSchemaID(src []byte) (id schemaID, rest []byte, err error) {
 	switch {

@@ -112,7 +112,7 @@ func TestFileAsWindowsSavesIt(t *testing.T) {
 
 // The SQL blocks of a page form one job.
 func TestManualCompiles(t *testing.T) {
-	for _, page := range []string{"guides/sql.md", "reference/sql.md"} {
+	for _, page := range []string{"guides/sql.md", "reference/sql.md", "reference/sql-formats.md"} {
 		data, err := os.ReadFile("../docs/" + page)
 		require.NoError(t, err)
 		var sql strings.Builder

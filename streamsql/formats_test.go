@@ -104,6 +104,7 @@ func inMode(t *testing.T, consistency, sql string) *stream.Topology {
 func TestOutageOfTheRegistryIsWaitedOut(t *testing.T) {
 	r := newRegistry(t)
 	key, row := avroOf(t, r, "t-key", `"long"`), avroOf(t, r, "t-value", record("V", "n", `"int"`))
+	avroOf(t, r, "t-value", record("V", "n", `"long"`)) // the latest schema is known from the start
 	var failed sync.Map
 	r.Intercept(func(w http.ResponseWriter, request *http.Request) bool {
 		if _, again := failed.LoadOrStore(request.URL.String(), true); again || !strings.HasPrefix(request.URL.Path, "/schemas/ids/") {

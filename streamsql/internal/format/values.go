@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/avrohooks"
 	"github.com/weirstream/weir/internal/debezium"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/streamsql/internal/plan"
@@ -27,12 +28,17 @@ type Values struct {
 	subject *subject[json.RawMessage] // nil without a registry
 	rows    *value.Decoder
 	events  debezium.Parser
+
+	shortcuts avroShortcuts
 }
 
 // NewValues returns the decoder of a table.
 func NewValues(t *plan.Table, observer value.Observer) *Values {
 	v := &Values{table: t, subject: jsonSubject(t.Format), rows: value.NewDecoder(t.Columns)}
 	v.rows.Observer = observer
+	if t.Format == plan.Avro && t.Envelope == "" {
+		v.shortcuts.follow(v.subject.serde.(avrohooks.Source), v.rows)
+	}
 	return v
 }
 
@@ -44,6 +50,9 @@ func (v *Values) Serde[T any](decode func([]byte) (T, error)) serde.Serde[T] {
 // Decode returns a new row with the ordinary columns.
 func (v *Values) Decode(src []byte) (e Event, err error) {
 	if v.subject != nil {
+		if row := v.shortcuts.decode(src); row != nil {
+			return Event{Row: row}, nil
+		}
 		if src, err = v.subject.decode(src); err != nil {
 			return e, err
 		}

@@ -34,6 +34,7 @@ var layers = map[string][]string{
 
 // sharedInternals lists packages of internal/ with the top-level packages that may import them, although the rest is closed to those.
 var sharedInternals = map[string][]string{
+	"internal/data/avrohooks":  {"registry", "streamsql"},
 	"internal/data/callhooks":  {"event", "streamsql"},
 	"internal/data/fields":     {"serde", "registry", "event"},
 	"internal/data/lenprefix":  {"serde"},
