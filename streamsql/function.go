@@ -5,13 +5,16 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/streamsql/internal/expr"
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
-// Func makes the Go function f available as a scalar SQL function with a lower-case name.
+// Func makes the Go function f available as a scalar SQL function with a lower-case name. The names of basic functions, such as lower
+// and sum, are reserved. Any other built-in function with that name is hidden, so a new one never changes what a program computes.
 //
 // Its parameters and its result are bool, int32, int64, float64, string, json.Number (numeric) or time.Time (timestamptz), or pointers
 // to those. A nil pointer is NULL. If any other argument is NULL, so is the result, and f is not called. f may also return an error, which
@@ -21,7 +24,7 @@ import (
 // give it another name, so that a deployment asks for a backfill of the views that store them.
 func Func(name string, f any) Option {
 	return func(to *settings) (err error) {
-		if !functionName.MatchString(name) || expr.IsBuiltin(name) || expr.IsAggregate(name) || to.functions[name] != nil {
+		if !functionName.MatchString(name) || slices.Contains(reservedNames, name) || to.functions[name] != nil {
 			return fmt.Errorf("function name %q is invalid or taken; choose another, of lower-case letters, digits and underscores", name)
 		}
 		to.functions[name], err = newFunction(name, reflect.ValueOf(f))
@@ -30,6 +33,12 @@ func Func(name string, f any) Option {
 }
 
 var functionName = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
+
+// reservedNames must never grow, because a released program may have registered any other name.
+var reservedNames = strings.Fields(`abs and avg btrim case ceil ceiling char_length character_length coalesce concat concat_ws count
+	date_bin date_part date_trunc div extract floor greatest in initcap least left length like_escape lower lpad ltrim make_date max md5 min
+	mod not nullif octet_length or position repeat replace reverse right round rpad rtrim sign split_part sqrt starts_with strpos substr
+	substring sum timezone to_char to_timestamp trunc upper`)
 
 var goKinds = map[reflect.Type]value.Kind{
 	reflect.TypeFor[bool](): value.Bool, reflect.TypeFor[int32](): value.Int, reflect.TypeFor[int64](): value.BigInt,

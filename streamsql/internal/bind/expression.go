@@ -33,7 +33,7 @@ func (s *scope) condition(c clause, n *ast.Node) (*expr.Expr, error) {
 }
 
 func (s *scope) bind(n *ast.Node) (e *expr.Expr, err error) {
-	if s.grouped == nil || len(find(n.ProtoReflect(), followsGrouping)) > 0 {
+	if s.grouped == nil || len(find(n.ProtoReflect(), s.followsGrouping)) > 0 {
 		e, err = s.bindNode(n)
 	} else if e, err = s.grouped.input.bind(n); err == nil {
 		e, err = s.grouped.translate(e)
@@ -203,21 +203,27 @@ func (s *scope) cases(n *ast.CaseExpr) (_ *expr.Expr, err error) {
 
 // isPlain reports whether a call has nothing but arguments.
 func isPlain(n *ast.FuncCall) bool {
-	return n.Over == nil && n.AggFilter == nil && !n.AggStar && !n.AggDistinct
+	return n.Over == nil && n.AggFilter == nil && !n.AggStar && !n.AggDistinct && len(n.AggOrder) == 0
 }
 
 func (s *scope) function(n *ast.FuncCall) (*expr.Expr, error) {
 	switch name := builtinName(n.Funcname); {
+	case len(n.AggOrder) > 0 && !expr.IsOrdered(name):
+		return nil, fmt.Errorf("%s cannot have ORDER BY; use string_agg or jsonb_agg, or DISTINCT ON for the first row of each group", name)
+	case n.Over != nil && expr.IsOrdered(name):
+		return nil, fmt.Errorf("%s is not supported with OVER; use it with GROUP BY, as over tumble or hop", name)
 	case n.Over != nil:
 		return s.ranking(n)
-	case expr.IsAggregate(name) && s.grouped != nil:
+	case s.namesAggregate(name) && s.grouped != nil:
 		return s.reference(s.grouped.calls[n]), nil
-	case expr.IsAggregate(name):
+	case s.namesAggregate(name):
 		return nil, fmt.Errorf("%s cannot contain an aggregate; use HAVING, or compute %s in a subquery in FROM", s.clause.name, name)
 	case !isPlain(n):
-		return nil, fmt.Errorf("%s is not an aggregate; use *, DISTINCT and FILTER with count, sum, avg, min or max", name)
+		return nil, fmt.Errorf("%s is not an aggregate; use *, DISTINCT and FILTER with one, such as count", name)
 	case metadataKinds[name] != value.Unknown && s.env.Functions[name] == nil:
 		return s.metadata(name, n.Args)
+	case expr.IsSetFunction(name) && s.env.Functions[name] == nil:
+		return nil, misplacedSetFunction(name)
 	case windowFunctions[name] != "":
 		return nil, fmt.Errorf("%s belongs in FROM; write FROM %s, and GROUP BY window_start", name, windowFunctions[name])
 	default:

@@ -15,7 +15,7 @@ import (
 func (s *scope) from(items []*ast.Node) (err error) {
 	all := items[0]
 	for _, item := range items[1:] {
-		all = &ast.Node{Node: &ast.Node_JoinExpr{JoinExpr: &ast.JoinExpr{Jointype: ast.JoinType_JOIN_INNER, Larg: all, Rarg: item}}}
+		all = afterComma(all, item)
 	}
 	s.source, err = s.fromItem(all)
 	return err
@@ -36,9 +36,16 @@ func (s *scope) fromItem(node *ast.Node) (item source, err error) {
 		alias = n.RangeSubselect.Alias
 		r, err = s.subquery(n.RangeSubselect.Subquery)
 	default:
-		f := node.GetRangeFunction()
+		f, call := node.GetRangeFunction(), calledInFrom(node)
 		alias = f.Alias
-		r, name, err = s.windows(f.Functions[0].GetList().Items[0].GetFuncCall())
+		switch function := builtinName(call.GetFuncname()); {
+		case expr.IsSetFunction(function):
+			err = misplacedSetFunction(function)
+		case windowFunctions[function] != "" && (f.Lateral || f.Ordinality):
+			err = fmt.Errorf("%s reads a whole table; remove LATERAL and WITH ORDINALITY", function)
+		default:
+			r, name, err = s.windows(call)
+		}
 	}
 	if err == nil {
 		item, err = aliased(r, name, alias)
@@ -52,14 +59,15 @@ var joinKinds = map[ast.JoinType]plan.JoinKind{
 }
 
 func (s *scope) join(n *ast.JoinExpr) (source, error) {
+	if isSetFunction(n.Rarg) {
+		return s.unnest(n)
+	}
 	sides, err := tryEach([]*ast.Node{n.Larg, n.Rarg}, s.fromItem)
 	if err != nil {
 		return source{}, err
 	}
-	for _, c := range sides[1].columns {
-		if c.table != "" && slices.ContainsFunc(sides[0].columns, func(other column) bool { return other.table == c.table }) {
-			return source{}, fmt.Errorf("%s appears twice in FROM; give one an alias", c.table)
-		}
+	if err := checkTablesDiffer(sides[0].columns, sides[1].columns); err != nil {
+		return source{}, err
 	}
 	first, second := &sides[0], &sides[1]
 	if n.Jointype == ast.JoinType_JOIN_RIGHT {
@@ -85,6 +93,15 @@ func (s *scope) join(n *ast.JoinExpr) (source, error) {
 		j.On(on)
 	}
 	return joined, err
+}
+
+func checkTablesDiffer(left, right []column) error {
+	for _, c := range right {
+		if c.table != "" && slices.ContainsFunc(left, func(other column) bool { return other.table == c.table }) {
+			return fmt.Errorf("%s appears twice in FROM; give one an alias", c.table)
+		}
+	}
+	return nil
 }
 
 // using joins by equal column names, and puts one column for each pair first.
@@ -119,7 +136,7 @@ func (s *scope) using(j *plan.Join, joined source, sides []source, names []strin
 func (s *scope) systemTime(j *plan.Join, n *ast.JoinExpr, left source) (err error) {
 	table := n.Rarg.GetRangeVar()
 	name, ok := s.asOf[table.GetLocation()]
-	if !ok || table == nil || n.Jointype != ast.JoinType_JOIN_INNER && n.Jointype != ast.JoinType_JOIN_LEFT {
+	if !ok || table == nil || !isInnerOrLeft(n) {
 		return nil
 	}
 	delete(s.asOf, table.Location)

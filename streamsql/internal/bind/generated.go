@@ -31,7 +31,7 @@ func (b *binder) generatedColumns(t *plan.Table, definitions []*ast.ColumnDef) e
 			if c.Contype != ast.ConstrType_CONSTR_GENERATED {
 				continue
 			}
-			if found := find(c.RawExpr.ProtoReflect(), followsGrouping); len(found) > 0 {
+			if found := find(c.RawExpr.ProtoReflect(), b.followsGrouping); len(found) > 0 {
 				return b.fail(found[0], "a generated column sees only its own record; move aggregates, OVER and subqueries into a view")
 			}
 			e, err := s.bind(c.RawExpr)

@@ -17,21 +17,26 @@ type grouping struct {
 	calls map[*ast.FuncCall]int // the column of each aggregate call
 }
 
-func isAggregate(n *ast.Node) bool {
+// namesAggregate reports whether a name is that of an aggregate function which no function of the program hides.
+func (b *binder) namesAggregate(name string) bool {
+	return expr.IsAggregate(name) && b.env.Functions[name] == nil
+}
+
+func (b *binder) isAggregate(n *ast.Node) bool {
 	call := n.GetFuncCall()
-	return call != nil && call.Over == nil && expr.IsAggregate(builtinName(call.Funcname))
+	return call != nil && call.Over == nil && b.namesAggregate(builtinName(call.Funcname))
 }
 
 // followsGrouping reports whether an expression cannot be computed from one input row.
-func followsGrouping(n *ast.Node) bool {
-	return isAggregate(n) || isSubquery(n) || n.GetFuncCall().GetOver() != nil
+func (b *binder) followsGrouping(n *ast.Node) bool {
+	return b.isAggregate(n) || isSubquery(n) || n.GetFuncCall().GetOver() != nil
 }
 
 // groupBy replaces the relation of s by its aggregate, if the query has one.
 func (s *scope) groupBy(q *ast.SelectStmt, targets []target) error {
 	var nodes []*ast.Node
 	for _, n := range slices.Concat(q.TargetList, q.SortClause, q.DistinctClause, []*ast.Node{q.HavingClause}) {
-		nodes = append(nodes, find(n.ProtoReflect(), isAggregate)...)
+		nodes = append(nodes, find(n.ProtoReflect(), s.isAggregate)...)
 	}
 	if len(nodes)+len(q.GroupClause) == 0 && q.HavingClause == nil {
 		return nil
@@ -91,6 +96,8 @@ func (s *scope) aggregateCall(n *ast.FuncCall) (call plan.Call, err error) {
 	switch {
 	case n.AggStar && name == "count":
 		call.Arg = trueConstant
+	case expr.IsOrdered(name):
+		call.Arg, err = s.orderedArgument(name, n)
 	case len(n.Args) != 1:
 		return call, fmt.Errorf("%s takes one argument; pass a column or an expression", name)
 	default:
@@ -110,7 +117,7 @@ func (s *scope) aggregateCall(n *ast.FuncCall) (call plan.Call, err error) {
 	if err != nil {
 		return call, err
 	}
-	call.Distinct = n.AggDistinct && name != "min" && name != "max"
+	call.Distinct = n.AggDistinct && !slices.Contains([]string{"min", "max", "bool_and", "bool_or"}, name)
 	call.Aggregate, err = expr.NewAggregate(name, call.Arg.Type)
 	return call, err
 }

@@ -37,6 +37,7 @@ type column struct {
 	table, name string
 	index       int  // in the relation
 	merged      bool // USING has replaced it, so it needs its table's name
+	isWhole     bool // the only column of a function, for which the table's name can stand
 }
 
 // A clause says what an expression may contain.
@@ -83,7 +84,7 @@ func (s source) matching(name []string) []column {
 }
 
 func (s *scope) resolve(name []string) (*expr.Expr, error) {
-	found, text := s.matching(name), strings.Join(name, ".")
+	found, text := s.meanings(name), strings.Join(name, ".")
 	switch {
 	case name[len(name)-1] == "":
 		return nil, fmt.Errorf("%s* is not a value; list the columns", text)
@@ -97,7 +98,7 @@ func (s *scope) resolve(name []string) (*expr.Expr, error) {
 		return nil, fmt.Errorf("column %s cannot be used here; use a constant", text)
 	}
 	for outer := s.outer; outer != nil; outer = outer.outer {
-		if len(outer.matching(name)) > 0 {
+		if len(outer.meanings(name)) > 0 {
 			return nil, fmt.Errorf("%s belongs to an outer query, and correlated subqueries are not supported; "+
 				"group the subquery by the compared columns, and join it", text)
 		}

@@ -31,7 +31,7 @@ var understood = map[protoreflect.Name]string{
 	"WindowDef":       "partition_clause order_clause frame_options",
 	"RangeVar":        "relname inh relpersistence alias",
 	"RangeSubselect":  "subquery alias",
-	"RangeFunction":   "functions alias",
+	"RangeFunction":   "functions alias lateral ordinality",
 	"JoinExpr":        "jointype larg rarg using_clause quals",
 	"Alias":           "aliasname colnames",
 	"ColumnRef":       "fields",
@@ -47,7 +47,7 @@ var understood = map[protoreflect.Name]string{
 	"CaseWhen":        "expr result",
 	"CoalesceExpr":    "args",
 	"MinMaxExpr":      "op args",
-	"FuncCall":        "funcname args agg_filter over agg_star agg_distinct funcformat",
+	"FuncCall":        "funcname args agg_order agg_filter over agg_star agg_distinct funcformat",
 	"SubLink":         "sub_link_type testexpr oper_name subselect",
 	"TypeCast":        "arg type_name",
 	"TypeName":        "names typmods typemod",
@@ -62,7 +62,7 @@ const (
 	noArrays      = "arrays are not supported; use jsonb with -> and ->>, or IN with a list"
 	noCollations  = "COLLATE is not supported; text has the C collation, so compare lower(x) to ignore case"
 	noConditional = "a file describes the whole job; remove IF NOT EXISTS or OR REPLACE"
-	noLateral     = "LATERAL is not supported; join a subquery that groups or ranks by the join columns"
+	noLateral     = "LATERAL subqueries are not supported; join a subquery that groups or ranks by the join columns"
 	noWindowNames = "named windows are not supported; write the definition in OVER (...)"
 	noFrames      = "window frames are not supported; aggregate over tumble or hop"
 	noStatement   = "this statement is not supported; a job consists of SET, CREATE TABLE, CREATE [MATERIALIZED] VIEW and CALL"
@@ -78,7 +78,6 @@ var rejections = map[string]string{
 	"CreateTableAsStmt.if_not_exists": noConditional,
 	"ViewStmt.replace":                noConditional,
 	"RangeSubselect.lateral":          noLateral,
-	"RangeFunction.lateral":           noLateral,
 	"SelectStmt.window_clause":        noWindowNames,
 	"WindowDef.name":                  noWindowNames,
 	"WindowDef.start_offset":          noFrames,
@@ -93,7 +92,7 @@ var rejections = map[string]string{
 	"JoinExpr.is_natural":             "NATURAL JOIN is not supported; list the columns with USING",
 	"JoinExpr.alias":                  "a join cannot have an alias; use a subquery",
 	"RangeVar.schemaname":             "schemas are not supported; use the name alone",
-	"FuncCall.agg_order":              "ordered aggregates are not supported; for the first row of each group, use DISTINCT ON",
+	"FuncCall.agg_within_group":       "WITHIN GROUP is not supported; for the first row of each group, use DISTINCT ON",
 }
 
 // checkSubset rejects the first node or field below m that is not understood. at is the nearest known offset.

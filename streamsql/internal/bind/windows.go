@@ -27,7 +27,8 @@ func (s *scope) windows(call *ast.FuncCall) (*result, string, error) {
 	usage := windowFunctions[builtinName(call.GetFuncname())]
 	switch {
 	case usage == "" || !isPlain(call):
-		return nil, "", errors.New("this function is not supported in FROM; use a table, a subquery, tumble, hop or session")
+		return nil, "", errors.New("this function is not supported in FROM; use a table, a subquery, tumble, hop, session, " +
+			"jsonb_array_elements, jsonb_each or string_to_table")
 	case len(call.Args) < 3 || len(call.Args[0].GetColumnRef().GetFields()) != 1:
 		return nil, "", fmt.Errorf("write %s, with the name of a table, view or WITH query", usage)
 	}

@@ -17,25 +17,36 @@ type Aggregate struct {
 	Add, Remove func(state []value.Value, v value.Value) // Remove is nil for min and max, whose state is the result
 	Merge       func(into, other []value.Value)
 	Result      func(state []value.Value) (value.Value, error)
+	Ordered     bool // it receives Items, and its state can need a Refill after Remove
 }
 
 // IsAggregate reports whether NewAggregate knows the name.
 func IsAggregate(name string) bool {
-	return name == "count" || name == "sum" || name == "avg" || name == "min" || name == "max"
+	switch name {
+	case "count", "sum", "avg", "min", "max", "bool_and", "bool_or":
+		return true
+	}
+	return IsOrdered(name) || dispersions[name] != nil
 }
 
-// NewAggregate returns count, sum, avg, min or max.
+// NewAggregate returns an aggregate function for the type of its argument.
 func NewAggregate(name string, arg value.Type) (*Aggregate, error) {
 	var a *Aggregate
 	switch kind, average := arg.Kind, name == "avg"; {
 	case !IsAggregate(name):
-		return nil, fmt.Errorf("aggregate function %s is not supported; use count, sum, avg, min or max", name)
+		return nil, fmt.Errorf("aggregate function %s is not supported; see docs/reference/sql-functions.md", name)
 	case name == "count":
 		a = invertible(value.BigInt, 1, func(state []value.Value, _ value.Value, sign int64) { increase(&state[0], sign) })
 		a.Merge = func(into, other []value.Value) { increase(&into[0], other[0].Int()) }
 		a.Result = func(state []value.Value) (value.Value, error) { return value.NewBigInt(state[0].Int()), nil }
 	case name == "min" || name == "max":
 		a = extremeAggregate(kind, name == "max")
+	case name == "bool_and" || name == "bool_or":
+		a = booleanAggregate(kind, name == "bool_or")
+	case IsOrdered(name):
+		a = orderedAggregate(name)
+	case dispersions[name] != nil:
+		a = dispersions[name].aggregate(kind)
 	case isInteger(kind):
 		a = integerSum(kind, average)
 	case kind == value.Numeric:
@@ -73,6 +84,27 @@ func extremeAggregate(kind value.Kind, greatest bool) *Aggregate {
 		Merge:  func(into, other []value.Value) { add(into, other[0]) },
 		Result: func(state []value.Value) (value.Value, error) { return state[0], nil },
 	}
+}
+
+// booleanAggregate has the state: count of false, count of true. One decisive value makes that the result.
+func booleanAggregate(kind value.Kind, decisive bool) *Aggregate {
+	if kind != value.Bool {
+		return nil
+	}
+	a := invertible(kind, 2, func(state []value.Value, v value.Value, sign int64) { increase(&state[v.Int()], sign) })
+	a.Merge = func(into, other []value.Value) {
+		increase(&into[0], other[0].Int())
+		increase(&into[1], other[1].Int())
+	}
+	a.Result = func(state []value.Value) (value.Value, error) {
+		for _, v := range [...]value.Value{value.NewBool(decisive), value.NewBool(!decisive)} {
+			if !state[v.Int()].IsNull() {
+				return v, nil
+			}
+		}
+		return null, nil
+	}
+	return a
 }
 
 func invertible(result value.Kind, width int, update func(state []value.Value, v value.Value, sign int64)) *Aggregate {

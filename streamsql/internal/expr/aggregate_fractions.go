@@ -76,15 +76,18 @@ func numericSum(average bool) *Aggregate {
 		forgetUnusedScale(into)
 	}
 	a.Result = fractionResult(a.Type, func(state []value.Value) (value.Value, error) {
-		var largest int64
-		eachScale(state, func(scale, _ int64) { largest = max(largest, scale) })
-		sum, err := value.CheckNumeric(value.Round(orZero(state[exactSum]), int(largest), value.HalfUp))
+		sum, err := value.CheckNumeric(value.Round(orZero(state[exactSum]), largestScale(state), value.HalfUp))
 		if err != nil || !average {
 			return sum, err
 		}
 		return value.DivNumeric(sum, orZero(state[finiteCount]))
 	})
 	return a
+}
+
+func largestScale(state []value.Value) (largest int) {
+	eachScale(state, func(scale, _ int64) { largest = max(largest, int(scale)) })
+	return largest
 }
 
 func forgetUnusedScale(state []value.Value) {

@@ -57,6 +57,10 @@ func TestAggregateResultsAndStoredStates(t *testing.T) {
 		{"sum", value.Double, "1e300 0.1 -1e300", "'0.1'::double precision", "[3,null,null,null,0.1,null]"},
 		{"avg", value.Interval, "P1M P3DT2S", "'16 days 12:00:01'::interval", "[2,1,3,2000000]"},
 		{"sum", value.Interval, "P2147483647D P1D", "interval out of range", "[2,null,2147483648,null]"},
+		{"bool_and", value.Bool, "t f t", "false", "[1,2]"},
+		{"var_samp", value.Int, "1 2", "'0.50000000000000000000'::numeric", "[2,3,null,null,0,null,2,5]"},
+		{"stddev_pop", value.Double, "1000000001 1000000002", "'0.5'::double precision",
+			"[2,null,null,null,2000000003,null,2,2000000006000000005]"},
 	} {
 		a, err := NewAggregate(c.name, typeOf(c.kind))
 		require.NoError(t, err)
@@ -66,6 +70,20 @@ func TestAggregateResultsAndStoredStates(t *testing.T) {
 		assert.Equal(t, c.result, resultOf(a, state))
 		assert.Equal(t, c.state, string(stored))
 	}
+}
+
+func TestStoredStateOfAnOrderedAggregate(t *testing.T) {
+	item, err := Item("string_agg", []*Expr{mustBuild(t, "$1"), Literal(", ")}, []Ordering{{Expr: mustBuild(t, "$0"), Descending: true}})
+	require.NoError(t, err)
+	a := orderedAggregate("string_agg")
+	state := stateOf(a)
+	for i, text := range []string{"a", "b"} {
+		v, err := Compile(item)(value.Row{value.NewBigInt(int64(i)), value.NewText(text)})
+		require.NoError(t, err)
+		a.Add(state, v)
+	}
+	assert.Equal(t, value.Row{value.NewBigInt(20), value.NewText("7efe 2 , b\x007f 2 , a\x00")}, state)
+	assert.Equal(t, "'b, a'::text", resultOf(a, state))
 }
 
 func TestSumsDependOnlyOnValuesPresent(t *testing.T) {

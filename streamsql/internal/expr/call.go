@@ -30,13 +30,11 @@ func Call(name string, args ...*Expr) (*Expr, error) {
 	return e.folded(), nil
 }
 
-// IsBuiltin reports whether Call knows the name.
-func IsBuiltin(name string) bool { return forms[name].build != nil || overloads[name] != nil }
-
 // Functions returns the sorted names of the built-in functions, without operators and the constructs that have their own syntax.
 func Functions() []string {
 	names := slices.DeleteFunc(slices.Collect(maps.Keys(overloads)), isOperator)
 	names = append(names, "coalesce", "concat", "concat_ws", "greatest", "least", "nullif")
+	names = append(names, "to_jsonb", "jsonb_build_array", "jsonb_build_object")
 	slices.Sort(names)
 	return names
 }
@@ -73,7 +71,15 @@ func unsupported(name string, args []*Expr) error {
 		remedy = "use coalesce"
 	case "date_format", "format_timestamp":
 		remedy = "use to_char"
-	case "to_date", "to_number":
+	case "array_agg", "json_agg", "listagg", "collect_list":
+		remedy = "use jsonb_agg or string_agg, with ORDER BY"
+	case "unnest", "explode":
+		remedy = "use jsonb_array_elements in FROM"
+	case "log", "log10":
+		remedy = "divide ln(x) by the ln of the base"
+	case "to_date":
+		remedy = "use a cast, or to_timestamp(text, format)::date"
+	case "to_number":
 		remedy = "use a cast"
 	case "age", "datediff", "timestampdiff":
 		remedy = "subtract the timestamps"
@@ -104,17 +110,20 @@ func (f *Function) Call(args ...*Expr) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Expr{Type: f.Result, Op: f.Name, code: f.code, external: true}.withArgs(args...), nil
+	return Expr{Type: f.Result, Op: f.Name, code: variadic(f.Eval), external: true}.withArgs(args...), nil
 }
 
-func (f *Function) code(args []Eval) Eval {
-	return func(row value.Row) (_ value.Value, err error) {
-		values := make([]value.Value, len(args))
-		for i, arg := range args {
-			if values[i], err = arg(row); err != nil {
-				return null, err
+// variadic returns the code of a function that receives all its arguments, including NULLs.
+func variadic(f func([]value.Value) (value.Value, error)) code {
+	return func(args []Eval) Eval {
+		return func(row value.Row) (_ value.Value, err error) {
+			values := make([]value.Value, len(args))
+			for i, arg := range args {
+				if values[i], err = arg(row); err != nil {
+					return null, err
+				}
 			}
+			return f(values)
 		}
-		return f.Eval(values)
 	}
 }

@@ -87,7 +87,16 @@ func TestCallRejectsWhatWouldDiffer(t *testing.T) {
 	for text, want := range map[string]string{
 		`(now)`:                         "not deterministic",
 		`(timestamp 'now')`:             "write it as",
-		`(power 2 3)`:                   "streamsql.Func",
+		`(cbrt 8)`:                      "streamsql.Func",
+		`(power 2 0.5)`:                 "x::float8",
+		`(#> (jsonb $1) $1)`:            "must be a constant",
+		`(#> (jsonb $1) 'a.b')`:         "write it as",
+		`(#> (jsonb $1) '{null}')`:      "double quotes",
+		`(to_timestamp $1 'MM HH:mm')`:  "MI for minutes",
+		`(to_timestamp $1 'IYYY')`:      `at "IYYY"`,
+		`(regexp_replace $1 $1 '')`:     "must be constants",
+		`(regexp_replace $1 '' '' 'n')`: "flags g, i and c",
+		`(regexp_replace $1 '(a)*' $1)`: "repeats a capturing group",
 		`(not)`:                         "number of arguments",
 		`(lower 1)`:                     "cast the arguments to (text)",
 		`(= $0 $1)`:                     "operator bigint = text does not exist",
@@ -114,6 +123,7 @@ func TestTextFunctionsEnforceSizeLimit(t *testing.T) {
 	row := value.Row{null, value.NewText(strings.Repeat("x", value.MaxText/2+1))}
 	for _, text := range []string{
 		`(repeat $1 2147483647)`, `(lpad '' 2147483647)`, `(replace $1 'x' $1)`, `(|| $1 $1)`, `(concat $1 $1)`, `(concat_ws $1 1 2 3)`,
+		`(regexp_replace 'abc' '' $1 'g')`, `(jsonb_build_array $1 $1)`, `(jsonb_build_object $1 $1)`,
 	} {
 		_, err := Compile(mustBuild(t, text))(row)
 		assert.ErrorIs(t, err, value.ErrTextTooLong, text)
@@ -188,7 +198,7 @@ func FuzzPatterns(f *testing.F) {
 		if finder, err := compileCapturing(pattern, false); err == nil && utf8.ValidString(text) {
 			require.Equal(t, (&groupFinder{re: finder.re}).group(text, 1), finder.group(text, 1), "skipping changed the match")
 		}
-		for _, name := range []string{"~*", "~~*", "substring", "to_char", "like_escape"} {
+		for _, name := range []string{"~*", "~~*", "substring", "to_char", "to_timestamp", "#>", "like_escape"} {
 			if e, err := Call(name, Literal(text), Literal(pattern)); err == nil {
 				require.NotEmpty(t, e.String())
 			}

@@ -38,6 +38,10 @@ var forms = map[string]form{
 	"||":        {2, false, buildAppend},
 	"concat":    {1, true, buildConcat},
 	"concat_ws": {2, true, buildConcat},
+
+	"to_jsonb":           {1, false, buildToJSONB},
+	"jsonb_build_array":  {0, true, buildJSONBArray},
+	"jsonb_build_object": {0, true, buildJSONBObject},
 }
 
 func predicate(name string, run code, args ...*Expr) *Expr {

@@ -45,6 +45,7 @@ var overloads = func() catalog {
 	c.addIntegers(value.BigInt)
 	c.addDoubles()
 	c.addNumerics()
+	c.addMathematics()
 	c.addTexts()
 	c.addPatterns()
 	c.addJSONB()

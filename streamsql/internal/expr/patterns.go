@@ -29,6 +29,8 @@ func (c catalog) addPatterns() {
 	c.add("like_escape", two, text, binary(likeEscape))
 	c.addPrepared("regexp_match[]", kinds{text, text, value.Int}, text, prepareRegexpMatch)
 	c.addPrepared("regexp_match[]", kinds{text, text, text, value.Int}, text, prepareRegexpMatch)
+	c.addPrepared("regexp_replace", kinds{text, text, text}, text, prepareRegexpReplace)
+	c.addPrepared("regexp_replace", kinds{text, text, text, text}, text, prepareRegexpReplace)
 	c.addPrepared("substring", two, text, withConstant(1, "pattern", func(pattern string) (unaryFunc, error) {
 		re, err := compileCapturing(pattern, false)
 		return func(s value.Value) (value.Value, error) { return re.group(s.Text(), 1), nil }, err

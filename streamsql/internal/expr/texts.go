@@ -47,17 +47,6 @@ func (c catalog) addTexts() {
 	c.add("split_part", kinds{text, text, number}, text, ternary(splitPart))
 }
 
-func (c catalog) addJSONB() {
-	for kind, f := range map[value.Kind]func(json, key value.Value) value.Value{
-		value.Text: func(json, key value.Value) value.Value { return json.Field(key.Text()) },
-		value.Int:  func(json, key value.Value) value.Value { return json.Element(int(key.Int())) },
-	} {
-		params := kinds{value.JSONB, kind}
-		c.add("->", params, value.JSONB, binary(func(json, key value.Value) (value.Value, error) { return f(json, key), nil }))
-		c.add("->>", params, value.Text, binary(func(json, key value.Value) (value.Value, error) { return f(json, key).Unquote(), nil }))
-	}
-}
-
 func length(s string) int64 { return int64(utf8.RuneCountInString(s)) }
 
 // cut splits s after n characters, or at the nearer end.
@@ -210,13 +199,17 @@ func buildConcat(name string, args []*Expr) (*Expr, error) {
 		}
 		run = func(args []Eval) Eval { return concat(args[0], args[1:]) }
 	}
-	args, err := mapExprs(args, func(_ int, arg *Expr) (*Expr, error) {
+	args, err := literalsAsText(args)
+	return Expr{Type: typeOf(value.Text), Op: name, code: run}.withArgs(args...), err
+}
+
+func literalsAsText(args []*Expr) ([]*Expr, error) {
+	return mapExprs(args, func(_ int, arg *Expr) (*Expr, error) {
 		if arg.Type.Kind == value.Unknown {
 			return coerce(arg, value.Text)
 		}
 		return arg, nil
 	})
-	return Expr{Type: typeOf(value.Text), Op: name, code: run}.withArgs(args...), err
 }
 
 func concat(separator Eval, args []Eval) Eval {

@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strings"
 	"time"
-	_ "time/tzdata" // for hosts without a time zone database
 
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
@@ -28,6 +26,7 @@ func (c catalog) addDates() {
 		return value.MakeDate(year.Int(), month.Int(), day.Int())
 	}))
 	c.add("to_timestamp", kinds{value.Double}, value.TimestampTZ, unary(fromEpoch))
+	c.addPrepared("to_timestamp", kinds{value.Text, value.Text}, value.TimestampTZ, withConstant(1, "format", prepareToTimestamp))
 }
 
 func (c catalog) addTimestamps(kind value.Kind) {
@@ -40,7 +39,7 @@ func (c catalog) addTimestamps(kind value.Kind) {
 	c.add("date_bin", kinds{value.Interval, kind, kind}, kind, ternary(dateBin))
 	c.addPrepared("date_trunc", kinds{value.Text, kind}, kind, withConstant(0, "unit", prepareTruncation))
 	c.addPrepared("to_char", kinds{kind, value.Text}, value.Text, withConstant(1, "format", prepareToChar))
-	c.addPrepared("timezone", kinds{value.Text, kind}, other, withConstant(0, "time zone", prepareZone))
+	c.addPrepared("timezone", kinds{value.Text, kind}, other, prepareZone)
 }
 
 func (c catalog) addShifts(kind, result value.Kind) {
@@ -157,37 +156,4 @@ func prepareTruncation(name string) (unaryFunc, error) {
 		_, excess := value.FloorDiv(int64(year-firstYear)*12+int64(month-1), unit.Months)
 		return value.FromTime(t.Kind(), time.Date(year, month-time.Month(excess), 1, 0, 0, 0, 0, time.UTC))
 	}, nil
-}
-
-// loadZone rejects names without an area, since PostgreSQL reads those as abbreviations or POSIX rules.
-func loadZone(name string) (*time.Location, error) {
-	if upper := value.Upper(name); upper == "UTC" || upper == "GMT" {
-		return time.UTC, nil
-	}
-	if strings.Contains(name, "/") && name[0] >= 'A' && name[0] <= 'Z' {
-		if zone, err := time.LoadLocation(name); err == nil {
-			return zone, nil
-		}
-	}
-	return nil, fmt.Errorf("time zone %q is not supported; use UTC, or a name such as Europe/Berlin with its exact capitalization", name)
-}
-
-func prepareZone(name string) (unaryFunc, error) {
-	zone, err := loadZone(name)
-	offsetAt := func(micros int64) int64 {
-		_, seconds := time.UnixMicro(micros).In(zone).Zone()
-		return int64(seconds) * value.Second
-	}
-	return func(t value.Value) (value.Value, error) {
-		micros := t.Micros()
-		if t.Kind() == value.TimestampTZ {
-			return shift(value.NewTimestamp(value.Timestamp, micros), offsetAt(micros), 1)
-		}
-		// A local time that occurs twice has the offset after the transition, and one that is skipped has the offset before it.
-		offset := offsetAt(micros + value.Day)
-		if offsetAt(micros-offset) != offset {
-			offset = offsetAt(micros - value.Day)
-		}
-		return shift(value.NewTimestamp(value.TimestampTZ, micros), offset, -1)
-	}, err
 }

@@ -101,6 +101,8 @@ func (j *Job) changesOf(node plan.Node) changes {
 			return j.union(n)
 		case *plan.Window:
 			s = j.projectWith(n.Info(), n.Inputs[0], operator.NewWindowProjection(n)).FlatMap(operator.Expand(n))
+		case *plan.Unnest:
+			s = j.project(n.Info(), n.Inputs[0]).FlatMap(operator.Unnest(n))
 		case *plan.Aggregate:
 			s = j.aggregate(n)
 		case *plan.Top:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamsql/internal/expr"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 	"github.com/weirstream/weir/streamsql/internal/value"
 	"github.com/weirstream/weir/window"
@@ -15,6 +16,7 @@ import (
 //
 // Counts and sums subtract a retracted value. A DISTINCT aggregate must know whether a value is the first or last of its kind, and min
 // and max must find the next value when theirs is retracted. Each of those calls therefore has a sorted set of its values, with counts.
+// So has an ordered aggregate, whose accumulator drops the values while they exceed its limit.
 // Calls can share a set, so an element has one entry for each plan.Call.Member, up to the last whose count is not zero.
 type Group struct {
 	*Aggregation
@@ -174,12 +176,18 @@ func countRows(a Accumulator, c Change) (n int64) {
 }
 
 func (g *Group) hasSet(call *plan.Call) bool {
-	return call.Distinct || call.Remove == nil
+	return call.Distinct || call.Ordered || call.Remove == nil
 }
+
+// receivesCopies reports whether the result of a call with a set depends on how often a value occurs.
+func receivesCopies(call *plan.Call) bool { return call.Ordered && !call.Distinct }
 
 const setBytes = 2
 
 func setKey(call *plan.Call, v value.Value) []byte {
+	if call.Ordered && call.Distinct {
+		v = expr.ItemKey(v)
+	}
 	prefix := binary.BigEndian.AppendUint16(make([]byte, 0, 16), uint16(call.Set))
 	return value.AppendSortKey(prefix, v, call.Name == "max", false)
 }
@@ -214,12 +222,16 @@ func (g *Group) add(a Accumulator, i int, v value.Value) {
 	if g.hasSet(call) {
 		key := setKey(call, v)
 		element, _ := g.values.Get(key)
-		if e := entryOf(element, call); e.Count > 0 {
+		e := entryOf(element, call)
+		if e.Count > 0 {
 			e.Count++
-			g.setEntry(key, element, call, e)
+		} else {
+			e = firstEntry(call, v)
+		}
+		g.setEntry(key, element, call, e)
+		if e.Count > 1 && !receivesCopies(call) {
 			return
 		}
-		g.setEntry(key, element, call, firstEntry(call, v))
 	}
 	call.Add(g.state(a, i), v)
 }
@@ -240,7 +252,7 @@ func (g *Group) remove(a Accumulator, i int, v value.Value) error {
 		return errUnknownRow
 	}
 	switch g.setEntry(key, element, call, e); {
-	case e.Count > 0:
+	case e.Count > 0 && !receivesCopies(call):
 	case call.Name == "count":
 		call.Remove(current, v)
 	case call.Remove != nil:
@@ -253,7 +265,24 @@ func (g *Group) remove(a Accumulator, i int, v value.Value) error {
 			break
 		}
 	}
+	if call.Ordered && expr.NeedsRefill(current) {
+		expr.Refill(current, g.items(call, key[:setBytes]))
+	}
 	return nil
+}
+
+// items returns all that an ordered aggregate has received, from its set.
+func (g *Group) items(call *plan.Call, set []byte) (items []string) {
+	for _, element := range g.values.Range().Prefix(set).All() {
+		e := entryOf(element, call)
+		if !receivesCopies(call) {
+			e.Count = 1
+		}
+		for range e.Count {
+			items = append(items, e.Row[0].Text())
+		}
+	}
+	return items
 }
 
 func (g *Group) close(ctx *context) {

@@ -44,7 +44,7 @@ func (j *Job) checkBackfills() error {
 
 func (j *Job) hasStore(node Node) bool {
 	switch n := node.(type) {
-	case *Window, *Union:
+	case *Window, *Unnest, *Union:
 		return false
 	case *Join:
 		return n.Method != Lookup

@@ -131,6 +131,8 @@ func (t *trial) evaluate(e *expr.Expr) (constant *expr.Expr, depends bool) {
 	case slices.Contains([]string{"/", "%", "mod", "div"}, e.Op):
 		t.evaluate(e.Args[0])
 		t.divisor(e.Args[1])
+	case e.Op == "ln": // it fails for zero too
+		t.divisor(e.Args[0])
 	default:
 		for _, arg := range e.Args {
 			t.evaluate(arg)

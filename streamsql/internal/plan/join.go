@@ -72,8 +72,10 @@ func (j *Join) On(condition *expr.Expr) {
 	}
 }
 
-// takeFilter moves a filter on the result into the join, if that gives the same rows.
 func (j *Join) takeFilter(c *expr.Expr) bool {
+	if j.sealed {
+		return false
+	}
 	if j.Kind == InnerJoin {
 		j.On(c)
 		return true
@@ -122,10 +124,8 @@ func (j *Join) equality(c *expr.Expr) (operands [2]*expr.Expr, ok bool) {
 	return operands, operands[Left] != nil && operands[Right] != nil
 }
 
-// Seal completes the joins that r is made of. Later filters stay outside of them, so r can be shared.
-func (r Relation) Seal() error {
-	j, ok := r.From.(*Join)
-	if !ok || j.sealed {
+func (j *Join) seal() error {
+	if j.sealed {
 		return nil
 	}
 	j.sealed = true

@@ -28,7 +28,7 @@ func (in Input) HasKeyAlready(owner *Owner) bool {
 // readsRepartition reports whether a node runs behind a repartition topic of its owner.
 func readsRepartition(node Node) bool {
 	switch n := node.(type) {
-	case *Table, *Window:
+	case *Table, *Window, *Unnest:
 		return false
 	case *Join:
 		return n.Method != Lookup

@@ -34,10 +34,25 @@ func (r Relation) Select(exprs []*expr.Expr) Relation {
 	return r
 }
 
-// Where filters r by a condition on its columns. A join that is not yet sealed takes what it can evaluate earlier.
+// A sealable node is a part of FROM, whose properties depend on the conditions that WHERE adds to it.
+type sealable interface {
+	// takeFilter moves a filter on the result into the node, if that is not yet sealed and gives the same rows.
+	takeFilter(c *expr.Expr) bool
+	seal() error
+}
+
+// Seal completes the joins that r is made of. Later filters stay outside of them, so r can be shared.
+func (r Relation) Seal() error {
+	if n, ok := r.From.(sealable); ok {
+		return n.seal()
+	}
+	return nil
+}
+
+// Where filters r by a condition on its columns. A node that is not yet sealed takes what it can evaluate earlier.
 func (r Relation) Where(condition *expr.Expr) Relation {
 	for _, c := range conjuncts(r.inline(condition)) {
-		if j, ok := r.From.(*Join); !ok || j.sealed || !j.takeFilter(c) {
+		if n, ok := r.From.(sealable); !ok || !n.takeFilter(c) {
 			r.Filters = append(slices.Clip(r.Filters), c)
 		}
 	}

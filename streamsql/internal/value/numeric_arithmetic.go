@@ -105,12 +105,17 @@ func MulNumeric(a, b Value) (Value, error) {
 		}
 		return numericInfinity(a.Sign() * b.Sign()), nil
 	}
+	return CheckNumeric(MulFinite(a, b))
+}
+
+// MulFinite returns a*b for finite numerics. Like AddNumeric, it leaves CheckNumeric to the caller.
+func MulFinite(a, b Value) Value {
 	scale := a.Scale() + b.Scale()
 	if n, ok := Mul64(a.n, b.n); ok && a.s == "" && b.s == "" && scale <= maxScale {
-		return NewNumeric(n, scale), nil
+		return NewNumeric(n, scale)
 	}
 	c := a.bigAt(a.Scale())
-	return CheckNumeric(Round(bigNumeric(c.Mul(c, b.bigAt(b.Scale())), scale), min(scale, maxScale), HalfUp))
+	return Round(bigNumeric(c.Mul(c, b.bigAt(b.Scale())), scale), min(scale, maxScale), HalfUp)
 }
 
 // leadingGroup returns the position and value of the first digit in base 10,000, on which PostgreSQL bases its choice of scale.
@@ -160,6 +165,13 @@ func Quotient(a, b Value, scale int, rule Rounding) (Value, error) {
 	return CheckNumeric(bigNumeric(rule.divide(a.bigAt(a.Scale()+max(shift, 0)), b.bigAt(b.Scale()+max(-shift, 0))), scale))
 }
 
+// NearestQuotient returns the float nearest to a/b, for finite numerics of which b is not 0.
+func NearestQuotient(a, b Value) float64 {
+	scale := max(a.Scale(), b.Scale())
+	f, _ := new(big.Rat).SetFrac(a.bigAt(scale), b.bigAt(scale)).Float64()
+	return f
+}
+
 // ModNumeric returns the remainder of a/b, which has the sign of a.
 func ModNumeric(a, b Value) (Value, error) {
 	switch {
@@ -194,4 +206,10 @@ func SqrtNumeric(v Value) (Value, error) {
 	scale := max(significantDigits-2*weight-1, v.Scale())
 	c := v.bigAt(2 * (scale + 1))
 	return Round(bigNumeric(c.Sqrt(c), scale+1), min(scale, maxChosenScale), HalfUp), nil
+}
+
+// SqrtAtScale returns the square root of a finite numeric that is not negative, with the scale of that numeric.
+func SqrtAtScale(v Value) Value {
+	c := v.bigAt(2 * (v.Scale() + 1))
+	return Round(bigNumeric(c.Sqrt(c), v.Scale()+1), v.Scale(), HalfUp)
 }

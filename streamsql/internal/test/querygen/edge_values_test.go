@@ -41,6 +41,8 @@ var partialForms = []string{
 	"$v {*;/} {$i;$f}", "{$i;$f} * $v", "$v + {$d;$t;$z}", "to_timestamp($f)", "date_bin($v, $t, $t)",
 	"extract({" + timeUnits + ";day;month;year;decade;century;millennium} FROM $v)", "date_part('{second;epoch}', $v)",
 	"CASE WHEN $b THEN 1 / $i ELSE $n END", "coalesce($l, 1 / $i)",
+	"{sin;cos;tan;cot;asin;acos;atan;exp;ln}({$i;$f})", "{power;atan2}({$i;$f}, {$i;$f})", "$f ^ $n", "to_jsonb($x)",
+	"jsonb_build_object($x, $x)", "jsonb_array_length($j)",
 }
 
 // instances returns a form with every combination of its choices, and every type for $x.

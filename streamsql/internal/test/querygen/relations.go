@@ -84,7 +84,7 @@ func (g *generator) filtered(in input) input {
 }
 
 func (g *generator) input(depth int) input {
-	in := g.filtered(g.joined(g.scan(g.relation(depth)), depth))
+	in := g.filtered(g.sometimesUnnested(g.joined(g.scan(g.relation(depth)), depth)))
 	for g.joins < maxJoins && g.sometimes("subquery in WHERE", 6) {
 		in.where, in.appendOnly = append(in.where, g.subquery(in.scope.column(g), depth-1)), false
 	}
@@ -128,6 +128,9 @@ func (g *generator) primaryKey() relation {
 		in.from += fmt.Sprintf(" %s %s ON %s = %s", pick(g, joinTypes[:2]...), right.from, in.scope.named("i").sql, right.scope.named("id").sql)
 		in.scope = append(in.scope, right.scope...)
 	}
+	if g.sometimes("key with an ordinality", 3) {
+		return g.keyedByOrdinality(in)
+	}
 	r := g.project(in, append(g.expressions(in.scope, 3), in.scope.named("id"), in.scope.named("s")))
 	r.keyed, r.unique = true, r.columns[3:]
 	return r
@@ -143,6 +146,9 @@ func (g *generator) groupBy(in input, keys []column, subqueries bool) relation {
 	outputs := slices.Clone(keys)
 	for range 1 + g.IntN(3) {
 		outputs = append(outputs, g.aggregate(in))
+	}
+	if g.sometimes("wrapped aggregate", 3) {
+		outputs = append(outputs, g.wrappedAggregate(in))
 	}
 	if !in.noDistinct && g.sometimes("distinct counts that share a set", 8) {
 		call := "count(DISTINCT " + g.keys(in.scope, 1)[0].sql + ")"

@@ -25,11 +25,13 @@ func (g *generator) events(depth int) relation {
 		kept := []column{in.scope.named("i"), in.scope.named("l"), in.scope.named("ts")}
 		return fmt.Sprintf("SELECT %s, %s AS s%s", list(kept), g.expression(text, in.scope, 1), in)
 	}
-	switch g.choose("events", "table", "select", "union", "temporal join") {
+	switch g.choose("events", "table", "select", "unnest", "union", "temporal join") {
 	case "table":
 		return g.events(0)
 	case "select":
 		r.sql = branch(g.filtered(g.scan(g.events(depth - 1))))
+	case "unnest":
+		r.sql = branch(g.filtered(g.unnested(g.scan(g.events(depth-1)), false)))
 	case "union":
 		r.sql = branch(g.scan(g.events(depth-1))) + " UNION ALL " + branch(g.filtered(g.scan(g.events(0))))
 	case "temporal join":
@@ -100,6 +102,7 @@ func (g *generator) windowed(depth int) relation {
 		source = g.table(g.choose("table without a watermark", "notes", "accounts"))
 	}
 	in, keys := g.assign(source, column{"ts", g.eventTime}, g.window())
+	in = g.sometimesUnnested(in)
 	if g.sometimes("window without grouping", 6) {
 		return g.project(in, append(keys, g.expressions(in.scope, 2)...))
 	}
