@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/streamsql"
 	"github.com/weirstream/weir/streamtest"
 )
 
@@ -35,6 +36,7 @@ func TestEmptyRowLeavesTheTimesOfResults(t *testing.T) {
 }
 
 func TestEmptyRowNeverStopsAJob(t *testing.T) {
+	ratio := streamsql.Func("ratio", func(a, b int64) int64 { return a / b })
 	// The rows after an event, and then after a reply.
 	for query, want := range map[string][2]string{
 		`a.n - b.n AS r` + twoCounts:                                            {`{"r":1}`, `{"r":0}`},
@@ -45,12 +47,16 @@ func TestEmptyRowNeverStopsAJob(t *testing.T) {
 		`2 / nullif(a.n + b.n, 0) AS r` + twoCounts:                             {`{"r":2}`, `{"r":1}`},
 		`CASE WHEN b.n > 0 THEN a.n / b.n END AS r` + twoCounts:                 {`{"r":null}`, `{"r":1}`},
 		`CASE WHEN b.n = 0 THEN 7 ELSE a.n / b.n END AS r` + twoCounts:          {`{"r":7}`, `{"r":1}`},
+		`sqrt(b.n - a.n) AS r` + twoCounts:                                      {``, `{"r":0}`},
+		`substr(a.n::text, 1, b.n::int - 1) AS r` + twoCounts:                   {``, `{"r":""}`},
+		`ratio(a.n, b.n) AS r` + twoCounts:                                      {``, `{"r":1}`},
+		`ratio(a.n, nullif(b.n, 0)) AS r` + twoCounts:                           {`{"r":null}`, `{"r":1}`},
 		`1 / max(b.n) AS r` + twoCounts:                                         {`{"r":null}`, `{"r":1}`},
 		`count(n) / count(*) AS r FROM replies`:                                 {``, `{"r":1}`},
 		`sum(n) / count(*) AS r FROM replies`:                                   {`{"r":null}`, `{"r":1}`},
 		`count(*) AS r FROM events WHERE 5 NOT IN (SELECT max(n) FROM replies)`: {`{"r":1}`, `{"r":1}`},
 	} {
-		j := start(t, topology(t, view+"SELECT "+query), streamtest.Partitions(2))
+		j := start(t, topology(t, view+"SELECT "+query, ratio), streamtest.Partitions(2))
 		for i, topic := range []string{"events", "replies"} {
 			if topic == "replies" || !strings.HasSuffix(query, "FROM replies") {
 				j.event(topic, 1, 1000)

@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
@@ -19,8 +20,7 @@ func (t *Task) findInitialRecords() error {
 		if o.node.Initial == nil || plan.Slice != nil && plan.Slice.Copied[o.node.ID] {
 			continue
 		}
-		source, reader, _ := plan.KeySource(o.node)
-		owner, err := reader.Place([]byte(o.node.Initial.Key), t.cfg.Partitions(plan.TopicOf(source)))
+		owner, err := t.ownerOfInitialRecord(o.node)
 		isDue := err == nil && owner == t.ID.Partition
 		if isDue {
 			err = o.Each(func(any, window.Span, any) bool {
@@ -36,6 +36,15 @@ func (t *Task) findInitialRecords() error {
 		}
 	}
 	return nil
+}
+
+func (t *Task) ownerOfInitialRecord(store *graph.Node) (partition int32, _ error) {
+	plan := t.cfg.Plan
+	source, reader, _ := plan.KeySource(store)
+	if s := plan.Slice; s != nil { // the source may be the changelog of a copied table, whose reader places no keys
+		_, reader, _ = s.Whole.KeySource(s.Whole.Nodes[store.ID])
+	}
+	return reader.Place([]byte(store.Initial.Key), t.cfg.Partitions(plan.TopicOf(source)))
 }
 
 // pushInitialRecords goes downstream first, so that each store is still empty.

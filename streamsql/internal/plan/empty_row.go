@@ -81,6 +81,7 @@ func (t *trial) node(n Node, reached map[Node]*influence) *influence {
 	case *Join:
 		t.influence = out
 		t.filters(join.Conditions)
+		t.probe(join.Conditions, nil)
 	case *Union, *Top:
 	default:
 		return &influence{others: true}
@@ -93,6 +94,7 @@ func (t *trial) input(in Input, from *influence, found func(column int, constant
 	if t.influence = from; from == nil || !t.filters(in.Filters) {
 		return false
 	}
+	t.probe(in.Filters, slices.Concat(in.Columns, in.Key))
 	for i, e := range slices.Concat(in.Columns, in.Key) {
 		if constant, depends := t.evaluate(e); depends && i < len(in.Columns) {
 			found(i, constant)

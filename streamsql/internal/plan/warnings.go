@@ -39,5 +39,5 @@ func (a *Aggregate) warning() error {
 		return nil
 	}
 	return a.At.Errorf("this aggregate of view %s has no row before its first input, because that row could make an expression of view %s "+
-		"fail; write each divisor there as nullif(divisor, 0)", a.Owner.Name, a.EmptyRowFails.Name)
+		"fail; write each divisor there as nullif(divisor, 0), and guard other calls with CASE", a.Owner.Name, a.EmptyRowFails.Name)
 }

@@ -79,3 +79,14 @@ func TestPrintedRemediesChangeTheConsistency(t *testing.T) {
 		}
 	}
 }
+
+func TestBackfillAddsATotalOfASerialView(t *testing.T) {
+	s := newShop(t)
+	s.createCompacted("sum")
+	s.change(100)
+	job := s.start(s.file(serial + shopSQL))
+	s.awaitViews(job)
+	job = s.deployWithRemedy(job, serial+shopSQL+`CREATE MATERIALIZED VIEW sum WITH (topic = 'APP-sum') AS SELECT sum(n) FROM traffic;`)
+	s.change(100)
+	s.await(job, "sum", map[string]string{"[]": `{"sum":200}`})
+}
