@@ -31,6 +31,7 @@ type FailureSite struct {
 	Via      uint64   `json:"via,omitempty"`    // Context.Via of that record
 	Pair     uint64   `json:"pair,omitempty"`   // Context.Pair of that record
 	Marked   bool     `json:"marked,omitempty"` // a table function failed; see failureMark
+	Signed   uint64   `json:"signed,omitempty"` // a hash of the signature of the repartition topic that held the record
 
 	Repeats []string `json:"-"` // the operators on the way that would apply the record again
 }

@@ -134,6 +134,10 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite, from *flow.FailureSi
 		g.selectPart(r, upstream, targets)
 	}
 	g.selectPath(r, upstream, targets)
+	if site.Signed != 0 && site.Signed != g.signed() {
+		r.Doubt = "the rows of its topic have other columns or another signature now, so it would be misread, unless all its columns " +
+			"have kept their places and types"
+	}
 	return r
 }
 

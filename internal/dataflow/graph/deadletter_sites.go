@@ -105,8 +105,18 @@ func (p *Plan) FailureSite(topic string, node int) flow.FailureSite {
 	g, n := p.flowFrom(topic), p.Nodes[node]
 	site, upstream := g.siteOf(p.App, n), g.upstream(n)
 	site.Others, site.Guards, site.Forks = g.others(n), guardNames(upstream), len(filter(upstream, (*Node).Forks))
-	site.Repeats = unrepeatable(upstream, n)
+	site.Repeats, site.Signed = unrepeatable(upstream, n), g.signed()
 	return site
+}
+
+// signed returns a hash of the topic's signature, or 0 if it has none.
+func (g flowGraph) signed() uint64 {
+	for _, n := range g.nodes {
+		if n.Kind == RepartitionSource && n.Twin.Signature != "" {
+			return flow.Digest(n.Twin.Signature)
+		}
+	}
+	return 0
 }
 
 func (g flowGraph) siteOf(app string, n *Node) flow.FailureSite {

@@ -7,6 +7,16 @@ func (g *Graph) DeclareUntimed(repartition string) {
 	g.declareAfterCheck(repartition, func(sink *Node) { sink.Twin.untimed = true })
 }
 
+// IsUntimed reports whether all inputs of a sub-topology are declared untimed, and nothing in or behind it follows its watermark. Its
+// tasks commit none: it comes from Kafka's timestamps, and a restore would pass it on to a new input with event time.
+func (p *Plan) IsUntimed(s *Sub) bool {
+	if p.Slice != nil {
+		s = p.Slice.WholeSub(s.Sources[0])
+	}
+	isTimed := func(in *Node) bool { return !in.untimed }
+	return !slices.ContainsFunc(s.Sources, isTimed) && len(s.Repartitions) == 0 && !slices.ContainsFunc(s.Stores, (*Node).ClosesByTime)
+}
+
 // markLookupOnly marks the sources that only feed lookup tables, or are declared untimed. They are excluded from the task's watermark,
 // because they send no records that a window or timer would have to wait for. A source whose updates reach an event-time
 // operator is not marked. The edits of a table are always excluded.

@@ -48,6 +48,12 @@ func (g *Graph) resolveAnnotations() (errs []error) {
 
 // CheckAtLeastOnce reports the operators that would be wrong for good after receiving a record twice.
 func (p *Plan) CheckAtLeastOnce() error {
+	for _, s := range p.SQL.Statements() {
+		if s.Serial {
+			return fmt.Errorf("%s: %s %s has consistency = 'serial', which needs transactions, but the guarantee is at_least_once; "+
+				"use exactly_once, which is the default", s.Where, s.Kind, s.Name)
+		}
+	}
 	var errs []error
 	for _, n := range p.Nodes {
 		if n.Derived && n.IsProcessor() {

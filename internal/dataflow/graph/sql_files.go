@@ -34,6 +34,17 @@ func (files SQLFiles) StatementOf(n *Node) *planhooks.Statement {
 	return nil
 }
 
+// IsSerial reports whether all inputs of a sub-topology are the tables of a file with serial consistency.
+func (files SQLFiles) IsSerial(sub *Sub) bool {
+	return !slices.ContainsFunc(sub.Sources, func(in *Node) bool {
+		if in.Kind != RepartitionSource {
+			return true
+		}
+		s := files.StatementOf(in.Twin)
+		return s == nil || !s.Serial
+	})
+}
+
 // Dropped lists the tables and views that CALL dropped names.
 func (files SQLFiles) Dropped() (all []string) {
 	for _, f := range files {

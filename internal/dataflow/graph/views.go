@@ -22,6 +22,9 @@ func (n *Node) IsTopicTable() bool {
 
 // FiresResults reports whether the frontier of a store says which results it has emitted. That of a view does so only if it has timers.
 func (n *Node) FiresResults() bool {
+	if n.AnyOrder && !n.ClosesByTime() { // results that are the same in any order cannot come from reading the watermark
+		return false
+	}
 	return n.HasFrontier() && (!n.IsView() || n.Derived && (len(n.Timers) > 0 || n.AnyKey))
 }
 

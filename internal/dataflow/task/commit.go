@@ -119,6 +119,9 @@ func (t *Task) MayCommit() bool {
 // commitWatermark returns the watermark to commit for a stage. A bounded run ends with an infinite watermark; the close
 // time of the last closed or closing window is committed instead, so that a later run can open new windows.
 func (t *Task) commitWatermark(s *stage) int64 {
+	if t.untimed {
+		return watermark.None
+	}
 	w := s.merge.Watermark()
 	if w != watermark.Infinite {
 		return w

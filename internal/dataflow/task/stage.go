@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/watermark"
 )
@@ -40,6 +41,7 @@ func (t *Task) openStages() {
 				at, fired = max(at, m.Task), max(fired, m.Fired)
 			}
 		}
+		at, fired = t.lowerToSlowestTable(at, fired)
 		s.number, s.merge, s.fired = number, watermark.NewMerge(len(t.inputs), at), committedFired(t.cfg.Committed, t.sub, number, fired)
 		s.floor, s.renewal = NoLimit.Floor, newIdleRenewal(len(t.inputs))
 		for i, in := range t.inputs {
@@ -60,6 +62,20 @@ func (t *Task) openStages() {
 			t.flow.EarlyFired[node] = &t.stages[number].fired
 		}
 	}
+}
+
+// lowerToSlowestTable returns where the task of serial SQL views resumes. Its inputs disagree after a new view has connected them, and the
+// highest watermark would close the windows of the other views early. Frontiers keep closed windows closed, as after a longer grace period.
+func (t *Task) lowerToSlowestTable(at, fired int64) (_, _ int64) {
+	if !t.cfg.Plan.SQL.IsSerial(t.sub) || len(t.sub.Stores) > checkpoint.MaxFrontiers {
+		return at, fired
+	}
+	for i, in := range t.inputs {
+		if m := t.cfg.Committed[i].Meta; !t.isLookupOnly(in) {
+			at, fired = min(at, m.Task), min(fired, m.Fired)
+		}
+	}
+	return at, fired
 }
 
 func (t *Task) noteCommitted() {

@@ -139,6 +139,7 @@ type Task struct {
 	clockDriven  map[int][]*op // by repartition sink: the operators that the wall clock can make send records there
 
 	uninitialized []*op // the stores that await their initial records
+	untimed       bool  // see graph.Plan.IsUntimed
 
 	catchUp catchUp
 	wall    wallShare
@@ -212,6 +213,7 @@ func New(cfg Config) (*Task, error) {
 	t.flow.ForcedCombining, t.flow.Partials.Dropped = cfg.Plan.ForcedCombining, cfg.Plan.Dropped
 	t.flow.Partials.Allowed = func() bool { return t.order.negotiated >= repartition.OrderedFormat }
 	t.ctx.Env, t.flow.InitialPush = t.flow, map[int]any{}
+	t.untimed = cfg.Plan.IsUntimed(t.sub)
 	if cfg.Plan.Slice != nil {
 		t.joinSideRun(cfg.Plan.Slice)
 	}

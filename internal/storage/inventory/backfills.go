@@ -201,6 +201,10 @@ func (c *comparer) checkContinuity(change *Change) {
 		c.refuseBackfill("%s also changes its partition count; "+separately, change.subject())
 	case s.Copied[n.ID] && len(change.Migrate) > 0:
 		c.refuseBackfill("%s is an input of the backfill, and is also migrated; "+separately, change.subject())
+	case s.Retimed[n.ID] && n.FiresResults() && c.statements.isSerial(n): // a view that connects tables cannot be deployed in two steps
+		c.refuseBackfill("%s must be computed again, but its watermark now follows other tables or delays, so it would lose or repeat "+
+			"results; give it another name and an empty topic, and pass the old name to CALL dropped, or deploy a new delay in a release of "+
+			"its own first", change.subject())
 	case s.Retimed[n.ID] && n.FiresResults():
 		c.refuseBackfill("%s has another grace period, or its watermark follows other inputs, bounds or delays, so its sinks would lose or "+
 			"repeat results; "+separately+" (a new version of Weir can be such a change)", change.subject())

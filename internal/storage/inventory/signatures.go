@@ -38,6 +38,9 @@ func (c *comparer) compareSignature(change *Change, stored Topic) (refused bool)
 	switch n := change.Node; {
 	case !stored.isRedefined(n):
 		return false
+	case change.Role == Repartition && c.statements.isSerial(n):
+		c.drainSerialTable(change)
+		return false
 	case c.facts.Empty[change.Stored]:
 		return false
 	case change.Role == Repartition:

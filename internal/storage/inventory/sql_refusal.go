@@ -98,6 +98,8 @@ func (r *sqlRefusal) otherProblems(s *statement, part *Change, fill *sqlBackfill
 		return nil
 	case r.facts.Savepoint:
 		drain = "use a drained savepoint"
+	case part.MustDrain:
+		drain = `start the previous version, and run "streamrun deploy", which waits for them`
 	}
 	return []string{fmt.Sprintf("%s %s, but it has unprocessed rows%s", s.subject(), r.difference(s), remedy.List(drain, "revert the edit"))}
 }
@@ -109,7 +111,12 @@ func (r *sqlRefusal) remedies(fill *sqlBackfill) (choices []string) {
 	if len(r.stale) == 0 {
 		return append(choices, "to give it up, add "+strings.Join(r.dropCalls, " "), "to keep it, revert the edit")
 	}
-	if fill.isPossible() {
+	switch views := r.needNewNames(); {
+	case !fill.isPossible():
+	case len(views) > 0:
+		choices = append(choices, fillAdvice+"first give another name and an empty topic to "+enumerate(views)+
+			`, whose rows wait for the watermark, and add CALL backfill for each new name; "streamrun plan" then prints the other calls`)
+	default:
 		choices = append(choices, fillAdvice+fill.advice(r.dropCalls))
 	}
 	choices = append(choices, "to keep it, revert the edit")
