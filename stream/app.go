@@ -40,7 +40,8 @@ type App struct {
 	plan    *graph.Plan
 	started atomic.Bool
 
-	onKafka kafkaEngine // the same as engine, except in package streamtest, where it is nil
+	onKafka  kafkaEngine    // the same as engine, except in package streamtest, where it is nil
+	captures *captureRunner // or nil
 }
 
 // kafkaEngine is an interface because a field of the engine's type would make every package that uses an App compile the generic types
@@ -91,7 +92,8 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 		QueriesSecurity: access.Config(cfg.QueriesSecurity), QueriesStores: exposed,
 		QueriesClientLimit: cfg.QueriesClientLimit, Deploy: deployment,
 	})
-	return &App{log: cfg.Logger, name: name, top: top, plan: plan, engine: e, router: e.Router(), onKafka: e}, nil
+	captures := newCaptureRunner(name, cfg, top.captures)
+	return &App{log: cfg.Logger, name: name, top: top, plan: plan, engine: e, router: e.Router(), onKafka: e, captures: captures}, nil
 }
 
 // check validates the configuration and returns all problems as one joined error.
@@ -236,7 +238,11 @@ func (a *App) run(ctx context.Context, toEnd bool) error {
 	if err := command.CheckMayProcess(a.onKafka.Brokers()); err != nil {
 		return err
 	}
-	return remedy.Error(a.plan.SQLLocation(), a.engine.Run(ctx, toEnd))
+	job := func(ctx context.Context) error { return remedy.Error(a.plan.SQLLocation(), a.engine.Run(ctx, toEnd)) }
+	if a.captures == nil || toEnd {
+		return job(ctx)
+	}
+	return a.captures.runBeside(ctx, job, a.engine.Ready)
 }
 
 // Leave makes the instance leave the consumer group when it shuts down, so that its tasks are reassigned immediately
@@ -245,4 +251,9 @@ func (a *App) Leave() { a.engine.Leave() }
 
 // Ready returns nil if all tasks of this instance are running. Otherwise the error describes what the instance is
 // waiting for.
-func (a *App) Ready() error { return a.engine.Ready() }
+func (a *App) Ready() error {
+	if err := a.captures.ready(); err != nil {
+		return errors.Join(a.engine.Ready(), err)
+	}
+	return a.engine.Ready()
+}

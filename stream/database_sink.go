@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/nullkeys"
+	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
@@ -56,10 +57,14 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 		n.RecordType(graph.StoredType{Key: true, Shape: top.keyRows(typeOf[K](), "").Shape()})
 		n.RecordType(graph.StoredType{Shape: top.valueRows(typeOf[V](), "").Shape()})
 		n.Database = &flow.Database{Check: db.Check, Claim: databaseAdapter[K, V]{n, db, serde.Lossless(key), value}.claim}
+		if special, ok := db.(interface{ Traits() tablehooks.Traits }); ok {
+			n.Database.Traits = special.Traits()
+		}
 		return nil
 	}
 	attach(s.h.at, n, func(task *flow.Env) (flow.Push[K, V], error) {
-		topic, err := task.Out.Topic(task.App + "-" + n.Name + "-changelog")
+		log := task.App + "-" + n.Name + "-changelog"
+		topic, err := task.SinkTopic(log)
 		if err != nil {
 			return nil, fmt.Errorf("cannot open the changelog topic of database sink %s: %w", name, err)
 		}
@@ -69,6 +74,9 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 		}
 		value, _ := valueSerdeOf[V](top)
 		into := &operator.Into[K, V]{Sink: operator.Sink[K, V]{Node: int32(n.ID), Policy: n.Policy, Key: key, Value: value, Topic: topic}}
+		if topic.Name == log { // a staging topic has one partition
+			into.Partition = task.Partition
+		}
 		return into.Push, nil
 	})
 }
@@ -109,7 +117,10 @@ func (h databaseAdapter[K, V]) claim(ctx context.Context, topic, id string, part
 	if err != nil {
 		return nil, err
 	}
-	return &flow.Claim{Position: claim.Position, Apply: func(ctx context.Context, recs []*kgo.Record, position int64) error {
+	replace := func(ctx context.Context, r tablehooks.Replacement[*kgo.Record]) error {
+		return h.db.(tablehooks.Replacer[Claim, Record[K, V]]).Replace(ctx, claim, tablehooks.Convert(r, h.decodeRows))
+	}
+	return &flow.Claim{Position: claim.Position, Replace: replace, Apply: func(ctx context.Context, recs []*kgo.Record, position int64) error {
 		records := make([]Record[K, V], 0, len(recs))
 		offsets := make([]int64, 0, len(recs))
 		var keyless []int
@@ -126,6 +137,16 @@ func (h databaseAdapter[K, V]) claim(ctx context.Context, topic, id string, part
 		}
 		return h.db.Apply(context.WithValue(nullkeys.With(ctx, keyless), logOffsetsKey{}, offsets), claim, records, position)
 	}}, nil
+}
+
+func (h databaseAdapter[K, V]) decodeRows(recs []*kgo.Record) (_ []Record[K, V], err error) {
+	records := make([]Record[K, V], len(recs))
+	for i, rec := range recs {
+		if records[i], _, err = h.decode(rec); err != nil {
+			return nil, err
+		}
+	}
+	return records, nil
 }
 
 // decode reconstructs the original record from a log entry.

@@ -75,6 +75,11 @@ func dispatchJobCommand(ctx context.Context, request string, top *Topology, cfg 
 		return err
 	}
 	job.Out, job.Progress = stdout, stderr
+	if r.Name == deploy.Command && job.PrepareCaptures != nil {
+		if err := job.PrepareCaptures(ctx); err != nil {
+			return err
+		}
+	}
 	return run(ctx, job, r.Args)
 }
 
@@ -92,6 +97,8 @@ func (top *Topology) commandJob(cfg Config) (*command.Job, error) {
 	job := app.onKafka.CommandJob()
 	if offline {
 		job.Client = nil
+	} else if app.captures != nil {
+		job.PrepareCaptures = app.captures.prepareAll
 	}
 	return job, nil
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
@@ -26,6 +27,8 @@ type Topology struct {
 	sinkValues map[string]any               // by topic: the value serde of its last sink
 
 	windowKeys map[reflect.Type]func() (any, error) // default serdes for the key types of ByWindow
+
+	captures []tablehooks.Capture
 }
 
 type source struct {

@@ -21,7 +21,7 @@ type Backfill struct {
 	Copied    map[int]bool      // tables that receive their rows from the application's changelog, not from their parents
 	Deployed  map[int]bool      // operators whose dead letters the application has already written
 	Compacted map[string]bool   // source topics
-	Staging   map[string]string // the topics that take the place of corrected sink topics
+	Staging   map[string]string // the topics that take the place of corrected sink topics, and of the logs of replaced tables
 	Failures  *Failures
 	History   History // of App
 }

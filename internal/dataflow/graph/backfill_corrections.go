@@ -53,3 +53,17 @@ func (s *Selection) Corrected() map[string][]*Node {
 	}
 	return sinks
 }
+
+// HoldsTable reports whether n is a database sink whose target has exactly the rows of a table.
+func (n *Node) HoldsTable() bool { return n.Kind == Database && n.Database.HoldsTable }
+
+// ReplacesRows reports whether n is such a sink, new or existing, and gets the rows of the side run at the handover.
+func (s *Selection) ReplacesRows(n *Node) bool { return s.Filled[n.ID] && n.HoldsTable() }
+
+// ReplacedTables returns those sinks.
+func (s *Selection) ReplacedTables() []*Node { return filter(s.plan.Nodes, s.ReplacesRows) }
+
+// LeavesStale reports whether a sink follows a filled store, and receives nothing for the past.
+func (s *Selection) LeavesStale(sink *Node) bool {
+	return slices.ContainsFunc(s.Nodes(s.Filled), func(n *Node) bool { return slices.Contains(s.Unfilled(n), sink) })
+}

@@ -109,6 +109,7 @@ func (s *Selection) fill(from []*Node, follows func(store *Node) bool) {
 		return filter(s.receivers[n], func(to *Node) bool { return to.Kind != Stateful || follows(to) })
 	})
 	maps.Copy(s.Filled, idSet(filter(reached, func(n *Node) bool { return n.Kind == Stateful || n.IsSink() && !s.Existing[n.ID] })))
+	maps.Copy(s.Filled, idSet(filter(reached, (*Node).HoldsTable)))
 	for _, sink := range filter(reached, s.mayCorrect) { // the rows of the topic's other sinks would count as obsolete
 		if s.Existing[sink.ID] {
 			maps.Copy(s.Filled, idSet(s.plan.sinksOf(sink.Topic)))
@@ -198,7 +199,7 @@ func (s *Selection) Unfilled(n *Node) []*Node {
 // that feeds no other store.
 func (s *Selection) Replaces(n *Node) bool {
 	if n.Kind != RepartitionSink {
-		return s.Filled[n.ID]
+		return s.Filled[n.ID] && !n.HoldsTable() // the restore needs such a log to fence its writers
 	}
 	return s.Runs[n.ID] && !slices.ContainsFunc(s.Unfilled(n), func(to *Node) bool { return to.Kind == Stateful })
 }

@@ -33,7 +33,12 @@ func (s *Selection) Slice(app string, layout *Layout, copyReader func(table *Nod
 	}
 	p.Slice.Backfill = flow.Backfill{App: whole.App, Runs: s.Runs, Copied: s.Copied, Deployed: s.deployed()}
 	p.Slice.Staging = map[string]string{}
-	for i, topic := range slices.Sorted(maps.Keys(s.Corrected())) {
+	staged := slices.Collect(maps.Keys(s.Corrected()))
+	for _, n := range s.ReplacedTables() {
+		staged = append(staged, p.ChangelogTopic(n))
+	}
+	slices.Sort(staged)
+	for i, topic := range staged {
 		p.Slice.Staging[topic] = fmt.Sprintf("%s-staged.%d-changelog", app, i) // no topic pattern matches that suffix
 	}
 	for _, n := range whole.Nodes {

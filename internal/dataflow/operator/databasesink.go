@@ -6,8 +6,11 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// Into writes records and their metadata to the changelog of a database sink, in the task's own partition.
-type Into[K, V any] struct{ Sink[K, V] }
+// Into writes records and their metadata to the changelog of a database sink.
+type Into[K, V any] struct {
+	Sink[K, V]
+	Partition int32 // the task's own, except in the staging topic of a backfill
+}
 
 // Push writes one record. Its Kafka timestamp is the wall-clock time, because the changelog's retention must not depend
 // on event time.
@@ -16,7 +19,7 @@ func (s *Into[K, V]) Push(c *flow.Context, k K, v V) {
 	if !ok {
 		return
 	}
-	own := c.Env.Trace.Create(s.Topic.Name, c.Env.Partition, c.Headers)
+	own := c.Env.Trace.Create(s.Topic.Name, s.Partition, c.Headers)
 	headers := make([]kgo.RecordHeader, 1, 1+len(own)) // retained by the output
 	headers[0] = kgo.RecordHeader{Key: flow.EntryHeader, Value: c.AppendEntry(make([]byte, 0, entryBytes))}
 	headers = append(headers, own...)
@@ -25,7 +28,7 @@ func (s *Into[K, V]) Push(c *flow.Context, k K, v V) {
 		rejectOutput(c, s.Policy, s.Node, key, rejected)
 		return
 	}
-	c.Env.Out.Send(s.Topic, c.Env.Partition, key, value, now, headers)
+	c.Env.Out.Send(s.Topic, s.Partition, key, value, now, headers)
 }
 
 // entryBytes is the typical size of an EntryHeader value.

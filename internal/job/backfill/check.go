@@ -78,7 +78,7 @@ func (ch *checker) run(ctx context.Context) (err error) {
 			err = ch.checkEdits(ctx, n)
 		case s.Corrects(n):
 			err = ch.checkCorrectedSink(ctx, n)
-		case begun:
+		case begun, s.ReplacesRows(n):
 		case n.Kind == graph.Source:
 			err = ch.checkSource(ctx, n)
 		case n.Kind == graph.Sink && n.Topic != "":

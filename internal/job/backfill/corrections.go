@@ -54,10 +54,10 @@ func (r *Run) createStaging(ctx context.Context, name, sinkName string) error {
 	return err
 }
 
-// startCorrections sets r.corrections. It reads each sink once, so that a missing permission shows before the side run.
+// startCorrections sets r.corrections and r.replacements. It reads each sink once, so that a missing permission shows before the side run.
 func (r *Run) startCorrections(ctx context.Context) (err error) {
 	corrected := r.selection.Corrected()
-	if len(corrected) == 0 {
+	if len(r.slice.Slice.Staging) == 0 {
 		return nil
 	}
 	dir := filepath.Join(r.dir, "corrections")
@@ -74,10 +74,22 @@ func (r *Run) startCorrections(ctx context.Context) (err error) {
 		}
 		r.corrections = append(r.corrections, c)
 	}
+	for _, sink := range r.selection.ReplacedTables() {
+		t, err := r.openTableReplacement(sink)
+		if err != nil {
+			return err
+		}
+		r.replacements = append(r.replacements, t)
+	}
 	return r.followSinks(ctx)
 }
 
 func (r *Run) followSinks(ctx context.Context) error {
+	for _, t := range r.replacements {
+		if err := r.retry(ctx, func() error { return t.wanted.catchUp(ctx, r.topics.Client, r.job.Client) }); err != nil {
+			return err
+		}
+	}
 	for _, c := range r.corrections {
 		if err := r.retry(ctx, func() error { return c.catchUp(ctx, r.topics.Client, r.job.Client) }); err != nil {
 			return err

@@ -60,6 +60,9 @@ func (r *Run) Merge(ctx context.Context, out *savepoint.Savepoint, m *savepoint.
 	if err := g.addCorrections(ctx); err != nil {
 		return err
 	}
+	if err := g.addReplacements(ctx); err != nil {
+		return err
+	}
 	return r.warnOfFailures(ctx)
 }
 

@@ -46,8 +46,9 @@ type Run struct {
 	failure  error // of the instance; valid once ended is closed
 
 	// Set by Start if sinks are corrected.
-	corrections []*sinkCorrection
-	copies      *state.DB
+	corrections  []*sinkCorrection
+	replacements []tableReplacement
+	copies       *state.DB
 }
 
 // keyOf identifies what the side run of a comparison computes. It stays the same if only functions change, so that a side run can continue
@@ -99,7 +100,7 @@ func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.
 	r.layout, r.pacer = layout, newPacer(r.slice, layout, r.isOrdered())
 	r.slice.Slice.Compacted, r.record.Databases = map[string]bool{}, nil
 	for _, n := range r.slice.Nodes {
-		if n.Kind == graph.Database {
+		if n.Kind == graph.Database && !n.HoldsTable() {
 			r.record.Databases = append(r.record.Databases, n.Name)
 		}
 		switch {
@@ -136,8 +137,13 @@ func (r *Run) Start(ctx context.Context, dir string, report func(text string)) e
 	if err := r.retry(ctx, func() error { return r.topics.CreateKeyed(ctx, failures.Topic, 0) }); err != nil {
 		return err
 	}
-	for sink, staging := range r.slice.Slice.Staging {
-		if err := r.retry(ctx, func() error { return r.createStaging(ctx, staging, sink) }); err != nil {
+	for sink := range r.selection.Corrected() {
+		if err := r.retry(ctx, func() error { return r.createStaging(ctx, r.slice.Slice.Staging[sink], sink) }); err != nil {
+			return err
+		}
+	}
+	for _, sink := range r.selection.ReplacedTables() {
+		if err := r.retry(ctx, func() error { return r.topics.CreateKeyedFor(ctx, r.stagingOf(sink), sink) }); err != nil {
 			return err
 		}
 	}

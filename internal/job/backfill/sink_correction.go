@@ -66,11 +66,16 @@ func (c *sinkCorrection) place(key []byte) []byte {
 }
 
 func (c *sinkCorrection) convertWanted(r *kgo.Record) (state.Change, bool) {
-	change := state.Change{Key: string(c.place(r.Key))}
+	return stagedChange(c.place(r.Key), r), true
+}
+
+// stagedChange stores a record of a staging topic as a savepoint.Record.
+func stagedChange(key []byte, r *kgo.Record) state.Change {
+	change := state.Change{Key: string(key)}
 	if r.Value != nil { // plain data cannot fail
 		change.Value, _ = msgpack.Marshal(savepoint.Record{Timestamp: r.Timestamp.UnixMilli(), Value: r.Value, Headers: r.Headers})
 	}
-	return change, true
+	return change
 }
 
 func (c *sinkCorrection) convertPublished(r *kgo.Record) (state.Change, bool) {

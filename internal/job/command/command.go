@@ -28,6 +28,9 @@ type Request struct {
 
 // Job is the environment of a command: the job's topology and settings, and the standard streams of streamrun.
 type Job struct {
+	// PrepareCaptures checks the databases that a SQL job captures, and creates their topics. It is nil for other jobs.
+	PrepareCaptures func(context.Context) error
+
 	Plan                *graph.Plan
 	Client              []kgo.Opt // brokers, TLS and SASL; empty if no brokers are configured
 	ExactlyOnce         bool

@@ -74,19 +74,23 @@ func (h sessionHost) Report(problems []error) { h.loop.report(problems) }
 func (h sessionHost) UnusableTopics(ctx context.Context, topics []Destination) map[string]error {
 	ctx, cancel := context.WithTimeout(ctx, Grace)
 	defer cancel()
-	unusable := h.kafka.findDestinations(ctx, topics)
-	if created := h.kafka.createDestinations(ctx, topics, unusable); len(created) > 0 {
-		maps.Copy(unusable, h.kafka.awaitDestinations(ctx, created))
+	return h.kafka.unusableTopics(ctx, topics)
+}
+
+func (c *Cluster) unusableTopics(ctx context.Context, topics []Destination) map[string]error {
+	unusable := c.findDestinations(ctx, topics)
+	if created := c.createDestinations(ctx, topics, unusable); len(created) > 0 {
+		maps.Copy(unusable, c.awaitDestinations(ctx, created))
 	}
 	for _, d := range topics {
 		if d.Keyless && unusable[d.Name] == nil {
-			if err := h.kafka.acceptsNoKey(ctx, d.Name); err != nil {
+			if err := c.acceptsNoKey(ctx, d.Name); err != nil {
 				unusable[d.Name] = err
 			}
 		}
 	}
 	for topic, cause := range unusable {
-		unusable[topic] = fmt.Errorf("topic %.249s cannot be written: %w%s", topic, cause, h.kafka.cfg.remedy(cause))
+		unusable[topic] = fmt.Errorf("topic %.249s cannot be written: %w%s", topic, cause, c.cfg.remedy(cause))
 	}
 	return unusable
 }

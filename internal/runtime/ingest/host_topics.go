@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -14,6 +15,28 @@ import (
 	"github.com/weirstream/weir/internal/kafka/topicname"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
+
+// createTimeout is how long CreateTopics waits for the brokers. A job waits as long at its start.
+const createTimeout = time.Minute
+
+// CreateTopics creates those of some compacted topics that do not exist, ahead of the first session.
+func CreateTopics(ctx context.Context, cfg *Config, names []string, settings NewTopic) error {
+	ctx, cancel := context.WithTimeout(ctx, createTimeout)
+	defer cancel()
+	c, err := Connect(ctx, cfg, cfg.Log.Warn)
+	for err != nil && sleep.For(ctx, time.Second) == nil {
+		c, err = Connect(ctx, cfg, cfg.Log.Warn)
+	}
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	var topics []Destination
+	for _, name := range names {
+		topics = append(topics, Destination{Name: name, Create: &settings})
+	}
+	return errors.Join(slices.Collect(maps.Values(c.unusableTopics(ctx, topics)))...)
+}
 
 // findDestinations returns the cause for each of the topics that is not known to exist.
 func (c *Cluster) findDestinations(ctx context.Context, topics []Destination) map[string]error {

@@ -163,12 +163,17 @@ func (f *follower) follow(ctx context.Context) error {
 	defer log.close()
 	w := &Writer{Node: f.node, Claim: claim, Task: f.task, Sleep: sleep.For, Held: f.recordPosition,
 		Deliver: func(ctx context.Context) error { return f.deadLetters.deliver(ctx, f.reader.client) }}
+	var commits commitBuffer
 	for {
 		fetched, err := log.poll(ctx, f.batchSize)
 		if err != nil {
 			return err
 		}
-		if err := f.writeBatch(ctx, w, fetched); err != nil {
+		batch := fetched
+		if f.node.Database.WholeCommits {
+			batch = commits.add(fetched)
+		}
+		if err := f.writeBatch(ctx, w, batch); err != nil {
 			f.batchSize = max(1, f.batchSize/2) // smaller batches may avoid statement timeouts and lock conflicts
 			return f.wrapError("write failed", err)
 		}

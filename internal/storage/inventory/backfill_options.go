@@ -65,6 +65,7 @@ func (c *comparer) checkDeclaredSinks(declared *graph.Node) {
 	s, call := c.Backfill, declared.Backfill
 	isExistingSink := declared.IsSink() && s.Existing[declared.ID]
 	switch unfilled := slices.DeleteFunc(s.Unfilled(declared), func(n *graph.Node) bool { return !n.IsSink() }); {
+	case s.ReplacesRows(declared):
 	case isExistingSink && !s.Corrects(declared):
 		remedies := []string{"write the past to a new sink", "remove the call at " + call.Where}
 		if c.plan.CanCorrect(declared) && c.plan.OtherWriter(declared.Topic) == nil {

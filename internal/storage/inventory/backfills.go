@@ -175,7 +175,7 @@ func (c *comparer) checkBackfill() {
 		if s.Corrects(n) {
 			c.checkOtherWriters(n)
 		}
-		if n.IsView() && s.Filled[n.ID] || s.Corrects(n) {
+		if n.IsView() && s.Filled[n.ID] || s.Corrects(n) || s.ReplacesRows(n) {
 			c.checkViewInputs(n, n)
 		}
 	}
@@ -279,6 +279,7 @@ func (c *comparer) describeBackfill() {
 	var functions, sinks, corrected, stale []string
 	for _, n := range s.Nodes(s.Runs) {
 		switch {
+		case s.ReplacesRows(n): // see compareTableSinks
 		case s.Corrects(n):
 			corrected = append(corrected, n.Declared())
 		case n.IsSink():

@@ -35,6 +35,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 	c.compareReturningSources()
 	c.Next.Outline = OutlineOf(p).Continuing(c.stored.Outline)
 	c.compareOrphans()
+	c.compareTableSinks()
 	c.checkBackfill()
 	c.checkOffers()
 	if !f.Savepoint {

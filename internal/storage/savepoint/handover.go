@@ -17,9 +17,11 @@ type Handover struct {
 	Backup    string   `json:"backup,omitempty"` // location of a complete savepoint from before the deployment
 	// Corrections has one file for each sink topic that a backfill corrects. Its keys are those of PlacedKey.
 	Corrections []File `json:"corrections,omitempty"`
+	// Replacements has one such file with all rows of each database sink whose table a backfill replaces. See ReplacementOf.
+	Replacements []File `json:"replacements,omitempty"`
 }
 
-// The formats of a savepoint with a Handover, and of one that also has corrections.
+// The formats of a savepoint with a Handover, and of one that also has corrections or replacements.
 const (
 	handoverFormat    = 2
 	correctionsFormat = 3
@@ -32,6 +34,17 @@ func (m *Manifest) Corrections() []File {
 	}
 	return m.Handover.Corrections
 }
+
+// Replacements returns Handover.Replacements, or nil for another savepoint.
+func (m *Manifest) Replacements() []File {
+	if m.Handover == nil {
+		return nil
+	}
+	return m.Handover.Replacements
+}
+
+// ReplacementOf returns File.Topic for the rows of a database sink.
+func ReplacementOf(sink string) string { return sink + "-replacement" }
 
 // PlacedKey returns a key behind the number of its partition.
 func PlacedKey(partition int32, key []byte) []byte {
@@ -51,7 +64,7 @@ func (m *Manifest) IsInPlace(topic string) bool {
 
 func (m *Manifest) format() int {
 	switch {
-	case len(m.Corrections()) > 0:
+	case len(m.Corrections())+len(m.Replacements()) > 0:
 		return correctionsFormat
 	case m.Handover != nil:
 		return handoverFormat

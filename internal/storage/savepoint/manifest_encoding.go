@@ -151,6 +151,11 @@ func (m *Manifest) validateFiles(topics map[string]Topic) error {
 			return fmt.Errorf("a file of corrections belongs to %.80q, which is not a sink topic of the savepoint", f.Topic)
 		}
 	}
+	for _, f := range m.Replacements() {
+		if !topicname.IsValid(f.Topic) {
+			return fmt.Errorf("a file with the rows of a database sink has the invalid name %.80q", f.Topic)
+		}
+	}
 	count := map[string]int32{}
 	for _, f := range m.Files {
 		switch {

@@ -105,7 +105,7 @@ func (s *Savepoint) explainMissingManifest(ctx context.Context) error {
 
 // Verify reads all data files, and checks their checksums, sizes and encoding. It calls progress, if not nil, after each file.
 func (s *Savepoint) Verify(ctx context.Context, progress func(File)) error {
-	for _, f := range slices.Concat(s.Manifest.Files, s.Manifest.Corrections()) {
+	for _, f := range slices.Concat(s.Manifest.Files, s.Manifest.Corrections(), s.Manifest.Replacements()) {
 		if err := s.Read(ctx, f, func(Record) error { return nil }); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"context"
 	"maps"
 	"math"
 	"strconv"
@@ -81,6 +82,15 @@ func (k *Manager) internal(l *Layout) (list []topicSpec) {
 		}
 	}
 	return list
+}
+
+// CreateKeyedFor is CreateKeyed for a topic that accepts the same records as the internal topic of n.
+func (k *Manager) CreateKeyedFor(ctx context.Context, name string, n *graph.Node) error {
+	most := int32(k.sourceMaxBytes(n))
+	if deployed, err := k.Catalog.Topic(k.Plan.ChangelogTopic(n)); err == nil { // its limit may have been raised
+		most = max(most, deployed.MaxBytes)
+	}
+	return k.CreateKeyed(ctx, name, most)
 }
 
 func (k *Manager) inventorySpec() topicSpec { return k.spec(k.Inventory.Topic, 1, compactedLog) }

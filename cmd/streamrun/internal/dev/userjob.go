@@ -190,6 +190,9 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 	last := filepath.Join(s.dir, "last-metrics")
 	_ = os.Remove(last) // may be left over from a killed run
 	i := &supervise.Instance{Number: 1, Args: args, Env: append(own.Environ(), describe.LastMetrics+"="+last)}
+	if len(loads) > 0 {
+		i.Env = append(i.Env, describe.NoCapture+"=1")
+	}
 	run := supervise.Supervisor{
 		Program: p, Instances: []*supervise.Instance{i}, MaxCrashes: 3, Interactive: true, Window: 10 * time.Minute, Backoff: time.Second,
 		StopTimeout: 30 * time.Second, Out: s.out, ErrOut: s.errOut, Log: newLog(s.errOut, slog.LevelWarn)}

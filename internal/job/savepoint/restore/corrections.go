@@ -2,8 +2,13 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/sink/database"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 )
 
@@ -28,4 +33,50 @@ func (r *restore) writeCorrections(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// replacementOf returns the file with the rows that a backfill has computed for a database sink, or nil.
+func (r *restore) replacementOf(n *graph.Node) *savepoint.File {
+	for _, file := range r.manifest.Replacements() {
+		if n.HoldsTable() && file.Topic == savepoint.ReplacementOf(n.Name) {
+			return &file
+		}
+	}
+	return nil
+}
+
+// replaceTables writes those rows. The database stores its position in them under the ID of the handover, so a repeated restore
+// continues. A failure leaves the mark in place: the deployed release must not resume once any table may have the new rows.
+func (r *restore) replaceTables(ctx context.Context) error {
+	for _, n := range r.plan.Nodes {
+		file := r.replacementOf(n)
+		if file == nil {
+			continue
+		}
+		log, err := r.savedLogs(n, r.manifest.ID).Claim(ctx, *file)
+		if err == nil {
+			err = r.checkMark(ctx)
+		}
+		if err == nil {
+			err = log.Replace(ctx, r.rowsOf(ctx, n, *file), file.Records)
+		}
+		if err != nil {
+			return fmt.Errorf("cannot correct table %s: %w; once the table accepts the rows, deploy again", n.Name, err)
+		}
+	}
+	return nil
+}
+
+func (r *restore) rowsOf(ctx context.Context, sink *graph.Node, file savepoint.File) database.RowReader {
+	topic := r.plan.ChangelogTopic(sink)
+	return func(visit func(*kgo.Record) error) error {
+		var offset int64
+		return r.saved.Read(ctx, file, func(rec savepoint.Record) error {
+			offset++
+			_, rec.Key = savepoint.SplitPlacedKey(rec.Key)
+			row := kafkaRecord(rec)
+			row.Topic, row.Offset = topic, offset
+			return visit(row)
+		})
+	}
 }

@@ -86,13 +86,17 @@ func (r *restore) mayHaveWritten(log string, saved savepoint.Topic) bool {
 	return exists || r.sameCluster()
 }
 
-// settleDatabases is the second half of step 4. It can be repeated.
-func (r *restore) settleDatabases(ctx context.Context) error {
+func (r *restore) savedLogs(n *graph.Node, id string) *database.SavedLogs {
 	// The restore does not compute the saved rows again, so their dead letters belong to its own epoch.
 	history := r.manifest.Inventory.History.With(flow.Epoch{ID: r.epochID()}, nil)
+	return &database.SavedLogs{Plan: r.plan, Node: n, ID: id, Catalog: r.topics.Catalog, Producer: r.client, History: history}
+}
+
+// settleDatabases is the second half of step 4. It can be repeated.
+func (r *restore) settleDatabases(ctx context.Context) error {
 	for _, l := range r.logs {
 		id := r.manifest.Inventory.LogID(l.topic.Name, l.topic.ID)
-		partitions := &database.SavedLogs{Plan: r.plan, Node: l.node, ID: id, Catalog: r.topics.Catalog, Producer: r.client, History: history}
+		partitions := r.savedLogs(l.node, id)
 		for _, f := range r.manifest.FilesOf(l.topic.Name) {
 			if err := r.settleLog(ctx, l, partitions, f); err != nil {
 				return err
@@ -108,6 +112,8 @@ func (r *restore) settleLog(ctx context.Context, l savedLog, partitions *databas
 	switch {
 	case err != nil:
 		return err
+	case r.replacementOf(l.node) != nil: // the claim has fenced the writers, and their rows are obsolete
+		return nil
 	case log.Position()+1 < f.From:
 		return fmt.Errorf("the database of sink %s has applied partition %d up to offset %d, but the saved records start "+
 			"at %d"+remedy.List(

@@ -1,0 +1,71 @@
+// Package tablehooks connects the tables and views of a SQL job to a database, in ways that packages stream and postgres do not export.
+package tablehooks
+
+import "context"
+
+var (
+	// AddCapture makes each App of a *stream.Topology run a capture. Package stream sets it.
+	AddCapture func(topology any, c Capture)
+
+	// PostgresSink returns a stream.Database[string, Row] that is also a Replacer, for a *postgres.DB. It creates a missing table. The
+	// value of a tombstone must have the key's columns. Package postgres sets it.
+	PostgresSink func(db any, t Table) any
+)
+
+// A Capture copies a database into source topics of an application. Its functions take the application ID.
+type Capture struct {
+	Database string
+	Topics   []string
+	Check    func(ctx context.Context, app string) error // is repeated until it succeeds, or fails permanently
+	Source   func(app string) any                        // returns a stream.Source that is a stream.LagReporter, after Check
+}
+
+// A Table describes the rows of a sink at run time.
+type Table struct {
+	Schema, Name string
+	Columns      []Column
+	Key          []string // columns, which may be NULL; nil if rows are only inserted
+}
+
+// A Column is a column of a Table.
+type Column struct {
+	Name, Type string
+	Fits       []string // the types that an existing column may have, as format_type names them, with Type first; nil for all
+}
+
+// A Row has an element for each column: its text as a string, or nil for NULL.
+type Row []any
+
+// Traits are the properties of a stream.Database that has a method Traits.
+type Traits struct {
+	// HoldsTable says that the target has exactly the rows of the table whose Updates it receives. It must be a Replacer.
+	HoldsTable bool
+	// WholeCommits asks for batches that end where Kafka transactions do.
+	WholeCommits bool
+}
+
+// A Replacer is a stream.Database whose rows a backfill can replace. C is stream.Claim, and R a stream.Record.
+type Replacer[C, R any] interface {
+	// Replace is like Apply, but also deletes all other rows.
+	Replace(ctx context.Context, claim C, r Replacement[R]) error
+}
+
+// A Replacement has all rows of a table, each once.
+type Replacement[R any] struct {
+	Batches    func(visit func([]R) error) error
+	Position   int64
+	OnlyDelete bool // the rows say which keys stay, and are not written
+}
+
+// Convert returns r with another type of records.
+func Convert[R, S any](r Replacement[R], convert func([]R) ([]S, error)) Replacement[S] {
+	return Replacement[S]{Position: r.Position, OnlyDelete: r.OnlyDelete, Batches: func(visit func([]S) error) error {
+		return r.Batches(func(batch []R) error {
+			converted, err := convert(batch)
+			if err != nil {
+				return err
+			}
+			return visit(converted)
+		})
+	}}
+}

@@ -1,0 +1,169 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weirstream/weir/internal/data/tablehooks"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/runtime/ingest"
+	"github.com/weirstream/weir/internal/sys/errclass"
+	"github.com/weirstream/weir/internal/sys/sleep"
+)
+
+func init() {
+	tablehooks.AddCapture = func(topology any, c tablehooks.Capture) {
+		top := topology.(*Topology)
+		if slices.ContainsFunc(top.captures, func(other tablehooks.Capture) bool { return other.Database == c.Database }) {
+			top.graph.Errorf("two SQL files capture database %s, and would share its slot; give it another name in one of them", c.Database)
+		}
+		top.captures = append(top.captures, c)
+	}
+}
+
+const (
+	captureCheckTimeout = 30 * time.Second
+	captureRetryDelay   = time.Second
+	readyPollInterval   = 50 * time.Millisecond
+)
+
+// A captureRunner runs the Ingesters that feed the source topics of an App.
+type captureRunner struct {
+	app       string
+	cfg       Config
+	captures  []tablehooks.Capture
+	ingesters []*Ingester  // set by prepareAll
+	status    atomic.Value // holds the func() error that ready calls
+}
+
+// newCaptureRunner returns nil if there is nothing to run.
+func newCaptureRunner(app string, cfg Config, captures []tablehooks.Capture) *captureRunner {
+	if len(captures) == 0 || os.Getenv(describe.NoCapture) != "" {
+		return nil
+	}
+	return &captureRunner{app: app, cfg: cfg, captures: captures}
+}
+
+// runBeside runs the captures and the job, until one of them ends.
+func (r *captureRunner) runBeside(ctx context.Context, job func(context.Context) error, jobReady func() error) error {
+	err := r.prepareAll(ctx)
+	if ctx.Err() != nil {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	r.status.Store(func() (all error) {
+		for i, in := range r.ingesters {
+			if err := in.Ready(); err != nil {
+				all = errors.Join(all, fmt.Errorf("capture of database %s: %w", r.captures[i].Database, err))
+			}
+		}
+		return all
+	})
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		defer stop()
+		return job(ctx)
+	})
+	// A release that is then refused must not capture: it would skip the changes of the tables that only the deployed one has.
+	for jobReady() != nil {
+		if sleep.For(ctx, readyPollInterval) != nil {
+			return g.Wait()
+		}
+	}
+	for _, in := range r.ingesters {
+		g.Go(func() error { return in.Run(ctx) })
+	}
+	return g.Wait()
+}
+
+func (r *captureRunner) prepareAll(ctx context.Context) error {
+	for _, c := range r.captures {
+		in, err := r.prepare(ctx, c)
+		if err != nil {
+			return fmt.Errorf("cannot capture database %s: %w", c.Database, err)
+		}
+		r.ingesters = append(r.ingesters, in)
+	}
+	return nil
+}
+
+// prepare checks a capture and creates its topics, without which the job cannot start.
+func (r *captureRunner) prepare(ctx context.Context, c tablehooks.Capture) (*Ingester, error) {
+	if err := r.awaitCheck(ctx, c); err != nil {
+		return nil, err
+	}
+	cfg, source := r.cfg, c.Source(r.app)
+	cfg.ID, cfg.OnError = r.app+"-"+c.Database, Fail() // a skipped change would leave a wrong row
+	in, err := NewIngester(cfg, retriedSource{source.(Source), source.(LagReporter)})
+	if err != nil {
+		return nil, errclass.Refused(err)
+	}
+	return in, ingest.CreateTopics(ctx, in.cfg, c.Topics, ingest.NewTopic{Partitions: 1, Replication: int16(cfg.Replication)})
+}
+
+func (r *captureRunner) awaitCheck(ctx context.Context, c tablehooks.Capture) error {
+	for first := true; ; first = false {
+		bounded, cancel := context.WithTimeout(ctx, captureCheckTimeout)
+		err := c.Check(bounded, r.app)
+		cancel()
+		switch {
+		case err == nil:
+			return nil
+		case flow.IsPermanent(err):
+			return errclass.Refused(err)
+		case first:
+			r.cfg.Logger.Warn("waiting for a source database to become available before starting", "database", c.Database, "error", err)
+		}
+		r.status.Store(func() error { return fmt.Errorf("waiting for database %s: %w", c.Database, err) })
+		if err := sleep.For(ctx, captureRetryDelay); err != nil {
+			return err
+		}
+	}
+}
+
+// ready is safe for concurrent use, and r may be nil.
+func (r *captureRunner) ready() error {
+	if r == nil {
+		return nil
+	}
+	if status, ok := r.status.Load().(func() error); ok {
+		return status()
+	}
+	return nil
+}
+
+// A retriedSource has no permanent errors. They would stop the job, which has other inputs, and must run to be replaced by a deployment.
+type retriedSource struct {
+	Source
+	LagReporter
+}
+
+func (s retriedSource) Open(ctx context.Context, position []byte) error {
+	return withoutPermanence(s.Source.Open(ctx, position))
+}
+
+func (s retriedSource) Next(ctx context.Context) ([]*kgo.Record, []byte, error) {
+	records, position, err := s.Source.Next(ctx)
+	return records, position, withoutPermanence(err)
+}
+
+func (s retriedSource) Ack(ctx context.Context) error { return withoutPermanence(s.Source.Ack(ctx)) }
+
+func withoutPermanence(err error) error {
+	if flow.IsPermanent(err) {
+		return errors.New(err.Error())
+	}
+	return err
+}
