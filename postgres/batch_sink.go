@@ -47,15 +47,15 @@ func (f *batchSink[K, V]) Apply(ctx context.Context, c stream.Claim, records []s
 		if len(records) == 0 {
 			return f.db.write(ctx, conn, c, position, statement{})
 		}
-		return f.transact(ctx, conn, c, records, position)
+		return f.db.transactAt(ctx, conn, c, position, func(tx pgx.Tx) error { return f.call(ctx, tx, records) })
 	})
 }
 
-func (f *batchSink[K, V]) transact(ctx context.Context, conn *session, c stream.Claim, records []stream.Record[K, V],
-	position int64) error {
+// transactAt calls write in a transaction that advances the position.
+func (db *DB) transactAt(ctx context.Context, conn *session, c stream.Claim, position int64, write func(pgx.Tx) error) error {
 	// Without a timeout, a paused process would hold locks that block the partition's next owner.
 	begin := fmt.Sprintf("BEGIN; SET LOCAL idle_in_transaction_session_timeout = %d; SET LOCAL lock_timeout = %d",
-		max(1, f.db.idle.Milliseconds()), conn.lockTimeout.Milliseconds())
+		max(1, db.idle.Milliseconds()), conn.lockTimeout.Milliseconds())
 	tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: begin})
 	if err != nil {
 		return err
@@ -64,16 +64,16 @@ func (f *batchSink[K, V]) transact(ctx context.Context, conn *session, c stream.
 	// Update the position first: a fenced writer then writes nothing, and a new claim waits for this transaction.
 	var moved bool
 	var backend uint32
-	guard := conn.tag + "WITH " + f.db.guard("") + " SELECT count(*) = 1, pg_backend_pid(), " + forceSyncCommit + " FROM guard"
+	guard := conn.tag + "WITH " + db.guard("") + " SELECT count(*) = 1, pg_backend_pid(), " + forceSyncCommit + " FROM guard"
 	if err := tx.QueryRow(ctx, guard, unprepared,
-		c.Log.Topic, c.Log.ID, c.Log.Partition, c.Epoch, f.db.expectedPosition(c), position).Scan(&moved, &backend, nil); err != nil {
+		c.Log.Topic, c.Log.ID, c.Log.Partition, c.Epoch, db.expectedPosition(c), position).Scan(&moved, &backend, nil); err != nil {
 		return err
 	}
 	if !moved {
-		return f.db.guardError(ctx, tx, c, position)
+		return db.guardError(ctx, tx, c, position)
 	}
 	conn.backend.Store(backend)
-	if err := f.call(ctx, tx, records); err != nil {
+	if err := write(tx); err != nil {
 		return classifyWriteError(err)
 	}
 	if err := tx.Commit(ctx); errors.Is(err, pgx.ErrTxClosed) {
@@ -82,7 +82,7 @@ func (f *batchSink[K, V]) transact(ctx context.Context, conn *session, c stream.
 		return classifyWriteError(err) // deferred constraints are checked now
 	}
 	c.Position = position
-	f.db.recordPosition(c)
+	db.recordPosition(c)
 	return nil
 }
 

@@ -16,6 +16,8 @@ type batch struct {
 	encoder encoder
 	changes []change // one per record
 	deletes int
+
+	nullPatterns []nullPattern // of the deleted keys
 }
 
 // change is the row of one record.
@@ -48,6 +50,9 @@ func (b *batch) add(row reflect.Value, deleted bool) error {
 		return err
 	}
 	key, err := b.keyOf(encoded)
+	if deleted {
+		b.noteNulls(key)
+	}
 	b.changes = append(b.changes, change{encoded, int32(len(key)), deleted})
 	return err
 }
@@ -93,7 +98,7 @@ func (b *batch) keyOf(row []byte) (key []byte, err error) {
 	end := 0
 	for i := range b.deleteFields() {
 		size := valueSize(row[end:])
-		if size == 4 && row[end] == 0xff {
+		if isNull(row[end:]) && !b.nullKeys {
 			return nil, fmt.Errorf("column %s is a key or version column and must not be null", b.fields[i].column.Name)
 		}
 		if end += size; i < b.key {

@@ -15,14 +15,22 @@ import (
 
 // field is a field of a row's struct, and the column that it is written to.
 type field struct {
-	path   []int // for reflect's FieldByIndex
+	path   []int // for reflect's FieldByIndex, or the index in a row that is a slice
 	typ    reflect.Type
 	name   string
 	column *column
 
 	text      bool // sent as text and cast by the server
 	byAddress bool // its conversion method has a pointer receiver
+	canonical bool // its values are the server's own text for the column's type
 	rule      valueRule
+}
+
+func (f *field) in(row reflect.Value) reflect.Value {
+	if row.Kind() == reflect.Slice {
+		return row.Index(f.path[0])
+	}
+	return row.FieldByIndex(f.path)
 }
 
 // fieldsOf maps struct fields to table columns like [pgx.RowToStructByName]: a tag such as `db:"customer_id"` names the
@@ -133,7 +141,9 @@ func generatedColumnError(t reflect.Type, c *column, table *table) error {
 // incompatible.
 func (f *field) chooseFormat(types *pgtype.Map) (ok bool) {
 	t := &f.column.dataType
-	f.rule = ruleFor(t)
+	if !f.canonical || !t.isFloat() { // the rule expects Go's digits, which differ from the server's for 1e23
+		f.rule = ruleFor(t)
+	}
 	if t.Category == arrayCategory && t.Element != nil {
 		f.text = true // unnest would flatten a binary array of arrays
 		if element := elementOf(f.typ, t.Element); element != nil {

@@ -19,7 +19,7 @@ type encoder struct {
 	buf    []byte // encoded rows; each value is a length (-1 for null) followed by its bytes
 }
 
-// append encodes the first n fields of row, an addressable struct, and nulls for the rest. It appends them to the buffer.
+// append encodes the first n fields of row, an addressable struct or a slice, and nulls for the rest. It appends them to the buffer.
 func (e *encoder) append(row reflect.Value, n int) (encoded []byte, err error) {
 	start := len(e.buf)
 	for i := range e.fields {
@@ -28,7 +28,7 @@ func (e *encoder) append(row reflect.Value, n int) (encoded []byte, err error) {
 			continue
 		}
 		f := &e.fields[i]
-		value, err := f.encode(e.buf, e.types, row.FieldByIndex(f.path))
+		value, err := f.encode(e.buf, e.types, f.in(row))
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", f.column.Name, err)
 		}

@@ -13,10 +13,11 @@ import (
 
 // layout maps the fields of a row struct to a table's columns.
 type layout struct {
-	table   *table
-	fields  []field // key fields first, then the version, then the rest
-	key     int     // number of key fields; 0 for inserts
-	version bool
+	table    *table
+	fields   []field // key fields first, then the version, then the rest
+	key      int     // number of key fields; 0 for inserts
+	version  bool
+	nullKeys bool // NULL is a value of a key like any other
 
 	ordering ordering
 }
@@ -155,13 +156,16 @@ func (l *layout) insert(query string) string {
 }
 
 // matches returns the condition under which row r deletes row t.
-func (l *layout) matches() string {
+func (l *layout) matches(nulls nullPattern) string {
 	var all []string
 	for i, f := range l.fields[:l.deleteFields()] {
 		column, value := "t."+quoted(f.column.Name), f.column.rounded(f.sql(fmt.Sprintf("r.c%d", i)))
-		if i < l.key {
+		switch {
+		case slices.Contains(nulls, i):
+			all = append(all, column+" IS NULL")
+		case i < l.key:
 			all = append(all, column+" = "+value)
-		} else {
+		default:
 			all = append(all, older(column, value))
 		}
 	}

@@ -50,13 +50,14 @@ type column struct {
 
 // unique is a unique index or an exclusion constraint of a table or one of its partitions.
 type unique struct {
-	Name       string
-	Columns    []string
-	Primary    bool
-	Plain      bool // it compares whole columns for equality
-	Partial    bool // it has a WHERE clause
-	Deferrable bool
-	Arbiter    bool // it can serve as the table's ON CONFLICT target
+	Name        string
+	Columns     []string
+	Primary     bool
+	Plain       bool // it compares whole columns for equality
+	Partial     bool // it has a WHERE clause
+	Deferrable  bool
+	Arbiter     bool // it can serve as the table's ON CONFLICT target
+	CoversNulls bool // it has NULLS NOT DISTINCT, or only NOT NULL columns
 }
 
 func (t *table) column(name string) *column {
@@ -124,6 +125,8 @@ SELECT c.relname::text AS name, ARRAY(
     JOIN pg_attribute a ON a.attrelid = indrelid AND a.attnum = k.attnum WHERE k.place <= indnkeyatts ORDER BY k.place) AS columns,
   indisprimary AND id = $1 AS primary, indisunique AND indexprs IS NULL AS plain, NOT indimmediate AS deferrable,
   indpred IS NOT NULL AS partial,
+  to_jsonb(pg_index) @> '{"indnullsnotdistinct": true}' OR NOT EXISTS ( -- PostgreSQL 14 lacks that column
+    SELECT FROM pg_attribute WHERE attrelid = indrelid AND attnum = ANY (indkey[:indnkeyatts - 1]) AND NOT attnotnull) AS covers_nulls,
   id = $1 AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL AS arbiter
 FROM pg_index JOIN tree ON indrelid = id JOIN pg_class c ON c.oid = indexrelid
 WHERE indisunique OR indisexclusion ORDER BY indisprimary DESC, indexrelid`

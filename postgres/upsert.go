@@ -18,8 +18,10 @@ import (
 //
 // The table name may be schema-qualified and is case-sensitive.
 func Upsert[K, V, R any](db *DB, table string, row func(stream.Record[K, V]) R, opts ...TableOption) stream.Database[K, V] {
-	return newTableSink(db, table, row, planUpsert, []string{"SELECT", "INSERT", "UPDATE", "DELETE"}, opts)
+	return newTableSink(db, table, row, planUpsert, upsertPrivileges, opts)
 }
+
+var upsertPrivileges = []string{"SELECT", "INSERT", "UPDATE", "DELETE"}
 
 func planUpsert(t reflect.Type, table *table, o tableOptions) (*layout, error) {
 	l, err := planInsert(t, table, o)
@@ -45,7 +47,7 @@ func planInsert(t reflect.Type, table *table, _ tableOptions) (*layout, error) {
 }
 
 func newTableSink[K, V, R any](db *DB, table string, row func(stream.Record[K, V]) R,
-	plan func(reflect.Type, *table, tableOptions) (*layout, error), privileges []string, opts []TableOption) stream.Database[K, V] {
+	plan func(reflect.Type, *table, tableOptions) (*layout, error), privileges []string, opts []TableOption) *tableSink[K, V, R] {
 	t := &tableSink[K, V, R]{db: db, name: parseTable(table), row: row, plan: plan, privileges: privileges}
 	for _, opt := range opts {
 		opt(&t.options)

@@ -42,14 +42,14 @@ func (l *layout) findOrdering() ordering {
 
 // comparesBytewise reports whether the server considers two of the field's values equal only if their encodings are.
 func (f *field) comparesBytewise() bool {
-	c := f.column
+	c, oneForm := f.column, !f.text || f.canonical
 	switch c.OID {
 	case pgtype.TextOID, pgtype.VarcharOID:
 		return c.Deterministic
 	case pgtype.TimestampOID, pgtype.TimestamptzOID:
-		return !f.text && c.Modifier < 0
+		return oneForm && c.Modifier < 0
 	case pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.DateOID, pgtype.BoolOID, pgtype.ByteaOID, pgtype.UUIDOID:
-		return !f.text || f.typ.Kind() == reflect.Array // UUID types have one text form
+		return oneForm || f.typ.Kind() == reflect.Array // UUID types have one text form
 	}
 	return c.Category == enumCategory
 }
@@ -59,7 +59,7 @@ func (b *batch) statement(oneByOne bool) statement {
 	switch o := b.ordering; {
 	case len(b.changes) == 0:
 		return statement{}
-	case oneByOne || o.statements || b.deletes > 0 && (o.rows || o.deletes):
+	case len(b.nullPatterns) > 0, oneByOne || o.statements || b.deletes > 0 && (o.rows || o.deletes):
 		return b.sequential()
 	case b.key == 0:
 		return b.setBased(b.rows(), nil)
@@ -84,7 +84,7 @@ func (b *batch) setBased(rows, removed [][]byte) statement {
 	if len(removed) > 0 {
 		from := source(guardParams+1+len(b.fields), b.deleteFields())
 		s.with = fmt.Sprintf(", removed AS (DELETE FROM %s AS t USING %s WHERE %s AND %s RETURNING 1)",
-			b.table.name.quoted(), from, guarded, b.matches())
+			b.table.name.quoted(), from, guarded, b.matches(nil))
 		s.params = append(s.params, b.encoder.columns(removed, b.deleteFields())...)
 		s.types = append(s.types, arrayTypes(b.fields[:b.deleteFields()])...)
 		condition += " AND (SELECT count(*) FROM removed) >= 0" // delete first, because a later record may reinsert the row
@@ -113,7 +113,7 @@ END`
 func (b *batch) sequential() statement {
 	change := b.insert("VALUES (" + b.values() + ")")
 	if b.key > 0 {
-		change = fmt.Sprintf("IF r.c%d THEN %s; ELSE %s; END IF", len(b.fields), b.deleteRow(), change)
+		change = fmt.Sprintf("IF r.c%d THEN %s; ELSE %s; END IF", len(b.fields), b.deleteByPattern(), change)
 	}
 	deleted := appendArrayHeader(nil, pgtype.BoolOID, len(b.changes))
 	for _, c := range b.changes {
@@ -142,9 +142,9 @@ const verifiedDelete = `weir_visible := EXISTS (SELECT FROM %[1]s AS t WHERE %[2
     END IF`
 
 // deleteRow returns the PL/pgSQL code that applies the tombstone r.
-func (l *layout) deleteRow() string {
+func (l *layout) deleteRow(nulls nullPattern) string {
 	if l.table.GuardedDeletes {
-		return fmt.Sprintf(verifiedDelete, l.table.name.quoted(), l.matches(), quoted(l.fields[0].column.Name))
+		return fmt.Sprintf(verifiedDelete, l.table.name.quoted(), l.matches(nulls), quoted(l.fields[0].column.Name))
 	}
-	return fmt.Sprintf("DELETE FROM %s AS t WHERE %s", l.table.name.quoted(), l.matches())
+	return fmt.Sprintf("DELETE FROM %s AS t WHERE %s", l.table.name.quoted(), l.matches(nulls))
 }
