@@ -1,6 +1,7 @@
 package streamsql_test
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
 	"os"
@@ -110,11 +111,14 @@ func TestFileAsWindowsSavesIt(t *testing.T) {
 	require.Equal(t, []string{`{"n":1}`}, j.appended())
 }
 
-// The SQL blocks of a page form one job.
+// The SQL blocks of a page form one job, except for the example that is one by itself.
 func TestManualCompiles(t *testing.T) {
+	example, err := os.ReadFile("examples/spending.sql")
+	require.NoError(t, err)
 	for _, page := range []string{"guides/sql.md", "reference/sql.md", "reference/sql-formats.md"} {
 		data, err := os.ReadFile("../docs/" + page)
 		require.NoError(t, err)
+		data = bytes.Replace(data, example, nil, 1)
 		var sql strings.Builder
 		for _, block := range regexp.MustCompile("(?s)```sql\n(.*?)```").FindAllSubmatch(data, -1) {
 			sql.Write(block[1])

@@ -34,11 +34,11 @@ func New(filename, text string, opts ...Option) (*stream.Topology, error) {
 		return nil, start.Errorf("the job needs a name, which identifies its state; begin with SET application_name = 'name';")
 	}
 	for _, v := range p.Views {
-		if v.Materialized && v.Topic == "" && !v.HasTable() && !v.IsRead {
+		if v.Materialized && !v.HasSink() && !v.HasTable() && !v.IsRead {
 			return nil, v.At.Errorf("nothing receives the rows of view %s; add WITH (topic = '%[1]s')", v.Name)
 		}
 	}
-	if !slices.ContainsFunc(p.Views, func(v *plan.View) bool { return v.Topic != "" || v.HasTable() }) {
+	if !slices.ContainsFunc(p.Views, func(v *plan.View) bool { return v.HasSink() || v.HasTable() }) {
 		return nil, start.Errorf("the job has no result; add CREATE MATERIALIZED VIEW name WITH (topic = '...') AS SELECT ...")
 	}
 	top := stream.New(p.Application)

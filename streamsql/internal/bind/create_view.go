@@ -71,6 +71,7 @@ func (b *binder) viewOptions(v *plan.View, options []*ast.Node) (key []string, e
 	if v.Materialized {
 		known["topic"] = topicOption(&v.Topic)
 		known["format"] = choiceOption(&v.Format, plan.JSON, plan.Avro)
+		addDatabaseOptions(known, &v.Target)
 		known["key"] = func(text string) error {
 			for name := range strings.SplitSeq(text, ",") {
 				key = append(key, identifier(strings.TrimSpace(name)))
@@ -79,6 +80,9 @@ func (b *binder) viewOptions(v *plan.View, options []*ast.Node) (key []string, e
 		}
 	}
 	if err := b.applyOptions(options, known); err != nil {
+		return nil, err
+	}
+	if err := b.claimDatabaseTable(v.Target); err != nil {
 		return nil, err
 	}
 	return key, b.claimTopics(v.Topic, "")

@@ -21,6 +21,7 @@ func (b *binder) tableOptions(t *plan.Table, options []*ast.Node) error {
 	isInput := slices.Contains(b.env.Inputs, name)
 	if !isInput {
 		addEncodingOptions(known, &t.Encoding)
+		addDatabaseOptions(known, &t.Captured)
 		known["advance_when_idle"] = boolOption(&t.AdvanceWhenIdle)
 	}
 	switch err := b.applyOptions(options, known); {
@@ -40,6 +41,9 @@ func (b *binder) tableOptions(t *plan.Table, options []*ast.Node) error {
 		return t.At.Errorf("history applies to the versions of a row; remove it, or give table %s a PRIMARY KEY", name)
 	}
 	t.History = cmp.Or(t.History, defaultHistory)
+	if err := b.addCapture(t, options); err != nil {
+		return err
+	}
 	if err := completeEncoding(t); err != nil {
 		return err
 	}

@@ -58,6 +58,7 @@ func Add(top *stream.Topology, p *plan.Job, inputs map[string]Input) *Job {
 	for _, v := range slices.SortedFunc(slices.Values(p.Views), func(a, b *plan.View) int { return cmp.Compare(a.Name, b.Name) }) {
 		j.deliver(v)
 	}
+	j.connectDatabases(p)
 	j.declareByStoreName()
 	j.declareFile(p)
 	return j

@@ -32,7 +32,7 @@ func (j *Job) checkBackfills() error {
 	}
 	for _, v := range j.Views {
 		v.HasStores = v.HasStores || v.HasTable()
-		fillable[v.Name] = v.HasStores || v.Topic != ""
+		fillable[v.Name] = v.HasStores || v.HasSink()
 	}
 	for _, d := range j.Declarations {
 		if ok, isOwner := fillable[d.Name]; isOwner && !ok && d.Procedure == Backfill {

@@ -28,7 +28,7 @@ func (v *View) arrange() error {
 		return v.At.Errorf("view %s updates its rows, so its topic needs a key; select the GROUP BY or primary key columns, "+
 			"or name the columns that identify a row: WITH (key = 'a, b')", v.Name)
 	}
-	return nil
+	return v.checkTargetKey()
 }
 
 func deliveryOf(n Node, key []*expr.Expr) Delivery {

@@ -37,8 +37,9 @@ func (e *Error) Error() string {
 type Job struct {
 	Application   string
 	ApplicationAt Position
-	Serial        bool   // connected views run in one task
-	Nodes         []Node // each after its inputs
+	Serial        bool     // connected views run in one task
+	Nodes         []Node   // each after its inputs
+	Captured      []*Table // those with a database
 	Views         []*View
 	Statements    []Statement
 	Declarations  []Declaration
@@ -66,6 +67,7 @@ type View struct {
 	Columns      []value.Column
 	Materialized bool
 	Topic        string
+	Target       DatabaseTable
 	Format       Format // of the topic; empty for JSON
 	Key          []int  // indexes of Columns; nil if there is no key, and empty if there is at most one row
 	IsRead       bool   // by another view

@@ -11,7 +11,8 @@ import (
 // A Table is a source. Its rows have all declared columns, in order.
 type Table struct {
 	Common
-	Topic      string // empty if a Go program supplies the rows
+	Topic      string        // empty if a Go program supplies the rows
+	Captured   DatabaseTable // from which the job fills the topic
 	Columns    []value.Column
 	PrimaryKey []int // nil if the table is append-only
 	TimeColumn int   // -1 without a watermark

@@ -22,7 +22,7 @@ var layers = map[string][]string{
 	"s3":         {"internal"},
 	"event":      {"serde", "window", "watermark", "state", "stream"},
 	"bridge":     {"serde", "stream", "event"},
-	"streamsql":  {"serde", "window", "watermark", "state", "join", "aggregate", "stream", "registry"},
+	"streamsql":  {"serde", "window", "watermark", "state", "join", "aggregate", "stream", "registry", "postgres"},
 	"streamtest": {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream"},
 	"postgres":   {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal", "stream", "streamtest", "event"},
 	"cmd": {
@@ -43,6 +43,7 @@ var sharedInternals = map[string][]string{
 	"internal/data/remedy":     {"serde", "registry", "event", "bridge"},
 	"internal/data/sagadef":    {"event"},
 	"internal/data/serdehooks": {"serde", "event"},
+	"internal/data/tablehooks": {"streamsql"},
 	"internal/debezium":        {"event", "streamsql"},
 	"internal/sys/version":     {"streamsql"},
 	"internal/kafka/client":    {"bridge"},

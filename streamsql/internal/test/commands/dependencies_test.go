@@ -18,7 +18,8 @@ func TestUsersOfStreamNeitherCompileNorDownloadTheParser(t *testing.T) {
 		return string(out)
 	}
 	require.Contains(t, compiled(root+"/streamsql"), "sqlc-dev/oliphant")
-	require.NotRegexp(t, sqlOnly, compiled(root+"/stream", root+"/streamtest", root+"/event/...", root+"/cmd/streamrun"))
+	require.NotRegexp(t, `jackc|weir/(postgres|registry)`, read(t, filepath.Join(repository, "go.mod")))
+	require.NotRegexp(t, sqlOnly+"|jackc", compiled(root+"/stream", root+"/streamtest", root+"/event/...", root+"/cmd/streamrun"))
 	for _, module := range []string{".", "bridge", "postgres", "registry", "s3"} {
 		for _, file := range []string{"go.mod", "go.sum"} {
 			require.NotRegexp(t, sqlOnly, read(t, filepath.Join(repository, module, file)), "%s of module %s", file, module)

@@ -77,7 +77,7 @@ func (s *shop) checkInspection(file string) {
 	require.NoError(t, console.Stop(t, syscall.SIGTERM))
 }
 
-var printedCall = regexp.MustCompile(`CALL (backfill|dropped)\('\w+'(, \d+)?\);`)
+var printedCall = regexp.MustCompile(`CALL (backfill|dropped)\('[\w.]+'(, \d+)?\);`)
 
 // deployWithRemedy adds the calls that the refusal of a release prints, and puts it in the place of the running job.
 func (s *shop) deployWithRemedy(job *streamruntest.Process, text string) *streamruntest.Process {

@@ -1,0 +1,120 @@
+package database
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/weirstream/weir/internal/data/tablehooks"
+	"github.com/weirstream/weir/postgres/cdc"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+)
+
+const (
+	maxSlotBytes = 63
+	postgres15   = 15_00_00
+)
+
+type capture struct {
+	database string
+	tables   []*plan.Table
+}
+
+// NewCapture returns the capture of the tables of one database.
+func NewCapture(database string, tables []*plan.Table) tablehooks.Capture {
+	c := capture{database, tables}
+	hook := tablehooks.Capture{Database: database, Check: c.check, Source: c.source}
+	for _, t := range tables {
+		hook.Topics = append(hook.Topics, t.Topic)
+	}
+	return hook
+}
+
+// slot returns the name of the replication slot and the publication.
+func (c capture) slot(app string) string {
+	return strings.NewReplacer("-", "_", ".", "_").Replace(strings.ToLower(app)) + "_" + c.database
+}
+
+// source reads the two variables that the errors of package cdc name.
+func (c capture) source(app string) any {
+	topics := map[string]string{}
+	for _, t := range c.tables {
+		topics[t.Captured.String()] = t.Topic
+	}
+	list := func(variable string) []string {
+		return strings.Fields(strings.ReplaceAll(os.Getenv(variable), ",", " "))
+	}
+	return cdc.TablesWith(os.Getenv(variableOf(c.database)), c.slot(app), c.slot(app), cdc.Options{
+		Topic: func(table string) string { return topics[table] }, AcceptDrift: list("CDC_ACCEPT_DRIFT"), DistinctKeys: list("CDC_DISTINCT_KEYS"),
+	})
+}
+
+// check compares the file with the database. Package cdc checks its own requirements.
+func (c capture) check(ctx context.Context, app string) error {
+	slot := c.slot(app)
+	if len(slot) > maxSlotBytes {
+		return stream.Permanent(fmt.Errorf("the slot name %s has more than %d bytes; shorten application_name or the option database",
+			slot, maxSlotBytes))
+	}
+	config, err := configOf(c.database)
+	if err != nil {
+		return err
+	}
+	conn, err := pgx.ConnectConfig(ctx, config.ConnConfig)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	var version int
+	var complete *bool
+	err = conn.QueryRow(ctx, `SELECT current_setting('server_version_num')::int,
+		(SELECT pubinsert AND pubupdate AND pubdelete FROM pg_publication WHERE pubname = $1)`, slot).Scan(&version, &complete)
+	if err != nil {
+		return err
+	} else if version < postgres15 {
+		return stream.Permanent(errors.New("the server is older than PostgreSQL 15; upgrade it"))
+	}
+	var problems []error
+	var unpublished []string
+	for _, t := range c.tables {
+		actual, err := readSourceTable(ctx, conn, t.Captured, slot)
+		if err != nil {
+			return err
+		}
+		problems = append(problems, actual.compare(t))
+		if !actual.published {
+			unpublished = append(unpublished, sqlName(t.Captured.Schema)+"."+sqlName(t.Captured.Name))
+		}
+	}
+	if err := errors.Join(append(problems, checkPublication(slot, complete, unpublished))...); err != nil {
+		return stream.Permanent(err)
+	}
+	return nil
+}
+
+func sqlName(name string) string { return pgx.Identifier{name}.Sanitize() }
+
+// checkPublication returns the statements that a publication needs. complete is nil if it does not exist.
+func checkPublication(name string, complete *bool, unpublished []string) error {
+	var identities strings.Builder
+	for _, table := range unpublished {
+		identities.WriteString("ALTER TABLE " + table + " REPLICA IDENTITY FULL; ")
+	}
+	switch tables := strings.Join(unpublished, ", "); {
+	case complete == nil:
+		return fmt.Errorf("publication %s does not exist; the owner of the tables can run: %sCREATE PUBLICATION %s FOR TABLE %s;",
+			name, &identities, sqlName(name), tables)
+	case tables != "":
+		return fmt.Errorf("publication %s lacks a table; its owner can run: %sALTER PUBLICATION %s ADD TABLE %s;",
+			name, &identities, sqlName(name), tables)
+	case !*complete:
+		return fmt.Errorf("publication %s omits changes; its owner can run: ALTER PUBLICATION %s SET (publish = "+
+			"'insert, update, delete, truncate');", name, sqlName(name))
+	}
+	return nil
+}

@@ -1,0 +1,131 @@
+package database
+
+import (
+	"context"
+	"sync"
+
+	"github.com/weirstream/weir/internal/data/tablehooks"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamsql/internal/operator"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+type (
+	jsonRecord = stream.Record[string, operator.JSON]
+	textRecord = stream.Record[string, tablehooks.Row]
+)
+
+type textSink interface {
+	stream.Database[string, tablehooks.Row]
+	tablehooks.Replacer[stream.Claim, textRecord]
+}
+
+// A sink writes the records of a view to its table.
+type sink struct {
+	open     func() (textSink, error)
+	traits   tablehooks.Traits
+	decoder  *value.Decoder
+	width    int
+	key      []int // nil if rows are only inserted
+	keyTypes []value.Type
+}
+
+// NewSink returns the sink of a view that has a Target.
+func NewSink(pool *Pool, v *plan.View, serial bool) stream.Database[string, operator.JSON] {
+	s := &sink{decoder: value.NewDecoder(v.Columns), width: len(v.Columns)}
+	s.traits = tablehooks.Traits{HoldsTable: v.HasTable(), WholeCommits: serial}
+	table := tablehooks.Table{Schema: v.Target.Schema, Name: v.Target.Name}
+	for _, c := range v.Columns {
+		table.Columns = append(table.Columns, tablehooks.Column{Name: c.Name, Type: c.Type.String(), Fits: writableTo[c.Type.Kind]})
+	}
+	if v.Delivery != plan.Appended {
+		s.key = v.Key
+	}
+	for _, i := range s.key {
+		table.Key, s.keyTypes = append(table.Key, v.Columns[i].Name), append(s.keyTypes, v.Columns[i].Type)
+	}
+	s.open = sync.OnceValues(func() (textSink, error) {
+		db, err := pool.open()
+		if err != nil {
+			return nil, err
+		}
+		return tablehooks.PostgresSink(db, table).(textSink), nil
+	})
+	return s
+}
+
+func (s *sink) Traits() tablehooks.Traits { return s.traits }
+
+func (s *sink) Check(ctx context.Context) error {
+	table, err := s.open()
+	if err != nil {
+		return err
+	}
+	return table.Check(ctx)
+}
+
+func (s *sink) Claim(ctx context.Context, log stream.Log) (stream.Claim, error) {
+	table, err := s.open()
+	if err != nil {
+		return stream.Claim{}, err
+	}
+	return table.Claim(ctx, log)
+}
+
+// claimed returns the table, which a successful Claim has opened.
+func (s *sink) claimed() textSink {
+	table, _ := s.open()
+	return table
+}
+
+func (s *sink) Apply(ctx context.Context, claim stream.Claim, records []jsonRecord, position int64) error {
+	texts, err := s.asText(records)
+	if err != nil {
+		return err
+	}
+	return s.claimed().Apply(ctx, claim, texts, position)
+}
+
+func (s *sink) Replace(ctx context.Context, claim stream.Claim, r tablehooks.Replacement[jsonRecord]) error {
+	return s.claimed().Replace(ctx, claim, tablehooks.Convert(r, s.asText))
+}
+
+func (s *sink) asText(records []jsonRecord) ([]textRecord, error) {
+	texts := make([]textRecord, len(records))
+	for i, r := range records {
+		row, err := s.rowOf(r)
+		if err != nil {
+			return nil, stream.Permanent(err)
+		}
+		texts[i] = textRecord{Value: make(tablehooks.Row, len(row)), Deleted: r.Deleted}
+		for column, v := range row {
+			if !v.IsNull() {
+				texts[i].Value[column] = v.String()
+			}
+		}
+	}
+	return texts, nil
+}
+
+// rowOf takes the key columns that the value lacks from the record key. A tombstone lacks all, and an older row one that was renamed.
+func (s *sink) rowOf(r jsonRecord) (row value.Row, err error) {
+	if r.Deleted {
+		row = make(value.Row, s.width)
+	} else if row, err = s.decoder.Decode([]byte(r.Value)); err != nil {
+		return nil, err
+	}
+	var key value.Row
+	for i, column := range s.key {
+		if !row[column].IsNull() {
+			continue
+		}
+		if key == nil {
+			if key, err = value.ParseKey(r.Key, s.keyTypes); err != nil {
+				return nil, err
+			}
+		}
+		row[column] = key[i]
+	}
+	return row, nil
+}

@@ -1,0 +1,91 @@
+package database
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/weirstream/weir/streamsql/internal/plan"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+// A sourceTable is the definition of a captured table in the database.
+type sourceTable struct {
+	exists, published bool
+	columns           []sourceColumn
+	key               []string
+}
+
+type sourceColumn struct {
+	Name, Type string // a domain has the name of its base type
+	Captured   bool
+}
+
+const sourceTableQuery = `
+WITH RECURSIVE t AS (
+  SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+  WHERE nspname = $1 AND relname = $2 AND relkind IN ('r', 'p') AND NOT relispartition),
+published AS (
+  SELECT attnames FROM pg_publication_tables JOIN pg_namespace n ON nspname = schemaname
+  JOIN pg_class c ON relnamespace = n.oid AND relname = tablename JOIN t ON t.oid = coalesce(pg_partition_root(c.oid), c.oid)
+  WHERE pubname = $3),
+typed AS (
+  SELECT attnum, attname, attgenerated, atttypid FROM pg_attribute JOIN t ON attrelid = t.oid WHERE attnum > 0 AND NOT attisdropped
+  UNION ALL SELECT attnum, attname, attgenerated, typbasetype FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype = 'd')
+SELECT EXISTS (TABLE t), EXISTS (TABLE published),
+  (SELECT json_agg(json_build_object('Name', attname, 'Type', format_type(atttypid, NULL), 'Captured',
+      (attgenerated = '' OR current_setting('server_version_num')::int >= 180000)
+      AND NOT EXISTS (SELECT FROM published WHERE attname <> ALL (attnames))) ORDER BY attnum)
+    FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype <> 'd'),
+  (SELECT ARRAY(SELECT attname::text FROM unnest(indkey::int2[]) WITH ORDINALITY k(attnum, place)
+      JOIN pg_attribute a ON attrelid = indrelid AND a.attnum = k.attnum WHERE place <= indnkeyatts ORDER BY place)
+    FROM pg_index JOIN t ON indrelid = t.oid WHERE indisprimary OR indisreplident ORDER BY indisreplident DESC LIMIT 1)`
+
+func readSourceTable(ctx context.Context, conn *pgx.Conn, name plan.DatabaseTable, publication string) (t sourceTable, err error) {
+	err = conn.QueryRow(ctx, sourceTableQuery, name.Schema, name.Name, publication).Scan(&t.exists, &t.published, &t.columns, &t.key)
+	return t, err
+}
+
+// compare returns the differences from the declaration that would give wrong rows.
+func (s sourceTable) compare(t *plan.Table) error {
+	if !s.exists {
+		return t.At.Errorf("%s does not exist, or is a view or a partition; correct the option table, or %s",
+			t.Captured, variableOf(t.Captured.Database))
+	}
+	var problems []error
+	for _, c := range t.Columns {
+		switch actual, types := s.column(c), readableFrom[c.Type.Kind]; {
+		case c.Generated:
+		case actual.Name == "":
+			problems = append(problems, t.At.Errorf("%s has no column %s; add it there, or remove it here", t.Captured, c.Name))
+		case !actual.Captured:
+			problems = append(problems, t.At.Errorf("column %s of %s is generated or not published, so it would be NULL; publish it, or "+
+				"compute it here with GENERATED ALWAYS AS", c.Name, t.Captured))
+		case types != nil && !slices.Contains(types, actual.Type):
+			problems = append(problems, t.At.Errorf("column %s of %s has type %s, not %s; declare it with that type or as text",
+				c.Name, t.Captured, actual.Type, c.Type))
+		}
+	}
+	isKeyColumn := func(column int, name string) bool { return s.column(t.Columns[column]).Name == name }
+	if len(s.key) == 0 {
+		problems = append(problems, t.At.Errorf("%s has no primary key; add one with ALTER TABLE", t.Captured))
+	} else if !slices.EqualFunc(t.PrimaryKey, s.key, isKeyColumn) {
+		problems = append(problems, t.At.Errorf("%s has another key; declare PRIMARY KEY (%s)", t.Captured, strings.Join(s.key, ", ")))
+	}
+	return errors.Join(problems...)
+}
+
+// column matches names as a value.Decoder does. It returns the zero value if there is no such column.
+func (s sourceTable) column(c value.Column) (found sourceColumn) {
+	for _, actual := range s.columns {
+		if actual.Name == c.Name {
+			return actual
+		} else if !c.Quoted && value.Lower(actual.Name) == c.Name {
+			found = actual
+		}
+	}
+	return found
+}
