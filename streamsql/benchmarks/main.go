@@ -1,5 +1,5 @@
 // Command benchmarks runs Nexmark in Weir's SQL, in its DSL and in Flink SQL on a real Kafka broker, and verifies all output.
-// It also checks that a join and a top N stay within MemoryLimit. benchmarks/README.md describes the method.
+// It also checks that joins, a top N, OVER and now() stay within MemoryLimit. benchmarks/README.md describes the method.
 package main
 
 import (

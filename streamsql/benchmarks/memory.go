@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/test/kit/proc"
+	"github.com/weirstream/weir/internal/test/kit/wait"
 )
 
 const (
@@ -52,7 +53,31 @@ func joinCase(join string, upserts bool) memoryCase {
 	}
 }
 
+// overCase gives row i the time i ms. All rows wait for the watermark, until later ones release them into frames that hold them all. A
+// probed row is in the result only if its count is right, and has the payload that lag has stored.
+func overCase(partition, count string) memoryCase {
+	const last = 100_000_000
+	return memoryCase{
+		script: `CREATE TABLE items (id bigint, payload text,
+				ts timestamptz GENERATED ALWAYS AS (TIMESTAMPTZ '2025-01-01' + id * INTERVAL '1 ms'), WATERMARK FOR ts AS ts - INTERVAL '1 day'
+			) WITH (topic = '%[1]s-items');
+			CREATE MATERIALIZED VIEW result WITH (topic = '%[1]s-out') AS SELECT id, payload FROM (
+				SELECT lag(id) OVER w AS id, lag(payload) OVER w AS payload, count(payload) OVER (w RANGE '1 hour' PRECEDING) AS n
+				FROM items WINDOW w AS (` + partition + ` ORDER BY ts)) AS framed
+			WHERE n = ` + count + ` AND id %% ` + strconv.Itoa(probeEvery) + ` = 0`,
+		inputs: []string{"items"},
+		change: func(id int) (e *event, inResult bool) {
+			if id < 20*partitions { // enough keys to reach every partition
+				e = itemEvent("items", id, fmt.Appendf(nil, `{"id":%d}`, last))
+			}
+			return e, id%probeEvery == 0
+		},
+	}
+}
+
 var memoryCases = map[string]memoryCase{
+	"memory-over":       overCase("PARTITION BY id / 10", "2"),
+	"memory-over-hot":   overCase("", "id + 2"),
 	"memory-join":       joinCase("JOIN", false),
 	"memory-outer-join": joinCase("RIGHT JOIN", true),
 	"memory-top": {
@@ -93,6 +118,7 @@ type item struct {
 func (b *bench) measureMemory(ctx context.Context, name string) error {
 	c, id := memoryCases[name], b.newID(name)
 	res := result{Query: name, System: weirSQL, Records: statePerLimit * b.smallMemoryMiB << 20 / payloadBytes, LimitMiB: b.smallMemoryMiB}
+	res.Records += probeEvery - res.Records%probeEvery // so that a probed row has a successor
 	var changes []event
 	want := map[pair]int{}
 	for i := range res.Records {
@@ -121,6 +147,9 @@ func (b *bench) measureMemory(ctx context.Context, name string) error {
 				return err
 			}
 		}
+		if err := r.awaitOutput(ctx, len(want)); err != nil {
+			return err
+		}
 		r.stop = func() (err error) {
 			res.PeakMiB, err = proc.PeakMiB(r.Pid())
 			return errors.Join(err, r.Stop())
@@ -131,6 +160,17 @@ func (b *bench) measureMemory(ctx context.Context, name string) error {
 		err = fmt.Errorf("the peak of %d MiB exceeds the limit of %d MiB", res.PeakMiB, res.LimitMiB)
 	}
 	return b.record(res, err)
+}
+
+// awaitOutput waits for a number of records. Rows that wait for a timer are a backlog that no offset shows.
+func (r *run) awaitOutput(ctx context.Context, records int) error {
+	return wait.For(r.Running, r.timeout, func() error {
+		output, err := r.output.committed(ctx, r.admin)
+		if err == nil && len(output) < records {
+			err = fmt.Errorf("the output has %d of %d records", len(output), records)
+		}
+		return err
+	})
 }
 
 func convertItem(_, value []byte) (pair, error) {

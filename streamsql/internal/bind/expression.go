@@ -213,7 +213,7 @@ func (s *scope) function(n *ast.FuncCall) (*expr.Expr, error) {
 	case n.Over != nil && expr.IsOrdered(name):
 		return nil, fmt.Errorf("%s is not supported with OVER; use it with GROUP BY, as over tumble or hop", name)
 	case n.Over != nil:
-		return s.ranking(n)
+		return s.overFunction(n)
 	case s.namesAggregate(name) && s.grouped != nil:
 		return s.reference(s.grouped.calls[n]), nil
 	case s.namesAggregate(name):
@@ -224,6 +224,8 @@ func (s *scope) function(n *ast.FuncCall) (*expr.Expr, error) {
 		return s.metadata(name, n.Args)
 	case expr.IsSetFunction(name) && s.env.Functions[name] == nil:
 		return nil, misplacedSetFunction(name)
+	case name == "lag" && s.env.Functions[name] == nil:
+		return nil, errors.New("lag needs a window; add OVER (PARTITION BY ... ORDER BY ...)")
 	case windowFunctions[name] != "":
 		return nil, fmt.Errorf("%s belongs in FROM; write FROM %s, and GROUP BY window_start", name, windowFunctions[name])
 	default:

@@ -85,10 +85,16 @@ func (s *scope) selectList(q *ast.SelectStmt) ([]target, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := s.expandWindowNames(q); err != nil {
+		return nil, err
+	}
 	if err := s.groupBy(q, targets); err != nil {
 		return nil, err
 	}
 	if err := s.filter(havingClause, q.HavingClause); err != nil {
+		return nil, err
+	}
+	if err := s.runningFunctions(q); err != nil {
 		return nil, err
 	}
 	return tryEach(targets, func(t target) (_ target, err error) {

@@ -12,25 +12,20 @@ import (
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
-// explicitFrame is PostgreSQL's FRAMEOPTION_NONDEFAULT.
-const explicitFrame = 1
-
-// ranking binds a function with OVER.
+// ranking binds row_number or rank.
 func (s *scope) ranking(n *ast.FuncCall) (*expr.Expr, error) {
 	name := builtinName(n.Funcname)
 	switch {
 	case name != "row_number" && name != "rank" || len(n.Args) > 0 || n.AggStar || n.AggFilter != nil:
-		return nil, errors.New("OVER is supported only for row_number() and rank(); aggregate over tumble or hop, or join a grouped subquery")
+		return nil, errors.New("OVER is supported only for aggregates, lag, row_number() and rank(); for other rows, use lag or an interval join")
 	case n.Over.FrameOptions&explicitFrame != 0:
-		return nil, errors.New(noFrames)
+		return nil, fmt.Errorf("%s ranks the whole partition; remove the frame", name)
 	case !s.clause.rankings:
 		return nil, fmt.Errorf("%s cannot contain %s; select it in a subquery in FROM", s.clause.name, name)
 	case len(n.Over.OrderClause) == 0:
 		return nil, fmt.Errorf("%s needs ORDER BY, because rows have no order of their own; order them by their time column", name)
 	}
-	partition, order, err := orderKeys(n.Over.PartitionClause, n.Over.OrderClause, func(n *ast.Node) (*expr.Expr, error) {
-		return s.bindIn(orderClause, n)
-	})
+	partition, order, err := s.windowKeys(n.Over)
 	if err != nil {
 		return nil, err
 	}

@@ -24,6 +24,8 @@ type scope struct {
 	grouped *grouping    // set after GROUP BY, when names still refer to its input
 	ranked  []*expr.Expr // after a ranking function, the expressions of the relation's first columns
 
+	running map[*ast.FuncCall]int // the column of each lag, and of each aggregate with OVER
+
 	generating *plan.Table // set in the expression of a generated column
 }
 

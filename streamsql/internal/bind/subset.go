@@ -23,12 +23,12 @@ var understood = map[protoreflect.Name]string{
 	"CreateTableAsStmt": "query into objtype",
 	"IntoClause":        "rel col_names options on_commit",
 	"SelectStmt": "distinct_clause target_list from_clause where_clause group_clause having_clause sort_clause " +
-		"limit_offset limit_count limit_option with_clause op all larg rarg",
+		"limit_offset limit_count limit_option with_clause window_clause op all larg rarg",
 	"WithClause":      "ctes",
 	"CommonTableExpr": "ctename aliascolnames ctematerialized ctequery",
 	"ResTarget":       "name val",
 	"SortBy":          "node sortby_dir sortby_nulls",
-	"WindowDef":       "partition_clause order_clause frame_options",
+	"WindowDef":       "name refname partition_clause order_clause frame_options start_offset end_offset",
 	"RangeVar":        "relname inh relpersistence alias",
 	"RangeSubselect":  "subquery alias",
 	"RangeFunction":   "functions alias lateral ordinality",
@@ -63,8 +63,6 @@ const (
 	noCollations  = "COLLATE is not supported; text has the C collation, so compare lower(x) to ignore case"
 	noConditional = "a file describes the whole job; remove IF NOT EXISTS or OR REPLACE"
 	noLateral     = "LATERAL subqueries are not supported; join a subquery that groups or ranks by the join columns"
-	noWindowNames = "named windows are not supported; write the definition in OVER (...)"
-	noFrames      = "window frames are not supported; aggregate over tumble or hop"
 	noStatement   = "this statement is not supported; a job consists of SET, CREATE TABLE, CREATE [MATERIALIZED] VIEW and CALL"
 )
 
@@ -78,10 +76,6 @@ var rejections = map[string]string{
 	"CreateTableAsStmt.if_not_exists": noConditional,
 	"ViewStmt.replace":                noConditional,
 	"RangeSubselect.lateral":          noLateral,
-	"SelectStmt.window_clause":        noWindowNames,
-	"WindowDef.name":                  noWindowNames,
-	"WindowDef.start_offset":          noFrames,
-	"WindowDef.end_offset":            noFrames,
 	"InsertStmt":                      "INSERT is not supported; write results with CREATE MATERIALIZED VIEW name WITH (topic = '...') AS",
 	"DropStmt":                        "DROP is not supported; remove the definition, and give up its state with CALL dropped('view')",
 	"GroupingSet":                     "grouping sets are not supported; combine one GROUP BY for each with UNION ALL",

@@ -108,6 +108,8 @@ func (j *Job) changesOf(node plan.Node) changes {
 			s = j.aggregate(n)
 		case *plan.Top:
 			s = j.topN(n)
+		case *plan.Over:
+			s = j.over(n)
 		case *plan.Join:
 			s = j.join(n)
 		}

@@ -138,19 +138,28 @@ func (t *Top) arrange() {
 	t.Inputs, t.Ranked, t.slots[t.rank()] = []Input{in}, len(t.needed(t.rank(), t.rank()+1)) > 0, len(in.Columns)
 	t.keys = append(t.placeKeys(), t.in.keys()...)
 
-	var words []string
+	words := arrangeOrder(t.Order, in)
 	add := func(word string, applies bool) {
 		if applies {
 			words = append(words, word)
 		}
 	}
-	for i, key := range t.Order {
-		t.Order[i].Slot = in.slot(key.Expr)
-		add(fmt.Sprintf("$%d", t.Order[i].Slot), true)
-		add("desc", key.Descending)
-		add("nulls first", key.NullsFirst)
-	}
 	add("with ties", t.Ties)
 	add("with rank", t.Ranked)
 	t.Signature = fmt.Sprintf("%s top %d [%s] of %s", t.Closing.arrange(in), t.Limit, strings.Join(words, " "), in.Signature())
+}
+
+// arrangeOrder sets the slots of some keys, and returns the words for them in a signature.
+func arrangeOrder(order []SortKey, in Input) (words []string) {
+	for i, key := range order {
+		order[i].Slot = in.slot(key.Expr)
+		words = append(words, fmt.Sprintf("$%d", order[i].Slot))
+		if key.Descending {
+			words = append(words, "desc")
+		}
+		if key.NullsFirst {
+			words = append(words, "nulls first")
+		}
+	}
+	return words
 }

@@ -18,7 +18,7 @@ func (g *generator) relation(depth int) relation {
 	}
 	var r relation
 	switch depth--; g.choose("query", "select", "select", "group", "group", "group", "distinct", "union", "rank", "limit", "distinct on",
-		"using", "primary key", "window", "window", "closed windows", "closed windows", "interval join", "temporal join") {
+		"using", "primary key", "window", "window", "closed windows", "closed windows", "interval join", "temporal join", "over", "over") {
 	case "select":
 		r = g.selection(depth)
 	case "group":
@@ -42,6 +42,8 @@ func (g *generator) relation(depth int) relation {
 		r = g.primaryKey()
 	case "window":
 		r = g.windowed(depth)
+	case "over":
+		r = g.running(depth)
 	case "closed windows":
 		r = g.overClosedWindows(depth)
 	case "interval join":

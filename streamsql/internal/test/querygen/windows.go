@@ -25,13 +25,15 @@ func (g *generator) events(depth int) relation {
 		kept := []column{in.scope.named("i"), in.scope.named("l"), in.scope.named("ts")}
 		return fmt.Sprintf("SELECT %s, %s AS s%s", list(kept), g.expression(text, in.scope, 1), in)
 	}
-	switch g.choose("events", "table", "select", "unnest", "union", "temporal join") {
+	switch g.choose("events", "table", "select", "unnest", "union", "temporal join", "deduplicated") {
 	case "table":
 		return g.events(0)
 	case "select":
 		r.sql = branch(g.filtered(g.scan(g.events(depth - 1))))
 	case "unnest":
 		r.sql = branch(g.filtered(g.unnested(g.scan(g.events(depth-1)), false)))
+	case "deduplicated":
+		r.sql = g.deduplicated(g.scan(g.events(depth - 1)))
 	case "union":
 		r.sql = branch(g.scan(g.events(depth-1))) + " UNION ALL " + branch(g.filtered(g.scan(g.events(0))))
 	case "temporal join":
