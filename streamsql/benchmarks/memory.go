@@ -76,6 +76,17 @@ func overCase(partition, count string) memoryCase {
 }
 
 var memoryCases = map[string]memoryCase{
+	// All rows are stored until they expire in a day. Each is admitted at a multiple of 10 seconds, at once with many others.
+	"memory-now": {
+		script: `CREATE TABLE items (id bigint, payload text, ts timestamptz GENERATED ALWAYS AS (kafka_timestamp()))
+				WITH (topic = '%[1]s-items');
+			CREATE MATERIALIZED VIEW result WITH (topic = '%[1]s-out', key = 'id') AS SELECT id, payload FROM (
+				SELECT * FROM items WHERE date_bin('10 s', ts, '2025-01-01') BETWEEN now() - INTERVAL '1 day' AND now() - INTERVAL '30 s'
+			) AS recent WHERE id %% ` + strconv.Itoa(probeEvery) + ` = 0`,
+		inputs:  []string{"items"},
+		upserts: true,
+		change:  func(id int) (*event, bool) { return nil, id%probeEvery == 0 },
+	},
 	"memory-over":       overCase("PARTITION BY id / 10", "2"),
 	"memory-over-hot":   overCase("", "id + 2"),
 	"memory-join":       joinCase("JOIN", false),

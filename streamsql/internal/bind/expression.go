@@ -75,6 +75,9 @@ func (s *scope) bindNode(node *ast.Node) (*expr.Expr, error) {
 		}
 		return s.call("least", n.MinMaxExpr.Args...)
 	case *ast.Node_FuncCall:
+		if s.isNow(node) {
+			return nil, errNow
+		}
 		return s.function(n.FuncCall)
 	case *ast.Node_AIndirection:
 		call, path := n.AIndirection.Arg.GetFuncCall(), n.AIndirection.Indirection

@@ -20,13 +20,18 @@ func isSubquery(n *ast.Node) bool { return n.GetSubLink() != nil }
 // store fewer rows.
 func (s *scope) filter(c clause, condition *ast.Node) error {
 	s.clause = c
-	var later []*ast.Node
+	var timed, later []*ast.Node
 	for _, n := range conjuncts(condition) {
-		if len(find(n.ProtoReflect(), isSubquery)) > 0 {
+		if c == whereClause && s.usesNow(n) {
+			timed = append(timed, n)
+		} else if len(find(n.ProtoReflect(), isSubquery)) > 0 {
 			later = append(later, n)
 		} else if err := s.where(s.condition(c, n)); err != nil {
 			return err
 		}
+	}
+	if err := s.filterByClock(timed); err != nil {
+		return err
 	}
 	for _, n := range later {
 		if err := s.filterBySubquery(n); err != nil {

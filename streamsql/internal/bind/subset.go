@@ -80,7 +80,7 @@ var rejections = map[string]string{
 	"DropStmt":                        "DROP is not supported; remove the definition, and give up its state with CALL dropped('view')",
 	"GroupingSet":                     "grouping sets are not supported; combine one GROUP BY for each with UNION ALL",
 	"RowExpr":                         "row values are not supported; list or compare the columns one by one",
-	"SQLValueFunction":                "the current time and user would differ when a row is processed again; use a column of the row",
+	"SQLValueFunction":                "this would differ when a row is processed again; use a column, or compare one with now() in WHERE",
 	"SelectStmt.values_lists":         "VALUES is not supported; read the rows from a topic, or use CASE",
 	"WithClause.recursive":            "recursive queries are not supported; join once for each level",
 	"JoinExpr.is_natural":             "NATURAL JOIN is not supported; list the columns with USING",

@@ -110,6 +110,8 @@ func (j *Job) changesOf(node plan.Node) changes {
 			s = j.topN(n)
 		case *plan.Over:
 			s = j.over(n)
+		case *plan.ClockFilter:
+			s = j.clockFilter(n)
 		case *plan.Join:
 			s = j.join(n)
 		}

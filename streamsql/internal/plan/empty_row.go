@@ -82,7 +82,7 @@ func (t *trial) node(n Node, reached map[Node]*influence) *influence {
 		t.influence = out
 		t.filters(join.Conditions)
 		t.probe(join.Conditions, nil)
-	case *Union, *Top:
+	case *Union, *Top, *ClockFilter:
 	default:
 		return &influence{others: true}
 	}

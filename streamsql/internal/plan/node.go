@@ -5,7 +5,7 @@ import (
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
-// A Node is a *Table, *Window, *Unnest, *Aggregate, *Top, *Join or *Union.
+// A Node is a *Table, *Window, *Unnest, *Aggregate, *Top, *Over, *ClockFilter, *Join or *Union.
 type Node interface {
 	// Info returns what all nodes have.
 	Info() *Common

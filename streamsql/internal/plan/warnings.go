@@ -28,6 +28,8 @@ func hasOneRow(r Relation) bool {
 	case *Top:
 		isFirstOnly := n.Limit == 1 && len(n.partition) == 0 && !n.Ties
 		return isFirstOnly || n.LeavesOneRow(r.Filters) || hasOneRow(n.in)
+	case *ClockFilter:
+		return hasOneRow(n.in)
 	case *Join:
 		return hasOneRow(n.sides[Left]) && hasOneRow(n.sides[Right])
 	}

@@ -1,6 +1,7 @@
 package pgoracle
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/weirstream/weir/stream"
@@ -35,6 +36,9 @@ func (j Job) Commits(batch int, opts ...streamtest.Option) (map[int][][]string, 
 			}
 			part := j
 			part.Input = j.Input[sent:min(sent+batch, len(j.Input))]
+			if i := slices.IndexFunc(part.Input, func(r Record) bool { return r.Sleep > 0 }); i >= 0 { // it commits before and after
+				part.Input = part.Input[:max(i, 1)]
+			}
 			part.send(d)
 			sent += len(part.Input)
 		}

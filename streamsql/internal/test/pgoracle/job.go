@@ -23,6 +23,8 @@ type Record struct {
 	Topic, Key, Value string
 	Time              time.Time
 	Headers           stream.Headers
+
+	Sleep time.Duration // if not zero, there is no record, and the wall clock advances instead
 }
 
 // Job is a SQL job that writes to the topic "result", with its input.
@@ -73,6 +75,10 @@ func (j Job) Run(opts ...streamtest.Option) (rows []string, err error) {
 
 func (j Job) send(d *streamtest.Driver) {
 	for _, r := range j.Input {
+		if r.Sleep > 0 {
+			d.Sleep(r.Sleep)
+			continue
+		}
 		topic := stream.NewTopic(r.Topic, serde.String, serde.String)
 		d.SendRecord(topic, stream.Record[string, string]{Key: r.Key, Value: r.Value, Deleted: r.Value == "", Time: r.Time, Headers: r.Headers})
 	}

@@ -212,7 +212,7 @@ func (g *generator) observe(r relation) {
 			sql = v.definition + sql
 		}
 	}
-	q := Query{Job: pgoracle.Job{AppendOnly: r.appendOnly, Backlog: g.sometimes("backlog", 5)}}
+	q := Query{Job: pgoracle.Job{AppendOnly: r.appendOnly, Backlog: g.sometimes("backlog", 5) && !mentions(sql, "ticks")}}
 	var arrivals []arrival
 	q.Prefixes = []string{""}
 	for _, t := range g.tables {

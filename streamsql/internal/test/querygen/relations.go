@@ -87,6 +87,9 @@ func (g *generator) filtered(in input) input {
 
 func (g *generator) input(depth int) input {
 	in := g.filtered(g.sometimesUnnested(g.joined(g.scan(g.relation(depth)), depth)))
+	if g.sometimes("comparison with now()", 7) {
+		in.where, in.appendOnly = append(in.where, g.clockCondition(in.scope)), false
+	}
 	for g.joins < maxJoins && g.sometimes("subquery in WHERE", 6) {
 		in.where, in.appendOnly = append(in.where, g.subquery(in.scope.column(g), depth-1)), false
 	}
