@@ -86,7 +86,7 @@ func (s *scope) bindNode(node *ast.Node) (*expr.Expr, error) {
 		}
 		return s.call("regexp_match[]", append(slices.Clip(call.Args), path[0].GetAIndices().Uidx)...)
 	case *ast.Node_SubLink:
-		return s.scalarSubquery(n.SubLink, false)
+		return s.scalarSubquery(n.SubLink, asValue)
 	}
 	return nil, errors.New("this expression is not supported; see docs/reference/sql-functions.md")
 }

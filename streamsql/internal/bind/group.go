@@ -50,17 +50,18 @@ func (s *scope) groupBy(q *ast.SelectStmt, targets []target) error {
 	}
 	g := &grouping{input: s.over(s.source), calls: map[*ast.FuncCall]int{}}
 	g.keys, _ = deduplicated(keys)
+	keys = s.correlation.groupBy(g.keys)
 	var calls []plan.Call
 	for i, n := range nodes {
 		call, err := s.aggregateCall(n.GetFuncCall())
 		if err != nil {
 			return s.locate(n, err)
 		}
-		calls, g.calls[n.GetFuncCall()] = append(calls, call), len(g.keys)+i
+		calls, g.calls[n.GetFuncCall()] = append(calls, call), len(keys)+i
 	}
 	at := s.positionOf(slices.Concat(q.GroupClause, nodes, []*ast.Node{q.HavingClause})[0])
 	s.grouped = g
-	s.relation, err = s.add(plan.NewAggregate(at, s.owner, s.relation, g.keys, calls, s.emitOnClose))
+	s.relation, err = s.add(plan.NewAggregate(at, s.owner, s.relation, keys, calls, s.emitOnClose))
 	return err
 }
 

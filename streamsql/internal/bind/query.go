@@ -21,14 +21,21 @@ func (s *scope) subquery(n *ast.Node) (*result, error) {
 }
 
 // untypedQuery is like subquery, but leaves the types of literal columns open, for a union to decide.
-func (s *scope) untypedQuery(q *ast.SelectStmt) (*result, error) {
-	inner := &scope{binder: s.binder, outer: s, with: map[string]*result{}}
-	if err := inner.bindWith(q.WithClause); err != nil {
+func (s *scope) untypedQuery(q *ast.SelectStmt) (*result, error) { return s.nested().query(q) }
+
+// nested returns the scope for a query inside s.
+func (s *scope) nested() *scope {
+	return &scope{binder: s.binder, outer: s, with: map[string]*result{}}
+}
+
+// query binds the query of a new scope.
+func (s *scope) query(q *ast.SelectStmt) (*result, error) {
+	if err := s.bindWith(q.WithClause); err != nil {
 		return nil, err
 	}
-	bind := inner.selectList
+	bind := s.selectList
 	if q.Op != ast.SetOperation_SETOP_NONE {
-		bind = inner.union
+		bind = s.union
 	}
 	out, err := bind(q)
 	if err != nil {
@@ -38,7 +45,7 @@ func (s *scope) untypedQuery(q *ast.SelectStmt) (*result, error) {
 	for _, t := range out {
 		r.names = append(r.names, t.name)
 	}
-	r.relation, err = inner.distinctAndLimit(q, out)
+	r.relation, err = s.distinctAndLimit(q, out)
 	return r, s.locate(q, err)
 }
 
@@ -78,7 +85,11 @@ func (s *scope) selectList(q *ast.SelectStmt) ([]target, error) {
 	if err := s.from(q.FromClause); err != nil {
 		return nil, err
 	}
-	if err := s.filter(whereClause, q.WhereClause); err != nil {
+	conditions, err := s.correlate(q)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.filter(whereClause, conditions); err != nil {
 		return nil, err
 	}
 	targets, err := s.expandStars(q.TargetList)
@@ -91,7 +102,7 @@ func (s *scope) selectList(q *ast.SelectStmt) ([]target, error) {
 	if err := s.groupBy(q, targets); err != nil {
 		return nil, err
 	}
-	if err := s.filter(havingClause, q.HavingClause); err != nil {
+	if err := s.filter(havingClause, conjuncts(q.HavingClause)); err != nil {
 		return nil, err
 	}
 	if err := s.runningFunctions(q); err != nil {

@@ -24,7 +24,8 @@ type scope struct {
 	grouped *grouping    // set after GROUP BY, when names still refer to its input
 	ranked  []*expr.Expr // after a ranking function, the expressions of the relation's first columns
 
-	running map[*ast.FuncCall]int // the column of each lag, and of each aggregate with OVER
+	running     map[*ast.FuncCall]int // the column of each lag, and of each aggregate with OVER
+	correlation *correlation          // set in a subquery that may refer to outer
 
 	generating *plan.Table // set in the expression of a generated column
 }
@@ -101,8 +102,7 @@ func (s *scope) resolve(name []string) (*expr.Expr, error) {
 	}
 	for outer := s.outer; outer != nil; outer = outer.outer {
 		if len(outer.meanings(name)) > 0 {
-			return nil, fmt.Errorf("%s belongs to an outer query, and correlated subqueries are not supported; "+
-				"group the subquery by the compared columns, and join it", text)
+			return nil, fmt.Errorf("%s belongs to an outer query, but %s", text, correlationRule)
 		}
 	}
 	var known []string

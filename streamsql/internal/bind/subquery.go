@@ -16,12 +16,12 @@ import (
 
 func isSubquery(n *ast.Node) bool { return n.GetSubLink() != nil }
 
-// filter applies WHERE or HAVING, which may be nil, and seals the joins. Conditions with subqueries come last, so that their joins
+// filter applies the conjuncts of WHERE or HAVING, and seals the joins. Conditions with subqueries come last, so that their joins
 // store fewer rows.
-func (s *scope) filter(c clause, condition *ast.Node) error {
+func (s *scope) filter(c clause, conditions []*ast.Node) error {
 	s.clause = c
 	var timed, later []*ast.Node
-	for _, n := range conjuncts(condition) {
+	for _, n := range conditions {
 		if c == whereClause && s.usesNow(n) {
 			timed = append(timed, n)
 		} else if len(find(n.ProtoReflect(), isSubquery)) > 0 {
@@ -66,6 +66,9 @@ func (s *scope) filterBySubquery(n *ast.Node) error {
 	if op := builtinName(link.GetOperName()); link.GetSubLinkType() == ast.SubLinkType_ANY_SUBLINK && (op == "" || op == "=") {
 		return s.in(link, negated)
 	}
+	if link.GetSubLinkType() == ast.SubLinkType_EXISTS_SUBLINK && !negated {
+		return s.where(s.scalarSubquery(link, asCondition))
+	}
 	comparison := n.GetAExpr()
 	op := builtinName(comparison.GetName())
 	if comparison.GetKind() != ast.A_Expr_Kind_AEXPR_OP || comparison.Lexpr == nil || !slices.Contains(comparisons, op) {
@@ -73,7 +76,7 @@ func (s *scope) filterBySubquery(n *ast.Node) error {
 	}
 	operands, err := tryEach([]*ast.Node{comparison.Lexpr, comparison.Rexpr}, func(n *ast.Node) (*expr.Expr, error) {
 		if isSubquery(n) {
-			return s.scalarSubquery(n.GetSubLink(), true)
+			return s.scalarSubquery(n.GetSubLink(), asOperand)
 		}
 		return s.bindIn(s.clause, n)
 	})
@@ -95,8 +98,7 @@ func (s *scope) attach(link *ast.SubLink, kind plan.JoinKind, r plan.Relation) (
 	return j, s.relation.Columns[width:], err
 }
 
-func (s *scope) oneColumn(link *ast.SubLink) (plan.Relation, error) {
-	r, err := s.subquery(link.Subselect)
+func oneColumn(r *result, err error) (plan.Relation, error) {
 	if err != nil {
 		return plan.Relation{}, err
 	}
@@ -112,7 +114,7 @@ func (s *scope) in(link *ast.SubLink, negated bool) error {
 	if err != nil {
 		return err
 	}
-	values, err := s.oneColumn(link)
+	values, err := oneColumn(s.subquery(link.Subselect))
 	if err != nil {
 		return err
 	}
@@ -155,51 +157,66 @@ func notNull(e *expr.Expr) (*expr.Expr, error) {
 	return f.Call(e)
 }
 
-// scalarSubquery returns the value of a scalar subquery or of EXISTS. strict says that the caller will filter out the rows for which it
-// is NULL, and seal the join. An inner join then suffices, and takes the comparison as its condition.
-func (s *scope) scalarSubquery(link *ast.SubLink, strict bool) (_ *expr.Expr, err error) {
-	var r plan.Relation
+// A subqueryUse says which rows the caller will filter out, so that an inner join may suffice.
+type subqueryUse uint8
+
+const (
+	asValue     subqueryUse = iota // none
+	asOperand                      // those for which it is NULL; the caller seals the join, which takes the comparison as its condition
+	asCondition                    // those for which EXISTS is false
+)
+
+// scalarSubquery returns the value of a scalar subquery or of EXISTS.
+func (s *scope) scalarSubquery(link *ast.SubLink, use subqueryUse) (_ *expr.Expr, err error) {
+	isExists := link.SubLinkType == ast.SubLinkType_EXISTS_SUBLINK
 	switch {
 	case !s.clause.subqueries:
-		err = fmt.Errorf("%s cannot contain a subquery; join it in FROM", s.clause.name)
-	case link.SubLinkType == ast.SubLinkType_EXPR_SUBLINK:
-		r, err = s.oneColumn(link)
-	case link.SubLinkType == ast.SubLinkType_EXISTS_SUBLINK:
-		r, err = s.exists(link)
-	default:
-		err = errors.New("IN with a subquery must be a whole condition of WHERE or HAVING, and ANY, ALL and ARRAY are not supported; " +
+		return nil, fmt.Errorf("%s cannot contain a subquery; join it in FROM", s.clause.name)
+	case !isExists && link.SubLinkType != ast.SubLinkType_EXPR_SUBLINK:
+		return nil, errors.New("IN with a subquery must be a whole condition of WHERE or HAVING, and ANY, ALL and ARRAY are not supported; " +
 			"use a LEFT JOIN, or compare with min or max")
 	}
-	if err != nil {
+	sub, err := s.sublink(link)
+	r := plan.Relation{}
+	if !isExists {
+		r, err = oneColumn(sub.result, err)
+	}
+	switch {
+	case err != nil:
 		return nil, err
+	case len(sub.keys) > 0:
+		return s.correlatedValue(sub, use == asCondition)
+	case isExists:
+		if r, err = s.exists(link, sub.relation); err != nil {
+			return nil, err
+		}
 	}
 	r, otherwise, err := singleRow(r)
 	if err != nil {
 		return nil, err
 	}
-	if strict && otherwise.IsNull() {
+	if use == asOperand && otherwise.IsNull() {
 		_, columns, err := s.attach(link, plan.InnerJoin, r)
 		if err != nil {
 			return nil, err
 		}
 		return columns[0], nil
 	}
-	return s.attachValue(link, r, otherwise)
+	return s.attachValue(sub, r, otherwise)
 }
 
-// attachValue joins every row of s with the one value of r, which is otherwise while r has no row.
-func (s *scope) attachValue(link *ast.SubLink, r plan.Relation, otherwise value.Value) (_ *expr.Expr, err error) {
+// attachValue joins every row of s with the one value that r has for its keys, which is otherwise while r has no such row.
+func (s *scope) attachValue(sub sublink, r plan.Relation, otherwise value.Value) (_ *expr.Expr, err error) {
 	e, failure := r.Columns[0], expr.Null()
 	r.Columns = []*expr.Expr{trueConstant, e}
-	if link.SubLinkType == ast.SubLinkType_EXPR_SUBLINK && e.Op != expr.OpColumn {
+	canFail := sub.link.SubLinkType == ast.SubLinkType_EXPR_SUBLINK || len(sub.keys) > 0
+	if canFail && e.Op != expr.OpColumn {
 		if r.Columns, failure, err = deferFailure(e, len(s.relation.Columns)); err != nil {
 			return nil, err
 		}
 	}
-	_, columns, err := s.attach(link, plan.LeftJoin, r)
-	if err == nil {
-		err = s.relation.Seal()
-	}
+	r.Columns = append(r.Columns, sub.keys...)
+	columns, err := s.attachByKeys(sub, plan.LeftJoin, r)
 	if err != nil {
 		return nil, err
 	}
@@ -230,14 +247,10 @@ func deferFailure(e *expr.Expr, first int) (columns []*expr.Expr, failure *expr.
 }
 
 // exists returns count(*) > 0 of a subquery.
-func (s *scope) exists(link *ast.SubLink) (r plan.Relation, err error) {
-	rows, err := s.subquery(link.Subselect)
-	if err != nil {
-		return r, err
-	}
+func (s *scope) exists(link *ast.SubLink, rows plan.Relation) (r plan.Relation, err error) {
 	count, _ := expr.NewAggregate("count", trueConstant.Type)
 	calls := []plan.Call{{Aggregate: count, Arg: trueConstant}}
-	if r, err = s.add(plan.NewAggregate(s.positionOf(link), s.owner, rows.relation, nil, calls, false)); err == nil {
+	if r, err = s.add(plan.NewAggregate(s.positionOf(link), s.owner, rows, nil, calls, false)); err == nil {
 		r.Columns[0], err = expr.Call(">", r.Columns[0], expr.Const(value.NewBigInt(0), bigintType))
 	}
 	return r, err
@@ -254,19 +267,24 @@ func singleRow(r plan.Relation) (_ plan.Relation, otherwise value.Value, err err
 	case *plan.Aggregate:
 		if empty, ok := n.EmptyRow(); ok {
 			n.ReadWithDefault()
-			e := r.Columns[0]
-			for _, filter := range slices.Backward(r.Filters) {
-				if e, err = expr.Call("case", filter, e, expr.Null()); err != nil {
-					return r, otherwise, err
-				}
-			}
-			r.Filters, r.Columns = nil, []*expr.Expr{e}
-			// A failure, as of count(a) / count(b), leaves NULL: outer rows often arrive before the first result.
-			if v, err := expr.Compile(e)(empty); err == nil {
-				otherwise = v
-			}
-			return r, otherwise, nil
+			return valueOfGroup(r, empty)
 		}
 	}
 	return r, otherwise, errors.New("this subquery could have several rows; select an aggregate without GROUP BY, or add ORDER BY and LIMIT 1")
+}
+
+// valueOfGroup moves the filters on an aggregate into its one column, and computes that column for the row of an empty group.
+func valueOfGroup(r plan.Relation, empty value.Row) (_ plan.Relation, otherwise value.Value, err error) {
+	e := r.Columns[0]
+	for _, filter := range slices.Backward(r.Filters) {
+		if e, err = expr.Call("case", filter, e, expr.Null()); err != nil {
+			return r, otherwise, err
+		}
+	}
+	r.Filters, r.Columns = nil, []*expr.Expr{e}
+	// A failure, as of count(a) / count(b), leaves NULL: outer rows often arrive before the first result.
+	if v, err := expr.Compile(e)(empty); err == nil {
+		otherwise = v
+	}
+	return r, otherwise, nil
 }

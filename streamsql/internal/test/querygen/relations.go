@@ -87,6 +87,9 @@ func (g *generator) filtered(in input) input {
 
 func (g *generator) input(depth int) input {
 	in := g.filtered(g.sometimesUnnested(g.joined(g.scan(g.relation(depth)), depth)))
+	if g.joins < maxJoins && g.sometimes("correlated subquery in WHERE", 8) {
+		in.where, in.appendOnly = append(in.where, g.correlatedCondition(in.scope, depth-1)), false
+	}
 	if g.sometimes("comparison with now()", 7) {
 		in.where, in.appendOnly = append(in.where, g.clockCondition(in.scope)), false
 	}
@@ -111,6 +114,9 @@ func (g *generator) project(in input, expressions []column) relation {
 func (g *generator) selection(depth int) relation {
 	in := g.input(depth)
 	outputs := g.expressions(in.scope, 2+g.IntN(4))
+	if g.sometimes("correlated subquery in SELECT", 3) {
+		outputs, in.appendOnly = append(outputs, g.correlatedValue(in.scope, depth-1)), false
+	}
 	if g.sometimes("subquery in SELECT", 5) {
 		inner := g.filtered(g.scan(g.relation(depth - 1)))
 		value := g.aggregate(inner)
@@ -176,6 +182,9 @@ func (g *generator) groupBy(in input, keys []column, subqueries bool) relation {
 	}
 	if subqueries && g.sometimes("subquery in HAVING", 10) {
 		having, r.keyed = append(having, g.subquery(g.aggregate(in), 0)), false
+	}
+	if subqueries && len(keys) > 0 && slices.Contains(in.scope, keys[0]) && g.sometimes("correlated subquery in HAVING", 8) {
+		having = append(having, g.correlatedCondition(keys[:1], 0))
 	}
 	r.sql += conjunction(" HAVING ", having)
 	return r
