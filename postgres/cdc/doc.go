@@ -26,7 +26,7 @@
 //
 //   - For a table that is published through its schema, its parent or FOR ALL TABLES, VACUUM FULL, CLUSTER and pg_repack resemble SET
 //     UNLOGGED and SET LOGGED. Nothing follows if one of its first 1,000 rows is older than the previous check. Otherwise it is copied
-//     again if the catalog or those rows show a single harmless rewrite, and suspended if they do not.
+//     again if the catalog or those rows show a harmless rewrite, and suspended if they do not.
 //   - A table that gets another topic, as after a rename, is copied into it, and the old one may lack its last changes. If ATTACH or
 //     DETACH PARTITION is the cause, the old topic gets the changes up to that statement. The log does not show it, so the source goes by
 //     transaction IDs, and can misjudge the changes of its own transaction and of concurrent ones. If a detached partition stays
@@ -35,7 +35,7 @@
 //   - A table that joins and leaves the publication before it is copied is not captured, and the source warns of that.
 //
 // Prefer the default of publish_via_partition_root = false. With true, the whole table is copied again when one partition needs that,
-// or is attached and has rows. In Weir's format, converting a column is then a drift, unless the publication omits TRUNCATE.
+// or is attached and has rows.
 //
 // An enum label that is added, used and renamed between two checks goes unnoticed if it occurs only in arrays or composite values.
 //

@@ -47,6 +47,7 @@ type history struct {
 	names  int
 
 	debezium bool // see migrations_options_test.go
+	evidence *evidence
 
 	open     func() // ends the transaction that is open, if any
 	steady   int    // number of updates of the table "steady"
@@ -66,7 +67,7 @@ func newHistory(t *testing.T, seed uint64) *history {
 	h.pipeline = captureTables(t, "CREATE SEQUENCE versions", "CREATE TYPE mood AS ENUM ('m0')",
 		"CREATE TABLE steady (id int PRIMARY KEY, v int)", "INSERT INTO steady VALUES (1, 0)",
 		"CREATE UNLOGGED TABLE skipped (part oid, content jsonb)")
-	h.role = h.connectAsReader()
+	h.role, h.evidence = h.connectAsReader(), newEvidence(h.pipeline)
 	h.source.interval, h.source.batchRecords = 20*time.Millisecond, pick(h, 1, 3, 10, maxBatchRecords)
 	h.source.snapshotAge = pick(h, 0, maxSnapshotAge, maxSnapshotAge)
 	scope := pick(h, "TABLE steady", "TABLE steady", "ALL TABLES", "TABLES IN SCHEMA public")
@@ -108,6 +109,8 @@ func (h *history) try(format string, args ...any) bool {
 	_, err := h.pool.Exec(h.t.Context(), "SET LOCAL lock_timeout = 10; "+sql)
 	if err != nil {
 		sql = "-- " + sql + ": " + err.Error()
+	} else {
+		h.evidence.note(sql)
 	}
 	h.executed = append(h.executed, sql)
 	return err == nil
@@ -190,6 +193,7 @@ func (h *history) next() {
 		steps := 1 + h.random.IntN(6)
 		h.executed = append(h.executed, fmt.Sprint(steps, " batches"))
 		require.NoError(h.t, h.until(func() bool { steps--; return steps == 0 }))
+		h.evidence.noteInspection()
 	}
 }
 
@@ -474,16 +478,17 @@ func (h *history) warned(topic, pattern string) bool {
 	return regexp.MustCompile(`level=WARN .*(` + pattern + `).*topic=` + topic + `\b`).Match(h.logs.Bytes())
 }
 
-// matches reports whether a topic equals its table. It fails unless the only difference is the rows of a skipped TRUNCATE.
+// matches reports whether a topic equals its table. It fails unless the only difference is old keys that the manual allows.
 func (h *history) matches(name, topic string) bool {
 	warned := func(pattern string) bool { return h.warned(topic, pattern) }
 	want, got := h.tableRows()[name], h.topicRows(topic)
 	for key, row := range want {
 		require.Equal(h.t, row, got[key], "key %s in topic %s", key, topic)
 	}
+	isHidden := h.evidence.isLost(topic) && warned("copied again")
 	for key, row := range got {
 		_, exists := want[key]
-		require.True(h.t, exists || h.wasSkipped(topic, key, row), "topic %s has kept key %s: %v", topic, key, row)
+		require.True(h.t, exists || isHidden || h.wasSkipped(topic, key, row), "topic %s has kept key %s: %v", topic, key, row)
 	}
 
 	latest := map[string]int64{}

@@ -46,12 +46,14 @@ const rewriteByCatalog = `SELECT CASE
 	WHEN is_last AND c.reltuples > 0 AND (is_reused OR c.reltoastrelid = 0 AND c.cmin = '2') THEN 'compacted' END` + rewriteFacts
 
 // rewriteByRows reads the first rows of the table, whose name is %[3]s, or %[4]s as a literal. ALTER TABLE gives each row its own
-// transaction ID, and VACUUM FULL keeps the old one, whose age is negative if it has wrapped around.
+// transaction ID, and VACUUM FULL keeps the old one, whose age is negative if it has wrapped around. The rows still show a conversion
+// after statements such as GRANT and REINDEX have replaced its traces in pg_class.
 const rewriteByRows = `SELECT (SELECT CASE
 	WHEN count(*) = 0 THEN 'empty'
 	WHEN bool_or(age(r.xmin) NOT BETWEEN 0 AND checked) THEN 'kept'
 	WHEN bool_or(r.xmin = c.xmin AND r.cmin::text::bigint <= c.cmin::text::bigint) THEN 'reloaded'
-	WHEN is_last AND max(age(r.xmin)) > oldest THEN 'compacted' END
+	WHEN is_last AND max(age(r.xmin)) > oldest THEN 'compacted'
+	WHEN bool_or(age(r.xmin) > oldest AND r.xmin = ANY (ARRAY(SELECT a.xmin FROM pg_attribute a WHERE attrelid = c.oid))) THEN 'converted' END
 	FROM (SELECT xmin, cmin FROM ONLY %[3]s LIMIT 1000) r)` + rewriteFacts + ` AND c.oid = %[4]s::regclass`
 
 // explainRewrite returns why a part's file has changed since an inspection; see position.Checked. A query that fails gives no evidence.

@@ -84,7 +84,6 @@ type tableState struct {
 	KeyIndex   uint32               `json:"ki,omitempty"` // see index.OID
 	Filter     string               `json:"rf,omitempty"` // see table.Filter
 	Parts      map[uint32]partState `json:"ps,omitempty"` // of a partitioned table, by OID
-	Rewrites   map[uint32]int       `json:"rw,omitempty"` // the known traces of each part; see rewriteTrace
 	Checked    *uint32              `json:"c,omitempty"`  // position.Checked of this state, while a problem prevents its update
 
 	Labels   map[uint32]string `json:"e,omitempty"`   // the enumForm of each column type that has labels

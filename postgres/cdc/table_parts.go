@@ -94,7 +94,6 @@ func (f *tablesFeed) compareParts(ctx context.Context, t *table, state *tableSta
 			f.compareFile(ctx, t, state, p, &changes)
 		}
 	}
-	f.expireRewrites(ctx, state)
 	if len(earlier) > 0 && f.removesRows(state) {
 		f.noteDrift(t.topic, tableLeft, slices.Min(slices.Collect(maps.Keys(earlier))))
 	}
@@ -108,16 +107,6 @@ func (f *tablesFeed) compareFile(ctx context.Context, t *table, state *tableStat
 		return
 	}
 	cause := f.explainRewrite(ctx, p, *cmp.Or(state.Checked, &f.pos.Checked))
-	if cause == rowsTruncated { // this leaves the traces from before the table was captured
-		f.discardTraces(ctx, p.OID)
-	}
-	// The cause describes only the last rewrite, which can hide others.
-	isRepeated := t.canBeUnlogged() && f.mayHaveBeenUnlogged(ctx, state, p.OID)
-	if isRepeated && cause != rowsKept {
-		cause = rowsReloaded
-	}
-	isConverted := cause == rowsConverted && state.Altered != t.Altered     // VACUUM FULL can update the columns of a partition too
-	missesTruncates := t.Partitioned && f.debezium == nil && !t.isKeyless() // the log has only that of a whole table
 	if cause != rowsKept && cause != rowsTruncated {
 		changes.replaced = true
 		changes.rewritten = changes.rewritten || cause != emptyCompacted
@@ -125,13 +114,10 @@ func (f *tablesFeed) compareFile(ctx context.Context, t *table, state *tableStat
 	switch {
 	case !t.canBeUnlogged():
 	case f.pos.Drifts[t.topic].Cause == fmt.Sprintf(wasUnlogged, p.SQLName): // checkLogged has seen the reason
-	case cause == rowsTruncated && missesTruncates:
+	case cause == rowsTruncated && t.Partitioned && f.debezium == nil && !t.isKeyless(): // the log has only that of a whole table
 		f.addDrift(t.topic, drift{At: f.published.readAt, Cause: "partition " + p.SQLName + " was truncated", Truncate: true})
 	case cause == rowsReloaded && t.isKeyless(), (cause == rowsReloaded || cause == unknownRewrite) && f.removesRows(state):
 		f.noteDrift(t.topic, "%s was rewritten, and the log lacks changes if it was unlogged or truncated", p.SQLName)
-	case missesTruncates && (isConverted || cause == rowsReloaded):
-		const hidden = " was rewritten, which hides whether it was truncated before"
-		f.addDrift(t.topic, drift{At: f.published.readAt, Cause: "partition " + p.SQLName + hidden, Truncate: true})
 	}
 }
 

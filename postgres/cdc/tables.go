@@ -16,8 +16,6 @@ type tablesFeed struct {
 	upgrading bool      // the position has come in an earlier format, and was not inspected yet
 	sampleAt  time.Time // when checkSharedTopics compares keys again
 
-	lastListed uint32 // the greatest table.Membership before the current inspection
-
 	published publication
 	tables    map[uint32]*table   // those of published that have a topic, and have left their former one; by OID
 	logged    map[uint32]*version // the latest Relation message of each table

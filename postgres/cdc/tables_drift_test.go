@@ -84,13 +84,7 @@ func TestDriftSuspendsTheTopicUntilARemedyIsApplied(t *testing.T) {
 		"row filter":     {plainT, "row filter", []string{"ALTER PUBLICATION pub SET TABLE t WHERE (id > 1)", "DELETE FROM t WHERE id = 1"}},
 		"unpublished":    {leavesT, "for a while", []string{"ALTER PUBLICATION pub DROP TABLE t", remove, "ALTER PUBLICATION pub ADD TABLE t"}},
 
-		"unpublished, copied":  {leavesT, "for a while", []string{unlistT, remove, listT, unlistT + listT}},
-		"unpublished briefly":  {leavesT, "for a while", []string{unlistT + remove + ";" + listT}},
-		"filtered, copied":     {plainT, "for a while", []string{unlistT + listT + " WHERE (id > 1)", "DELETE FROM t", unlistT + listT}},
-		"unlogged, converted":  {leavesT, "was unlogged", append(unlogged, convertN)},
-		"unlogged, compacted":  {leavesT, "was unlogged", append(unlogged, "VACUUM FULL t1")},
-		"unlogged, analyzed":   {leavesT, "was unlogged", []string{unlogged[0], "DELETE FROM t1", unlogged[2], "ANALYZE t1"}},
-		"truncated, converted": {rootT, "was truncated", []string{"TRUNCATE t1", convertN}},
+		"unpublished briefly": {leavesT, "for a while", []string{unlistT + remove + ";" + listT}},
 
 		"to root":              {leavesT, "publish_via", []string{toRoot, remove}},
 		"to leaves":            {rootT, "publish_via", []string{toLeaves, remove}},
@@ -102,6 +96,7 @@ func TestDriftSuspendsTheTopicUntilARemedyIsApplied(t *testing.T) {
 		"unlogged via root":    {rootT, "was unlogged", unlogged},
 		"unlogged and emptied": {leavesT, "was unlogged", []string{unlogged[0], "DELETE FROM t1", unlogged[2]}},
 		"unlogged and changed": {leavesT, "was unlogged", append(unlogged, "UPDATE t SET n = 0", "ALTER TABLE t ADD extra int DEFAULT 1")},
+		"unlogged, reindexed":  {leavesT, "was unlogged", append(unlogged, "GRANT SELECT ON t1 TO PUBLIC", "REINDEX TABLE t1")},
 		"truncated, reindexed": {rootT, "truncated", []string{"TRUNCATE t1", "REINDEX TABLE t1"}},
 		"detached":             {leavesT, "was detached", detached},
 		"detached via root":    {rootT, "was detached", detached},
@@ -159,7 +154,7 @@ func TestRepeatedRequestsForACopyDoNotSuspend(t *testing.T) {
 }
 
 func TestMigrationsThatACopyRepairs(t *testing.T) {
-	for _, setup := range []string{leavesT, rootT + "; ALTER PUBLICATION pub SET (publish = 'insert, update, delete')"} {
+	for _, setup := range []string{leavesT, rootT} {
 		p := captured(t, setup)
 		for _, migration := range []string{
 			"ALTER TABLE t ADD d int DEFAULT 7", "ALTER TABLE t RENAME d TO e", "ALTER TABLE t ALTER e TYPE int USING e + id",
@@ -170,6 +165,38 @@ func TestMigrationsThatACopyRepairs(t *testing.T) {
 			p.exec(migration)
 			p.expectEqual()
 		}
+	}
+}
+
+// A migration tool runs all statements of a release between two inspections.
+func TestMigrationsOfSeveralStatementsDoNotSuspend(t *testing.T) {
+	const (
+		allTables = simpleTable + threeRows + "CREATE PUBLICATION pub FOR ALL TABLES"
+		widen     = "ALTER TABLE t ALTER n TYPE bigint;"
+		addToken  = "ALTER TABLE t ADD token uuid DEFAULT gen_random_uuid();"
+	)
+	for name, c := range map[string][]string{ // the setup, and then transactions
+		"two rewrites":          {allTables, widen + addToken},
+		"two migrations":        {leavesT, widen, addToken},
+		"via root":              {rootT, widen},
+		"compacted afterwards":  {allTables, widen, "VACUUM FULL t"},
+		"granted and analyzed":  {allTables, widen, "GRANT SELECT ON t TO PUBLIC", "VACUUM ANALYZE", "REINDEX TABLE t"},
+		"retried":               {allTables, "BEGIN;" + widen + "ROLLBACK", widen},
+		"longer column list":    {plainT + " (id, n)", "ALTER TABLE t ADD d int; ALTER PUBLICATION pub SET TABLE t (id, n, d)"},
+		"column in a list":      {plainT + " (id, n)", unlistT + widen + listT + " (id, n)"},
+		"converted, then asked": {plainT, convertN + ";" + unlistT + listT},
+		"two requests":          {plainT, unlistT + listT, unlistT + listT},
+		"narrowed publication":  {allTables, "DROP PUBLICATION pub;" + publishT},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := captureTables(t, c[0])
+			p.exec("GRANT SELECT ON ALL TABLES IN SCHEMA public TO " + p.connectAsReader())
+			require.NoError(t, p.catchUp())
+			p.crash()
+			p.exec(c[1:]...)
+			p.expectEqual()
+			startOver(p)
+		})
 	}
 }
 

@@ -171,9 +171,6 @@ func TestColumnThatMayBeExcludedIsWithheld(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := captured(t, "CREATE TABLE t (id int PRIMARY KEY, "+c.columns+");"+publishT, excluding("public.t.secret"))
 			p.exec(c.migration, "INSERT INTO t (id) VALUES (2)")
-			if name == "column list" { // the listing in between may have had a row filter
-				p.acceptDrift(p.expectProblem("for a while"))
-			}
 			require.ElementsMatch(t, []string{fmt.Sprintf(row, 1), fmt.Sprintf(row, 2)}, p.compactedRows())
 			require.NotContains(t, fmt.Sprint(p.take()), "4242")
 			p.exec("INSERT INTO t (id) VALUES (3)")

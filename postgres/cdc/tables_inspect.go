@@ -26,9 +26,6 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 		return err
 	}
 	f.chooseTopics(published)
-	for _, state := range f.pos.Tables {
-		f.lastListed = max(f.lastListed, state.Membership)
-	}
 	f.noteDepartures()
 	if err := f.noteReturns(ctx); err != nil {
 		return err

@@ -24,6 +24,12 @@ func TestUpgradedSourceCopiesAndSuspendsLikeANewOne(t *testing.T) {
 		p.expectEqual()
 		p.exec("DROP TABLE t1")
 		p.expectProblem("topic t may differ")
+		p.take()
+		p.exec("INSERT INTO t VALUES (12, 12)")
+		p.with(func(o *Options) { o.AcceptDrift = []string{"t"} }).expect(`t insert 12 {"id":12,"m":12}`)
+		p.exec("DROP TABLE t3", "DELETE FROM t WHERE id = 12")
+		p.expect("t delete 12")
+		require.Empty(t, p.problems)
 		startOver(p)
 	}
 }
