@@ -134,6 +134,28 @@ func TestChangedUnitIsRefusedInEveryFormOfKeyAndRow(t *testing.T) {
 	}
 }
 
+func TestMigrationThatTheGoTypeCanFollowIsAccepted(t *testing.T) {
+	zoned := column{"c", `"type":"string","name":"io.debezium.time.ZonedTimestamp"`, `"2026-01-01T00:00:00Z"`}
+	local, decimal := column{"c", timeType("MicroTimestamp"), "1"}, column{"c", decimalType(2), unscaled(1200)}
+	integer := column{"c", typed("int32"), "12"}
+	for name, c := range map[string]struct {
+		top           *stream.Topology
+		before, after column
+	}{
+		"opaque row gains a zone": {tableOf[int64, opaqueRow](), local, zoned},
+		"raw field loses a zone":  {tableOf[int64, struct{ C json.RawMessage }](), zoned, local},
+		"raw decimal to double":   {tableOf[int64, struct{ C json.RawMessage }](), decimal, column{"c", typed("double"), "12"}},
+		"integer to decimal":      {tableOf[int64, struct{ C int64 }](), integer, decimal},
+		"integer to text":         {tableOf[int64, struct{ C string }](), integer, column{"c", typed("string"), `"a"`}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := streamtest.New(t, c.top)
+			send(d, 0, `{"id":1}`, creation(c.before))
+			send(d, 0, `{"id":1}`, creation(c.after))
+		})
+	}
+}
+
 func TestChangedUnitIsRefusedByEveryTaskAfterRescaling(t *testing.T) {
 	const rows = 300 // more than store their units
 	d := streamtest.New(t, withDeadLetters())

@@ -115,11 +115,12 @@ func (u units) add(field reflect.Type, column *schema, in *rawObject) {
 	case field == reflect.TypeFor[time.Time](), field.Kind() == reflect.Bool:
 	case field == reflect.TypeFor[big.Rat](), field == reflect.TypeFor[json.Number]():
 		u[timePrefix+column.Field] = timeUnit
-	case isOpaque(field):
-		u[timePrefix+column.Field] = timeUnit
+	case isOpaque(field) && (s.Type == "string" || s.Type == "bytes"): // it can tell text from a count, as when a timestamp gains a zone
 		if scale == "" || bytes.ContainsRune(in.column(column.Field), '"') { // with decimal.format=NUMERIC, it gets a number
 			u[scalePrefix+column.Field] = scale
 		}
+	case isOpaque(field):
+		u[timePrefix+column.Field] = timeUnit
 	case isBytes(field), field.Kind() == reflect.String: // these get the Base64 of a decimal, and reject a count of time
 		u[scalePrefix+column.Field] = scale
 	default:
