@@ -30,6 +30,21 @@ func TestVariablesOfTheRemedies(t *testing.T) {
 	require.True(t, o.Debezium.Truncates)
 }
 
+func topicReader(t *testing.T, brokers []string, topic string) func() string {
+	consumer := kafkatest.NewClient(t, brokers, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.MetadataMinAge(100*time.Millisecond))
+	return func() string {
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+		defer cancel()
+		for {
+			records := consumer.PollRecords(ctx, 1).Records()
+			if require.NoError(t, ctx.Err()); len(records) > 0 {
+				return string(records[0].Key) + "=" + string(records[0].Value)
+			}
+		}
+	}
+}
+
 func TestChangeCapture(t *testing.T) {
 	pool := pgtest.SharedLogical(t).Pool(t, outbox.Schema, "CREATE TABLE orders (id int PRIMARY KEY)", "INSERT INTO orders VALUES (1)",
 		"CREATE PUBLICATION shop FOR TABLE orders")
@@ -37,20 +52,6 @@ func TestChangeCapture(t *testing.T) {
 	t.Setenv("DATABASE_URL", pool.Config().ConnString())
 	t.Setenv("WEIR_BROKERS", brokers[0])
 	t.Setenv("WEIR_INSTANCE", "pod-0")
-	reader := func(t *testing.T, topic string) func() string {
-		consumer := kafkatest.NewClient(t, brokers, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-			kgo.MetadataMinAge(100*time.Millisecond))
-		return func() string {
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-			defer cancel()
-			for {
-				records := consumer.PollRecords(ctx, 1).Records()
-				if require.NoError(t, ctx.Err()); len(records) > 0 {
-					return string(records[0].Key) + "=" + string(records[0].Value)
-				}
-			}
-		}
-	}
 
 	t.Run("tables", func(t *testing.T) {
 		t.Setenv("CDC_SLOT", "tables")
@@ -58,7 +59,7 @@ func TestChangeCapture(t *testing.T) {
 		t.Setenv("CDC_TOPICS", "public.oders=,db.{table}")
 		require.ErrorContains(t, run(t.Context(), io.Discard), "CDC_TOPICS lists public.oders")
 		t.Setenv("CDC_TOPICS", "public.orders=db.orders")
-		address, next := start(t), reader(t, "db.orders")
+		address, next := start(t), topicReader(t, brokers, "db.orders")
 		require.Equal(t, `1={"id":1}`, next())
 		_, err := pool.Exec(t.Context(), "DELETE FROM orders")
 		require.NoError(t, err)
@@ -86,7 +87,7 @@ func TestChangeCapture(t *testing.T) {
 		t.Setenv("CDC_EXCLUDE_COLUMNS", "public.orders.card")
 		t.Setenv("CDC_NEW_TOPIC_PARTITIONS", "2")
 		await(t, start(t)+"/readyz", http.StatusOK, "^ready$")
-		require.Contains(t, reader(t, "shop.public.orders")(), `{"id":3}={"before":null,"after":{"id":3,"total":"1.50"},`)
+		require.Contains(t, topicReader(t, brokers, "shop.public.orders")(), `{"id":3}={"before":null,"after":{"id":3,"total":"1.50"},`)
 	})
 	t.Run("outbox", func(t *testing.T) {
 		t.Setenv("CDC_SLOT", "outbox")
@@ -96,9 +97,31 @@ func TestChangeCapture(t *testing.T) {
 				outbox.Event{Topic: "events", AggregateID: "7", Payload: []byte("paid")})
 		}))
 		start(t)
-		require.Equal(t, "7=paid", reader(t, "events")())
-		require.Equal(t, "6=lost", reader(t, "rejected")())
+		require.Equal(t, "7=paid", topicReader(t, brokers, "events")())
+		require.Equal(t, "6=lost", topicReader(t, brokers, "rejected")())
 	})
+}
+
+func TestAcceptDriftResumesATopicThatHasLostAPartition(t *testing.T) {
+	pool := pgtest.SharedLogical(t).Pool(t, "CREATE TABLE visits (day int PRIMARY KEY) PARTITION BY LIST (day)",
+		"CREATE TABLE past PARTITION OF visits FOR VALUES IN (1); CREATE TABLE recent PARTITION OF visits DEFAULT",
+		"INSERT INTO visits VALUES (1), (2); CREATE PUBLICATION site FOR TABLE visits")
+	brokers := kafkatest.Fake(t, kfake.SeedTopics(1, "public.visits")).ListenAddrs()
+	t.Setenv("DATABASE_URL", pool.Config().ConnString())
+	t.Setenv("WEIR_BROKERS", brokers[0])
+	t.Setenv("CDC_SLOT", "visits")
+	t.Setenv("CDC_PUBLICATION", "site")
+	next := topicReader(t, brokers, "public.visits")
+	t.Run("copied", func(t *testing.T) {
+		start(t)
+		require.ElementsMatch(t, []string{`1={"day":1}`, `2={"day":2}`}, []string{next(), next()})
+	})
+	_, err := pool.Exec(t.Context(), "DROP TABLE past; INSERT INTO visits VALUES (3)")
+	require.NoError(t, err)
+	t.Run("suspended", func(t *testing.T) { await(t, start(t)+"/readyz", http.StatusServiceUnavailable, "CDC_ACCEPT_DRIFT") })
+	t.Setenv("CDC_ACCEPT_DRIFT", "public.visits")
+	await(t, start(t)+"/readyz", http.StatusOK, "^ready$")
+	require.Equal(t, `3={"day":3}`, next())
 }
 
 func TestHelpDoesNotStartTheRelay(t *testing.T) {
