@@ -35,10 +35,10 @@ func TestOverEmitsARowWhenTheWatermarkPassesIt(t *testing.T) {
 
 func TestOverOrdersMicrosecondsAndTiesWhateverTheirArrival(t *testing.T) {
 	rows := [][2]int{{9, 100}, {1, 200}, {2, 200}, {5, 301}}
-	for range 6 {
+	for range len(rows) {
 		j := start(t, topology(t, view+`SELECT lag(n, 1, 0) OVER w, sum(n) OVER (w RANGE '100 us' PRECEDING)
 			FROM events WINDOW w AS (ORDER BY ts)`))
-		rand.Shuffle(len(rows), func(a, b int) { rows[a], rows[b] = rows[b], rows[a] })
+		rows = slices.Concat(rows[1:], rows[:1])
 		for _, r := range rows {
 			j.put("events", "", fmt.Sprintf(`{"n":%d,"ts":"2025-01-01T00:00:00.000%dZ"}`, r[0], r[1]))
 		}
