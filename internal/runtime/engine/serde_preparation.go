@@ -17,7 +17,8 @@ const (
 	serdeLogInterval = 10 * time.Second
 )
 
-// prepareSerdes prepares the serdes of all topics, retrying transient errors for up to serdeTimeout. A dry run registers no schemas.
+// prepareSerdes prepares the serdes of all topics, retrying transient errors for up to serdeTimeout. A job with SQL waits without a limit,
+// as it does for its databases. A dry run registers no schemas.
 func (e *Engine) prepareSerdes(ctx context.Context, dry bool) error {
 	e.health.setPhase("for its serdes")
 	start, lastLogged := time.Now(), time.Time{}
@@ -28,7 +29,7 @@ func (e *Engine) prepareSerdes(ctx context.Context, dry bool) error {
 			return ctx.Err()
 		case !flow.IsTransient(err):
 			return err
-		case time.Since(start) > serdeTimeout:
+		case time.Since(start) > serdeTimeout && len(e.declared.SQL) == 0:
 			return errclass.TryAgain(fmt.Errorf("a service that the serdes depend on, such as a schema registry, is still unavailable "+
 				"after %v: %w", serdeTimeout, err))
 		}
