@@ -89,6 +89,9 @@ func (d *deployment) run(ctx context.Context) (_ *inventory.Deployment, err erro
 	if err := d.retry(ctx, func() (err error) { needed, err = d.plan(ctx); return err }); err != nil || !needed {
 		return nil, err
 	}
+	if err := d.checkSerdes(ctx); err != nil {
+		return nil, err
+	}
 	if err := d.retry(ctx, func() error { return d.topics.CreateInventory(ctx) }); err != nil {
 		return nil, err
 	}

@@ -7,12 +7,24 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/backfill"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 )
+
+// checkSerdes keeps the deployed release from being replaced by one that cannot start, as with an incompatible schema. The command may
+// run where the registry is unreachable, so that is no reason to fail.
+func (d *deployment) checkSerdes(ctx context.Context) error {
+	err := d.job.Plan.Prepare(ctx, true)
+	if flow.IsTransient(err) {
+		fmt.Fprintf(d.job.Progress, "warning: the schemas of the release could not be checked: %v\n", err)
+		return nil
+	}
+	return err
+}
 
 // startSideRun discards the side run of another backfill, and sets d.side if the release needs one.
 func (d *deployment) startSideRun(ctx context.Context) error {

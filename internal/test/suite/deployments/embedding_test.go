@@ -156,7 +156,7 @@ func (incompatibleSchema) Prepare(context.Context, serde.Use) error {
 }
 
 func TestReleaseThatCannotStartStopsNothing(t *testing.T) {
-	simulateForm(t, embedded, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		_, err := w.try(balances(1).and(func(top *stream.Topology) {
 			top.Table(stream.NewTopic[string, int64]("other", serde.String, incompatibleSchema{serde.Int64}))
