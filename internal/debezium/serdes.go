@@ -214,16 +214,22 @@ var schemas = serde.JSON[schema]()
 
 // unwrapKey separates a key from its schema, if it has one.
 func unwrapKey(src []byte) (rawObject, error) {
+	outer, err := splitKey(src)
+	payload, described := outer.columns["payload"], outer.columns["schema"]
+	if len(outer.columns) != 2 || described == nil || !bytes.HasPrefix(payload, []byte("{")) {
+		return outer, err
+	}
+	key, err := splitKey(payload)
+	if err == nil {
+		key.schema, err = schemas.Decode(described)
+	}
+	return key, err
+}
+
+func splitKey(src []byte) (rawObject, error) {
 	var columns map[string]json.RawMessage
 	if err := json.Unmarshal(src, &columns); err != nil || len(columns) == 0 {
 		return rawObject{}, fmt.Errorf("the key %.100q is not a JSON object of columns; use Kafka Connect's JsonConverter for keys", src)
-	}
-	if payload := columns["payload"]; len(columns) == 2 && columns["schema"] != nil && bytes.HasPrefix(payload, []byte("{")) {
-		key, err := unwrapKey(payload)
-		if err == nil {
-			key.schema, err = schemas.Decode(columns["schema"])
-		}
-		return key, err
 	}
 	return rawObject{object: src, columns: columns}, nil
 }

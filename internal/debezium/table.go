@@ -11,6 +11,15 @@ import (
 
 // Table implements its namesake in event/debezium.
 func Table[K, V any](top *stream.Topology, topic string, opts ...stream.SourceOption) stream.Table[K, V] {
+	var rows stream.Stream[K, V]
+	planhooks.Upserts(top, func() { rows = upserts[K, V](top, topic, opts) })
+	table := rows.ToTable(topic)
+	planhooks.KeepGeneratedNames(top, 2) // SetHeaders and the guard
+	return table
+}
+
+// upserts returns the newest rows and tombstones of each key, in the task of that key.
+func upserts[K, V any](top *stream.Topology, topic string, opts []stream.SourceOption) stream.Stream[K, V] {
 	finder := &unitFinder{key: reflect.TypeFor[K](), row: reflect.TypeFor[V]()}
 	rows := top.Stream(stream.NewTopic(topic, newKeySerde[K](), newEventSerde[V]()), opts...).
 		FilterRecord(func(r stream.Record[*eventKey[K], *envelope[V]]) bool { return r.Key != nil || !r.Deleted }).
@@ -25,9 +34,7 @@ func Table[K, V any](top *stream.Topology, topic string, opts ...stream.SourceOp
 		Map(func(row *V) V { return *row }).
 		SelectKeyRecord(func(r stream.Record[*eventKey[K], V]) K { return r.Key.Value }).
 		Repartition(topic + "-by-key")
-	table := addGuard(top, rows, topic+"-newest", finder).ToTable(topic)
-	planhooks.KeepGeneratedNames(top, 2) // SetHeaders and the guard
-	return table
+	return addGuard(top, rows, topic+"-newest", finder)
 }
 
 // ErrNoKey reports an event that cannot identify its row.
