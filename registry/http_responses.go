@@ -116,8 +116,14 @@ func isTransient(err error) bool {
 // shortError shortens the message of an error that may quote a whole response.
 type shortError struct{ err error }
 
-// Error implements error.
-func (e shortError) Error() string { return shorten(e.err.Error()) }
+// Error implements error. It adds the HTTP status, because the client quotes only the body, which a proxy may leave empty.
+func (e shortError) Error() string {
+	text := shorten(e.err.Error())
+	if resp, ok := errors.AsType[*sr.ResponseError](e.err); ok {
+		return fmt.Sprintf("%s (HTTP %d %s)", text, resp.StatusCode, http.StatusText(resp.StatusCode))
+	}
+	return text
+}
 
 // Unwrap returns the original error.
 func (e shortError) Unwrap() error { return e.err }
