@@ -31,6 +31,25 @@ func TestGeneratedColumnsReadMetadata(t *testing.T) {
 	require.ErrorContains(t, j.Fails(func() { j.put("t", "\x00\x00\x00\x07", `{"n":1}`) }), "add key_format = 'integer'")
 }
 
+func TestKafkaTimestampBesideAnEventTimeOfTheValue(t *testing.T) {
+	const sql = `CREATE TABLE t (id int %s, ts timestamptz, delay interval GENERATED ALWAYS AS (kafka_timestamp() - ts),
+		WATERMARK FOR ts AS ts) WITH (topic = 't' %s);` + view
+	const key, row = `{"id":1}`, `{"id":1,"ts":"2025-01-01T11:00:00Z"}`
+	for option, value := range map[string]string{"": row, ", envelope = 'debezium'": `{"op":"c","after":` + row + `}`} {
+		j := start(t, topology(t, fmt.Sprintf(sql, "PRIMARY KEY", option)+"SELECT id, delay FROM t"))
+		j.put("t", key, value)
+		require.Equal(t, map[string]string{"1": `{"id":1,"delay":"PT1H"}`}, j.latest())
+		j.put("t", key, "")
+		require.Empty(t, j.latest())
+	}
+	j := start(t, topology(t, fmt.Sprintf(sql, "", "")+`SELECT count(*) AS n, count(delay), min(delay)
+		FROM tumble(t, ts, INTERVAL '1 minute') GROUP BY window_start EMIT ON WINDOW CLOSE`), streamtest.Partitions(1))
+	j.SendBytes("t", 0, nil, []byte(row), noon)
+	j.SendBytes("t", 0, nil, []byte(row), time.UnixMilli(-1))
+	j.put("t", key, `{"ts":"2025-01-01T11:01:00Z"}`)
+	require.Equal(t, []string{`{"n":2,"count":1,"min":"PT1H"}`}, j.appended())
+}
+
 func TestFailedGeneratedColumnFollowsThePolicyOfItsTable(t *testing.T) {
 	const sql = `CREATE TABLE t (id int PRIMARY KEY GENERATED ALWAYS AS (kafka_key()::int),
 		n int, x int NOT NULL GENERATED ALWAYS AS (10 / n)) WITH (topic = 't'%s);
@@ -166,7 +185,7 @@ func TestLikelyMistakesAreLoggedOnce(t *testing.T) {
 	var logged strings.Builder
 	const appended, keyed = "id numeric, ts timestamp", "id numeric PRIMARY KEY"
 	for _, c := range []struct{ columns, valid, mistaken, warning string }{
-		{appended, `{"ID":null}`, `{"after":{"id":1}}`, "no field of a record matches"},
+		{appended, `{"ID":null}`, `{"after":{"id":1}}`, "matches a column, so all are NULL; check their names, add envelope = 'debezium'"},
 		{appended, `{"ts":31536000000}`, `{"ts":31535999999}`, `column=ts value="1970-12-31`},
 		{appended, `{"ts":253402300799999}`, `{"ts":253402300800000}`, `column=ts value="10000-01-01`},
 		{appended, `{"ts":"1960-01-01"}`, `{"ts":1772356200}`, "to_timestamp"},

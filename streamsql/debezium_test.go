@@ -2,6 +2,7 @@ package streamsql_test
 
 import (
 	"compress/gzip"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -12,12 +13,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/streamsql/internal/value"
 	"github.com/weirstream/weir/streamtest"
 )
 
-// putRecorded sends to topic t what Debezium 3.7.1 has written for a table in TestDebeziumFormat of postgres/benchmarks/cdc. Each line of
-// the file has the connector and table, a key, and a value.
-func (j job) putRecorded(t *testing.T, table string) {
+// recorded returns the keys and values that Debezium 3.7.1 has written for a table in TestDebeziumFormat of postgres/benchmarks/cdc. Each
+// line of the file has the connector and table, a key, and a value.
+//
+// The connector avro has the events of the connector schemas, converted by the AvroData of Apicurio's Connect converter 2.6.13, in
+// Base64. Its table schema has their IDs and schemas.
+func recorded(t *testing.T, table string) (records [][]string) {
 	f, err := os.Open("testdata/debezium.tsv.gz")
 	require.NoError(t, err)
 	defer f.Close()
@@ -27,8 +32,31 @@ func (j job) putRecorded(t *testing.T, table string) {
 	require.NoError(t, err)
 	for line := range strings.SplitSeq(string(all), "\n") {
 		if fields := strings.Split(line, "\t"); fields[0] == table {
-			j.put("t", fields[1], fields[2])
+			records = append(records, fields[1:])
 		}
+	}
+	return records
+}
+
+func (j job) putRecorded(t *testing.T, table string) {
+	for _, r := range recorded(t, table) {
+		if strings.HasPrefix(table, "avro.") {
+			r = []string{fromBase64(t, r[0]), fromBase64(t, r[1])}
+		}
+		j.put("t", r[0], r[1])
+	}
+}
+
+func fromBase64(t *testing.T, text string) string {
+	data, err := base64.StdEncoding.DecodeString(text)
+	require.NoError(t, err)
+	return string(data)
+}
+
+func registerRecorded(t *testing.T) {
+	r := newRegistry(t)
+	for _, schema := range recorded(t, "avro.schema") {
+		avroOf(t, r, schema[0], schema[1])
 	}
 }
 
@@ -52,14 +80,17 @@ var describedColumns = [][]string{
 }
 
 func TestRecordsOfDebeziumGiveTheRowsOfItsDatabase(t *testing.T) {
-	for connector, option := range map[string]string{"schemas": "", "precise": ", decimals = 'precise'", "string": ", decimals = 'string'"} {
+	registerRecorded(t)
+	for connector, option := range map[string]string{
+		"schemas": "", "avro": ", format = 'avro'", "precise": ", decimals = 'precise'", "string": ", decimals = 'string'",
+	} {
 		table := `CREATE TABLE t (id int PRIMARY KEY, %s) WITH (topic = 't', envelope = 'debezium'` + option + ");" + view
 		j := start(t, topology(t, fmt.Sprintf(table, "n int, added date")+"SELECT * FROM t"))
 		j.putRecorded(t, connector+".plain")
 		require.Equal(t, map[string]string{"3": `{"id":3,"n":3,"added":null}`, "4": `{"id":4,"n":null,"added":"2024-01-01"}`}, j.latest())
 
 		columns := recordedColumns
-		if connector == "schemas" {
+		if connector == "schemas" || connector == "avro" {
 			columns = append(columns, describedColumns...)
 		}
 		var declared, texts, want, got []string
@@ -81,6 +112,14 @@ func TestRecordsOfDebeziumGiveTheRowsOfItsDatabase(t *testing.T) {
 func TestEventsAreNeverGuessed(t *testing.T) {
 	const key, precise = `{"id":1}`, ", decimals = 'precise'"
 	event := func(x string) string { return `{"op":"c","after":{"id":1,"x":` + x + `}}` }
+	array := func(dimensions int, elements string) string {
+		const decimal = `"name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"16000"}`
+		nest := func(opening, inner, closing string) string {
+			return strings.Repeat(opening, dimensions) + inner + strings.Repeat(closing, dimensions)
+		}
+		return fmt.Sprintf(`{"schema":{"fields":[{"field":"after","fields":[{"field":"x",%s}]}]},"payload":%s}`,
+			nest(`"items":{`, decimal, "}"), event(nest("[", elements, "]")))
+	}
 	for _, c := range []struct{ column, option, key, value, want string }{
 		{"timestamp", "", key, event("1"), "timestamp(3) for milliseconds"},
 		{"numeric(9,2)", "", key, event(`"1234"`), "decimals = 'precise' or 'string'"},
@@ -90,8 +129,11 @@ func TestEventsAreNeverGuessed(t *testing.T) {
 		{"int", "", "", `{"op":"t"}`, "was truncated"},
 		{"int", "", "", event("1"), "has no key"},
 		{"int", "", `{"id":1,"tenant":2}`, event("1"), "columns of the PRIMARY KEY"},
+		{"int", "", strings.Repeat(`{"schema":{},"payload":`, 2) + key + "}}", event("1"), "columns of the PRIMARY KEY"},
 		{"int", "", "\x00", event("1"), "key_format"},
 		{"int", "", key, "\x00", "format = 'avro'"},
+		{"jsonb", "", key, array(7, "1"), "more than 6 dimensions"},
+		{"int", "", key, array(1, strings.Repeat(`"AQ==",`, 1100)+"1"), value.ErrTextTooLong.Error()},
 		{"int", "", key, key, "remove the option envelope"},
 	} {
 		j := start(t, topology(t, fmt.Sprintf(`CREATE TABLE t (id int PRIMARY KEY, x %s)
@@ -124,4 +166,14 @@ func TestAvroEventsAreOrderedByTheLogAndReadInTheUnitsOfTheirSchemas(t *testing.
 	j.SendBytes("t", 0, oldKey(2e3), oldEvent(2, 0, 0, 2e3, 20), noon.Add(time.Second))
 	require.Equal(t, map[string]string{"1970-01-01T00:00:02": `{"at":"1970-01-01T00:00:02","n":40}`}, j.latest())
 	require.Empty(t, j.appendedTo("late"), "a delete does not advance the watermark")
+}
+
+func TestShardsOfARoutedTopicKeepTheirOwnRows(t *testing.T) {
+	j := start(t, topology(t, `CREATE TABLE t (shard text GENERATED ALWAYS AS (kafka_key()::jsonb->>'__dbz__physicalTableIdentifier'),
+		id int, PRIMARY KEY (shard, id)) WITH (topic = 't', envelope = 'debezium');`+view+"SELECT * FROM t"))
+	const key = `{"id":1,"__dbz__physicalTableIdentifier":%q}`
+	j.put("t", fmt.Sprintf(key, "a"), `{"op":"c","after":{"id":1}}`)
+	j.put("t", fmt.Sprintf(key, "b"), `{"op":"c","after":{"id":1}}`)
+	j.put("t", fmt.Sprintf(key, "b"), `{"op":"d"}`)
+	require.Equal(t, map[string]string{`["a",1]`: `{"shard":"a","id":1}`}, j.latest())
 }

@@ -188,3 +188,14 @@ func TestRowWithoutAnAvroFormFollowsThePolicyOfItsView(t *testing.T) {
 	registered, _ := r.GetSchema("out-value", 1)
 	require.Contains(t, registered.Schema.Schema, `{"name":"n","type":["null","int"],"default":null}`)
 }
+
+func TestUndecodableAvroIsExplainedWithoutGoTypes(t *testing.T) {
+	r := newRegistry(t)
+	for want, value := range map[string][]byte{
+		"the value 7 has no fields": avroOf(t, r, "t-value", `"int"`)(7),
+		"5 bytes of schema 2: ":     avroOf(t, r, "t-value", record("V", "n", `"int"`))(),
+	} {
+		j := start(t, topology(t, `CREATE TABLE t (n int) WITH (topic = 't', format = 'avro');`+view+"SELECT * FROM t"))
+		require.ErrorContains(t, j.Fails(func() { j.SendBytes("t", 0, nil, value, noon) }), want)
+	}
+}

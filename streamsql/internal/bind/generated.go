@@ -47,19 +47,15 @@ func (b *binder) generatedColumns(t *plan.Table, definitions []*ast.ColumnDef) e
 	return checkEventTime(t)
 }
 
-// checkEventTime applies the limits of stream.Topic.Timestamps, which sees only the value, and replaces the record's timestamp.
+// checkEventTime applies the limit of stream.Topic.Timestamps, which sees only the value.
 func checkEventTime(t *plan.Table) error {
 	if !t.HasTimeInValue() {
 		return nil
 	}
 	for _, g := range t.Generated {
-		switch read := t.MetadataOf(g); {
-		case g.Column == t.TimeColumn && len(read) > 0:
+		if read := t.MetadataOf(g); g.Column == t.TimeColumn && len(read) > 0 {
 			return g.At.Errorf("the WATERMARK column cannot be computed from %s; make it exactly kafka_timestamp(), or use only other columns",
 				read[0].Function)
-		case slices.Contains(read, plan.Metadata{Function: plan.KafkaTimestamp}):
-			return g.At.Errorf("the WATERMARK column %s replaces the Kafka timestamp; remove kafka_timestamp(), or make it the WATERMARK column",
-				t.Columns[t.TimeColumn].Name)
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package format
 
 import (
 	"encoding/json"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -12,11 +13,14 @@ import (
 
 const day = 24 * time.Hour
 
+// maxDimensions is PostgreSQL's limit for arrays. Each dimension is copied while it is converted.
+const maxDimensions = 6
+
 // applySchema rewrites decimals as numbers and times as strings, by the schema within a JSON event. registry.AsJSON does that for the
-// other formats.
-func applySchema(t debezium.Type, text string) (string, error) {
+// other formats. depth counts the enclosing arrays.
+func applySchema(t debezium.Type, text string, depth int) (string, error) {
 	if element, isArray := t.Element(); isArray && text[0] == '[' {
-		return applyToElements(element, text)
+		return applyToElements(element, text, depth+1)
 	}
 	if numeral, ok := t.Decimal([]byte(text)); ok {
 		return numeral, nil
@@ -42,15 +46,22 @@ func applySchema(t debezium.Type, text string) (string, error) {
 	return string(quoted), err
 }
 
-func applyToElements(t debezium.Type, array string) (_ string, err error) {
+func applyToElements(t debezium.Type, array string, depth int) (_ string, err error) {
+	if depth > maxDimensions {
+		return "", fmt.Errorf("the array has more than %d dimensions; remove the column", maxDimensions)
+	}
 	var elements []json.RawMessage
 	if err := json.Unmarshal([]byte(array), &elements); err != nil {
 		return "", err
 	}
-	texts := make([]string, len(elements))
+	texts, size := make([]string, len(elements)), 0
 	for i, element := range elements {
-		if texts[i], err = applySchema(t, string(element)); err != nil {
+		if texts[i], err = applySchema(t, string(element), depth); err != nil {
 			return "", err
+		}
+		size += len(texts[i])
+		if size > value.MaxText { // a decimal of one byte can have 32,767 digits
+			return "", value.ErrTextTooLong
 		}
 	}
 	return "[" + strings.Join(texts, ",") + "]", nil

@@ -37,7 +37,7 @@ func (c eventColumn) read(text string) (value.Value, error) {
 	if err := debezium.CheckAvailable([]byte(text)); err != nil {
 		return value.Value{}, err
 	}
-	text, err := applySchema(c.described, text)
+	text, err := applySchema(c.described, text, 0)
 	if err != nil {
 		return value.Value{}, err
 	}

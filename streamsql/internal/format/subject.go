@@ -77,12 +77,13 @@ func (s *subject[T]) Prepare(ctx context.Context, u serde.Use) error {
 	if s.unconfigured != nil {
 		return fmt.Errorf("topic %s: %w", u.Topic, s.unconfigured)
 	}
-	return s.registration.Prepare(ctx, u)
+	return s.explain(s.registration.Prepare(ctx, u))
 }
 
 func (s *subject[T]) decode(src []byte) (v T, err error) {
 	if s.unconfigured != nil {
 		return v, serde.Temporary(s.unconfigured) // the record is not at fault
 	}
-	return s.serde.Decode(src)
+	v, err = s.serde.Decode(src)
+	return v, s.explain(err)
 }

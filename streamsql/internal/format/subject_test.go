@@ -39,3 +39,23 @@ func TestCredentialsReachTheRegistryButNoError(t *testing.T) {
 	r.Intercept(func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) })
 	requireFailure(valid)
 }
+
+func TestResponseWithoutABodyIsExplained(t *testing.T) {
+	for status, want := range map[int]string{
+		http.StatusUnauthorized: "(HTTP 401 Unauthorized); check the credentials in " + RegistryVariable,
+		http.StatusNotFound:     "(HTTP 404 Not Found)", // of a proxy, which says nothing about the schema
+		http.StatusBadGateway:   "(HTTP 502 Bad Gateway)",
+	} {
+		r := srfake.New()
+		t.Cleanup(r.Close)
+		r.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+			w.WriteHeader(status)
+			return true
+		})
+		t.Setenv(RegistryVariable, r.URL())
+		s := jsonSubject(plan.Avro)
+		require.ErrorContains(t, s.Prepare(t.Context(), serde.Use{Topic: "t"}), want)
+		_, err := s.decode([]byte{0, 0, 0, 0, 1})
+		require.ErrorAs(t, err, new(*serde.TemporaryError))
+	}
+}

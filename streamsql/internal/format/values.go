@@ -56,6 +56,9 @@ func (v *Values) Decode(src []byte) (e Event, err error) {
 		if src, err = v.subject.decode(src); err != nil {
 			return e, err
 		}
+		if src[0] != '{' {
+			return e, fmt.Errorf("the value %.64s has no fields for the columns; write the topic with the schema of a record", src)
+		}
 	}
 	switch {
 	case v.table.Envelope != "":

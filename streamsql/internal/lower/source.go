@@ -2,8 +2,10 @@ package lower
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/format"
@@ -71,7 +73,13 @@ func (j *Job) read(t *plan.Table) changes {
 		topic = topic.Timestamps(func(c change) time.Time { return time.UnixMicro(c.New[t.TimeColumn].Micros()) })
 	}
 	s := j.top.Stream(topic, stream.Watermarks(strategyOf(t)), stream.OnError(policyOf(t.Owner)))
-	if len(t.Metadata) > 0 {
+	switch {
+	case t.HasTimeInValue() && slices.Contains(t.Metadata, plan.Metadata{Function: plan.KafkaTimestamp}):
+		complete := operator.WithKafkaTime{Reader: reader}
+		planhooks.Upserts(j.top, func() {
+			s = s.Process(t.Owner.Name+"-metadata", func(*stream.Operator) operator.WithKafkaTime { return complete })
+		})
+	case len(t.Metadata) > 0:
 		s = s.TryMapRecord(reader.Complete)
 	}
 	return s

@@ -23,6 +23,9 @@ type TableReader struct {
 	fromValue, fromMetadata []generatedColumn
 }
 
+// noTimestamp is the Kafka timestamp of a record without one.
+const noTimestamp = -1
+
 type generatedColumn struct {
 	plan.Generated
 	eval expr.Eval
@@ -75,7 +78,7 @@ func (r *TableReader) generate(row value.Row, columns []generatedColumn) (err er
 	return err
 }
 
-// Complete returns the whole row of a record with a raw key, whose value is a result of Decode.
+// Complete returns the whole row of a record with a raw key, whose value is a result of Decode, and whose time is its Kafka timestamp.
 func (r *TableReader) Complete(rec record) (Change, error) {
 	c, err := r.complete(rec.Value, func(m plan.Metadata) (value.Value, error) { return r.metadata(m, &rec) })
 	if err != nil && r.table.Owner.Policy == (plan.Policy{}) {
@@ -117,6 +120,9 @@ func (r *TableReader) metadata(m plan.Metadata, rec *record) (value.Value, error
 	case plan.KafkaOffset:
 		return value.NewBigInt(rec.Origin.Offset), nil
 	}
+	if rec.Time.UnixMilli() == noTimestamp {
+		return value.Value{}, nil
+	}
 	micros, ok := value.Mul64(rec.Time.UnixMilli(), 1000)
 	if !ok {
 		return value.Value{}, value.OutOfRange(value.TimestampTZ)
@@ -136,7 +142,8 @@ func (r *TableReader) key(raw string) (value.Value, error) {
 	}
 	v, err := value.Parse(value.Type{Kind: value.Text}, text)
 	if err != nil {
-		return v, fmt.Errorf("kafka_key(): %w; if the key is a binary number, add key_format = 'integer'", err)
+		return v, fmt.Errorf("kafka_key(): %w; if the key is a binary number, add key_format = 'integer', "+
+			"and if it has a schema in the registry, 'avro', 'protobuf' or 'json_schema'", err)
 	}
 	return v, nil
 }

@@ -35,8 +35,8 @@ func (w *TableWarnings) warn(message string, args ...any) {
 // NoFieldMatches implements value.Observer.
 func (w *TableWarnings) NoFieldMatches() {
 	w.unmatched.Do(func() {
-		w.warn("no field of a record matches a column, so all are NULL; check their names, or if the row is nested in a field, " +
-			"declare that as jsonb and the columns with GENERATED ALWAYS AS (field->>'name')")
+		w.warn("no field of a record matches a column, so all are NULL; check their names, add envelope = 'debezium' for change events, " +
+			"or if the row is nested in a field, declare that as jsonb and the columns with GENERATED ALWAYS AS (field->>'name')")
 	})
 }
 

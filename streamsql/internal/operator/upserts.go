@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/weirstream/weir/internal/data/callhooks"
 	"github.com/weirstream/weir/internal/debezium"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/format"
@@ -31,14 +30,14 @@ func (u Upserts) Process(ctx *context, r stream.Record[*format.Key, format.Event
 	case r.Key == nil:
 		return errors.New("the record has no key to identify its row; write the topic with keys, or remove PRIMARY KEY")
 	}
-	sent := callhooks.Of(ctx).KafkaTime()
-	ctx.SetHeaders(r.Value.Position.AddTo(r.Headers, r.Origin.Partition, sent))
+	sent := kafkaTime(ctx)
+	ctx.SetHeaders(r.Value.Position.AddTo(r.Headers, r.Origin.Partition, sent.UnixMilli()))
 	if r.Value.Row == nil {
-		ctx.SetTime(time.UnixMilli(sent)) // like the tombstone that remains of it after compaction
+		ctx.SetTime(sent) // like the tombstone that remains of it after compaction
 		ctx.Delete()
 		return nil
 	}
-	c, err := u.Reader.Complete(record{Key: r.Key.Text, Value: Change{New: r.Value.Row}, Time: r.Time, Headers: r.Headers, Origin: r.Origin})
+	c, err := u.Reader.Complete(record{Key: r.Key.Text, Value: Change{New: r.Value.Row}, Time: sent, Headers: r.Headers, Origin: r.Origin})
 	if err == nil {
 		ctx.Emit(c)
 	}

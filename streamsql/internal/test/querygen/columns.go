@@ -95,6 +95,9 @@ func (l *layout) timeColumn(g *generator) {
 		return
 	}
 	l.extra += ", meta jsonb"
+	if g.sometimes("Kafka timestamp beside the event time", 2) {
+		l.extra += ", sent timestamptz" + dialects(" GENERATED ALWAYS AS (kafka_timestamp())", "")
+	}
 	l.move("ts", "(meta->>'dt')::"+types[g.eventTime].name, func(_ *pgoracle.Record, fields map[string]json.RawMessage, text string) {
 		fields["meta"] = json.RawMessage(marshal(map[string]string{"dt": text}))
 	})
