@@ -104,6 +104,34 @@ func TestMissingRowHoldsBackOneAggregateAfterItsRetries(t *testing.T) {
 	require.Equal(t, "alice", string(kafkatest.ReadAll(t, addrs, "dead", kgo.ReadCommitted())[0][0].Key))
 }
 
+func TestOrderedProjectionThatHasStoppedContinuesAfterItsCorrection(t *testing.T) {
+	addrs := kafkatest.Fake(t, kfake.SeedTopics(1, "accounts")).ListenAddrs()
+	b, p := newBank(t, journalTable("journal")), ordered(journal("journal"))
+	b.deposits(alice, 1, 13)
+	b.deposits(bob, 1)
+	for _, r := range b.outboxRecords() {
+		value, err := changes.Append(nil, noted{}) // the projection reads its events from the store
+		require.NoError(t, err)
+		kafkatest.Produce(t, addrs, &kgo.Record{Topic: "accounts", Key: []byte(r.Key), Value: value, Headers: r.Headers})
+	}
+	run := func() error {
+		top := stream.New("bank")
+		top.Use(changes)
+		top.Stream(b.Topic()).Into("journal", b.Project(p))
+		app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Instance: "only", Workers: 1})
+		require.NoError(t, err)
+		return app.RunUntilEnd(b.ctx)
+	}
+	require.ErrorContains(t, run(), `aggregate "alice", version 2`)
+	require.Equal(t, "alice1", b.journal("journal"))
+
+	p.Apply = func(ctx context.Context, tx pgx.Tx, m event.Meta, _ change) error {
+		return journal("journal").Apply(ctx, tx, m, noted{})
+	}
+	require.NoError(t, run())
+	require.Equal(t, "alice1 alice2 bob1", b.journal("journal"))
+}
+
 func total(t *testing.T, registry *prometheus.Registry, counter string) (sum float64) {
 	families, err := registry.Gather()
 	require.NoError(t, err)

@@ -33,6 +33,7 @@ type catchUp[S, E any] struct {
 	projection Projection[E]
 	retry      func(context.Context, func() error) error // runs each database operation
 	count      func(*tally, event.Meta)                  // counts an applied event
+	stops      bool                                      // at the first rejected event, so that a corrected program can still apply it in order
 
 	committed tally
 	held      map[ID]*heldBack
@@ -129,7 +130,7 @@ func (c *catchUp[S, E]) applyAll(ctx context.Context, steps []eventRef) error {
 	return nil
 }
 
-// apply takes the steps in order. It holds back an aggregate whose event is rejected, and continues with the others.
+// apply takes the steps in order. Unless c.stops, it holds back an aggregate whose event is rejected, and continues with the others.
 func (c *catchUp[S, E]) apply(ctx context.Context, steps []eventRef) error {
 	for steps = c.admit(steps); len(steps) > 0; steps = c.admit(steps) {
 		left, err := c.commitPage(ctx, steps)
@@ -146,10 +147,16 @@ func (c *catchUp[S, E]) apply(ctx context.Context, steps []eventRef) error {
 			if err := c.apply(ctx, rolledBack); err != nil {
 				return err
 			}
+			if c.stops {
+				return err
+			}
 			c.hold(steps[i], err)
 			steps = steps[i+1:]
 		case len(steps) == 1: // a deferred constraint, which names no event
-			c.hold(steps[0], fmt.Errorf("aggregate %.200q: %w", steps[0].id, err))
+			if err = fmt.Errorf("aggregate %.200q: %w", steps[0].id, err); c.stops {
+				return err
+			}
+			c.hold(steps[0], err)
 			return nil
 		default:
 			if err := c.apply(ctx, steps[:len(steps)/2]); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/weirstream/weir/event"
+	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/postgres"
 	"github.com/weirstream/weir/stream"
 )
@@ -36,8 +37,8 @@ type Projection[E any] struct {
 	// An event is applied only once no open transaction can commit an earlier one. A transaction that has appended events therefore delays
 	// the projection until it ends, and must not wait for it.
 	//
-	// An event is never applied after a later one, so the order is the same live and in a rebuild. Once other aggregates have passed a
-	// rejected event, its aggregate stays behind until the projection is rebuilt from the start.
+	// An event is never applied after a later one, so the order is the same live and in a rebuild. Under the error policy Fail, the
+	// projection stops at a rejected event. Under others, that aggregate stays behind until the projection is rebuilt from the start.
 	Ordered bool
 }
 
@@ -109,7 +110,8 @@ func (s *projectionSink[S, E]) Apply(ctx context.Context, c stream.Claim, record
 }
 
 // applyInOrder brings an Ordered projection up to the time of the latest record, and returns how many of the records' events it
-// applied. It reports no invalid record or rejected event: write meets them again, and returns the error for the right record.
+// applied. It reports no invalid record, nor a rejected event that the error policy lets it pass: write meets them again, and returns the
+// error for the right record.
 func (s *projectionSink[S, E]) applyInOrder(ctx context.Context, records []stream.Record[string, E]) (applied int, err error) {
 	if !s.projection.Ordered || len(records) == 0 {
 		return 0, nil
@@ -135,7 +137,7 @@ func (s *projectionSink[S, E]) applyInOrder(ctx context.Context, records []strea
 		return 0, err
 	}
 	c := catchUp[S, E]{
-		store: s.store, projection: s.projection,
+		store: s.store, projection: s.projection, stops: ctx.Value(tablehooks.StopsAtRejection{}) == true,
 		retry: func(_ context.Context, f func() error) error { return f() }, // the app retries, and reports the error meanwhile
 		count: func(t *tally, m event.Meta) {
 			if received[eventRef{idOf(m), m.Version}] {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
@@ -68,6 +69,7 @@ func (w *Writer) write(ctx context.Context, records []*kgo.Record) error {
 
 // apply writes records, which may be empty, and advances the database's position.
 func (w *Writer) apply(ctx context.Context, records []*kgo.Record, position int64) error {
+	ctx = context.WithValue(ctx, tablehooks.StopsAtRejection{}, w.Node.Policy.Action == flow.Stop)
 	if err := guarded(ctx, func(ctx context.Context) error { return w.Claim.Apply(ctx, records, position) }); err != nil {
 		return fmt.Errorf("cannot write a batch of size %d, up to offset %d, to the sink's target: %w", len(records), position, err)
 	}

@@ -71,7 +71,8 @@ func TestWriterChecksDatabaseBeforeRejectingRecord(t *testing.T) {
 // A call to an unresponsive database must time out, so that a failover can take effect.
 func TestWriterTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &Writer{Claim: &flow.Claim{Apply: func(ctx context.Context, _ []*kgo.Record, _ int64) error {
+		node := &graph.Node{Policy: &flow.Policy{}}
+		w := &Writer{Node: node, Claim: &flow.Claim{Apply: func(ctx context.Context, _ []*kgo.Record, _ int64) error {
 			<-ctx.Done()
 			return ctx.Err()
 		}}}
