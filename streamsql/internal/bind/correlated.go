@@ -44,7 +44,7 @@ func (s *scope) sublink(link *ast.SubLink) (sub sublink, err error) {
 }
 
 func (s *scope) isInnerColumn(n *ast.Node) bool {
-	return isColumn(n) && len(s.meanings(words(n.GetColumnRef().Fields))) > 0
+	return isColumn(n) && s.hides(words(n.GetColumnRef().Fields))
 }
 
 func (s *scope) refersToOuter(n *ast.Node) bool {
@@ -115,6 +115,9 @@ func (s *scope) correlatedValue(sub sublink, required bool) (*expr.Expr, error) 
 	r, isExists := sub.relation, sub.link.SubLinkType == ast.SubLinkType_EXISTS_SUBLINK
 	aggregate, isAggregate := r.From.(*plan.Aggregate)
 	switch {
+	case s.ranked != nil:
+		return nil, errors.New("a subquery that refers to the outer query cannot follow row_number or rank; move it before that, or select it " +
+			"in the query that limits the rank")
 	case isExists && !sub.isOneGroup:
 		return s.correlatedExists(sub, required)
 	case !sub.isOneGroup:
@@ -135,6 +138,28 @@ func (s *scope) correlatedValue(sub sublink, required bool) (*expr.Expr, error) 
 		return e, err
 	}
 	return expr.Call("is true", e)
+}
+
+// guardedValue is correlatedValue inside CASE. The join computes the outer operands for every row, but they may fail only those that reach
+// the subquery. So a failure gives the join a NULL, and is repeated where the value is used.
+func (s *scope) guardedValue(sub sublink) (e *expr.Expr, err error) {
+	operands := sub.outer
+	sub.outer, err = tryEach(operands, func(operand *expr.Expr) (*expr.Expr, error) {
+		if operand.Op == expr.OpColumn {
+			return operand, nil
+		}
+		return expr.Call("case", expr.Succeeds(operand), operand, expr.Null())
+	})
+	if err == nil {
+		e, err = s.correlatedValue(sub, false)
+	}
+	for _, operand := range operands {
+		if err == nil && operand.Op != expr.OpColumn {
+			falseOrFailure, _ := expr.Call("is distinct from", operand, operand) // it has been compared before
+			e, err = expr.Call("case", falseOrFailure, expr.Null(), e)
+		}
+	}
+	return e, err
 }
 
 // correlatedExists joins the distinct keys of a subquery. An inner join of append-only rows stays append-only.

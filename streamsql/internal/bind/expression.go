@@ -175,6 +175,8 @@ func (s *scope) between(operand *ast.Node, bounds []*ast.Node) (*expr.Expr, erro
 }
 
 func (s *scope) cases(n *ast.CaseExpr) (_ *expr.Expr, err error) {
+	s.caseDepth++
+	defer func() { s.caseDepth-- }()
 	var operand *expr.Expr
 	if n.Arg != nil {
 		if operand, err = s.bind(n.Arg); err == nil {

@@ -35,7 +35,7 @@ func (b *binder) followsGrouping(n *ast.Node) bool {
 // groupBy replaces the relation of s by its aggregate, if the query has one.
 func (s *scope) groupBy(q *ast.SelectStmt, targets []target) error {
 	var nodes []*ast.Node
-	for _, n := range slices.Concat(q.TargetList, q.SortClause, q.DistinctClause, []*ast.Node{q.HavingClause}) {
+	for _, n := range slices.Concat(q.TargetList, q.SortClause, q.DistinctClause, q.WindowClause, []*ast.Node{q.HavingClause}) {
 		nodes = append(nodes, find(n.ProtoReflect(), s.isAggregate)...)
 	}
 	if len(nodes)+len(q.GroupClause) == 0 && q.HavingClause == nil {
@@ -61,6 +61,9 @@ func (s *scope) groupBy(q *ast.SelectStmt, targets []target) error {
 	}
 	at := s.positionOf(slices.Concat(q.GroupClause, nodes, []*ast.Node{q.HavingClause})[0])
 	s.grouped = g
+	if s.correlation != nil && len(q.GroupClause) == 0 {
+		return s.aggregateAsValue(at, keys, calls)
+	}
 	s.relation, err = s.add(plan.NewAggregate(at, s.owner, s.relation, keys, calls, s.emitOnClose))
 	return err
 }

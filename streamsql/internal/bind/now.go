@@ -12,7 +12,8 @@ import (
 )
 
 var errNow = errors.New("now() must be in a whole condition of WHERE, such as ts > now() - INTERVAL '1 hour', " +
-	"with <, <=, >, >= or BETWEEN; elsewhere, use a timestamp column")
+	"with <, <=, >, >= or BETWEEN; instead of OR, use CASE or coalesce on the other side; instead of HAVING or ON, filter a subquery; " +
+	"elsewhere, use a timestamp column")
 
 // maxYearsFromNow keeps the arithmetic of a plan.ClockFilter within the range of timestamps.
 const maxYearsFromNow = 1000

@@ -39,3 +39,23 @@ func (s *scope) orderedArgument(name string, n *ast.FuncCall) (*expr.Expr, error
 	}
 	return expr.Item(name, args, order)
 }
+
+// aggregateAsValue replaces the relation of a scalar subquery by its aggregate. A group that failed would have no row, and so look empty to
+// the outer query. A list beyond its limit therefore fails only where its value is used.
+func (s *scope) aggregateAsValue(at plan.Position, keys []*expr.Expr, calls []plan.Call) (err error) {
+	finishes := map[int]*expr.Function{} // by column
+	for i, call := range calls {
+		if call.Ordered {
+			calls[i].Aggregate, finishes[len(keys)+i] = call.DeferLimit()
+		}
+	}
+	if s.relation, err = s.add(plan.NewAggregate(at, s.owner, s.relation, keys, calls, s.emitOnClose)); err != nil {
+		return err
+	}
+	for i, finish := range finishes {
+		if s.relation.Columns[i], err = finish.Call(s.relation.Columns[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -43,6 +43,11 @@ func (o *ordering) text() string { return fmt.Sprint(o.partition, o.order) }
 // runningFunctions adds a column for each lag and each aggregate with OVER. It precedes the rest of the select list, whose subqueries
 // and rankings make the rows updating.
 func (s *scope) runningFunctions(q *ast.SelectStmt) error {
+	for _, w := range q.WindowClause { // also those that nothing uses
+		if _, _, err := s.windowKeys(w.GetWindowDef()); err != nil {
+			return s.locate(w, err)
+		}
+	}
 	var orderings []*ordering
 	for _, n := range callsWithOver(q) {
 		if !isRunning(n) {
@@ -121,6 +126,9 @@ func (s *scope) lag(n *ast.FuncCall) (call plan.OverCall, err error) {
 	operands := n.Args
 	call.Frame.Preceding = 1
 	if len(n.Args) > 1 {
+		if rows, err := s.bindIn(argumentClause, n.Args[1]); err == nil && rows.Type.Kind != value.Int && rows.Type.Kind != value.Unknown {
+			return call, s.fail(n.Args[1], "the second argument of lag is an int; write lag(value, 1, default) for a default")
+		}
 		operands = slices.Concat(n.Args[:1], n.Args[2:])
 		if call.Frame.Preceding, err = s.precedingRows(n.Args[1]); err != nil {
 			return call, err

@@ -63,6 +63,7 @@ func (b *binder) extendWindow(w *ast.WindowDef, name string, named map[string]*a
 		return b.fail(w, "the PARTITION BY and ORDER BY of window %s cannot be replaced; define another window", name)
 	}
 	w.PartitionClause, w.OrderClause = base.PartitionClause, slices.Concat(base.OrderClause, w.OrderClause)
+	w.Refname = "" // a subquery can be bound twice
 	return nil
 }
 

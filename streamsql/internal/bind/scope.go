@@ -26,6 +26,7 @@ type scope struct {
 
 	running     map[*ast.FuncCall]int // the column of each lag, and of each aggregate with OVER
 	correlation *correlation          // set in a subquery that may refer to outer
+	caseDepth   int                   // the number of CASE expressions around the one that is being bound
 
 	generating *plan.Table // set in the expression of a generated column
 }
@@ -86,6 +87,17 @@ func (s source) matching(name []string) []column {
 	})
 }
 
+// hides reports whether a name cannot refer to an outer query, because s has its column or its table.
+func (s source) hides(name []string) bool {
+	hasTable := len(name) == 2 && len(s.matching([]string{name[0], ""})) > 0
+	return hasTable || len(s.meanings(name)) > 0
+}
+
+// outerHas reports whether a name means something in a query around s.
+func (s *scope) outerHas(name []string) bool {
+	return s.outer != nil && (len(s.outer.meanings(name)) > 0 || s.outer.outerHas(name))
+}
+
 func (s *scope) resolve(name []string) (*expr.Expr, error) {
 	found, text := s.meanings(name), strings.Join(name, ".")
 	switch {
@@ -93,17 +105,16 @@ func (s *scope) resolve(name []string) (*expr.Expr, error) {
 		return nil, fmt.Errorf("%s* is not a value; list the columns", text)
 	case len(found) == 1 && s.generating != nil && s.generating.Columns[found[0].index].Generated:
 		return nil, fmt.Errorf("column %s is generated too; repeat its expression, or compute this column in a view", text)
+	case len(found) == 1 && len(s.matching(name)) == 0 && s.outerHas(name): // PostgreSQL would take that column
+		return nil, fmt.Errorf("%s is both a function's alias and a column of an outer query; write %[1]s.%s, or rename it", text, found[0].name)
 	case len(found) == 1:
 		return s.reference(found[0].index), nil
 	case len(found) > 1:
 		return nil, fmt.Errorf("column %s is ambiguous; put its table before it, or rename one with AS", text)
 	case s.clause == constantClause:
 		return nil, fmt.Errorf("column %s cannot be used here; use a constant", text)
-	}
-	for outer := s.outer; outer != nil; outer = outer.outer {
-		if len(outer.meanings(name)) > 0 {
-			return nil, fmt.Errorf("%s belongs to an outer query, but %s", text, correlationRule)
-		}
+	case s.outerHas(name) && !s.hides(name):
+		return nil, fmt.Errorf("%s belongs to an outer query, but %s", text, correlationRule)
 	}
 	var known []string
 	for _, c := range s.columns {

@@ -184,6 +184,8 @@ func (s *scope) scalarSubquery(link *ast.SubLink, use subqueryUse) (_ *expr.Expr
 	switch {
 	case err != nil:
 		return nil, err
+	case len(sub.keys) > 0 && s.caseDepth > 0:
+		return s.guardedValue(sub)
 	case len(sub.keys) > 0:
 		return s.correlatedValue(sub, use == asCondition)
 	case isExists:

@@ -114,14 +114,48 @@ func orderedAggregate(name string) *Aggregate {
 		case state[listSize].IsNull():
 			return null, nil
 		case state[itemList].IsNull():
-			return null, fmt.Errorf("%s exceeds the limit of %d KiB for the values and sort keys of a group; "+
-				"use smaller groups or windows, or aggregate a top N", name, maxListBytes>>10)
+			return null, listTooLong(name)
 		case a.Type.Kind == value.JSONB:
 			return value.NewJSONB("[" + joinItems(state[itemList].Text()) + "]"), nil
 		}
 		return value.NewText(joinItems(state[itemList].Text())), nil
 	}
 	return a
+}
+
+func listTooLong(name string) error {
+	return fmt.Errorf("%s exceeds the limit of %d KiB for the values and sort keys of a group; "+
+		"use smaller groups or windows, or aggregate a top N", name, maxListBytes>>10)
+}
+
+// DeferLimit splits an ordered aggregate into one that never fails, and a function that turns its result into that of a, or fails.
+// The text between them is empty for a group beyond the limit, and otherwise "=" and the result.
+func (a *Aggregate) DeferLimit() (*Aggregate, *Function) {
+	deferred := *a
+	deferred.Name, deferred.Type = "deferred "+a.Name, typeOf(value.Text)
+	deferred.Result = func(state []value.Value) (value.Value, error) {
+		switch result, err := a.Result(state); {
+		case err != nil:
+			return value.NewText(""), nil
+		case result.IsNull():
+			return null, nil
+		default:
+			return value.NewText("=" + result.Text()), nil
+		}
+	}
+	finish := func(args []value.Value) (value.Value, error) {
+		switch result, fits := strings.CutPrefix(args[0].Text(), "="); {
+		case args[0].IsNull():
+			return null, nil
+		case !fits:
+			return null, listTooLong(a.Name)
+		case a.Type.Kind == value.JSONB:
+			return value.NewJSONB(result), nil
+		default:
+			return value.NewText(result), nil
+		}
+	}
+	return &deferred, &Function{Name: "result of " + a.Name, Args: []value.Type{deferred.Type}, Result: a.Type, Eval: finish}
 }
 
 // searchItem returns the offset of the first item of a list that does not sort before the given one.

@@ -77,7 +77,9 @@ func (t *trial) node(n Node, reached map[Node]*influence) *influence {
 	if !passes {
 		return nil
 	}
-	switch n.(type) {
+	switch n := n.(type) {
+	case *Unnest:
+		return t.unnest(n, out)
 	case *Join:
 		t.influence = out
 		t.filters(join.Conditions)
@@ -85,6 +87,32 @@ func (t *trial) node(n Node, reached map[Node]*influence) *influence {
 	case *Union, *Top, *ClockFilter:
 	default:
 		return &influence{others: true}
+	}
+	return out
+}
+
+// unnest is like node for a function in FROM, given the influence on its input row. Only the first argument can make such a function fail.
+func (t *trial) unnest(n *Unnest, in *influence) *influence {
+	if first := in.columns[n.ArgSlots[0]]; first != nil {
+		args := make(value.Row, len(n.ArgSlots))
+		args[0] = first.Value
+		values, err := n.Function.Rows(args)
+		if err != nil {
+			t.failed, t.alone = true, true
+		}
+		if len(values) == 0 && n.Kind == InnerJoin {
+			return nil
+		}
+	}
+	depends := func(slot int) bool {
+		_, listed := in.columns[slot]
+		return listed
+	}
+	out := &influence{columns: map[int]*expr.Expr{}, others: slices.ContainsFunc(n.ArgSlots, depends)}
+	for i, slot := range n.KeptSlots {
+		if depends(slot) {
+			out.add(i, in.columns[slot])
+		}
 	}
 	return out
 }

@@ -68,13 +68,17 @@ func NewOver(at Position, owner *Owner, in Relation, partition []*expr.Expr, ord
 		o.Order = append(o.Order, key)
 	}
 	by, ok := in.clock(o.Order[0].Expr)
+	_, followsNow := in.From.(*ClockFilter)
 	switch {
+	case followsNow:
+		return nil, at.Errorf("OVER needs append-only rows, and a comparison with now() retracts them; move that to a query around this one")
 	case !in.AppendOnly():
 		return nil, at.Errorf("OVER needs append-only rows, because one change could alter all later results; " +
 			"use a table without a primary key or windows with EMIT ON WINDOW CLOSE, or join a grouped subquery")
 	case !ok || by.min != by.max || o.Order[0].Descending:
 		return nil, at.Errorf("OVER emits a row when the watermark passes it; " +
-			"begin its ORDER BY with the WATERMARK column or a bound of closed windows, in ascending order")
+			"begin its ORDER BY with the WATERMARK column or a bound of closed windows, in ascending order, " +
+			"and apply regular joins, IN and EXISTS afterwards")
 	}
 	o.AppendOnly, o.ShiftMs = true, by.min
 	for i, e := range in.Columns {
