@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
+	"github.com/weirstream/weir/internal/sink/database"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
@@ -132,8 +133,20 @@ func (r *Run) raiseWatermarks(ctx context.Context, pos *position) error {
 	return r.awaitDatabases(ctx)
 }
 
+// awaitDatabases outlasts a rebalance among the workers of the instance, which a short round can coincide with.
 func (r *Run) awaitDatabases(ctx context.Context) error {
-	if err := r.instance.AwaitDatabases(ctx); err != nil {
+	err := r.instance.AwaitDatabases(ctx)
+	for errors.Is(err, database.ErrReassigned) {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-r.ended:
+			return errors.Join(err, r.failure)
+		case <-time.After(pollInterval):
+			err = r.instance.AwaitDatabases(ctx)
+		}
+	}
+	if err != nil {
 		return fmt.Errorf("a database sink of the backfill has failed: %w", err)
 	}
 	return nil
