@@ -49,6 +49,8 @@ type App struct {
 type kafkaEngine interface {
 	Brokers() []string
 	CommandJob() *command.Job
+	IsProcessing() bool
+	IsSuspended() bool
 }
 
 // Build validates the topology and the configuration and returns an App that is ready to run. It opens no connections
@@ -242,7 +244,7 @@ func (a *App) run(ctx context.Context, toEnd bool) error {
 	if a.captures == nil || toEnd {
 		return job(ctx)
 	}
-	return a.captures.runBeside(ctx, job, a.engine.Ready)
+	return a.captures.runBeside(ctx, job, a.onKafka)
 }
 
 // Leave makes the instance leave the consumer group when it shuts down, so that its tasks are reassigned immediately

@@ -14,8 +14,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/runtime/ingest"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
@@ -38,37 +38,28 @@ const (
 
 // A captureRunner runs the Ingesters that feed the source topics of an App.
 type captureRunner struct {
-	app       string
-	cfg       Config
-	captures  []tablehooks.Capture
-	ingesters []*Ingester  // set by prepareAll
-	status    atomic.Value // holds the func() error that ready calls
+	app      string
+	cfg      Config
+	captures []tablehooks.Capture
+	status   atomic.Value // holds the func() error that ready calls
 }
 
 // newCaptureRunner returns nil if there is nothing to run.
 func newCaptureRunner(app string, cfg Config, captures []tablehooks.Capture) *captureRunner {
-	if len(captures) == 0 || os.Getenv(describe.NoCapture) != "" {
+	if len(captures) == 0 || os.Getenv(tablehooks.NoCapture) != "" {
 		return nil
 	}
 	return &captureRunner{app: app, cfg: cfg, captures: captures}
 }
 
 // runBeside runs the captures and the job, until one of them ends.
-func (r *captureRunner) runBeside(ctx context.Context, job func(context.Context) error, jobReady func() error) error {
+func (r *captureRunner) runBeside(ctx context.Context, job func(context.Context) error, engine kafkaEngine) error {
 	err := r.prepareAll(ctx)
 	if ctx.Err() != nil {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	r.status.Store(func() (all error) {
-		for i, in := range r.ingesters {
-			if err := in.Ready(); err != nil {
-				all = errors.Join(all, fmt.Errorf("capture of database %s: %w", r.captures[i].Database, err))
-			}
-		}
-		return all
-	})
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	g, ctx := errgroup.WithContext(ctx)
@@ -76,41 +67,87 @@ func (r *captureRunner) runBeside(ctx context.Context, job func(context.Context)
 		defer stop()
 		return job(ctx)
 	})
-	// A release that is then refused must not capture: it would skip the changes of the tables that only the deployed one has.
-	for jobReady() != nil {
-		if sleep.For(ctx, readyPollInterval) != nil {
-			return g.Wait()
+	g.Go(func() error {
+		// A release that is refused or replaced must not capture: it would skip the changes of the tables that only the deployed one has.
+		for {
+			r.status.Store(func() error {
+				if engine.IsProcessing() {
+					return errors.New("waiting for the capture to start")
+				}
+				return nil
+			})
+			if !pollUntil(ctx, engine.IsProcessing) {
+				return nil
+			}
+			if err := r.captureUntil(ctx, engine.IsSuspended); err != nil {
+				return err
+			}
+		}
+	})
+	return g.Wait()
+}
+
+// pollUntil returns false if ctx is done first.
+func pollUntil(ctx context.Context, condition func() bool) bool {
+	for sleep.For(ctx, readyPollInterval) == nil {
+		if condition() {
+			return true
 		}
 	}
-	for _, in := range r.ingesters {
+	return false
+}
+
+func (r *captureRunner) captureUntil(ctx context.Context, mustStop func() bool) (err error) {
+	ingesters := make([]*Ingester, len(r.captures))
+	for i, c := range r.captures {
+		if ingesters[i], err = r.newIngester(c); err != nil {
+			return err
+		}
+	}
+	r.status.Store(func() (all error) {
+		for i, in := range ingesters {
+			if err := in.Ready(); err != nil {
+				all = errors.Join(all, fmt.Errorf("capture of database %s: %w", r.captures[i].Database, err))
+			}
+		}
+		return all
+	})
+	ctx, stop := context.WithCancel(ctx)
+	g, ctx := errgroup.WithContext(ctx)
+	for _, in := range ingesters {
 		g.Go(func() error { return in.Run(ctx) })
 	}
+	pollUntil(ctx, mustStop)
+	stop()
 	return g.Wait()
+}
+
+func (r *captureRunner) newIngester(c tablehooks.Capture) (*Ingester, error) {
+	cfg, source := r.cfg, c.Source(r.app)
+	cfg.ID, cfg.OnError = r.app+"-"+c.Database, Fail() // a skipped change would leave a wrong row
+	in, err := NewIngester(cfg, retriedSource{source.(Source), source.(LagReporter)})
+	return in, errclass.Refused(err)
 }
 
 func (r *captureRunner) prepareAll(ctx context.Context) error {
 	for _, c := range r.captures {
-		in, err := r.prepare(ctx, c)
-		if err != nil {
+		if err := r.prepare(ctx, c); err != nil {
 			return fmt.Errorf("cannot capture database %s: %w", c.Database, err)
 		}
-		r.ingesters = append(r.ingesters, in)
 	}
 	return nil
 }
 
 // prepare checks a capture and creates its topics, without which the job cannot start.
-func (r *captureRunner) prepare(ctx context.Context, c tablehooks.Capture) (*Ingester, error) {
+func (r *captureRunner) prepare(ctx context.Context, c tablehooks.Capture) error {
 	if err := r.awaitCheck(ctx, c); err != nil {
-		return nil, err
+		return err
 	}
-	cfg, source := r.cfg, c.Source(r.app)
-	cfg.ID, cfg.OnError = r.app+"-"+c.Database, Fail() // a skipped change would leave a wrong row
-	in, err := NewIngester(cfg, retriedSource{source.(Source), source.(LagReporter)})
+	in, err := r.newIngester(c)
 	if err != nil {
-		return nil, errclass.Refused(err)
+		return err
 	}
-	return in, ingest.CreateTopics(ctx, in.cfg, c.Topics, ingest.NewTopic{Partitions: 1, Replication: int16(cfg.Replication)})
+	return ingest.CreateTopics(ctx, in.cfg, c.Topics, ingest.NewTopic{Partitions: 1, Replication: int16(r.cfg.Replication)})
 }
 
 func (r *captureRunner) awaitCheck(ctx context.Context, c tablehooks.Capture) error {
@@ -122,7 +159,7 @@ func (r *captureRunner) awaitCheck(ctx context.Context, c tablehooks.Capture) er
 		case err == nil:
 			return nil
 		case flow.IsPermanent(err):
-			return errclass.Refused(err)
+			return &inventory.RefusedError{Err: err}
 		case first:
 			r.cfg.Logger.Warn("waiting for a source database to become available before starting", "database", c.Database, "error", err)
 		}

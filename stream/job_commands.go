@@ -75,11 +75,6 @@ func dispatchJobCommand(ctx context.Context, request string, top *Topology, cfg 
 		return err
 	}
 	job.Out, job.Progress = stdout, stderr
-	if r.Name == deploy.Command && job.PrepareCaptures != nil {
-		if err := job.PrepareCaptures(ctx); err != nil {
-			return err
-		}
-	}
 	return run(ctx, job, r.Args)
 }
 
@@ -99,6 +94,9 @@ func (top *Topology) commandJob(cfg Config) (*command.Job, error) {
 		job.Client = nil
 	} else if app.captures != nil {
 		job.PrepareCaptures = app.captures.prepareAll
+		for _, c := range top.captures {
+			job.CapturedTopics = append(job.CapturedTopics, c.Topics...)
+		}
 	}
 	return job, nil
 }

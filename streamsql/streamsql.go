@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/sys/version"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/bind"
@@ -65,6 +66,9 @@ func parse(filename, text string, opts []Option) (*plan.Job, *settings, error) {
 	p, err := bind.File(filename, text, bind.Environment{Functions: s.functions, Inputs: slices.Sorted(maps.Keys(s.inputs))})
 	if err == nil {
 		p.UseJSONRows(os.Getenv(version.SQLJSONTables) != "", os.Getenv(version.SQLJSONViews) != "")
+	}
+	if err == nil && os.Getenv(tablehooks.NoDatabases) != "" {
+		err = p.Disconnect(os.Getenv(tablehooks.NoCapture) != "")
 	}
 	return p, s, err
 }

@@ -3,12 +3,18 @@ package tablehooks
 
 import "context"
 
+// The environment variables with which streamrun dev keeps a SQL job from its databases.
+const (
+	NoCapture   = "WEIR_NO_CAPTURE"   // files supply the rows of source tables
+	NoDatabases = "WEIR_NO_DATABASES" // the broker is embedded, so nothing is captured, and views write topics instead of tables
+)
+
 var (
 	// AddCapture makes each App of a *stream.Topology run a capture. Package stream sets it.
 	AddCapture func(topology any, c Capture)
 
-	// PostgresSink returns a stream.Database[string, Row] that is also a Replacer, for a *postgres.DB. It creates a missing table. The
-	// value of a tombstone must have the key's columns. Package postgres sets it.
+	// PostgresSink returns a stream.Database[string, Row] with the methods Replace and CheckRows, for a *postgres.DB. It creates a missing
+	// table. The value of a tombstone must have the key's columns. Package postgres sets it.
 	PostgresSink func(db any, t Table) any
 )
 
@@ -42,6 +48,20 @@ type Traits struct {
 	HoldsTable bool
 	// WholeCommits asks for batches that end where Kafka transactions do.
 	WholeCommits bool
+	// CheckRows fails permanently if the target has rows that w would destroy, repeat or never delete. It follows Check.
+	CheckRows func(ctx context.Context, w Writer) error
+}
+
+// IsView reports whether the target is the table of a SQL view.
+func (t Traits) IsView() bool { return t.CheckRows != nil }
+
+// A Writer is an application that is about to write a table.
+type Writer struct {
+	Log        string // the topic of its sink
+	HoldsTable bool   // see Traits
+	// HasState reports whether the application continues from earlier state. Call it after reading the table, because another instance
+	// may start meanwhile.
+	HasState func(context.Context) (bool, error)
 }
 
 // A Replacer is a stream.Database whose rows a backfill can replace. C is stream.Claim, and R a stream.Record.

@@ -112,6 +112,9 @@ func (ch *checker) checkSource(ctx context.Context, n *graph.Node) error {
 		ch.refuse("topic %s is a new input, and %s would miss the records that the backfill reads from it; declare Backfill for that "+
 			"too, or add the input in a release of its own first", n.Topic, unfilled[0].Declared())
 	}
+	if ch.WillCreate(n.Topic) {
+		return nil
+	}
 	configs, err := ch.Catalog.Configs(n.Topic)
 	if err != nil {
 		return fmt.Errorf("a backfill must know whether topic %s is compacted; grant DescribeConfigs on it: %w", n.Topic, err)

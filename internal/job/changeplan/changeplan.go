@@ -202,6 +202,7 @@ func Connect(ctx context.Context, job *command.Job) (*topics.Manager, error) {
 	k := &topics.Manager{
 		Client: cl, Admin: admin, Catalog: client.NewCatalog(admin), Plan: job.Plan, Log: job.Log, Replication: job.Replication,
 		Overrides: job.InternalTopicConfig, Inventory: &inventory.Log{Topic: inventory.TopicOf(job.Plan.App), Options: job.Client},
+		Captured: job.CapturedTopics,
 	}
 	reach, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()

@@ -30,6 +30,7 @@ type Request struct {
 type Job struct {
 	// PrepareCaptures checks the databases that a SQL job captures, and creates their topics. It is nil for other jobs.
 	PrepareCaptures func(context.Context) error
+	CapturedTopics  []string
 
 	Plan                *graph.Plan
 	Client              []kgo.Opt // brokers, TLS and SASL; empty if no brokers are configured

@@ -32,6 +32,7 @@ import (
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/sagacheck"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/sink/database"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/storage/topics"
@@ -72,7 +73,13 @@ func Run(ctx context.Context, job *command.Job, opts Options) (*inventory.Deploy
 
 // RunCommand is Run for "streamrun deploy".
 func RunCommand(ctx context.Context, job *command.Job, opts Options) error {
-	_, err := Run(ctx, job, opts)
+	var err error
+	if job.PrepareCaptures != nil {
+		err = job.PrepareCaptures(ctx)
+	}
+	if err == nil {
+		_, err = Run(ctx, job, opts)
+	}
 	if _, refused := errors.AsType[*inventory.RefusedError](err); refused {
 		fmt.Fprintf(job.Progress, "error: %v\n", err)
 		return command.Exit(describe.ExitConfig)
@@ -90,6 +97,10 @@ func (d *deployment) run(ctx context.Context) (_ *inventory.Deployment, err erro
 		return nil, err
 	}
 	if err := d.checkSerdes(ctx); err != nil {
+		return nil, err
+	}
+	tables := database.ViewCheck{Plan: d.job.Plan, Admin: d.topics.Admin, Log: d.job.Log}
+	if err := tables.Await(ctx); err != nil {
 		return nil, err
 	}
 	if err := d.retry(ctx, func() error { return d.topics.CreateInventory(ctx) }); err != nil {

@@ -19,9 +19,6 @@ const CheckBrokers = "WEIR_CHECK_BROKERS"
 // when they can no longer be scraped.
 const LastMetrics = "WEIR_LAST_METRICS"
 
-// NoCapture is the environment variable that keeps a SQL job from capturing its databases, because files supply the rows.
-const NoCapture = "WEIR_NO_CAPTURE"
-
 // Job is the description that a job binary prints when the Request variable is set.
 type Job struct {
 	Format   int                `json:"format"`

@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/sys/version"
 )
@@ -57,13 +58,25 @@ func (p *Program) Environ(more ...string) []string {
 	return env
 }
 
+// DisconnectDatabases sets tablehooks.NoDatabases, also for the SQL in a Go program. hasFiles says that files supply the source tables.
+func (p *Program) DisconnectDatabases(ctx context.Context, hasFiles bool, args []string) (err error) {
+	p.sqlEnv = append(p.sqlEnv, tablehooks.NoDatabases+"=1")
+	if hasFiles {
+		p.sqlEnv = append(p.sqlEnv, tablehooks.NoCapture+"=1")
+	}
+	if len(p.Job.Topology.Databases()) > 0 {
+		p.Job, err = p.describe(ctx, describeTimeout, args)
+	}
+	return err
+}
+
 // UseJSONRows makes the views of a SQL job write JSON rows whatever their formats, and optionally makes its tables read them. It leaves
 // other jobs unchanged.
 func (p *Program) UseJSONRows(ctx context.Context, tables bool, args []string) (err error) {
 	if p.sql == nil {
 		return nil
 	}
-	p.sqlEnv = []string{version.SQLJSONViews + "=1"}
+	p.sqlEnv = append(p.sqlEnv, version.SQLJSONViews+"=1")
 	if tables {
 		p.sqlEnv = append(p.sqlEnv, version.SQLJSONTables+"=1")
 	}

@@ -27,6 +27,8 @@ type deploymentWait struct {
 func (e *Engine) awaitDeployment(ctx context.Context) error {
 	e.cfg.Log.Info("stopped by a deployment; waiting for its outcome", "release", e.release())
 	e.health.recordRoundEnd()
+	e.suspended.Store(true)
+	defer e.suspended.Store(false)
 	tail, err := e.topicManager.Inventory.Tail()
 	if err != nil {
 		return err
@@ -45,6 +47,12 @@ func (e *Engine) awaitDeployment(ctx context.Context) error {
 		}
 	}
 }
+
+// IsSuspended reports whether a deployment has stopped or replaced the instance.
+func (e *Engine) IsSuspended() bool { return e.suspended.Load() }
+
+// IsProcessing reports whether the instance runs all tasks that it was assigned, whatever the state of its databases.
+func (e *Engine) IsProcessing() bool { return e.health.ready() == nil && !e.IsSuspended() }
 
 func (w *deploymentWait) follow(ctx context.Context) (err error) {
 	e := w.engine

@@ -27,9 +27,12 @@ func (e *Engine) checkDatabases(ctx context.Context) error {
 	for _, s := range e.cfg.Plan.Subs {
 		for _, n := range s.Databases {
 			e.health.setPhase("for the database of " + n.Name)
-			g.Go(func() error { return checkDatabase(ctx, e.cfg, n) })
+			if !n.Database.IsView() {
+				g.Go(func() error { return checkDatabase(ctx, e.cfg, n) })
+			}
 		}
 	}
+	g.Go(func() error { return database.ViewCheck{Plan: e.cfg.Plan, Admin: e.admin, Log: e.cfg.Log}.Await(ctx) })
 	return g.Wait()
 }
 

@@ -122,6 +122,7 @@ type Engine struct {
 	standbys  atomic.Pointer[standby.Manager]  // nil for stateless topologies and bounded runs
 	databases atomic.Pointer[database.Manager] // nil without database sinks
 	leaving   atomic.Bool                      // set by Leave
+	suspended atomic.Bool                      // set during awaitDeployment
 	logOnce   worker.LogOnce
 }
 

@@ -18,12 +18,11 @@ type RowReader func(visit func(*kgo.Record) error) error
 // If the database rejects a row that the error policy may skip, one transaction deletes the obsolete rows, and the others follow as usual.
 func (l *SavedLog) Replace(ctx context.Context, rows RowReader, count int64) error {
 	if l.position < 0 {
-		replace := l.writer.Claim.Replace
-		err := replace(ctx, tablehooks.Replacement[*kgo.Record]{Batches: rows.batches, Position: count})
+		err := l.replace(ctx, rows, tablehooks.Replacement[*kgo.Record]{Position: count})
 		if !isRejection(err) || l.writer.Node.Policy.Action == flow.Stop {
 			return err
 		}
-		if err := replace(ctx, tablehooks.Replacement[*kgo.Record]{Batches: rows.batches, OnlyDelete: true}); err != nil {
+		if err := l.replace(ctx, rows, tablehooks.Replacement[*kgo.Record]{OnlyDelete: true}); err != nil {
 			return err
 		}
 	}
@@ -31,6 +30,23 @@ func (l *SavedLog) Replace(ctx context.Context, rows RowReader, count int64) err
 		return err
 	}
 	return l.Flush(ctx)
+}
+
+// replace tells an unreadable file, for which waiting does not help, from a failure of the database.
+func (l *SavedLog) replace(ctx context.Context, rows RowReader, r tablehooks.Replacement[*kgo.Record]) error {
+	var batchesErr, writeErr error
+	r.Batches = func(write func([]*kgo.Record) error) error {
+		batchesErr = rows.batches(func(batch []*kgo.Record) error {
+			writeErr = write(batch)
+			return writeErr
+		})
+		return batchesErr
+	}
+	err := l.writer.Claim.Replace(ctx, r)
+	if batchesErr != nil && writeErr == nil {
+		return batchesErr
+	}
+	return classify(err)
 }
 
 func (rows RowReader) batches(visit func([]*kgo.Record) error) error {

@@ -64,7 +64,7 @@ func (s *SavedLogs) Claim(ctx context.Context, saved savepoint.File) (*SavedLog,
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("database sink %s: cannot claim partition %d of the saved log: %w", n.Name, partition, err)
+		return nil, fmt.Errorf("database sink %s: cannot claim partition %d of the saved log: %w", n.Name, partition, classify(err))
 	}
 	deadLetters := &deadLetterBuffer{catalog: s.Catalog}
 	task := flow.NewEnv(plan.SubOf(n).ID, partition, deadLetters, plan.Names, nil)
@@ -100,7 +100,7 @@ func (l *SavedLog) Flush(ctx context.Context) error {
 		return nil
 	}
 	if err := l.writer.Write(ctx, batch); err != nil {
-		return fmt.Errorf("database sink %s, partition %d: %w", l.writer.Node.Name, batch[0].Partition, err)
+		return fmt.Errorf("database sink %s, partition %d: %w", l.writer.Node.Name, batch[0].Partition, classify(err))
 	}
 	return nil
 }

@@ -16,6 +16,8 @@ func (c *comparer) compareTableSinks() {
 	for _, n := range c.plan.Nodes {
 		switch s := c.Backfill; {
 		case n.Kind != graph.Database:
+		case s != nil && s.ReplacesRows(n) && !s.Existing[n.ID]:
+			c.Warnings = append(c.Warnings, fmt.Sprintf("table %s must be missing or empty, unless this application has written it", n.Name))
 		case s != nil && s.ReplacesRows(n):
 			c.Warnings = append(c.Warnings, fmt.Sprintf("table %s gets the rows of its view, and loses all others", n.Name))
 		case n.HoldsTable():

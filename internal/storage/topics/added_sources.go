@@ -44,6 +44,9 @@ func (k *Manager) gatherLosses(ctx context.Context, added []string, f *inventory
 }
 
 func (k *Manager) lossOf(ctx context.Context, topic string, left []checkpoint.Offset) (inventory.Loss, error) {
+	if k.WillCreate(topic) {
+		return inventory.NoLoss, nil
+	}
 	starts, err := topicio.List(ctx, k.Client, topicio.LogStart, topic)
 	if err != nil {
 		return inventory.NoLoss, err

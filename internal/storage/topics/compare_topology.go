@@ -41,7 +41,10 @@ func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
 
 // For returns a manager that compares another topology of the application, with the same client.
 func (k *Manager) For(p *graph.Plan) *Manager {
-	return &Manager{Client: k.Client, Admin: k.Admin, Catalog: k.Catalog, Plan: p, Revisions: k.Revisions, Log: k.Log, Inventory: k.Inventory}
+	return &Manager{
+		Client: k.Client, Admin: k.Admin, Catalog: k.Catalog, Plan: p, Revisions: k.Revisions, Log: k.Log, Inventory: k.Inventory,
+		Captured: k.Captured,
+	}
 }
 
 // decide compares the topology with the state in Kafka, for plans, deployments, the doctor and startup. all is as for gatherFacts.

@@ -30,6 +30,7 @@ type Manager struct {
 	Release     string            // see inventory.ReleaseOf; Prepare records it
 	Replication int16             // -1 for the brokers' default
 	Overrides   map[string]string // the user's topic configs, which CheckOverrides has accepted
+	Captured    []string          // sources that the job creates itself, with one partition
 
 	// These describe the instance that calls Prepare.
 	Instance       string

@@ -81,7 +81,7 @@ func (k *Manager) loadSources(ctx context.Context) error {
 		}
 		if t, err := k.find(ctx, n.Topic); err != nil {
 			return err
-		} else if t == nil {
+		} else if t == nil && !k.WillCreate(n.Topic) {
 			return fmt.Errorf("source topic %s does not exist, or the application may not describe it; create it first", n.Topic)
 		}
 	}
@@ -138,8 +138,16 @@ func (k *Manager) repartitionTopics() (names []string) {
 	return names
 }
 
-// partitions returns the partition count of a topic in the catalog, or 0.
+// WillCreate reports whether a source topic is missing, and the job creates it when it starts. The sources must have been loaded.
+func (k *Manager) WillCreate(topic string) bool {
+	return slices.Contains(k.Captured, topic) && k.Catalog.Known(topic) == nil
+}
+
+// partitions returns the partition count of a topic that is in the catalog or will be created, or 0.
 func (k *Manager) partitions(topic string) int32 {
+	if k.WillCreate(topic) {
+		return 1
+	}
 	if t := k.Catalog.Known(topic); t != nil {
 		return t.Partitions
 	}

@@ -15,6 +15,8 @@ const namePattern = `([\pL_][\pL\d_$]*|"(?:[^"\x00]|"")+")`
 
 var (
 	databaseName  = regexp.MustCompile(`^[a-z][a-z0-9_]{0,29}$`)
+	listedName    = regexp.MustCompile(namePattern)
+	columnList    = regexp.MustCompile(`^\s*(?:` + namePattern + `\s*(?:,\s*` + namePattern + `\s*)*)?$`)
 	qualifiedName = regexp.MustCompile(`^(?:` + namePattern + `\.)?` + namePattern + `$`)
 )
 
@@ -38,6 +40,19 @@ func addDatabaseOptions(known setters, t *plan.DatabaseTable) {
 	}
 }
 
+func excludeOption(t *plan.Table) func(string) error {
+	return func(text string) error {
+		if !columnList.MatchString(text) {
+			return errors.New(`list columns of the database's table, as in 'password, "Card number"'`)
+		}
+		t.Excluded = []string{}
+		for _, name := range listedName.FindAllString(text, -1) {
+			t.Excluded = append(t.Excluded, identifier(name))
+		}
+		return nil
+	}
+}
+
 // claimDatabaseTable rejects incomplete options, and a second use of a table.
 func (b *binder) claimDatabaseTable(t plan.DatabaseTable) error {
 	key := "table " + t.Database + "." + t.String() // no topic has a space
@@ -56,6 +71,9 @@ func (b *binder) claimDatabaseTable(t plan.DatabaseTable) error {
 
 // addCapture checks a table that has a database, and adds it to those that the job captures.
 func (b *binder) addCapture(t *plan.Table, options []*ast.Node) error {
+	if t.Excluded != nil && !t.Captured.IsSet() {
+		return t.At.Errorf("exclude applies to a captured table; remove it, or add the options database and table")
+	}
 	if err := b.claimDatabaseTable(t.Captured); err != nil || !t.Captured.IsSet() {
 		return err
 	}

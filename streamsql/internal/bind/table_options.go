@@ -22,6 +22,7 @@ func (b *binder) tableOptions(t *plan.Table, options []*ast.Node) error {
 	if !isInput {
 		addEncodingOptions(known, &t.Encoding)
 		addDatabaseOptions(known, &t.Captured)
+		known["exclude"] = excludeOption(t)
 		known["advance_when_idle"] = boolOption(&t.AdvanceWhenIdle)
 	}
 	switch err := b.applyOptions(options, known); {

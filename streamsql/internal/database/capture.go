@@ -43,15 +43,22 @@ func (c capture) slot(app string) string {
 // source reads the two variables that the errors of package cdc name.
 func (c capture) source(app string) any {
 	topics := map[string]string{}
+	var excluded []string
 	for _, t := range c.tables {
 		topics[t.Captured.String()] = t.Topic
+		for _, column := range t.Excluded {
+			excluded = append(excluded, t.Captured.String()+"."+column)
+		}
 	}
 	list := func(variable string) []string {
 		return strings.Fields(strings.ReplaceAll(os.Getenv(variable), ",", " "))
 	}
-	return cdc.TablesWith(os.Getenv(variableOf(c.database)), c.slot(app), c.slot(app), cdc.Options{
+	source := cdc.TablesWith(os.Getenv(variableOf(c.database)), c.slot(app), c.slot(app), cdc.Options{
 		Topic: func(table string) string { return topics[table] }, AcceptDrift: list("CDC_ACCEPT_DRIFT"), DistinctKeys: list("CDC_DISTINCT_KEYS"),
+		ExcludeColumns: excluded,
 	})
+	check := func(ctx context.Context) error { return c.check(ctx, app) }
+	return &checkedSource{Source: source, LagReporter: source.(stream.LagReporter), tables: c.tables, check: check}
 }
 
 // check compares the file with the database. Package cdc checks its own requirements.
@@ -72,8 +79,10 @@ func (c capture) check(ctx context.Context, app string) error {
 	defer conn.Close(ctx)
 	var version int
 	var complete *bool
+	var hasSlot bool
 	err = conn.QueryRow(ctx, `SELECT current_setting('server_version_num')::int,
-		(SELECT pubinsert AND pubupdate AND pubdelete FROM pg_publication WHERE pubname = $1)`, slot).Scan(&version, &complete)
+		EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1),
+		(SELECT pubinsert AND pubupdate AND pubdelete FROM pg_publication WHERE pubname = $1)`, slot).Scan(&version, &hasSlot, &complete)
 	if err != nil {
 		return err
 	} else if version < postgres15 {
@@ -86,7 +95,7 @@ func (c capture) check(ctx context.Context, app string) error {
 		if err != nil {
 			return err
 		}
-		problems = append(problems, actual.compare(t))
+		problems = append(problems, actual.compare(t), actual.checkExclusions(t, !hasSlot || !actual.published))
 		if !actual.published {
 			unpublished = append(unpublished, sqlName(t.Captured.Schema)+"."+sqlName(t.Captured.Name))
 		}

@@ -19,6 +19,7 @@ type (
 type textSink interface {
 	stream.Database[string, tablehooks.Row]
 	tablehooks.Replacer[stream.Claim, textRecord]
+	CheckRows(context.Context, tablehooks.Writer) error
 }
 
 // A sink writes the records of a view to its table.
@@ -34,7 +35,7 @@ type sink struct {
 // NewSink returns the sink of a view that has a Target.
 func NewSink(pool *Pool, v *plan.View, serial bool) stream.Database[string, operator.JSON] {
 	s := &sink{decoder: value.NewDecoder(v.Columns), width: len(v.Columns)}
-	s.traits = tablehooks.Traits{HoldsTable: v.HasTable(), WholeCommits: serial}
+	s.traits = tablehooks.Traits{HoldsTable: v.HasTable(), WholeCommits: serial, CheckRows: s.checkRows}
 	table := tablehooks.Table{Schema: v.Target.Schema, Name: v.Target.Name}
 	for _, c := range v.Columns {
 		table.Columns = append(table.Columns, tablehooks.Column{Name: c.Name, Type: c.Type.String(), Fits: writableTo[c.Type.Kind]})
@@ -65,6 +66,10 @@ func (s *sink) Check(ctx context.Context) error {
 	return table.Check(ctx)
 }
 
+func (s *sink) checkRows(ctx context.Context, w tablehooks.Writer) error {
+	return s.opened().CheckRows(ctx, w)
+}
+
 func (s *sink) Claim(ctx context.Context, log stream.Log) (stream.Claim, error) {
 	table, err := s.open()
 	if err != nil {
@@ -73,8 +78,8 @@ func (s *sink) Claim(ctx context.Context, log stream.Log) (stream.Claim, error) 
 	return table.Claim(ctx, log)
 }
 
-// claimed returns the table, which a successful Claim has opened.
-func (s *sink) claimed() textSink {
+// opened returns the table, which a successful Check or Claim has opened.
+func (s *sink) opened() textSink {
 	table, _ := s.open()
 	return table
 }
@@ -84,11 +89,11 @@ func (s *sink) Apply(ctx context.Context, claim stream.Claim, records []jsonReco
 	if err != nil {
 		return err
 	}
-	return s.claimed().Apply(ctx, claim, texts, position)
+	return s.opened().Apply(ctx, claim, texts, position)
 }
 
 func (s *sink) Replace(ctx context.Context, claim stream.Claim, r tablehooks.Replacement[jsonRecord]) error {
-	return s.claimed().Replace(ctx, claim, tablehooks.Convert(r, s.asText))
+	return s.opened().Replace(ctx, claim, tablehooks.Convert(r, s.asText))
 }
 
 func (s *sink) asText(records []jsonRecord) ([]textRecord, error) {

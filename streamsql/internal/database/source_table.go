@@ -61,6 +61,8 @@ func (s sourceTable) compare(t *plan.Table) error {
 		case c.Generated:
 		case actual.Name == "":
 			problems = append(problems, t.At.Errorf("%s has no column %s; add it there, or remove it here", t.Captured, c.Name))
+		case slices.Contains(t.Excluded, actual.Name):
+			problems = append(problems, t.At.Errorf("column %s is excluded, so it would be NULL; remove it here or from exclude", c.Name))
 		case !actual.Captured:
 			problems = append(problems, t.At.Errorf("column %s of %s is generated or not published, so it would be NULL; publish it, or "+
 				"compute it here with GENERATED ALWAYS AS", c.Name, t.Captured))
@@ -76,6 +78,28 @@ func (s sourceTable) compare(t *plan.Table) error {
 		problems = append(problems, t.At.Errorf("%s has another key; declare PRIMARY KEY (%s)", t.Captured, strings.Join(s.key, ", ")))
 	}
 	return errors.Join(problems...)
+}
+
+// checkExclusions keeps a column from reaching Kafka by mistake. Only a table that isNew needs the option, so that a migration that adds
+// a column does not prevent a restart.
+func (s sourceTable) checkExclusions(t *plan.Table, isNew bool) error {
+	for _, name := range t.Excluded {
+		if s.exists && !s.column(value.Column{Name: name, Quoted: true}).Captured {
+			return t.At.Errorf("%s has no published column %s; correct the option exclude", t.Captured, sqlName(name))
+		}
+	}
+	var undeclared []string
+	for _, actual := range s.columns {
+		declares := func(c value.Column) bool { return !c.Generated && s.column(c) == actual }
+		if actual.Captured && !slices.ContainsFunc(t.Columns, declares) {
+			undeclared = append(undeclared, sqlName(actual.Name))
+		}
+	}
+	if !isNew || t.Excluded != nil || undeclared == nil {
+		return nil
+	}
+	return t.At.Errorf("topic %s would also get the undeclared columns of %s; list those that must stay out of Kafka, as in exclude = '%s', "+
+		"or copy all for later edits with exclude = ''", t.Topic, t.Captured, strings.ReplaceAll(strings.Join(undeclared, ", "), "'", "''"))
 }
 
 // column matches names as a value.Decoder does. It returns the zero value if there is no such column.

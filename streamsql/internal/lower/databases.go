@@ -5,7 +5,10 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/data/tablehooks"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/database"
+	"github.com/weirstream/weir/streamsql/internal/operator"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 )
 
@@ -24,7 +27,11 @@ func (j *Job) connectDatabases(p *plan.Job) {
 		pool := memoized(&pools, v.Target.Database, func() *database.Pool { return database.NewPool(v.Target.Database) })
 		rows := j.Stream(v)
 		j.locate(v.At)
-		rows.OnError(policyOf(&v.Owner)).Into(name, database.NewSink(pool, v, p.Serial))
+		if p.Disconnected {
+			rows.To(stream.NewTopic[string, operator.JSON](name, serde.String, encodedSerde{columnShape: shapeOf(v)}))
+		} else {
+			rows.OnError(policyOf(&v.Owner)).Into(name, database.NewSink(pool, v, p.Serial))
+		}
 		if !v.HasStores { // otherwise the sink is filled with them
 			j.declareBackfill(&v.Owner, name)
 		}

@@ -44,3 +44,14 @@ func (v *View) checkTargetKey() error {
 	}
 	return v.At.Errorf("view %s has a single row, but its table needs a key; also select 1 AS id, and add the option key = 'id'", v.Name)
 }
+
+// Disconnect makes views write topics instead of tables, and captures nothing. hasFiles says that files supply the source tables.
+func (j *Job) Disconnect(hasFiles bool) error {
+	if len(j.Captured) > 0 && !hasFiles {
+		t := j.Captured[0]
+		return t.At.Errorf("dev does not capture %s into its embedded broker, because that would take changes from the replication slot "+
+			"of the deployed job; supply rows with --load %s=FILE.csv, or use --brokers and a database for testing", t.Captured, t.Topic)
+	}
+	j.Disconnected, j.Captured = true, nil
+	return nil
+}

@@ -38,6 +38,7 @@ type Job struct {
 	Application   string
 	ApplicationAt Position
 	Serial        bool     // connected views run in one task
+	Disconnected  bool     // see Disconnect
 	Nodes         []Node   // each after its inputs
 	Captured      []*Table // those with a database
 	Views         []*View

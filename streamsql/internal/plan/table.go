@@ -13,6 +13,7 @@ type Table struct {
 	Common
 	Topic      string        // empty if a Go program supplies the rows
 	Captured   DatabaseTable // from which the job fills the topic
+	Excluded   []string      // columns of Captured that the topic omits; nil without the option
 	Columns    []value.Column
 	PrimaryKey []int // nil if the table is append-only
 	TimeColumn int   // -1 without a watermark

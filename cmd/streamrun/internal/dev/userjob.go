@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/fileimport"
 	"github.com/weirstream/weir/cmd/streamrun/internal/live"
 	"github.com/weirstream/weir/cmd/streamrun/internal/supervise"
+	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/program"
@@ -110,6 +111,9 @@ func runUserJob(cmd *cobra.Command, target string, args []string, o *options) (e
 	}
 	defer p.Close()
 	if len(o.brokers) == 0 { // the topics of a cluster have other readers and writers, which rely on their formats
+		if err := p.DisconnectDatabases(ctx, len(loads) > 0, args); err != nil {
+			return cli.Failed(ignoreIfCanceled(ctx, err))
+		}
 		if err := p.UseJSONRows(ctx, len(loads) > 0, args); err != nil {
 			return cli.Failed(ignoreIfCanceled(ctx, err))
 		}
@@ -191,7 +195,7 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 	_ = os.Remove(last) // may be left over from a killed run
 	i := &supervise.Instance{Number: 1, Args: args, Env: append(own.Environ(), describe.LastMetrics+"="+last)}
 	if len(loads) > 0 {
-		i.Env = append(i.Env, describe.NoCapture+"=1")
+		i.Env = append(i.Env, tablehooks.NoCapture+"=1")
 	}
 	run := supervise.Supervisor{
 		Program: p, Instances: []*supervise.Instance{i}, MaxCrashes: 3, Interactive: true, Window: 10 * time.Minute, Backoff: time.Second,

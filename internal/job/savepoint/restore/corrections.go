@@ -53,18 +53,22 @@ func (r *restore) replaceTables(ctx context.Context) error {
 		if file == nil {
 			continue
 		}
-		log, err := r.savedLogs(n, r.manifest.ID).Claim(ctx, *file)
-		if err == nil {
-			err = r.checkMark(ctx)
-		}
-		if err == nil {
-			err = log.Replace(ctx, r.rowsOf(ctx, n, *file), file.Records)
-		}
-		if err != nil {
+		if err := r.writeTo(ctx, n, func() error { return r.replaceTable(ctx, n, *file) }); err != nil {
 			return fmt.Errorf("cannot correct table %s: %w; once the table accepts the rows, deploy again", n.Name, err)
 		}
 	}
 	return nil
+}
+
+func (r *restore) replaceTable(ctx context.Context, sink *graph.Node, file savepoint.File) error {
+	log, err := r.savedLogs(sink, r.manifest.ID).Claim(ctx, file)
+	if err != nil {
+		return err
+	}
+	if err := r.checkMark(ctx); err != nil {
+		return err
+	}
+	return log.Replace(ctx, r.rowsOf(ctx, sink, file), file.Records)
 }
 
 func (r *restore) rowsOf(ctx context.Context, sink *graph.Node, file savepoint.File) database.RowReader {

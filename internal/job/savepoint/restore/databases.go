@@ -29,6 +29,12 @@ const replayText = "those results will be written again: upserts converge, but i
 
 // planDatabases decides from Kafka offsets alone. Reading the position in a database needs a claim, which would fence a running instance.
 func (r *restore) planDatabases(ctx context.Context) error {
+	tables := database.ViewCheck{Plan: r.plan, Log: r.job.Log}
+	if r.manifest.Handover != nil {
+		if err := tables.Await(ctx); err != nil {
+			return err
+		}
+	}
 	known := map[string]bool{}
 	for _, c := range r.comparison.Changes {
 		if c.Role != inventory.DatabaseLog || c.Node == nil {
@@ -52,8 +58,11 @@ func (r *restore) planDatabases(ctx context.Context) error {
 		r.logs = append(r.logs, savedLog{node: n, topic: saved, replay: replay})
 		r.report.note("Database sink %s: saved records that the database lacks will be written. That fences any instance of %s that "+
 			"still writes to this database.", n.Name, r.manifest.App)
+		if r.waitsFor(n) {
+			continue
+		}
 		bounded, cancel := context.WithTimeout(ctx, requestTimeout)
-		err := n.Database.Check(bounded)
+		err := tables.Table(bounded, n)
 		if cancel(); err != nil {
 			r.report.refuse("the database of sink %s is not ready: %v", n.Name, err)
 		}
@@ -92,13 +101,31 @@ func (r *restore) savedLogs(n *graph.Node, id string) *database.SavedLogs {
 	return &database.SavedLogs{Plan: r.plan, Node: n, ID: id, Catalog: r.topics.Catalog, Producer: r.client, History: history}
 }
 
+// waitsFor reports whether the restore is part of a deployment, and must wait while the database of a sink is unavailable.
+func (r *restore) waitsFor(sink *graph.Node) bool {
+	return r.manifest.Handover != nil && sink.Database.IsView()
+}
+
+// writeTo calls write, and repeats it after an outage if the restore waitsFor the sink.
+func (r *restore) writeTo(ctx context.Context, sink *graph.Node, write func() error) error {
+	if !r.waitsFor(sink) {
+		return write()
+	}
+	return database.RetryOutages(ctx, r.job.Log, sink, func() error {
+		if err := r.checkMark(ctx); err != nil { // a claim would fence a later restore
+			return err
+		}
+		return write()
+	})
+}
+
 // settleDatabases is the second half of step 4. It can be repeated.
 func (r *restore) settleDatabases(ctx context.Context) error {
 	for _, l := range r.logs {
 		id := r.manifest.Inventory.LogID(l.topic.Name, l.topic.ID)
 		partitions := r.savedLogs(l.node, id)
 		for _, f := range r.manifest.FilesOf(l.topic.Name) {
-			if err := r.settleLog(ctx, l, partitions, f); err != nil {
+			if err := r.writeTo(ctx, l.node, func() error { return r.settleLog(ctx, l, partitions, f) }); err != nil {
 				return err
 			}
 		}

@@ -43,8 +43,12 @@ func newDatabase(t *testing.T, schema string) *database {
 
 // try returns the first value of the last statement.
 func (db *database) try(sql string) (string, error) {
+	return db.tryIn("postgres", sql)
+}
+
+func (db *database) tryIn(name, sql string) (string, error) {
 	ctx := context.Background()
-	conn, err := pgconn.Connect(ctx, db.URL("postgres"))
+	conn, err := pgconn.Connect(ctx, db.URL(name))
 	if err != nil {
 		return "", err
 	}
@@ -68,7 +72,8 @@ func (db *database) launch(args ...string) *streamruntest.Process {
 	require.NoError(db.t, err)
 	_, err = streamruntest.BuildSQL()
 	require.NoError(db.t, err)
-	args = append([]string{"WEIR_DATABASE_SHOP=" + db.url, "WEIR_SESSION_TIMEOUT=6s", streamrun}, args...)
+	crm := "WEIR_DATABASE_CRM=" + db.URL("crm") // a test that needs a second database creates it
+	args = append([]string{"WEIR_DATABASE_SHOP=" + db.url, crm, "WEIR_SESSION_TIMEOUT=6s", streamrun}, args...)
 	p := streamruntest.Launch(db.t, exec.Command("env", args...))
 	db.t.Cleanup(func() { require.NotContains(db.t, p.Out.String()+p.Err.String(), password) })
 	return p

@@ -87,6 +87,7 @@ func TestSpendingExampleStaysExactAfterKillsAndAnEdit(t *testing.T) {
 	require.NoError(t, job.Stop(t, syscall.SIGTERM))
 	db.run(0, "reset", edited, "--dir", db.state, "--execute")
 	require.NotEmpty(t, kafkatest.ReadAll(t, db.brokers, "reports-shop-ingest", kgo.ReadCommitted())[0])
+	require.Contains(t, db.refusal(edited), "has rows from before a reset")
 }
 
 const typedColumns = `b boolean, i int, n bigint, f double precision, d numeric, p numeric(6,2), "t""; --" text, day date, ts timestamp,
@@ -161,12 +162,12 @@ func TestMismatchesWithTheDatabaseAreRefusedAtTheStart(t *testing.T) {
 	require.Contains(t, run(t, 0, "describe", example(t)), "shop.public.spending")
 }
 
-func TestLoadedFilesTakeThePlaceOfTheCapture(t *testing.T) {
-	db := newDatabase(t, "SELECT 1")
-	job := db.launch("dev", example(t), "--load", "db.customers="+write(t, "c.csv", "id,country\n1,no\n"),
-		"--load", "db.orders="+write(t, "o.csv", "id,customer,amount\n1,1,2.50\n"), "--metrics-addr", "127.0.0.1:0")
-	db.await(job, "TABLE spending", "SELECT 'no', 1, 2.50")
-	require.NoError(t, job.Stop(t, syscall.SIGTERM))
+func TestDevWithItsEmbeddedBrokerUsesNoDatabase(t *testing.T) {
+	require.Contains(t, run(t, 1, "dev", example(t), "--once"), "supply rows with --load db.customers=")
+	saved := filepath.Join(t.TempDir(), "spending.csv")
+	run(t, 0, "dev", example(t), "--once", "--load", "db.customers="+write(t, "c.csv", "id,country\n1,no\n"),
+		"--load", "db.orders="+write(t, "o.csv", "id,customer,amount\n1,1,2.50\n"), "--save", "shop.public.spending="+saved)
+	require.Contains(t, read(t, saved), "no,1,2.50")
 }
 
 // Each row of the source changes more rows of the view than a batch has.
@@ -202,8 +203,11 @@ func TestTablesOfStreamsAndWindows(t *testing.T) {
 		value := fmt.Appendf(nil, `{"n":%d,"ts":"2026-03-01 10:0%d"}`, n, i)
 		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "clicks-in", Value: value}).FirstErr())
 	}
-	job := db.start(write(t, "clicks.sql", clicksSQL)) // the supervisor restarts it
-	db.exec(strings.ReplaceAll(job.AwaitOutput(t, &job.Err, `ALTER TABLE \S+ ADD UNIQUE NULLS NOT DISTINCT \S+;`), `\"`, `"`))
+	file := write(t, "clicks.sql", clicksSQL)
+	refusal := db.refusal(file)
+	require.Equal(t, 1, strings.Count(refusal, "pid="), "the supervisor must not restart it: %s", refusal)
+	db.exec(regexp.MustCompile(`ALTER TABLE \S+ ADD UNIQUE NULLS NOT DISTINCT \S+;`).FindString(refusal))
+	job := db.start(file)
 	db.await(job, "TABLE log", "VALUES (1), (1), (2), (3)")
 	db.await(job, "TABLE total", "VALUES (1, 4)")
 	db.await(job, "SELECT count FROM visits", "VALUES (4)")

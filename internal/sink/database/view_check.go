@@ -1,0 +1,73 @@
+package database
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/internal/data/tablehooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/storage/inventory"
+)
+
+// A ViewCheck verifies that an application may write the tables of its SQL views, and creates the missing ones.
+type ViewCheck struct {
+	Plan  *graph.Plan
+	Admin *kadm.Client // nil if the state comes from a savepoint
+	Log   *slog.Logger
+}
+
+// Await checks all tables, and waits for unavailable databases. It reports a mismatch as an *inventory.RefusedError.
+func (c ViewCheck) Await(ctx context.Context) error {
+	if c.Plan.Slice != nil { // the deployment has checked them, under the name of the application
+		return nil
+	}
+	var problems []error
+	for _, n := range c.Plan.Nodes {
+		if n.Kind != graph.Database || !n.Database.IsView() {
+			continue
+		}
+		check := func(ctx context.Context) error { return c.Table(ctx, n) }
+		if err := RetryOutages(ctx, c.Log, n, func() error { return classify(guarded(ctx, check)) }); err != nil {
+			problems = append(problems, fmt.Errorf("cannot write to %s: %w", n.Name, err))
+		}
+	}
+	switch {
+	case len(problems) == 0:
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	return &inventory.RefusedError{Err: errors.Join(problems...)}
+}
+
+// Table checks any database sink once.
+func (c ViewCheck) Table(ctx context.Context, n *graph.Node) error {
+	if err := n.Database.Check(ctx); err != nil || !n.Database.IsView() {
+		return err
+	}
+	w := tablehooks.Writer{Log: c.Plan.ChangelogTopic(n), HoldsTable: n.HoldsTable()}
+	w.HasState = func(ctx context.Context) (bool, error) { return c.hasState(ctx, w.Log) }
+	return n.Database.CheckRows(ctx, w)
+}
+
+// hasState accepts either topic: a restore deletes the log for a while, and an application may be denied an inventory.
+func (c ViewCheck) hasState(ctx context.Context, log string) (bool, error) {
+	if c.Admin == nil {
+		return true, nil
+	}
+	for _, topic := range []string{inventory.TopicOf(c.Plan.App), log} {
+		listed, err := c.Admin.ListTopics(ctx, topic)
+		if err == nil {
+			err = listed[topic].Err
+		}
+		if !errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
