@@ -33,7 +33,7 @@ type catchUp[S, E any] struct {
 	projection Projection[E]
 	retry      func(context.Context, func() error) error // runs each database operation
 	count      func(*tally, event.Meta)                  // counts an applied event
-	stops      bool                                      // at the first rejected event, so that a corrected program can still apply it in order
+	stops      bool                                      // at a rejected event, so that a corrected program can apply it in order
 
 	committed tally
 	held      map[ID]*heldBack
