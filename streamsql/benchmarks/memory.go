@@ -28,7 +28,7 @@ const (
 
 // A memoryCase stores many rows, and then sends changes whose results need rows that have left the cache.
 type memoryCase struct {
-	script  string // with the run's ID as its argument
+	script  string // with the run's ID and its start in Unix seconds as arguments
 	inputs  []string
 	upserts bool
 	// change returns the event that follows the load for a row, if any, and whether the row is in the final result.
@@ -83,6 +83,19 @@ var memoryCases = map[string]memoryCase{
 			CREATE MATERIALIZED VIEW result WITH (topic = '%[1]s-out', key = 'id') AS SELECT id, payload FROM (
 				SELECT * FROM items WHERE date_bin('10 s', ts, '2025-01-01') BETWEEN now() - INTERVAL '1 day' AND now() - INTERVAL '30 s'
 			) AS recent WHERE id %% ` + strconv.Itoa(probeEvery) + ` = 0`,
+		inputs:  []string{"items"},
+		upserts: true,
+		change:  func(id int) (*event, bool) { return nil, id%probeEvery == 0 },
+	},
+	// All rows but the probed ones expire at once, two minutes after the start. The probed ones are admitted next.
+	"memory-now-expiry": {
+		script: `CREATE TABLE items (id bigint, payload text,
+				probed boolean GENERATED ALWAYS AS (id %% ` + strconv.Itoa(probeEvery) + ` = 0)) WITH (topic = '%[1]s-items');
+			CREATE MATERIALIZED VIEW result WITH (topic = '%[1]s-out', key = 'id') AS SELECT id, payload FROM (
+				SELECT * FROM items WHERE now()
+					BETWEEN CASE WHEN probed THEN to_timestamp(%[2]d + 121) ELSE '-infinity' END
+					AND CASE WHEN probed THEN 'infinity' ELSE to_timestamp(%[2]d + 120) END
+			) AS recent WHERE probed`,
 		inputs:  []string{"items"},
 		upserts: true,
 		change:  func(id int) (*event, bool) { return nil, id%probeEvery == 0 },
@@ -150,7 +163,7 @@ func (b *bench) measureMemory(ctx context.Context, name string) error {
 		}
 	}
 	start := func() (*job, error) {
-		return b.startWeir(fmt.Sprintf("SET application_name = '%[1]s';\n"+c.script, id), id, b.smallMemoryMiB)
+		return b.startWeir(fmt.Sprintf("SET application_name = '%[1]s';\n"+c.script, id, time.Now().Unix()), id, b.smallMemoryMiB)
 	}
 	err := b.withRun(ctx, id, c.inputs, start, func(r *run) error {
 		for _, events := range []iter.Seq[event]{load, slices.Values(changes)} {
