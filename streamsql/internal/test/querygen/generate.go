@@ -184,10 +184,12 @@ func (g *generator) from(r relation) (string, scope) {
 
 var repartitioning = regexp.MustCompile(`\b(GROUP BY|JOIN|UNION|OVER|LIMIT)\b`)
 
-// hasOwnTasks reports whether a query certainly accepts the partitions option. A lookup join does not repartition.
+var functionJoin = regexp.MustCompile(`JOIN (LATERAL )?(jsonb_\w+|string_to_table)\(`)
+
+// hasOwnTasks reports whether a query certainly accepts the partitions option. Neither a lookup nor a join with a function repartitions.
 func hasOwnTasks(sql string) bool {
 	weir, _ := split(sql)
-	return repartitioning.MatchString(weir) && !strings.Contains(weir, "proctime")
+	return repartitioning.MatchString(functionJoin.ReplaceAllString(weir, "")) && !strings.Contains(weir, "proctime")
 }
 
 // observe adds a query whose result is r.
