@@ -29,7 +29,7 @@ func (b *binder) isAggregate(n *ast.Node) bool {
 
 // followsGrouping reports whether an expression cannot be computed from one input row.
 func (b *binder) followsGrouping(n *ast.Node) bool {
-	return b.isAggregate(n) || isSubquery(n) || n.GetFuncCall().GetOver() != nil
+	return b.isAggregate(n) || isSubquery(n) || hasOver(n)
 }
 
 // groupBy replaces the relation of s by its aggregate, if the query has one.

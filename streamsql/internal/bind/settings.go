@@ -13,7 +13,7 @@ func (b *binder) set(s *ast.VariableSetStmt) error {
 	}
 	switch at := b.position(b.at); {
 	case s.Name == "application_name" && text != "":
-		b.job.Application, b.job.ApplicationAt = text, at
+		b.job.Application = text
 	case s.Name == "consistency" && (text == "serial" || text == "eventual"):
 		b.job.Serial = text == "serial"
 	default:

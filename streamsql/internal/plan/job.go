@@ -35,15 +35,14 @@ func (e *Error) Error() string {
 
 // A Job is the plan of one SQL file.
 type Job struct {
-	Application   string
-	ApplicationAt Position
-	Serial        bool     // connected views run in one task
-	Disconnected  bool     // see Disconnect
-	Nodes         []Node   // each after its inputs
-	Captured      []*Table // those with a database
-	Views         []*View
-	Statements    []Statement
-	Declarations  []Declaration
+	Application  string
+	Serial       bool     // connected views run in one task
+	Disconnected bool     // see Disconnect
+	Nodes        []Node   // each after its inputs
+	Captured     []*Table // those with a database
+	Views        []*View
+	Statements   []Statement
+	Declarations []Declaration
 }
 
 // A Policy says what happens to a row that cannot be decoded or computed. The zero value stops the job.
