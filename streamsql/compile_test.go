@@ -152,3 +152,16 @@ func FuzzCompile(f *testing.F) {
 		}
 	})
 }
+
+func TestLookupOfACapturedTableIsRejected(t *testing.T) {
+	const lookup = ` FOR SYSTEM_TIME AS OF proctime()`
+	const sql = `CREATE TABLE t (k text PRIMARY KEY) WITH (topic = 't', database = 'shop', table = 't');` +
+		view + `SELECT count(*) FROM events JOIN t` + lookup + ` USING (k)`
+	_, err := streamsql.New("job.sql", tables+sql)
+	require.ErrorContains(t, err, "has yet to copy from its database, and never revises a result; use a plain JOIN")
+
+	j := start(t, topology(t, strings.Replace(sql, lookup, "", 1)))
+	j.put("events", "", `{"k":"a","ts":1000}`)
+	j.put("t", "a", `{"k":"a"}`)
+	require.Equal(t, map[string]string{"[]": `{"count":1}`}, j.latest())
+}

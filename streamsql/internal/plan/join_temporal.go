@@ -27,6 +27,9 @@ func (j *Join) sealTemporal() error {
 		return j.At.Errorf("FOR SYSTEM_TIME looks rows up by key; give table %s a PRIMARY KEY, or use a plain JOIN", table.Owner.Name)
 	case j.Method == Lookup && table.Topic == "":
 		return j.At.Errorf("AS OF proctime() reads a topic on every instance, and table %s has none; use a plain JOIN", table.Owner.Name)
+	case j.Method == Lookup && table.Captured.IsSet():
+		return j.At.Errorf("AS OF proctime() would miss the rows of table %s that the job has yet to copy from its database, and never "+
+			"revises a result; use a plain JOIN", table.Owner.Name)
 	case j.Method == Lookup && table.IsRekeyed():
 		return j.At.Errorf("AS OF proctime() cannot order the records of a key that has changed partitions, as those of table %s do when "+
 			"their schema changes; use AS OF an event time or a plain JOIN", table.Owner.Name)
