@@ -9,7 +9,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/semver"
@@ -18,10 +17,10 @@ import (
 // commands lists the programs that users install.
 var commands = []string{rootModule + "/cmd/streamrun", rootModule + "/postgres/cmd/weir-relay", rootModule + "/streamsql/cmd/weir-sql"}
 
-// trialVersion is the version under which check releases a commit in the temporary copy.
-const trialVersion = "v0.999.0"
+// unoptimized saves time, because what is installed does not run. Dependencies keep their flags, and so their place in the build cache.
+const unoptimized = "-gcflags=" + rootModule + "/...=-N -l -dwarf=false"
 
-// check verifies that users could install a release of the checkout's HEAD. It ignores uncommitted changes.
+// check verifies that users can install the checkout's HEAD as it is. It ignores uncommitted changes.
 func check(ctx context.Context, checkout string, out io.Writer) (err error) {
 	h, err := newLocalHost(ctx, checkout)
 	if err != nil {
@@ -33,22 +32,20 @@ func check(ctx context.Context, checkout string, out io.Writer) (err error) {
 		return err
 	}
 	fmt.Fprintf(out, "checking commit %.12s, without uncommitted changes\n", h.head)
-	return h.rehearse(ctx, w, trialVersion, out)
-}
-
-// rehearse releases a version in the temporary copy, and installs it from there.
-func (h *localHost) rehearse(ctx context.Context, w *workspace, version string, out io.Writer) error {
-	// Dependencies are verified against the committed go.sum files, and the checksum database may be unreachable.
-	h.env = append(h.env, "GOSUMDB=off")
 	if err := h.verifyModules(ctx, w); err != nil {
 		return err
 	}
-	if err := h.publish(ctx, w, version); err != nil {
+	if err := h.verifyPins(ctx, w); err != nil {
 		return err
 	}
+	return h.installAll(ctx, w, out)
+}
+
+// installAll gets each module and installs each command of the temporary copy's main branch, as a user would.
+func (h *localHost) installAll(ctx context.Context, w *workspace, out io.Writer) error {
 	for _, m := range w.nested {
 		if _, err := h.goIn(ctx, filepath.Join(w.dir, m.dir), "mod", "tidy", "-diff"); err != nil {
-			return fmt.Errorf("go.sum of %s does not match the tagged modules: %w", m.dir, err)
+			return fmt.Errorf("go.sum of %s does not match the required modules: %w", m.dir, err)
 		}
 		if err := h.get(ctx, m.file.Module.Mod.Path); err != nil {
 			return err
@@ -56,16 +53,18 @@ func (h *localHost) rehearse(ctx context.Context, w *workspace, version string, 
 		fmt.Fprintf(out, "ok  go get %s\n", m.file.Module.Mod.Path)
 	}
 	for _, pkg := range commands {
-		if err := h.install(ctx, pkg, version); err != nil {
+		if _, err := h.goIn(ctx, h.temp, "install", unoptimized, "-ldflags=-s -w", pkg+"@main"); err != nil {
 			return err
 		}
-		fmt.Fprintf(out, "ok  go install %s@latest\n", pkg)
+		fmt.Fprintf(out, "ok  go install %s\n", pkg)
 	}
 	return nil
 }
 
 // verifyModules checks the committed module files, so that a release changes nothing but the versions of Weir's modules.
 func (h *localHost) verifyModules(ctx context.Context, w *workspace) error {
+	// From here on, dependencies are verified against the committed go.sum files. The checksum database may be unreachable.
+	h.env = append(h.env, "GOSUMDB=off")
 	var errs []error
 	for _, m := range w.nested {
 		errs = append(errs, verifySharedDependencies(w, m))
@@ -120,26 +119,10 @@ func (h *localHost) get(ctx context.Context, module string) error {
 	if err := os.WriteFile(filepath.Join(dir, "user.go"), fmt.Appendf(nil, "package user\n\nimport _ %q\n", module), 0o644); err != nil {
 		return err
 	}
-	for _, args := range [][]string{{"mod", "init", "user"}, {"get", module}, {"build", "."}} {
+	for _, args := range [][]string{{"mod", "init", "user"}, {"get", module + "@main"}, {"build", unoptimized, "."}} {
 		if _, err := h.goIn(ctx, dir, args...); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// install installs a command with go install, and checks that it was built with that version of the root module.
-func (h *localHost) install(ctx context.Context, pkg, version string) error {
-	if _, err := h.goIn(ctx, h.temp, "install", "-ldflags=-s -w", pkg+"@latest"); err != nil {
-		return err
-	}
-	binary := filepath.Join(h.bin(), path.Base(pkg))
-	info, err := h.goIn(ctx, h.temp, "version", "-m", binary)
-	if err != nil {
-		return err
-	}
-	if !strings.Contains(info, rootModule+"\t"+version+"\t") {
-		return fmt.Errorf("go install %s@latest did not use %s %s:\n%s", pkg, rootModule, version, info)
 	}
 	return nil
 }

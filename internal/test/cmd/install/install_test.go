@@ -73,6 +73,37 @@ func (r repository) release(version string) error {
 
 func (r repository) check() error { return check(r.Context(), r.dir, io.Discard) }
 
+func (r repository) pin() {
+	r.Helper()
+	require.NoError(r, pin(r.Context(), r.dir, io.Discard))
+}
+
+func TestLatestCommandHasTheLibraryOfItsCommit(t *testing.T) {
+	r := newRepository(t)
+	r.write("streamsql/cmd/weir-sql/main.go",
+		"package main\n\nimport \"fmt\"\nimport \""+rootModule+"/stream\"\n\nfunc main() { fmt.Print(stream.Retries) }\n")
+	r.commit()
+	r.pin()
+	r.write("stream/stream.go", "package stream\n\nconst Retries = 2\n")
+	r.commit()
+	require.ErrorContains(t, r.check(), "run make pin-modules", "the older library compiles, but is not the tested one")
+	r.pin()
+
+	r.git("reset", "--quiet", "--soft", "HEAD~2") // a squash
+	r.commit()
+	require.ErrorContains(t, r.check(), "which is not in this branch; run make pin-modules")
+	r.pin()
+
+	h, err := newLocalHost(t.Context(), r.dir)
+	require.NoError(t, err)
+	defer h.close()
+	_, err = h.goIn(t.Context(), h.temp, "install", rootModule+"/streamsql/cmd/weir-sql@latest")
+	require.NoError(t, err)
+	retries, err := command(t.Context(), h.temp, nil, filepath.Join(h.bin(), "weir-sql"))
+	require.NoError(t, err)
+	require.Equal(t, "2", retries)
+}
+
 func TestReleaseMakesModulesInstallable(t *testing.T) {
 	r := newRepository(t)
 	const required = "v0.77.1"
@@ -108,9 +139,15 @@ func TestCheckInstallsUnreleasedCommit(t *testing.T) {
 	r.write("added/added.go", "package added\n\nconst New = 1\n")
 	r.write("postgres/added.go", "package postgres\n\nimport \""+rootModule+"/added\"\n\nconst New = added.New\n")
 	r.commit()
+	require.ErrorContains(t, r.check(), "added/added.go has changed since; run make pin-modules")
+	r.pin()
+	r.write("added/added_test.go", "package added\n")
+	r.write("streamsql/added.go", "package streamsql\n")
+	r.commit()
 	before := r.git("show-ref")
+	r.pin()
 	require.NoError(t, r.check())
-	require.Equal(t, before, r.git("show-ref"))
+	require.Equal(t, before, r.git("show-ref"), "no module imports what has changed")
 
 	r.write("added/added.go", "package added\n")
 	r.commit()
@@ -133,6 +170,12 @@ func TestNestedModuleMayRequireAnother(t *testing.T) {
 	sums := r.git("show", "postgres/extra/v0.2.0:postgres/extra/go.sum")
 	require.Contains(t, sums, rootModule+"/postgres v0.2.0 ")
 	require.NotContains(t, sums, "v0.1.0")
+
+	r.write("postgres/added.go", "package postgres\n")
+	r.commit()
+	require.ErrorContains(t, r.check(), "postgres/extra/go.mod requires v0.2.0, but postgres/added.go has changed")
+	r.pin()
+	require.NoError(t, r.check())
 }
 
 func TestReleaseRejectsVersionThatIsInvalidOrTooOld(t *testing.T) {
@@ -162,6 +205,7 @@ func TestCheckRejectsInconsistentModuleFiles(t *testing.T) {
 	require.ErrorContains(t, r.check(), "run make tidy-modules")
 	require.NoError(t, tidy(t.Context(), r.dir))
 	r.commit()
+	r.pin()
 	require.NoError(t, r.check())
 
 	r.write("streamsql/go.mod", r.git("show", "HEAD:streamsql/go.mod")+"\nreplace "+rootModule+" => ..\n")

@@ -57,6 +57,30 @@ func (h *localHost) copyRepository(ctx context.Context) error {
 			return err
 		}
 	}
+	return h.tagReleases(ctx)
+}
+
+// tagReleases gives the copy the tags that the repository's host has. The checkout may lack them.
+func (h *localHost) tagReleases(ctx context.Context) error {
+	w, err := readWorkspace(h.clone())
+	if err != nil {
+		return err
+	}
+	log, err := h.git(ctx, "log", "--format=%H %s", "--grep=^"+releaseSubject+"v[0-9]")
+	if err != nil {
+		return err
+	}
+	for line := range strings.Lines(log) {
+		commit, version, isRelease := strings.Cut(strings.TrimSpace(line), " "+releaseSubject)
+		if !isRelease {
+			continue
+		}
+		for _, tag := range w.tags(version) {
+			if _, err := h.git(ctx, "-C", h.clone(), "update-ref", "refs/tags/"+tag, commit); err != nil {
+				return err
+			}
+		}
+	}
 	return nil
 }
 

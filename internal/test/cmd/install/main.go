@@ -3,12 +3,14 @@
 // Usage, from the repository root:
 //
 //	install release VERSION
+//	install pin
 //	install check
 //	install tidy
 //
 // The nested modules in go.work must require a published version of the root module: go get ignores their replace
-// directives, and go install rejects them. release sets that version and tags all modules with it. check makes a trial
-// release of the current commit, and installs it as a user would. tidy stands in for go mod tidy in the nested modules.
+// directives, and go install rejects them. release sets that version and tags all modules with it. Between releases, pin
+// sets it to the current commit. check installs the current commit as a user would.
+// tidy stands in for go mod tidy in the nested modules.
 //
 // All resolve Weir's modules from a temporary copy of this repository, into a temporary module cache. They never contact
 // the repository's host.
@@ -40,10 +42,12 @@ func run(ctx context.Context, args []string) error {
 	switch {
 	case len(args) == 2 && args[0] == "release":
 		return release(ctx, ".", args[1], os.Stdout)
+	case len(args) == 1 && args[0] == "pin":
+		return pin(ctx, ".", os.Stdout)
 	case len(args) == 1 && args[0] == "check":
 		return check(ctx, ".", os.Stdout)
 	case len(args) == 1 && args[0] == "tidy":
 		return tidy(ctx, ".")
 	}
-	return errors.New("usage: install release VERSION | install check | install tidy")
+	return errors.New("usage: install release VERSION | install pin | install check | install tidy")
 }

@@ -12,6 +12,9 @@ import (
 	"golang.org/x/mod/semver"
 )
 
+// releaseSubject precedes the version in the commit of a release. A clone without tags finds the releases by it, and so does the Makefile.
+const releaseSubject = "release: "
+
 // release commits the requirements for a version to the checkout's main branch, and tags all modules. It changes the checkout only
 // after the release has been installed from the temporary copy.
 func release(ctx context.Context, checkout, version string, out io.Writer) (err error) {
@@ -27,11 +30,17 @@ func release(ctx context.Context, checkout, version string, out io.Writer) (err 
 	if err := errors.Join(h.verifyCheckout(ctx), h.verifyVersion(ctx, w, version)); err != nil {
 		return err
 	}
-	if err := h.rehearse(ctx, w, version, out); err != nil {
+	if err := h.verifyModules(ctx, w); err != nil {
+		return err
+	}
+	if err := h.publish(ctx, w, version); err != nil {
+		return err
+	}
+	if err := h.installAll(ctx, w, out); err != nil {
 		return err
 	}
 	tags := w.tags(version)
-	if err := h.adopt(ctx, version, tags); err != nil {
+	if err := h.adopt(ctx, releaseSubject+version, tags); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "To publish the release: git push --atomic origin main %s\n", strings.Join(tags, " "))
@@ -42,9 +51,13 @@ func (h *localHost) verifyCheckout(ctx context.Context) error {
 	if branch, _ := h.git(ctx, "branch", "--show-current"); branch != "main" {
 		return errors.New("a release must be a commit of main; run git switch main")
 	}
+	return h.verifyCommitted(ctx)
+}
+
+func (h *localHost) verifyCommitted(ctx context.Context) error {
 	changes, err := h.git(ctx, "status", "--porcelain")
 	if changes != "" {
-		return fmt.Errorf("the release would lack these changes; commit or remove them:\n%s", changes)
+		return fmt.Errorf("the modules would lack these changes; commit or remove them:\n%s", changes)
 	}
 	return err
 }
@@ -110,12 +123,11 @@ func (h *localHost) commitCopy(ctx context.Context, tags ...string) error {
 }
 
 // adopt commits the files of the temporary copy to the checkout, under the maintainer's name, and tags that commit.
-func (h *localHost) adopt(ctx context.Context, version string, tags []string) error {
+func (h *localHost) adopt(ctx context.Context, message string, tags []string) error {
 	if _, err := h.git(ctx, "fetch", "--quiet", "--no-tags", h.clone(), "main"); err != nil {
 		return err
 	}
-	subject := "release: " + version // make check-api finds the last release by this subject
-	commit, err := h.git(ctx, "commit-tree", "-p", h.head, "-m", subject, "FETCH_HEAD^{tree}")
+	commit, err := h.git(ctx, "commit-tree", "-p", h.head, "-m", message, "FETCH_HEAD^{tree}")
 	if err != nil {
 		return err
 	}
@@ -123,7 +135,7 @@ func (h *localHost) adopt(ctx context.Context, version string, tags []string) er
 		return err
 	}
 	for _, tag := range tags {
-		if _, err := h.git(ctx, "tag", "--message", subject, tag, commit); err != nil {
+		if _, err := h.git(ctx, "tag", "--message", message, tag, commit); err != nil {
 			return err
 		}
 	}
