@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"golang.org/x/exp/apidiff"
@@ -21,9 +20,6 @@ import (
 )
 
 const rootModule = "github.com/weirstream/weir"
-
-// unpromised names the directories whose packages are not part of the API.
-var unpromised = []string{"internal", "examples", "benchmarks"}
 
 func main() {
 	if len(os.Args) != 3 {
@@ -78,7 +74,7 @@ func compare(released, current string) error {
 	return nil
 }
 
-// loadAPI type-checks the public packages of all modules of the workspace in dir.
+// loadAPI type-checks the importable packages of all modules of the workspace in dir.
 func loadAPI(dir string) (*apidiff.Module, error) {
 	cfg := &packages.Config{Dir: dir, Mode: packages.NeedName, Env: append(os.Environ(), "GOWORK=")}
 	all, err := packages.Load(cfg, "work")
@@ -87,8 +83,7 @@ func loadAPI(dir string) (*apidiff.Module, error) {
 	}
 	var public []string
 	for _, p := range all {
-		isUnpromised := slices.ContainsFunc(unpromised, func(name string) bool { return strings.Contains(p.PkgPath+"/", "/"+name+"/") })
-		if p.Name != "main" && !isUnpromised {
+		if p.Name != "main" && !strings.Contains(p.PkgPath+"/", "/internal/") {
 			public = append(public, p.PkgPath)
 		}
 	}

@@ -18,6 +18,7 @@ func workspace(t *testing.T, changed map[string]string) string {
 		"go.mod":           "module " + rootModule + "\ngo 1.27.0\n",
 		"stream/stream.go": streamType + "func (Stream[V]) Map[W any](func(V) W) (s Stream[W]) { return }",
 		"internal/a/a.go":  "package a; func Hidden() {}",
+		"benchmarks/b.go":  "package benchmarks; const Size = 6",
 		"s3/go.mod":        "module " + rootModule + "/s3\ngo 1.27.0\n",
 		"s3/s3.go":         "package s3; func Open() {}",
 	}
@@ -33,10 +34,11 @@ func workspace(t *testing.T, changed map[string]string) string {
 
 func TestCompareRejectsIncompatibleChanges(t *testing.T) {
 	for want, changed := range map[string]map[string]string{
-		"s3.Open: removed": {"s3/s3.go": "package s3"},
-		"weir/s3: removed": {"go.work": "go 1.27.0\nuse .\n"},
-		"Map: removed":     {"stream/stream.go": streamType},
-		"Map: changed":     {"stream/stream.go": streamType + "func (Stream[V]) Map[W any](func(W) V) (s Stream[W]) { return }"},
+		"s3.Open: removed":    {"s3/s3.go": "package s3"},
+		"Size: value changed": {"benchmarks/b.go": "package benchmarks; const Size = 12"},
+		"weir/s3: removed":    {"go.work": "go 1.27.0\nuse .\n"},
+		"Map: removed":        {"stream/stream.go": streamType},
+		"Map: changed":        {"stream/stream.go": streamType + "func (Stream[V]) Map[W any](func(W) V) (s Stream[W]) { return }"},
 	} {
 		require.ErrorContains(t, compare(workspace(t, nil), workspace(t, changed)), want)
 	}
