@@ -9,7 +9,7 @@ CHAOS_CASES ?= 20000
 MUTANTS ?= 200
 FUZZ_TIME ?= 10s
 # The last commit of make release, which a clone without tags has too, or else the last untagged release.
-LAST_RELEASE ?= $(or $(shell git log -1 --format=%h --grep='^release: v[0-9]'),c6150998)
+LAST_RELEASE ?= $(or $(shell git log -1 --format=%H --grep='^release: v[0-9]' | cut -c1-8),4587dafa)
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ACTIONLINT := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
@@ -32,7 +32,7 @@ RUNNER := .build/runner
 kafka_missing = $(shell for p in bash flock $${JAVA_HOME:+$$JAVA_HOME/bin/}java mvn; do command -v $$p >/dev/null || echo $$p; done)
 kafka_notice = $(if $(kafka_missing),@echo "NOTE: tests against a real Kafka broker are SKIPPED: $(kafka_missing) not found (Java 17+ and Maven)." >&2)
 
-.PHONY: help demo test test-all test-integration $(RUNNER) check check-windows check-api tidy-modules check-install release dist fuzz mutate chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
+.PHONY: help demo test test-all test-integration test-release $(RUNNER) check check-windows check-api tidy-modules pin-modules check-install release dist fuzz mutate chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -65,10 +65,15 @@ RUN_TESTS = PATH="$$(go env GOROOT)/bin:$$PATH" $(AS_PACKAGED) $(RUNNER) -goflag
 test-all: $(RUNNER) ## run the other quick tests: the nested modules and internal/test; needs only Go (ARGS as for test)
 	@$(RUN_TESTS) $(ARGS)
 
-test-integration: $(RUNNER) ## run the tests that need Kafka, PostgreSQL or the race detector, and the slow ones (ARGS as for test)
-	@# Test brokers are too short-lived to benefit from the JVM's optimizing compiler.
-	@KAFKA_JVM_OPTS="-XX:TieredStopAtLevel=1 $$KAFKA_JVM_OPTS" KAFKA_START_TIMEOUT=180 $(RUN_TESTS) -integration $(ARGS)
+# Test brokers are too short-lived to benefit from the JVM's optimizing compiler.
+WITH_BROKERS = KAFKA_JVM_OPTS="-XX:TieredStopAtLevel=1 $$KAFKA_JVM_OPTS" KAFKA_START_TIMEOUT=180
+
+test-integration: $(RUNNER) ## run all that make test does not: real servers, the race detector, and test-all at full size (ARGS as for test)
+	@$(WITH_BROKERS) $(RUN_TESTS) -integration $(ARGS)
 	$(kafka_notice)
+
+test-release: $(RUNNER) ## run LAST_RELEASE's own tests of the public API and the commands against the working tree (ARGS as for test)
+	@$(WITH_BROKERS) $(RUN_TESTS) -release '$(LAST_RELEASE)' $(ARGS)
 
 check: ## check formatting, vet, staticcheck, the workflow, and the style and layering rules
 	@unformatted=$$("$$(go env GOROOT)/bin/gofmt" -l .) && \
@@ -86,16 +91,19 @@ check-windows: ## compile the libraries and commands of all published modules fo
 	@# The code is discarded, so it needs no optimization.
 	GOOS=windows GOARCH=amd64 $(GO) build -gcflags='all=-N -l -dwarf=false' $(PUBLISHED_PACKAGES)
 
-check-api: ## check with apidiff that the API of all published modules is compatible with LAST_RELEASE
+check-api: ## check with apidiff that every importable package is compatible with LAST_RELEASE
 	@$(GO) run -C internal/test/cmd/apicheck . '$(CURDIR)' '$(LAST_RELEASE)'
 
 tidy-modules: ## tidy go.mod and go.sum of the published nested modules against the working tree
 	@GOWORK=off $(GO) run ./internal/test/cmd/install tidy
 
-check-install: ## release the current commit in a temporary copy, and check that go get and go install work
+pin-modules: ## make the published nested modules require the current commit, and commit that; the last step before a merge
+	@GOWORK=off $(GO) run ./internal/test/cmd/install pin
+
+check-install: ## check that go get and go install work for the current commit, and give its code
 	@GOWORK=off $(GO) run ./internal/test/cmd/install check
 
-release: check-api ## commit and tag VERSION (such as v0.1.0) of all modules on main; pushes nothing
+release: check-api test-release ## commit and tag VERSION (such as v0.1.0) of all modules on main; pushes nothing
 	@GOWORK=off $(GO) run ./internal/test/cmd/install release '$(VERSION)'
 
 dist: ## build archives of streamrun, weir-sql and weir-relay for PLATFORMS (Linux and macOS, amd64 and arm64), and their checksums, in dist/
@@ -127,30 +135,22 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	$(MAKE) chaos-jobs ARGS=-upgrade
 	$(MAKE) chaos-jobs ARGS='-job smoke -commit-interval 2ms -epochs-left 200'
 	WEIR_TESTS=thorough go test -count=1 -v -run '^TestChaos$$' ./internal/test/cmd/chaos
-	go test -timeout 2h -count=1 -run '^TestModelOf' ./streamtest -random.cases $(CHAOS_CASES)
-	go test -timeout 2h -count=1 -run '^TestAcceptedReleases' ./streamtest -release.sequences $(CHAOS_CASES)
-	go test -timeout 2h -count=1 -v -run '^TestStreamtest$$' ./internal/test/kit/topogen -cases $(CHAOS_CASES)
-	go test -timeout 4h -count=1 -v -run '^TestGenerated$$' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
-	go test -timeout 4h -count=1 -run '^TestGeneratedCombining$$' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
-	go test -timeout 2h -count=1 -v -run '^TestOrdered' ./internal/test/kit/topogen -cases $(CHAOS_CASES)
-	go test -timeout 8h -count=1 -run '^TestOrdered' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
-	WEIR_TESTS=integration go test -count=1 -v -run '^TestSkewedBacklog' ./internal/test/suite/lanes -lanes.backlog 10
-	go test -timeout 8h -count=1 -run '^TestGeneratedAtLeastOnce$$' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
-	go test -timeout 8h -count=1 -run '^TestDeployments$$' ./internal/test/suite/sim -sim.seeds $(CHAOS_CASES)
-	GOMEMLIMIT=2GiB go test -timeout 8h -count=1 -v -run '^TestSequences' ./internal/test/suite/deployments -sequences 5000
-	go test -timeout 2h -count=1 ./streamsql/internal/test/querygen -queries 1000 -all-variants -edge-rows 400
+	WEIR_CASES=$(CHAOS_CASES) go test -timeout 0 -count=1 -p 1 -v -run '^Test(ModelOf|AcceptedReleases|Streamtest|Generated|Ordered|Deployments)' \
+	  ./streamtest ./event/saga ./internal/test/kit/topogen ./internal/test/suite/sim
+	WEIR_CASES=5000 GOMEMLIMIT=2GiB go test -timeout 8h -count=1 -v -run '^TestSequences' ./internal/test/suite/deployments
+	WEIR_CASES=1000 go test -timeout 2h -count=1 ./streamsql/internal/test/querygen -all-variants
+	go test -count=1 -v -run '^TestSkewedBacklog' ./internal/test/suite/lanes -lanes.backlog 10
 	go run ./internal/test/cmd/mistakes -generated -seeds $(CHAOS_CASES)
 	go run ./internal/test/cmd/mistakes -stamps -seeds $(CHAOS_CASES)
-	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./state/... ./streamtest ./internal/test/suite/faults ./examples/...
+	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./state/... ./streamtest ./internal/test/suite/faults ./examples/... ./serde ./streamsql
 	WEIR_TESTS=thorough go test -timeout 4h -count=1 ./internal/test/suite/faultmatrix
 	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 . ./outbox
-	cd postgres && go test -timeout 2h -count=1 ./cdc -run TestGeneratedMigrations -histories 500
-	cd postgres && PATH="$$(internal/pgtest/install18.sh):$$PATH" go test -timeout 2h -count=1 ./cdc -run TestGeneratedMigrations -histories 500
+	cd postgres && WEIR_CASES=500 go test -timeout 2h -count=1 ./cdc -run TestGeneratedMigrations
+	cd postgres && PATH="$$(internal/pgtest/install18.sh):$$PATH" WEIR_CASES=500 go test -timeout 2h -count=1 ./cdc -run TestGeneratedMigrations
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./internal/test/suite/brokers ./internal/test/suite/queries
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 -p 1 ./event/... ./postgres/eventstore ./postgres/internal/test/...
 	go run ./internal/test/cmd/mistakes -checkout
 	go run ./internal/test/cmd/mistakes -sagas
-	go test -timeout 1h -count=1 ./event/saga -run TestGeneratedHistories -histories $(CHAOS_CASES)
 	WEIR_TESTS=thorough go test -timeout 3h -count=1 -p 1 -parallel 1 ./bridge/... ./bridge/pulsar
 
 pauses: ## measure task downtime when instances are stopped, killed or added (ARGS="-state 1g" for large state)

@@ -17,6 +17,7 @@ type job struct {
 	race        bool
 	tests       []string // each must report a result
 	maySkip     []string // in the quick tier: the tests that the integration tier runs
+	mustFail    []string // of a release: the tests and subtests that expect a wrong result
 	sharesKafka bool
 	binary      string
 }
@@ -35,11 +36,12 @@ func symbolOf(function any) symbol {
 	return symbol{strings.TrimSuffix(name, suffix), suffix[1:]}
 }
 
-// plan returns the jobs of both tiers, largest package first.
+// plan returns the jobs of both tiers, largest package first. The integration tier has every test that make test does not run in full,
+// so those two targets together run everything.
 func (s *source) plan() (quick, integration []*job) {
 	marked := s.reaching(symbolOf(tier.Integration), symbolOf(tier.Size))
 	sharing := s.reaching(symbolOf(kafkatest.Shared))
-	for _, p := range slices.SortedStableFunc(slices.Values(s.packages), func(a, b *pkg) int { return b.testBytes - a.testBytes }) {
+	for _, p := range s.largestFirst() {
 		all, plain, race := &job{pkg: p}, &job{pkg: p}, &job{pkg: p, race: true}
 		for _, t := range p.tests {
 			if t.buildsPlain && !p.integration {
@@ -48,15 +50,21 @@ func (s *source) plan() (quick, integration []*job) {
 			id, target := symbol{p.importPath, t.name}, plain
 			if t.buildsRace && (p.wantsRace || t.wantsRace || !t.buildsPlain) {
 				target = race
-			} else if !marked[id] && !p.integration {
+			} else if p.inMakeTest() && !marked[id] && !p.integration {
 				continue
 			}
 			target.tests = append(target.tests, t.name)
 			target.sharesKafka = target.sharesKafka || sharing[id]
-			all.maySkip = append(all.maySkip, t.name)
+			if target == race || marked[id] {
+				all.maySkip = append(all.maySkip, t.name)
+			}
 		}
 		quick, integration = append(quick, all), append(integration, plain, race)
 	}
 	empty := func(j *job) bool { return len(j.tests) == 0 }
 	return slices.DeleteFunc(quick, empty), slices.DeleteFunc(integration, empty)
+}
+
+func (s *source) largestFirst() []*pkg {
+	return slices.SortedStableFunc(slices.Values(s.packages), func(a, b *pkg) int { return b.testBytes - a.testBytes })
 }

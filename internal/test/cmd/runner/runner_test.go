@@ -47,17 +47,18 @@ func TestPlanFollowsHelpersAndDirectives(t *testing.T) {
 		"b/go.mod":        "module other",
 		"b/b_test.go":     "//weir:race\n\npackage b; func FuzzAny() {}",
 		"b/plain_test.go": "//go:build !race\n\npackage b; import \"example/server\"; func TestPlainOnly() { server.Start() }",
+		"b/d/d_test.go":   "package d; func TestQuick() {}",
 		"c/c_test.go":     "//weir:integration\n\npackage c; func TestTool() {}\n//weir:race\nfunc TestConcurrent() {}",
 	})
 	s, err := scan()
 	require.NoError(t, err)
 	quick, integration := s.plan()
 	require.Equal(t, map[string][]string{
-		"a": {"TestQuick", "TestMethod", "TestTable", "TestConcurrent"}, "b": {"FuzzAny", "TestPlainOnly"},
+		"a": {"TestQuick", "TestMethod", "TestTable", "TestConcurrent"}, "b": {"FuzzAny", "TestPlainOnly"}, "b/d": {"TestQuick"},
 	}, testsByJob(quick))
 	require.Equal(t, map[string][]string{
 		"a": {"TestMethod", "TestTable"}, "a (race)": {"TestConcurrent", "TestRaceOnly"},
-		"b": {"TestPlainOnly"}, "b (race)": {"FuzzAny"},
+		"b": {"TestPlainOnly"}, "b (race)": {"FuzzAny"}, "b/d": {"TestQuick"},
 		"c": {"TestTool"}, "c (race)": {"TestConcurrent"},
 	}, testsByJob(integration))
 }
