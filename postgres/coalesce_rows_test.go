@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/stream"
 )
@@ -20,8 +21,7 @@ func TestBatchedWritesMatchSingleWrites(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, "CREATE TABLE single"+table, "CREATE TABLE batched"+table)
 	ctx := context.Background()
 	toRow := func(r stream.Record[int64, row]) row { return row{r.Key, r.Origin.Offset, r.Value.Text} }
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := tier.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	for _, opts := range [][]TableOption{nil, {Newer("version")}} {
 		for range 6 {

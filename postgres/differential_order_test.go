@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/stream"
 )
@@ -62,7 +62,7 @@ var orderSchemas = map[string]string{
 func TestBatchesMatchSingleStatements(t *testing.T) {
 	sunk, single := pgtest.Shared(t).Pool(t), pgtest.Shared(t).Pool(t)
 	seeds := uint64(2)
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		seeds = 40
 	}
 	for name, schema := range orderSchemas {

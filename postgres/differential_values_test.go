@@ -15,7 +15,7 @@ import (
 	"github.com/shopspring/decimal"
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/stream"
 )
@@ -224,7 +224,7 @@ var valueGroups = []struct {
 func TestValuesMatchSingleStatements(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t)
 	seeds := uint64(1)
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		seeds = 20
 	}
 	for seed := range seeds {

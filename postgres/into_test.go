@@ -5,13 +5,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 // The job and the database are killed and paused, and the database is restored from a backup.
 func TestIntoIsExactlyOnceUnderFaults(t *testing.T) {
 	kills, size := 3, int64(20_000)
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		kills, size = 30, 1_000_000
 	}
 	r := newRig(t)

@@ -11,14 +11,15 @@ import (
 	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 // TestAcceptedTypesRoundTrip builds random types from safe and lossy components. If the checker accepts a type, random
 // values of it must round-trip in both map and array encoding.
 func TestAcceptedTypesRoundTrip(t *testing.T) {
-	seed := rand.Uint64()
+	seed := tier.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
-	t.Logf("seed %d", seed)
 	accepted, rejected := 0, 0
 	for range 1500 {
 		typ := randomType(rng, 3)
@@ -218,9 +219,8 @@ func randomize(rng *rand.Rand, v reflect.Value) {
 
 // Randomly corrupted input may cause any error, but no panic, hang or unbounded allocation.
 func TestCorruptInputDoesNotPanic(t *testing.T) {
-	seed := rand.Uint64()
+	seed := tier.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 2))
-	t.Logf("seed %d", seed)
 	codes := []byte{0x80, 0x8f, 0x90, 0x9f, 0xc0, 0xc1, 0xc4, 0xc6, 0xc7, 0xc9, 0xd4, 0xd6, 0xd8, 0xdb, 0xdc, 0xdd, 0xde, 0xdf, 0xff}
 	failed := 0
 	for range 300 {

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"io/fs"
 	"math"
 	"math/rand/v2"
@@ -15,6 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 func joinFileNames(db *DB) []string {
@@ -65,7 +66,7 @@ func (j joinRun) recoverCopy(disk vfs.FS) {
 
 func TestJoinStoreRecoversFromACrashAtEveryFileOperation(t *testing.T) {
 	seen := map[string]int{}
-	for seed := *seedFlag; seed < *seedFlag+uint64(cmp.Or(*casesFlag, 3)); seed++ {
+	for seed := *seedFlag; seed < *seedFlag+uint64(tier.Cases(3)); seed++ {
 		j, disk, losses := newJoinRun(t, nil, seed, seen), vfs.NewCrashableMem(), rand.New(rand.NewPCG(seed, 1))
 		j.valueBytes = min(j.valueBytes, 600)
 		var mu sync.Mutex
@@ -142,7 +143,7 @@ func (j *joinRun) damageFile(disk vfs.FS) {
 
 func TestJoinStoreWithDiskFaultsFailsOrIsRight(t *testing.T) {
 	seen := map[string]int{}
-	for seed := *seedFlag; seed < *seedFlag+uint64(cmp.Or(*casesFlag, 15)); seed++ {
+	for seed := *seedFlag; seed < *seedFlag+uint64(tier.Cases(15)); seed++ {
 		j, disk := newJoinRun(t, nil, seed, seen), vfs.NewCrashableMem()
 		var untilFull atomic.Int64 // operations
 		full := errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -182,5 +183,5 @@ func TestJoinStoreWithDiskFaultsFailsOrIsRight(t *testing.T) {
 		untilFull.Store(math.MaxInt64)
 		require.NoError(t, j.db.Close())
 	}
-	require.True(t, *casesFlag > 0 || (seen["corrupt"] > 0 && seen["full"] > 0), "%v", seen)
+	require.True(t, tier.CasesAreSet() || (seen["corrupt"] > 0 && seen["full"] > 0), "%v", seen)
 }

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"encoding/binary"
 	"maps"
 	"math"
@@ -13,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state/internal/joinfiles"
 	"github.com/weirstream/weir/state/internal/keys"
@@ -82,7 +82,7 @@ func (j *joinRun) check(err error) {
 
 func TestJoinStoreAgainstModel(t *testing.T) {
 	db, seen := tempDB(t), map[string]int{}
-	for seed := *seedFlag; seed < *seedFlag+uint64(cmp.Or(*casesFlag, 40)); seed++ {
+	for seed := *seedFlag; seed < *seedFlag+uint64(tier.Cases(40)); seed++ {
 		j := newJoinRun(t, db, seed, seen)
 		j.purges, db.joins.Limits = true, j.limits
 		j.reopen(true)
@@ -97,7 +97,7 @@ func TestJoinStoreAgainstModel(t *testing.T) {
 	for _, event := range []string{
 		"matched in a file", "evicted while closing", "committed while closing", "visited", "large key", "clustered",
 	} {
-		require.True(t, seen[event] > 0 || *casesFlag > 0, "no seed covered the event: %s", event)
+		require.True(t, seen[event] > 0 || tier.CasesAreSet(), "no seed covered the event: %s", event)
 	}
 }
 

@@ -2,12 +2,12 @@ package state
 
 import (
 	"math"
-	"math/rand/v2"
 	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -101,6 +101,7 @@ func TestProcessorCacheGrowsBackAfterAnInitialLoad(t *testing.T) {
 	c := newVisitCounter(t)
 	c.visit(10_000, func(i int) int { return i })
 	require.LessOrEqual(t, c.Bytes(), int64(minLimitedBytes))
-	c.visit(10_000, func(int) int { return rand.IntN(6000) })
+	random := tier.Random(t)
+	c.visit(10_000, func(int) int { return random.IntN(6000) })
 	require.Greater(t, c.Bytes(), int64(reuseBudget/2))
 }

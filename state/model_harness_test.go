@@ -8,20 +8,17 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
-	"os"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state/internal/keys"
 	"github.com/weirstream/weir/state/internal/rowcodec"
 )
 
-var (
-	seedFlag  = flag.Uint64("seed", 1, "first seed of the randomized store tests")
-	casesFlag = flag.Int("cases", 0, "number of seeds to run; 0 uses each test's default")
-)
+var seedFlag = flag.Uint64("seed", 1, "first seed of the randomized store tests")
 
 // A harness drives one store through commits, aborts, crashes and restores.
 type harness struct {
@@ -452,15 +449,13 @@ func (h *harness) run(steps int) error {
 // runSeeds runs the model test for a range of seeds. must lists events that have to occur at least once.
 func runSeeds(t *testing.T, cases, steps int, subjects func(seed uint64) subject, must ...string) {
 	switch {
-	case *casesFlag > 0:
-		cases = *casesFlag
 	case underRace:
 		cases /= 10
-	case os.Getenv("WEIR_TESTS") != "thorough": // as kafkatest.Thorough, which tests of this package do not import
+	case !tier.Thorough():
 		cases /= 4
 	}
 	seen := map[string]int{}
-	for seed := *seedFlag; seed < *seedFlag+uint64(cases); seed++ {
+	for seed := *seedFlag; seed < *seedFlag+uint64(tier.Cases(cases)); seed++ {
 		s := subjects(seed)
 		h, err := newHarness(seed, s, seen)
 		if err == nil {
@@ -470,15 +465,15 @@ func runSeeds(t *testing.T, cases, steps int, subjects func(seed uint64) subject
 			for _, line := range h.trace {
 				t.Log(line)
 			}
-			t.Fatalf("seed %d: %v\nagain: go test ./state -run '^%s$' -seed %d -cases 1", seed, err, t.Name(), seed)
+			t.Fatalf("seed %d: %v\nagain: WEIR_CASES=1 go test ./state -run '^%s$' -seed %d", seed, err, t.Name(), seed)
 		}
 		if s, ok := s.(*sessionSubject); ok {
 			seen["reached a closed session"] += s.reached
 		}
 		h.part.Release()
 	}
-	t.Logf("seeds %d to %d: %v", *seedFlag, *seedFlag+uint64(cases)-1, seen)
-	if *casesFlag == 0 {
+	t.Logf("seeds %d to %d: %v", *seedFlag, *seedFlag+uint64(tier.Cases(cases))-1, seen)
+	if !tier.CasesAreSet() {
 		must = append(must, "crashed", "aborted", "rebuilt", "replayed", "written", "evicted", "restored in bulk", "crashed in a bulk restore")
 		for _, what := range must {
 			if seen[what] == 0 {

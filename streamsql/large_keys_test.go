@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/streamtest"
 )
 
@@ -26,7 +27,7 @@ func TestManyRowsOfOneKeyEqualAModel(t *testing.T) {
 		`SELECT id, 1 AS x FROM items WHERE n = (SELECT min(n) FROM items)`: func(lower, _ int) int { return 1 - min(lower, 1) },
 		joined: func(lower, _ int) int { return lower + 1 },
 	} {
-		seed := rand.Uint64()
+		seed := tier.Seed(t)
 		random, rows := rand.New(rand.NewPCG(seed, 0)), map[int]int{}
 		j := start(t, topology(t, `CREATE MATERIALIZED VIEW v WITH (topic = 'out', key = 'id') AS `+query),
 			streamtest.Partitions(2), streamtest.CrashEvery(97))

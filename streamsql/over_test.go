@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/streamtest"
 )
 
@@ -51,7 +52,7 @@ func TestOverOrdersMicrosecondsAndTiesWhateverTheirArrival(t *testing.T) {
 func TestLongFramesEqualAModelAcrossRunsAndRescales(t *testing.T) {
 	const sql = view + `SELECT concat_ws(' ', sum(n) OVER t, max(n) OVER t, sum(n) OVER r, max(n) OVER r) AS x FROM events
 		WINDOW w AS (PARTITION BY k ORDER BY ts), t AS (w RANGE '100 ms' PRECEDING), r AS (w ROWS 30 PRECEDING)`
-	seed := rand.Uint64()
+	seed := tier.Seed(t)
 	random, j := rand.New(rand.NewPCG(seed, 0)), start(t, topology(t, sql), streamtest.Cache(1), streamtest.CommitEvery(7))
 	results := func(frame []int) string {
 		sum := 0

@@ -23,23 +23,20 @@ type randomCase interface {
 	describe() (seed uint64, as string) // for failure reports
 }
 
-var (
-	randomSeed  = flag.Uint64("random.seed", 0, "replay the random case with this seed")
-	randomCases = flag.Int("random.cases", 0, "scale the number of random cases; 1000 runs each test's nominal count")
-)
+var randomSeed = flag.Uint64("random.seed", 0, "replay the random case with this seed")
 
-// runCases runs n random cases, scaled by the test tier or -random.cases, and minimizes the first failure.
+// runCases runs n random cases, scaled by the test tier or WEIR_CASES, and minimizes the first failure.
 func runCases(t *testing.T, n int, make func(seed uint64) randomCase) {
 	t.Helper()
 	switch {
 	case *randomSeed > 0:
 		reportCase(t, make(*randomSeed))
 		return
-	case *randomCases > 0:
-		n = max(n**randomCases/1000, 1)
+	case tier.CasesAreSet():
+		n = max(n*tier.Cases(0)/1000, 1) // cases differ widely in cost, so the tests keep their proportions
 	case kafkatest.Race || testing.Short():
 		n = max(n/50, 1)
-	case !kafkatest.Thorough:
+	case !tier.Thorough():
 		n = max(tier.Size(n/40, n/8), 1)
 	}
 	var next, failed atomic.Uint64

@@ -14,10 +14,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-var (
-	modelSeed  = flag.Uint64("model.seed", 0, "replay the case of the model test with this seed")
-	modelCases = flag.Int("model.cases", 0, "number of cases that TestModel runs")
-)
+var modelSeed = flag.Uint64("model.seed", 0, "replay the case of the model test with this seed")
 
 // TestModel compares windowed aggregations with package model on random records, with crashes, infrequent commits and
 // several workers. A failing case is minimized.
@@ -26,12 +23,10 @@ func TestModel(t *testing.T) {
 	switch {
 	case kafkatest.Race || testing.Short():
 		n = 200
-	case kafkatest.Thorough:
+	case tier.Thorough():
 		n = 20_000
 	}
-	if *modelCases > 0 {
-		n = *modelCases
-	}
+	n = tier.Cases(n)
 	if *modelSeed > 0 {
 		report(t, newModelCase(*modelSeed))
 		return

@@ -1,7 +1,6 @@
 package streamtest_test
 
 import (
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -12,12 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
-
-var releaseSequences = flag.Int("release.sequences", 150, "number of generated sequences of releases")
 
 // A tableExpr is a node of the syntax tree of a job that derives tables from topics. It is immutable.
 type tableExpr struct {
@@ -268,7 +266,7 @@ func (g *releaseGenerator) next(history []release) release {
 // one is never refused.
 func TestAcceptedReleasesKeepTablesExact(t *testing.T) {
 	accepted, refused := 0, 0
-	for seed := range *releaseSequences {
+	for seed := range tier.Cases(150) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			a, r := runReleases(t, &releaseGenerator{Rand: rand.New(rand.NewPCG(uint64(seed), 0))})
 			accepted, refused = accepted+a, refused+r

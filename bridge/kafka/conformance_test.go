@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"net"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -57,7 +56,7 @@ type otherCluster struct {
 }
 
 func (c *otherCluster) launch(t *testing.T) {
-	if os.Getenv(tier.Env) == "thorough" {
+	if tier.Thorough() {
 		broker := kafkatest.Start(t)
 		c.address, c.stop, c.start = broker.Addr(), broker.Kill9, broker.Restart
 		return

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -21,7 +20,7 @@ import (
 )
 
 // killsBroker is true in thorough runs. Otherwise an outage concerns only one topic, so the tests can share the broker.
-var killsBroker = os.Getenv(tier.Env) == "thorough"
+var killsBroker = tier.Thorough()
 
 func TestSourceConformance(t *testing.T) {
 	if !killsBroker {

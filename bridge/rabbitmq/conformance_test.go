@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -78,7 +77,7 @@ func (q *conformanceQueue) Address() string { return rabbitmqtest.URL(q.gate.Add
 // the bridge's connections.
 func (q *conformanceQueue) Stop() error {
 	q.outages++
-	if os.Getenv(tier.Env) != "thorough" && q.outages != 2 {
+	if !tier.Thorough() && q.outages != 2 {
 		return q.gate.Stop()
 	}
 	err := q.server.Stop()

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -81,7 +80,7 @@ func TestSinkConformance(t *testing.T) {
 		})
 	}
 	t.Run("FIFO", func(t *testing.T) { test(t, ".fifo") })
-	if os.Getenv(tier.Env) == "thorough" {
+	if tier.Thorough() {
 		t.Run("standard", func(t *testing.T) { test(t, "") })
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"os"
 	"slices"
 	"testing"
 
@@ -57,7 +56,7 @@ func TestSinkConformance(t *testing.T) {
 // forEachKind tests a FIFO queue, which claims more, and in thorough runs also a standard queue.
 func forEachKind(t *testing.T, test func(t *testing.T, suffix string)) {
 	t.Run("FIFO", func(t *testing.T) { test(t, ".fifo") })
-	if os.Getenv(tier.Env) == "thorough" {
+	if tier.Thorough() {
 		t.Run("standard", func(t *testing.T) { test(t, "") })
 	}
 }

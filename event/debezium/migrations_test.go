@@ -1,7 +1,6 @@
 package debezium_test
 
 import (
-	"flag"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -15,11 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/event/debezium"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
-
-var migrations = flag.Uint64("migrations", 40, "number of generated histories of migrations")
 
 const maxPartitions = 5
 
@@ -204,7 +202,7 @@ func TestGeneratedMigrationsKeepTheTableEqualToItsSource(t *testing.T) {
 		Active bool
 		Opened time.Time
 	}
-	for seed := range *migrations {
+	for seed := range uint64(tier.Cases(40)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			db, top := newDatabase(seed), stream.New("app")
 			debezium.Table[int64, accountRow](top, "db.t")

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -28,6 +27,7 @@ import (
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -289,7 +289,7 @@ func TestBacklogOfCallsCausesNoRetries(t *testing.T) {
 			return o, nil
 		}),
 	}}}
-	if os.Getenv("WEIR_TESTS") == "thorough" {
+	if tier.Thorough() {
 		n, took, checkout.Calls, checkout.Steps[0].Timeout = 24_000, 200*time.Millisecond, 0, 0
 	}
 	c := newCluster(t, checkout)

@@ -25,10 +25,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-var (
-	historyCases = flag.Int("histories", 0, "number of cases of TestGeneratedHistories; the default depends on the tier")
-	historySeed  = flag.Int("histories.seed", 1, "the first seed of TestGeneratedHistories")
-)
+var historySeed = flag.Int("histories.seed", 1, "the first seed of TestGeneratedHistories")
 
 var tenants = []string{"acme", "globex"} // they use the same key
 
@@ -480,7 +477,7 @@ func (h *history) checkOutcome() {
 
 // Every saga ends with all steps done or all undone, if necessary after an operator has done what its reason says.
 func TestGeneratedHistories(t *testing.T) {
-	cases, seen := cmp.Or(*historyCases, tier.Size(24, 100)), map[string]int{}
+	cases, seen := tier.Cases(tier.Size(24, 100)), map[string]int{}
 	for seed := *historySeed; seed < *historySeed+cases && !t.Failed(); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			h := &history{

@@ -48,9 +48,6 @@ func TestMonthMatchesOracle(t *testing.T) {
 		if dataOf(a) == "full" || a.Partitions != 4 {
 			continue
 		}
-		if kafkatest.LeaveOut() {
-			continue
-		}
 		t.Run(fmt.Sprintf("%02d-%s-%s-%d", i, a.Windows, a.Key, a.Partitions), func(t *testing.T) {
 			tr := trialOf(a)
 			tr.cfg.Workers = 1 + i%2
@@ -64,7 +61,7 @@ func TestMonthMatchesOracle(t *testing.T) {
 
 // TestOnKafka runs the default job on a real broker.
 func TestOnKafka(t *testing.T) {
-	for _, workers := range kafkatest.Some([]int{1, 2}) {
+	for _, workers := range []int{1, 2} {
 		t.Run(fmt.Sprintf("%d-workers", workers), func(t *testing.T) {
 			tr := trial{job: flights.Default, data: "month", partitions: 4, partitionKey: "flight"}
 			tr.cfg.Workers = workers

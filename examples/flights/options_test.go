@@ -25,9 +25,6 @@ func TestOptionsDoNotChangeResults(t *testing.T) {
 		"large-fetches": {FetchMaxBytes: 5 << 20},
 		"at-least-once": {Guarantee: stream.AtLeastOnce}, // no failures, so no duplicates
 	} {
-		if kafkatest.LeaveOut() {
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
 			tr := trial{job: flights.Default, data: "month", partitions: 1, partitionKey: "flight", cfg: cfg}
 			tr.setUp(t, kafkatest.Fake(t).ListenAddrs())

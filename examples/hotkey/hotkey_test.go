@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/aggregate"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/watermark"
@@ -18,8 +19,7 @@ func TestSaltedResultsEqualPlainOnes(t *testing.T) {
 	sum, start := aggregate.Sum(func(p Payment) int64 { return p.Cents }), time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 	for _, size := range []time.Duration{time.Minute, 150 * time.Second} {
 		streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
-			seed := rand.Uint64()
-			t.Log("seed", seed)
+			seed := tier.Seed(t)
 			var results [2][]string
 			var late [2]int64
 			for i, build := range []func(stream.Stream[string, Payment], Sum, time.Duration, time.Duration) stream.Stream[string, Total]{

@@ -14,18 +14,17 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
-var (
-	histories = flag.Int("histories", 10, "number of generated migration histories")
-	firstSeed = flag.Uint64("seed", 1, "seed of the first one")
-)
+var firstSeed = flag.Uint64("seed", 1, "seed of the first generated migration history")
 
 // TestGeneratedMigrations runs random DDL among random writes, while the source is live, behind or stopped. A table that is not migrated
 // must get each change once, whatever happens to the others. Each other topic must end equal to its table, once the remedies that the
 // source has reported are applied.
 func TestGeneratedMigrations(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+uint64(*histories); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+uint64(tier.Cases(10)); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h := newHistory(t, seed)
 			defer h.close()

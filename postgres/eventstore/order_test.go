@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/event"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/postgres"
 	"github.com/weirstream/weir/postgres/eventstore"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
@@ -249,8 +250,7 @@ func TestRejectedClaimStaysRejectedWhenItsSeatIsVacated(t *testing.T) {
 
 // Accounts claim a few names while the clock is set back, and records are delivered late and repeatedly.
 func TestGeneratedConflictsHaveOneResult(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := tier.Seed(t)
 	b, random := newBank(t, namesTable("live"), namesTable("rebuilt")), rand.New(rand.NewPCG(seed, 0))
 	c := b.consumer(ordered(names("live")))
 	deliver := func(r record) {

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/event"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/postgres/eventstore"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/stream"
@@ -187,8 +188,7 @@ func (o *overlaps) deliver() {
 func TestGeneratedOverlappingTransactionsHaveOneOrder(t *testing.T) {
 	eventstore.ReportWaitsAtOnce(t)
 	eventstore.SetListSize(t, 29)
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := tier.Seed(t)
 	config := pgtest.Shared(t).Pool(t, journalTable("live"), journalTable("rebuilt")).Config()
 	config.MaxConns = 6
 	b := bankOn(t, pgtest.Connect(t, config), definition())

@@ -18,7 +18,7 @@ import (
 
 	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/postgres/eventstore"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/stream"
@@ -208,7 +208,7 @@ func distort(random *rand.Rand, records []record) (out []record) {
 
 func TestRebuildsRacingTheLiveConsumerEqualAReplay(t *testing.T) {
 	aggregates, events := 80, 400
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		aggregates, events = 1000, 20_000
 	}
 	b := newBank(t, balancesTable("raced"), balancesTable("replayed"))

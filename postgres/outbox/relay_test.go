@@ -20,6 +20,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/proc"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/stream"
 )
@@ -75,7 +76,7 @@ func relayUnderFaults(t *testing.T, name string, ids []string, pooled bool) {
 	}
 
 	faults := 4
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		faults = 30
 	}
 	open, err := pool.Begin(t.Context())

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 func newPool(t testing.TB, limit int64) *Pool {
@@ -25,8 +27,7 @@ func fileSize(t *testing.T, p *Pool) int64 {
 }
 
 func TestQueuesEqualSlices(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := tier.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	noise := make([]byte, 4*pageSize)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 func TestRanges(t *testing.T) {
@@ -253,8 +254,7 @@ func TestFilters(t *testing.T) {
 
 // Random commands close random dead letters, and some crash before they commit.
 func TestRandomCommandsMatchModel(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := tier.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	client := seedDeadLetters(t, addrs, 60)

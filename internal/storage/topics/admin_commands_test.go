@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 // A command in a message extends to the end of its line or log attribute.
@@ -82,7 +83,7 @@ func TestAdviceToAddPartitionsIsAccepted(t *testing.T) {
 func TestAdviceIsAcceptedOnKafka(t *testing.T) {
 	broker := kafkatest.Shared(t)
 	run := withAdminClient
-	if kafkatest.Thorough { // a JVM for each command
+	if tier.Thorough() { // a JVM for each command
 		run = func(f *fixture, args []string) {
 			output, err := broker.Tool(args...)
 			require.NoError(f.t, err, output)

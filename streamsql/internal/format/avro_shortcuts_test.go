@@ -4,13 +4,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 	"github.com/weirstream/weir/streamsql/internal/value"
@@ -25,7 +25,7 @@ func TestAvroShortcutsGiveTheRowsOfJSON(t *testing.T) {
 		`{"type":"long","logicalType":"timestamp-millis"}`, `["null",{"type":"long","logicalType":"local-timestamp-micros"}]`,
 		`{"type":"long","connect.name":"io.debezium.time.MicroTimestamp"}`, `{"type":"int","logicalType":"date"}`,
 	} {
-		topic, taken := fmt.Sprint("t", i), 0
+		topic, taken, random := fmt.Sprint("t", i), 0, tier.Random(t)
 		schema := `{"type":"record","name":"R","fields":[{"name":"X","type":` + field + `},{"name":"y","type":"null"}]}`
 		id, _, err := r.RegisterSchema(topic+"-value", sr.Schema{Schema: schema})
 		require.NoError(t, err)
@@ -38,8 +38,8 @@ func TestAvroShortcutsGiveTheRowsOfJSON(t *testing.T) {
 			require.NoError(t, v.subject.Prepare(t.Context(), serde.Use{Topic: topic}))
 			for range 2000 {
 				src := binary.BigEndian.AppendUint32([]byte{0}, uint32(id))
-				for range rand.IntN(5) {
-					src = binary.AppendVarint(src, []int64{rand.Int64N(3), int64(rand.Uint64()) >> rand.IntN(64)}[rand.IntN(2)])
+				for range random.IntN(5) {
+					src = binary.AppendVarint(src, []int64{random.Int64N(3), int64(random.Uint64()) >> random.IntN(64)}[random.IntN(2)])
 				}
 				if row := v.shortcuts.decode(src); row != nil {
 					taken++

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/plan"
@@ -23,7 +24,7 @@ func (f skewedFilter) Process(ctx *context, r record) error {
 
 func TestClockThatJumpsNeitherRepeatsNorLosesARetraction(t *testing.T) {
 	in, out := stream.NewTopic("in", serde.String, changeSerde{}), stream.NewTopic("out", serde.String, changeSerde{})
-	start, seed := time.Unix(1e9, 0), rand.Uint64()
+	start, seed := time.Unix(1e9, 0), tier.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	from, until := plan.ClockCondition{Op: "<="}, plan.ClockCondition{Op: ">", Micros: -2e6}
 	for _, conditions := range [][]plan.ClockCondition{{from}, {until}, {from, until}} {

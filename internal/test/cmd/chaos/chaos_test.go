@@ -35,7 +35,7 @@ func TestChaos(t *testing.T) {
 	var out bytes.Buffer
 	o := options{nodes: 1, seen: map[string]bool{}, seconds: 15, records: 40_000, seed: 1, age: 3 * time.Second,
 		transaction: 30 * time.Second}
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		o.seed = rand.Uint64N(1_000_000)
 	}
 	t.Log("seed", o.seed)

@@ -102,12 +102,13 @@ func (d *driver) prepare(ctx context.Context, b *overlay.Builder, all, selected 
 
 func (d *driver) runTest(ctx context.Context, t test, mistake string, flags ...string) (output string, err error) {
 	c := exec.CommandContext(ctx, d.binaries[t.dir], append(flags, "-test.run="+t.run, "-test.failfast", "-test.timeout=1h")...)
-	if d.seeded {
-		c.Args = append(c.Args, fmt.Sprint("-sim.seed=", d.firstSeed), fmt.Sprint("-sim.seeds=", d.seeds), "-sim.shrink=false")
-	}
 	// A program that the test builds needs the overlay too.
 	c.Env = append(os.Environ(), mistakeEnv+"="+mistake, tier.Env+"="+cmp.Or(d.tier, "integration"),
 		fmt.Sprintf("GOFLAGS=%s '-overlay=%s'", os.Getenv("GOFLAGS"), d.overlay))
+	if d.seeded {
+		c.Args = append(c.Args, fmt.Sprint("-sim.seed=", d.firstSeed), "-sim.shrink=false")
+		c.Env = append(c.Env, fmt.Sprint(tier.CasesEnv, "=", d.seeds))
+	}
 	out, err := c.CombinedOutput()
 	return string(out), err
 }

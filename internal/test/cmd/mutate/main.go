@@ -16,12 +16,14 @@ import (
 	"os/signal"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 func main() {
 	var c config
 	packages := flag.String("packages", "window,watermark,join,internal/dataflow/operator", "directories of the sources to change")
-	cases := flag.Int("cases", 300, "number of random window cases in streamtest's model tests; other random tests run a sixth as many")
+	cases := flag.Int("cases", 300, "WEIR_CASES for streamtest's model tests")
 	flag.Uint64Var(&c.seed, "seed", uint64(time.Now().UnixNano()%1_000_000), "seed of the choice of mutants")
 	flag.IntVar(&c.n, "n", 200, "mutants to try")
 	at := flag.String("at", "", "choose from the mutants at FILE:LINE,..., or of FILE,...")
@@ -32,9 +34,9 @@ func main() {
 		c.at = strings.Split(*at, ",")
 	}
 	if !*own {
+		os.Setenv(tier.CasesEnv, fmt.Sprint(*cases))
 		c.others = []suite{{"streamtest", []string{
 			"-test.skip=^TestExamplesOfSemantics$", // it reads docs/, which is outside the copied directory
-			fmt.Sprintf("-model.cases=%d", *cases), fmt.Sprintf("-random.cases=%d", max(*cases/6, 1)),
 		}}}
 	}
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)

@@ -34,7 +34,7 @@ type suite struct {
 func newSuite(t *testing.T) *suite {
 	tier.Integration(t, "kills and suspends processes")
 	s := &suite{test: t.Name(), messages: 400}
-	if os.Getenv(tier.Env) == "thorough" {
+	if tier.Thorough() {
 		s.kafka = kafkatest.Start(t, kafkatest.Set("group.min.session.timeout.ms=1000"))
 		s.messages, s.brokers = 100_000, s.kafka.Addrs()
 	} else {

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 // A Service is an imitated service on a real broker with an authorizer. Its user starts without ACLs.
@@ -34,7 +35,7 @@ func Each(t *testing.T, usual []Profile, test func(t *testing.T, s *Service)) {
 	t.Helper()
 	kafkatest.Require(t, kafkatest.Missing())
 	profiles := usual
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		profiles = All
 	}
 	var versions []string

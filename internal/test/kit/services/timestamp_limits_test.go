@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
@@ -85,7 +86,7 @@ func TestJobContinuesWhenBrokersGainTopicIDs(t *testing.T) {
 
 // Brokers delete only whole segments, and with the default size of 1 GiB would free nothing here.
 func TestPurgingARepartitionTopicFreesDiskSpace(t *testing.T) {
-	if kafkatest.Require(t, kafkatest.Missing()); !kafkatest.Thorough {
+	if kafkatest.Require(t, kafkatest.Missing()); !tier.Thorough() {
 		t.Log("runs only with WEIR_TESTS=thorough, because it starts a broker and writes 120 MB")
 		return
 	}

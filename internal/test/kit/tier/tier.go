@@ -26,7 +26,7 @@ import (
 
 // Environment variables that tests read.
 const (
-	// Env is "quick" (the default), "integration", or "thorough", which is the integration tier without sampling.
+	// Env is "quick" (the default), "integration", or "thorough", which is the integration tier with its longest runs.
 	Env = "WEIR_TESTS"
 	// BinariesEnv names a directory for programs that the tests of several packages build.
 	BinariesEnv = "WEIR_TEST_BINARIES"
@@ -60,6 +60,9 @@ func Size(quick, full int) int {
 	}
 	return full
 }
+
+// Thorough reports whether tests should run at the sizes of make chaos.
+func Thorough() bool { return os.Getenv(Env) == "thorough" }
 
 // isQuick ends the test binary on an unknown tier, because a misspelled one would skip tests silently.
 func isQuick() bool {

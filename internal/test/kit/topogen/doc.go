@@ -2,8 +2,8 @@
 // Package batch computes what each must write. The tests of this package run them in streamtest, and TestGenerated in package
 // sim runs them on the unmodified engine.
 //
-//	go test ./internal/test/kit/topogen -run TestStreamtest -cases 20000 -v
-//	go test ./internal/test/suite/sim -run TestGenerated -sim.seeds 20000 -timeout 0 -v
+//	WEIR_CASES=20000 go test ./internal/test/kit/topogen -run TestStreamtest -v
+//	WEIR_CASES=20000 go test ./internal/test/suite/sim -run TestGenerated -timeout 0 -v
 //
 // Each seed builds its job around one pair of adjacent operators, so that consecutive seeds cover all pairs. A failing case
 // is shrunk and printed as Go; add it to [Regressions] with the fix.

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/test/kit/model/batch"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 // The generator keeps only jobs with a defined result, so an exclusion that is too wide would hide a fault without failing any run.
@@ -25,7 +26,7 @@ func TestOrderedJobsDependOnTimingOnlyAfterALimit(t *testing.T) {
 		undefined++
 		reasons["after "+limit]++
 	}
-	n := max(*cases, 50)
+	n := max(tier.Cases(0), 50)
 	for i := range uint64(n) {
 		c := generate(*firstSeed+i, Pairs(), func(g *generator, seed uint64) {
 			g.chooseOrdered(seed)

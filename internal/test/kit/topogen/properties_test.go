@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/test/kit/model/batch"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 // probesPerOp is enough for each variant of an operator to show each of its effects.
@@ -38,7 +39,7 @@ func TestDeclaredPropertiesMatchBehavior(t *testing.T) {
 		if op.Inputs() == nil || op == batch.Cut {
 			continue
 		}
-		for i := range uint64(max(probesPerOp, *cases/len(Ops))) {
+		for i := range uint64(max(probesPerOp, tier.Cases(0)/len(Ops))) {
 			t.Run(fmt.Sprint(op, "-", *firstSeed+i), func(t *testing.T) {
 				p := newProbe(t, op, *firstSeed+i)
 				for _, n := range p.plan.Nodes {

@@ -3,7 +3,6 @@ package brokers
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/childapp"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -69,7 +69,7 @@ func TestIdempotencyKeysSurviveKill(t *testing.T) {
 	t.Parallel()
 	broker := kafkatest.Shared(t)
 	kills, answers := 3, 60
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		kills = 30
 	}
 	n := (kills + 1) * answers
@@ -97,8 +97,9 @@ func TestIdempotencyKeysSurviveKill(t *testing.T) {
 			Job: server.URL, Brokers: broker.Addr(), Workers: 2, Commit: 50 * time.Millisecond, Once: once,
 		}, func(time.Time, childapp.EventKind, string, string) {}))
 	}
+	random := tier.Random(t)
 	for range kills {
-		b.allowResponses(rand.IntN(answers))
+		b.allowResponses(random.IntN(answers))
 		start(false)
 		select {
 		case <-b.held:

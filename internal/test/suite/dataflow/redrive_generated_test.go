@@ -2,7 +2,6 @@ package dataflow
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"iter"
 	"math/rand/v2"
@@ -15,13 +14,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/window"
 )
-
-var redriveCases = flag.Int("redrives", 60, "number of generated jobs with dead letters")
 
 // A modeled is a stream, with the values that each key has in it if nothing fails. A redrive changes the order of records, so no generated
 // operator depends on that.
@@ -176,7 +174,7 @@ func (j *failingJob) generate(values []string) *stream.Topology {
 
 // Once the functions are fixed and all dead letters are redriven, every sink must have what it would have had without failures.
 func TestGeneratedRedrives(t *testing.T) {
-	for seed := range *redriveCases {
+	for seed := range tier.Cases(60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			j, values := &failingJob{random: rand.New(rand.NewPCG(uint64(seed), 0))}, []string{"a", "b", "a"}
 			top := j.generate(values)

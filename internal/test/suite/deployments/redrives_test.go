@@ -2,7 +2,6 @@ package deployments
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"iter"
 	"math/rand/v2"
@@ -15,10 +14,9 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/sink/dlq"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 )
-
-var redriveHistories = flag.Int("redrives", 4, "number of generated histories with dead letters")
 
 // A limitedBank is an application that rejects amounts over a limit, and sums the rest in two stores.
 type limitedBank struct {
@@ -190,7 +188,7 @@ func TestRedriveAfterARestoreOfAJobWithoutState(t *testing.T) {
 
 // Payments, partial fixes, redrives, backfills, and restores of any earlier savepoint come in a random order.
 func TestGeneratedRedriveHistories(t *testing.T) {
-	for seed := range *redriveHistories {
+	for seed := range tier.Cases(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(t *testing.T, w *world) {
 				random, b, paid := rand.New(rand.NewPCG(uint64(seed), 0)), newLimitedBank(w, "nowhere"), 20

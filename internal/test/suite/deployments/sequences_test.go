@@ -19,10 +19,10 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 var (
-	sequenceCount = flag.Uint64("sequences", 4, "number of generated sequences of deployments")
 	firstSequence = flag.Uint64("sequences.first", 0, "seed of the first sequence")
 	maxReleases   = flag.Int("sequences.releases", 6, "most releases in a sequence, after its first")
 )
@@ -53,7 +53,7 @@ type tally struct {
 // Every accepted release equals the oracle in its sinks, and the printed remedies lead to an accepted release.
 func TestSequencesOnExpiringTopics(t *testing.T) {
 	counts := tally{map[string]int{}, map[string]int{}}
-	for seed := *firstSequence; seed < *firstSequence+*sequenceCount; seed++ {
+	for seed := *firstSequence; seed < *firstSequence+uint64(tier.Cases(4)); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulateForm(t, byCommand, func(_ *testing.T, w *world) {
 				(&sequence{world: w, rng: rand.New(rand.NewPCG(seed, 0)), oracle: newOracle(), tally: counts}).play()

@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -120,7 +119,7 @@ func TestWindowsEqualThoseWithoutTheCall(t *testing.T) {
 			}
 			check(t, streamtest.CommitEvery(7))
 			// This shape closes windows upstream of a call, which one of the variants interrupts.
-			if kafkatest.Thorough || name == "finals" && tier.Size(0, 1) > 0 {
+			if tier.Thorough() || name == "finals" && tier.Size(0, 1) > 0 {
 				streamtest.Variants(t, check)
 			} else {
 				check(t, streamtest.CrashEvery(29))

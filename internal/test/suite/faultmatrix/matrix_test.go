@@ -16,7 +16,6 @@ import (
 
 	"github.com/weirstream/weir/internal/kafka/embedded"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
@@ -38,7 +37,7 @@ var essential = []string{
 
 // runsAll reports whether no cell is left out, other than by a -run pattern that names cells.
 func runsAll() bool {
-	return kafkatest.Thorough || strings.Contains(flag.Lookup("test.run").Value.String(), "/")
+	return tier.Thorough() || strings.Contains(flag.Lookup("test.run").Value.String(), "/")
 }
 
 func TestMatrixEmbedded(t *testing.T)         { runEmbedded(t, v2, tier.Size(1, perRow)) }

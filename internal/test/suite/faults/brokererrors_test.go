@@ -85,9 +85,6 @@ func TestTransientBrokerErrors(t *testing.T) {
 	t.Parallel()
 	for _, r := range brokerErrors {
 		for _, code := range r.codes {
-			if kafkatest.LeaveOut() {
-				continue
-			}
 			t.Run(fmt.Sprintf("%s/%s", r.key.Name(), code.Message), simulated(func(t *testing.T) {
 				seed := seedOf(t)
 				rng := rand.New(rand.NewPCG(uint64(seed), 0))

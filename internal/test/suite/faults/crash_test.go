@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/verify"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -78,9 +79,6 @@ func TestCrashPoints(t *testing.T) {
 	t.Parallel()
 	for n, at := range points {
 		for m, unsynced := range []int{0, 50, 100} {
-			if kafkatest.LeaveOut() {
-				continue
-			}
 			c := crash{at, 2 + (n+m)%4, unsynced}
 			t.Run(fmt.Sprintf("%s/%d", at, unsynced), func(t *testing.T) {
 				t.Parallel()
@@ -195,9 +193,6 @@ func TestKilledAnytime(t *testing.T) {
 func TestCrashPointsAtLeastOnce(t *testing.T) {
 	t.Parallel()
 	for n, at := range points {
-		if kafkatest.LeaveOut() {
-			continue
-		}
 		c := crash{at, 2 + n%4, 50}
 		t.Run(string(at), func(t *testing.T) {
 			t.Parallel()
@@ -218,8 +213,4 @@ func TestCrashPointsAtLeastOnce(t *testing.T) {
 	}
 }
 
-func seedOf(t *testing.T) int64 {
-	seed := rand.Int64()
-	t.Log("seed", seed)
-	return seed
-}
+func seedOf(t *testing.T) int64 { return int64(tier.Seed(t) >> 1) }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -106,9 +107,6 @@ func (e endTxnFault) apply(t *testing.T, c *kfake.Cluster, own *kgo.Client, req 
 func TestEndTxnFaults(t *testing.T) {
 	t.Parallel()
 	for _, e := range endTxnFaults {
-		if kafkatest.LeaveOut() {
-			continue
-		}
 		t.Run(e.name, simulated(func(t *testing.T) {
 			seed := seedOf(t)
 			records := input(rand.New(rand.NewPCG(uint64(seed), 0)), 600)
@@ -128,7 +126,7 @@ func TestEndTxnFaults(t *testing.T) {
 // A worker that commits between failures resumes as quickly after the tenth failure as after the first.
 func TestRestartsStayQuickWhileCommitsSucceed(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+		records := input(tier.Random(t), 600)
 		c := kafkatest.Fake(t)
 		addrs := c.ListenAddrs()
 		cluster(t, addrs, records[:50])

@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"math/rand/v2"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -19,7 +19,7 @@ import (
 // old member ID would fail too.
 func TestEvictedMemberRejoins(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 400)
+		records := input(tier.Random(t), 400)
 		c := kafkatest.Fake(t)
 		cluster(t, c.ListenAddrs(), records)
 		cfg := configOf(c.ListenAddrs())
@@ -51,7 +51,7 @@ func TestEvictedMemberRejoins(t *testing.T) {
 // coordinator answers the old ID with FENCED_INSTANCE_ID. The member that the worker conflicts with is then its own.
 func TestWorkerFencedByItsOwnClientRejoins(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 400)
+		records := input(tier.Random(t), 400)
 		c := shortSessions(t)
 		cluster(t, c.ListenAddrs(), records)
 		var commits, fences atomic.Int64
@@ -83,7 +83,7 @@ func TestWorkerFencedByItsOwnClientRejoins(t *testing.T) {
 // A process that is stopped while it waits for a conflicting member neither waits on, nor removes that member from the group.
 func TestStopWhileFenced(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+		records := input(tier.Random(t), 600)
 		addrs := shortSessions(t).ListenAddrs()
 		cluster(t, addrs, records[:300])
 		var oldLog, newLog apptest.Log

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/verify/oracle"
 	"github.com/weirstream/weir/stream"
 )
@@ -43,9 +44,6 @@ func TestZombie(t *testing.T) {
 		checkpoint.AfterProcess, checkpoint.AfterFlush, checkpoint.AfterOffsets, checkpoint.BeforeEnd,
 		checkpoint.AfterEnd, checkpoint.BeforeWrite,
 	} {
-		if kafkatest.LeaveOut() {
-			continue
-		}
 		t.Run(string(at), simulated(func(t *testing.T) {
 			// Timing decides whether the paused transaction holds records, or only offsets. Every round is checked.
 			for round := 1; !pauseAndResume(t, at) && inOpenTransaction[at]; round++ {
@@ -57,7 +55,7 @@ func TestZombie(t *testing.T) {
 
 // pauseAndResume verifies the results after a zombie has resumed, and reports whether records were aborted.
 func pauseAndResume(t *testing.T, at checkpoint.Point) (aborted bool) {
-	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+	records := input(tier.Random(t), 600)
 	addrs, zombie, successor, revive := startZombie(t, at, stream.ExactlyOnce, job, records[:450])
 	revive()
 	fill(t, addrs, records[450:])
@@ -74,7 +72,7 @@ func pauseAndResume(t *testing.T, at checkpoint.Point) (aborted bool) {
 // changelog, or it would overwrite its successor's rows.
 func TestZombieAtLeastOnce(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+		records := input(tier.Random(t), 600)
 		counts := func() *stream.Topology { // no repartition topic: the successor would count duplicates from it
 			top := stream.New("job")
 			top.Stream(in).GroupByKey().Count("chains").Updates().Map(func(n int64) string { return strconv.FormatInt(n, 10) }).To(asText("chains"))
@@ -140,7 +138,7 @@ func startZombie(
 // waiting for the session or transaction timeout.
 func TestRestartAfterCrashWaitsForNoTimeout(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+		records := input(tier.Random(t), 600)
 		addrs := kafkatest.Fake(t).ListenAddrs()
 		cluster(t, addrs, records[:300])
 		cfg := configOf(addrs)
@@ -293,7 +291,7 @@ func abortSome(_ *testing.T, c *kfake.Cluster, rng *rand.Rand) {
 // While one task restores for longer than the transaction timeout, other tasks keep committing and no input is lost.
 func TestSlowRestore(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 900)
+		records := input(tier.Random(t), 900)
 		c := shortSessions(t)
 		addrs := c.ListenAddrs()
 		cluster(t, addrs, records[:300])
@@ -334,7 +332,7 @@ func TestSlowRestore(t *testing.T) {
 // If two processes share an instance ID, one keeps running and the other exits with an explanation.
 func TestSameInstanceTwice(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+		records := input(tier.Random(t), 600)
 		addrs := shortSessions(t).ListenAddrs()
 		cluster(t, addrs, records[:300])
 		stays := start(t, &instance{cfg: configFor(addrs, "one")}, (*stream.App).Run)
@@ -360,7 +358,7 @@ func TestSameInstanceTwice(t *testing.T) {
 // The worker must wait for its old session to expire and rejoin.
 func TestSpuriousFencedInstanceID(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+		records := input(tier.Random(t), 600)
 		c := shortSessions(t)
 		addrs := c.ListenAddrs()
 		cluster(t, addrs, records[:300])

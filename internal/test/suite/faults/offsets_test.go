@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/verify/oracle"
 	"github.com/weirstream/weir/stream"
 )
@@ -23,7 +24,7 @@ import (
 // processed returns a cluster whose input has been fully processed.
 func processed(t *testing.T, n int) (*kfake.Cluster, []oracle.Record[oracle.Event], *instance) {
 	t.Helper()
-	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), n)
+	records := input(tier.Random(t), n)
 	c := kafkatest.Fake(t)
 	cluster(t, c.ListenAddrs(), records)
 	i := start(t, &instance{cfg: configOf(c.ListenAddrs())}, (*stream.App).RunUntilEnd)
@@ -124,7 +125,7 @@ func TestInputEndsInTransactions(t *testing.T) {
 		t.Run(fmt.Sprintf("commit=%v", end), func(t *testing.T) {
 			t.Parallel()
 			addrs := kafkatest.Fake(t).ListenAddrs()
-			records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 300)
+			records := input(tier.Random(t), 300)
 			cluster(t, addrs, nil)
 			inTransaction(t, addrs, kafka(records), kgo.TryCommit)
 			if end == kgo.TryAbort {

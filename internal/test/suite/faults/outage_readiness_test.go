@@ -2,7 +2,6 @@ package faults
 
 import (
 	"errors"
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -25,7 +24,7 @@ func TestInstanceIsUnreadyDuringOutage(t *testing.T) {
 			cfg.SessionTimeout, cfg.TransactionTimeout = 6*time.Second, 3*time.Second
 			i := start(t, &instance{cfg: cfg}, (*stream.App).Run)
 			kafkatest.Eventually(t, waitTimeout, i.ready)
-			fill(t, addrs, input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), records))
+			fill(t, addrs, input(tier.Random(t), records))
 
 			i.net.Break()
 			began := time.Now()

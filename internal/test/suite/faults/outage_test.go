@@ -2,7 +2,6 @@ package faults
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"testing"
 	"time"
@@ -24,7 +23,7 @@ func TestOutage(t *testing.T) {
 	for _, guarantee := range []stream.Guarantee{stream.ExactlyOnce, stream.AtLeastOnce} {
 		for _, when := range []string{"idle", "busy", "opening"} {
 			t.Run(fmt.Sprintf("%v/%s", guarantee, when), simulated(func(t *testing.T) {
-				records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+				records := input(tier.Random(t), 600)
 				addrs := kafkatest.Fake(t).ListenAddrs()
 				cluster(t, addrs, records[:200])
 				cfg := configOf(addrs)
@@ -90,7 +89,7 @@ func rest(when string) int {
 // An app started during an outage waits for a broker.
 func TestStartDuringOutage(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 300)
+		records := input(tier.Random(t), 300)
 		addrs := kafkatest.Fake(t).ListenAddrs()
 		cluster(t, addrs, records)
 		net := &network{}
@@ -108,7 +107,7 @@ func TestOutageWhileStarting(t *testing.T) {
 	t.Parallel()
 	for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.DescribeConfigs, kmsg.CreateTopics} {
 		t.Run(key.Name(), simulated(func(t *testing.T) {
-			records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 300)
+			records := input(tier.Random(t), 300)
 			c := kafkatest.Fake(t)
 			cluster(t, c.ListenAddrs(), records)
 			net := &network{}
@@ -136,7 +135,7 @@ func TestFlakyNetwork(t *testing.T) {
 	for n := range 3 {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			t.Parallel()
-			rng := rand.New(rand.NewPCG(uint64(seedOf(t)), 0))
+			rng := tier.Random(t)
 			records := input(rng, 900)
 			addrs := kafkatest.Fake(t).ListenAddrs()
 			cluster(t, addrs, records)

@@ -3,7 +3,6 @@ package faults
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/verify"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -28,7 +28,7 @@ func TestNonRetriableProduceErrorIsFatal(t *testing.T) {
 	for _, topic := range []string{"echo", "chains", "job-chains-changelog"} {
 		t.Run(topic, func(t *testing.T) {
 			t.Parallel()
-			records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+			records := input(tier.Random(t), 600)
 			c := kafkatest.Fake(t)
 			addrs := c.ListenAddrs()
 			cluster(t, addrs, records[:300])

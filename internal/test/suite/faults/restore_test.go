@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/verify/oracle"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -29,7 +30,7 @@ var changelogs = []string{"job-chains-changelog", "job-views-changelog", "job-vi
 // open.
 func halfProcessed(t *testing.T, n int) (addrs []string, records []oracle.Record[oracle.Event], i *instance) {
 	t.Helper()
-	records = input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 2*n)
+	records = input(tier.Random(t), 2*n)
 	addrs = kafkatest.Fake(t).ListenAddrs()
 	cluster(t, addrs, records[:n])
 	i = start(t, &instance{cfg: configOf(addrs)}, (*stream.App).Run)
@@ -268,7 +269,7 @@ func TestStateFromBeforeResetIsDiscarded(t *testing.T) {
 	_, err = r.Admin().DeleteTopics(ctx, append([]string{"job-by-user-repartition"}, changelogs...)...)
 	require.NoError(t, err)
 	deleteAllRecords(t, addrs, in.Name) // so that the new state differs from the old
-	fill(t, addrs, input(rand.New(rand.NewPCG(uint64(seedOf(t)), 1)), 600))
+	fill(t, addrs, input(tier.Random(t), 600))
 	elsewhere := start(t, &instance{cfg: i.cfg}, (*stream.App).Run)
 	awaitCaughtUp(t, addrs)
 	require.NoError(t, elsewhere.stop())
@@ -286,7 +287,7 @@ func TestStateFromBeforeResetIsDiscarded(t *testing.T) {
 func TestRestoreIgnoresDeposedLeader(t *testing.T) {
 	for _, keepsState := range []bool{false, true} {
 		t.Run(fmt.Sprint("state=", keepsState), simulated(func(t *testing.T) {
-			records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+			records := input(tier.Random(t), 600)
 			c := kafkatest.Fake(t, kfake.NumBrokers(3), kfake.GroupMinSessionTimeout(500*time.Millisecond))
 			addrs := c.ListenAddrs()
 			cluster(t, addrs, records[:300])

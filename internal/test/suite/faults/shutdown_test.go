@@ -21,6 +21,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -36,7 +37,7 @@ func TestStopFromEveryState(t *testing.T) {
 		"brokers do not answer": func(t *testing.T, i *instance) { kafkatest.Eventually(t, waitTimeout, i.ready); i.net.Hold() },
 	} {
 		t.Run(name, simulated(func(t *testing.T) {
-			records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+			records := input(tier.Random(t), 600)
 			c := kafkatest.Fake(t)
 			addrs := c.ListenAddrs()
 			cluster(t, addrs, records[:300])
@@ -99,11 +100,11 @@ func (i *instance) assigned() error {
 func TestStopWithUnknownCommitOutcome(t *testing.T) {
 	t.Parallel()
 	for _, e := range endTxnFaults {
-		if e.duration == 0 || kafkatest.LeaveOut() {
+		if e.duration == 0 {
 			continue
 		}
 		t.Run(e.name, simulated(func(t *testing.T) {
-			records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+			records := input(tier.Random(t), 600)
 			c := kafkatest.Fake(t)
 			cluster(t, c.ListenAddrs(), records)
 			cfg := configOf(c.ListenAddrs())
@@ -205,7 +206,7 @@ func membersAfterStopDuringBackoff(t *testing.T) (members []string) {
 // A user function can stop its own app, and stopping is idempotent.
 func TestStopFromWithin(t *testing.T) {
 	t.Parallel()
-	records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 600)
+	records := input(tier.Random(t), 600)
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	cluster(t, addrs, records)
 	var hits atomic.Int64
@@ -234,7 +235,7 @@ func TestNothingIsLeft(t *testing.T) {
 		return
 	}
 	for _, crash := range []bool{false, true} {
-		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 300)
+		records := input(tier.Random(t), 300)
 		addrs := kafkatest.Fake(t).ListenAddrs()
 		cluster(t, addrs, records)
 		cfg := configOf(addrs)

@@ -3,7 +3,6 @@ package faults
 import (
 	"bytes"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -23,7 +23,7 @@ import (
 // and keeps retrying.
 func TestStuckPreviousTransactionIsLogged(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 300)
+		records := input(tier.Random(t), 300)
 		c := kafkatest.Fake(t)
 		cluster(t, c.ListenAddrs(), records)
 		var ended atomic.Bool

@@ -3,7 +3,6 @@ package faults
 import (
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -22,14 +22,12 @@ func TestPatternsAtRandom(t *testing.T) {
 	for name, top := range of {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if !kafkatest.LeaveOut() {
-				p := newPatternApp(t)
-				p.of = top
-				p.atRandom(12, name == "counted")
-			}
+			p := newPatternApp(t)
+			p.of = top
+			p.atRandom(12, name == "counted")
 		})
 	}
-	for _, name := range kafkatest.Some([]string{"counted", "kept"}) {
+	for _, name := range []string{"counted", "kept"} {
 		t.Run(name+" on Kafka", func(t *testing.T) {
 			t.Parallel()
 			p := newPatternAppOn(t, kafkatest.Shared(t).Addrs(), "random-"+name, 20*time.Second)
@@ -42,7 +40,7 @@ func TestPatternsAtRandom(t *testing.T) {
 // atRandom performs random steps, which include adding partitions if grow is set. One topic is never deleted, because
 // the task count is undefined without a match.
 func (p *patternApp) atRandom(steps int, grow bool) {
-	rng := rand.New(rand.NewPCG(uint64(seedOf(p.t)), 0))
+	rng := tier.Random(p.t)
 	p.create("stays", 2)
 	p.write("stays", 10)
 	instances := []*instance{p.start("one", fastWatch), p.start("two", fastWatch)}

@@ -3,7 +3,6 @@ package faults
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strconv"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/verify/oracle"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -46,7 +46,7 @@ func TestTopicsChangeWhileRunning(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			records := input(rand.New(rand.NewPCG(uint64(seedOf(t)), 0)), 200)
+			records := input(tier.Random(t), 200)
 			c := kafkatest.Fake(t)
 			cluster(t, c.ListenAddrs(), records)
 			i := start(t, &instance{cfg: configOf(c.ListenAddrs()), watchEvery: 50 * time.Millisecond}, (*stream.App).Run)

@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/internal/test/kit/childapp"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -72,7 +73,7 @@ type loadDriver struct {
 func TestQueriesDuringFailover(t *testing.T) {
 	b := kafkatest.Shared(t)
 	perSecond, steady := 300, 2*time.Second
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		perSecond, steady = 1000, 20*time.Second
 	}
 	for _, topic := range []string{in.Name, out.Name} {

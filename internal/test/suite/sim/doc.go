@@ -3,7 +3,7 @@
 // broker errors, and lost or delayed responses. Outputs, committed offsets and every process's state must match an
 // exactly-once model.
 //
-//	go test ./internal/test/suite/sim -run TestSeeds -sim.seeds 20000 -timeout 0
+//	WEIR_CASES=20000 go test ./internal/test/suite/sim -run TestSeeds -timeout 0
 //	go test ./internal/test/suite/sim -run TestSeeds -sim.seed 17 -sim.log -v
 //
 // TestGenerated does the same for the topologies of package topogen, under that package's conditions. TestGeneratedAtLeastOnce

@@ -19,8 +19,7 @@ import (
 )
 
 var (
-	seed   = flag.Uint64("sim.seed", 0, "seed to run")
-	seeds  = flag.Int("sim.seeds", 0, "number of seeds to run, starting at sim.seed")
+	seed   = flag.Uint64("sim.seed", 0, "seed to run; with WEIR_CASES, the first one")
 	delay  = flag.Uint64("sim.delays", 0, "seed for network delays; does not affect the plan")
 	budget = flag.Duration("sim.for", 0, "if not 0, start no further child process after this time")
 	shrink = flag.Bool("sim.shrink", true, "simplify a generated case that fails")
@@ -39,13 +38,13 @@ func TestSeeds(t *testing.T) {
 	forSeeds(t, tier.Size(30, 200), func(t *testing.T, seed uint64) { runPlan(t, generatePlan(seed)) })
 }
 
-// forSeeds calls run in child processes, for the seeds that the flags select or else for the first n. It returns those seeds.
+// forSeeds calls run in child processes, for the seeds that -sim.seed and WEIR_CASES select, or else for the first n. It returns them.
 func forSeeds(t *testing.T, n int, run func(t *testing.T, seed uint64)) (first, end uint64) {
-	if *seeds > 0 || *seed > 0 {
-		n = max(*seeds, 1)
+	if *seed > 0 {
+		n = 1
 	}
 	first = max(*seed, 1)
-	next, end := first, first+uint64(n)
+	next, end := first, first+uint64(tier.Cases(n))
 	if os.Getenv(childEnv) != "" {
 		tier.CollectRarely()
 		for ; next < end; next++ {
@@ -98,9 +97,9 @@ func runInChild(t *testing.T, from, end, delays uint64) (out string, reached uin
 	}
 	// Disabling the timeout lets the runtime detect deadlocks. GOMAXPROCS=1 minimizes nondeterminism.
 	c := exec.CommandContext(t.Context(), self, "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=0", "-test.failfast",
-		fmt.Sprint("-sim.seed=", from), fmt.Sprint("-sim.seeds=", end-from), fmt.Sprint("-sim.log=", *log),
+		fmt.Sprint("-sim.seed=", from), fmt.Sprint("-sim.log=", *log),
 		fmt.Sprint("-sim.delays=", delays), fmt.Sprint("-sim.shrink=", *shrink), fmt.Sprint("-sim.format=", *format))
-	c.Env = append(os.Environ(), childEnv+"=1", "GOMAXPROCS=1")
+	c.Env = append(os.Environ(), childEnv+"=1", "GOMAXPROCS=1", fmt.Sprint(tier.CasesEnv, "=", end-from))
 	text, err := c.CombinedOutput()
 	reached = from
 	if all := begun.FindAllSubmatch(text, -1); len(all) > 0 {

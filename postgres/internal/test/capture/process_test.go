@@ -75,7 +75,7 @@ func (s *crashingSource) Ack(ctx context.Context) error {
 // newJob creates the topic, on a real broker in thorough runs.
 func newJob(t *testing.T, d database) job {
 	j := job{DSN: d.Address(), Topic: "cdc-" + slotOf(d.Address())}
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		j.Brokers = kafkatest.Shared(t).Addrs()
 		kafkatest.CreateTopic(t, j.Brokers, j.Topic, 3, nil)
 	} else {
@@ -110,7 +110,7 @@ func (p process) peakMemory(t *testing.T) int {
 
 // size returns the second value in thorough runs.
 func size(small, full int) int {
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		return full
 	}
 	return small

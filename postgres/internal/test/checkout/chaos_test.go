@@ -45,7 +45,7 @@ const (
 // WEIR_TESTS=thorough it places 1,000 orders. "go run ./internal/test/cmd/mistakes -checkout" shows which bugs it finds.
 func TestEveryOrderEndsCompletedOrCompensated(t *testing.T) {
 	perWave, faults := 9, []string{"kill", "pause", "wipe"}
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		perWave = 50
 		faults = strings.Fields("kill kill wipe kill pause kill wipe kill kill wipe pause kill kill wipe kill wipe kill kill")
 	}

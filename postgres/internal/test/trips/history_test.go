@@ -15,7 +15,6 @@ import (
 
 	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/event/saga"
-	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/wait"
 )
@@ -37,7 +36,7 @@ var (
 // every command from before the restore has been answered.
 func TestEveryTripEndsDoneOrUndone(t *testing.T) {
 	seed, total, releases := cmp.Or(*seedFlag, 1), 120, 1
-	if kafkatest.Thorough {
+	if tier.Thorough() {
 		seed, total, releases = cmp.Or(*seedFlag, rand.Uint64()), 1000, 6
 	}
 	t.Log("-seed", seed)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 // shopSQL has a join and a top N over updating tables, and a count over a stream, which shows any record that is applied twice.
@@ -42,8 +43,7 @@ type shop struct {
 
 func newShop(t *testing.T) *shop {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := tier.Seed(t)
 	s := &shop{
 		t: t, brokers: kafkatest.Shared(t).Addrs(), app: fmt.Sprintf("shop%x", seed), random: rand.New(rand.NewPCG(seed, 0)),
 		regions: map[int]int{}, visits: map[int]int{}, orders: map[int]order{}, written: map[string]int64{},

@@ -55,7 +55,7 @@ func (e edgeComparison) compare(t *testing.T, query string, k kind, groupSize in
 		job.Input = append(job.Input, pgoracle.Record{Topic: "t", Key: strconv.Itoa(id), Value: row, Time: start})
 	}
 	var rows []string
-	for group := range 4 * *edgeRows / groupSize {
+	for group := range 4 * edgeRows() / groupSize {
 		pairs := make([][2]any, 1+e.IntN(groupSize))
 		for i := range pairs {
 			pairs[i] = [2]any{draw(), draw()}
@@ -190,7 +190,7 @@ func (e edgeComparison) mathematics(t *testing.T) {
 	} {
 		rows, err := e.db.Query(fmt.Sprintf(`SELECT setseed(%f); SELECT %s(%s), %[3]s FROM
 			(SELECT 2 * random() - 1 AS x, 2 * random() - 1 AS y FROM generate_series(1, %d)) r`,
-			e.Float64(), c[0], strings.Join(c[1:], ", "), 100**edgeRows))
+			e.Float64(), c[0], strings.Join(c[1:], ", "), 100*edgeRows()))
 		require.NoError(t, err)
 		different := 0
 		for _, row := range rows {

@@ -2,7 +2,6 @@ package querygen
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -12,10 +11,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/streamsql/internal/test/pgoracle"
 )
 
-var edgeRows = flag.Int("edge-rows", 40, "most combinations of edge values for each expression")
+// edgeRows returns the most combinations of edge values for each expression.
+func edgeRows() int { return tier.Cases(40) }
 
 var edges = map[kind][]string{
 	boolean: {"true", "false"},
@@ -112,7 +113,7 @@ func edgeCombinations(operands []column, random *rand.Rand) (rows []string) {
 	for _, c := range operands {
 		total *= len(edges[c.kind]) + 1
 	}
-	for _, n := range random.Perm(total)[:min(total, *edgeRows)] {
+	for _, n := range random.Perm(total)[:min(total, edgeRows())] {
 		row := map[string]any{}
 		for _, c := range operands {
 			values := edges[c.kind]

@@ -27,7 +27,6 @@ func TestMain(m *testing.M) {
 }
 
 var (
-	queries     = flag.Int("queries", 150, "number of generated queries")
 	firstSeed   = flag.Int("seed", 1, "seed of the first query")
 	allVariants = flag.Bool("all-variants", false, "run each query under every streamtest variant, instead of one in rotation")
 )
@@ -53,8 +52,9 @@ func forEachSeed(t *testing.T, check comparison) {
 		variants++
 		copyRow(t, vary)
 	})
+	queries := tier.Cases(150)
 	const batch = 100 // a variant retains its drivers until it ends
-	for first, end := *firstSeed, *firstSeed+*queries; first < end; first += batch {
+	for first, end := *firstSeed, *firstSeed+queries; first < end; first += batch {
 		variant := 0
 		streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
 			copyRow(t, vary)
@@ -67,8 +67,8 @@ func forEachSeed(t *testing.T, check comparison) {
 			variant++
 		})
 	}
-	t.Logf("%d queries, %d variants, %d runs, %d with rows, %d rows", *queries, variants, runs, nonEmpty, total)
-	if *queries >= batch {
+	t.Logf("%d queries, %d variants, %d runs, %d with rows, %d rows", queries, variants, runs, nonEmpty, total)
+	if queries >= batch {
 		assert.Greater(t, nonEmpty, runs*3/4, "too many results are empty")
 	}
 }
@@ -136,11 +136,11 @@ func checkSeed(t *testing.T, db *pgoracle.DB, seed int, vary streamtest.Option, 
 		}
 	}
 	var input strings.Builder
-	if *queries == 1 {
+	if tier.Cases(0) == 1 {
 		for _, r := range job.Input {
 			fmt.Fprintln(&input, r.Topic, r.Key, r.Value)
 		}
 	}
-	t.Errorf("-seed %d -queries 1: %v\n%s\n%s", seed, err, job.SQL, &input)
+	t.Errorf("-seed %d with WEIR_CASES=1: %v\n%s\n%s", seed, err, job.SQL, &input)
 	return rows
 }

@@ -5,7 +5,7 @@
 // Package model computes the expected output from record IDs. It depends only on
 // the input, so the same job runs under streamtest and in the simulator.
 //
-//	WEIR_TESTS=integration go test ./internal/test/kit/catalog/workload -run TestModel/bigint -workload.only hopping -workload.seeds 50
+//	WEIR_TESTS=integration WEIR_CASES=50 go test ./internal/test/kit/catalog/workload -run TestModel/bigint -workload.only hopping
 package workload
 
 import (

@@ -17,10 +17,7 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
-var (
-	only  = flag.String("workload.only", "", "run only the scenarios that match this regular expression")
-	seeds = flag.Int("workload.seeds", 0, "run all combinations, with this many inputs each")
-)
+var only = flag.String("workload.only", "", "run only the scenarios that match this regular expression")
 
 func config(seed int, fault workload.Fault) workload.Config {
 	return workload.Config{Seed: uint64(seed), Records: 24, Partitions: 1, Fault: fault, Include: regexp.MustCompile(*only).MatchString}
@@ -66,7 +63,7 @@ func history(d *streamtest.Driver, topic string) oracle.History {
 
 // selected reports whether to run the jth of n alternatives for the ith type. By
 // default the types take turns.
-func selected(i, j, n int) bool { return *seeds > 0 || kafkatest.Thorough || i%n == j }
+func selected(i, j, n int) bool { return tier.CasesAreSet() || tier.Thorough() || i%n == j }
 
 // sample returns a job with every nth scenario, starting with the ith.
 func sample(keys catalog.Keys[any], typ catalog.Type[catalog.Value], cfg workload.Config, i, n int) *workload.Job {
@@ -89,7 +86,7 @@ func TestModel(t *testing.T) {
 			if fault != workload.Poison && !selected(i+1, j, len(workload.Faults)-1) {
 				continue
 			}
-			for round := range max(*seeds, 1) {
+			for round := range tier.Cases(1) {
 				seed := 100*round + len(workload.Faults)*i + j
 				t.Run(fmt.Sprintf("%s/%s/%d", typ.Name, fault, seed), func(t *testing.T) {
 					job := sample(catalog.AllKeys[0], typ, config(seed, fault), i, tier.Size(2, 1))

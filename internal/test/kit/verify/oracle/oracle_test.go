@@ -3,14 +3,13 @@ package oracle_test
 import (
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/verify/oracle"
 )
 
@@ -128,9 +127,7 @@ func TestSameSeesEveryMutant(t *testing.T) {
 
 // Coalescing may drop any update except the last, but must not reorder or duplicate updates.
 func TestCoalescedSeesEveryMutant(t *testing.T) {
-	seed := time.Now().UnixNano()
-	t.Log("seed", seed)
-	rng := rand.New(rand.NewPCG(uint64(seed), 0))
+	rng := tier.Random(t)
 	for range 200 {
 		want, got := oracle.History{}, oracle.History{}
 		for i := range 20 {
