@@ -9,7 +9,7 @@ import (
 )
 
 // scrapes holds what instances export in each state. The tests of that package compare the files with real instances.
-const scrapes = "../../test/suite/outages/testdata/"
+const scrapes = "../../test/suite/queries/testdata/"
 
 // during returns a timeline: for each minute, the states of the instances that are scraped.
 func during(minutes int, states ...string) [][]string {

@@ -1,2 +1,0 @@
-// Package atleastonce tests sinks whose position Weir keeps in Kafka.
-package atleastonce

@@ -1,2 +1,0 @@
-// Package exactvalues tests, through the public API, that stored values, table aggregates and large rows give exact results.
-package exactvalues

@@ -1,2 +1,0 @@
-// Package redeploy tests windows and timers of whole applications that are stopped and deployed again.
-package redeploy
