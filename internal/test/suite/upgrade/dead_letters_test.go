@@ -40,7 +40,9 @@ func TestDeadLettersOfEarlierVersions(t *testing.T) {
 	_, err := run(t, fresh, job.Letters(true), t.TempDir())
 	require.NoError(t, err)
 
-	for version, doubt := range map[string]string{"535911c": "it has no route", "c6150998": "remember would apply the record again"} {
+	for version, doubt := range map[string]string{
+		"535911c": "it has no route", "c6150998": "remember would apply the record again", "4587dafa": "",
+	} {
 		t.Run(version, func(t *testing.T) {
 			dir, addrs := openFixture(t, "testdata/"+version+"-letters.tar.gz")
 			process := func() {
@@ -50,11 +52,11 @@ func TestDeadLettersOfEarlierVersions(t *testing.T) {
 			redriven, _ := redriveAll(t, addrs, false)
 			process()
 			_, doubts := redriveAll(t, addrs, false)
-			require.NotEmpty(t, doubts)
+			require.Equal(t, doubt == "", len(doubts) == 0, doubts)
 			for _, text := range doubts {
 				require.Contains(t, text, doubt)
 			}
-			if version != "535911c" {
+			if version == "c6150998" {
 				require.Len(t, doubts, redriven/2, "the branch without a processor needs no consent")
 			}
 			redriveAll(t, addrs, true)

@@ -77,10 +77,12 @@ func (a *agency) hasSignals(outcome string, want ...string) error {
 	return nil
 }
 
-func TestSignalsOfEarlierVersion(t *testing.T) {
+func TestSignalsOfEarlierVersions(t *testing.T) { forFixtures(t, "signals", continueParcels) }
+
+func continueParcels(t *testing.T, file string) {
 	for _, from := range []string{"state", "changelog"} {
 		t.Run("from its "+from, func(t *testing.T) {
-			dir, addrs := openFixture(t, "testdata/c6150998-signals.tar.gz")
+			dir, addrs := openFixture(t, file)
 			plan, err := changeplan.Compare(t.Context(), commandJob(t, addrs, parcels.Topology(), io.Discard), "")
 			require.NoError(t, err)
 			require.Empty(t, plan.Exclusive, "an unchanged job could not roll")

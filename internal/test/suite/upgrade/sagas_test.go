@@ -89,14 +89,11 @@ func (s situation) outcome() string {
 
 // Each saga of an earlier release sends exactly the commands that it has not sent, keeps its data, and ignores a repeated start.
 func TestSagasOfEarlierVersions(t *testing.T) {
-	files, err := filepath.Glob("testdata/*-sagas.tar.gz")
-	require.NoError(t, err)
-	require.NotEmpty(t, files)
-	for _, file := range files {
+	forFixtures(t, "sagas", func(t *testing.T, file string) {
 		for _, from := range []string{"state directory", "changelog", "savepoint"} {
-			t.Run(strings.TrimSuffix(filepath.Base(file), ".tar.gz")+" from its "+from, func(t *testing.T) { continueSagas(t, file, from) })
+			t.Run("from its "+from, func(t *testing.T) { continueSagas(t, file, from) })
 		}
-	}
+	})
 }
 
 func continueSagas(t *testing.T, file, from string) {

@@ -32,9 +32,24 @@ func TestEarlierVersions(t *testing.T) {
 	t.Run("payments", func(t *testing.T) { testUpgrade(t, "payments", 28) })
 }
 
-func TestSavepointOfAnEarlierVersion(t *testing.T) {
+// forFixtures runs a subtest for each version's archive of a kind.
+func forFixtures(t *testing.T, kind string, test func(t *testing.T, file string)) {
+	files, err := filepath.Glob("testdata/*-" + kind + ".tar.gz")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		version, _, _ := strings.Cut(filepath.Base(file), "-")
+		t.Run(version, func(t *testing.T) { test(t, file) })
+	}
+}
+
+func TestSavepointsOfEarlierVersions(t *testing.T) {
+	forFixtures(t, "savepoint", continueFromSavepoint)
+}
+
+func continueFromSavepoint(t *testing.T, file string) {
 	j := job.Jobs["payments"]
-	dir, addrs := openFixture(t, "testdata/5542c78c-savepoint.tar.gz")
+	dir, addrs := openFixture(t, file)
 	saved, err := filepath.Glob(filepath.Join(dir, "savepoints", "*"))
 	require.NoError(t, err)
 	require.Len(t, saved, 1)
@@ -96,12 +111,9 @@ func testUpgrade(t *testing.T, name string, internalTopics int) {
 	j := job.Jobs[name]
 	want := uninterruptedResults(t, j)
 
-	files, err := filepath.Glob("testdata/*-" + name + ".tar.gz")
-	require.NoError(t, err)
-	require.NotEmpty(t, files)
-	for _, file := range files {
+	forFixtures(t, name, func(t *testing.T, file string) {
 		for _, has := range []string{"with", "without"} {
-			t.Run(strings.TrimSuffix(filepath.Base(file), ".tar.gz")+" "+has+" its state directory", func(t *testing.T) {
+			t.Run(has+" its state directory", func(t *testing.T) {
 				dir, addrs := openFixture(t, file)
 				produce(t, addrs, j.Input(job.Half, job.All))
 				plan, err := changeplan.Compare(t.Context(), commandJob(t, addrs, j.Topology(), io.Discard), "")
@@ -124,7 +136,7 @@ func testUpgrade(t *testing.T, name string, internalTopics int) {
 				require.Equal(t, "tumbling 20s", inv.Topics["formats-tumbling-changelog"].Window)
 			})
 		}
-	}
+	})
 }
 
 // results returns the last value of each key, or all values for operators such as joins that emit independent results.
