@@ -136,7 +136,7 @@ func TestBackfillWithALongCommitInterval(t *testing.T) {
 }
 
 func TestScratchSpaceIsDeletedNowOrLater(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		o := deploy.Options{Dir: t.TempDir()}
 		files := func() []string {
 			names, err := filepath.Glob(filepath.Join(o.Dir, "*"))

@@ -15,7 +15,7 @@ import (
 )
 
 func TestSinceDiscardsHistoryOnlyWithConsent(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		w.send("in", 0, "ann=4400")
 		w.settle()
@@ -45,7 +45,7 @@ func TestSinceNeedsNoConsentForClosedWindows(t *testing.T) {
 	since := func(minute time.Duration) release {
 		return hourly(0, "out").backfill("hourly", 1, stream.Since(morning.Add(minute*time.Minute)))
 	}
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(hourly(0, "out"))
 		w.send("in", 10, "ann=1")
 		w.send("in", 70, "ann=2")
@@ -79,7 +79,7 @@ func TestAddedStoreSkipsTheWindowsThatHaveBegun(t *testing.T) {
 		}, []string{"60-120=6"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.start(balances(1))
 				w.send("in", 10, clockKey(0)+"=1")
 				w.send("in", 70, clockKey(1)+"=2")
@@ -97,7 +97,7 @@ func TestAddedStoreSkipsTheWindowsThatHaveBegun(t *testing.T) {
 }
 
 func TestStartWithoutAnInventoryDoesNotSkipABackfill(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(balances(100))
 		w.send("in", 0, "ann=1")
 		w.settle()
@@ -129,7 +129,7 @@ func TestBackfillDiscardsAFormerSourceOnlyWithConsent(t *testing.T) {
 		},
 	} {
 		t.Run(source, func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.start(sumOf("in"))
 				w.send("in", 0, "ann=100")
 				w.settle()
@@ -156,7 +156,7 @@ func TestWindowGainsATopicThatWasReadOnlyWithConsent(t *testing.T) {
 			in.GroupByKey().Windowed(window.Tumbling(time.Hour)).Reduce("hourly", add).Final().SelectKeyRecord(bounds).To(topic("out"))
 		}
 	}
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(sums(false))
 		w.send("other", 0, "ann=200")
 		w.settle()
@@ -170,7 +170,7 @@ func TestWindowsOnANewSourceThatHasExpiredNeedAStart(t *testing.T) {
 	next := deployed.and(hourly(0, "new"))
 	for choice, want := range map[string][]string{"to skip them": {"60-120=4"}, "to accept that": {"0-60=2", "60-120=4"}} {
 		t.Run(choice, func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.start(deployed)
 				w.send("in", 0, "ann=1")
 				w.deleteRecords("in")

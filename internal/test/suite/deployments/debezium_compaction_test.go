@@ -7,7 +7,7 @@ import (
 )
 
 func TestDebeziumTableIsBackfilledFromACompactedTopic(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		kafkatest.SetTopicConfigs(t, w.addrs, "in", map[string]string{"cleanup.policy": "compact"})
 		w.start(capturedCredits(withScale2, "out"))
 		w.capture(creditChange{0, "ann", 1, 2, 1}, creditChange{0, "bob", 2, 2, 2}, creditChange{0, "ann", 3, 2, 3})

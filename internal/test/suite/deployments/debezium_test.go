@@ -63,7 +63,7 @@ func TestDebeziumTableKeepsItsPositionsInABackfillAndARollback(t *testing.T) {
 		"positions": second.backfill("in-newest", 1),
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.start(first)
 				w.capture(creditChange{1, "ann", 3, 2, 1250}, creditChange{1, "bob", 4, 2, 0})
 				w.capture(older...)
@@ -115,7 +115,7 @@ func TestRedrivenDebeziumEventDoesNotReplaceAnIncrementalSnapshot(t *testing.T) 
 	type customer struct{ Credit int64 }
 	const failing, repaired = `{"op":"u","after":{"credit":"?"},"source":{"lsn":2},"ts_ms":2}`,
 		`{"op":"u","after":{"credit":2},"source":{"lsn":2},"ts_ms":2}`
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(func(top *stream.Topology) {
 			debezium.Table[string, customer](top, "in", stream.OnError(stream.DeadLetter("failed"))).
 				Updates().Map(func(c customer) int64 { return c.Credit }).To(topic("out"))
@@ -144,7 +144,7 @@ func creditsByDay[K any](toTime func(K) time.Time) release {
 }
 
 func TestBackfillRepairsADebeziumTableAfterItsKeyHasChangedItsUnit(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		update := func(unit string, day, credit int) {
 			const key = `{"schema":{"fields":[{"field":"day","name":"io.debezium.time.%s"}]},"payload":{"day":%d}}`
 			kafkatest.Produce(t, w.addrs, &kgo.Record{

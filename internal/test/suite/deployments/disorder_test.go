@@ -22,7 +22,7 @@ var disordered = release(func(top *stream.Topology) {
 var sinceSecondHour = disordered.backfill("hourly", 1, stream.Since(morning.Add(time.Hour)))
 
 func TestSinceAllowsForAnExpiredRecordThatWasOutOfOrder(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(disordered)
 		w.send("in", 61, "ann=100")
 		w.settle()
@@ -42,7 +42,7 @@ func TestSinceAllowsForAnExpiredRecordThatWasOutOfOrder(t *testing.T) {
 }
 
 func TestSinceAllowsForACompactedRecordThatWasOutOfOrder(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		kafkatest.SetTopicConfigs(t, w.addrs, "in", map[string]string{"cleanup.policy": "compact"})
 		w.start(disordered)
 		w.send("in", 10, clockKey(0)+"=1", clockKey(1)+"=1")

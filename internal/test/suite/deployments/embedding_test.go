@@ -134,7 +134,7 @@ func TestRollbackByAnotherBuildResumesTheService(t *testing.T) {
 }
 
 func TestRollbackToAnotherTopologyResumesNothing(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		done, err := w.try(balances(1).and(paymentCounts), deploy.Options{})
 		require.NoError(t, err)
@@ -156,7 +156,7 @@ func (incompatibleSchema) Prepare(context.Context, serde.Use) error {
 }
 
 func TestReleaseThatCannotStartStopsNothing(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		_, err := w.try(balances(1).and(func(top *stream.Topology) {
 			top.Table(stream.NewTopic[string, int64]("other", serde.String, incompatibleSchema{serde.Int64}))
@@ -169,7 +169,7 @@ func TestReleaseThatCannotStartStopsNothing(t *testing.T) {
 
 func TestReleaseWithAMissingTopicStopsNothing(t *testing.T) {
 	next := balances(1).and(func(top *stream.Topology) { top.Table(topic("other")).Updates().To(topic("absent")) })
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		w.settle()
 		_, err := w.try(next, deploy.Options{})

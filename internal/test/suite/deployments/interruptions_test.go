@@ -59,7 +59,7 @@ func (w *world) finishCounted() {
 func TestCrashAtEachPoint(t *testing.T) {
 	for i, point := range deploy.Points {
 		t.Run(string(point), func(t *testing.T) {
-			simulate(t, func(t *testing.T, w *world) {
+			simulateBothForms(t, func(t *testing.T, w *world) {
 				w.startHourly()
 				_, err := w.try(counted, crashAt(point))
 				require.ErrorIs(t, err, errCrash)
@@ -80,7 +80,7 @@ func TestCrashAtEachPoint(t *testing.T) {
 
 //weir:race
 func TestOneOfTwoProcessesDeploys(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.startHourly()
 		var processes sync.WaitGroup
 		var deployed atomic.Int32
@@ -102,7 +102,7 @@ func TestOneOfTwoProcessesDeploys(t *testing.T) {
 
 // A process that was paused beyond its lease has a handover from before the deployed release resumed.
 func TestRevokedLeaseRewritesNothing(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.startHourly()
 		_, err := w.try(counted, at(restore.AfterBackup, func() error {
 			w.stop()
@@ -128,7 +128,7 @@ func TestRevokedLeaseRewritesNothing(t *testing.T) {
 }
 
 func TestInterruptedRewriteIsRolledBack(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.startHourly()
 		_, err := w.try(counted, crashAt(restore.AfterDelete))
 		require.ErrorIs(t, err, errCrash)

@@ -184,7 +184,7 @@ func (b *books) check(w *world) {
 
 //weir:race
 func TestLedgerGrowsOnTwoInstancesWhileRecordsArrive(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		for _, name := range []string{"fees", "refunded", "paired", "visited", "quieted"} {
 			kafkatest.CreateTopic(t, w.addrs, name, partitions, map[string]string{"retention.ms": "-1"})
 		}

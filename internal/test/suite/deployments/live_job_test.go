@@ -48,7 +48,7 @@ func TestBackfillLeavesDiskSpaceToTheRunningJob(t *testing.T) {
 	const rows = 8000
 	for kiB, liveKiB := range map[int64]int64{100: 0, 1000: 0, 20_000: 9900} { // it runs out in different steps
 		t.Run(fmt.Sprint(kiB), func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.start(accounts)
 				var records []string
 				for i := range rows {
@@ -84,7 +84,7 @@ func TestRecordsInFlightAreRefusedBeforeTheSideRun(t *testing.T) {
 	next := failingAt(-1).and(paymentCounts)
 	for name, restarts := range map[string]bool{"stopped": false, "crashing": true} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(t *testing.T, w *world) {
+			simulateBothForms(t, func(t *testing.T, w *world) {
 				w.start(failingAt(13))
 				w.send("in", 0, "ann=100")
 				w.settle()
@@ -121,7 +121,7 @@ func TestJobThatIsAboutToCrashIsRefusedBeforeTheSideRun(t *testing.T) {
 	var failing release = func(top *stream.Topology) {
 		top.Stream(topic("in")).Repartition("again").Map(slowly).TryMap(rejecting(13)).To(topic("out"))
 	}
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(failing)
 		w.send("in", 0, "ann=13")
 		w.settle()

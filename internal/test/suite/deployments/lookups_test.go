@@ -72,7 +72,7 @@ func TestLookupOfACompactedTableNeedsCurrentRows(t *testing.T) {
 				next = next.backfill("other", 1)
 			}
 			t.Run(fmt.Sprint(name, " filled=", filled), func(t *testing.T) {
-				simulateForm(t, byCommand, func(t *testing.T, w *world) {
+				simulate(t, func(t *testing.T, w *world) {
 					w.payAtTwoRates(deployed)
 					w.cluster.Compact()
 					w.refused(next.backfill("sums", 1), deploy.Options{}, `pass stream.CurrentRows("other") to Backfill`)
@@ -165,7 +165,7 @@ func TestAdviceToBackfillNamesTheOptionsThatItNeeds(t *testing.T) {
 			MapAsync(1, func(_ context.Context, n int64) (int64, error) { return n, nil })
 	}
 	next := release(func(top *stream.Topology) { priced(top).GroupByKey().Reduce("sums", add).Updates().To(topic("out")) })
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.send("other", 0, "all=10")
 		w.start(func(top *stream.Topology) { priced(top).GroupByKey().Count("sums").Updates().To(topic("out")) })
 		w.send("in", 0, "ann=2")

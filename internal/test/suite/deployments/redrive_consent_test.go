@@ -17,7 +17,7 @@ import (
 )
 
 func TestConsentDoesNotOutliveAReset(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.failPayment(screening(20, bookBalances))
 		w.start(screening(0, bookBalances))
 		l := w.lastLetter()
@@ -33,7 +33,7 @@ func TestConsentDoesNotOutliveAReset(t *testing.T) {
 }
 
 func TestConsentIsAcceptedFromAClockThatIsBehind(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.failPayment(screening(20, bookBalances))
 		w.resetApplication()
 		w.start(screening(0, bookBalances))
@@ -52,7 +52,7 @@ func TestConsentIsAcceptedFromAClockThatIsBehind(t *testing.T) {
 
 func TestConsentIsNeededAfterAResetOfAJobWithoutState(t *testing.T) {
 	forward := func(_ *stream.Topology, s paymentStream) { s.To(topic("out")) }
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.failPayment(screening(20, forward))
 		w.resetApplication()
 		w.start(screening(0, forward))
@@ -79,7 +79,7 @@ func TestConsentIsNeededAfterAResetAndADeployment(t *testing.T) {
 }
 
 func TestConsentIsNeededForAnEditWhoseOriginalWasBackfilled(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.failPayment(screening(20, bookBalances))
 		w.deploy(screening(0, bookBalances).backfill("balances", 1, stream.CorrectSinks()))
 		w.redrive(map[string]string{"20": "300"})
@@ -105,7 +105,7 @@ func (db *rejectingDatabase) Apply(ctx context.Context, claim stream.Claim, rows
 func TestConsentIsNeededForARowThatWasComputedAgain(t *testing.T) {
 	for _, cause := range []string{"nothing", "reset", "replay"} {
 		t.Run(cause, func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				db := &rejectingDatabase{Database: streamtest.NewDatabase[string, int64]()}
 				r := screening(0, func(_ *stream.Topology, s paymentStream) { s.Into("payments", db) })
 				w.start(r)

@@ -67,7 +67,7 @@ func (w *world) resetApplication() {
 }
 
 func TestRedrivenPaymentCountsOnceAfterAReset(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.failPayment(screening(20, bookBalances))
 		w.start(screening(0, bookBalances))
 		require.Empty(t, w.redriveLast())
@@ -86,7 +86,7 @@ func TestRedrivenPaymentThatReplacedItsRowSurvivesAReset(t *testing.T) {
 				Map(func(n int64) int64 { return 100 / (n - bad) }).Updates().To(topic("out"))
 		}
 	}
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.failPayment(limits(20))
 		w.deleteRecords("in")
 		w.start(limits(0))
@@ -124,7 +124,7 @@ func TestRedrivenPaymentThatASinkLacksAfterABackfillReturns(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.failPayment(screening(20, book))
 				w.deploy(screening(0, book).backfill("kept", 1))
 				doubt := w.redriveLast()
@@ -143,7 +143,7 @@ func TestRedrivenPaymentSkipsAFilledWindowWithALateOutput(t *testing.T) {
 		hours.Reduce("hourly", add).Final().MapRecord(func(r stream.Record[string, int64]) int64 { return r.Value }).To(topic("out"))
 		hours.Late().To(topic("new"))
 	}
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.failPayment(screening(20, book))
 		w.deploy(screening(0, book).backfill("hourly", 1))
 		require.Empty(t, w.redriveLast())
@@ -164,7 +164,7 @@ func TestRedrivenPaymentThatFailedLaterInABackfillIsNotDropped(t *testing.T) {
 			})
 		}
 		t.Run(between, func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.failPayment(checks(20, 20))
 				if between == "redrive" {
 					w.start(checks(0, 20))
@@ -219,7 +219,7 @@ func TestRedrivenPaymentAroundDeployments(t *testing.T) {
 		}, "new", "ann=321"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.failPayment(screening(20, bookBalances))
 				test.change(w)
 				require.Empty(t, w.redriveLast())

@@ -20,7 +20,7 @@ import (
 )
 
 func TestRollbackDropsWhatTheDeploymentAdded(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(accounts)
 		w.send("in", 0, "ann=100")
 		w.settle()
@@ -46,7 +46,7 @@ func TestRollbackDropsWhatTheDeploymentAdded(t *testing.T) {
 }
 
 func TestReplacedReleaseStaysIdle(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(accounts)
 		done, err := w.try(withTotal.backfill("total", 1), deploy.Options{})
 		require.NoError(t, err)
@@ -83,7 +83,7 @@ func toMoney(cents int64) (money, error) { return money{10 * cents}, nil }
 func TestMigrationAndItsRollback(t *testing.T) {
 	for _, guarantee := range []stream.Guarantee{stream.ExactlyOnce, stream.AtLeastOnce} {
 		t.Run(guarantee.String(), func(t *testing.T) {
-			simulate(t, func(t *testing.T, w *world) {
+			simulateBothForms(t, func(t *testing.T, w *world) {
 				w.guarantee = guarantee
 				w.start(balances(1))
 				w.send("in", 0, "ann=1")
@@ -113,7 +113,7 @@ func TestTaskCountChangesWhileRecordsArrive(t *testing.T) {
 				MapRecord(func(r stream.Record[string, int64]) int64 { return r.Value }).To(topic("out"))
 		}
 	}
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(tasks(2))
 		var producer sync.WaitGroup
 		producer.Go(func() {
@@ -133,7 +133,7 @@ func TestTaskCountChangesWhileRecordsArrive(t *testing.T) {
 }
 
 func TestRollingAndStopFirstReleasesKeepTheirTopics(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.deploy(balances(1))
 		w.send("in", 0, "ann=1")
 		w.settle()
@@ -158,7 +158,7 @@ func TestRollingAndStopFirstReleasesKeepTheirTopics(t *testing.T) {
 
 func TestStatelessJobGetsItsFirstStore(t *testing.T) {
 	var stateless release = func(top *stream.Topology) { top.Stream(topic("in")).To(topic("other")) }
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(stateless)
 		w.send("in", 0, "ann=1")
 		w.settle()

@@ -16,7 +16,7 @@ func TestTableDoesNotReturnToOffsetsThatOutlivedIt(t *testing.T) {
 	lookups := balances(1).and(func(top *stream.Topology) {
 		top.Stream(topic("in")).JoinTable(top.Table(topic("other")), add).To(topic("new"))
 	})
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		w.send("other", 0, clockKey(0)+"=100")
 		id := w.deploy(lookups)
@@ -72,7 +72,7 @@ func TestDroppedNameReturnsOnlyAfterItWasErased(t *testing.T) {
 	} {
 		for _, how := range []string{"rollback", "restore", "backfill"} {
 			t.Run(kind+" "+how, func(t *testing.T) {
-				simulateForm(t, byCommand, func(t *testing.T, w *world) {
+				simulate(t, func(t *testing.T, w *world) {
 					w.start(c.without)
 					id, again, want := w.deploy(c.with), c.with.rebuilt(), []string{"ann=1", "bob=1"}
 					w.send("in", 0, "ann=100", "bob=100")
@@ -104,7 +104,7 @@ func TestDroppedNameReturnsOnlyAfterItWasErased(t *testing.T) {
 // The release that has read the store's input without it is not the last one.
 func TestDroppedStoreDoesNotReturnWithAGap(t *testing.T) {
 	var other release = func(top *stream.Topology) { top.Table(topic("other")) }
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		for _, r := range []release{other.and(balances(1)), other.rebuilt().following(`top.Dropped("balances")`), other} {
 			w.start(r)
 			w.send("in", 0, "ann=100")
@@ -127,7 +127,7 @@ func TestMigrationRunsAgainAfterGoingBack(t *testing.T) {
 			Aggregate("accounts", func() after { return after{} }, func(a after, n int64) after { return after{a.Sum + n, a.Tenfold + 10*n} }).
 			Updates().Map(func(a after) int64 { return a.Tenfold }).To(topic("out"))
 	}
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(sumOnly)
 		w.send("in", 0, "ann=100")
 		w.settle()
@@ -145,7 +145,7 @@ func TestMigrationRunsAgainAfterGoingBack(t *testing.T) {
 
 func TestTableDoesNotReturnAfterItsTombstonesHaveExpired(t *testing.T) {
 	var joined release = func(top *stream.Topology) { balances(1)(top); lookups["table"](top).To(topic("new")) }
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		kafkatest.SetTopicConfigs(t, w.addrs, "other", map[string]string{"cleanup.policy": "compact"})
 		w.start(joined)
 		w.send("other", 0, clockKey(0)+"=1", clockKey(1)+"=1", "ann=10")
@@ -164,7 +164,7 @@ func TestNewStoreStartsOnASourceWhoseTombstonesHaveExpired(t *testing.T) {
 	rows := func(name string) release {
 		return balances(1).and(func(top *stream.Topology) { top.Stream(topic("other")).ToTable(name).Updates().To(topic("new")) })
 	}
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		kafkatest.SetTopicConfigs(t, w.addrs, "other", map[string]string{"cleanup.policy": "compact"})
 		w.start(rows("first"))
 		w.send("other", 0, clockKey(0)+"=1", clockKey(1)+"=1")
@@ -180,7 +180,7 @@ func TestNewStoreStartsOnASourceWhoseTombstonesHaveExpired(t *testing.T) {
 
 func TestSourceDoesNotReturnToExpiredOffsets(t *testing.T) {
 	forwarding := balances(1).and(func(top *stream.Topology) { top.Stream(topic("other")).To(topic("new")) })
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(forwarding)
 		w.send("other", 0, "ann=1")
 		w.settle()

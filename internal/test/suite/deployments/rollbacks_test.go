@@ -22,7 +22,7 @@ func TestRollbackDoesNotRestartADroppedStoreEmpty(t *testing.T) {
 		top.Dropped("balances")
 		top.Stream(topic("in")).GroupByKey().Reduce("sums", add).Updates().To(topic("out"))
 	}
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		w.send("in", 0, "ann=100")
 		w.settle()
@@ -39,7 +39,7 @@ func TestRollbackDoesNotRestartADroppedStoreEmpty(t *testing.T) {
 
 func TestRollbackResumesARemovedSource(t *testing.T) {
 	forwarding := balances(1).and(func(top *stream.Topology) { top.Stream(topic("other")).To(topic("new")) })
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(forwarding)
 		w.send("in", 0, "ann=100")
 		w.send("other", 0, "bob=7")
@@ -58,7 +58,7 @@ func TestSourceThatWasRolledBackIsNotCountedTwice(t *testing.T) {
 			top.Stream(topic("other")).GroupByKey().Count("refunds").Updates().To(topic("failed"))
 		}
 	}
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		w.send("in", 0, "ann=100")
 		w.settle()
@@ -89,7 +89,7 @@ func sumAndCount(top *stream.Topology) {
 }
 
 func TestFieldThatWasRolledBackIsFilledAgain(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(sumOnly)
 		w.send("in", 0, "ann=100", "ann=100")
 		w.settle()
@@ -105,7 +105,7 @@ func TestFieldThatWasRolledBackIsFilledAgain(t *testing.T) {
 func TestInterruptedRollbackOfAFieldIsCompleted(t *testing.T) {
 	for name, replay := range map[string]bool{"repeated": false, "with replay": true} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(t *testing.T, w *world) {
+			simulateBothForms(t, func(t *testing.T, w *world) {
 				w.start(sumOnly)
 				w.send("in", 0, "ann=100")
 				w.settle()
@@ -122,7 +122,7 @@ func TestInterruptedRollbackOfAFieldIsCompleted(t *testing.T) {
 }
 
 func TestReplayAfterAnInterruptedRollbackUndoesTheDeployment(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		w.send("in", 0, "ann=100")
 		w.settle()
@@ -139,7 +139,7 @@ func TestReplayAfterAnInterruptedRollbackUndoesTheDeployment(t *testing.T) {
 
 // The first rollback keeps the damaged state. The second one must restore the savepoint, or say that it cannot.
 func TestReplayAfterACompletedRollbackIsNotIgnored(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		w.send("in", 0, "ann=100")
 		w.settle()
@@ -158,7 +158,7 @@ func TestRollbackOfAReleaseThatFailsBehindItsNewRepartition(t *testing.T) {
 	failing := balances(1).and(func(top *stream.Topology) {
 		top.Stream(topic("in")).Repartition("again").TryMap(rejecting(13)).GroupByKey().Count("counts").Updates().To(topic("failed"))
 	})
-	simulate(t, func(t *testing.T, w *world) {
+	simulateBothForms(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		w.send("in", 0, "ann=100")
 		w.settle()
@@ -180,7 +180,7 @@ func TestRollbackOfAReleaseThatNeverStarted(t *testing.T) {
 	} {
 		for _, replay := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, " replay=", replay), func(t *testing.T) {
-				simulate(t, func(t *testing.T, w *world) {
+				simulateBothForms(t, func(t *testing.T, w *world) {
 					w.start(balances(1))
 					w.send("in", 0, "ann=100")
 					w.settle()

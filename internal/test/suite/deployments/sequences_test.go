@@ -55,7 +55,7 @@ func TestSequencesOnExpiringTopics(t *testing.T) {
 	counts := tally{map[string]int{}, map[string]int{}}
 	for seed := *firstSequence; seed < *firstSequence+uint64(tier.Cases(4)); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			simulateForm(t, byCommand, func(_ *testing.T, w *world) {
+			simulate(t, func(_ *testing.T, w *world) {
 				(&sequence{world: w, rng: rand.New(rand.NewPCG(seed, 0)), oracle: newOracle(), tally: counts}).play()
 			})
 		})

@@ -61,7 +61,7 @@ func TestInterruptedCorrectionsPrecedeLaterUpdates(t *testing.T) {
 	points := []restore.Point{deploy.AfterFollow, deploy.AfterHandover, restore.AfterDelete, restore.DuringRows, restore.AfterRows}
 	for _, point := range points {
 		t.Run(string(point), func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.startPayments()
 				_, err := w.try(onlyLarge, crashAt(point))
 				require.ErrorIs(t, err, errCrash)
@@ -121,7 +121,7 @@ func TestCorrectionKeepsTheRowsOfTheTopicsOtherSink(t *testing.T) {
 }
 
 func TestSinksThatCannotBeCorrectedAreRefused(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		quoted := func(sink string) release {
 			return func(top *stream.Topology) {
 				top.Table(topic("other")).Updates().To(stream.NewTopic(sink, serde.JSON[string](), serde.JSON[int64]()))
@@ -145,7 +145,7 @@ func TestCorrectionLeavesFilteredUpdatesAlone(t *testing.T) {
 		updates.To(topic("out"))
 		updates.Filter(func(n int64) bool { return n < 0 }).To(topic("new"))
 	})
-	simulateForm(t, byCommand, func(_ *testing.T, w *world) {
+	simulate(t, func(_ *testing.T, w *world) {
 		w.start(alerts)
 		w.send("in", 0, "ann=-5")
 		w.settle()
@@ -161,7 +161,7 @@ func TestCorrectionKeepsARowAboveTheDefaultSizeLimit(t *testing.T) {
 		top.Table(topic("in"), stream.OnError(stream.DeadLetter("failed"))).Updates().
 			Map(func(n int64) string { return strings.Repeat("x", int(n)) }).To(stream.NewTopic("out", serde.String, serde.String))
 	})
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		raised := map[string]string{"max.message.bytes": "3000000"}
 		kafkatest.SetTopicConfigs(t, w.addrs, "out", raised)
 		w.start(padded)
@@ -187,7 +187,7 @@ func TestTombstoneOfAnOldKeyEncodingPrecedesTheRow(t *testing.T) {
 			top.Table(topic("in")).Updates().To(stream.NewTopic("single", keys, serde.JSON[int64]()))
 		}
 	}
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		kafkatest.CreateTopic(t, w.addrs, "single", 1, map[string]string{"retention.ms": "-1"})
 		w.start(writing(serde.String))
 		w.send("in", 0, "ann=1")
@@ -209,7 +209,7 @@ func TestCorrectionDoesNotDeleteTheKeysOfOtherOperators(t *testing.T) {
 		"stream": func(top *stream.Topology) { top.Stream(topic("other")).To(topic("out")) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.start(paymentsFrom(0).and(writer))
 				w.settle()
 				w.refused(onlyLarge.and(writer), deploy.Options{}, "write the past to a new sink")

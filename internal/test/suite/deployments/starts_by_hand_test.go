@@ -18,7 +18,7 @@ func (w *world) elsewhere(r release) *stream.App {
 }
 
 func TestNewFieldDoesNotStartBesideOldInstances(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(sumOnly)
 		w.send("in", 0, "ann=1")
 		w.settle()
@@ -41,7 +41,7 @@ func TestNewFieldDoesNotStartBesideOldInstances(t *testing.T) {
 
 // The old instance is not in the group when the new one looks, as if it were paused or still starting.
 func TestOldInstanceDoesNotRejoinAfterANewField(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(sumOnly)
 		w.send("in", 0, "ann=1")
 		w.settle()

@@ -53,7 +53,7 @@ func (db viewTable) sumsFrom(least int64, store string) release {
 func TestInterruptedReplacementOfATablePrecedesLaterUpdates(t *testing.T) {
 	for _, point := range []restore.Point{deploy.AfterFollow, deploy.AfterHandover, restore.AfterDatabase, restore.AfterDelete} {
 		t.Run(string(point), func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				db := viewTable{streamtest.NewDatabase[string, int64]()}
 				w.send("in", 0, "ann=1", "ann=10", "bob=2", "cy=30")
 				w.start(db.sumsFrom(0, "balances"))
@@ -71,7 +71,7 @@ func TestInterruptedReplacementOfATablePrecedesLaterUpdates(t *testing.T) {
 }
 
 func TestNewStoreForAnExistingTableNeedsABackfill(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		db := viewTable{streamtest.NewDatabase[string, int64]()}
 		w.send("in", 0, "ann=1")
 		w.start(db.sumsFrom(0, "balances"))

@@ -9,7 +9,7 @@ import (
 )
 
 func TestRenameIsPrintedWithTheProblemsOfTheOldRows(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		total := func(name string, field int) release {
 			return func(top *stream.Topology) {
 				totalTypes[field].aggregate(top.Stream(topic("in")), name).To(topic("out"))
@@ -28,7 +28,7 @@ func TestRenameIsPrintedWithTheProblemsOfTheOldRows(t *testing.T) {
 }
 
 func TestRefusalSaysWhichBackfillATableNeeds(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		w.send("in", 0, "ann=100")
 		w.settle()

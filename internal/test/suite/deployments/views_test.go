@@ -149,7 +149,7 @@ func TestBackfillOfChangesHasEveryChange(t *testing.T) {
 }
 
 func TestNewTableOfAnExpiredTopicStartsFromNow(t *testing.T) {
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(balances(1))
 		w.send("in", 0, "ann=100")
 		w.settle()

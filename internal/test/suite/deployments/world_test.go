@@ -73,8 +73,11 @@ type world struct {
 	run            *apptest.Run
 }
 
-// simulate runs a test in a new world for each form of a deployment.
-func simulate(t *testing.T, test func(t *testing.T, w *world)) {
+// simulate runs a test in a new world that deploys by command.
+func simulate(t *testing.T, test func(t *testing.T, w *world)) { simulateForm(t, byCommand, test) }
+
+// simulateBothForms is for tests of start-up, takeover, interruption and rollback. In everything else, the forms run the same code.
+func simulateBothForms(t *testing.T, test func(t *testing.T, w *world)) {
 	for _, f := range []form{byCommand, embedded} {
 		t.Run(string(f), func(t *testing.T) { simulateForm(t, f, test) })
 	}

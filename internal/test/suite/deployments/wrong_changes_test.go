@@ -31,7 +31,7 @@ func TestNewSumInATableAggregateNeedsABackfill(t *testing.T) {
 		"unused field": func(top *stream.Topology) { grouped(top).Summarize("total", rows).Queried() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.start(first)
 				w.send("in", 0, "ann=100", "bob=5")
 				w.settle()
@@ -49,7 +49,7 @@ func TestChangedAggregateNeedsABackfill(t *testing.T) {
 			top.Stream(topic("in")).GroupByKey().Summarize("total", a).Updates().To(topic("out"))
 		}
 	}
-	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+	simulate(t, func(t *testing.T, w *world) {
 		w.start(summarized(aggregate.Count[int64]()))
 		w.send("in", 0, "ann=100")
 		w.settle()
@@ -69,7 +69,7 @@ func TestRepartitionTopicIsReplacedOnlyWhenDrained(t *testing.T) {
 	const cause = "bank-first-repartition has unprocessed records"
 	for _, givesUp := range []bool{false, true} {
 		t.Run(fmt.Sprint("gives up ", givesUp), func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.start(through("first", 13))
 				w.settle()
 				w.send("in", 0, "ann=13")
@@ -108,7 +108,7 @@ func TestRollingMeansThatTheOldReleaseCanRestart(t *testing.T) {
 		"first signature":     {balances(1), signed, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.start(c.old)
 				w.send("in", 0, "ann=1")
 				w.settle()
@@ -137,7 +137,7 @@ func TestDoctorRefusesWhatAStartRefuses(t *testing.T) {
 		"already read from topic in": {stateless, accounts},
 	} {
 		t.Run(cause, func(t *testing.T) {
-			simulateForm(t, byCommand, func(t *testing.T, w *world) {
+			simulate(t, func(t *testing.T, w *world) {
 				w.start(releases[0])
 				w.send("in", 0, "ann=1")
 				w.settle()
