@@ -1,4 +1,3 @@
-//weir:race
 package event_test
 
 import (

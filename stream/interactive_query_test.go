@@ -33,6 +33,8 @@ func collect[V any](t *testing.T, rows iter.Seq2[stream.Record[string, V], error
 }
 
 // Interactive queries on a running app return committed state.
+//
+//weir:race
 func TestQueries(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 3, nil)

@@ -74,6 +74,7 @@ func TestMainOnce(t *testing.T) {
 	require.EqualValues(t, 100, lastCount(t, addrs))
 }
 
+//weir:race
 func TestMainServesUntilItIsStopped(t *testing.T) {
 	addrs := fakeWithLines(t)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -107,6 +107,8 @@ func (l *load) add(n int) (added []*kgo.Record) {
 
 // TestEventTimeAndStateMetrics checks the metrics for watermarks, drops, dead letters, aborts, caches and restores
 // against known input.
+//
+//weir:race
 func TestEventTimeAndStateMetrics(t *testing.T) {
 	c := kafkatest.Fake(t)
 	addrs := c.ListenAddrs()

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+//weir:race
 func TestRecordMetricsMatchInput(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "in", 3, nil)

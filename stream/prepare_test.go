@@ -85,6 +85,8 @@ func self(s string) string { return s }
 var words = stream.NewTopic("words", serde.String, serde.String)
 
 // Startup retries transient Prepare errors. A permanent error fails startup during the dry run, before any side effect.
+//
+//weir:race
 func TestStartWaitsForSerdes(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Fake(t, kfake.SeedTopics(1, "words", "out", "other")).ListenAddrs()

@@ -22,6 +22,8 @@ type timerOnly struct{}
 func (timerOnly) Process(*stream.Context[int64], stream.Record[string, string]) error { return nil }
 
 // Global table queries are served from the local replica.
+//
+//weir:race
 func TestQueriesOfGlobalTables(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "names", 3, nil)

@@ -69,6 +69,7 @@ func (h syncGroupHook) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _
 	}
 }
 
+//weir:race
 func TestGetRightAfterRun(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "in", 1, nil)

@@ -149,6 +149,8 @@ func TestSecuredQueryPort(t *testing.T) {
 }
 
 // The two cases are the mixed groups of the two rolling restarts.
+//
+//weir:race
 func TestQuerySecurityRollout(t *testing.T) {
 	t.Parallel()
 	required := tlsSecurity(t)

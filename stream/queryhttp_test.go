@@ -20,6 +20,8 @@ import (
 )
 
 // TestDocumentedHTTPQueries replays the curl examples in docs/guides/interactive-queries.md and compares the responses.
+//
+//weir:race
 func TestDocumentedHTTPQueries(t *testing.T) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "lines", 1, nil)

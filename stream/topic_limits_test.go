@@ -133,6 +133,8 @@ func TestBoundedRunClampsFutureWindowTimestamp(t *testing.T) {
 }
 
 // The output topic gets a stricter timestamp limit and becomes compacted while the app runs.
+//
+//weir:race
 func TestTopicLimitsChangeAtRuntime(t *testing.T) {
 	now := time.Now()
 	far := map[string]string{"message.timestamp.after.max.ms": "9223372036854775807"}

@@ -59,6 +59,8 @@ func (s spans) linkedOrders(span tracetest.SpanStub) (list [][]string) {
 
 // TestTraces sends orders through a repartition topic and a window to a sink. The parent and links of each result must
 // lead to exactly the orders that it aggregates, and it must carry their correlation IDs.
+//
+//weir:race
 func TestTraces(t *testing.T) {
 	t.Run("records", func(t *testing.T) { testTraces(t, 1) })
 	t.Run("partial aggregates", func(t *testing.T) { testTraces(t, 2) })

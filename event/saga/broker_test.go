@@ -1,4 +1,3 @@
-//weir:race
 package saga_test
 
 import (
@@ -155,6 +154,7 @@ func (c *cluster) awaitStuck(n int) {
 	})
 }
 
+//weir:race
 func TestTimeoutsQueueBehindRepliesAcrossRestart(t *testing.T) {
 	t.Parallel()
 	const n, timeout = 50, 2 * time.Second
@@ -188,6 +188,7 @@ func TestTimeoutsQueueBehindRepliesAcrossRestart(t *testing.T) {
 	c.awaitCommands("reserves", n)
 }
 
+//weir:race
 func TestStuckSagasSurviveRebalanceAndRestoreWithMorePartitions(t *testing.T) {
 	t.Parallel()
 	const n, stuck = 30, 12
@@ -243,6 +244,7 @@ func (c *cluster) restoreWith(partitions int32) {
 	require.NoError(c.t, restore.Run(ctx, job(), restore.Options{Savepoint: saved.Location, Execute: true, NoBackup: true}))
 }
 
+//weir:race
 func TestHangingCallTimesOutAndBlocksNoOtherSaga(t *testing.T) {
 	t.Parallel()
 	const n = 20
@@ -278,6 +280,8 @@ func TestHangingCallTimesOutAndBlocksNoOtherSaga(t *testing.T) {
 }
 
 // Most calls wait for a slot for longer than their Timeout. The thorough size also exceeds the limit of pending calls.
+//
+//weir:race
 func TestBacklogOfCallsCausesNoRetries(t *testing.T) {
 	t.Parallel()
 	var calls atomic.Int64

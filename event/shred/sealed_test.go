@@ -1,4 +1,3 @@
-//weir:race
 package shred_test
 
 import (

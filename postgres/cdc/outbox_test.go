@@ -75,6 +75,7 @@ func TestOutboxRecordsAreTheSameFromTableAndLog(t *testing.T) {
 	}
 }
 
+//weir:race
 func TestOutboxPublishesEachEventOnceDespiteCrashesBeforeTheDeletion(t *testing.T) {
 	p := captureOutbox(t, pgtest.SharedLogical(t))
 	p.source.batchRecords = 3

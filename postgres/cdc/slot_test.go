@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 )
 
+//weir:race
 func TestIdlePublicationReleasesWAL(t *testing.T) {
 	p := captureTables(t, simpleTable, publishT)
 	p.expect()
@@ -32,6 +33,7 @@ func TestIdlePublicationReleasesWAL(t *testing.T) {
 	p.expect(`t insert 1 {"id":1,"n":1}`)
 }
 
+//weir:race
 func TestStatusUpdatesContinueAndConfirmNothingWhileKafkaIsDown(t *testing.T) {
 	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY, body text)", "ALTER TABLE t REPLICA IDENTITY FULL", publishT)
 	p.expect()
@@ -46,6 +48,7 @@ func TestStatusUpdatesContinueAndConfirmNothingWhileKafkaIsDown(t *testing.T) {
 	require.Len(t, p.records, 3*prefetchBytes/100_000)
 }
 
+//weir:race
 func TestSuccessorEvictsAZombieButNoOtherClient(t *testing.T) {
 	zombie := captureTables(t, simpleTable, publishT)
 	zombie.expect()

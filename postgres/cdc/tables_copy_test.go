@@ -41,6 +41,7 @@ func TestTableThatIsRewrittenAfterTheSnapshotIsCopiedFromANewOne(t *testing.T) {
 	p.expect()
 }
 
+//weir:race
 func TestOtherTablesFlowDuringACopy(t *testing.T) {
 	p := captureTables(t, simpleTable, "CREATE TABLE small (id int PRIMARY KEY)", "CREATE TABLE large (id int PRIMARY KEY, n int)",
 		"INSERT INTO small VALUES (1)", "INSERT INTO large SELECT 10 * g, 0 FROM generate_series(1, 100) g", publishT)
@@ -130,6 +131,8 @@ func TestTimeoutsOfTheRoleAndTheServerDoNotApply(t *testing.T) {
 }
 
 // Every write increments a row's version, so a lost or repeated record shows as a wrong step. The key's order is not its byte order.
+//
+//weir:race
 func TestCrashesDuringCopyRepeatAndLoseNothing(t *testing.T) {
 	const seed, keys = 35, 150
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -179,6 +182,7 @@ func TestCrashesDuringCopyRepeatAndLoseNothing(t *testing.T) {
 	require.ElementsMatch(t, p.query(`SELECT format('["%s",%s] %s', a, b, version) FROM t`), got)
 }
 
+//weir:race
 func TestCopyReleasesItsTableWhileKafkaIsUnavailable(t *testing.T) {
 	const rows = 100_000 // more than the socket's buffers hold
 	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY, u uuid)", "CREATE PUBLICATION pub FOR TABLE t",

@@ -12,6 +12,7 @@ func withBystander(t *testing.T, statements ...string) *pipeline {
 	return captureTables(t, append(statements, "CREATE TABLE b (id int PRIMARY KEY)", "CREATE PUBLICATION pub FOR TABLE t, b")...)
 }
 
+//weir:race
 func TestSuspendedTopicLosesAndRepeatsNothing(t *testing.T) {
 	for name, c := range map[string]struct {
 		cause, problem, remedy string

@@ -33,6 +33,7 @@ func runApp(t *testing.T, top *stream.Topology, addrs []string, registry prometh
 	background(t, app.Run)
 }
 
+//weir:race
 func TestBadRecordsFollowTheErrorPolicyAndStopNoOtherAggregate(t *testing.T) {
 	addrs := kafkatest.Fake(t, kfake.SeedTopics(1, "accounts", "dead")).ListenAddrs()
 	b, registry := newBank(t, balancesTable("balances"), outbox.Schema), prometheus.NewRegistry()

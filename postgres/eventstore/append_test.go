@@ -28,6 +28,7 @@ func concurrently(n int, f func(i int)) {
 	wg.Wait()
 }
 
+//weir:race
 func TestConcurrentCommandsDecideOnTheLatestState(t *testing.T) {
 	b := newBank(t)
 	b.deposits(alice, 100)
@@ -41,6 +42,8 @@ func TestConcurrentCommandsDecideOnTheLatestState(t *testing.T) {
 }
 
 // The callers also hold all connections of the pool while the tables do not exist yet.
+//
+//weir:race
 func TestOneOfConcurrentAppendsWins(t *testing.T) {
 	b := newBank(t)
 	errs := make([]error, 12)

@@ -1,4 +1,3 @@
-//weir:race
 package eventstore_test
 
 import (

@@ -127,6 +127,7 @@ func TestRebuildReportsLostEvents(t *testing.T) {
 	require.Equal(t, "alice=1/1 bob=1/1", b.summary("balances"))
 }
 
+//weir:race
 func TestOrderedProjectionKeepsTimeOrderAcrossPartitionsAndRebuilds(t *testing.T) {
 	b, random := newBank(t, journalTable("live"), journalTable("rebuilt")), rand.New(rand.NewPCG(5, 6))
 	eventstore.SetListSize(t, 37)

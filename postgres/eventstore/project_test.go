@@ -206,6 +206,7 @@ func distort(random *rand.Rand, records []record) (out []record) {
 	return out
 }
 
+//weir:race
 func TestRebuildsRacingTheLiveConsumerEqualAReplay(t *testing.T) {
 	aggregates, events := 80, 400
 	if tier.Thorough() {
@@ -262,6 +263,7 @@ func TestRebuildsRacingTheLiveConsumerEqualAReplay(t *testing.T) {
 	require.Equal(t, b.text("SELECT count(*) FROM weir_events"), fmt.Sprint(n["applied"]+n["filled"]+n["rebuilt"]))
 }
 
+//weir:race
 func TestAwaitReturnsOnceTheVersionIsApplied(t *testing.T) {
 	b := newBank(t, balancesTable("balances"))
 	require.NoError(t, b.Await(b.ctx, "balances", alice, 0))

@@ -310,6 +310,8 @@ func TestWarmTasksReachLeader(t *testing.T) {
 }
 
 // One of six members misses a sync. The group must stabilize without interrupting the tasks that stay.
+//
+//weir:race
 func TestRebalanceConvergesWithSlowMember(t *testing.T) {
 	s := &script{t: t}
 	for range 5 {

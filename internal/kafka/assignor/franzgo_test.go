@@ -87,6 +87,8 @@ func signal(assigned chan struct{}) kgo.Opt {
 
 // While the worker is busy, franz-go calls OnPartitionsCallbackBlocked. The revocation and the following join wait for
 // AllowRebalance.
+//
+//weir:race
 func TestRevokeWaitsForTheWorker(t *testing.T) {
 	addrs := oneTopic(t)
 	var first, second trace
@@ -118,6 +120,8 @@ func requires(notes []string, want string) error {
 }
 
 // A poll that times out blocks rebalances just like one that returns records.
+//
+//weir:race
 func TestEmptyPollBlocksRebalance(t *testing.T) {
 	addrs := kafkatest.Fake(t, kfake.SeedTopics(2, "in")).ListenAddrs()
 	var r, second trace
@@ -134,6 +138,8 @@ func TestEmptyPollBlocksRebalance(t *testing.T) {
 
 // OnPartitionsAssigned runs before the first fetch: a partition paused there delivers nothing, and an offset set there
 // overrides the committed one.
+//
+//weir:race
 func TestPauseAndSetOffsetsInOnAssigned(t *testing.T) {
 	var r trace
 	cl := tracedClient(t, oneTopic(t), &r, kgo.OnPartitionsAssigned(func(_ context.Context, cl *kgo.Client, m map[string][]int32) {
@@ -160,6 +166,7 @@ func TestPauseAndSetOffsetsInOnAssigned(t *testing.T) {
 	require.Equal(t, map[int32][]int64{0: {9}, 1: {8, 9}}, offsets(3))
 }
 
+//weir:race
 func TestPollReturnsTopologyError(t *testing.T) {
 	addrs := oneTopic(t)
 	var first, second trace

@@ -303,6 +303,7 @@ func (r *testGroup) restarts() {
 	require.Empty(r.t, r.doubles)
 }
 
+//weir:race
 func TestRestartWhileReleasingOnFake(t *testing.T) {
 	newTestGroup(t, kafkatest.Fake(t, kfake.NumBrokers(1)).ListenAddrs()).restarts()
 }
@@ -311,6 +312,7 @@ func TestRestartWhileReleasingOnKafka(t *testing.T) {
 	newTestGroup(t, kafkatest.Shared(t).Addrs()).restarts()
 }
 
+//weir:race
 func TestGroupOnFake(t *testing.T) {
 	r := newTestGroup(t, kafkatest.Fake(t, kfake.NumBrokers(1)).ListenAddrs())
 	r.scenario()

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+//weir:race
 func TestFewerLargeFilesThanSmallOnesAreWrittenAtATime(t *testing.T) {
 	for size, want := range map[int]int32{10: maxFiles, 2 * largeFileBytes: maxLargeFiles} {
 		synctest.Test(t, func(t *testing.T) {

@@ -1,4 +1,3 @@
-//weir:race
 package external
 
 import (
@@ -77,6 +76,7 @@ func withFailingNeighbor(top *stream.Topology, failures *atomic.Int64) *stream.T
 	return top
 }
 
+//weir:race
 func TestSlowCallCompletesWhileAnotherTaskKeepsFailing(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, s *simulation) {
 		var started, failures atomic.Int64
@@ -121,6 +121,8 @@ func (l *callLog) end(r record) {
 
 // Every seventh result aborts the transaction that emits it, which also undoes the other results, retries and skipped records since
 // the last commit, while later calls of their keys are running. The operator downstream modifies each result in place.
+//
+//weir:race
 func TestAbortsNeitherRepeatNorReorderCalls(t *testing.T) {
 	const records, keys, slots = 120, 6, 4
 	for name, guarantee := range map[string]stream.Guarantee{"exactly once": stream.ExactlyOnce, "at least once": stream.AtLeastOnce} {
@@ -179,6 +181,7 @@ func firstOccurrences(values []string) (first []string) {
 	return first
 }
 
+//weir:race
 func TestCallsAreCanceledOnlyWhenTheirTaskMovesOrTheAppStops(t *testing.T) {
 	simulate(t, 2, func(t *testing.T, s *simulation) {
 		var started, canceled, failures atomic.Int64

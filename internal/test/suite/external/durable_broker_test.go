@@ -128,6 +128,8 @@ func (l *ledger) requireOneKeyEach(t *testing.T, values int) {
 }
 
 // The first instance's call ignores its context and never returns.
+//
+//weir:race
 func TestHangingCallBlocksNeitherOtherKeysNorShutdown(t *testing.T) {
 	c, calls := newCluster(t, 1), &ledger{}
 	hanging, release := make(chan context.Context, 100), make(chan struct{})
@@ -178,6 +180,7 @@ func (c cluster) fill(records int) map[string][]string {
 	return want
 }
 
+//weir:race
 func TestRebalanceMovesPendingCalls(t *testing.T) {
 	tier.Integration(t, "waits for a task to move")
 	c, calls := newCluster(t, 2), &ledger{}
@@ -278,6 +281,7 @@ type processor func(*stream.Context[string], record) error
 
 func (f processor) Process(ctx *stream.Context[string], r record) error { return f(ctx, r) }
 
+//weir:race
 func TestGaugeFollowsStateAcrossRollbacksAndRestores(t *testing.T) {
 	c := newCluster(t, 1)
 	build := func() *stream.Topology {

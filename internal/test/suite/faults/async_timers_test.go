@@ -75,6 +75,8 @@ func (r *reminders) onWallTimer(ctx *stream.Context[string], _ string, _ time.Ti
 
 // The process is killed 30 times with 16 calls in flight and timers pending. Every result must appear once, in per-key
 // order, and every timer must fire once.
+//
+//weir:race
 func TestKilledWithCallsInFlight(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		const records, keys, kills = 6000, 50, 30

@@ -151,6 +151,8 @@ func TestManyCrashes(t *testing.T) {
 }
 
 // The process is killed at random times, independently of crash points.
+//
+//weir:race
 func TestKilledAnytime(t *testing.T) {
 	t.Parallel()
 	for n := range 2 {

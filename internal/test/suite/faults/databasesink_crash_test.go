@@ -79,6 +79,8 @@ func failRandomly(db *rows, seed uint64) (before, after *atomic.Int64) {
 }
 
 // Each record must be stored exactly once despite random kills, database failures and writes by zombies.
+//
+//weir:race
 func TestIntoKilledAnytime(t *testing.T) {
 	t.Parallel()
 	for n := range 2 {

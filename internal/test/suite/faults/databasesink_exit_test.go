@@ -16,6 +16,8 @@ import (
 
 // The goroutine that reports database failures also polls the changelog's offsets. The row is rejected while that poll is
 // blocked, so the bounded run reaches its end before the failure is reported.
+//
+//weir:race
 func TestBoundedRunReturnsRejectionDuringLagPoll(t *testing.T) {
 	t.Parallel()
 	cluster := kafkatest.Fake(t)
@@ -49,6 +51,7 @@ func TestBoundedRunReturnsRejectionDuringLagPoll(t *testing.T) {
 	require.Empty(t, db.Records())
 }
 
+//weir:race
 func TestRunReturnsRejectionDuringShutdown(t *testing.T) {
 	t.Parallel()
 	db := streamtest.NewDatabase[string, string]()

@@ -77,6 +77,8 @@ func awaitRecordCount(t *testing.T, i *instance, db *rows, n int) {
 
 // During a database outage the instance reports not ready and keeps processing until the backlog limit pauses its
 // input. After the outage, all records are stored.
+//
+//weir:race
 func TestIntoDatabaseOutage(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := kafkatest.Fake(t)
@@ -319,6 +321,8 @@ func TestIntoChecksFirst(t *testing.T) {
 }
 
 // When a source gains partitions, the sink's log topic is expanded to match.
+//
+//weir:race
 func TestIntoSourceGainsPartitions(t *testing.T) {
 	t.Parallel()
 	addrs := texts(t, 10)

@@ -17,6 +17,8 @@ import (
 
 // A worker learns of its eviction from the group when a commit fails. It must rejoin, because further commits with the
 // old member ID would fail too.
+//
+//weir:race
 func TestEvictedMemberRejoins(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		records := input(tier.Random(t), 400)
@@ -49,6 +51,8 @@ func TestEvictedMemberRejoins(t *testing.T) {
 
 // After a pause, the client rejoins under a new member ID while the worker still handles the commit that the pause has failed. The
 // coordinator answers the old ID with FENCED_INSTANCE_ID. The member that the worker conflicts with is then its own.
+//
+//weir:race
 func TestWorkerFencedByItsOwnClientRejoins(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		records := input(tier.Random(t), 400)
@@ -81,6 +85,8 @@ func TestWorkerFencedByItsOwnClientRejoins(t *testing.T) {
 }
 
 // A process that is stopped while it waits for a conflicting member neither waits on, nor removes that member from the group.
+//
+//weir:race
 func TestStopWhileFenced(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		records := input(tier.Random(t), 600)

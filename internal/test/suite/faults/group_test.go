@@ -174,6 +174,8 @@ func TestRestartAfterCrashWaitsForNoTimeout(t *testing.T) {
 
 // The group scales up and down under load, with clean stops, crashes, slow fetches and failed commits. Every record
 // must be processed exactly once, and state must move with its task.
+//
+//weir:race
 func TestRescale(t *testing.T) {
 	t.Parallel()
 	for name, disturb := range map[string]func(*testing.T, *kfake.Cluster, *rand.Rand){
@@ -289,6 +291,8 @@ func abortSome(_ *testing.T, c *kfake.Cluster, rng *rand.Rand) {
 }
 
 // While one task restores for longer than the transaction timeout, other tasks keep committing and no input is lost.
+//
+//weir:race
 func TestSlowRestore(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		records := input(tier.Random(t), 900)
@@ -330,6 +334,8 @@ func TestSlowRestore(t *testing.T) {
 }
 
 // If two processes share an instance ID, one keeps running and the other exits with an explanation.
+//
+//weir:race
 func TestSameInstanceTwice(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		records := input(tier.Random(t), 600)

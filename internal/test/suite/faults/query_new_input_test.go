@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+//weir:race
 func TestQueryWaitsForInputThatTheAppHasYetToFind(t *testing.T) {
 	for name, c := range map[string]struct {
 		repartitioned bool

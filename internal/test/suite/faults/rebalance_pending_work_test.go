@@ -145,6 +145,8 @@ func answerAfter(d time.Duration) func(context.Context, stream.Record[string, st
 }
 
 // A rebalance waits for the commit, which waits for the calls in flight.
+//
+//weir:race
 func TestRebalanceDuringAsyncCallsCausesNoDuplicates(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		h := newHandover(t, func(top *stream.Topology) stream.Stream[string, string] {

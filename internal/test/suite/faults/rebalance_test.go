@@ -20,6 +20,8 @@ import (
 )
 
 // Instances join and stop cleanly during at-least-once processing. Without failures there must be no duplicates.
+//
+//weir:race
 func TestCleanRebalancesCauseNoDuplicates(t *testing.T) {
 	t.Parallel()
 	for n := range 4 {
@@ -132,6 +134,8 @@ func TestRebalanceWhileWindowsCloseCausesNoDuplicates(t *testing.T) {
 
 // An instance is stopped while its JoinGroup waits for other members. It must leave the group without a session
 // timeout.
+//
+//weir:race
 func TestStopWhileJoining(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Shared(t).Addrs()
@@ -193,6 +197,8 @@ func TestStopWhileJoining(t *testing.T) {
 
 // A static member is stopped while rejoining, and another member is slow to join. It must neither wait nor remain in
 // the group: an unresponsive leader would block all members until its session expires.
+//
+//weir:race
 func TestStopWhileRejoining(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := kafkatest.Fake(t)

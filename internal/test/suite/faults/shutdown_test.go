@@ -26,6 +26,8 @@ import (
 )
 
 // Shutdown completes promptly in every state of the app.
+//
+//weir:race
 func TestStopFromEveryState(t *testing.T) {
 	t.Parallel()
 	for name, reach := range map[string]func(t *testing.T, i *instance){
@@ -126,6 +128,8 @@ func TestStopWithUnknownCommitOutcome(t *testing.T) {
 
 // A hanging call uses up the shutdown timeout. The worker must still end its transaction and leave the group, or other
 // instances would wait for both timeouts.
+//
+//weir:race
 func TestStopWhileCallHangs(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		addrs := kafkatest.Fake(t).ListenAddrs()
@@ -204,6 +208,8 @@ func membersAfterStopDuringBackoff(t *testing.T) (members []string) {
 }
 
 // A user function can stop its own app, and stopping is idempotent.
+//
+//weir:race
 func TestStopFromWithin(t *testing.T) {
 	t.Parallel()
 	records := input(tier.Random(t), 600)
@@ -296,6 +302,8 @@ func TestDirectoryInUse(t *testing.T) {
 
 // With minimal state retention and constant rebalancing, cleanup must never delete the state of an opening or running
 // task.
+//
+//weir:race
 func TestStateRetentionRacesRebalances(t *testing.T) {
 	t.Parallel()
 	seed := seedOf(t)

@@ -193,6 +193,8 @@ func TestSlowRecordBetweenTwoSinks(t *testing.T) {
 }
 
 // A slow record must not block a rebalance.
+//
+//weir:race
 func TestJoinWhileRecordTakesLong(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		broker := backlog(t, 2, 1, uniqueKey)

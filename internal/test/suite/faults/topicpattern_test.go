@@ -175,6 +175,8 @@ func (p *patternApp) awaitCounts() {
 const fastWatch = 50 * time.Millisecond
 
 // Topics that match appear and disappear while two instances run, and each record is counted once.
+//
+//weir:race
 func TestTopicsByPattern(t *testing.T) {
 	t.Parallel()
 	p := newPatternApp(t)

@@ -44,6 +44,8 @@ func TestPartitionerMismatchIsLoggedOnce(t *testing.T) {
 }
 
 // Only one worker logs the warning about a slow processor, with its name and a remedy.
+//
+//weir:race
 func TestSlowFunctionIsLoggedOnce(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		const workers = 2

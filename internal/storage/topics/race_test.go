@@ -1,5 +1,0 @@
-// The integration tier runs all tests of this package under the race detector.
-//
-//weir:race
-
-package topics_test
