@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/examples/flights"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
 // trialOf returns a trial with the parameters of a.
@@ -39,13 +40,14 @@ func (tr *trial) result(t *testing.T, a flights.Answer) flights.Tally {
 	return tr.sessions(t)
 }
 
-// This test covers January on four partitions. TestWholeYear covers all configurations, without the race detector.
+// This test covers all configurations with the flights of January.
 func TestMonthMatchesOracle(t *testing.T) {
+	tier.Integration(t, "processes the month ten times")
 	answers, err := flights.Answers()
 	require.NoError(t, err)
 	require.NotEmpty(t, answers)
 	for i, a := range answers {
-		if dataOf(a) == "full" || a.Partitions != 4 {
+		if dataOf(a) == "full" {
 			continue
 		}
 		t.Run(fmt.Sprintf("%02d-%s-%s-%d", i, a.Windows, a.Key, a.Partitions), func(t *testing.T) {

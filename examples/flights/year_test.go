@@ -52,6 +52,9 @@ func wholeYear(t *testing.T, broker func(*testing.T) []string, wanted func(fligh
 		}
 	}
 	require.GreaterOrEqual(t, len(years), 6, "three answers are published")
+	if !tier.Thorough() {
+		years = years[:1] // TestMonthMatchesOracle runs every configuration
+	}
 	for _, a := range years {
 		t.Run(fmt.Sprintf("%s-%s-%d-%d-%d", a.Windows, a.Key, a.GraceMin, a.Partitions, a.workers), func(t *testing.T) {
 			tr := trialOf(a.Answer)
