@@ -20,7 +20,8 @@ var (
 
 	// Guard declares that a processor only forwards or drops each record, has no timers or TTLs, never reads the watermark, and forwards
 	// a key's last accepted record again if that is repeated. Like LatestVersion, it then neither holds back the watermark of a lookup
-	// nor hides a table from redrives and backfills.
+	// nor hides a table from redrives and backfills. Missing a record must never make it drop another, because it can be added to a
+	// deployed table in a rolling upgrade.
 	Guard func(topology any, processor string)
 
 	// Upserts declares that the operators which add creates turn a topic into the upserts of a table, and that the last record of each

@@ -14,3 +14,6 @@ func (g *Graph) DeclareUpserts(add func()) {
 
 // KeepGeneratedNames implements planhooks.KeepGeneratedNames.
 func (g *Graph) KeepGeneratedNames(inserted int) { g.redeclared += inserted }
+
+// IsOptional reports whether a store stays correct if some instances run its tasks without it; see planhooks.Guard. n may be nil.
+func (n *Node) IsOptional() bool { return n != nil && n.Guards }

@@ -51,6 +51,8 @@ type Balancer struct {
 	attempt   int64
 	followUps int // consecutive assignments that announced a follow-up rebalance
 
+	omitsOptional bool // see sentStores
+
 	wasAssigned bool      // an assignment has been adopted
 	joinBegan   time.Time // of the latest join
 	assignedAt  time.Time
@@ -82,8 +84,8 @@ func (b *Balancer) AssignedAt() time.Time {
 // Partitions returns the partitions that the tasks read, by topic.
 func (b *Balancer) Partitions(tasks ...Task) map[string][]int32 { return b.layout.partitions(tasks) }
 
-// OnAssigned must be called from kgo.OnPartitionsAssigned. It forces a rejoin to negotiate the repartition format again, and
-// in two cases where a withheld task would otherwise wait:
+// OnAssigned must be called from kgo.OnPartitionsAssigned. It forces a rejoin to negotiate the repartition format or the store
+// list again, and in two cases where a withheld task would otherwise wait:
 //
 //   - A static member restarted after a task was revoked but before it rejoined. The broker replays the assignment
 //     without starting a rebalance.
@@ -140,7 +142,7 @@ func (b *Balancer) JoinGroupMetadata(_ []string, current map[string][]int32, gen
 	b.now.Store(&now)
 
 	d := memberData{instance: b.cfg.Instance, fingerprint: b.layout.fingerprint, generation: now.Generation, attempt: b.attempt, warm: warm,
-		copying: copying, address: b.cfg.Address, stores: b.layout.stores, aliases: b.layout.aliases, format: b.cfg.RepartitionFormat}
+		copying: copying, address: b.cfg.Address, stores: b.sentStores(), aliases: b.layout.aliases, format: b.cfg.RepartitionFormat}
 	for _, g := range kept {
 		d.owned = append(d.owned, g.Task)
 	}
@@ -167,11 +169,12 @@ func covers(have, want map[string][]int32) bool {
 // partitions, returns the error from its next poll as a *kgo.ErrGroupSession, and rejoins after a backoff.
 func (b *Balancer) ParseSyncAssignment(assignment []byte) (map[string][]int32, error) {
 	d, err := parseShare(assignment)
-	if err == nil {
-		err = b.check(d)
-	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if err == nil {
+		b.adoptStores(&d)
+		err = b.check(d)
+	}
 	if err != nil {
 		var topology *TopologyError
 		if errors.As(err, &topology) && !topology.Refused {
@@ -190,7 +193,7 @@ func (b *Balancer) check(d shareData) error {
 		return errors.New("assign: the group leader could not parse this member's metadata: the instances run incompatible " +
 			"Weir versions; upgrade all of them")
 	}
-	if d.fingerprint == b.layout.fingerprint && d.stores != "" && d.stores != b.layout.stores {
+	if d.fingerprint == b.layout.fingerprint && d.stores != "" && !b.layout.hasStores(d.stores) {
 		return &TopologyError{Own: "stores " + b.layout.stores, Group: "stores " + d.stores, Refused: d.verdict != accepted}
 	}
 	if d.fingerprint == b.layout.fingerprint && d.aliases != "" && b.layout.aliases != "" && d.aliases != b.layout.aliases {

@@ -36,7 +36,7 @@ func (l *leader) Balance(map[string]int32) kgo.IntoSyncAssignment {
 			verdicts[i] = wrongTopology
 		}
 	}
-	group.stores = l.agreeOn(parsed, verdicts, l.layout.stores, func(d memberData) string { return d.stores })
+	group.stores = l.agreeOnStores(parsed, verdicts)
 	group.aliases = l.agreeOn(parsed, verdicts, l.layout.aliases, func(d memberData) string { return d.aliases })
 	group.formats.group = negotiate(parsed, verdicts)
 	foreign := group.fingerprint != l.layout.fingerprint

@@ -71,3 +71,51 @@ func TestGroupRejectsDifferentAliases(t *testing.T) {
 		require.Equal(t, want, newcomer.b.Owned().Err)
 	}
 }
+
+func withOptionalGuard() []SubTopology {
+	topology := withStores("guard", "x")
+	topology[0].Optional = []string{"guard"}
+	return topology
+}
+
+// A member without optional stores compares the lists as earlier versions do.
+func TestMemberWithAnOptionalStoreJoinsGroupsWithAndWithoutIt(t *testing.T) {
+	for _, stores := range [][]string{{"x"}, {"guard", "x"}} {
+		for leaders := range 1 << 4 {
+			s := &script{t: t}
+			earlier := s.add(withStores(stores...), false)
+			s.round(s.members)
+			current := s.add(withOptionalGuard(), false)
+			for round := range 4 {
+				first := leaders >> round & 1
+				s.round([]*simMember{s.members[first], s.members[1-first]})
+				require.NoError(t, earlier.b.Owned().Err)
+				require.NoError(t, current.b.Owned().Err)
+			}
+			require.Len(t, current.b.Owned().Tasks, 2)
+			require.Len(t, earlier.b.Owned().Tasks, 2)
+		}
+	}
+}
+
+func TestOptionalStoreExcusesNoOtherDifference(t *testing.T) {
+	for first := range 2 {
+		s := &script{t: t}
+		running := s.add(withStores("y"), false)
+		s.round(s.members)
+		newcomer := s.add(withOptionalGuard(), false)
+		s.round([]*simMember{s.members[first], s.members[1-first]})
+		require.Len(t, running.b.Owned().Tasks, 4)
+		require.Equal(t, &TopologyError{Own: "stores 0:guard,x", Group: "stores 0:y", Refused: true}, newcomer.b.Owned().Err)
+	}
+}
+
+func TestReplayedAssignmentMayLackAnOptionalStore(t *testing.T) {
+	s := &script{t: t}
+	earlier := s.add(withStores("x"), true)
+	s.round(s.members)
+	restarted := s.add(withOptionalGuard(), false)
+	restarted.replay(t, earlier.stored)
+	require.Len(t, restarted.b.Owned().Tasks, 4)
+	require.Equal(t, "0:x", restarted.b.sentStores())
+}

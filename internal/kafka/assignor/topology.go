@@ -18,6 +18,7 @@ type SubTopology struct {
 	Counts     map[string]int32 // the partition counts of those topics that have fewer than Partitions; nil if there are none
 	Stateful   bool             // whether its tasks have state to replicate
 	Stores     []string         // names of its state stores; see storeList
+	Optional   []string         // those of Stores that other members may lack; see optional_stores.go
 }
 
 // count returns how many partitions of a topic the sub-topology reads.
@@ -68,6 +69,7 @@ type layout struct {
 	topics      []string
 	fingerprint string
 	stores      string // see storeList
+	required    string // stores without the optional ones
 	aliases     string // see Config.Aliases
 	subs        map[int32]SubTopology
 	stateful    []int32 // IDs of the stateful sub-topologies
@@ -75,6 +77,7 @@ type layout struct {
 
 func newLayout(topology []SubTopology) layout {
 	l := layout{fingerprint: Fingerprint(topology), stores: storeList(topology), subs: make(map[int32]SubTopology, len(topology))}
+	l.required = storeList(withoutOptionalStores(topology))
 	for _, sub := range topology {
 		l.subs[sub.ID] = sub
 		l.topics = append(l.topics, sub.Topics...)

@@ -24,6 +24,9 @@ func (e *Engine) workerConfig(i int, end func(string, int32) int64) worker.Confi
 		a := assignor.SubTopology{ID: sub.ID, Partitions: e.layout.Tasks[s], Counts: map[string]int32{}, Stateful: len(sub.Stores) > 0}
 		for _, n := range sub.Stores {
 			a.Stores = append(a.Stores, n.Name)
+			if n.IsOptional() {
+				a.Optional = append(a.Optional, n.Name)
+			}
 		}
 		for _, n := range sub.Sources {
 			topic := c.Plan.TopicOf(n)

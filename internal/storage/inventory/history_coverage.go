@@ -60,7 +60,7 @@ func (c *comparer) compareHistories() {
 		c.Next.Topics[change.Topic], change.Start = next, next.Coverage.describe()
 		c.compareNewSources(change)
 		c.compareExpiredSources(change)
-		if c.hasGap(change) && c.holdsData(change, change) && !c.dropped(change, "") {
+		if c.hasGap(change) && !c.mayBeAbsent(change.Node) && c.holdsData(change, change) && !c.dropped(change, "") {
 			change.refuseIncomplete("%s was dropped, and its old rows lack the records processed since %s%s", change.subject(),
 				c.storedEntry(change).Unused.Format(unusedLayout),
 				remedy.List("to start with empty state, give it another name"+c.restartViews(change.Node),

@@ -88,7 +88,8 @@ type Topic struct {
 	Kind   string           `json:"kind,omitempty"`
 	Window string           `json:"window,omitempty"`
 	Pieces map[string]Piece `json:"pieces,omitempty"` // every state variable that may have rows
-	// Partitions is the task count. It is 0 if the entry was last written by a version that records neither it, Grace nor shapes.
+	// Partitions is the task count. It is 0 if the entry was last written by a version that records neither it, Grace nor shapes, and
+	// for an optional store that was added to a deployed table.
 	Partitions int32     `json:"partitions,omitempty"`
 	Grace      int64     `json:"grace,omitempty"` // in ms
 	Stamp      *Stamp    `json:"stamp,omitempty"`
