@@ -185,6 +185,13 @@ groups:
         annotations:
           summary: "{{ $labels.app }} is not ingesting {{ $value }} tables of its source"
           description: "The log and /readyz show the cause and the remedy. A suspended table makes the replication slot retain WAL."
+      - alert: WeirIngestDrift
+        expr: max by (app) (weir_ingest_warnings) > 0
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: "topics of {{ $labels.app }} may differ from their tables"
+          description: "The capture continues. The log shows the cause, and how to get an exact copy or accept the difference."
       - alert: WeirIngestBehind
         expr: max by (app) (weir_ingest_oldest_message_seconds) > 300
         for: 10m

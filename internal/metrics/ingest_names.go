@@ -5,6 +5,7 @@ var Ingest = []Metric{
 	{"ingest_active", "gauge", nil, "1 while this instance reads the source; 0 while it stands by, starts or recovers from an error."},
 	{"ingest_ready", "gauge", nil, "1 while this instance reads the whole source or stands by."},
 	{"ingest_problems", "gauge", nil, "Parts of the source, such as tables, that are not being ingested while the others continue."},
+	{"ingest_warnings", "gauge", nil, "Parts of the source, such as tables, that are being ingested but may differ from their topics."},
 	{"ingest_records_total", "counter", nil, "Records committed to their destination topics."},
 	{"ingest_commits_total", "counter", nil, "Transactions committed, including those that only advance the position."},
 	{"ingest_rejected_records_total", "counter", []string{"reason"}, "Records that the error policy skipped or dead-lettered."},

@@ -80,8 +80,19 @@ func TestPartitionThatIsDetachedChangedAndDroppedUnseenIsReported(t *testing.T) 
 	p.expect(`t snapshot 1 {"id":1}`)
 	p.crash()
 	p.exec("ALTER TABLE t DETACH PARTITION t1", "INSERT INTO t SELECT * FROM t1", "DELETE FROM t1", "DROP TABLE t1")
-	p.expectProblem("topic t may differ")
-	p.expect()
-	mapToNewTopic(p)
+	p.acceptDrift(p.expectWarning("topic t may differ"))
 	p.expectEqual()
+}
+
+func TestCaptureContinuesAfterAnEmptiedPartitionLeaves(t *testing.T) {
+	for _, setup := range []string{leavesT, rootT} {
+		for _, leave := range []string{"ALTER TABLE t DETACH PARTITION t1", "DROP TABLE t1"} {
+			p := captured(t, setup)
+			p.take()
+			p.exec("DELETE FROM t1", leave, "INSERT INTO t VALUES (12, 12)")
+			p.expect("t delete 1", "t delete 2", `t insert 12 {"id":12,"n":12}`)
+			p.expectWarning("topic t may differ")
+			startOver(p)
+		}
+	}
 }

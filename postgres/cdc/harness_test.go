@@ -272,8 +272,25 @@ func (p *pipeline) expectStop(texts ...string) {
 	}
 }
 
-// expectProblem catches up, and returns the only problem that the source reports, which must contain the texts.
+// expectProblem is expectReport for a table that waits or is suspended.
 func (p *pipeline) expectProblem(texts ...string) error {
+	p.t.Helper()
+	problem := p.expectReport(texts...)
+	require.False(p.t, ingest.IsWarning(problem), problem)
+	return problem
+}
+
+// expectWarning is expectReport for a table that continues.
+func (p *pipeline) expectWarning(texts ...string) error {
+	p.t.Helper()
+	problem := p.expectReport(texts...)
+	require.True(p.t, ingest.IsWarning(problem), problem)
+	require.Empty(p.t, p.source.session.pos.Behind, "the slot retains WAL")
+	return problem
+}
+
+// expectReport catches up, and returns the only problem that the source reports, which must contain the texts.
+func (p *pipeline) expectReport(texts ...string) error {
 	p.t.Helper()
 	require.NoError(p.t, p.catchUp())
 	require.Len(p.t, p.problems, 1)

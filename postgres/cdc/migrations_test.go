@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/runtime/ingest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
@@ -357,16 +358,36 @@ func (h *history) applyRemedies() {
 	for round := 0; ; round++ {
 		require.NoError(h.t, h.catchUp())
 		f := h.source.session.feed.(*tablesFeed)
-		i := slices.IndexFunc(f.published.tables, func(t *table) bool { return f.tables[t.OID] != nil && f.problemOf(t) != nil })
+		i := slices.IndexFunc(f.published.tables, func(t *table) bool { return f.tables[t.OID] != nil && isHeldBack(f.problemOf(t)) })
+		if i < 0 {
+			i = slices.IndexFunc(f.published.tables, func(t *table) bool { return f.warnings[t.OID] != nil })
+		}
 		if i < 0 {
 			return
 		}
 		t := f.published.tables[i]
 		problem, canWrite := f.problemOf(t), h.canWrite(t)
+		if ingest.IsWarning(problem) {
+			h.verifyContinued(t)
+		}
 		require.Less(h.t, round, 50, "the remedy has no effect: %v", problem)
 		h.executed = append(h.executed, "remedy for: "+problem.Error())
 		h.applyRemedy(t, problem)
 		require.True(h.t, !canWrite || h.canWrite(t), "the remedy has stopped the application: %v", problem)
+	}
+}
+
+func isHeldBack(problem error) bool { return problem != nil && !ingest.IsWarning(problem) }
+
+// verifyContinued checks that the topic of a table with a warning has all its current rows, although it may have others too.
+func (h *history) verifyContinued(t *table) {
+	require.Empty(h.t, h.source.session.pos.Behind)
+	if slices.ContainsFunc(t.Parts, part.bypassesLog) {
+		return
+	}
+	got := h.topicRows(t.topic)
+	for key, row := range h.tableRows()[t.Name] {
+		require.Equal(h.t, row, got[key], "key %s in topic %s", key, t.topic)
 	}
 }
 

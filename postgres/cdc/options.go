@@ -29,12 +29,13 @@ type Options struct {
 	// that it has matched stays excluded for as long as the entry is listed, even if it or its table is renamed or detached.
 	ExcludeColumns []string
 
-	// AcceptDrift lists topics that continue although they may differ from their tables, as after a partition is dropped with its rows.
-	// An entry such as "db.orders@0/16B3748", which the error gives, accepts what has happened up to that point of the log. The topic's
-	// name alone also accepts all later differences.
+	// AcceptDrift lists topics that may differ from their tables, as after a partition is dropped with its rows. The source then neither
+	// reports nor suspends them. An entry such as "db.orders@0/16B3748", which the report gives, accepts what has happened up to that
+	// point of the log. The topic's name alone also accepts all later differences.
 	AcceptDrift []string
 
-	// DistinctKeys lists topics whose tables or partitions never have the same key, although no constraint ensures that.
+	// DistinctKeys lists topics whose tables or partitions never have the same key, although no constraint ensures that. The source
+	// then neither reports them nor compares their keys.
 	DistinctKeys []string
 
 	// CreateTopics, if not nil, makes the source create the topics that do not exist.

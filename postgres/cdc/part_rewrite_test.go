@@ -68,7 +68,7 @@ func TestRewriteDuringAnotherProblemIsFound(t *testing.T) {
 	p.exec("ALTER TABLE t SET UNLOGGED", "DELETE FROM t WHERE id = 1", "ALTER TABLE t SET LOGGED", "ALTER TABLE t DROP CONSTRAINT t_pkey")
 	p.expectProblem("no primary key")
 	p.exec("ALTER TABLE t ADD PRIMARY KEY (id)")
-	p.expectProblem("was unlogged")
+	p.expectWarning("was unlogged")
 	startOver(p)
 }
 
@@ -77,6 +77,6 @@ func TestTableWithoutAKeyThatWasUnloggedIsSuspended(t *testing.T) {
 	p.exec("TRUNCATE t; INSERT INTO t VALUES (1)")
 	p.expect(`t insert  {"n":1}`)
 	p.exec("ALTER TABLE t SET UNLOGGED", "INSERT INTO t VALUES (2)", "ALTER TABLE t SET LOGGED")
-	p.expectProblem("was unlogged")
+	p.expectWarning("was unlogged")
 	startOver(p)
 }

@@ -10,9 +10,13 @@ import (
 
 // Formats of the position. Format 2 added Behind and Cursors, without which a reader would lose changes. Format 3 added Drifts
 // and Layouts, without which it would resume a topic with wrong rows, or publish an excluded column.
+//
+// A source that began with an earlier format keeps the number 2 until a drift suspends a topic, so that an instance of its earlier version
+// can take over during a rolling upgrade. That instance erases the fields of format 3, and the next one starts as after any upgrade.
 const (
-	outboxFormat = 1
-	tablesFormat = 3
+	outboxFormat  = 1
+	rollingFormat = 2
+	tablesFormat  = 3
 )
 
 // maxTablesBytes limits catalogState. It leaves room for what suspensions, copies and removals add, which cannot be refused.
@@ -31,9 +35,10 @@ type position struct {
 
 	Checked uint32 `json:"checked,omitempty"` // the last inspection saw all transactions with lower IDs; 0 if unknown
 
-	// A source that began with format 1 or 2 keeps this behavior.
-	Truncates bool     `json:"truncates,omitempty"` // as Debezium.Truncates
-	Distinct  []string `json:"distinct,omitempty"`  // as Options.DistinctKeys
+	// Truncates acts as Debezium.Truncates for a source that began with format 1 or 2.
+	Truncates bool `json:"truncates,omitempty"`
+	// Distinct lists the topics whose tables are assumed to have distinct keys. Only version 4587dafa reads it, and suspends the others.
+	Distinct []string `json:"distinct,omitempty"`
 
 	Outbox *outboxState `json:"outbox,omitempty"`
 

@@ -16,6 +16,8 @@ import (
 type publication struct {
 	inserts, updates, deletes, truncates bool // which operations it publishes
 
+	defaults []uint32 // see defaultsQuery
+
 	tables []*table // in the order of their OIDs
 	byOID  map[uint32]*table
 	labels map[uint32]map[uint32]string // for each type that contains enums, their labels by OID
@@ -84,8 +86,8 @@ func (s *session) readPublication(ctx context.Context, previous publication) (p 
 		return p, fmt.Errorf("read the tables of publication %s: %w", s.publication, err)
 	}
 	var end string
-	err = s.conn.QueryRow(ctx, `SELECT pubinsert, pubupdate, pubdelete, pubtruncate, pg_current_wal_insert_lsn()::text
-		FROM pg_publication WHERE pubname = $1`, s.publication).Scan(&p.inserts, &p.updates, &p.deletes, &p.truncates, &end)
+	err = s.conn.QueryRow(ctx, `SELECT pubinsert, pubupdate, pubdelete, pubtruncate, pg_current_wal_insert_lsn()::text, `+defaultsQuery+`
+		FROM pg_publication p WHERE pubname = $1`, s.publication).Scan(&p.inserts, &p.updates, &p.deletes, &p.truncates, &end, &p.defaults)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return p, s.missingPublication()
 	} else if err != nil {

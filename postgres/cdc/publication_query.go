@@ -75,6 +75,10 @@ WHERE CASE WHEN through_parent THEN c.relkind IN ('r', 'f') AND NOT p.pubviaroot
 	ELSE c.relpersistence = 'p' AND (c.relkind = 'r' OR c.relkind = 'p' AND p.pubviaroot) END
 ORDER BY c.oid`
 
+// defaultsQuery returns the OIDs of all default partitions, if a partition can stay in publication p after it is detached.
+const defaultsQuery = `ARRAY(SELECT partdefid FROM pg_partitioned_table WHERE partdefid <> 0
+	AND (p.puballtables OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid)))`
+
 // partsQuery returns the parts of table c. Original can be wrongly false, which causes a copy.
 // ATTACH PARTITION updates all columns except the system columns, so none still dates from the same command as those.
 const partsQuery = `

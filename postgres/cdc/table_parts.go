@@ -128,7 +128,7 @@ func (f *tablesFeed) bringsRows(ctx context.Context, t *table, p part) bool {
 	}
 	predates, err := f.probe(ctx, fmt.Sprintf("SELECT age(xmin) >= age('%d'::xid) FROM %s LIMIT 1", p.Link, p.SQLName))
 	if t.isKeyless() && predates == "t" {
-		f.noteDrift(t.topic, "partition %s was attached with rows, and its table has no key", p.SQLName)
+		f.noteDrift(t.topic, "partition %s "+rowsAttached, p.SQLName)
 	}
 	return err != nil || predates != ""
 }
@@ -137,13 +137,19 @@ const wasUnlogged = "the log lacks the changes of %s from while it was unlogged"
 
 func (p part) bypassesLog() bool { return p.Unlogged || p.Foreign }
 
-// checkLogged returns an error if the changes of a partition do not reach the log.
-func (f *tablesFeed) checkLogged(t *table) error {
-	if !slices.ContainsFunc(t.Parts, part.bypassesLog) || f.acceptsEveryDrift(t.topic) {
-		return nil
+// stillCauses reports whether a drift is due to a part that is still unlogged. It would return after its own remedies, so only the
+// advice of checkLogged applies for now.
+func (t *table) stillCauses(d drift) bool {
+	return slices.ContainsFunc(t.Parts, func(p part) bool { return p.Unlogged && d.Cause == fmt.Sprintf(wasUnlogged, p.SQLName) })
+}
+
+// checkLogged warns if the changes of a partition do not reach the log.
+func (f *tablesFeed) checkLogged(t *table) {
+	if t.topic == "" || !slices.ContainsFunc(t.Parts, part.bypassesLog) || f.acceptsEveryDrift(t.topic) {
+		return
 	}
 	var captured map[uint32]partState
-	if f.pos.followsLog(t.OID) {
+	if f.isInTopic(t) {
 		captured = t.earlierParts(f.pos.Tables[t.OID])
 	}
 	var names, stale, choices []string
@@ -153,14 +159,14 @@ func (f *tablesFeed) checkLogged(t *table) error {
 			continue
 		}
 		names = append(names, p.SQLName)
-		if _, has := captured[p.OID]; has {
+		if _, has := captured[p.OID]; has && p.Unlogged {
 			stale = append(stale, p.SQLName)
 		}
 		if p.Unlogged {
 			statements += t.setLogged(p)
 		}
 	}
-	if len(stale) > 0 {
+	if _, hasDrift := f.pos.Drifts[t.topic]; len(stale) > 0 && !hasDrift {
 		f.noteDrift(t.topic, wasUnlogged, stale[0])
 	}
 	if statements != "" && t.isKeyless() {
@@ -169,7 +175,22 @@ func (f *tablesFeed) checkLogged(t *table) error {
 		choices = append(choices, "run"+statements)
 	}
 	choices = append(choices, "detach it", "to do without its changes, add "+t.topic+" to Options.AcceptDrift or CDC_ACCEPT_DRIFT")
-	return stop("partition %s is unlogged or foreign, so the log lacks its changes%s", strings.Join(names, ", "), remedy.OneOf(choices))
+	f.warn(t, fmt.Errorf("partition %s is unlogged or foreign, so the log lacks its changes%s",
+		strings.Join(names, ", "), remedy.OneOf(choices)))
+}
+
+// omitsPartition reports whether a partition is left out until it is logged. One that has records keeps its state, so that it does not
+// return as a new table.
+func (f *tablesFeed) omitsPartition(t *table) bool {
+	if t.Partitioned || !t.Parts[0].bypassesLog() {
+		return false
+	}
+	return !f.isInTopic(t) || f.acceptsEveryDrift(t.topic)
+}
+
+// isInTopic reports whether a table's present topic can have its rows.
+func (f *tablesFeed) isInTopic(t *table) bool {
+	return f.pos.followsLog(t.OID) && f.pos.Tables[t.OID].Topic == t.topic
 }
 
 // The inspections miss what is undone between two of them. The following functions find it in the log.
@@ -210,4 +231,17 @@ func (f *tablesFeed) checkPartition(ctx context.Context, txn *transaction, t *ta
 		f.abandonSnapshot(fmt.Errorf("table %s has lost a partition", t.SQLName))
 	}
 	return nil
+}
+
+// refreshDefaults handles a change of a partition that has been dropped since. Nothing shows whether it was already detached. If so, its
+// rows may have moved to another partition, whose records the change replaces. Only a default partition can take them without being
+// attached, which causes a copy anyway.
+func (f *tablesFeed) refreshDefaults(txn *transaction, dropped *tableState) {
+	for _, oid := range f.published.defaults {
+		for _, t := range append([]*table{f.tables[oid]}, f.relatives[oid]...) {
+			if t != nil && t.topic == dropped.Topic && f.isInTopic(t) && !t.isKeyless() {
+				f.refreshAfter(txn, t, "it may have taken rows of a dropped partition")
+			}
+		}
+	}
 }

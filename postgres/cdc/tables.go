@@ -13,8 +13,7 @@ type tablesFeed struct {
 	types    typeCatalog
 	debezium *debeziumEncoder // nil unless that is the format
 
-	upgrading bool      // the position has come in an earlier format, and was not inspected yet
-	sampleAt  time.Time // when checkSharedTopics compares keys again
+	sampleAt time.Time // when checkSharedTopics compares keys again
 
 	published publication
 	tables    map[uint32]*table   // those of published that have a topic, and have left their former one; by OID
@@ -25,6 +24,7 @@ type tablesFeed struct {
 	warned    map[[2]string]bool // see warnOnce
 
 	problems map[uint32]error   // from the last inspection, by OID
+	warnings map[uint32]error   // likewise, for tables that continue
 	failures map[uint32]failure // from the log, by OID
 	reported map[string]bool    // the messages of the last report
 
@@ -51,11 +51,11 @@ func (f *tablesFeed) open(ctx context.Context) error {
 	if f.pos.Outbox != nil {
 		return stop("the position in Kafka belongs to cdc.Outbox; give each source its own Config.ID and slot")
 	}
-	f.upgrading = f.pos.Format != 0 && f.pos.Format < tablesFormat
-	if f.upgrading {
-		f.pos.Truncates = f.options.Debezium != nil
+	if f.pos.Format == 0 || f.pos.Format == tablesFormat {
+		f.pos.Format = tablesFormat
+	} else {
+		f.pos.Format, f.pos.Truncates = rollingFormat, f.options.Debezium != nil
 	}
-	f.pos.Format = tablesFormat
 	if f.pos.Tables == nil {
 		f.pos.Tables = map[uint32]*tableState{}
 	}

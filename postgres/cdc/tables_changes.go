@@ -64,6 +64,9 @@ func (f *tablesFeed) apply(ctx context.Context, txn *transaction, c *change) err
 			return nil
 		}
 	}
+	if state.Removed != 0 && f.published.byOID[c.oid] == nil {
+		f.refreshDefaults(txn, state)
+	}
 	if partition != 0 {
 		if err := f.checkPartition(ctx, txn, f.tables[c.oid], partition); err != nil {
 			return err

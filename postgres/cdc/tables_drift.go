@@ -12,13 +12,28 @@ import (
 )
 
 // drift is a possible difference between a topic and its tables that no copy can repair. Usually the topic has keys that the tables have
-// lost without a DELETE in the log. The topic gets no records until Options.AcceptDrift covers the drift.
+// lost without a DELETE in the log. It is reported until Options.AcceptDrift covers it, and suspends the topic only if it is proven.
 //
 // The position keeps a drift even if no table has its topic, because a later table would find the old rows there.
 type drift struct {
 	At       lsn    `json:"at"` // not before the cause
 	Cause    string `json:"cause"`
 	Truncate bool   `json:"truncate,omitempty"` // the only cause is a TRUNCATE, so it ends if the publication omits that operation
+}
+
+// The causes of proven drifts end in one of these texts. Positions store no other mark, so they must not change.
+const (
+	keysCollided = "rows of several tables or partitions have had the same key"
+	rowsReturned = "has returned, and a copy would repeat its rows"
+	rowsAttached = "was attached with rows, and its table has no key"
+)
+
+// isProven reports whether the source has seen the rows that make the topic wrong. The catalog alone proves nothing: a partition that
+// is gone may have been empty, and a rewritten key may have kept its values.
+func (d drift) isProven() bool {
+	return slices.ContainsFunc([]string{keysCollided, rowsReturned, rowsAttached}, func(end string) bool {
+		return strings.HasSuffix(d.Cause, end)
+	})
 }
 
 // maxVacatedTopics is the number of drifts that the position keeps for topics without a table.
@@ -79,6 +94,9 @@ func (f *tablesFeed) addDrift(topic string, d drift) {
 	if exists && !earlier.Truncate {
 		d.Truncate = false
 	}
+	if earlier.isProven() && !d.isProven() && !f.options.acceptsDrift(topic, earlier.At) {
+		d.Cause = earlier.Cause
+	}
 	if f.pos.Drifts == nil {
 		f.pos.Drifts = map[string]drift{}
 	}
@@ -86,7 +104,7 @@ func (f *tablesFeed) addDrift(topic string, d drift) {
 	f.pos.tablesChanged()
 }
 
-// reviewDrifts removes the drifts that are accepted, and makes each other one the problem of its topic's tables.
+// reviewDrifts removes the drifts that are accepted, and makes each other one a problem or a warning of its topic's tables.
 func (f *tablesFeed) reviewDrifts() {
 	for topic, d := range f.pos.Drifts {
 		isOmitted := d.Truncate && !f.published.truncates
@@ -97,10 +115,14 @@ func (f *tablesFeed) reviewDrifts() {
 	}
 	vacated := maps.Clone(f.pos.Drifts)
 	for _, t := range f.tables {
-		if d, exists := f.pos.Drifts[t.topic]; exists {
+		switch d, exists := f.pos.Drifts[t.topic]; {
+		case d.isProven():
 			f.holdBack(t, d.problem(t.topic))
-			delete(vacated, t.topic)
+			f.pos.Format = tablesFormat // a reader of format 2 would resume the topic
+		case exists && !t.stillCauses(d):
+			f.warn(t, d.problem(t.topic))
 		}
+		delete(vacated, t.topic)
 	}
 	oldestFirst := slices.SortedFunc(maps.Keys(vacated), func(a, b string) int { return cmp.Compare(vacated[a].At, vacated[b].At) })
 	for _, topic := range oldestFirst[:max(0, len(vacated)-maxVacatedTopics)] {
@@ -150,13 +172,32 @@ func (f *tablesFeed) noteReturns(ctx context.Context) error {
 	var remaining []departure
 	for _, d := range f.pos.Departed {
 		if t := f.tables[d.OID]; t != nil && t.topic == d.Topic {
-			f.noteDrift(d.Topic, "partition %s, which has no key, has returned, and a copy would repeat its rows", t.SQLName)
+			f.noteReturn(ctx, t)
 		} else if !slices.Contains(dropped, d.OID) {
 			remaining = append(remaining, d)
 		}
 	}
 	f.pos.Departed = remaining
 	return nil
+}
+
+// noteReturn records a drift if a table without a key brings rows back to its topic. If they cannot be read now, it assumes that there
+// are some, because repeated records cannot be taken back.
+func (f *tablesFeed) noteReturn(ctx context.Context, t *table) {
+	if row, err := f.probe(ctx, "SELECT true FROM "+t.ownRows()+" LIMIT 1"); err != nil || row != "" {
+		f.noteDrift(t.topic, "table %s, which has no key, "+rowsReturned, t.SQLName)
+	}
+}
+
+// hasReturned reports whether the drift of a new table's topic began when the same rows left it, under this name or that of a relative.
+func (f *tablesFeed) hasReturned(t *table) bool {
+	d, exists := f.pos.Drifts[t.topic]
+	if !exists || f.options.acceptsDrift(t.topic, d.At) {
+		return false
+	}
+	return slices.ContainsFunc(slices.Concat(t.Lineage, t.Tree), func(oid uint32) bool {
+		return d.Cause == fmt.Sprintf(tableLeft, oid) || d.Cause == fmt.Sprintf(routeChanged, oid)
+	})
 }
 
 const tableLeft = "it keeps any rows of the table or partition with OID %d, which was dropped, detached, unpublished or given another topic"

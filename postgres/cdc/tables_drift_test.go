@@ -68,7 +68,7 @@ func (p *pipeline) expectEqual() {
 	require.ElementsMatch(p.t, p.query(rowsOfT), p.compactedRows())
 }
 
-func TestDriftSuspendsTheTopicUntilARemedyIsApplied(t *testing.T) {
+func TestPossibleDriftIsReportedUntilARemedyIsApplied(t *testing.T) {
 	const remove = "DELETE FROM t1 WHERE id = 1"
 	unlogged := []string{"ALTER TABLE t1 SET UNLOGGED", remove, "ALTER TABLE t1 SET LOGGED"}
 	detached := []string{"ALTER TABLE t DETACH PARTITION t1", remove, "ALTER TABLE t ATTACH PARTITION t1 DEFAULT"}
@@ -107,18 +107,17 @@ func TestDriftSuspendsTheTopicUntilARemedyIsApplied(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := captured(t, c.setup)
 			p.exec(c.statements...)
-			problem := p.expectProblem("topic t may differ", c.cause)
+			problem := p.expectWarning("topic t may differ", c.cause)
 			p.crash()
-			written := len(p.records)
 			p.exec("INSERT INTO t (id, n) VALUES (50, 50)")
-			p.expectProblem(problem.Error())
-			require.Len(t, p.records, written)
+			p.expectWarning(problem.Error())
+			require.Equal(t, "50", string(p.records[len(p.records)-1].Key))
 
 			p.acceptDrift(problem)
 			require.Subset(t, p.compactedRows(), p.query(rowsOfT))
 			p.crash()
 			p.exec("ALTER PUBLICATION pub DROP TABLE t", "ALTER PUBLICATION pub ADD TABLE t")
-			p.expectProblem("for a while") // the entry does not cover a later drift
+			p.expectWarning("for a while") // the entry does not cover a later drift
 			mapToNewTopic(p)
 			p.expectEqual()
 			startOver(p)
@@ -212,18 +211,25 @@ func TestUnloggedPartition(t *testing.T) {
 	for _, setup := range []string{leavesT, rootT} {
 		p := captured(t, setup+"; CREATE TABLE b (id int PRIMARY KEY); ALTER PUBLICATION pub ADD TABLE b")
 		p.exec("CREATE UNLOGGED TABLE t3 PARTITION OF t FOR VALUES FROM (100) TO (200)", "INSERT INTO t VALUES (100, 0)")
-		p.runAdvice(p.expectProblem("public.t3 is unlogged"))
+		p.runAdvice(p.expectWarning("public.t3 is unlogged"))
+		if setup == rootT { // a copy of the root can have read the partition
+			p.acceptDrift(p.expectWarning("was unlogged"))
+		}
 		p.expectEqual()
 
 		p.exec("CREATE UNLOGGED TABLE t4 PARTITION OF t DEFAULT")
-		p.expectProblem("public.t4 is unlogged", "detach it", "add t to Options.AcceptDrift")
+		p.expectWarning("public.t4 is unlogged", "detach it", "add t to Options.AcceptDrift")
 		p.exec("ALTER TABLE t DETACH PARTITION t4")
+		if setup == rootT {
+			p.acceptDrift(p.expectWarning("detached"))
+		}
 		p.expectEqual()
 
 		p.exec("ALTER TABLE t3 SET UNLOGGED", "DELETE FROM t3")
 		require.NoError(t, p.catchUp())
+		require.NotContains(t, p.problems[len(p.problems)-1].Error(), "new topic", "it would have the same drift")
 		p.runAdvice(p.problems[len(p.problems)-1])
-		p.expectProblem("while it was unlogged")
+		p.expectWarning("while it was unlogged")
 		mapToNewTopic(p)
 		p.expectEqual()
 
@@ -238,8 +244,9 @@ func TestForeignPartition(t *testing.T) {
 			CREATE TABLE b (id int PRIMARY KEY); CREATE PUBLICATION pub FOR TABLE t, b;
 			CREATE FOREIGN DATA WRAPPER stub; CREATE SERVER archive FOREIGN DATA WRAPPER stub;`+route, keyless)
 		p.exec("CREATE FOREIGN TABLE t2 PARTITION OF t DEFAULT SERVER archive", "INSERT INTO t VALUES (1)")
-		p.expectProblem("public.t2 is unlogged or foreign", "add t to Options.AcceptDrift")
-		p.with(func(o *Options) { o.AcceptDrift = []string{"t"} }).expect(`t insert  {"n":1}`)
+		p.expectWarning("public.t2 is unlogged or foreign", "add t to Options.AcceptDrift")
+		p.expect(`t insert  {"n":1}`)
+		p.with(func(o *Options) { o.AcceptDrift = []string{"t"} }).expect()
 		require.Empty(t, p.problems)
 		startOver(p)
 	}
@@ -248,7 +255,7 @@ func TestForeignPartition(t *testing.T) {
 func TestAdviceForAnUnloggedPartitionKeepsItWritable(t *testing.T) {
 	p := withBystander(t, twoPartitions, "ALTER TABLE t ADD twice int GENERATED ALWAYS AS (2 * n) STORED",
 		"ALTER TABLE t2 SET UNLOGGED, REPLICA IDENTITY FULL")
-	p.runAdvice(p.expectProblem("public.t2 is unlogged"))
+	p.runAdvice(p.expectWarning("public.t2 is unlogged"))
 	p.expectWorking()
 }
 
@@ -281,6 +288,35 @@ func TestSecondTableOfATopicWaits(t *testing.T) {
 	p.expect(`u snapshot 1 {"id":1}`)
 }
 
+func TestTablesShareATopicUntilAKeyOccursTwice(t *testing.T) {
+	p := captureTables(t, plainT, "CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (3); ALTER PUBLICATION pub ADD TABLE u")
+	p.topics["public.u"] = "t"
+	p.expectWarning("can have the same key")
+	require.Len(t, p.take(), 4)
+	p.with(func(o *Options) { o.DistinctKeys = []string{"t"} }).expect()
+	require.Empty(t, p.problems)
+
+	p.with(func(o *Options) { o.DistinctKeys = nil }).exec("INSERT INTO u VALUES (1)")
+	p.expectProblem("can have the same key")
+	p.exec("DROP TABLE u") // a possible drift does not replace the proven one
+	p.expectProblem("have had the same key")
+	p.expect()
+}
+
+func TestTableWithoutAKeyWaitsOnlyIfItsRowsWouldRepeat(t *testing.T) {
+	p := captured(t, "CREATE TABLE t (n int) PARTITION BY LIST (n); CREATE TABLE t1 PARTITION OF t DEFAULT;"+publishT, keyless)
+	p.exec(toRoot)
+	p.expectWarning("publish_via")
+	p.exec("INSERT INTO t VALUES (1)")
+	p.expect(`t insert  {"n":1}`)
+	p.exec(toLeaves)
+	problem := p.expectProblem("would repeat its rows")
+	p.expect()
+	p.acceptDrift(problem)
+	p.expect(`t snapshot  {"n":1}`)
+	startOver(p)
+}
+
 func TestDriftsOfATableWithoutAKey(t *testing.T) {
 	p := captureTables(t, "CREATE TABLE t (n int) PARTITION BY LIST (n); CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1)",
 		"INSERT INTO t VALUES (1), (1), (1)", publishT, toRoot).with(keyless)
@@ -290,7 +326,7 @@ func TestDriftsOfATableWithoutAKey(t *testing.T) {
 	f.closeSnapshot()
 	f.published.seen.xmax += 1 << 32 // transaction IDs have wrapped around
 	require.NoError(t, f.checkScan(f.published.tables[0]))
-	p.acceptDrift(p.expectProblem("would repeat rows"))
+	p.acceptDrift(p.expectWarning("would repeat rows"))
 	p.expect(slices.Repeat([]string{`t snapshot  {"n":1}`}, 3)...)
 
 	p.exec("DROP TABLE t1", "CREATE TABLE t2 AS SELECT 2 AS n", "ALTER TABLE t ATTACH PARTITION t2 DEFAULT")

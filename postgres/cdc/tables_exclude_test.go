@@ -116,7 +116,7 @@ func TestDetachedPartitionKeepsTheExclusion(t *testing.T) {
 		"CREATE PUBLICATION pub FOR ALL TABLES").with(excluding("public.t.secret"))
 	p.expect()
 	p.exec("ALTER TABLE t DETACH PARTITION t1")
-	p.acceptDrift(p.expectProblem("topic t may differ"))
+	p.acceptDrift(p.expectWarning("topic t may differ"))
 	p.expect()
 	p.exec("INSERT INTO t VALUES (11, 4242, 0)", "INSERT INTO t1 VALUES (1, 4242, 0)")
 	p.expect(`t insert 11 {"id":11,"n":0}`, `t1 insert 1 {"id":1,"n":0}`)

@@ -54,7 +54,6 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 		return errors.New("the connection was lost during an inspection of the tables")
 	}
 	f.reviewDrifts()
-	f.upgrading = false
 	f.pos.tablesChanged()
 	if err := f.limitTables(); err != nil {
 		return err
@@ -73,10 +72,12 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 // chooseTopics applies the options to a new definition of the publication.
 func (f *tablesFeed) chooseTopics(published publication) {
 	f.published, f.tables, f.problems = published, map[uint32]*table{}, map[uint32]error{}
-	f.relatives = map[uint32][]*table{}
+	f.relatives, f.warnings = map[uint32][]*table{}, map[uint32]error{}
 	for _, t := range published.tables {
 		t.topic = f.options.topic(t.Name)
-		if !t.Partitioned && t.Parts[0].bypassesLog() && f.acceptsEveryDrift(t.topic) {
+		if f.omitsPartition(t) {
+			t.chooseKey(nil, nil) // the advice depends on it
+			f.checkLogged(t)
 			t.topic = ""
 		}
 		if t.topic == "" {
@@ -196,8 +197,12 @@ func (f *tablesFeed) track(ctx context.Context, t *table) error {
 		f.pos.forget(t.OID)
 		f.discardFormat(t.OID) // the key may differ
 	}
-	if err := cmp.Or(f.checkLogged(t), t.checkKey(slices.Contains(f.options.Keyless, t.Name)), f.checkIdentity(t, isNew)); err != nil {
+	f.checkLogged(t)
+	if err := cmp.Or(t.checkKey(slices.Contains(f.options.Keyless, t.Name)), f.checkIdentity(t, isNew)); err != nil {
 		return err
+	}
+	if isNew && t.isKeyless() && f.hasReturned(t) {
+		f.noteReturn(ctx, t)
 	}
 	state := f.pos.Tables[t.OID]
 	if isNew {

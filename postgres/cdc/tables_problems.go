@@ -1,10 +1,12 @@
 package cdc
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/runtime/ingest"
@@ -43,6 +45,11 @@ func (f *tablesFeed) holdBack(t *table, problem error) {
 	if !f.pos.followsLog(t.OID) {
 		f.pos.forget(t.OID)
 	}
+}
+
+// warn gives a table a warning during an inspection. The table continues.
+func (f *tablesFeed) warn(t *table, warning error) {
+	f.warnings[t.OID] = ingest.Warning{Err: errors.Join(f.warnings[t.OID], warning)}
 }
 
 // reviewSuspensions suspends and resumes topics after an inspection.
@@ -95,7 +102,8 @@ func (f *tablesFeed) limitTables() error {
 	return err
 }
 
-// problemOf returns why a table is not being captured, or nil. The error is a stopError if only an operator can remove the cause.
+// problemOf returns why a table is not being captured, or else its ingest.Warning, or nil. The error is a stopError if the table cannot
+// continue without an operator.
 func (f *tablesFeed) problemOf(t *table) error {
 	if err := f.problems[t.OID]; err != nil {
 		return err
@@ -104,9 +112,9 @@ func (f *tablesFeed) problemOf(t *table) error {
 		return err
 	}
 	if p := f.waiting[t.OID]; p != nil {
-		return p.problem(f.interval)
+		return cmp.Or(p.problem(f.interval), f.warnings[t.OID])
 	}
-	return nil
+	return f.warnings[t.OID]
 }
 
 // maxJoined is the number of problems that an error lists. The log has all of them.
@@ -118,12 +126,12 @@ func (f *tablesFeed) report(ctx context.Context) error {
 	previous, working := f.reported, false
 	f.reported = map[string]bool{}
 	for _, t := range f.published.tables {
-		if t.topic == "" {
+		if t.topic == "" && f.warnings[t.OID] == nil {
 			continue
 		}
 		err, suspended := f.problemOf(t), f.pos.isSuspended(t.topic)
-		_, hasDrift := f.pos.Drifts[t.topic] // an error would keep it out of the stored position
-		continues := !suspended && !isStop(err)
+		hasDrift := f.pos.Drifts[t.topic].isProven() // an error would keep it out of the stored position
+		continues := t.topic != "" && !suspended && !isStop(err)
 		working = working || continues || hasDrift || f.failures[t.OID].ofTopic
 		if err == nil || f.reported[err.Error()] {
 			continue
@@ -131,6 +139,8 @@ func (f *tablesFeed) report(ctx context.Context) error {
 		problems, f.reported[err.Error()] = append(problems, err), true
 		switch {
 		case previous[err.Error()]:
+		case ingest.IsWarning(err):
+			f.log.Warn("a topic may differ from its table; the capture continues", "table", t.SQLName, "error", err)
 		case suspended:
 			f.log.Error("a topic is suspended, and the slot retains its changes", "topic", t.topic, "lsn", f.pos.of(t.topic).LSN, "error", err)
 		default:
@@ -138,6 +148,7 @@ func (f *tablesFeed) report(ctx context.Context) error {
 		}
 	}
 	ingest.HostOf(ctx).Report(problems)
+	problems = slices.DeleteFunc(slices.Clone(problems), ingest.IsWarning)
 	if working || len(problems) == 0 {
 		return nil
 	}

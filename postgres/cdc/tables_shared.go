@@ -3,6 +3,7 @@ package cdc
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -10,10 +11,10 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 )
 
-// Rows with the same key replace each other in a topic. Tables therefore share one only if their keys are distinct: either the key
-// determines the partition, or the user says so.
+// Rows with the same key replace each other in a topic. That cannot happen if the key determines the partition, or if the user says so.
+// Other tables that share a topic get a warning, and continue unless a sample of their keys has one twice.
 
-// checkSharedTopics holds back the tables whose keys can collide with others in their topic.
+// checkSharedTopics applies that rule to each topic.
 func (f *tablesFeed) checkSharedTopics(ctx context.Context) {
 	isSampleDue := time.Now().After(f.sampleAt)
 	if isSampleDue {
@@ -25,35 +26,55 @@ func (f *tablesFeed) checkSharedTopics(ctx context.Context) {
 			byTopic[t.topic] = append(byTopic[t.topic], t)
 		}
 	}
-	for topic, tables := range byTopic {
+	f.pos.Distinct = nil
+	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
+		tables := byTopic[topic]
 		i := slices.IndexFunc(tables, func(t *table) bool { return !t.isDistinctFrom(tables[0]) })
-		if i < 0 || slices.Contains(f.options.DistinctKeys, topic) {
+		if i < 0 || len(tables) == 1 || slices.Contains(f.options.DistinctKeys, topic) {
 			continue
 		}
-		captured := slices.DeleteFunc(slices.Clone(tables), func(t *table) bool { return !f.pos.followsLog(t.OID) })
-		if f.upgrading && len(captured) > 0 {
+		problem := collisionError(tables[0], tables[max(i, 1)])
+		if f.compareSharedKeys(ctx, tables, problem, isSampleDue) {
 			f.pos.Distinct = append(f.pos.Distinct, topic)
-		}
-		if len(tables) == 1 {
-			continue
-		}
-		a, b := tables[0], tables[max(i, 1)]
-		if isSampleDue && slices.Contains(f.pos.Distinct, topic) && f.findsCollision(ctx, tables) {
-			f.pos.Distinct = slices.DeleteFunc(f.pos.Distinct, func(name string) bool { return name == topic })
-			f.addDrift(topic, drift{At: f.published.readAt, Cause: "rows of several tables or partitions have had the same key"})
-		}
-		if slices.Contains(f.pos.Distinct, topic) {
-			f.warnOnce(topic, "several tables have had one topic since an earlier version, and their keys are assumed to be distinct",
-				"topic", topic, "table", a.SQLName, "other_table", b.SQLName, "error", collisionError(a, b))
-			continue
-		}
-		isAffected := len(captured) > 1 && slices.ContainsFunc(captured, func(t *table) bool { return !t.isDistinctFrom(captured[0]) })
-		for _, t := range tables {
-			if isAffected || !f.pos.followsLog(t.OID) {
-				f.holdBack(t, collisionError(a, b))
-			}
+			f.warn(tables[0], problem)
 		}
 	}
+}
+
+// compareSharedKeys reports whether all tables of a topic can continue. A collision among those that have records suspends the topic.
+// New tables are compared before their copy, and only wait.
+func (f *tablesFeed) compareSharedKeys(ctx context.Context, tables []*table, problem error, isSampleDue bool) bool {
+	topic := tables[0].topic
+	var captured, added []*table
+	for _, t := range tables {
+		if f.pos.followsLog(t.OID) {
+			captured = append(captured, t)
+		} else {
+			added = append(added, t)
+		}
+	}
+	if isSampleDue || f.pos.isSuspended(topic) {
+		if found, _ := f.findsCollision(ctx, captured); found {
+			f.noteDrift(topic, keysCollided)
+			for _, t := range tables {
+				f.holdBack(t, problem)
+			}
+			return false
+		}
+	}
+	if len(added) == 0 {
+		return true
+	}
+	switch found, err := f.findsCollision(ctx, slices.Concat(captured, added)); {
+	case err != nil:
+		problem = fmt.Errorf("compare the keys of the tables of topic %s: %w", topic, err)
+	case !found:
+		return true
+	}
+	for _, t := range added {
+		f.holdBack(t, problem)
+	}
+	return false
 }
 
 // Comparing all keys would lock and read whole tables, so findsCollision takes both ends of the newest tables' indexes.
@@ -64,7 +85,7 @@ const (
 )
 
 // findsCollision reports whether a sample of the tables' keys has one twice.
-func (f *tablesFeed) findsCollision(ctx context.Context, tables []*table) bool {
+func (f *tablesFeed) findsCollision(ctx context.Context, tables []*table) (bool, error) {
 	var samples []string
 	for _, t := range tables[max(0, len(tables)-sampledTables):] {
 		if t.Filter != "" || t.RowSecurity || !t.isReadable() {
@@ -79,13 +100,13 @@ func (f *tablesFeed) findsCollision(ctx context.Context, tables []*table) bool {
 			strings.Join(columns, ", "), t.ownRows(), sampledKeys, strings.Join(columns, " DESC, ")))
 	}
 	if len(samples) < 2 {
-		return false
+		return false, nil
 	}
 	found, err := f.probe(ctx, "SELECT count(*) > count(DISTINCT k COLLATE \"C\") FROM ("+strings.Join(samples, " UNION ALL ")+") s(k)")
 	if err != nil {
 		f.log.Warn("cannot compare the keys of tables that share a topic; retrying later", "topic", tables[0].topic, "error", err)
 	}
-	return found == "t"
+	return found == "t", err
 }
 
 // top returns the OID of the table's highest ancestor, or its own.

@@ -11,19 +11,21 @@ import (
 func upgraded(t *testing.T, setup string) *pipeline {
 	p := captured(t, setup, func(o *Options) { o.DistinctKeys = []string{"t"} })
 	p.position = bytes.Replace(p.position, []byte(`"format":3`), []byte(`"format":2`), 1)
-	p.with(func(o *Options) { o.DistinctKeys = nil }).expectEqual()
+	p.with(func(o *Options) { o.DistinctKeys = nil })
+	require.NoError(t, p.catchUp())
+	require.Contains(t, string(p.position), `"format":2`)
 	p.crash()
 	return p
 }
 
-func TestUpgradedSourceCopiesAndSuspendsLikeANewOne(t *testing.T) {
+func TestUpgradedSourceCopiesAndReportsLikeANewOne(t *testing.T) {
 	for _, setup := range []string{leavesT, rootT} {
 		p := upgraded(t, setup+emptyPartition)
 		require.Len(t, p.records, 3)
 		p.exec("ALTER TABLE t RENAME n TO m")
 		p.expectEqual()
 		p.exec("DROP TABLE t1")
-		p.expectProblem("topic t may differ")
+		p.expectWarning("topic t may differ")
 		p.take()
 		p.exec("INSERT INTO t VALUES (12, 12)")
 		p.with(func(o *Options) { o.AcceptDrift = []string{"t"} }).expect(`t insert 12 {"id":12,"m":12}`)
@@ -44,6 +46,7 @@ func TestUpgradedSourceSuspendsPartitionsWhoseKeysCollide(t *testing.T) {
 		p.crash()
 	}
 	require.Len(t, p.records, 2)
+	require.Contains(t, string(p.position), `"format":3`)
 	p.exec("DELETE FROM t2 WHERE id = 5") // its tombstone would remove the other row
 	p.with(func(o *Options) { o.DistinctKeys = []string{"t", "new"} }).expectProblem("have had the same key")
 	mapToNewTopic(p)

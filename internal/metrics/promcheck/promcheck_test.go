@@ -106,6 +106,11 @@ var scenarios = map[string]scenario{
 		good:   `weir_ingest_problems{app="a", instance_id="i"} 1x20 0x10`,
 		labels: `{app="a"}`,
 	},
+	"WeirIngestDrift": {
+		bad:    `weir_ingest_warnings{app="a", instance_id="i"} 0x20 1x10`,
+		good:   `weir_ingest_warnings{app="a", instance_id="i"} 1x20 0x10`,
+		labels: `{app="a"}`,
+	},
 	"WeirLagGrows": {
 		bad:    `weir_lag_records{app="a", topic="t", partition="0"} 9000+500x30`,
 		good:   `weir_lag_records{app="a", topic="t", partition="0"} 90000-500x30`,

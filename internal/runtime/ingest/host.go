@@ -11,8 +11,19 @@ import (
 type Host interface {
 	// UnusableTopics returns the cause for each of the topics that is not known to accept its records, by name.
 	UnusableTopics(ctx context.Context, topics []Destination) map[string]error
-	// Report replaces the list of parts that are held back. The instance is not ready while it has any.
+	// Report replaces the list of parts that are held back or have a Warning. The instance is not ready while a part is held back.
 	Report(problems []error)
+}
+
+// A Warning is the problem of a part that is still being ingested, but may differ from its topic.
+type Warning struct{ Err error }
+
+func (w Warning) Error() string { return w.Err.Error() }
+
+// IsWarning reports whether a problem is a Warning.
+func IsWarning(problem error) bool {
+	_, is := problem.(Warning)
+	return is
 }
 
 // Destination is a topic to which a source is about to write.

@@ -33,7 +33,8 @@ type Monitor struct {
 
 	mu                         sync.Mutex
 	unready                    error
-	problems                   []error // see Host.Report
+	problems                   []error // of the parts that are held back; see Host.Report
+	warnings                   int
 	isActive                   bool
 	records, commits, restarts int64
 	rejected                   map[string]int64 // by reason
@@ -65,7 +66,8 @@ func (m *Monitor) Ready() error {
 func (m *Monitor) Report(problems []error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.problems = problems
+	m.problems = slices.DeleteFunc(slices.Clone(problems), IsWarning)
+	m.warnings = len(problems) - len(m.problems)
 }
 
 // setState reports whether the state has changed.
@@ -171,6 +173,7 @@ func (m *Monitor) samples() (samples []prometheus.Metric) {
 	gauge("ingest_active", flag[m.isActive])
 	gauge("ingest_ready", flag[m.unready == nil && len(m.problems) == 0])
 	gauge("ingest_problems", float64(len(m.problems)))
+	gauge("ingest_warnings", float64(m.warnings))
 	gauge("ingest_lag_messages", float64(m.lag.Messages))
 	gauge("ingest_lag_bytes", float64(m.lag.Bytes))
 	gauge("ingest_retained_bytes", float64(m.lag.RetainedBytes))

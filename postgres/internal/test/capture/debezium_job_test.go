@@ -37,7 +37,6 @@ func TestJobReadsDebeziumsFormatAcrossMigrations(t *testing.T) {
 			cdc.TablesWith(d.Address(), slot, "pub", cdc.Options{
 				Debezium: &cdc.Debezium{Prefix: "shop"}, CreateTopics: &cdc.NewTopics{Partitions: 3},
 				ExcludeColumns: []string{"public.customers.password", "public.orders.card"},
-				AcceptDrift:    []string{"shop.public.orders"}, // its key is widened, and an empty partition is dropped
 			}))
 		require.NoError(t, err)
 		return apptest.Start(t, in.Run)

@@ -179,22 +179,58 @@ func TestPositionOfFormat2Resumes(t *testing.T) {
 		}
 		in, err := stream.NewIngester(stream.Config{Brokers: brokers, ID: slot}, cdc.TablesWith(d.Address(), slot, "pub", options))
 		require.NoError(t, err)
-		apptest.Start(t, in.Run)
+		run := apptest.Start(t, in.Run)
 		require.Equal(t, want, next(len(want)))
 		reader(t, brokers, "public.last")(1) // tables are copied in the order of their creation
 		d.exec(t, "UPDATE t2 SET n = 2")
 		require.Equal(t, []string{fmt.Sprintf("public.t update "+key, 2)}, next(1))
 		kafkatest.Eventually(t, deadline, in.Ready)
 
-		d.exec(t, "DROP TABLE t1")
-		kafkatest.Eventually(t, deadline, func() error {
-			if in.Ready() == nil {
-				return fmt.Errorf("topic %s is not suspended", topics[0])
-			}
-			return nil
-		})
-		require.ErrorContains(t, in.Ready(), "topic public.t may differ")
+		updated := []string{fmt.Sprintf("public.t update "+key, 2)}
+		run.Stop()
+		again := exec.Command(relay) // an instance that is not upgraded yet takes over
+		again.Env = cmd.Env
+		old = proc.StartInTest(t, again)
+		d.exec(t, "UPDATE t2 SET n = 3")
+		require.Equal(t, updated, next(1))
+		require.NoError(t, again.Process.Signal(os.Interrupt))
+		require.True(t, old.ExitsWithin(t.Context(), deadline))
+
+		in, err = stream.NewIngester(stream.Config{Brokers: brokers, ID: slot}, cdc.TablesWith(d.Address(), slot, "pub", options))
+		require.NoError(t, err)
+		apptest.Start(t, in.Run)
+		for _, statement := range []string{"UPDATE t2 SET n = 4", "DROP TABLE t1; UPDATE t2 SET n = 5"} {
+			d.exec(t, statement)
+			require.Equal(t, updated, next(1))
+		}
+		require.NoError(t, in.Ready())
 	}
+}
+
+func TestTopicThatAnEarlierReleaseSuspendedOnSuspicionResumes(t *testing.T) {
+	relay, err := measure.BuildRelease(t.Context(), "postgres/cmd/weir-relay", filepath.Join(t.TempDir(), "build"), "4587dafa")
+	require.NoError(t, err)
+	d := newDatabase(t, "", "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE u (id int PRIMARY KEY)",
+		"CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1); CREATE TABLE t2 PARTITION OF t DEFAULT",
+		"INSERT INTO t VALUES (1), (2); INSERT INTO u VALUES (1); CREATE PUBLICATION pub FOR TABLE t, u")
+	brokers := kafkatest.Fake(t, kfake.SeedTopics(1, "public.t", "public.u")).ListenAddrs()
+	next := reader(t, brokers, "public.t", "public.u")
+	runOld := func(want ...string) {
+		cmd := exec.Command(relay)
+		cmd.Env = append(os.Environ(), "WEIR_BROKERS="+brokers[0], "DATABASE_URL="+d.Address(), "CDC_SLOT="+slotOf(d.Address()),
+			"CDC_PUBLICATION=pub", "WEIR_HTTP=127.0.0.1:0")
+		old := proc.StartInTest(t, cmd)
+		require.Equal(t, want, next(len(want)))
+		require.NoError(t, cmd.Process.Signal(os.Interrupt))
+		require.True(t, old.ExitsWithin(t.Context(), deadline))
+	}
+	runOld("public.t snapshot 1", "public.t snapshot 2", "public.u snapshot 1")
+	d.exec(t, "DELETE FROM t1", "ALTER TABLE t DETACH PARTITION t1", "INSERT INTO t VALUES (3)", "DELETE FROM u")
+	runOld("public.u delete 1")
+
+	in, _ := d.capture(t, stream.Config{Brokers: brokers})
+	require.Equal(t, []string{"public.t delete 1", "public.t insert 3"}, next(2))
+	kafkatest.Eventually(t, deadline, in.Ready)
 }
 
 func TestTopicsAreCreatedOnRequest(t *testing.T) {
