@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/weirstream/weir/internal/data/disk"
 	"github.com/weirstream/weir/internal/data/durable"
 	"github.com/weirstream/weir/state/internal/compaction"
 	"github.com/weirstream/weir/state/internal/joinfiles"
@@ -45,7 +46,7 @@ type DB struct {
 	health      *health   // replaced whenever Pebble is reopened
 	diskMonitor io.Closer // stops the disk health checks
 	log         *slog.Logger
-	fs          vfs.FS
+	fs          vfs.FS // while the database is open, use health.fs, which detects a hung disk
 	dir         string
 
 	joins       *joinfiles.Dir // replaced whenever Pebble is reopened
@@ -61,6 +62,9 @@ type DB struct {
 	reads      atomic.Int64 // accumulated read cost; see compaction.L0Policy
 	spilled    atomic.Int64 // total size of the spill files, in bytes
 	spillLimit int64
+
+	openFiles  openFileLimits
+	spillFiles atomic.Int64 // number of open spill files
 
 	mu     sync.Mutex            // guards the fields below
 	leases map[string]*Partition // by key prefix
@@ -90,6 +94,8 @@ func Open(o Options) (*DB, error) {
 		engine: e, log: o.Logger, fs: o.FS, dir: o.Dir, leases: map[string]*Partition{},
 		pageSize: packed.PageSizeFor(o.MemoryLimit), spillLimit: spillFactor * o.MemoryLimit,
 	}
+	d.openFiles = divideOpenFiles(disk.OpenFileLimit())
+	e.options.MaxOpenFiles = d.openFiles.pebble
 	err := d.lockDir()
 	if err == nil {
 		err = d.start()
@@ -102,6 +108,15 @@ func Open(o Options) (*DB, error) {
 		return nil, errors.Join(AtDirectory(o.Dir, fmt.Errorf("cannot open the database: %w", err)), d.unlock())
 	}
 	return d, nil
+}
+
+// openFileLimits says how many descriptors each kind of file may keep open.
+type openFileLimits struct{ pebble, joins, spill int }
+
+// divideOpenFiles divides the limit of the process. Three eighths remain for connections, files in use and the application. Joins get
+// the least, because reopening one of their files reads nothing, whereas Pebble must read an sstable's footer again.
+func divideOpenFiles(limit int) openFileLimits {
+	return openFileLimits{pebble: min(limit/4, 1000), joins: limit / 8, spill: limit / 4}
 }
 
 func pebbleOptions(memoryLimit int64) *pebble.Options {
@@ -122,7 +137,6 @@ func pebbleOptions(memoryLimit int64) *pebble.Options {
 		// Leave headroom for when compactions fall behind, such as after a large restore. A write stall would also
 		// block shutdown, which flushes the memtables.
 		L0StopWritesThreshold: compaction.MaxSublevels + 40,
-		MaxOpenFiles:          1000,
 	}
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
@@ -170,10 +184,11 @@ func (d *DB) start() error {
 func (d *DB) startPebble() (err error) {
 	e := engineOf(d)
 	d.health = newHealth(d.dir, d.pebbleDir(), d.fs, d.log)
-	d.joins, err = joinfiles.OpenDir(d.fs, d.fs.PathJoin(d.dir, joinsDir))
+	d.joins, err = joinfiles.OpenDir(d.health.fs, d.fs.PathJoin(d.dir, joinsDir))
 	if err != nil {
 		return err
 	}
+	d.joins.Limits.OpenFiles = min(d.joins.Limits.OpenFiles, d.openFiles.joins)
 	watched, unwatch := vfs.WithDiskHealthChecks(joinSyncFS{d.fs, d.joins}, slowAfter, nil, d.health.onSlowDisk)
 	d.diskMonitor = unwatch
 	e.options.FS, e.options.Lock = failStopFS{watched, d.health}, e.lock

@@ -85,6 +85,8 @@ func (f *Failure) advice() string {
 		return "the disk is full: free some space, " + after
 	case errors.Is(f.Err, fs.ErrPermission), errors.Is(f.Err, syscall.EROFS):
 		return "the directory is not writable; the application " + resumes + remedy.List("grant write access, "+restart, move)
+	case errors.Is(f.Err, syscall.EMFILE):
+		return "the process has reached its limit of open files: raise it, as with ulimit -n, " + after
 	case errors.Is(f.Err, errDirMissing):
 		return "it was deleted or its disk was unmounted; restore it if possible, " + after
 	}
@@ -107,10 +109,11 @@ var errDirMissing = errors.New("the database directory no longer exists")
 type health struct {
 	dir       string // the state directory
 	pebbleDir string
-	fs        vfs.FS
+	fs        vfs.FS // a timeoutFS
 	log       *slog.Logger
 
 	failed chan struct{} // closed by the first failure
+	hung   chan struct{} // closed, under mu and after failed, when a disk operation has exceeded hangsAfter
 	ended  chan struct{} // closed just before Pebble is closed
 
 	closing atomic.Bool // the final flush is done; running compactions are canceled
@@ -124,13 +127,13 @@ type health struct {
 	committing  int        // number of batch commits in progress
 	ingesting   int        // how many of them are ingestions
 	stalled     bool       // a commit is in a write stall
-	hangs       bool       // a disk operation has exceeded hangsAfter
 	lastWarning time.Time  // time of the last slow-disk warning
-	changed     *sync.Cond // signals changes of committing, stalled and hangs
+	changed     *sync.Cond // signals changes of committing, stalled and hung
 }
 
 func newHealth(dir, folder string, fs vfs.FS, log *slog.Logger) *health {
-	h := &health{dir: dir, pebbleDir: folder, fs: fs, log: log, failed: make(chan struct{}), ended: make(chan struct{})}
+	h := &health{dir: dir, pebbleDir: folder, log: log, failed: make(chan struct{}), hung: make(chan struct{}), ended: make(chan struct{})}
+	h.fs = timeoutFS{fs, h}
 	h.changed = sync.NewCond(&h.mu)
 	return h
 }
@@ -144,12 +147,36 @@ func (h *health) firstFailure() *Failure {
 
 // fail records f if it is the first failure. Later failures are consequences of the first.
 func (h *health) fail(f *Failure) {
-	f.Dir = h.dir
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.failLocked(f)
+}
+
+func (h *health) failLocked(f *Failure) {
+	f.Dir = h.dir
 	if h.failure == nil {
 		h.failure = f
 		close(h.failed)
+	}
+}
+
+// failHung is fail for a disk that does not respond. It also releases all that wait for the disk.
+func (h *health) failHung(f *Failure) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.failLocked(f)
+	if !h.isHung() {
+		close(h.hung)
+	}
+	h.changed.Broadcast()
+}
+
+func (h *health) isHung() bool {
+	select {
+	case <-h.hung:
+		return true
+	default:
+		return false
 	}
 }
 
@@ -312,10 +339,10 @@ func (h *health) setStalled(stalled bool) {
 func (h *health) drain() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for h.committing > 0 && !h.hangs && !(h.failure != nil && (h.stalled || h.ingesting > 0)) {
+	for h.committing > 0 && !h.isHung() && !(h.failure != nil && (h.stalled || h.ingesting > 0)) {
 		h.changed.Wait()
 	}
-	if h.committing > 0 || h.hangs {
+	if h.committing > 0 || h.isHung() {
 		return false
 	}
 	close(h.ended)
@@ -332,11 +359,7 @@ const (
 // onSlowDisk is called every few seconds while a disk operation is slow.
 func (h *health) onSlowDisk(i vfs.DiskSlowInfo) {
 	if i.Duration >= hangsAfter {
-		h.mu.Lock()
-		h.hangs = true
-		h.changed.Broadcast()
-		h.mu.Unlock()
-		h.fail(&Failure{Path: i.Path, Err: fmt.Errorf("the disk has not responded for %v", i.Duration.Round(time.Second))})
+		h.failHung(&Failure{Path: i.Path, Err: fmt.Errorf("the disk has not responded for %v", i.Duration.Round(time.Second))})
 		return
 	}
 	h.mu.Lock()

@@ -23,7 +23,7 @@ const scratchDir = "restoring"
 // delete the file at startup.
 func (d *DB) scratchFile(ext string) (string, error) {
 	dir := d.fs.PathJoin(d.dir, scratchDir)
-	return d.fs.PathJoin(dir, strconv.FormatInt(d.files.Add(1), 10)+ext), d.fs.MkdirAll(dir, 0o755)
+	return d.fs.PathJoin(dir, strconv.FormatInt(d.files.Add(1), 10)+ext), d.health.fs.MkdirAll(dir, 0o755)
 }
 
 const (
@@ -37,7 +37,7 @@ func (d *DB) writeTable(fill func(tableWriter) error) (path string, err error) {
 	if err != nil {
 		return "", d.health.observe(err)
 	}
-	f, err := d.fs.Create(path, "restore")
+	f, err := d.health.fs.Create(path, "restore")
 	if err != nil {
 		return "", d.health.observe(err)
 	}
@@ -59,7 +59,7 @@ func (d *DB) removeScratchFiles() error {
 	}
 	for _, name := range names {
 		if err == nil && pebbleFileName.MatchString(name) {
-			err = d.fs.Remove(d.fs.PathJoin(dir, name))
+			err = d.health.fs.Remove(d.fs.PathJoin(dir, name))
 		}
 	}
 	return err

@@ -131,7 +131,10 @@ func (f *joinFiles) guardWrite(write func() error) error {
 	if !p.held {
 		return errLeaseReleased
 	}
-	if err := p.db.health.wait(write); err != nil {
+	if failure := p.db.health.firstFailure(); failure != nil {
+		return failure
+	}
+	if err := write(); err != nil {
 		p.db.health.onBackgroundError(err)
 		return err
 	}

@@ -2,6 +2,7 @@ package state
 
 import (
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
 	"slices"
 
@@ -68,13 +69,27 @@ func (f *spillFile) open() bool {
 	if f.file != nil || f.failed || !f.part.held {
 		return f.file != nil
 	}
-	path, err := f.part.db.scratchFile(".dbtmp")
-	if err == nil {
-		f.path = path
-		f.file, err = f.part.db.fs.OpenReadWrite(path, "spill")
-	}
+	err := f.create()
 	f.disableOnError(err)
 	return err == nil
+}
+
+var errTooManySpillFiles = errors.New("spill files have used their share of the limit of open files; raise it, as with ulimit -n")
+
+func (f *spillFile) create() (err error) {
+	d := f.part.db
+	if f.path, err = d.scratchFile(".dbtmp"); err != nil {
+		return err
+	}
+	if d.spillFiles.Add(1) > int64(d.openFiles.spill) {
+		err = errTooManySpillFiles
+	} else {
+		f.file, err = d.health.fs.OpenReadWrite(f.path, "spill")
+	}
+	if err != nil {
+		d.spillFiles.Add(-1)
+	}
+	return err
 }
 
 // disableOnError logs the first error and disables further writes.
@@ -171,7 +186,8 @@ func (f *spillFile) remove() {
 		return
 	}
 	_ = f.file.Close()
-	_ = f.part.db.fs.Remove(f.path) // on error, the next startup removes it
+	_ = f.part.db.health.fs.Remove(f.path) // on error, the next startup removes it
+	f.part.db.spillFiles.Add(-1)
 	f.part.db.spilled.Add(-f.pages * f.stride)
 	f.file, f.failed = nil, true
 }

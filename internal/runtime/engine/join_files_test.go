@@ -1,0 +1,126 @@
+//go:build unix
+
+package engine_test
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/test/kit/apptest"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/proc"
+	"github.com/weirstream/weir/internal/test/kit/tier"
+	"github.com/weirstream/weir/internal/test/kit/wait"
+	"github.com/weirstream/weir/join"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
+)
+
+// pairsApp joins two streams.
+type pairsApp struct {
+	t          *testing.T
+	addrs      []string
+	partitions int32
+}
+
+func newPairsApp(t *testing.T, partitions int32) *pairsApp {
+	broker := kafkatest.Fake(t, kfake.SeedTopics(partitions, "left", "right"), kfake.SeedTopics(1, "pairs"))
+	return &pairsApp{t: t, addrs: broker.ListenAddrs(), partitions: partitions}
+}
+
+func (a *pairsApp) build(dir string, files vfs.FS) *stream.App {
+	topic := func(name string) stream.Topic[string, string] {
+		return stream.NewTopic(name, serde.String, serde.String)
+	}
+	top := stream.New("pairs")
+	top.Stream(topic("left")).Join("pairs", top.Stream(topic("right")), join.Within(time.Hour), func(l, r string) string { return l + r }).
+		To(topic("pairs"))
+	cfg := stream.Config{Brokers: a.addrs, StateDir: dir, Workers: 1, CheckpointAge: time.Second, Logger: slog.New(slog.DiscardHandler)}
+	hooks.Override(&cfg, hooks.Replacements{FS: files})
+	app, err := top.Build(cfg)
+	require.NoError(a.t, err)
+	return app
+}
+
+// produce writes a record to each partition of the topics.
+func (a *pairsApp) produce(topics ...string) {
+	var records []*kgo.Record
+	for _, topic := range topics {
+		for p := range a.partitions {
+			records = append(records, &kgo.Record{Topic: topic, Partition: p, Key: fmt.Append(nil, p), Value: []byte(topic)})
+		}
+	}
+	kafkatest.Produce(a.t, a.addrs, records...)
+}
+
+// runUntilPairs runs the app until the sink has n records. RunUntilEnd would close the join's windows, which deletes its files.
+func (a *pairsApp) runUntilPairs(dir string, n int) {
+	run := apptest.Start(a.t, a.build(dir, nil).Run)
+	defer run.Stop()
+	require.NoError(a.t, wait.For(run.Running, testTimeout, func() error {
+		if got := len(kafkatest.ReadAll(a.t, a.addrs, "pairs", kgo.ReadCommitted())[0]); got != n {
+			return fmt.Errorf("the sink has %d records, want %d", got, n)
+		}
+		return nil
+	}))
+}
+
+func TestFrozenDiskUnderQuietJoinStopsApp(t *testing.T) {
+	tier.Integration(t, "waits for a minute: a simulated clock cannot end while the abandoned Pebble has goroutines")
+	t.Parallel()
+	a, dir, thaw := newPairsApp(t, 1), "state", make(chan struct{})
+	defer close(thaw)
+	// Pebble's directory stays writable. Otherwise a flush that happens to be due would detect the fault.
+	frozen := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && filepath.Dir(op.Path) != filepath.Join(dir, "pebble") {
+			<-thaw
+		}
+		return nil
+	})}
+	app := a.build(dir, errorfs.Wrap(vfs.NewMem(), frozen))
+	run := apptest.Start(t, app.Run)
+	kafkatest.Eventually(t, testTimeout, app.Ready)
+	frozen.On()
+	a.produce("left")
+	select {
+	case <-run.Running.Done():
+	case <-time.After(testTimeout):
+		t.Fatal("the app is still running")
+	}
+	require.ErrorContains(t, run.Wait(), "state directory state: state/joins: the disk has not responded for 1m0s")
+	require.Error(t, app.Ready())
+
+	a.produce("right")
+	a.runUntilPairs(t.TempDir(), 1)
+}
+
+func TestJoinWithMoreFilesThanTheProcessMayOpen(t *testing.T) {
+	tier.Integration(t, "runs 256 tasks in a child process")
+	const isLimited = "ENGINE_TEST_IS_LIMITED"
+	if os.Getenv(isLimited) == "" {
+		child := exec.Command("sh", "-c", `ulimit -n 512 && exec "$@"`, "sh", os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), isLimited+"=1")
+		require.NoError(t, proc.StartInTest(t, child).Wait())
+		return
+	}
+	a, dir := newPairsApp(t, 256), t.TempDir()
+	for _, pairsPerKey := range []int{1, 4} { // the second run reads the files of the first
+		a.produce("left", "right")
+		a.runUntilPairs(dir, 256*pairsPerKey)
+	}
+	files, err := os.ReadDir(filepath.Join(dir, "joins"))
+	require.NoError(t, err)
+	require.GreaterOrEqual(t, len(files), 512)
+}
