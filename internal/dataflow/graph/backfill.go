@@ -20,12 +20,15 @@ type BackfillOptions struct {
 	CurrentRows  []string // names of tables
 	RepeatCalls  bool
 	CorrectSinks bool
+
+	CorrectOwnKeys bool // see planhooks.CorrectOwnKeys; CorrectSinks overrides it
 }
 
 // With returns the options of both.
 func (o BackfillOptions) With(more BackfillOptions) BackfillOptions {
 	return BackfillOptions{
 		slices.Concat(o.CurrentRows, more.CurrentRows), o.RepeatCalls || more.RepeatCalls, o.CorrectSinks || more.CorrectSinks,
+		o.CorrectOwnKeys || more.CorrectOwnKeys,
 	}
 }
 

@@ -42,7 +42,11 @@ func (s *Selection) Corrects(n *Node) bool {
 }
 
 func (s *Selection) mayCorrect(n *Node) bool {
-	return s.Options.CorrectSinks && n.IsSink() && s.plan.CanCorrect(n)
+	if !n.IsSink() {
+		return false
+	}
+	isWanted := s.Options.CorrectSinks || (s.Options.CorrectOwnKeys && s.plan.OtherWriter(n.Topic) == nil)
+	return isWanted && s.plan.CanCorrect(n)
 }
 
 // Corrected returns those sinks, by topic.

@@ -10,7 +10,9 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/topicio"
+	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/state"
 )
 
@@ -22,16 +24,22 @@ func hasKeysOf(c *inventory.Comparison, table, sink *graph.Node) bool {
 	return c.Backfill.Existing[table.ID] && c.StoredKeyOf(table) == sink.Key
 }
 
-// checkCorrectedSink refuses to correct a sink whose obsolete rows cannot all be found.
+// checkCorrectedSink reports a sink whose obsolete rows cannot all be found. It refuses if the user has asked for their deletion.
 func (ch *checker) checkCorrectedSink(ctx context.Context, sink *graph.Node) error {
 	starts, err := topicio.List(ctx, ch.Client, topicio.LogStart, sink.Topic)
 	if err != nil || slices.Max(slices.Collect(maps.Values(starts))) == 0 {
 		return err
 	}
-	if !slices.ContainsFunc(sink.InputStores(), func(table *graph.Node) bool { return hasKeysOf(ch.comparison, table, sink) }) {
-		ch.refuse("sink topic %s has deleted old records, and no deployed table has its keys in their encoding, so its consumers could keep "+
-			"obsolete rows; write to a new topic", sink.Topic)
+	if slices.ContainsFunc(sink.InputStores(), func(table *graph.Node) bool { return hasKeysOf(ch.comparison, table, sink) }) {
+		return nil
+	}
+	problem := fmt.Sprintf("sink topic %s has deleted old records, and no deployed table has its keys in their encoding, so its consumers "+
+		"could keep obsolete rows; write to a new topic", sink.Topic)
+	if ch.selection.Options.CorrectSinks {
+		ch.refuse("%s", problem)
 		ch.need(inventory.NewSinkRemedy(sink))
+	} else if !slices.Contains(ch.comparison.Warnings, problem) {
+		ch.comparison.Warnings = append(ch.comparison.Warnings, problem)
 	}
 	return nil
 }
@@ -100,13 +108,19 @@ func (r *Run) followSinks(ctx context.Context) error {
 
 // addCorrections adds the differences to the handover. Its restore writes them, so they precede every later update.
 func (g *merger) addCorrections(ctx context.Context) error {
+	var writers map[int64]writer
+	if len(g.corrections) > 0 && !g.selection.Options.CorrectSinks {
+		listed, _ := txn.List(ctx, g.topics.Admin, txn.ListTimeout, nil, nil) // not all brokers support it; the writers are then unknown
+		writers = writersOf(g.topics.Plan.App, listed)
+	}
 	for _, c := range g.corrections {
-		file, err := g.out.WriteFile(ctx, c.topic.Name, 0, c.differences)
+		file, err := g.out.WriteFile(ctx, c.topic.Name, 0, func(add func(savepoint.Record) error) error { return c.differences(writers, add) })
 		if err != nil {
 			return fmt.Errorf("cannot correct sink topic %s: %w", c.topic.Name, err)
 		}
 		g.manifest.Handover.Corrections = append(g.manifest.Handover.Corrections, file)
 		g.progress.report(fmt.Sprintf("sink topic %s receives %d corrections", c.topic.Name, file.Records))
+		c.warnOfRemainingKeys(g.job.Log)
 	}
 	return nil
 }

@@ -4,16 +4,20 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
+	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/state"
 )
@@ -25,21 +29,32 @@ import (
 // stop. Retention may have deleted a row from the sink that its consumers still have. Every such key is in a deployed table, so the
 // changelogs of those are copied too.
 //
+// Unless the user has declared the application to be the only writer, a key is deleted only if the application has written its last
+// record. The producer of that record decides, or if that is unknown, whether a deployed table has the key. The tables alone would not
+// do: after a rollback they lack keys that the application has written, and they have keys that another writer has taken over.
+//
 // All copies use keys with their partition in the sink; see savepoint.PlacedKey.
 type sinkCorrection struct {
 	topic       *flow.Topic
 	partitioner flow.Partitioner
+	exclusive   bool // the application is the only writer
+	unreadable  bool // it lacks Read on the sink, which is then treated as if retention had emptied it
 
-	wanted    *topicCopy      // holds a savepoint.Record
-	published *topicCopy      // holds the digest of the value, or an empty row for a tombstone
-	deployed  []*topicCopy    // hold empty rows
-	latest    map[int32]int64 // the highest timestamp in each partition of the sink
+	wanted       *topicCopy      // holds a savepoint.Record
+	published    *topicCopy      // holds the digest of the value and its producer, or an empty row for a tombstone
+	deployed     []*topicCopy    // hold empty rows
+	latest       map[int32]int64 // the highest timestamp in each partition of the sink
+	latestWanted int64           // takes the place of latest if the sink is unreadable
+
+	// The keys that are not wanted, and that differences has left alone because their writer is unknown.
+	doubtful      int
+	firstDoubtful []string
 }
 
 // openSinkCorrection takes all sinks of one topic.
 func (r *Run) openSinkCorrection(db *state.DB, sinks []*graph.Node) (_ *sinkCorrection, err error) {
 	name := sinks[0].Topic
-	c := &sinkCorrection{partitioner: sinks[0].Partitioner, latest: map[int32]int64{}}
+	c := &sinkCorrection{partitioner: sinks[0].Partitioner, exclusive: r.selection.Options.CorrectSinks, latest: map[int32]int64{}}
 	if c.topic, err = r.topics.Catalog.Topic(name); err != nil {
 		return nil, err
 	}
@@ -66,6 +81,7 @@ func (c *sinkCorrection) place(key []byte) []byte {
 }
 
 func (c *sinkCorrection) convertWanted(r *kgo.Record) (state.Change, bool) {
+	c.latestWanted = max(c.latestWanted, r.Timestamp.UnixMilli())
 	return stagedChange(c.place(r.Key), r), true
 }
 
@@ -82,37 +98,69 @@ func (c *sinkCorrection) convertPublished(r *kgo.Record) (state.Change, bool) {
 	c.latest[r.Partition] = max(c.latest[r.Partition], r.Timestamp.UnixMilli())
 	change := state.Change{Key: string(savepoint.PlacedKey(r.Partition, r.Key)), Value: []byte{}}
 	if r.Value != nil {
-		change.Value = digest(r.Value)
+		change.Value = binary.BigEndian.AppendUint64(digest(r.Value), uint64(producerOf(r)))
 	}
 	return change, r.Key != nil
 }
 
+const digestBytes = 16
+
 func digest(value []byte) []byte {
 	sum := sha256.Sum256(value)
-	return sum[:16]
+	return sum[:digestBytes]
 }
 
 func (c *sinkCorrection) catchUp(ctx context.Context, admin *kgo.Client, options []kgo.Opt) error {
-	err := errors.Join(c.wanted.catchUp(ctx, admin, options), c.published.catchUp(ctx, admin, options))
-	if err == nil && len(c.published.next) != int(c.topic.Partitions) {
-		return fmt.Errorf("sink topic %s has gained partitions during the backfill; deploy again", c.topic.Name)
-	}
+	err := errors.Join(c.wanted.catchUp(ctx, admin, options), c.followSink(ctx, admin, options))
+	needsTables := c.published.partial || !c.exclusive
 	for _, table := range c.deployed {
-		if err == nil && c.published.partial {
+		if err == nil && needsTables {
 			err = table.catchUp(ctx, admin, options)
 		}
 	}
 	return err
 }
 
+func (c *sinkCorrection) followSink(ctx context.Context, admin *kgo.Client, options []kgo.Opt) error {
+	if !c.unreadable {
+		err := c.published.catchUp(ctx, admin, options)
+		hasRead := len(c.latest) > 0 // an outdated copy would hide differences
+		c.unreadable = errors.Is(err, kerr.TopicAuthorizationFailed) && !c.exclusive && !hasRead
+		if err != nil && !c.unreadable {
+			return err
+		}
+	}
+	partitions, err := topicio.List(ctx, admin, topicio.LogStart, c.topic.Name)
+	if err == nil && len(partitions) != int(c.topic.Partitions) {
+		return fmt.Errorf("sink topic %s has gained partitions during the backfill; deploy again", c.topic.Name)
+	}
+	return err
+}
+
+// warnOfRemainingKeys logs that obsolete rows may have got no tombstone.
+func (c *sinkCorrection) warnOfRemainingKeys(log *slog.Logger) {
+	if c.unreadable {
+		log.Warn("the backfill cannot read a sink topic, so it writes all rows again, and deletes only keys of the deployed view; "+
+			"grant Read to write only the differences", "topic", c.topic.Name)
+	}
+	if c.doubtful > 0 {
+		log.Warn("the backfill keeps keys of a sink topic that the view does not have, because another application may have written them; "+
+			"if none has, write tombstones for them, or give the view a new topic", "topic", c.topic.Name, "keys", c.doubtful,
+			"first", c.firstDoubtful)
+	}
+}
+
 // differences calls add for each upsert and tombstone. It fails for a record that the topic would reject, which must not be found once
 // the state is being rewritten.
-func (c *sinkCorrection) differences(add func(savepoint.Record) error) error {
+func (c *sinkCorrection) differences(writers map[int64]writer, add func(savepoint.Record) error) error {
 	emit := func(placed []byte, r savepoint.Record) error {
 		partition, key := savepoint.SplitPlacedKey(placed)
 		now := time.Now().UnixMilli()
 		if rejection := c.topic.CheckRecord(key, r.Value, r.Headers, now, now); rejection != nil {
 			return fmt.Errorf("the correction of key %s %w; raise that limit, and deploy again", flow.Text(key), rejection)
+		}
+		if c.unreadable {
+			r.Timestamp = c.latestWanted
 		}
 		// With this time it is neither late for the topic's consumers, nor does it advance their watermarks as the clock would.
 		if r.Key, r.Timestamp = placed, max(r.Timestamp, c.latest[partition]); r.Timestamp == 0 {
@@ -121,9 +169,12 @@ func (c *sinkCorrection) differences(add func(savepoint.Record) error) error {
 		return add(r)
 	}
 	// Tombstones come first: if the encoding of the keys has changed, a consumer may decode an old and a new one to the same key.
-	err := c.eachPublishedKey(func(placed []byte) error {
+	err := c.eachPublishedKey(func(placed, row []byte) error {
 		_, key := savepoint.SplitPlacedKey(placed) // it may be in another partition, if the topic has grown
 		if isWanted, err := c.wanted.has(c.place(key)); err != nil || isWanted {
+			return err
+		}
+		if isOwn, err := c.isOwn(key, row, writers); err != nil || !isOwn {
 			return err
 		}
 		return emit(placed, savepoint.Record{})
@@ -138,7 +189,7 @@ func (c *sinkCorrection) differences(add func(savepoint.Record) error) error {
 		}
 		r.Value = flow.Bytes(r.Value)
 		same := false
-		_, err := c.published.Get(placed, func(published []byte) error { same = bytes.Equal(published, digest(r.Value)); return nil })
+		_, err := c.published.Get(placed, func(published []byte) error { same = bytes.HasPrefix(published, digest(r.Value)); return nil })
 		if err != nil || same {
 			return err
 		}
@@ -146,14 +197,38 @@ func (c *sinkCorrection) differences(add func(savepoint.Record) error) error {
 	})
 }
 
-// eachPublishedKey visits the keys for which a consumer may have a row.
-func (c *sinkCorrection) eachPublishedKey(visit func(placed []byte) error) error {
+// isOwn reports whether the application has written the last record of a key that eachPublishedKey visits.
+func (c *sinkCorrection) isOwn(key, row []byte, writers map[int64]writer) (bool, error) {
+	if c.exclusive || row == nil {
+		return true, nil
+	}
+	if w := writers[int64(binary.BigEndian.Uint64(row[digestBytes:]))]; w != unknownWriter {
+		return w == thisApplication, nil
+	}
+	for _, table := range c.deployed {
+		if found, err := table.has(c.place(key)); err != nil || found {
+			return found, err
+		}
+	}
+	c.doubtful++
+	if c.doubtful <= maxListed {
+		c.firstDoubtful = append(c.firstDoubtful, flow.Text(key))
+	}
+	return false, nil
+}
+
+// eachPublishedKey visits the keys for which a consumer may have a row. row is that of c.published, or nil for a key that only a deployed
+// table has.
+func (c *sinkCorrection) eachPublishedKey(visit func(placed, row []byte) error) error {
 	err := c.published.each(func(placed, row []byte) error {
 		if len(row) == 0 {
 			return nil
 		}
-		return visit(placed)
+		return visit(placed, row)
 	})
+	if !c.published.partial && !c.unreadable {
+		return err
+	}
 	visited := []*topicCopy{c.published}
 	for _, table := range c.deployed {
 		if err != nil {
@@ -165,7 +240,7 @@ func (c *sinkCorrection) eachPublishedKey(visit func(placed []byte) error) error
 					return err
 				}
 			}
-			return visit(placed)
+			return visit(placed, nil)
 		})
 		visited = append(visited, table)
 	}

@@ -3,6 +3,7 @@ package lower
 import (
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 )
@@ -57,7 +58,7 @@ func (j *Job) backfill(owner, name string) {
 	}
 	j.filled[name] = true
 	j.locate(latest.At)
-	j.top.Backfill(name, latest.Revision, stream.Since(latest.Since), stream.CorrectSinks())
+	j.top.Backfill(name, latest.Revision, stream.Since(latest.Since), planhooks.CorrectOwnKeys.(stream.BackfillOption))
 }
 
 // declareByStoreName passes on the declarations that do not name a table or view.

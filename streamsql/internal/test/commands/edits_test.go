@@ -1,11 +1,15 @@
 package commands
 
 import (
+	"maps"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
 func TestDescribeAndDevWarnOfAJoinWithoutAKey(t *testing.T) {
@@ -48,4 +52,26 @@ func TestPrintedCallsReplaceAQueryAndItsColumns(t *testing.T) {
 	require.NotContains(t, s.run(0, "plan", file), "will mix")
 	require.NoError(t, job.Stop(t, syscall.SIGTERM))
 	s.await(s.start(file), "best", s.regionRows())
+}
+
+func TestBackfillKeepsTheKeysOfASecondWriter(t *testing.T) {
+	const view = `SET application_name = 'APP'; CREATE TABLE visits (customer int) WITH (topic = 'APP-visits');
+CREATE MATERIALIZED VIEW traffic WITH (topic = 'APP-traffic') AS SELECT customer, count(*) AS n FROM visits `
+	for _, guarantee := range []string{"exactly_once", "at_least_once"} { // without transactions, the view's table tells its keys
+		t.Run(guarantee, func(t *testing.T) {
+			s := newShop(t)
+			s.change(100)
+			job := s.start(s.file(view+"GROUP BY customer;"), "--guarantee", guarantee)
+			s.await(job, "traffic", numberRows("customer", s.visits))
+			kafkatest.Produce(t, s.brokers, &kgo.Record{Topic: s.app + "-traffic", Key: []byte("99"), Value: []byte(`{"customer":99,"n":1}`)})
+
+			edited := s.file(view + "WHERE customer < 10 GROUP BY customer; CALL backfill('traffic', 1);")
+			s.run(0, "deploy", edited, t.TempDir(), "--guarantee", guarantee)
+			require.NoError(t, job.Stop(t, syscall.SIGTERM))
+			job = s.start(edited, "--guarantee", guarantee)
+			maps.DeleteFunc(s.visits, func(customer, _ int) bool { return customer >= 10 })
+			s.visits[99] = 1
+			s.await(job, "traffic", numberRows("customer", s.visits))
+		})
+	}
 }
