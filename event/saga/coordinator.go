@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/internal/data/callhooks"
+	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -38,7 +39,7 @@ type coordinator[S any] struct {
 	data          *state.Value[S]
 	secondaryData *state.Map[string, S] // by saga ID
 
-	signals *state.Map[string, []byte] // the inboxes of the sagas
+	signals *state.Map[string, []byte] // the inboxes of the sagas, and the IDs that a restore has marked as used
 
 	warnings logLimiter
 	scratch  []byte
@@ -153,6 +154,9 @@ func (c *coordinator[S]) applyEffects(ctx *stream.Context[Status[S]], key string
 	}
 	t.mergeBranches()
 	c.store.save(&c.loaded, t, tr)
+	if t.expired {
+		c.signals.Delete(sagadef.UsedIDEntry(t.ID))
+	}
 	if !t.changed || silent {
 		return
 	}

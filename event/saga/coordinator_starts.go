@@ -3,6 +3,7 @@ package saga
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -18,14 +19,14 @@ const maxEnvelopeBytes = 16 << 10
 // onStart returns an error for a start that is misplaced or too large, which thus follows the error policy like any invalid input.
 func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Record[string, input[S]]) error {
 	meta, _ := event.Read(r.Headers) // the envelope is optional
-	id := deriveID(c.storedName(), r.Key, meta.Source, meta.Tenant, meta.ID)
+	ids := possibleIDs(c.names(), r.Key, meta.Source, meta.Tenant, meta.ID)
 	now, tr := ctx.Now(), traceOf(r.Headers)
 	saga, exists := c.store.byTenant(meta.Tenant)
 	if exists && c.deleteIfExpired(ctx, r.Key, saga, r.Time) {
 		saga, exists = c.store.byTenant(meta.Tenant)
 	}
 	switch {
-	case exists && (meta.ID == "" || id == saga.ID):
+	case exists && (meta.ID == "" || slices.Contains(ids, saga.ID)):
 		ctx.Drop(stream.DropDuplicate, nil)
 		return nil
 	case exists:
@@ -37,11 +38,12 @@ func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Recor
 		return err
 	}
 	if meta.ID == "" {
-		id = deriveID(c.storedName(), r.Key, position(r.Origin, r.Time, now))
-		if saga.secondary && c.store.has(id) { // one input has started the sagas of several tenants
-			id = deriveID(id, meta.Tenant)
+		ids = possibleIDs(c.names(), r.Key, position(r.Origin, r.Time, now))
+		if saga.secondary && slices.ContainsFunc(ids, c.store.has) { // one input has started the sagas of several tenants
+			ids = possibleIDs(ids, meta.Tenant)
 		}
 	}
+	id := chooseID(ids, c.signals)
 	saga.progress = progress{ID: id, Tenant: meta.Tenant, Correlation: meta.Correlation, Causation: meta.ID, Unordered: true}
 	saga.Started, saga.Latest = now.UnixMilli(), r.Time.UnixMilli()
 	t := c.begin(saga, now)

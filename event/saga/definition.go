@@ -72,7 +72,7 @@ func (p *plan) label(name string) string {
 type definition[S any] struct {
 	plan
 	name, replies string
-	storedName    func() string // part of the IDs, which a rename must not change
+	names         func() []string // see saga_id.go
 	calls         int
 	actions       [][2]boundAction[S] // by step: Do, then Undo
 	callsTag      stream.Tag[S]

@@ -30,7 +30,7 @@ func (s Saga[S]) Run(top *stream.Topology, starts stream.Stream[string, S]) stre
 	first := starts.Map(startInput)
 	others := append([]stream.Stream[string, input[S]]{replies.Map(replyInput[S])}, d.signals(top)...)
 	out := first.Merge(others...).Process(s.Name, d.newCoordinator)
-	d.storedName = d.declare(top, s.Name, s.Replies).StoredName
+	d.names = d.declare(top, s.Name, s.Replies).Names
 	out.Side(timeoutsTag).To(topic)
 	hasCalls := false
 	for i := range d.actions {

@@ -25,7 +25,7 @@ const (
 	tenantDeadlineVariable = "tenant-deadlines"
 	tenantTimerVariable    = "tenant-due"
 
-	signalsVariable = "signals"
+	signalsVariable = sagadef.SignalsVariable
 
 	earlyVariable      = "early"
 	earlyTimerVariable = "early-due"

@@ -13,15 +13,20 @@ const (
 	TenantProgressVariable = "tenant-sagas"
 	TenantDataVariable     = "tenant-data"
 	TenantStuckVariable    = "tenant-stuck" // copies of the stuck ones
+
+	SignalsVariable = "signals" // a map whose keys begin with a saga ID
 )
+
+// UsedIDEntry returns the key of the entry in SignalsVariable with which a restore tells a renamed saga that an ID has been used.
+func UsedIDEntry(sagaID string) string { return sagaID + "#used" }
 
 // Declare attaches d to the named processor of a *stream.Topology. Package stream sets it.
 var Declare func(topology any, processor string, d *Definition)
 
 // A Definition describes one saga.Saga. It does not change after Declare.
 type Definition struct {
-	// StoredName returns the saga's name from before any Topology.Renamed, once the topology is built. Declare sets it.
-	StoredName func() string
+	// Names returns all names that the saga has had by Topology.Renamed, from the first, once the topology is built. Declare sets it.
+	Names func() []string
 
 	// Replies is the reply topic. The job writes timeouts and the results of calls to it, but unlike other outputs they are not results
 	// that reprocessing would reproduce: together with the participants' replies, they are the only record of the saga's decisions.

@@ -67,11 +67,14 @@ func (g *Graph) Rename(from, to string) {
 }
 
 // firstName follows renames back to the name under which an operator was first deployed.
-func (g *Graph) firstName(name string) string {
+func (g *Graph) firstName(name string) string { return g.namesOf(name)[0] }
+
+// namesOf returns all names that an operator has had, from the first to the given one.
+func (g *Graph) namesOf(name string) []string {
 	if i := slices.IndexFunc(g.renames, func(r rename) bool { return r.to == name }); i >= 0 {
-		return g.firstName(g.renames[i].from)
+		return append(g.namesOf(g.renames[i].from), name)
 	}
-	return name
+	return []string{name}
 }
 
 // StoredTimerName returns the name under which a timer of the processor n was first deployed.

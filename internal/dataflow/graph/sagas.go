@@ -11,7 +11,7 @@ import (
 // DeclareSaga marks a processor as the coordinator of a saga. If it has no valid name, Build reports that.
 func (g *Graph) DeclareSaga(processor string, d *sagadef.Definition) {
 	if n := g.names[processor]; n != nil {
-		n.Saga, d.StoredName = d, func() string { return n.Name }
+		n.Saga, d.Names = d, func() []string { return g.namesOf(processor) }
 		n.AnyOrder = true // it keeps early messages, and its timeouts follow the wall clock
 	}
 }

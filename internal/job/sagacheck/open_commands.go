@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -89,4 +90,19 @@ func SentRecords(row any) (values [][]byte, _ error) {
 		}
 	}
 	return values, nil
+}
+
+var commandID = regexp.MustCompile(`^([0-9a-f]{32}):([^:]+)`)
+
+// CommandOf returns the saga ID and the step of the command that a record of a reply topic names, if it names one.
+func CommandOf(reply *kgo.Record) (sagaID, step string, ok bool) {
+	var message struct{ ID string }
+	if json.Unmarshal(reply.Value, &message) != nil {
+		return "", "", false
+	}
+	parts := commandID.FindStringSubmatch(message.ID)
+	if parts == nil {
+		return "", "", false
+	}
+	return parts[1], parts[2], true
 }

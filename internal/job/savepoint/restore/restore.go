@@ -62,6 +62,8 @@ type restore struct {
 	mark     inventory.Restore
 	producer *producer
 	created  map[string]kadm.TopicID // all internal topics of the job, also those left in place
+
+	openCommands map[*graph.Node][]*kgo.Record // of the replaced sagas, as records for their reply topics
 }
 
 // Run prints the plan of a restore and, if opts.Execute is set and all checks pass, carries it out.

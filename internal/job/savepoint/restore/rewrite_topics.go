@@ -101,6 +101,9 @@ func (r *restore) write(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := r.writeUsedSagaIDs(ctx); err != nil {
+		return err
+	}
 	if err := r.writeCorrections(ctx); err != nil {
 		return err
 	}

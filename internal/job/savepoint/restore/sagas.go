@@ -2,13 +2,15 @@ package restore
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/sagacheck"
 )
 
@@ -19,7 +21,7 @@ func (r *restore) checkSagas(ctx context.Context) error {
 		return nil
 	}
 	r.noteSagaReplies()
-	r.checkMissingSagas()
+	r.noteMissingSagas()
 	found, err := sagacheck.Saved(ctx, r.saved, r.comparison)
 	for _, problem := range found.Problems {
 		r.report.note("Sagas will become stuck: %s", problem)
@@ -30,78 +32,90 @@ func (r *restore) checkSagas(ctx context.Context) error {
 	return err
 }
 
-// checkMissingSagas handles the sagas whose open commands cannot be recorded. If the application has lost its changelog, nothing shows
-// which definitions have run since the savepoint. A fork or another cluster never had one, and with the saved steps sends the same
-// commands.
-func (r *restore) checkMissingSagas() {
+// noteMissingSagas names the sagas whose open commands cannot be recorded. That does harm only if other steps have run since the savepoint,
+// and one of their commands is never answered. Nothing shows that, and a lost changelog is a reason for a restore, so it blocks none.
+func (r *restore) noteMissingSagas() {
 	if r.target.control.Restoring != nil || r.isAtSavepoint(&r.target) {
 		return
 	}
-	isElsewhere := r.isFork() || !r.sameCluster()
 	for _, n := range r.plan.Sagas() {
 		changelog := r.plan.ChangelogTopic(n)
-		switch _, exists := r.target.internal[changelog]; {
-		case exists, r.storedName(changelog) == "":
-		case isElsewhere && r.hasSavedSteps(n):
-			r.report.note("Saga %s has the steps of the savepoint. If the original application has run other steps since, check their "+
-				"participants for commands without a reply.", n.Declared())
-		default:
-			r.report.require(r.opts.AcceptGap, acceptGap, unknownCommands, n.Declared(), "topic "+changelog+" does not exist")
+		if _, exists := r.target.internal[changelog]; !exists && r.storedName(changelog) != "" {
+			r.report.note("%s", unknownCommands(n, "topic "+changelog+" does not exist"))
 		}
 	}
 }
 
-const unknownCommands = "the open commands of saga %s are unknown, because %s: one that the restored steps do not send again is never " +
-	"undone, so restore with the release that ran last, or settle the commands without a reply at their participants"
+const checkParticipants = "One that the restored steps do not send again is never undone, so if other steps have run since the " +
+	"savepoint, check their participants for commands without a reply."
 
-// hasSavedSteps reports whether the savepoint is known to have the steps and the pivot of the saga n.
-func (r *restore) hasSavedSteps(n *graph.Node) bool {
-	var saved describe.Topology
-	if json.Unmarshal(r.manifest.Topology, &saved) != nil { // the release was unknown
-		return false
+func unknownCommands(n *graph.Node, cause string) string {
+	text := fmt.Sprintf("Warning: the open commands of saga %s are unknown, because %s. %s", n.Declared(), cause, checkParticipants)
+	if len(n.Saga.Names()) > 1 {
+		text += " The saga was renamed, so one that Weir c6150998 or earlier has started since then gets other command IDs, unless topic " +
+			n.Saga.Replies + " has a reply to it."
 	}
-	pivot := ""
-	if n.Saga.Pivot < len(n.Saga.Steps) {
-		pivot = n.Saga.Steps[n.Saga.Pivot]
-	}
-	return slices.ContainsFunc(saved.Sagas(), func(s describe.Saga) bool {
-		return n.HasName(s.Name) && slices.Equal(s.Steps, n.Saga.Steps) && s.Pivot == pivot
-	})
+	return text
 }
 
 // recordOpenCommands writes the unanswered commands of the replaced sagas to their reply topics. Such a command may have taken effect,
 // and a restored saga that decides differently would not know of it. Repeated records do no harm.
 func (r *restore) recordOpenCommands(ctx context.Context) error {
-	const batchSize = 10_000
 	if r.target.control.Restoring != nil { // the unfinished restore has written them
 		return nil
 	}
+	r.openCommands = map[*graph.Node][]*kgo.Record{}
 	for _, n := range r.plan.Sagas() {
-		changelog, replies := r.plan.ChangelogTopic(n), n.Saga.Replies
+		changelog := r.plan.ChangelogTopic(n)
 		if _, exists := r.target.internal[changelog]; !exists || r.isAtSavepoint(&r.target) {
 			continue
 		}
-		records, err := sagacheck.OpenCommands(ctx, r.topics, n, changelog)
+		var records []*kgo.Record
+		err := r.retry(ctx, func() (err error) {
+			records, err = sagacheck.OpenCommands(ctx, r.topics, n, changelog)
+			return err
+		})
 		if err != nil { // a corrupt changelog may be the reason for the restore
-			problem := fmt.Sprintf(unknownCommands, n.Declared(), fmt.Sprintf("topic %s cannot be read (%v)", changelog, err))
-			if !r.opts.AcceptGap && r.manifest.Handover == nil { // a handover has the current sagas
-				return fmt.Errorf("%s; to accept that, run streamrun restore with %s", problem, acceptGap)
-			}
-			fmt.Fprintf(r.job.Out, "Warning: %s.\n", problem)
+			fmt.Fprintln(r.job.Out, unknownCommands(n, fmt.Sprintf("topic %s cannot be read (%v)", changelog, err)))
 		}
-		for _, record := range records {
-			record.Partition = flow.Murmur2.Place(record.Key, r.topics.Catalog.Known(replies).Partitions)
+		r.openCommands[n] = records
+		err = r.produceReplies(ctx, records)
+		if errors.Is(err, kerr.TopicAuthorizationFailed) {
+			err = r.checkUnrecordedCommands(n)
 		}
-		for batch := range slices.Chunk(records, batchSize) {
-			limited, cancel := context.WithTimeout(ctx, requestTimeout)
-			err := r.client.ProduceSync(limited, batch...).FirstErr()
-			cancel()
-			if err != nil {
-				return fmt.Errorf("cannot record the open commands of saga %s in topic %s, on which a restore needs Write: %w",
-					n.Declared(), replies, err)
-			}
+		if err != nil {
+			return fmt.Errorf("cannot record the open commands of saga %s in topic %s: %w", n.Declared(), n.Saga.Replies, err)
 		}
 	}
+	return nil
+}
+
+func (r *restore) produceReplies(ctx context.Context, records []*kgo.Record) error {
+	const batchSize = 10_000
+	for _, record := range records {
+		record.Partition = flow.Murmur2.Place(record.Key, r.topics.Catalog.Known(record.Topic).Partitions)
+	}
+	for batch := range slices.Chunk(records, batchSize) {
+		limited, cancel := context.WithTimeout(ctx, requestTimeout)
+		err := r.client.ProduceSync(limited, batch...).FirstErr()
+		cancel()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkUnrecordedCommands lets a restore continue without Write on a reply topic, unless the job cannot send an open command again.
+func (r *restore) checkUnrecordedCommands(n *graph.Node) error {
+	for _, sent := range r.openCommands[n] {
+		if _, step, _ := sagacheck.CommandOf(sent); !slices.Contains(n.Saga.Steps, step) {
+			return fmt.Errorf("the saga of key %s has sent step %s, which this release lacks, so nothing would undo it; "+
+				"grant Write on the topic: %w", flow.Text(sent.Key), step, kerr.TopicAuthorizationFailed)
+		}
+	}
+	fmt.Fprintf(r.job.Out, "Warning: the open commands of saga %s are not recorded, because the restore lacks Write on topic %s. %s\n",
+		n.Declared(), n.Saga.Replies, checkParticipants)
 	return nil
 }
 

@@ -2,8 +2,11 @@ package rows
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/weirstream/weir/internal/data/lenprefix"
 	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
@@ -49,4 +52,26 @@ func (s *SagaReader) Decode(rowKey, value []byte) (key []byte, decoded any, err 
 		return nil, nil, fmt.Errorf("cannot read the saga of key %q in store %s: %w", k.key, s.node.Declared(), err)
 	}
 	return k.key, decoded, nil
+}
+
+// A UsedIDEncoder encodes the rows that mark a saga's ID as used; see sagadef.UsedIDEntry.
+type UsedIDEncoder struct{ key, entry, value graph.RowCodec }
+
+// NewUsedIDEncoder returns an encoder for the coordinator n.
+func NewUsedIDEncoder(n *graph.Node) (*UsedIDEncoder, error) {
+	variable := n.Rows.Value(sagadef.SignalsVariable)
+	key, keyErr := n.Rows.Key.Open()
+	entry, entryErr := variable.Entry.Open()
+	value, valueErr := variable.Open()
+	return &UsedIDEncoder{key, entry, value}, errors.Join(keyErr, entryErr, valueErr)
+}
+
+// Encode returns the changelog record for the saga with a record key and an ID.
+func (e *UsedIDEncoder) Encode(sagaKey, id string) (rowKey, row []byte, _ error) {
+	const flags, time = 0, 0 // the variable has no TTL
+	key, keyErr := e.key.Encode(sagaKey)
+	entry, entryErr := e.entry.Encode(sagadef.UsedIDEntry(id))
+	payload, valueErr := e.value.Encode([]byte{})
+	rowKey = slices.Concat([]byte(sagadef.SignalsVariable), []byte{0}, lenprefix.Append(nil, key), entry)
+	return rowKey, append([]byte{rowVersion, flags, time}, payload...), errors.Join(keyErr, entryErr, valueErr)
 }

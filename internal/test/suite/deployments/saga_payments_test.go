@@ -84,7 +84,7 @@ func TestSignalThatRestoreMovesToAnotherOffsetCountsOnce(t *testing.T) {
 	})
 }
 
-func TestRestoreWithoutCurrentSagasNeedsConsent(t *testing.T) {
+func TestRestoreWithoutCurrentSagasWarns(t *testing.T) {
 	const changelog = app + "-booking-changelog"
 	changed := travelWith(mail, flight, pay, ticket)
 	for name, lose := range map[string]func(a *agency){
@@ -107,9 +107,8 @@ func TestRestoreWithoutCurrentSagasNeedsConsent(t *testing.T) {
 				a.serve("hotel")
 				a.stop()
 				lose(a)
-				require.ErrorContains(t, a.restore(changed, o), "the open commands of saga booking are unknown")
-				o.AcceptGap = true
 				require.NoError(t, a.restore(changed, o))
+				require.Contains(t, a.log.String(), "the open commands of saga booking are unknown")
 			})
 		})
 	}

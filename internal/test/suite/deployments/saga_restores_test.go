@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/event"
 	"github.com/weirstream/weir/event/saga"
@@ -235,6 +236,49 @@ func TestRestoredSagaUndoesCommandThatHadNoReply(t *testing.T) {
 			a.serve("hotel", "car")
 			require.Equal(t, []string{"flight", "hotel", "car", "car:undo", "hotel:undo", "flight:undo"}, a.commandsOf(key))
 		}
+	})
+}
+
+func TestRestoreNeedsWriteOnRepliesOnlyForAStepThatItLacks(t *testing.T) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		a, changed := &agency{w, map[[2]int64]bool{}}, travelWith(mail, flight, pay, ticket)
+		a.start(travel)
+		a.book("", "ann")
+		a.serve("flight")
+		o := restore.Options{Savepoint: a.savepoint(travel), ReplayOutputs: true, NoBackup: true, Again: true}
+		a.serve("hotel")
+		grant := a.denyTopic(kmsg.Produce, replyTopic)
+		require.ErrorContains(t, a.restore(changed, o), "has sent step hotel, which this release lacks, so nothing would undo it; grant Write")
+		require.NoError(t, a.restore(travel, o))
+		require.Contains(t, a.log.String(), "the open commands of saga booking are not recorded")
+		grant()
+		a.start(travel)
+		a.serve("hotel")
+		require.Equal(t, []string{"mail", "flight", "hotel"}, a.commandsOf("ann"))
+		require.NoError(t, a.restore(changed, o))
+	})
+}
+
+func TestRenamedSagaLeavesNoRowsAfterRestoreAndRetain(t *testing.T) {
+	renamed := func(top *stream.Topology) {
+		top.Renamed("booking", "journey")
+		top.Renamed("journey", "trip")
+		saga.Saga[int64]{Name: "trip", Replies: replyTopic, Retain: time.Minute, Steps: []step{flight}}.Run(top, top.Stream(topic(tripTopic)))
+	}
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		a := &agency{w, map[[2]int64]bool{}}
+		a.start(renamed)
+		a.book("", "ann")
+		a.serve("flight")
+		saved := a.savepoint(renamed)
+		a.book("", "bob")
+		kafkatest.Produce(t, a.addrs, replyRecord("bob", []byte("malformed")))
+		a.serve()
+		require.NoError(t, a.restore(renamed, restore.Options{Savepoint: saved, ReplayOutputs: true}))
+		a.start(renamed)
+		<-time.After(2 * time.Minute)
+		require.Equal(t, []string{"flight"}, a.commandsOf("bob"))
+		a.hasRows(app + "-booking-changelog")
 	})
 }
 
