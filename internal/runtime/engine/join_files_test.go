@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -84,7 +85,7 @@ func TestFrozenDiskUnderQuietJoinStopsApp(t *testing.T) {
 	defer close(thaw)
 	// Pebble's directory stays writable. Otherwise a flush that happens to be due would detect the fault.
 	frozen := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && filepath.Dir(op.Path) != filepath.Join(dir, "pebble") {
+		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && !strings.Contains(op.Path, "pebble") {
 			<-thaw
 		}
 		return nil
