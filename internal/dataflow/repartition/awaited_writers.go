@@ -64,7 +64,7 @@ func (l *Lanes) CaughtUp() bool { return l.behind == 0 }
 // not if the writer is silent: it has caught up, and expects to send nothing up to the order time until. One such writer is enough to
 // keep the partition below w, so it does not matter which holder is found.
 func (l *Lanes) Holder(w, until int64) (writer int32, isAwaited bool) {
-	if l.hasRefused || l.behind == 0 && l.awaited.min() > until {
+	if l.hasRefused || l.IsFull() || l.behind == 0 && l.awaited.min() > until {
 		return 0, false
 	}
 	for range l.lanes {

@@ -145,6 +145,8 @@ func (l *Lanes) Next(read int64, waits bool) (Rank, State) {
 		waits = false // nothing that would end a wait can be read
 	case read < l.reread: // raising the cut now would mark unread records as processed
 		return l.cut, Awaited
+	case l.IsFull():
+		waits = false
 	}
 	next, state := Rank{Time: watermark.Infinite}, Exhausted
 	if l.len > 0 {
@@ -188,6 +190,10 @@ func (l *Lanes) Pass() { l.hasRefused = false }
 
 // HasRefused reports whether the reader must not read on; see Add.
 func (l *Lanes) HasRefused() bool { return l.hasRefused }
+
+// IsFull reports whether the lanes have records and no room for more, which happens only without a scratch file. They then wait for no
+// writer, because waiting means reading on. A record that misses its place as a result is below the cut, and so counts as out of order.
+func (l *Lanes) IsFull() bool { return l.queues.pool.IsFull() && l.len > 0 }
 
 // Len returns the number of records in all lanes. l may be nil.
 func (l *Lanes) Len() int {

@@ -8,6 +8,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/weirstream/weir/internal/data/disk"
 )
 
 // Pool is the memory budget and the scratch file of a set of queues. Their buffers stay within the limit, unless a single entry is larger.
@@ -18,6 +20,8 @@ type Pool struct {
 	bytes    int64    // the sum of Queue.held
 	holders  []*Queue // the queues that have buffers, in no order
 	nonEmpty int      // the number of queues that have entries
+
+	isMemoryOnly bool // see ProbeFile
 }
 
 // NewPool returns a pool that creates its file in dir when it first exceeds limit bytes. If dir is empty, there is no file and no limit.
@@ -33,6 +37,24 @@ func (p *Pool) NewQueue() *Queue { return &Queue{pool: p} }
 
 // WrapFile lets a test inject faults into the file. Call it before the first Push.
 func (p *Pool) WrapFile(wrap func(File) File) { p.file.wrap = wrap }
+
+// ProbeFile checks that the file can be created. If not, it returns the reason, and the pool keeps all entries in memory. Push then
+// succeeds beyond the limit, so the caller must remove entries while the pool IsFull. Call it before the first Push.
+func (p *Pool) ProbeFile() error {
+	file, err := disk.CreateScratch(p.file.dir, filePrefix)
+	if err != nil {
+		p.isMemoryOnly = true
+		return err
+	}
+	_ = file.Close() // it is empty
+	return nil
+}
+
+// IsFull reports whether the pool has exceeded its limit, and has no file to move entries to.
+func (p *Pool) IsFull() bool { return p.isMemoryOnly && p.bytes > p.limit }
+
+// keepsSpareBuffers reports whether an empty queue may keep its buffer. A pool without a file evicts nothing, so those could fill it.
+func (p *Pool) keepsSpareBuffers() bool { return !p.isMemoryOnly || p.bytes <= p.limit/4 }
 
 // Bytes returns the memory that the buffers of all queues take.
 func (p *Pool) Bytes() int64 { return p.bytes }
@@ -54,7 +76,7 @@ func (p *Pool) maxBuffer() int {
 // makeRoom evicts queues if a new buffer would exceed the limit. It frees a further quarter of the budget, so that it sorts rarely.
 func (p *Pool) makeRoom(size int) error {
 	room := p.limit - int64(size) - bufferOverhead
-	if p.bytes <= room {
+	if p.bytes <= room || p.isMemoryOnly {
 		return nil
 	}
 	slices.SortFunc(p.holders, func(a, b *Queue) int { return cmp.Compare(a.evictionPriority(), b.evictionPriority()) })

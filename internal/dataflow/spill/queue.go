@@ -130,7 +130,7 @@ func (q *Queue) removeHead() {
 	if q.onDisk.size == 0 {
 		b := q.first
 		b.read += encodedSize(b.unread())
-		isWorthKeeping := b == q.last && cap(b.data) <= shortQueueBuffer
+		isWorthKeeping := b == q.last && cap(b.data) <= shortQueueBuffer && q.pool.keepsSpareBuffers()
 		if b.read == len(b.data) && !isWorthKeeping {
 			q.dropFirstBuffer()
 		}

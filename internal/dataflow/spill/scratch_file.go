@@ -11,6 +11,8 @@ import (
 // pageSize is the unit in which queues get file space. The file is sparse, so a short queue takes only the disk blocks that it has written.
 const pageSize = 32 << 10
 
+const filePrefix = "spill-"
+
 // File is the part of os.File that a pool uses.
 type File interface {
 	io.ReaderAt
@@ -150,7 +152,7 @@ func (f *scratchFile) open() error {
 	if f.file != nil || f.err != nil {
 		return f.err
 	}
-	file, err := disk.CreateScratch(f.dir, "spill-")
+	file, err := disk.CreateScratch(f.dir, filePrefix)
 	if err != nil {
 		return f.fail(err)
 	}

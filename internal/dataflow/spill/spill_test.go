@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"runtime"
 	"syscall"
 	"testing"
@@ -148,6 +149,35 @@ func TestPoolWithoutDirectoryHasNoLimit(t *testing.T) {
 		require.NoError(t, q.Push(make([]byte, 1000)))
 	}
 	require.Zero(t, p.SpilledTotal())
+}
+
+func TestPoolWithoutWritableDirectoryIsFullUntilItsQueuesAreEmptied(t *testing.T) {
+	p := NewPool(filepath.Join(t.TempDir(), "missing"), 10_000)
+	require.ErrorIs(t, p.ProbeFile(), os.ErrNotExist)
+	queues := make([]*Queue, 100)
+	for i := range queues {
+		queues[i] = p.NewQueue()
+		require.NoError(t, queues[i].Push(make([]byte, 100)))
+	}
+	require.True(t, p.IsFull())
+	for _, q := range queues {
+		q.Pop()
+	}
+	require.False(t, p.IsFull())
+}
+
+// The number of open files must not depend on the number of partitions.
+func TestAllQueuesShareOneFile(t *testing.T) {
+	p, files := newPool(t, 0), 0
+	p.WrapFile(func(f File) File {
+		files++
+		return f
+	})
+	for range 1024 {
+		require.NoError(t, p.NewQueue().Push([]byte("entry")))
+	}
+	require.Greater(t, p.Spilled(), int64(1000*headerSize))
+	require.Equal(t, 1, files)
 }
 
 type fullDisk struct{ File }

@@ -92,7 +92,7 @@ func (o *inputOrder) next(h *head) bool {
 		return h.in.Queued() > 0 && !h.in.held()
 	}
 	for _, in := range o.laned {
-		if in.lanes.Len() < laneLookahead && in.canFillLanes() {
+		if in.lanes.Len() < laneLookahead && in.canFillLanes() && !in.lanes.IsFull() {
 			h.in, h.state = in, repartition.Awaited
 			return true
 		}

@@ -74,6 +74,9 @@ func (in *Input) fillLanes() error {
 			}
 		}
 		in.pop().Recycle()
+		if in.lanes.IsFull() {
+			break
+		}
 	}
 	return nil
 }

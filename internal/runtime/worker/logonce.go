@@ -8,6 +8,7 @@ const (
 	warnNotCopartitioned = "topics apart"
 	warnSlowFunction     = "slow function"
 	warnOutOfOrder       = "out of order"
+	warnNoScratchFile    = "no scratch file"
 )
 
 // LogOnce deduplicates warnings across the workers of an instance. The zero value is ready for concurrent use.

@@ -1,8 +1,10 @@
 package worker
 
 import (
+	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/spill"
 	"github.com/weirstream/weir/internal/dataflow/task"
@@ -16,6 +18,14 @@ func (c *Config) laneBytes() int64 { return c.QueueBytes / 2 }
 func (c *Config) newLanePool() *spill.Pool {
 	pool := spill.NewPool(c.SpillDir, c.laneBytes())
 	pool.WrapFile(c.WrapSpillFile)
+	if c.Balance.RepartitionFormat < repartition.OrderedFormat || !slices.ContainsFunc(c.Plan.Subs, (*graph.Sub).WritesOrdered) {
+		return pool // no record waits in a lane
+	}
+	if err := pool.ProbeFile(); err != nil && c.LogOnce.first(warnNoScratchFile, "", "") {
+		c.Log.Warn("cannot create a scratch file, so records that wait for a slower upstream task are processed out of order once they "+
+			"fill their share of the memory limit", "directory", c.SpillDir, "error", err,
+			"hint", "set a writable state directory; weir_records_out_of_order_total counts the records that miss their place")
+	}
 	return pool
 }
 
