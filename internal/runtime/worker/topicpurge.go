@@ -27,8 +27,16 @@ type purger struct {
 // PurgeEvery is the default interval between deletions of obsolete records from internal topics.
 const PurgeEvery = 10 * time.Second
 
-// purge sends a DeleteRecords request in the background. It must be called right after a commit, when the positions of
-// the tasks are the committed positions.
+// purgeWhileIdle deletes what the last commits have made obsolete, because a job without input makes no further commit. There must be no
+// uncommitted work. It does nothing while a savepoint copies the topics, or if the worker may have been evicted from the group: the topics
+// may then have been recreated.
+func (w *Worker) purgeWhileIdle() {
+	if !w.txn.lastCommitEnd.IsZero() && !w.paused && w.session.client.IsMember() {
+		w.purger.purge(w.tasks.running)
+	}
+}
+
+// purge sends a DeleteRecords request in the background, if one is due. The positions of the tasks must be the committed positions.
 func (p *purger) purge(running []*task.Task) {
 	if time.Since(p.last) < cmp.Or(p.cfg.PurgeEvery, PurgeEvery) || !p.inFlight.CompareAndSwap(false, true) {
 		return

@@ -236,6 +236,7 @@ func (w *Worker) loop(ctx context.Context) error {
 			if err := w.tasks.reconcile(ctx); err != nil {
 				return err
 			}
+			w.purgeWhileIdle()
 			w.allowRebalance()
 		}
 		if err := w.receive(ctx); err != nil {
