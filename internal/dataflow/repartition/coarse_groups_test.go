@@ -16,10 +16,10 @@ func TestCoarseReportTellsAReaderTheSame(t *testing.T) {
 		awaited   Rank
 	}
 	read := func(entries []Progress) view {
-		up, lanes := watermark.NewUpstreams(len(entries), watermark.None), NewLanes(nil, "t", 0, int32(len(entries)), Start)
+		up, lanes := watermark.NewUpstreams(len(entries), watermark.None), NewLanes(nil, "t", 0, newWriters(int32(len(entries))), Start)
 		for _, p := range entries {
 			require.NoError(t, up.Hear(p.Progress))
-			lanes.Report(p, true)
+			lanes.writers.applyToOrder(p, true)
 		}
 		holder, _ := up.Holder()
 		awaited, _ := lanes.Next(0, true)

@@ -2,7 +2,8 @@
 //
 // Every record has an order time: the highest event time that its writer had read when it sent the record. The writer puts that in a Stamp,
 // and reports in progress records how far it has come. The reader sorts its partition into Lanes, one per writer, takes the lowest Rank
-// first, and commits a Position. docs/internals/repartition-protocol.md has the invariants.
+// first, and commits a Position. In both formats, Writers holds what the reader knows about each writer.
+// docs/internals/repartition-protocol.md has the invariants.
 package repartition
 
 // OrderedFormat is the first format that has stamps and progress records.

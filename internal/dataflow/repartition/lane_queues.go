@@ -11,6 +11,8 @@ type laneQueues struct {
 	pool     *spill.Pool
 	byWriter []*laneQueue // nil for an empty lane
 	spare    []*laneQueue // empty, but they may still have a buffer
+	len      int
+	highest  int64 // order time that was put in a lane
 
 	// A leaf of these trees is the minimum over 1<<shift consecutive writers.
 	orders     minTree // order time of each lane's first record
@@ -33,10 +35,12 @@ const (
 )
 
 func newLaneQueues(pool *spill.Pool, writers int32) laneQueues {
-	if writers < manyWriters {
-		return laneQueues{pool: pool}
+	s := laneQueues{pool: pool, highest: watermark.None}
+	if writers >= manyWriters {
+		s.shift = sharedLeafShift
 	}
-	return laneQueues{pool: pool, shift: sharedLeafShift}
+	s.grow(int(writers))
+	return s
 }
 
 func (s *laneQueues) grow(writers int) {
@@ -55,7 +59,8 @@ func (s *laneQueues) push(writer int32, order int64, entry []byte) error {
 	if err := q.entries.Push(entry); err != nil {
 		return err
 	}
-	q.last = order
+	q.last, s.highest = order, max(s.highest, order)
+	s.len++
 	if s.isEmpty(writer) {
 		s.byWriter[writer], q.head = q, headOf(entry)
 		s.updateLeaf(writer)
@@ -66,6 +71,7 @@ func (s *laneQueues) push(writer int32, order int64, entry []byte) error {
 func (s *laneQueues) pop(writer int32) error {
 	q := s.byWriter[writer]
 	q.entries.Pop()
+	s.len--
 	if q.entries.Len() == 0 {
 		s.byWriter[writer] = nil
 		s.release(q)

@@ -1,16 +1,14 @@
 package repartition
 
 import (
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/spill"
 	"github.com/weirstream/weir/watermark"
 )
 
-// Lanes merges the records of the writers of one partition by Rank. The reader passes it the log in order, through Add and Report, and
-// asks Next what to do.
+// Lanes merges the records of the writers of one partition by Rank. The reader passes it the log in order, through Add and
+// Writers.Apply, and asks Next what to do.
 //
 // The invariant is that each lane is sorted, and that all records in lanes rank above the cut. That is why a Position can tell which
 // records were processed without listing the writers. Add refuses a record that would break it. The record then stays unread in the log,
@@ -22,89 +20,54 @@ import (
 //   - A record of format 1 could be from any writer, so all lanes are emptied first.
 type Lanes struct {
 	queues  laneQueues
-	lanes   []lane // by writer
-	len     int
+	writers *Writers
 	cut     Rank
-	highest int64 // order time that was put in a lane
-
-	awaited minTree // lane.from of the empty lanes
 
 	refused    Rank // valid if hasRefused
 	hasRefused bool
 	reread     int64 // the committed Position.Read
-	final      int64 // the highest Progress.Final
-	behind     int   // writers that have not caught up
 
-	oldest, holder int32 // the last results of Oldest and Holder, which usually remain valid; oldest is -1 if not
-	entry          []byte
-	decoder        entryDecoder
-}
-
-// A lane is what the reader knows about the records to come from one writer. Those that it has read are in laneQueues.
-type lane struct {
-	from      int64 // see Progress.Order
-	watermark int64 // the highest that counts for the watermark of the partition
-	silentTo  int64 // it had caught up before an outage, so records below this order time need not wait for it
-	idle      bool
-	caughtUp  bool
+	oldest  int32 // the last result of Oldest, which usually remains valid; -1 if not
+	entry   []byte
+	decoder entryDecoder
 }
 
 // UnknownWriter is the Rank.Writer of a record of format 1.
 const UnknownWriter = -1
 
-// NewLanes returns empty lanes that wait for no writer; see AwaitAll.
-func NewLanes(pool *spill.Pool, topic string, partition, writers int32, at Position) *Lanes {
-	l := &Lanes{cut: at.Cut, reread: at.Read, highest: watermark.None, final: watermark.None, oldest: -1}
-	l.queues = newLaneQueues(pool, writers)
+// NewLanes returns empty lanes that wait for no writer; see Writers.AwaitAll.
+func NewLanes(pool *spill.Pool, topic string, partition int32, writers *Writers, at Position) *Lanes {
+	l := &Lanes{queues: newLaneQueues(pool, writers.cfg.Count), writers: writers, cut: at.Cut, reread: at.Read, oldest: -1}
 	l.decoder.record = kgo.Record{Topic: topic, Partition: partition}
-	l.grow(writers)
-	for w := range l.lanes {
-		l.lanes[w].idle = false
-	}
+	writers.trackOrder(&l.queues)
 	return l
-}
-
-// grow adds idle writers. A topic has records of more writers than there are tasks if a pattern has lost one of its topics.
-func (l *Lanes) grow(writers int32) {
-	l.lanes = slices.Grow(l.lanes, int(writers)-len(l.lanes))
-	for len(l.lanes) < int(writers) {
-		l.lanes = append(l.lanes, lane{from: watermark.Infinite, watermark: watermark.None, silentTo: watermark.None, idle: true, caughtUp: true})
-	}
-	l.queues.grow(len(l.lanes))
-	l.awaited = l.awaited.grown(len(l.lanes))
 }
 
 // Add copies the next data record of the log into its lane, or skips it if it was processed before the last commit. If taken is false, the
 // reader must not read on until Next has returned the record. Either way, r is left in format 1.
-//
-// The stamp's watermark is None unless it counts for the partition. An idle writer rejoins the watermark only by a report.
-func (l *Lanes) Add(r *kgo.Record) (s Stamp, taken bool, err error) {
+func (l *Lanes) Add(r *kgo.Record) (taken bool, err error) {
 	if !IsStamped(r) {
 		l.refused, l.hasRefused = Rank{r.Timestamp.UnixMilli(), UnknownWriter, r.Offset}, true
-		return Stamp{Writer: UnknownWriter, Watermark: watermark.None}, false, nil
+		return false, nil
 	}
+	var s Stamp
 	if s, r.Headers[0], err = parseStamp(r); err != nil {
-		return s, false, err
+		return false, err
 	}
-	if int(s.Writer) >= len(l.lanes) {
-		l.grow(s.Writer + 1)
+	if int(s.Writer) >= len(l.queues.byWriter) { // a pattern has lost one of its topics, so nothing waits for this writer
+		l.queues.grow(int(s.Writer) + 1)
 	}
-	lane, rank := &l.lanes[s.Writer], Rank{s.Order, s.Writer, r.Offset}
-	lane.from = max(lane.from, s.Order)
+	l.writers.applyStamp(s)
+	rank := Rank{s.Order, s.Writer, r.Offset}
 	switch isPassed := !l.cut.Before(rank); {
 	case isPassed && r.Offset < l.reread:
-		l.updateAwaited(s.Writer)
+		l.writers.updateAwaited(s.Writer)
 	case isPassed || !l.queues.isEmpty(s.Writer) && s.Order < l.queues.byWriter[s.Writer].last:
 		l.refused, l.hasRefused = rank, true
 	default:
 		err = l.push(s, r)
 	}
-	if lane.idle || s.Watermark <= lane.watermark {
-		s.Watermark = watermark.None
-	} else {
-		lane.watermark = s.Watermark
-	}
-	return s, !l.hasRefused, err
+	return !l.hasRefused, err
 }
 
 // maxKeptEntry is the size in bytes above which the buffer for encoding is not reused.
@@ -118,9 +81,7 @@ func (l *Lanes) push(s Stamp, r *kgo.Record) error {
 	if err := l.queues.push(s.Writer, s.Order, entry); err != nil {
 		return err
 	}
-	l.len++
-	l.highest = max(l.highest, s.Order)
-	l.updateAwaited(s.Writer)
+	l.writers.updateAwaited(s.Writer)
 	return nil
 }
 
@@ -139,7 +100,7 @@ const (
 func (l *Lanes) Next(read int64, waits bool) (Rank, State) {
 	switch {
 	case l.hasRefused:
-		if w := l.refused.Writer; l.len == 0 || w != UnknownWriter && l.queues.isEmpty(w) {
+		if w := l.refused.Writer; l.queues.len == 0 || w != UnknownWriter && l.queues.isEmpty(w) {
 			return l.refused, InLog
 		}
 		waits = false // nothing that would end a wait can be read
@@ -149,15 +110,28 @@ func (l *Lanes) Next(read int64, waits bool) (Rank, State) {
 		waits = false
 	}
 	next, state := Rank{Time: watermark.Infinite}, Exhausted
-	if l.len > 0 {
+	if l.queues.len > 0 {
 		next, state = l.queues.lowest(), InLane
 	}
-	if from := l.awaited.min(); waits && from <= next.Time && from != watermark.Infinite {
-		if awaited := (Rank{from, l.awaited.lowest(), read}); awaited.Before(next) {
+	if !waits {
+		return next, state
+	}
+	if writer, from, ok := l.writers.awaitedBy(next.Time); ok {
+		if awaited := (Rank{from, writer, read}); awaited.Before(next) {
 			return awaited, Awaited
 		}
 	}
 	return next, state
+}
+
+// Holder returns a writer that is not known to have reached the watermark w, and whether the reader should wait to learn more. It should
+// not if the writer is silent: it has caught up, and expects to send nothing up to the order time until. One such writer is enough to
+// keep the partition below w, so it does not matter which holder is found.
+func (l *Lanes) Holder(w, until int64) (writer int32, isAwaited bool) {
+	if l.hasRefused || l.IsFull() {
+		return 0, false
+	}
+	return l.writers.holder(w, until)
 }
 
 // Peek returns the first record of a lane. It is valid until Pop.
@@ -173,13 +147,12 @@ func (l *Lanes) Peek(writer int32) (*kgo.Record, error) {
 func (l *Lanes) Pop(writer int32) error {
 	head := &l.queues.byWriter[writer].head
 	l.cut = Rank{head.order, writer, head.offset}
-	l.len--
 	if l.oldest == writer {
 		l.oldest = -1
 	}
 	err := l.queues.pop(writer)
 	if l.queues.isEmpty(writer) {
-		l.updateAwaited(writer)
+		l.writers.updateAwaited(writer)
 		l.decoder.release()
 	}
 	return err
@@ -193,14 +166,14 @@ func (l *Lanes) HasRefused() bool { return l.hasRefused }
 
 // IsFull reports whether the lanes have records and no room for more, which happens only without a scratch file. They then wait for no
 // writer, because waiting means reading on. A record that misses its place as a result is below the cut, and so counts as out of order.
-func (l *Lanes) IsFull() bool { return l.queues.pool.IsFull() && l.len > 0 }
+func (l *Lanes) IsFull() bool { return l.queues.len > 0 && l.queues.pool.IsFull() }
 
 // Len returns the number of records in all lanes. l may be nil.
 func (l *Lanes) Len() int {
 	if l == nil {
 		return 0
 	}
-	return l.len
+	return l.queues.len
 }
 
 // Watermark returns the lowest watermark in the stamps of the lanes' first records. The partition's watermark must not exceed it.
@@ -217,7 +190,7 @@ func (l *Lanes) Oldest() (offset int64, epoch int32) {
 
 // Position returns the Read and Cut to commit, if the log has been read up to the given offset.
 func (l *Lanes) Position(read int64) (int64, Rank) {
-	if l.len == 0 && read >= l.reread {
+	if l.queues.len == 0 && read >= l.reread {
 		return 0, l.cut
 	}
 	return max(read, l.reread), l.cut

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/spill"
-	"github.com/weirstream/weir/watermark"
 )
 
 func liveHeap() int64 {
@@ -30,19 +29,19 @@ func TestBytesPerWriterAndReader(t *testing.T) {
 		t.Logf("%s: %d bytes", what, perPair)
 		require.LessOrEqual(t, perPair, limit, what)
 	}
-	var upstreams [readers]*watermark.Upstreams
-	for i := range upstreams {
-		upstreams[i] = watermark.NewUpstreams(writers, watermark.None)
+	var tables [readers]*Writers
+	for i := range tables {
+		tables[i] = newWriters(writers)
 	}
 	requireAtMost(14, "watermarks")
 	var all [readers]*Lanes
 	for i := range all {
-		all[i] = NewLanes(pool, "topic", 0, writers, Start)
+		all[i] = NewLanes(pool, "topic", 0, tables[i], Start)
 	}
 	requireAtMost(76, "with empty lanes")
 	fill := func(lanes *Lanes, ms int64) {
 		for w := range int32(writers) {
-			_, _, err := lanes.Add(logEntry{Rank: Rank{Time: ms, Writer: w, Offset: ms*writers + int64(w)}}.record())
+			_, err := lanes.Add(logEntry{Rank: Rank{Time: ms, Writer: w, Offset: ms*writers + int64(w)}}.record())
 			require.NoError(t, err)
 		}
 	}
@@ -62,7 +61,7 @@ func TestBytesPerWriterAndReader(t *testing.T) {
 		lanes.Close()
 	}
 	require.Zero(t, pool.Bytes())
-	runtime.KeepAlive(upstreams)
+	runtime.KeepAlive(tables)
 }
 
 func TestParseProgressReusesItsBuffer(t *testing.T) {
@@ -80,12 +79,12 @@ func BenchmarkLanes(b *testing.B) {
 	for _, writers := range []int32{1, 4, 25, 1024} {
 		b.Run(fmt.Sprint(writers, " writers"), func(b *testing.B) {
 			b.ReportAllocs()
-			lanes, r := NewLanes(spill.NewPool("", 0), "topic", 0, writers, Start), logEntry{}.record()
+			lanes, r := NewLanes(spill.NewPool("", 0), "topic", 0, newWriters(writers), Start), logEntry{}.record()
 			header := r.Headers[0]
 			for ; b.Loop(); r.Offset++ {
 				header.Value = Stamp{Writer: rand.Int32N(writers), Order: r.Offset, Watermark: r.Offset}.Append(header.Value[:0], 0)
 				r.Headers[0] = header
-				_, _, err := lanes.Add(r)
+				_, err := lanes.Add(r)
 				for err == nil && r.Offset%256 == 0 && lanes.Len() > 0 {
 					next, _ := lanes.Next(r.Offset, false)
 					err = lanes.Pop(next.Writer)

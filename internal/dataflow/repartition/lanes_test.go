@@ -62,6 +62,10 @@ func randomLog(rng *rand.Rand, writers int32, disorderly bool) (log []logEntry) 
 	return log
 }
 
+func newWriters(n int32) *Writers {
+	return NewWriters(WritersConfig{Count: n, Watermark: watermark.None})
+}
+
 // A reader drives Lanes as a task does.
 type reader struct {
 	t       *testing.T
@@ -90,21 +94,21 @@ func (r *reader) restart() {
 			r.t.Fatalf("offset %d and %+v misjudge %+v", r.read, at, e)
 		}
 	}
-	r.lanes = NewLanes(r.pool, "topic", 0, r.writers, at)
-	r.lanes.AwaitAll(r.writers)
+	r.lanes = NewLanes(r.pool, "topic", 0, newWriters(r.writers), at)
+	r.lanes.writers.AwaitAll()
 }
 
 func (r *reader) readOn() {
 	if r.read == int64(len(r.log)) { // writers repeat their reports
 		for w := range r.writers {
-			r.lanes.Report(Unordered(watermark.Progress{Task: w}), true)
+			r.lanes.writers.applyToOrder(Unordered(watermark.Progress{Task: w}), true)
 		}
 		return
 	}
 	e := r.log[r.read]
 	if e.isReport {
-		r.lanes.Report(Progress{Progress: watermark.Progress{Task: e.Writer}, Order: e.Time}, true)
-	} else if _, taken, err := r.lanes.Add(e.record()); !taken || err != nil {
+		r.lanes.writers.applyToOrder(Progress{Progress: watermark.Progress{Task: e.Writer}, Order: e.Time}, true)
+	} else if taken, err := r.lanes.Add(e.record()); !taken || err != nil {
 		require.NoError(r.t, err)
 		return
 	}
@@ -170,12 +174,12 @@ func TestRecordsOutOfOrderAreProcessedOnceInTheOrderOfTheirWriter(t *testing.T) 
 }
 
 func TestLaneKeepsNullsAndHeadersOfAnUnexpectedWriter(t *testing.T) {
-	lanes := NewLanes(spill.NewPool("", 0), "topic", 3, 2, Start)
+	lanes := NewLanes(spill.NewPool("", 0), "topic", 3, newWriters(2), Start)
 	for i, field := range [][]byte{nil, {}, []byte("text")} {
 		r := logEntry{Rank: Rank{Time: 5, Writer: 9, Offset: int64(i)}}.record()
 		r.Topic, r.Partition, r.LeaderEpoch, r.Key, r.Value = "topic", 3, -1, field, field
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(field), Value: field})
-		_, _, err := lanes.Add(r)
+		_, err := lanes.Add(r)
 		require.NoError(t, err)
 		got, err := lanes.Peek(9)
 		require.NoError(t, err)
@@ -186,10 +190,10 @@ func TestLaneKeepsNullsAndHeadersOfAnUnexpectedWriter(t *testing.T) {
 }
 
 func TestReportFromBeforeAnOutageReleasesOnlyTheRecordsBeforeIt(t *testing.T) {
-	lanes := NewLanes(spill.NewPool("", 0), "topic", 0, 2, Start)
-	lanes.AwaitAll(2)
+	lanes := NewLanes(spill.NewPool("", 0), "topic", 0, newWriters(2), Start)
+	lanes.writers.AwaitAll()
 	add := func(ms int64) {
-		_, _, err := lanes.Add(logEntry{Rank: Rank{Time: ms, Writer: 1, Offset: ms}}.record())
+		_, err := lanes.Add(logEntry{Rank: Rank{Time: ms, Writer: 1, Offset: ms}}.record())
 		require.NoError(t, err)
 	}
 	requireNext := func(ms int64, want State) {
@@ -200,7 +204,7 @@ func TestReportFromBeforeAnOutageReleasesOnlyTheRecordsBeforeIt(t *testing.T) {
 	}
 	add(10)
 	requireNext(10, Awaited)
-	lanes.Report(Unordered(watermark.Progress{}), false)
+	lanes.writers.applyToOrder(Unordered(watermark.Progress{}), false)
 	add(20)
 	requireNext(10, InLane)
 	require.NoError(t, lanes.Pop(1))
@@ -208,12 +212,12 @@ func TestReportFromBeforeAnOutageReleasesOnlyTheRecordsBeforeIt(t *testing.T) {
 }
 
 func TestOnlyACurrentReportEndsTheWaitForAWriter(t *testing.T) {
-	lanes := NewLanes(spill.NewPool("", 0), "topic", 0, 1, Start)
-	lanes.AwaitAll(1)
-	lanes.Report(Unordered(watermark.Progress{}), false)
+	lanes := NewLanes(spill.NewPool("", 0), "topic", 0, newWriters(1), Start)
+	lanes.writers.AwaitAll()
+	lanes.writers.applyToOrder(Unordered(watermark.Progress{}), false)
 	_, state := lanes.Next(1, true)
 	require.Equal(t, Awaited, state)
-	lanes.Report(Unordered(watermark.Progress{}), true)
+	lanes.writers.applyToOrder(Unordered(watermark.Progress{}), true)
 	_, state = lanes.Next(2, true)
 	require.Equal(t, Exhausted, state)
 }

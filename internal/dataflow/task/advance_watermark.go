@@ -84,18 +84,6 @@ func (t *Task) Bound(end func(topic string, partition int32) int64) {
 	t.updateFired()
 }
 
-// IgnoreEarlierEnds makes the task ignore an infinite watermark in a repartition topic, below the offset that runStart returns.
-//
-// The end of the input applies only to the bounded run that reached it, but its watermark records outlast that run: it may have been
-// interrupted, and it repeats them until it stops. A watermark never falls, so a later run would drop all records of their writer as late.
-func (t *Task) IgnoreEarlierEnds(runStart func(topic string, partition int32) int64) {
-	for _, in := range t.inputs {
-		if in.Internal {
-			in.runStart = runStart(in.Topic, in.Partition)
-		}
-	}
-}
-
 // Advance raises the watermarks of the source partitions to ms, except for the listed topics. Tests use it to advance
 // event time without a record.
 func (t *Task) Advance(ms int64, except ...string) {

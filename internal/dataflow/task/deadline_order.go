@@ -208,7 +208,7 @@ func (o *inputOrder) finalWatermark() int64 {
 			final = max(final, w)
 		}
 		if in.lanes != nil {
-			final = max(final, in.lanes.Final())
+			final = max(final, in.writers.Final())
 		}
 	}
 	return final

@@ -59,7 +59,7 @@
 // are idle, the watermark is the highest of theirs, and follows the wall clock under AdvanceWhenIdle. A task reports itself as
 // idle only if event time will make it send nothing more without a further record, and a stage waits for the earlier ones by the
 // same rule. A wall-clock timer does not count, since a periodic one would hold back the reader for good. When one input or
-// writer wakes after all were idle, the others count again for a timeout (idleRenewal).
+// writer wakes after all were idle, the others count again for a timeout (idle.Renewal).
 //
 // 9. End of input. A bounded run ends with an infinite watermark, once every input has one, idle or not. The task commits the
 // time at which its last window closed instead, so that a later run can open new windows. For the same reason, a later run

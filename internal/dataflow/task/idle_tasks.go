@@ -18,7 +18,7 @@ func (t *Task) idle(s *stage) bool {
 // expireRenewals stops waiting for the idle inputs whose renewed timeout has passed.
 func (t *Task) expireRenewals() {
 	for _, s := range t.stages {
-		if s.renewal.inProgress() {
+		if s.renewal.InProgress() {
 			t.applyRenewal(s)
 		}
 	}

@@ -18,7 +18,7 @@ type OrderConfig struct {
 	Wait int64
 	// Spill holds the lanes. If it is nil, they are in memory.
 	Spill *spill.Pool
-	// AssignedAt is the wall-clock time at which the worker began to join the group for this task, or 0; see laneReader.isCurrent.
+	// AssignedAt is the wall-clock time at which the worker began to join the group for this task, or 0; see repartition.Since.
 	AssignedAt int64
 	// SimulatedClock means that event times have no relation to the wall clock, so that none counts as future.
 	SimulatedClock bool

@@ -24,9 +24,6 @@ func (t *Task) NoteInterruption(until int64) {
 	}
 	o.interruptedAt = until
 	t.awaitWriters(func(string, int32) int64 { return math.MaxInt64 }, until)
-	for _, in := range o.laned {
-		in.reports.forgetWriters(until)
-	}
 }
 
 // isEndOutdated reports whether the end offset of a source dates from before an interruption.

@@ -31,12 +31,13 @@ func (t *Task) openOrder() error {
 			return fmt.Errorf("task %v: %s, partition %d: %w", t.ID, in.Topic, in.Partition, err)
 		}
 		in.inputRank = inputRank{priority: priority, lookupOnly: t.isLookupOnly(in), orderTime: at.Cut.Time, listedAt: watermark.None}
-		in.laneReader = laneReader{isOrdered: nodes[in.node].Ordered, currentAfter: o.cfg.AssignedAt, rereadEpoch: at.ReadEpoch}
+		in.laneReader = laneReader{isOrdered: nodes[in.node].Ordered, rereadEpoch: at.ReadEpoch}
+		current := repartition.Since{Time: o.cfg.AssignedAt}
 		if t.cfg.Ends != nil {
-			in.currentFrom = t.cfg.Ends[in.index]
+			current.Offset = t.cfg.Ends[in.index]
 		}
 		if in.Internal {
-			in.reports = newReportsRead(in.up.tasks, t.clock)
+			in.writers.Forget(current, t.clock)
 			in.followsDeadlines, in.writerBound = nodes[in.node].FollowsDeadlines, t.cfg.Plan.WriterBound(nodes[in.node])
 		}
 		o.resume(in, at)
@@ -55,7 +56,7 @@ func (o *inputOrder) resume(in *Input, at repartition.Position) {
 	switch {
 	case o.waitsForWriters(in):
 		o.openLanes(in, at)
-		in.lanes.AwaitAll(in.up.tasks)
+		in.writers.AwaitAll()
 	case in.Internal && at.Read > 0:
 		o.openLanes(in, at)
 	case !in.Internal && at == repartition.Start:
@@ -74,12 +75,7 @@ func (o *inputOrder) openLanes(in *Input, at repartition.Position) {
 	if o.cfg.Spill == nil {
 		o.cfg.Spill = spill.NewPool("", 0)
 	}
-	in.lanes = repartition.NewLanes(o.cfg.Spill, in.Topic, in.Partition, in.up.tasks, at)
-	for writer := range in.up.tasks {
-		if in.up.isIdle(writer) {
-			in.lanes.Report(repartition.Unordered(watermark.Progress{Task: writer, Watermark: watermark.None, Idle: true}), true)
-		}
-	}
+	in.lanes = repartition.NewLanes(o.cfg.Spill, in.Topic, in.Partition, in.writers, at)
 	o.laned = append(o.laned, in)
 }
 
@@ -97,7 +93,7 @@ func (o *inputOrder) metadata(in *Input, taskTime int64) string {
 		// The end of a bounded run has fired deadlines far beyond the input. The next run must not give their times to its records.
 		at.Order = watermark.None
 		if in.lanes != nil && in.followsDeadlines {
-			if last := flow.Shift(in.lanes.Final(), in.writerBound); last < at.Cut.Time {
+			if last := flow.Shift(in.writers.Final(), in.writerBound); last < at.Cut.Time {
 				at.Cut = repartition.Rank{Time: last}
 			}
 		}
@@ -118,7 +114,6 @@ func (t *Task) BeginBacklog(end func(topic string, partition int32) int64) {
 func (t *Task) awaitWriters(end func(topic string, partition int32) int64, after int64) {
 	t.lag = lagDetector{}
 	for _, in := range t.order.laned {
-		in.currentFrom, in.currentAfter = end(in.Topic, in.Partition), after
-		in.lanes.AwaitAll(in.up.tasks)
+		in.writers.Forget(repartition.Since{Offset: end(in.Topic, in.Partition), Time: after}, after)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -26,7 +27,7 @@ type Input struct {
 	source     flow.Source
 	strategy   watermark.Strategy
 	own        *watermark.Partition // source topics only: watermark derived from event times
-	up         *writers             // repartition topics only: watermarks reported by upstream tasks
+	writers    *repartition.Writers // repartition topics only: watermarks reported by upstream tasks
 	idle       *watermark.Idleness
 
 	idleTimeout int64 // see graph.Plan.IdleTimeout
@@ -49,18 +50,16 @@ type Input struct {
 	copied     int64 // queued records below this offset are copies; see CopyQueued
 	end        int64 // latest known end offset
 	stopOffset int64 // end offset of a bounded run; -1 if unbounded
-	runStart   int64 // repartition topics only: see IgnoreEarlierEnds
 	received   bool  // a record with an event time was processed since the last idleness check
 	done       bool  // a bounded run has read it to its end
 
 	inputRank
 	laneReader
 
-	limit   Limit
-	backlog backlog
-	reports reportsRead // repartition topics only
-	future  futureCheck
-	movedBy Mover // source topics only
+	limit      Limit
+	backlogEnd int64 // see catchUp
+	future     futureCheck
+	movedBy    Mover // source topics only
 
 	Paused bool // fetching is paused; see UpdateBackpressure
 
@@ -177,9 +176,9 @@ func (in *Input) Watermark() int64 {
 		return in.own.Watermark()
 	}
 	if in.lanes != nil {
-		return min(in.up.watermark(), in.lanes.Watermark())
+		return min(in.writers.Watermark(), in.lanes.Watermark())
 	}
-	return in.up.watermark()
+	return in.writers.Watermark()
 }
 
 // Idle reports whether the input is confirmed to be idle, and has nothing to process.
@@ -190,7 +189,7 @@ func (in *Input) quiet() bool {
 	if in.own != nil {
 		return in.idle.Idle()
 	}
-	return in.up.idle()
+	return in.writers.Idle()
 }
 
 // add queues records. It ignores offsets that were already queued, which a fetch in flight during a seek may deliver

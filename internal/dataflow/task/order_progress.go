@@ -80,7 +80,7 @@ type lagDetector struct {
 func (l *lagDetector) isCaughtUp(t *Task) bool {
 	o := &t.order
 	hasUnknownEnd := func(in *Input) bool {
-		return in.lanes != nil && o.waitsForWriters(in) && !in.lanes.CaughtUp() || in.limit.Continues || o.isEndOutdated(in) ||
+		return in.lanes != nil && o.waitsForWriters(in) && in.writers.AnyLags() || in.limit.Continues || o.isEndOutdated(in) ||
 			o.waitsForClock(in) && in.listedAt == watermark.None && !in.held()
 	}
 	hasUnfetched := func(in *Input) bool { return in.Unfetched() > 0 && !in.held() }

@@ -139,7 +139,7 @@ func (t *Task) processQueued(h *head) error {
 		in.next = in.stopOffset
 	case r.Attrs.IsControl(): // transaction marker
 	case in.Internal && flow.IsWatermarkRecord(r.Headers):
-		if err := in.applyWatermarkRecord(r); err != nil {
+		if err := in.writers.Apply(r); err != nil {
 			return err
 		}
 	case !t.readInOrder(h, r):

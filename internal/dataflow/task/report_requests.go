@@ -17,49 +17,6 @@ import "github.com/weirstream/weir/internal/dataflow/repartition"
 // requestInterval is the time in ms after which a request is repeated. It or its answer may have been lost by log truncation.
 const requestInterval = 6 * MaxWatermarkInterval
 
-// reportsRead is what an Input notes about the watermark records that it has read.
-type reportsRead struct {
-	isKnown []bool // by writer: it has sent a report that the task can use
-	unknown int
-
-	openedAt, requestedAt int64 // wall-clock times; requestedAt is 0 before the first request
-
-	hasChange, hasRequest bool // since a reportListener last looked
-}
-
-func newReportsRead(writers int32, now int64) reportsRead {
-	return reportsRead{isKnown: make([]bool, writers), unknown: int(writers), openedAt: now}
-}
-
-// forgetWriters begins as if the task had opened now.
-func (r *reportsRead) forgetWriters(now int64) {
-	clear(r.isKnown)
-	r.unknown, r.openedAt, r.requestedAt = len(r.isKnown), now, 0
-}
-
-func (r *reportsRead) note(record repartition.ProgressRecord, isUsable bool) {
-	r.hasChange = r.hasChange || record.Occasion == repartition.Changed
-	r.hasRequest = r.hasRequest || record.Occasion == repartition.Request
-	if !isUsable || r.unknown == 0 {
-		return
-	}
-	for _, p := range record.Writers {
-		if int(p.Task) < len(r.isKnown) && !r.isKnown[p.Task] {
-			r.isKnown[p.Task] = true
-			r.unknown--
-		}
-	}
-}
-
-// isOverdue reports whether to request the missing reports. Those that follow a rebalance get patience ms to arrive.
-func (r *reportsRead) isOverdue(patience, now int64) bool {
-	since := r.openedAt
-	if r.requestedAt != 0 {
-		since, patience = r.requestedAt, requestInterval
-	}
-	return r.unknown > 0 && (now < since || now-since >= patience)
-}
-
 // requester returns a reader that has reached the end of its partition without a report from each writer, or nil.
 //
 // If the partition is empty, all writers have yet to open. They would take a request for a sign that they have run, and lost their offsets.
@@ -69,7 +26,7 @@ func (r *reportedTopic) requester(nowMs int64) *Task {
 	}
 	patience := r.schedule.urgentInterval(r.readers[0].cfg.Partitions(r.name))
 	for _, t := range r.readers {
-		if in := t.Input(r.name); in.reports.isOverdue(patience, nowMs) && in.next >= in.end && in.end > 0 {
+		if in := t.Input(r.name); in.writers.NeedsRequest(patience, requestInterval, nowMs) && in.next >= in.end && in.end > 0 {
 			return t
 		}
 	}
@@ -79,7 +36,7 @@ func (r *reportedTopic) requester(nowMs int64) *Task {
 // sendRequest asks for reports, on behalf of all readers.
 func (r *reportedTopic) sendRequest(requester *Task, nowMs int64, out Output) error {
 	for _, t := range r.readers {
-		t.Input(r.name).reports.requestedAt = nowMs
+		t.Input(r.name).writers.Requested(nowMs)
 	}
 	requester.MarkWatermarkSent()
 	request := repartition.ProgressRecord{Occasion: repartition.Request}
@@ -105,8 +62,8 @@ func (l *reportListener) listen(in *Input) {
 		l.in, l.isOwed = in, true
 	}
 	if in != nil {
-		l.isOwed, l.isRequested = l.isOwed || in.reports.hasChange, l.isRequested || in.reports.hasRequest
-		in.reports.hasChange, in.reports.hasRequest = false, false
+		l.isOwed = in.writers.TakeSeen(repartition.Changed) || l.isOwed
+		l.isRequested = in.writers.TakeSeen(repartition.Request) || l.isRequested
 	}
 }
 

@@ -34,7 +34,7 @@ type reportSchedule struct {
 
 	last   report // without tasks if the next one is due at once
 	sentAt int64
-	// renewalEnd is when readers need another record, because the idleRenewal that these tasks may have begun ends only with one.
+	// renewalEnd is when readers need another record, because the idle.Renewal that these tasks may have begun ends only with one.
 	renewalEnd int64
 }
 
@@ -76,7 +76,7 @@ func (s *reportSchedule) interval(next report, partitions int32, nowMs int64) in
 		return urgent
 	case !s.repeats(next):
 		return min(max(lazyPerPartition*int64(partitions), urgent), periodic)
-	// A reader that opens begins an idleRenewal of its own, unless all writers are idle.
+	// A reader that opens begins an idle.Renewal of its own, unless all writers are idle.
 	case !isSparing || s.readers.WallClockTimers || s.idleTimeout > 0 && next.hasActive() || !s.listener.isSettled():
 		return periodic
 	}
@@ -118,7 +118,7 @@ func (s *reportSchedule) isUrgent(next report) bool {
 		!slices.EqualFunc(next.extremes(), s.last.extremes(), func(a, b int64) bool { return !s.readers.Distinguish(a, b) })
 }
 
-// extremes returns the watermarks that can become a reader's: the lowest, and the lowest active one or else the highest. See writers.
+// extremes returns the watermarks that can become a reader's: the lowest, and the lowest active one or else the highest.
 func (r report) extremes() []int64 {
 	lowest, highest := watermark.Infinite, watermark.None
 	for _, p := range r.tasks {

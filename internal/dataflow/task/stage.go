@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/idle"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -18,7 +19,8 @@ type stage struct {
 	deadline int64            // the watermark at which something is due
 	floor    int64            // see updateStageFloors
 
-	renewal idleRenewal // of the inputs that drive the watermark
+	isIdle  []bool // by input, for those that drive the watermark
+	renewal idle.Renewal
 
 	firedAtCommit int64
 	clockDriven   []*op // the operators of earlier stages that the wall clock can make send records here
@@ -26,6 +28,20 @@ type stage struct {
 
 // reachedDeadline reports whether an operator of the stage has something to close.
 func (s *stage) reachedDeadline() bool { return dueAt(s.deadline, s.merge.Watermark()) }
+
+// setIdle reports whether the change has begun or ended a renewal.
+func (s *stage) setIdle(input int, isIdle bool, now int64) (concernsAll bool) {
+	if s.isIdle[input] == isIdle {
+		return false
+	}
+	s.isIdle[input] = isIdle
+	return s.renewal.Change(isIdle, now)
+}
+
+// ignores reports whether the watermark may leave out an input with the given idle timeout.
+func (s *stage) ignores(input int, timeout, now int64) bool {
+	return s.isIdle[input] && !s.renewal.Covers(timeout, now)
+}
 
 // openStages resumes each stage from the committed offsets of its own inputs.
 func (t *Task) openStages() {
@@ -43,14 +59,18 @@ func (t *Task) openStages() {
 		}
 		at, fired = t.lowerToSlowestTable(at, fired)
 		s.number, s.merge, s.fired = number, watermark.NewMerge(len(t.inputs), at), committedFired(t.cfg.Committed, t.sub, number, fired)
-		s.floor, s.renewal = NoLimit.Floor, newIdleRenewal(len(t.inputs))
+		s.floor, s.isIdle = NoLimit.Floor, make([]bool, len(t.inputs))
+		driving := 0
 		for i, in := range t.inputs {
-			s.renewal.set(i, !t.drives(in, s), watermark.None) // no renewal: each input begins with a timeout of its own
-			if in.stage > number {                             // not even the end of a bounded run waits for it
+			if t.drives(in, s) {
+				driving++
+			}
+			if in.stage > number { // not even the end of a bounded run waits for it
 				s.merge.SetAside(i)
 				s.merge.Set(i, watermark.Infinite)
 			}
 		}
+		s.renewal = idle.NewRenewal(driving) // none is in progress: each input begins with a timeout of its own
 	}
 	t.noteCommitted()
 	if len(t.early) == 0 {
@@ -113,10 +133,10 @@ func (t *Task) updateIdle(i int) {
 		switch {
 		case !t.drives(in, s):
 			s.merge.SetIdle(i, idle)
-		case s.renewal.set(i, idle, t.clock):
+		case s.setIdle(i, idle, t.clock):
 			t.applyRenewal(s)
 		default:
-			s.merge.SetIdle(i, s.renewal.ignores(i, in.idleTimeout, t.clock))
+			s.merge.SetIdle(i, s.ignores(i, in.idleTimeout, t.clock))
 		}
 	}
 }
@@ -129,12 +149,12 @@ func (t *Task) applyRenewal(s *stage) {
 	coversAny := false
 	for i, in := range t.inputs {
 		if t.drives(in, s) {
-			s.merge.SetIdle(i, s.renewal.ignores(i, in.idleTimeout, t.clock))
-			coversAny = coversAny || s.renewal.covers(in.idleTimeout, t.clock)
+			s.merge.SetIdle(i, s.ignores(i, in.idleTimeout, t.clock))
+			coversAny = coversAny || s.renewal.Covers(in.idleTimeout, t.clock)
 		}
 	}
 	if !coversAny {
-		s.renewal.end()
+		s.renewal.End()
 	}
 }
 

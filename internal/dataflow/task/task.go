@@ -40,6 +40,8 @@ type Config struct {
 	// Ends are the end offsets of the inputs when the task opened, in the same order. Restored wall-clock timers wait
 	// until the task has reached them; they do not wait if Ends is nil.
 	Ends []int64
+	// RunStart returns repartition.WritersConfig.RunStart for a repartition topic. It is optional.
+	RunStart func(topic string, partition int32) int64
 	// Starts holds the event time from which a store has all its input, by name. It omits the stores that lack none.
 	Starts map[string]int64
 	// Pause makes Step return after the current record. Any goroutine may set it.
@@ -254,7 +256,7 @@ func (t *Task) resume() error {
 		if !in.Internal {
 			in.own = watermark.NewPartition(in.strategy, t.cfg.Committed[i].Meta.Partition)
 		} else {
-			in.up = t.newWriters(t.cfg.Plan.Nodes[in.node], t.stages[in.stage].merge.Watermark())
+			in.writers = newWriters(&t.cfg, t.cfg.Plan.Nodes[in.node], t.stages[in.stage].merge.Watermark())
 		}
 		t.setWatermark(i, in.Watermark())
 	}

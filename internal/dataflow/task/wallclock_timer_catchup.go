@@ -2,12 +2,8 @@ package task
 
 import (
 	"cmp"
-	"encoding/binary"
-	"fmt"
 	"math"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -32,13 +28,6 @@ type catchUp struct {
 	cancelers map[*op][]*Input // the repartition topics whose records can cancel the timers of an operator
 }
 
-// A backlog is what an input must process to have caught up.
-type backlog struct {
-	end     int64
-	writers map[int32]bool // of a repartition topic: tasks that have yet to report, beyond end, that they have caught up
-	reports *writerReports // of a repartition topic
-}
-
 // beginCatchUp is called once the deadlines of the restored timers are known.
 func (t *Task) beginCatchUp() {
 	t.catchUp.from = math.MaxInt64
@@ -47,13 +36,9 @@ func (t *Task) beginCatchUp() {
 	}
 	t.catchUp = catchUp{from: t.wallDeadline, warnAt: t.clock + catchUpWarnAfter, feeds: map[int][]*Input{}, cancelers: map[*op][]*Input{}}
 	for i, in := range t.inputs {
-		in.backlog.end = t.cfg.Ends[i]
-		if in.Internal && t.cfg.Upstream(in.Topic) > 0 {
-			in.backlog.reports = newWriterReports(in, t.cfg.Upstream(in.Topic))
-			in.backlog.writers = map[int32]bool{}
-			for w := range t.cfg.Upstream(in.Topic) {
-				in.backlog.writers[w] = true
-			}
+		in.backlogEnd = t.cfg.Ends[i]
+		if in.Internal {
+			in.writers.TrackTimers(in.backlogEnd, in.Position)
 		}
 		reached := t.sub.Reached(t.cfg.Plan.Nodes[in.node], nil)
 		for _, o := range t.ops {
@@ -69,8 +54,16 @@ func (t *Task) beginCatchUp() {
 	}
 }
 
+func (in *Input) startupBacklog() (writers int, end int64) {
+	if in.Internal {
+		writers, end = in.writers.StartupBacklog()
+	}
+	return writers, max(end, in.backlogEnd)
+}
+
 func (in *Input) catchingUp() bool {
-	return (len(in.backlog.writers) > 0 || in.Position() < in.backlog.end) && !in.hasEnded()
+	writers, end := in.startupBacklog()
+	return (writers > 0 || in.Position() < end) && !in.hasEnded()
 }
 
 func (in *Input) hasEnded() bool { return in.done || in.Watermark() == watermark.Infinite }
@@ -134,9 +127,10 @@ func (t *Task) warnOfWaitingTimers() {
 	}
 	t.catchUp.warnAt = t.clock + catchUpWarnAfter
 	in := t.inputs[i]
+	writers, end := in.startupBacklog()
 	t.flow.Log.Warn("overdue wall-clock timers are delayed until the task has processed its startup backlog",
-		"task", t.ID, "topic", in.Topic, "partition", in.Partition, "offset", in.next, "end_offset", in.backlog.end,
-		"upstream_tasks_catching_up", len(in.backlog.writers))
+		"task", t.ID, "topic", in.Topic, "partition", in.Partition, "offset", in.next, "end_offset", end,
+		"upstream_tasks_catching_up", writers)
 }
 
 func (t *Task) warnOfSilentWriter() {
@@ -144,7 +138,7 @@ func (t *Task) warnOfSilentWriter() {
 		if until, in := t.reportedUntil(o); o.nextWallTimer() <= t.clock && until < t.clock-catchUpWarnAfter {
 			t.catchUp.warnAt = t.clock + catchUpWarnAfter
 			t.flow.Log.Warn("overdue wall-clock timers are delayed until every upstream task has reported that it is caught up",
-				"task", t.ID, "operator", o.node.Declared(), "topic", in.Topic, "upstream_partition", in.backlog.reports.slowest(),
+				"task", t.ID, "operator", o.node.Declared(), "topic", in.Topic, "upstream_partition", in.writers.Slowest(),
 				"hint", "check that the upstream task is running, the lag of both tasks, and the clocks of their instances")
 			return
 		}
@@ -155,40 +149,11 @@ func (t *Task) warnOfSilentWriter() {
 func writersCatchingUp(writers []*Task, sink int) (list []byte) {
 	for _, t := range writers {
 		isBehind := func(in *Input) bool {
-			return in.catchingUp() || in.backlog.reports.caughtUpAt() < t.clock-reportTolerance
+			return in.catchingUp() || in.reportedAt() < t.clock-reportTolerance
 		}
 		if slices.ContainsFunc(t.catchUp.feeds[sink], isBehind) {
-			list = binary.AppendUvarint(list, uint64(t.ID.Partition))
+			list = repartition.AppendBehind(list, t.ID.Partition)
 		}
 	}
 	return list
-}
-
-// observe notes the writers that have caught up according to a watermark record.
-func (b *backlog) observe(r *kgo.Record, writers []repartition.Progress) error {
-	if b.reports == nil {
-		return nil
-	}
-	var behind []uint64
-	for list := r.Headers[0].Value; len(list) > 0; {
-		w, n := binary.Uvarint(list)
-		if n <= 0 {
-			return fmt.Errorf("watermark record header %s is not a list of task numbers", flow.ControlHeader)
-		}
-		behind, list = append(behind, w), list[n:]
-	}
-	var caughtUp []int32
-	for _, w := range writers {
-		if !slices.Contains(behind, uint64(w.Task)) {
-			caughtUp = append(caughtUp, w.Task)
-		}
-	}
-	b.reports.add(r.Offset, r.Timestamp.UnixMilli(), caughtUp)
-	if len(b.writers) > 0 && r.Offset >= b.end {
-		b.end = r.Offset // lanes may still hold the records before it
-		for _, w := range caughtUp {
-			delete(b.writers, w)
-		}
-	}
-	return nil
 }

@@ -2,7 +2,6 @@ package task
 
 import (
 	"math"
-	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
@@ -31,53 +30,6 @@ func reportInterval(p *graph.Plan, sink *graph.Node, minInterval int64) int64 {
 	return MaxWatermarkInterval
 }
 
-// writerReports tracks when the writers of a repartition topic last reported that they were caught up. Times are those of their clocks.
-type writerReports struct {
-	in      *Input
-	latest  []int64       // by writer
-	pending []reportedAll // lanes may still hold records that precede these
-	applied int64
-}
-
-// A reportedAll says that by an offset, all writers have reported at a time or later.
-type reportedAll struct{ offset, at int64 }
-
-func newWriterReports(in *Input, writers int32) *writerReports {
-	return &writerReports{in: in, latest: slices.Repeat([]int64{math.MinInt64}, int(writers)), applied: math.MinInt64}
-}
-
-// add notes a watermark record in which these writers are caught up.
-func (w *writerReports) add(offset, at int64, writers []int32) {
-	before := slices.Min(w.latest)
-	for _, writer := range writers {
-		if int(writer) < len(w.latest) {
-			w.latest[writer] = at
-		}
-	}
-	if oldest := slices.Min(w.latest); oldest != before {
-		w.pending = append(w.pending, reportedAll{offset, oldest})
-	}
-	w.applyPending()
-}
-
-func (w *writerReports) applyPending() {
-	for len(w.pending) > 0 && w.pending[0].offset < w.in.Position() {
-		w.applied, w.pending = w.pending[0].at, w.pending[1:]
-	}
-}
-
-// caughtUpAt returns the time of the oldest report, among those that the task has reached. It is MaxInt64 if no report is needed.
-func (w *writerReports) caughtUpAt() int64 {
-	if w == nil || w.in.hasEnded() {
-		return math.MaxInt64
-	}
-	w.applyPending()
-	return w.applied
-}
-
-// slowest returns the writer with the oldest report.
-func (w *writerReports) slowest() int { return slices.Index(w.latest, slices.Min(w.latest)) }
-
 // reportedUntil returns the time up to which the writers upstream of o let its timers fire, and the input that sets this limit, if any.
 func (t *Task) reportedUntil(o *op) (until int64, by *Input) {
 	tolerance := int64(reportTolerance)
@@ -86,9 +38,16 @@ func (t *Task) reportedUntil(o *op) (until int64, by *Input) {
 	}
 	until = math.MaxInt64
 	for _, in := range t.catchUp.cancelers[o] {
-		if at := ahead(in.backlog.reports.caughtUpAt(), tolerance); at < until {
+		if at := ahead(in.reportedAt(), tolerance); at < until {
 			until, by = at, in
 		}
 	}
 	return until, by
+}
+
+func (in *Input) reportedAt() int64 {
+	if !in.Internal || in.hasEnded() {
+		return math.MaxInt64
+	}
+	return in.writers.ReportedAt()
 }

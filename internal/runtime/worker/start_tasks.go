@@ -148,8 +148,19 @@ func (m *taskManager) create(ctx context.Context, o openResult) (*task.Task, err
 		Lease:      func(n *graph.Node) (*state.Partition, error) { return o.leases[n.ID], nil },
 		Partitions: m.cfg.Layout.Partitions, Committed: o.offsets, Ends: o.ends, Life: entry.ctx, Log: m.cfg.Log,
 		Async: func() flow.Executor { return newExecutor(entry.ctx) }, Trace: m.cfg.Trace, Globals: m.cfg.Globals,
-		Launch: m.waker.launch, Calls: m.callScope(o.grant), AtLeastOnce: !m.cfg.Client.Transactional,
+		Launch: m.waker.launch, Calls: m.callScope(o.grant), AtLeastOnce: !m.cfg.Client.Transactional, RunStart: m.cfg.runStart,
 	})
+}
+
+// runStart returns the offset of a repartition topic from which an infinite watermark belongs to this run.
+func (c *Config) runStart(topic string, partition int32) int64 {
+	switch {
+	case c.Bounded != nil:
+		return c.Bounded(topic, partition)
+	case c.Pacer != nil: // the repartition topics of a side run are its own
+		return 0
+	}
+	return math.MaxInt64
 }
 
 // run adds a task to the running tasks, and the offsets from which to fetch its inputs to at.
@@ -164,12 +175,8 @@ func (m *taskManager) run(t *task.Task, o openResult, interval int64, at map[str
 		m.rereads.begin(o.offsets[i])
 		t.Add(in.Topic, nil, o.ends[i])
 	}
-	switch {
-	case m.cfg.Bounded != nil:
+	if m.cfg.Bounded != nil {
 		t.Bound(m.cfg.Bounded)
-		t.IgnoreEarlierEnds(m.cfg.Bounded)
-	case m.cfg.Pacer == nil: // the repartition topics of a side run are its own
-		t.IgnoreEarlierEnds(func(string, int32) int64 { return math.MaxInt64 })
 	}
 	t.Begin(interval)
 	entry.task, entry.firstInterval = t, interval
