@@ -108,9 +108,10 @@ func (d *Driver) runToEnd() {
 
 // applyTimeOverrides applies a preceding Finish or an ongoing Advance to the current tasks.
 func (d *Driver) applyTimeOverrides() {
+	end := func(topic string, partition int32) int64 { return d.broker.log(topic, partition).end() }
 	for _, t := range d.tasks() {
 		if d.bounded {
-			t.Bound(func(topic string, partition int32) int64 { return d.broker.log(topic, partition).end() })
+			t.SetLimits(func(in *task.Input) task.Limit { return task.FinalLimit(in, end) })
 		}
 		if d.advancing != nil {
 			t.Advance(*d.advancing, d.deferred...)

@@ -69,21 +69,6 @@ func (t *Task) EmptyInputs() (list []*Input) {
 	return list
 }
 
-// Bound makes the run bounded: each source partition stops at the offset that end returns. Once all inputs have
-// stopped, the watermark becomes infinite and all windows close.
-func (t *Task) Bound(end func(topic string, partition int32) int64) {
-	for i, in := range t.inputs {
-		if in.Internal {
-			continue
-		}
-		in.stopOffset = end(in.Topic, in.Partition)
-		t.checkEndOfInput(i, in)
-	}
-	t.ctx.Bounded = true
-	t.decideEnd()
-	t.updateFired()
-}
-
 // Advance raises the watermarks of the source partitions to ms, except for the listed topics. Tests use it to advance
 // event time without a record.
 func (t *Task) Advance(ms int64, except ...string) {
@@ -102,14 +87,6 @@ func (t *Task) Advance(ms int64, except ...string) {
 		first.Advance(ms)
 	}
 	t.updateFired()
-}
-
-// checkEndOfInput marks an input as done once a bounded run has consumed it.
-func (t *Task) checkEndOfInput(i int, in *Input) {
-	if in.stopOffset >= 0 && in.next >= in.stopOffset && !in.done {
-		in.done = true
-		t.setWatermark(i, watermark.Infinite)
-	}
 }
 
 // Done reports whether a bounded run of the task is over.

@@ -38,7 +38,7 @@ func (t *Task) advanceWhileIdle(nowMs int64) {
 		t.idleSince = watermark.None
 	case t.idleSince == watermark.None:
 		t.idleSince, t.idleAt = nowMs, first.merge.Watermark()
-	case t.idleAt != watermark.None && t.idleAt != watermark.Infinite && t.idle(first) && !t.holding:
+	case t.idleAt != watermark.None && t.idleAt != watermark.Infinite && t.idle(first) && !slices.ContainsFunc(t.inputs, (*Input).held):
 		first.merge.Advance(t.idleAt + nowMs - t.idleSince)
 	}
 }

@@ -4,13 +4,25 @@ import (
 	"math"
 	"slices"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/watermark"
 )
 
-// A Limit confines one input of a task. Unlike the end of a bounded run, it closes no window, and it can move.
+// A Limit says where a task stops reading one input. Bounded runs, pauses, drains and side runs all stop a task in this way, and differ
+// only in the limits that they compute. Other inputs do not wait for one that has reached its limit.
 type Limit struct {
-	Offset         int64 // records from here on stay queued, and other inputs do not wait for them
+	Offset int64 // records from here on are not processed
+
+	// OrderTime stops the input at its first record with a later time, unless it is 0. In a drain, readers must process all that their
+	// writers have sent, which keeps the order only if all sources stop at the same time. So it applies only to a task that reads or
+	// writes an ordered topic.
+	OrderTime int64
+
+	// IsFinal means that the input ends: a source at Offset, and a repartition topic with its writers. Its watermark then becomes infinite,
+	// and further records are discarded. Any other limit closes no window, and leaves the records queued until it moves.
+	IsFinal bool
+
+	// Only a Pacer sets the remaining fields.
+
 	Floor, Ceiling int64 // of the watermark that the task takes from the input; records still carry their own
 
 	// Continues announces that the offsets of the sources are about to move, so that the readers of ordered topics keep waiting for the task.
@@ -20,101 +32,51 @@ type Limit struct {
 // NoLimit is the limit of an ordinary input.
 var NoLimit = Limit{Offset: math.MaxInt64, Floor: math.MinInt64, Ceiling: math.MaxInt64}
 
-// A Pacer moves the limits of a side run, whose inputs never become idle. It must be safe for concurrent use.
-type Pacer interface {
-	// Limits returns the limits of a task's inputs, and a number that changes with them.
-	Limits(id ID, inputs int) (limits []Limit, version int)
-	// Report tells the pacedPosition of each input. A task is settled if it has committed all that it can do under that version
-	// with the records that it has fetched.
-	Report(id ID, version int, positions []int64, settled bool)
+// FinalLimit returns the limit of an input in a bounded run. end returns the offset at which a source partition ends.
+func FinalLimit(in *Input, end func(topic string, partition int32) int64) Limit {
+	limit := NoLimit
+	limit.IsFinal = true
+	if !in.Internal {
+		limit.Offset = end(in.Topic, in.Partition)
+	}
+	return limit
 }
 
-// held reports whether the input has reached its limit.
-func (in *Input) held() bool {
-	return in.next >= in.limit.Offset || in.Queued() > 0 && in.peek().Offset >= in.limit.Offset
-}
-
-// HoldSources stops or resumes the reading of source topics, and the clock that advances their event time. The task still reads its
-// repartition topics. The sources of a side run are left to its Pacer.
-func (t *Task) HoldSources(hold bool) {
-	t.holding = hold
+// SetLimits replaces the limit of each input. The task must have no Pacer. Once a limit has been final, the run remains bounded.
+func (t *Task) SetLimits(limitOf func(*Input) Limit) {
 	for _, in := range t.inputs {
-		if in.Internal || t.cfg.Pacer != nil {
-			continue
-		}
-		if in.limit = NoLimit; hold {
-			in.limit.Offset = in.next
+		in.limit = limitOf(in)
+		if !t.order.spansTasks() {
+			in.limit.OrderTime = 0
 		}
 	}
-}
-
-// joinSideRun prepares a task of a side run, before it resumes.
-func (t *Task) joinSideRun(s *graph.Slice) {
-	t.flow.Backfill, t.flow.Router, t.flow.History = &s.Backfill, s.Whole, s.History
-	t.flow.IdempotencyScheme = func(node int) *flow.IdempotencyScheme { return s.Whole.IdempotencyScheme(s.Whole.Nodes[node]) }
-	t.loadLimits()
-}
-
-func (t *Task) loadLimits() (version int) {
-	limits, version := t.cfg.Pacer.Limits(t.ID, len(t.inputs))
-	for i, in := range t.inputs {
-		if in.limit.Continues != limits[i].Continues {
-			t.mustCommit = true // the task has not settled before its progress record says so
-		}
-		if in.limit.Continues && !in.Internal { // the task must not count as caught up just because no fetch has shown the new records
-			in.end = max(in.end, limits[i].Offset)
-		}
-		in.limit = limits[i]
-	}
-	return version
-}
-
-// followPacer applies the present limits, and reports the task's progress.
-func (t *Task) followPacer() {
-	if t.firing { // a closing must end at the watermark at which it began
+	if t.suspended || !slices.ContainsFunc(t.inputs, (*Input).willEnd) {
 		return
 	}
-	version := t.loadLimits()
-	t.updateStageFloors()
-	read := make([]int64, len(t.inputs))
-	for i, in := range t.inputs {
-		if in.held() && in.next < in.limit.Offset { // the offsets in between were aborted or compacted
-			in.next, in.epoch = in.limit.Offset, -1
-		}
-		if in.lanes == nil {
-			t.setWatermark(i, in.Watermark())
-		}
-		read[i] = in.pacedPosition()
+	t.ctx.Bounded = true
+	for _, in := range t.inputs {
+		t.checkEndOfInput(in)
 	}
-	t.followLanes()
+	t.decideEnd()
 	t.updateFired()
-	t.cfg.Pacer.Report(t.ID, version, read, !t.Changed() && !t.hasWork())
 }
 
-// pacedPosition returns the offset below which a Pacer need not wait for the input. While a round is only announced, that is not what has
-// been processed: the task may be waiting for the round, with records in its lanes, and in the queues of the inputs that it does not await.
-func (in *Input) pacedPosition() int64 {
-	switch {
-	case !in.limit.Continues || !in.Internal:
-		return in.Position()
-	case in.Queued() > 0:
-		return math.MaxInt64
+// checkEndOfInput marks an input as done once it has reached a final limit.
+func (t *Task) checkEndOfInput(in *Input) {
+	if in.limit.endsBefore(in.next) && !in.done {
+		in.done = true
+		t.setWatermark(in.index, watermark.Infinite)
 	}
-	return in.next
 }
 
-// updateStageFloors gives each later stage the lowest floor of its own inputs. For that stage, it also applies to the earlier inputs that
-// have a floor. Their ceiling is that of their own stage, which a later one passes in the application while they are idle.
-func (t *Task) updateStageFloors() {
-	for _, s := range t.stages[1:] {
-		var floors []int64
-		for _, in := range t.inputs {
-			if in.stage == s.number && !t.isLookupOnly(in) {
-				floors = append(floors, in.limit.Floor)
-			}
-		}
-		if len(floors) > 0 {
-			s.floor = slices.Min(floors)
-		}
-	}
+func (l *Limit) endsBefore(offset int64) bool { return l.IsFinal && offset >= l.Offset }
+
+func (l *Limit) excludesTime(ms int64) bool { return l.OrderTime != 0 && ms > l.OrderTime }
+
+func (in *Input) willEnd() bool { return in.limit.IsFinal }
+
+// held reports whether the input has reached the offset of a limit that may move.
+func (in *Input) held() bool {
+	hasReached := in.next >= in.limit.Offset || in.Queued() > 0 && in.peek().Offset >= in.limit.Offset
+	return hasReached && !in.limit.IsFinal
 }

@@ -35,6 +35,7 @@ const maxOrderAhead = 60_000
 // that is older than its predecessor follows it at once either way.
 type inputOrder struct {
 	cfg       OrderConfig
+	ctx       *flow.Context
 	inputs    []*Input // by priority
 	laned     []*Input // those that have lanes
 	deadlines deadlineOrder
@@ -50,7 +51,6 @@ type inputOrder struct {
 	listAt     int64 // see requestEnds
 
 	openedAt, interruptedAt int64 // wall-clock times; see NoteInterruption
-	sourcesEnd              int64 // see HoldSourcesAfter
 
 	restrictedFrom []int64 // see RestrictOrder
 
@@ -152,7 +152,7 @@ func (o *inputOrder) headOf(in *Input, h *head) {
 	if h.future && o.wait > 0 { // it would hold its partition until the clock had reached it
 		h.Time = watermark.None
 	}
-	if h.Time > o.sourcesEnd && !in.Internal {
+	if in.limit.excludesTime(h.Time) {
 		h.state = repartition.Exhausted
 	}
 }
@@ -161,7 +161,7 @@ func (o *inputOrder) waitsForWriters(in *Input) bool {
 	return in.isOrdered && o.format >= repartition.OrderedFormat
 }
 func (o *inputOrder) waitsForClock(in *Input) bool {
-	return o.wait > 0 && !in.Internal && in.stopOffset < 0
+	return o.wait > 0 && !in.Internal && !o.ctx.Bounded
 }
 
 // promised returns the lowest order time that OrderConfig.Wait allows for a record beyond the known end of a source.

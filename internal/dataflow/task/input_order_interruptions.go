@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/dataflow/repartition"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A task also gets a backlog without reopening: when its process or its network stands still, and when a savepoint pauses the job. It then
@@ -19,7 +18,7 @@ func (o *inputOrder) spansTasks() bool {
 func (t *Task) NoteInterruption(until int64) {
 	o := &t.order
 	isNew := until > max(o.interruptedAt, o.openedAt)
-	if !isNew || !o.spansTasks() || t.ctx.Bounded || t.cfg.Pacer != nil { // those runs know their whole input
+	if !isNew || !o.spansTasks() {
 		return
 	}
 	o.interruptedAt = until
@@ -29,13 +28,4 @@ func (t *Task) NoteInterruption(until int64) {
 // isEndOutdated reports whether the end offset of a source dates from before an interruption.
 func (o *inputOrder) isEndOutdated(in *Input) bool {
 	return in.listedAt < o.interruptedAt && !in.Internal && !in.held()
-}
-
-// HoldSourcesAfter makes the task treat its sources as if they ended at an order time, or not at all if that is 0.
-//
-// In a drain, readers must process all that their writers have sent. That keeps the order only if all sources stop at the same time.
-func (t *Task) HoldSourcesAfter(orderTime int64) {
-	if t.order.sourcesEnd = orderTime; orderTime == 0 || !t.order.spansTasks() || t.cfg.Pacer != nil {
-		t.order.sourcesEnd = watermark.Infinite
-	}
 }

@@ -17,11 +17,11 @@ func (t *Task) openOrder() error {
 	tables := slices.DeleteFunc(slices.Clone(t.inputs), func(in *Input) bool { return !feedsTable(in) })
 	others := slices.DeleteFunc(slices.Clone(t.inputs), feedsTable)
 	*o = inputOrder{cfg: t.cfg.Order, inputs: append(tables, others...), deadlines: t.newDeadlineOrder(), matters: t.sub.Ordered, format: 1}
-	if o.matters && t.cfg.Pacer == nil {
+	if o.matters {
 		o.wait = o.cfg.Wait
 	}
 	o.stamps = t.sub.WritesOrdered()
-	o.openedAt, o.interruptedAt, o.sourcesEnd = t.clock, watermark.None, watermark.Infinite
+	o.ctx, o.openedAt, o.interruptedAt = &t.ctx, t.clock, watermark.None
 	o.tick(t.clock)
 	t.ctx.Order = watermark.None
 	for priority, in := range o.inputs {

@@ -46,12 +46,11 @@ type Input struct {
 		next  int64
 		epoch int32
 	}
-	fetched    int64 // offset of the next record to queue
-	copied     int64 // queued records below this offset are copies; see CopyQueued
-	end        int64 // latest known end offset
-	stopOffset int64 // end offset of a bounded run; -1 if unbounded
-	received   bool  // a record with an event time was processed since the last idleness check
-	done       bool  // a bounded run has read it to its end
+	fetched  int64 // offset of the next record to queue
+	copied   int64 // queued records below this offset are copies; see CopyQueued
+	end      int64 // latest known end offset
+	received bool  // a record with an event time was processed since the last idleness check
+	done     bool  // it has reached a final limit
 
 	inputRank
 	laneReader
@@ -240,7 +239,7 @@ func (in *Input) awaitsFetch() bool { return in.Queued() == 0 && in.Unfetched() 
 
 func newInput(n *graph.Node, topic string, partition int32) *Input {
 	return &Input{
-		node: n.ID, Topic: topic, Partition: partition, Internal: n.Kind == graph.RepartitionSource, strategy: n.Reader.Strategy, stopOffset: -1,
+		node: n.ID, Topic: topic, Partition: partition, Internal: n.Kind == graph.RepartitionSource, strategy: n.Reader.Strategy,
 		movedBy: Mover{Time: watermark.None}, limit: NoLimit,
 	}
 }

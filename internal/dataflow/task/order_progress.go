@@ -30,8 +30,8 @@ func (t *Task) orderedProgress(sink *graph.Node, tasks int32) repartition.Progre
 		p.Final = flow.Behind(t.order.finalWatermark(), t.sub.Delays[sink.ID])
 		return p
 	}
-	// In a bounded run, the watermark will move again: readers must wait for its end.
-	p.CaughtUp = t.lag.isCaughtUp(t) && (!t.ctx.Bounded || t.holding)
+	// Under a final limit, the watermark will move again: readers must wait for the end.
+	p.CaughtUp = t.lag.isCaughtUp(t) && !slices.ContainsFunc(t.inputs, (*Input).willEnd)
 	if p.CaughtUp && t.order.wait == 0 {
 		return p
 	}

@@ -135,8 +135,8 @@ func (t *Task) processQueued(h *head) error {
 	}
 	r := in.pop()
 	switch {
-	case in.stopOffset >= 0 && r.Offset >= in.stopOffset: // beyond the end of a bounded run
-		in.next = in.stopOffset
+	case in.limit.endsBefore(r.Offset):
+		in.next = in.limit.Offset
 	case r.Attrs.IsControl(): // transaction marker
 	case in.Internal && flow.IsWatermarkRecord(r.Headers):
 		if err := in.writers.Apply(r); err != nil {
@@ -170,7 +170,7 @@ func (t *Task) followInput(in *Input) {
 	if in.next >= in.end {
 		t.updateIdle(in.index)
 	}
-	t.checkEndOfInput(in.index, in)
+	t.checkEndOfInput(in)
 	t.updateFired()
 }
 

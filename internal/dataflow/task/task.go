@@ -129,7 +129,6 @@ type Task struct {
 	wallDeadline  int64           // wall-clock time at which the next timer is due
 	endUndecided  bool            // see mayHaveEnded
 	suspended     bool            // see Suspend
-	holding       bool            // see HoldSources
 	mustCommit    bool            // there is progress besides offsets, such as a fired window or timer
 	committed     progressSummary // progress at the last commit
 	watermarkSent bool            // a watermark record was written in this interval

@@ -21,7 +21,9 @@ func (w *Worker) tickTasks() {
 	interrupted := max(w.session.client.LastOutage().UnixMilli(), w.resumedAt.UnixMilli())
 	now := time.Now().UnixMilli()
 	for _, t := range w.tasks.running {
-		t.NoteInterruption(interrupted)
+		if w.cfg.Bounded == nil && w.cfg.Pacer == nil { // those runs know their whole input
+			t.NoteInterruption(interrupted)
+		}
 		t.Tick(now, false, request)
 	}
 	for leader, partitions := range byLeader {

@@ -53,10 +53,7 @@ func (w *Worker) applyPause(pause *inventory.Pause) (suspend []*task.Task) {
 		w.resumedAt = time.Now()
 	}
 	for _, t := range w.tasks.running {
-		t.HoldSourcesAfter(pause.SourcesEnd())
-		// With its sources held, a writer's last report tells its readers not to wait for it, so that they empty their lanes.
-		releasesReaders := pause.Covers(t.ID.Sub) && pause.Drain && w.tasks.isOrdered()
-		t.HoldSources(pause.Holds(t.ID.Sub) || releasesReaders)
+		w.tasks.limitInputs(t, pause)
 		switch {
 		case !pause.Covers(t.ID.Sub):
 			t.Suspend(false)

@@ -175,9 +175,7 @@ func (m *taskManager) run(t *task.Task, o openResult, interval int64, at map[str
 		m.rereads.begin(o.offsets[i])
 		t.Add(in.Topic, nil, o.ends[i])
 	}
-	if m.cfg.Bounded != nil {
-		t.Bound(m.cfg.Bounded)
-	}
+	m.limitInputs(t, nil)
 	t.Begin(interval)
 	entry.task, entry.firstInterval = t, interval
 	m.running = append(m.running, t)

@@ -163,7 +163,8 @@ func TestOffsetsNameAllInputsOrNone(t *testing.T) {
 func TestBoundedRunEndsAtInfinity(t *testing.T) {
 	f := newFixture(t, merged(), 1)
 	tk := f.open(0, 0)
-	tk.Bound(func(topic string, _ int32) int64 { return map[string]int64{"left": 2, "right": 0}[topic] })
+	end := func(topic string, _ int32) int64 { return map[string]int64{"left": 2, "right": 0}[topic] }
+	tk.SetLimits(func(in *task.Input) task.Limit { return task.FinalLimit(in, end) })
 	require.False(t, tk.Done())
 	tk.Add("left", []*kgo.Record{rec("left", 0, 10), rec("left", 1, 30), rec("left", 2, 90)}, 3)
 	run(t, tk)

@@ -1,0 +1,89 @@
+package task
+
+import (
+	"math"
+	"slices"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
+// A Pacer moves the limits of a side run, whose inputs never become idle. It must be safe for concurrent use.
+type Pacer interface {
+	// Limits returns the limits of a task's inputs, and a number that changes with them.
+	Limits(id ID, inputs int) (limits []Limit, version int)
+	// Report tells the pacedPosition of each input. A task is settled if it has committed all that it can do under that version
+	// with the records that it has fetched.
+	Report(id ID, version int, positions []int64, settled bool)
+}
+
+// joinSideRun prepares a task of a side run, before it resumes.
+func (t *Task) joinSideRun(s *graph.Slice) {
+	t.flow.Backfill, t.flow.Router, t.flow.History = &s.Backfill, s.Whole, s.History
+	t.flow.IdempotencyScheme = func(node int) *flow.IdempotencyScheme { return s.Whole.IdempotencyScheme(s.Whole.Nodes[node]) }
+	t.loadLimits()
+}
+
+func (t *Task) loadLimits() (version int) {
+	limits, version := t.cfg.Pacer.Limits(t.ID, len(t.inputs))
+	for i, in := range t.inputs {
+		if in.limit.Continues != limits[i].Continues {
+			t.mustCommit = true // the task has not settled before its progress record says so
+		}
+		if in.limit.Continues && !in.Internal { // the task must not count as caught up just because no fetch has shown the new records
+			in.end = max(in.end, limits[i].Offset)
+		}
+		in.limit = limits[i]
+	}
+	return version
+}
+
+// followPacer applies the present limits, and reports the task's progress.
+func (t *Task) followPacer() {
+	if t.firing { // a closing must end at the watermark at which it began
+		return
+	}
+	version := t.loadLimits()
+	t.updateStageFloors()
+	read := make([]int64, len(t.inputs))
+	for i, in := range t.inputs {
+		if in.held() && in.next < in.limit.Offset { // the offsets in between were aborted or compacted
+			in.next, in.epoch = in.limit.Offset, -1
+		}
+		if in.lanes == nil {
+			t.setWatermark(i, in.Watermark())
+		}
+		read[i] = in.pacedPosition()
+	}
+	t.followLanes()
+	t.updateFired()
+	t.cfg.Pacer.Report(t.ID, version, read, !t.Changed() && !t.hasWork())
+}
+
+// pacedPosition returns the offset below which a Pacer need not wait for the input. While a round is only announced, that is not what has
+// been processed: the task may be waiting for the round, with records in its lanes, and in the queues of the inputs that it does not await.
+func (in *Input) pacedPosition() int64 {
+	switch {
+	case !in.limit.Continues || !in.Internal:
+		return in.Position()
+	case in.Queued() > 0:
+		return math.MaxInt64
+	}
+	return in.next
+}
+
+// updateStageFloors gives each later stage the lowest floor of its own inputs. For that stage, it also applies to the earlier inputs that
+// have a floor. Their ceiling is that of their own stage, which a later one passes in the application while they are idle.
+func (t *Task) updateStageFloors() {
+	for _, s := range t.stages[1:] {
+		var floors []int64
+		for _, in := range t.inputs {
+			if in.stage == s.number && !t.isLookupOnly(in) {
+				floors = append(floors, in.limit.Floor)
+			}
+		}
+		if len(floors) > 0 {
+			s.floor = slices.Min(floors)
+		}
+	}
+}
