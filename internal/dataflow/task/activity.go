@@ -179,11 +179,13 @@ func (t *Task) Activity() Activity {
 			Keys: m.current.keys[i].addTo(m.previous.keys[i].addTo(nil)),
 		}
 		slices.SortStableFunc(one.Keys, func(x, y KeyCount) int { return cmp.Compare(y.Records, x.Records) })
+		a.Inputs = append(a.Inputs, one)
+	}
+	for _, in := range t.sources {
 		// A restored watermark may be higher than that of every record since.
 		if by := in.movedBy; by.Time != watermark.None && flow.Behind(by.Time, in.strategy.BoundMs()) == in.Watermark() {
-			one.MovedBy = &by
+			a.Inputs[in.index].MovedBy = &by
 		}
-		a.Inputs = append(a.Inputs, one)
 	}
 	return a
 }

@@ -27,15 +27,14 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 	t.followLanes()
 	t.warnOfWaitingTimers()
 	t.warnOfPausedInput()
-	for i, in := range t.inputs {
-		if in.Internal || in.strategy.IdleMs() == 0 || in.done {
+	for _, in := range t.sources {
+		if in.strategy.IdleMs() == 0 || in.done {
 			continue
 		}
-		if in.idle.Observe(nowMs, in.next, in.received, paused) {
+		if in.tick(nowMs, paused) {
 			requestEnd(in.Topic, in.Partition)
 		}
-		in.received = false
-		t.updateIdle(i)
+		t.updateIdle(in.index)
 	}
 	t.expireRenewals()
 	t.advanceWhileIdle(nowMs)
@@ -45,45 +44,27 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 
 // ReportEndOffset delivers the response to an end offset request that was sent at sentAtMs.
 func (t *Task) ReportEndOffset(topic string, sentAtMs, end int64) {
-	i := t.indexOf(topic)
-	if i < 0 || t.inputs[i].Internal || t.suspended {
+	in := findTopic(t.sources, topic)
+	if in == nil || t.suspended {
 		return
 	}
-	in := t.inputs[i]
-	in.end, in.listedAt = max(in.end, end), max(in.listedAt, sentAtMs)
-	in.idle.Answer(sentAtMs, end, in.next)
-	t.updateIdle(i)
+	in.setEnd(sentAtMs, end)
+	t.updateIdle(in.index)
 	t.advanceWhileIdle(t.clock)
 	t.updateFired()
-}
-
-// EmptyInputs returns the fully consumed inputs that have no watermark yet and no idle timeout. They block the task's
-// watermark until a record arrives.
-func (t *Task) EmptyInputs() (list []*Input) {
-	for _, in := range t.inputs {
-		if !in.Internal && in.strategy.IdleMs() == 0 && in.own.Watermark() == watermark.None &&
-			in.fetched >= in.end && !in.done && !t.isLookupOnly(in) {
-			list = append(list, in)
-		}
-	}
-	return list
 }
 
 // Advance raises the watermarks of the source partitions to ms, except for the listed topics. Tests use it to advance
 // event time without a record.
 func (t *Task) Advance(ms int64, except ...string) {
-	internal := false
-	for i, in := range t.inputs {
-		if slices.Contains(except, in.Topic) {
-			internal = true // like a repartition topic, it keeps an idle task from advancing
-			continue
-		}
-		if internal = internal || in.Internal && in.stage == 0; !in.Internal && ms > in.own.Watermark() {
+	for _, in := range t.sources {
+		if ms > in.Watermark() && !slices.Contains(except, in.Topic) {
 			in.own.Restore(ms)
-			t.setWatermark(i, ms)
+			t.setWatermark(in.index, ms)
 		}
 	}
-	if first := t.stages[0].merge; !internal && first.Idle() {
+	staysBehind := func(in *Input) bool { return slices.Contains(except, in.Topic) || in.Internal && in.stage == 0 }
+	if first := t.stages[0].merge; !slices.ContainsFunc(t.inputs, staysBehind) && first.Idle() {
 		first.Advance(ms)
 	}
 	t.updateFired()

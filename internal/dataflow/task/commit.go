@@ -15,19 +15,18 @@ import (
 
 // A progressSummary is compared between commits to detect whether a task has made progress.
 type progressSummary struct {
-	positions int64 // sum of the input positions
+	positions int64 // see inputSet.consumed
 	watermark int64
 	fired     int64
 	inputs    int64 // hash of the inputs' watermarks and idle flags
 }
 
 func (t *Task) summarize() progressSummary {
-	m := progressSummary{watermark: t.merge.Watermark(), fired: t.fired}
+	m := progressSummary{positions: t.consumed(), watermark: t.merge.Watermark(), fired: t.fired}
 	for _, s := range t.early {
 		m.inputs = (m.inputs*31+s.merge.Watermark())*31 + s.fired
 	}
 	for _, in := range t.inputs {
-		m.positions += in.next + in.fromLanes
 		m.inputs = m.inputs*31 + in.Watermark()
 		if in.Idle() {
 			m.inputs++
@@ -88,7 +87,7 @@ func (t *Task) Offsets() ([]checkpoint.Offset, error) {
 			}
 		}
 		m.Order = t.order.metadata(in, t.OrderTime())
-		offset, epoch := in.position()
+		offset, epoch := in.kind.position()
 		offsets = append(offsets, checkpoint.Offset{Topic: in.Topic, Partition: in.Partition, Offset: offset, Epoch: epoch, Meta: m})
 	}
 	return offsets, nil
@@ -127,8 +126,8 @@ func (t *Task) commitWatermark(s *stage) int64 {
 		return w
 	}
 	w = watermark.None
-	for _, in := range t.inputs {
-		if in.own != nil && in.stage == s.number {
+	for _, in := range t.sources {
+		if in.stage == s.number {
 			w = max(w, in.own.Watermark())
 		}
 	}
@@ -164,15 +163,6 @@ func (t *Task) Committed(commit, wall int64) {
 		o.log.part.Passed(flow.Behind(min(t.commitWatermark(o.stage), o.limit.current()), o.delay), positions)
 		o.Committed(commit, state.Position{Offset: max(t.cfg.Out.End(o.log.topic, t.ID.Partition), 0), Wall: wall})
 	}
-}
-
-// positions returns the next offset of each input.
-func (t *Task) positions() []int64 {
-	at := make([]int64, len(t.inputs))
-	for i, in := range t.inputs {
-		at[i] = in.Position()
-	}
-	return at
 }
 
 // Show publishes the committed rows of queried stores and reports whether another call is needed to finish. The task

@@ -73,17 +73,17 @@ func (o *inputOrder) await(h *head, deadline, patience int64) (passes int64) {
 	if !isAwaited {
 		return deadline
 	}
-	h.in, h.Writer, h.state = in, writer, repartition.Awaited
+	h.in, h.Writer, h.state = in.Input, writer, repartition.Awaited
 	return watermark.Infinite
 }
 
 // undecidedBy returns an input whose empty lanes hold back a deadline, unless something else does too.
-func (o *inputOrder) undecidedBy(deadline int64) *Input {
+func (o *inputOrder) undecidedBy(deadline int64) *repartitionInput {
 	if deadline == watermark.Infinite || deadline > o.highestPossibleWatermark() || deadline > o.watermarkCap() {
 		return nil
 	}
 	for _, in := range o.laned {
-		if !in.lookupOnly && !in.Idle() && o.waitsForWriters(in) && in.Watermark() < deadline {
+		if !in.lookupOnly && !in.Idle() && in.waitsForWriters() && in.Watermark() < deadline {
 			return in
 		}
 	}
@@ -93,9 +93,14 @@ func (o *inputOrder) undecidedBy(deadline int64) *Input {
 // highestPossibleWatermark returns the task's watermark without its empty lanes.
 func (o *inputOrder) highestPossibleWatermark() int64 {
 	w := watermark.Infinite
-	for _, in := range o.inputs {
+	for _, in := range o.sources {
+		if !in.lookupOnly && !in.done && !in.Idle() {
+			w = min(w, in.Watermark())
+		}
+	}
+	for _, in := range o.repartitions {
 		switch {
-		case in.lookupOnly || in.done:
+		case in.lookupOnly:
 		case in.lanes != nil:
 			w = min(w, in.lanes.Watermark())
 		case !in.Idle():
@@ -193,7 +198,7 @@ func (t *Task) hasFiredFinal() bool {
 
 // hasEndToPass reports whether followLanes has withheld an infinite watermark that it would now pass on.
 func (t *Task) hasEndToPass() bool {
-	isWithheld := func(in *Input) bool { return in.isCapped && in.Watermark() == watermark.Infinite }
+	isWithheld := func(in *repartitionInput) bool { return in.isCapped && in.Watermark() == watermark.Infinite }
 	return slices.ContainsFunc(t.order.laned, isWithheld) && t.mayEnd() || t.canDecideEnd()
 }
 
@@ -201,13 +206,12 @@ func (t *Task) hasEndToPass() bool {
 func (o *inputOrder) finalWatermark() int64 {
 	final := watermark.None
 	for _, in := range o.inputs {
-		if in.lookupOnly {
-			continue
-		}
-		if w := in.Watermark(); w != watermark.Infinite {
+		if w := in.Watermark(); w != watermark.Infinite && !in.lookupOnly {
 			final = max(final, w)
 		}
-		if in.lanes != nil {
+	}
+	for _, in := range o.laned {
+		if !in.lookupOnly {
 			final = max(final, in.writers.Final())
 		}
 	}

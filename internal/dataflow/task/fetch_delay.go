@@ -13,8 +13,8 @@ import "slices"
 //
 // A delay cannot make a partition idle, because the broker must confirm that nothing is left to read.
 func (t *Task) ToleratesDelay(untilMs int64) bool {
-	return t.order.wait == 0 && !t.HasWallTimerBy(untilMs) && !slices.ContainsFunc(t.inputs, func(in *Input) bool {
-		return !in.Internal && (in.strategy.MaxAheadMs() > 0 || in.Idle() && !t.isLookupOnly(in))
+	return t.order.wait == 0 && !t.HasWallTimerBy(untilMs) && !slices.ContainsFunc(t.sources, func(in *sourceInput) bool {
+		return in.strategy.MaxAheadMs() > 0 || in.Idle() && !in.lookupOnly
 	})
 }
 

@@ -18,8 +18,8 @@ type futureCheck struct {
 func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }
 
 // checkFuture is called for a source record that was accepted with an event time beyond in.future.checked.
-func (t *Task) checkFuture(in *Input, offset, ms int64) {
-	now := t.cfg.Now()
+func (in *sourceInput) checkFuture(env *flow.Env, offset, ms int64) {
+	now := env.Now()
 	if limit := now + max(flow.FarAhead, in.strategy.MaxAheadMs()); ms <= limit {
 		in.future.checked = limit
 		return
@@ -29,19 +29,17 @@ func (t *Task) checkFuture(in *Input, offset, ms int64) {
 		return
 	}
 	in.future.warnAt = now + futureWarnEvery
-	t.flow.Log.Warn("a record's event time is more than a day ahead of the clock. It advances the watermark, so later records of its "+
+	env.Log.Warn("a record's event time is more than a day ahead of the clock. It advances the watermark, so later records of its "+
 		"partition may be dropped as late. Set watermark.Strategy.MaxAhead on the source to reject such records",
 		"topic", in.Topic, "partition", in.Partition, "offset", offset, "event_time", formatTime(ms))
 }
 
-// warnOfFutureWatermarks repeats the warning when a task opens: the watermark is committed, so a restart does not help.
-func (t *Task) warnOfFutureWatermarks() {
-	for _, in := range t.inputs {
-		if !in.Internal && in.Watermark() > t.clock+max(flow.FarAhead, in.strategy.MaxAheadMs()) {
-			t.flow.Log.Warn("the committed watermark of a partition is more than a day ahead of the clock, so its records may be dropped "+
-				"as late. Set watermark.Strategy.MaxAhead on the source. To keep the state, run streamrun savepoint take "+
-				"--drain, then streamrun restore --watermark TIME; otherwise reset the application",
-				"topic", in.Topic, "partition", in.Partition, "watermark", formatTime(in.Watermark()))
-		}
+// warnOfFutureWatermark repeats the warning when a task opens: the watermark is committed, so a restart does not help.
+func (in *sourceInput) warnOfFutureWatermark(env *flow.Env, now int64) {
+	if in.Watermark() > now+max(flow.FarAhead, in.strategy.MaxAheadMs()) {
+		env.Log.Warn("the committed watermark of a partition is more than a day ahead of the clock, so its records may be dropped "+
+			"as late. Set watermark.Strategy.MaxAhead on the source. To keep the state, run streamrun savepoint take "+
+			"--drain, then streamrun restore --watermark TIME; otherwise reset the application",
+			"topic", in.Topic, "partition", in.Partition, "watermark", formatTime(in.Watermark()))
 	}
 }

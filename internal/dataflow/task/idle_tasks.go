@@ -30,7 +30,7 @@ func (t *Task) advanceWhileIdle(nowMs int64) {
 	advances, readsSource := t.followsClock, false
 	for _, in := range t.inputs {
 		if !t.isLookupOnly(in) && in.stage == 0 {
-			advances, readsSource = advances && in.quiet(), readsSource || !in.Internal
+			advances, readsSource = advances && in.kind.Quiet(), readsSource || !in.Internal
 		}
 	}
 	switch first := t.stages[0]; {

@@ -34,11 +34,12 @@ const maxOrderAhead = 60_000
 // the task waits. A source offers the event time of its record, not the order time. On a backlog that is the same order, because a record
 // that is older than its predecessor follows it at once either way.
 type inputOrder struct {
-	cfg       OrderConfig
-	ctx       *flow.Context
-	inputs    []*Input // by priority
-	laned     []*Input // those that have lanes
-	deadlines deadlineOrder
+	cfg OrderConfig
+	ctx *flow.Context
+	*inputSet
+	byPriority []*Input
+	laned      []*repartitionInput // those that have lanes
+	deadlines  deadlineOrder
 
 	matters    bool  // see graph.Sub.Ordered
 	stamps     bool  // the task writes an ordered topic
@@ -63,7 +64,6 @@ type inputRank struct {
 	priority   int   // lower wins ties
 	lookupOnly bool  // see graph.Node.LookupOnly
 	orderTime  int64 // the highest of the processed records
-	listedAt   int64 // at this wall-clock time, the partition had no records beyond Input.end
 }
 
 // A head is the next record of an input. As a result of next, the state Awaited means that the input must fill its lanes.
@@ -92,8 +92,8 @@ func (o *inputOrder) next(h *head) bool {
 		return h.in.Queued() > 0 && !h.in.held()
 	}
 	for _, in := range o.laned {
-		if in.lanes.Len() < laneLookahead && in.canFillLanes() && !in.lanes.IsFull() {
-			h.in, h.state = in, repartition.Awaited
+		if in.lanes.Len() < laneLookahead && in.canReadOn() && !in.lanes.IsFull() {
+			h.in, h.state = in.Input, repartition.Awaited
 			return true
 		}
 	}
@@ -103,14 +103,14 @@ func (o *inputOrder) next(h *head) bool {
 	if h.state != repartition.Awaited && o.deadlines.matter && len(o.laned) > 0 {
 		o.awaitDeadline(h)
 	}
-	return h.state != repartition.Awaited || h.in.canFillLanes()
+	return h.state != repartition.Awaited || h.in.kind.canReadOn()
 }
 
 // lowest sets h to the lowest head of all inputs.
 func (o *inputOrder) lowest(h *head) {
 	h.state = repartition.Exhausted
 	var other head
-	for _, in := range slices.Backward(o.inputs) { // streams come last and win most often, so their heads are not copied
+	for _, in := range slices.Backward(o.byPriority) { // streams come last and win most often, so their heads are not copied
 		if h.state == repartition.Exhausted {
 			o.headOf(in, h)
 			continue
@@ -126,27 +126,11 @@ func (h *head) isUnknown() bool { return h.state == repartition.Awaited && h.Tim
 
 // headOf sets h to the head of an input. An awaited head of which nothing is known has the time None.
 func (o *inputOrder) headOf(in *Input, h *head) {
-	h.Rank = repartition.Rank{Time: watermark.None, Writer: repartition.UnknownWriter}
-	h.in, h.state, h.passes, h.passesStep = in, repartition.Awaited, watermark.Infinite, watermark.Infinite
-	switch {
-	case in.held():
-		h.state = repartition.Exhausted
-	case in.lanes != nil:
-		if in.lanes.Len() > 0 || !in.awaitsFetch() && !in.canFillLanes() {
-			h.Rank, h.state = in.lanes.Next(in.next, o.waitsForWriters(in))
-		}
-	case in.Queued() > 0:
-		if ms, known := in.time(); known {
-			h.Time, h.Offset, h.state = ms, in.peek().Offset, repartition.InLog
-		}
-		if o.waitsForClock(in) && in.endsInTombstones() && o.promised(in) < h.Time && h.Time <= o.horizon {
-			h.Time, h.state = o.promised(in), repartition.Awaited // a row may still follow that lowers their time
-		}
-	case in.awaitsFetch() || o.isEndOutdated(in):
-	case o.waitsForClock(in):
-		h.Time = o.promised(in)
-	default:
-		h.state = repartition.Exhausted
+	h.in, h.passes, h.passesStep = in, watermark.Infinite, watermark.Infinite
+	if in.held() {
+		h.Rank, h.state = unknownRank, repartition.Exhausted
+	} else {
+		h.Rank, h.state = in.kind.head()
 	}
 	h.future = h.state == repartition.InLog && h.Time > o.horizon
 	if h.future && o.wait > 0 { // it would hold its partition until the clock had reached it
@@ -157,28 +141,13 @@ func (o *inputOrder) headOf(in *Input, h *head) {
 	}
 }
 
-func (o *inputOrder) waitsForWriters(in *Input) bool {
-	return in.isOrdered && o.format >= repartition.OrderedFormat
-}
-func (o *inputOrder) waitsForClock(in *Input) bool {
-	return o.wait > 0 && !in.Internal && !o.ctx.Bounded
-}
-
-// promised returns the lowest order time that OrderConfig.Wait allows for a record beyond the known end of a source.
-func (o *inputOrder) promised(in *Input) int64 {
-	return max(in.orderTime, flow.Shift(in.listedAt, -o.wait))
-}
-
-// processed accounts for a data record that the task has processed at its order time taskTime.
-func (o *inputOrder) processed(h *head, isTombstone bool, taskTime int64) {
+// processed accounts for a data record that the task has processed. isMisplaced is set if its input knows it to be out of order.
+func (o *inputOrder) processed(h *head, isMisplaced bool) {
 	in, at := h.in, h.orderTime()
 	followsRecord := at == o.highest.orderTime && in.priority < o.highest.priority
 	followsDeadline := in.lookupOnly && at == o.deadlines.firedAt
-	isPassed := at < taskTime || followsRecord || followsDeadline
-	bypassedLanes := in.Internal && h.state == repartition.InLog
-	// A replay would find this record behind the last tombstone, and give that its earlier time; see tombstoneTime.
-	movesTombstone := in.untimedTombstones && !in.Internal && !isTombstone && h.Time != watermark.None && at > in.highestEventTime()
-	if isPassed || bypassedLanes || movesTombstone || h.future {
+	isPassed := at < o.ctx.Order || followsRecord || followsDeadline
+	if isPassed || isMisplaced || h.future {
 		o.outOfOrder++
 	}
 	if !isPassed {
@@ -204,7 +173,7 @@ func (o *inputOrder) tick(now int64) bool {
 	if o.matters {
 		o.format = o.negotiated
 	}
-	o.isTracked = o.matters && (len(o.inputs) != 1 || o.inputs[0].Internal || o.stamps && o.format >= repartition.OrderedFormat)
+	o.isTracked = o.matters && (len(o.inputs) != 1 || len(o.repartitions) > 0 || o.stamps && o.format >= repartition.OrderedFormat)
 	return o.format != before
 }
 
@@ -216,8 +185,8 @@ func (o *inputOrder) requestEnds(request func(topic string, partition int32)) {
 	if !o.isTracked || o.clock < o.listAt && o.clock >= o.listAt-interval {
 		return
 	}
-	for _, in := range o.inputs {
-		if o.waitsForClock(in) && in.Unfetched() == 0 || o.isEndOutdated(in) {
+	for _, in := range o.sources {
+		if in.waitsForClock() && in.Unfetched() == 0 || in.isEndOutdated() {
 			o.listAt = o.clock + interval
 			request(in.Topic, in.Partition)
 		}
@@ -238,12 +207,4 @@ func (t *Task) AwaitedWriter() (topic string, writer int32, ok bool) {
 		return "", 0, false
 	}
 	return h.in.Topic, h.Writer, t.Unprocessed() > 0 && h.in.Unfetched() <= laneLookahead
-}
-
-// Unprocessed returns the number of records in the task's queues and lanes.
-func (t *Task) Unprocessed() (n int) {
-	for _, in := range t.inputs {
-		n += in.unprocessed()
-	}
-	return n
 }

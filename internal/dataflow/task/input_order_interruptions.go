@@ -24,8 +24,3 @@ func (t *Task) NoteInterruption(until int64) {
 	o.interruptedAt = until
 	t.awaitWriters(func(string, int32) int64 { return math.MaxInt64 }, until)
 }
-
-// isEndOutdated reports whether the end offset of a source dates from before an interruption.
-func (o *inputOrder) isEndOutdated(in *Input) bool {
-	return in.listedAt < o.interruptedAt && !in.Internal && !in.held()
-}

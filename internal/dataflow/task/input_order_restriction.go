@@ -10,19 +10,10 @@ import (
 // offsets on, which are by input, no record passes such an input. nil lifts the restriction.
 func (t *Task) RestrictOrder(from []int64) { t.order.restrictedFrom = from }
 
-// EndOffsets returns the latest known end offset of each input.
-func (t *Task) EndOffsets() []int64 {
-	ends := make([]int64, len(t.inputs))
-	for i, in := range t.inputs {
-		ends[i] = in.end
-	}
-	return ends
-}
-
 // HasRestrictedRecords reports whether RestrictOrder applies to any fetched record.
 func (t *Task) HasRestrictedRecords() bool {
 	for i, from := range t.order.restrictedFrom {
-		if in := t.inputs[i]; in.unprocessed() > 0 && in.fetched > from {
+		if in := t.inputs[i]; in.kind.unprocessed() > 0 && in.fetched > from {
 			return true
 		}
 	}
@@ -41,5 +32,5 @@ func (o *inputOrder) isRestricted(h *head) bool {
 }
 
 func (o *inputOrder) hasEmptyInput() bool {
-	return slices.ContainsFunc(o.inputs, func(in *Input) bool { return in.unprocessed() == 0 && !in.done && !in.held() })
+	return slices.ContainsFunc(o.inputs, func(in *Input) bool { return in.kind.unprocessed() == 0 && !in.done && !in.held() })
 }

@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
-	"github.com/weirstream/weir/internal/dataflow/spill"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -16,7 +14,8 @@ func (t *Task) openOrder() error {
 	feedsTable := func(in *Input) bool { return nodes[in.node].FeedsTable }
 	tables := slices.DeleteFunc(slices.Clone(t.inputs), func(in *Input) bool { return !feedsTable(in) })
 	others := slices.DeleteFunc(slices.Clone(t.inputs), feedsTable)
-	*o = inputOrder{cfg: t.cfg.Order, inputs: append(tables, others...), deadlines: t.newDeadlineOrder(), matters: t.sub.Ordered, format: 1}
+	*o = inputOrder{cfg: t.cfg.Order, inputSet: &t.inputSet, byPriority: append(tables, others...), matters: t.sub.Ordered, format: 1}
+	o.deadlines = t.newDeadlineOrder()
 	if o.matters {
 		o.wait = o.cfg.Wait
 	}
@@ -24,22 +23,20 @@ func (t *Task) openOrder() error {
 	o.ctx, o.openedAt, o.interruptedAt = &t.ctx, t.clock, watermark.None
 	o.tick(t.clock)
 	t.ctx.Order = watermark.None
-	for priority, in := range o.inputs {
+	for _, in := range t.repartitions {
+		current := repartition.Since{Time: o.cfg.AssignedAt}
+		if t.cfg.Ends != nil {
+			current.Offset = t.cfg.Ends[in.index]
+		}
+		in.writers.Forget(current, t.clock)
+	}
+	for priority, in := range o.byPriority {
 		metadata := t.cfg.Committed[in.index].Meta.Order
 		at, err := repartition.ParsePosition(metadata)
 		if err != nil {
 			return fmt.Errorf("task %v: %s, partition %d: %w", t.ID, in.Topic, in.Partition, err)
 		}
-		in.inputRank = inputRank{priority: priority, lookupOnly: t.isLookupOnly(in), orderTime: at.Cut.Time, listedAt: watermark.None}
-		in.laneReader = laneReader{isOrdered: nodes[in.node].Ordered, rereadEpoch: at.ReadEpoch}
-		current := repartition.Since{Time: o.cfg.AssignedAt}
-		if t.cfg.Ends != nil {
-			current.Offset = t.cfg.Ends[in.index]
-		}
-		if in.Internal {
-			in.writers.Forget(current, t.clock)
-			in.followsDeadlines, in.writerBound = nodes[in.node].FollowsDeadlines, t.cfg.Plan.WriterBound(nodes[in.node])
-		}
+		in.inputRank = inputRank{priority: priority, lookupOnly: t.isLookupOnly(in), orderTime: at.Cut.Time}
 		o.resume(in, at)
 		t.ctx.Order = max(t.ctx.Order, at.Order, in.orderTime)
 		t.mustCommit = t.mustCommit || metadata != "" && o.format < repartition.OrderedFormat // so that a downgrade can follow
@@ -53,50 +50,21 @@ func (t *Task) openOrder() error {
 
 // resume must be called for the inputs in the order of their priorities.
 func (o *inputOrder) resume(in *Input, at repartition.Position) {
-	switch {
-	case o.waitsForWriters(in):
-		o.openLanes(in, at)
-		in.writers.AwaitAll()
-	case in.Internal && at.Read > 0:
-		o.openLanes(in, at)
-	case !in.Internal && at == repartition.Start:
-		if highest := in.highestEventTime(); highest <= o.horizon {
-			in.orderTime = highest
-		}
-	}
+	in.kind.resumeOrder(at)
 	if o.highest == nil || in.orderTime >= o.highest.orderTime && in.orderTime != watermark.None {
 		o.highest = in
 	}
 	o.deadlines.passed = min(o.deadlines.passed, at.Passed)
 }
 
-// openLanes gives an input lanes. Any repartition topic may need them, because it may have been ordered in an earlier version of the job.
-func (o *inputOrder) openLanes(in *Input, at repartition.Position) {
-	if o.cfg.Spill == nil {
-		o.cfg.Spill = spill.NewPool("", 0)
-	}
-	in.lanes = repartition.NewLanes(o.cfg.Spill, in.Topic, in.Partition, in.writers, at)
-	o.laned = append(o.laned, in)
-}
-
 // metadata returns checkpoint.Meta.Order for an input. Under format 1, it is empty unless a restart could not do without it.
 func (o *inputOrder) metadata(in *Input, taskTime int64) string {
-	at := repartition.Position{Cut: repartition.Rank{Time: in.orderTime}, Order: taskTime, Passed: o.deadlines.passed}
-	if in.lanes != nil {
-		at.Read, at.Cut = in.lanes.Position(in.next)
-		at.ReadEpoch = in.epoch
-		if at.Read > in.next {
-			at.ReadEpoch = in.rereadEpoch
-		}
-	}
-	if o.deadlines.stage.fired == watermark.Infinite && at.Read == 0 {
+	hasEnded := o.deadlines.stage.fired == watermark.Infinite
+	at := in.kind.orderPosition(hasEnded)
+	at.Order, at.Passed = taskTime, o.deadlines.passed
+	if hasEnded && at.Read == 0 {
 		// The end of a bounded run has fired deadlines far beyond the input. The next run must not give their times to its records.
 		at.Order = watermark.None
-		if in.lanes != nil && in.followsDeadlines {
-			if last := flow.Shift(in.writers.Final(), in.writerBound); last < at.Cut.Time {
-				at.Cut = repartition.Rank{Time: last}
-			}
-		}
 	}
 	if (o.format < repartition.OrderedFormat || !o.isTracked) && at.Read == 0 {
 		return ""

@@ -48,13 +48,13 @@ func TestCopyQueuedSharesNoMemoryWithTheResponse(t *testing.T) {
 		}
 	}
 	in := &Input{}
-	task := &Task{inputs: []*Input{in}}
+	set := &inputSet{inputs: []*Input{in}}
 	in.add([]*kgo.Record{fetched(0), fetched(1), {Offset: 2, Key: []byte{}}}, 0)
 	in.pop()
-	task.CopyQueued()
+	set.CopyQueued()
 	first := in.peek()
 	in.add([]*kgo.Record{fetched(3)}, 0)
-	task.CopyQueued()
+	set.CopyQueued()
 	require.Same(t, first, in.peek(), "a record is copied only once")
 
 	clear(response)
@@ -84,7 +84,7 @@ func TestCopiedRecordIsTimedAgain(t *testing.T) {
 	in := &Input{source: source}
 	in.add([]*kgo.Record{{}}, 0)
 	in.time()
-	(&Task{inputs: []*Input{in}}).CopyQueued()
+	(&inputSet{inputs: []*Input{in}}).CopyQueued()
 	in.time()
 	require.Same(t, in.peek(), source.peeked)
 }

@@ -31,9 +31,6 @@ func (in *Input) timeOf(r *kgo.Record) int64 {
 	return in.source.TimeOf(r)
 }
 
-// highestEventTime returns the highest event time that a source has read.
-func (in *Input) highestEventTime() int64 { return flow.Shift(in.Watermark(), in.strategy.BoundMs()) }
-
 // A lookahead is the progress of the search for the first event time behind a tombstone. It is kept between calls, so that a
 // run of tombstones is scanned once.
 type lookahead struct {
@@ -47,7 +44,7 @@ type lookahead struct {
 // times, as in an import, and must not hold back the rows that follow. The tombstone therefore takes the earlier of its
 // timestamp and the next event time in its partition.
 func (in *Input) tombstoneTime() (ms int64, known bool) {
-	ahead, queue := &in.ahead, in.queue[in.head:]
+	ahead, queue := &in.ahead, in.queue[in.first:]
 	if ahead.offset <= queue[0].Offset {
 		*ahead = lookahead{offset: queue[0].Offset}
 	}
@@ -82,8 +79,8 @@ func (in *Input) endsInTombstones() bool {
 const minLookahead = 1000
 
 // LimitLookahead sets how many tombstones an input may queue while it looks for the next event time. Any before those go first.
-func (t *Task) LimitLookahead(records int) {
-	for _, in := range t.inputs {
+func (s *inputSet) LimitLookahead(records int) {
+	for _, in := range s.inputs {
 		in.maxAhead = max(records, minLookahead)
 	}
 }

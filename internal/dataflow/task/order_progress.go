@@ -48,12 +48,18 @@ func (t *Task) nextOrderTime() int64 {
 	}
 	next := t.order.undecidedResults()
 	var h head
-	for _, in := range t.inputs {
-		t.order.headOf(in, &h)
+	for _, in := range t.sources {
+		t.order.headOf(in.Input, &h)
+		if h.state != repartition.Exhausted {
+			next = min(next, h.orderTime())
+		}
+	}
+	for _, in := range t.repartitions {
+		t.order.headOf(in.Input, &h)
 		// Under OrderConfig.Wait, reports never stop, and one may arrive just before every commit. What the writers have promised also
 		// holds for the records that are still unread.
 		if h.isUnknown() && in.lanes != nil && t.order.wait > 0 {
-			if promised, state := in.lanes.Next(in.next, t.order.waitsForWriters(in)); state == repartition.Awaited {
+			if promised, state := in.lanes.Next(in.next, in.waitsForWriters()); state == repartition.Awaited {
 				h.Rank = promised
 			}
 		}
@@ -79,10 +85,7 @@ type lagDetector struct {
 
 func (l *lagDetector) isCaughtUp(t *Task) bool {
 	o := &t.order
-	hasUnknownEnd := func(in *Input) bool {
-		return in.lanes != nil && o.waitsForWriters(in) && in.writers.AnyLags() || in.limit.Continues || o.isEndOutdated(in) ||
-			o.waitsForClock(in) && in.listedAt == watermark.None && !in.held()
-	}
+	hasUnknownEnd := func(in *Input) bool { return in.limit.Continues || in.kind.hasUnknownEnd() }
 	hasUnfetched := func(in *Input) bool { return in.Unfetched() > 0 && !in.held() }
 	isBeforeTarget := func(in *Input) bool { return in.Position() < l.target[in.index] && !in.held() }
 	isInTime := t.clock-l.since <= maxLag+2*o.wait // a record may wait for the clock, and then for a deadline

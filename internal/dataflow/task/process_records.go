@@ -7,24 +7,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/watermark"
 )
 
 // Add queues fetched records for an input. end is the partition's end offset from the fetch response.
 func (t *Task) Add(topic string, recs []*kgo.Record, end int64) {
-	if i := t.indexOf(topic); i >= 0 {
-		t.inputs[i].add(recs, end)
-		t.updateIdle(i)
+	if in := t.Input(topic); in != nil {
+		in.add(recs, end)
+		t.updateIdle(in.index)
 	}
-}
-
-// Queued returns the number of fetched records that await processing, apart from those in lanes.
-func (t *Task) Queued() (n int) {
-	for _, in := range t.inputs {
-		n += in.Queued()
-	}
-	return n
 }
 
 // Step processes up to limit records, stopping early if Config.Pause is set, or emits up to about CloseStep window or
@@ -84,14 +75,6 @@ func (t *Task) chooseInput(h *head) bool {
 	return !t.inBackoff() && !t.callsFull() && t.order.next(h) && !t.order.isRestricted(h)
 }
 
-// endSpan ends the span of the record that was read, if it has one.
-func (t *Task) endSpan() {
-	if t.ctx.Span != nil {
-		t.ctx.Span.End()
-		t.ctx.Span = nil
-	}
-}
-
 // recoverPanic converts a user function's panic that no error policy handled into an error naming the operator and the
 // record.
 func (t *Task) recoverPanic(err *error) {
@@ -106,19 +89,15 @@ func (t *Task) Ready() bool { return !t.suspended && t.hasWork() }
 // Firing reports whether the task is partway through firing due windows and timers.
 func (t *Task) Firing() bool { return t.firing && !t.endUndecided }
 
-// process takes the step that inputOrder has chosen.
+// process takes the step that inputOrder has chosen. A call through inputKind would move h to the heap.
 func (t *Task) process(h *head) {
-	var err error
-	switch h.state {
-	case repartition.InLog:
-		err = t.processQueued(h)
-	case repartition.InLane:
-		err = t.processFromLane(h)
-	default:
-		err = h.in.fillLanes()
-	}
-	if err != nil {
-		t.ctx.Fail(err)
+	switch in := h.in.kind.(type) {
+	case *sourceInput:
+		in.process(t, h)
+	case *repartitionInput:
+		if err := in.process(t, h); err != nil {
+			t.ctx.Fail(err)
+		}
 	}
 	if t.ctx.Err != nil {
 		return
@@ -126,45 +105,10 @@ func (t *Task) process(h *head) {
 	t.followInput(h.in)
 }
 
-// processQueued processes the first record in an input's queue.
-func (t *Task) processQueued(h *head) error {
-	in := h.in
-	if in.Internal && in.lanes == nil && in.needsLanes(in.peek()) {
-		t.order.openLanes(in, repartition.Start)
-		return nil
-	}
-	r := in.pop()
-	switch {
-	case in.limit.endsBefore(r.Offset):
-		in.next = in.limit.Offset
-	case r.Attrs.IsControl(): // transaction marker
-	case in.Internal && flow.IsWatermarkRecord(r.Headers):
-		if err := in.writers.Apply(r); err != nil {
-			return err
-		}
-	case !t.readInOrder(h, r):
-		in.unpop(r)
-		return nil
-	case in.lanes != nil:
-		in.lanes.Pass()
-	}
-	r.Recycle()
-	return nil
-}
-
-func (t *Task) processFromLane(h *head) error {
-	r, err := h.in.lanes.Peek(h.Writer)
-	if err != nil || !t.readInOrder(h, r) {
-		return err
-	}
-	h.in.fromLanes++
-	return h.in.lanes.Pop(h.Writer)
-}
-
 // followInput updates the task's event time after an input has moved.
 func (t *Task) followInput(in *Input) {
-	if !in.done && in.lanes == nil {
-		t.setWatermark(in.index, in.Watermark())
+	if w, ok := in.kind.directWatermark(); ok {
+		t.setWatermark(in.index, w)
 	}
 	t.followLanes()
 	if in.next >= in.end {
@@ -174,55 +118,43 @@ func (t *Task) followInput(in *Input) {
 	t.updateFired()
 }
 
-// readInOrder processes a data record at its order time. It returns false if that has failed, or must be retried.
-func (t *Task) readInOrder(h *head, r *kgo.Record) bool {
+// beginRecord moves the task to the order time of a data record, and emits what must precede it. It returns false if that has failed.
+func (t *Task) beginRecord(h *head) bool {
 	t.ctx.Order = max(t.ctx.Order, h.orderTime())
-	if !t.read(h.in, r) || t.ctx.Err != nil { // after a failure, error reporting still needs the record
-		return false
+	err := t.drainBeforeRecord(h.in)
+	if err != nil {
+		t.ctx.Fail(err)
 	}
-	if t.order.isTracked {
-		t.order.processed(h, r.Value == nil, t.ctx.Order)
-	}
-	t.ctx.Source, t.ctx.RawKey, t.ctx.Headers = nil, nil, nil // each would pin the whole fetch buffer
-	return true
+	return err == nil
 }
 
-// read passes a data record to its source. It returns false if the record remains to be processed.
-func (t *Task) read(in *Input, r *kgo.Record) bool {
-	if err := t.drainBeforeRecord(in); err != nil {
-		t.ctx.Fail(err)
-		return false
-	}
+// read passes a data record to its source, and returns its event time or None. ok is false if it has failed, or must be retried.
+func (t *Task) read(in *Input, r *kgo.Record) (ms int64, ok bool) {
+	c := &t.ctx
 	in.read, in.newest = in.read+1, r.Timestamp
-	if in.own != nil {
-		t.ctx.Carried = in.own.Watermark()
-	}
-	t.ctx.Span = t.cfg.Trace.Process(r)
-	var ms int64
+	c.Span = t.cfg.Trace.Process(r)
 	var accepted bool
 	if flow.IsRedriven(r) {
-		ms, accepted = t.ctx.Redrive(in.source, int32(in.node), r)
+		ms, accepted = c.Redrive(in.source, int32(in.node), r)
 	} else {
-		ms, accepted = in.source.Read(&t.ctx, r)
+		ms, accepted = in.source.Read(c, r)
 	}
-	t.endSpan()
-	if t.ctx.Err != nil && !accepted && t.retryIfTransient(in) {
-		return false
+	if c.Span != nil {
+		c.Span.End()
+		c.Span = nil
+	}
+	if c.Err != nil && !accepted && t.retryIfTransient(in) {
+		return watermark.None, false
 	}
 	if t.retry != nil {
 		t.clearRetry()
 	}
-	if !accepted || in.own == nil || ms == watermark.None {
-		return true
+	if c.Err != nil { // error reporting still needs the record
+		return watermark.None, false
 	}
-	in.own.Observe(ms)
-	if ms > in.movedBy.Time {
-		if in.movedBy = (Mover{r.Offset, ms}); ms > in.future.checked {
-			t.checkFuture(in, r.Offset, ms)
-		}
+	c.Source, c.RawKey, c.Headers = nil, nil, nil // each would pin the whole fetch buffer
+	if !accepted {
+		return watermark.None, true
 	}
-	if in.received = true; in.idle.Idle() {
-		in.idle.Observe(t.cfg.Now(), in.next, true, false)
-	}
-	return true
+	return ms, true
 }

@@ -26,7 +26,7 @@ func (r *reportedTopic) requester(nowMs int64) *Task {
 	}
 	patience := r.schedule.urgentInterval(r.readers[0].cfg.Partitions(r.name))
 	for _, t := range r.readers {
-		if in := t.Input(r.name); in.writers.NeedsRequest(patience, requestInterval, nowMs) && in.next >= in.end && in.end > 0 {
+		if in := findTopic(t.repartitions, r.name); in.writers.NeedsRequest(patience, requestInterval, nowMs) && in.next >= in.end && in.end > 0 {
 			return t
 		}
 	}
@@ -36,7 +36,7 @@ func (r *reportedTopic) requester(nowMs int64) *Task {
 // sendRequest asks for reports, on behalf of all readers.
 func (r *reportedTopic) sendRequest(requester *Task, nowMs int64, out Output) error {
 	for _, t := range r.readers {
-		t.Input(r.name).writers.Requested(nowMs)
+		findTopic(t.repartitions, r.name).writers.Requested(nowMs)
 	}
 	requester.MarkWatermarkSent()
 	request := repartition.ProgressRecord{Occasion: repartition.Request}
@@ -44,20 +44,20 @@ func (r *reportedTopic) sendRequest(requester *Task, nowMs int64, out Output) er
 }
 
 // listeningInput returns the input for the reportListener, or nil. With more than one, it would answer each request repeatedly.
-func (r *reportedTopic) listeningInput() *Input {
+func (r *reportedTopic) listeningInput() *repartitionInput {
 	if len(r.readers) == 0 {
 		return nil
 	}
-	return r.readers[0].Input(r.name)
+	return findTopic(r.readers[0].repartitions, r.name)
 }
 
 // A reportListener follows one partition of a topic, to learn whether the readers of the others need a report from this worker.
 type reportListener struct {
-	in                  *Input // nil if the worker reads none
+	in                  *repartitionInput // nil if the worker reads none
 	isOwed, isRequested bool
 }
 
-func (l *reportListener) listen(in *Input) {
+func (l *reportListener) listen(in *repartitionInput) {
 	if in != l.in { // the former owner of the partition may have consumed a request
 		l.in, l.isOwed = in, true
 	}

@@ -15,12 +15,12 @@ import (
 
 // mayHaveEnded reports whether the last commit may have been taken at the end of a bounded run.
 func (t *Task) mayHaveEnded() bool {
-	wasOpen := func(in *Input) bool {
-		return in.Internal && (in.lanes == nil || t.cfg.Committed[in.index].Meta.Partition != watermark.Infinite)
+	wasOpen := func(in *repartitionInput) bool {
+		return in.lanes == nil || t.cfg.Committed[in.index].Meta.Partition != watermark.Infinite
 	}
 	// Feedback topics and pending calls have no order, and the input could be waiting for them.
 	isOrdered := t.order.format >= repartition.OrderedFormat && len(t.early) == 0 && t.PendingCalls() == 0
-	if !isOrdered || slices.ContainsFunc(t.inputs, wasOpen) {
+	if !isOrdered || slices.ContainsFunc(t.repartitions, wasOpen) {
 		return false
 	}
 	return len(t.order.laned) > 0 || t.fired < t.merge.Watermark()
@@ -28,10 +28,10 @@ func (t *Task) mayHaveEnded() bool {
 
 // inputContinues reports whether an input has anything beyond the last commit, other than its end.
 func (t *Task) inputContinues() bool {
-	return !t.ctx.Bounded || slices.ContainsFunc(t.inputs, func(in *Input) bool {
-		if !in.Internal {
-			return !in.done
-		}
+	if !t.ctx.Bounded || slices.ContainsFunc(t.sources, func(in *sourceInput) bool { return !in.done }) {
+		return true
+	}
+	return slices.ContainsFunc(t.repartitions, func(in *repartitionInput) bool {
 		w := in.Watermark()
 		return in.lanes.Len() > 0 || in.lanes.HasRefused() || w != watermark.Infinite && w > t.merge.Watermark()
 	})
@@ -39,7 +39,7 @@ func (t *Task) inputContinues() bool {
 
 // canDecideEnd reports whether decideEnd would let the task continue.
 func (t *Task) canDecideEnd() bool {
-	isOpen := func(in *Input) bool { return in.Watermark() != watermark.Infinite }
+	isOpen := func(in *repartitionInput) bool { return in.Watermark() != watermark.Infinite }
 	return t.endUndecided && (t.inputContinues() || !slices.ContainsFunc(t.order.laned, isOpen))
 }
 

@@ -26,12 +26,14 @@ func (t *Task) joinSideRun(s *graph.Slice) {
 
 func (t *Task) loadLimits() (version int) {
 	limits, version := t.cfg.Pacer.Limits(t.ID, len(t.inputs))
+	for _, in := range t.sources {
+		if in.limit.Continues { // the task must not count as caught up just because no fetch has shown the new records
+			in.end = max(in.end, limits[in.index].Offset)
+		}
+	}
 	for i, in := range t.inputs {
 		if in.limit.Continues != limits[i].Continues {
 			t.mustCommit = true // the task has not settled before its progress record says so
-		}
-		if in.limit.Continues && !in.Internal { // the task must not count as caught up just because no fetch has shown the new records
-			in.end = max(in.end, limits[i].Offset)
 		}
 		in.limit = limits[i]
 	}
@@ -45,15 +47,17 @@ func (t *Task) followPacer() {
 	}
 	version := t.loadLimits()
 	t.updateStageFloors()
-	read := make([]int64, len(t.inputs))
 	for i, in := range t.inputs {
 		if in.held() && in.next < in.limit.Offset { // the offsets in between were aborted or compacted
 			in.next, in.epoch = in.limit.Offset, -1
 		}
-		if in.lanes == nil {
-			t.setWatermark(i, in.Watermark())
+		if w, ok := in.kind.directWatermark(); ok {
+			t.setWatermark(i, w)
 		}
-		read[i] = in.pacedPosition()
+	}
+	read := t.positions()
+	for _, in := range t.repartitions {
+		read[in.index] = in.pacedPosition()
 	}
 	t.followLanes()
 	t.updateFired()
@@ -62,9 +66,9 @@ func (t *Task) followPacer() {
 
 // pacedPosition returns the offset below which a Pacer need not wait for the input. While a round is only announced, that is not what has
 // been processed: the task may be waiting for the round, with records in its lanes, and in the queues of the inputs that it does not await.
-func (in *Input) pacedPosition() int64 {
+func (in *repartitionInput) pacedPosition() int64 {
 	switch {
-	case !in.limit.Continues || !in.Internal:
+	case !in.limit.Continues:
 		return in.Position()
 	case in.Queued() > 0:
 		return math.MaxInt64

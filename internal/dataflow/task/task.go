@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"slices"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -97,8 +96,8 @@ type Task struct {
 	sub *graph.Sub
 
 	// Inputs and operators, fixed after New.
-	flow      *flow.Env
-	inputs    []*Input
+	flow *flow.Env
+	inputSet
 	ops       []*op
 	buffering []*op // the subset of ops that buffer records
 
@@ -169,20 +168,6 @@ type op struct {
 	downstream []*op       // for a holder: the downstream operators, up to the next holder
 }
 
-// Inputs lists the topic partitions that a task reads, in order.
-func Inputs(p *graph.Plan, id ID, partitions func(topic string) int32) []*Input {
-	var list []*Input
-	for _, n := range p.Subs[id.Sub].Sources {
-		if topic := p.TopicOf(n); id.Partition < partitions(topic) {
-			in := newInput(n, topic, id.Partition)
-			in.index, in.stage, in.loops = len(list), p.Subs[id.Sub].Stages[n.ID], n.Loops
-			in.untimedTombstones, in.idleTimeout = p.HasUntimedTombstones(n), p.IdleTimeout(n)
-			list = append(list, in)
-		}
-	}
-	return list
-}
-
 // New opens the task's stores and builds its operators. The caller must close the task even if New fails.
 func New(cfg Config) (*Task, error) {
 	if cfg.Pause == nil {
@@ -234,7 +219,9 @@ func New(cfg Config) (*Task, error) {
 	t.findDeadline()
 	t.committed = t.summarize()
 	t.beginCatchUp()
-	t.warnOfFutureWatermarks()
+	for _, in := range t.sources {
+		in.warnOfFutureWatermark(t.flow, t.clock)
+	}
 	t.trackFrontiers()
 	t.endUndecided = t.mayHaveEnded()
 	t.updateFired()
@@ -251,15 +238,21 @@ func (t *Task) resume() error {
 	t.openStages()
 	t.ctx.Fired = t.fired
 	for i, in := range t.inputs {
-		in.idle = watermark.NewIdleness(in.strategy, t.cfg.Now())
-		if !in.Internal {
-			in.own = watermark.NewPartition(in.strategy, t.cfg.Committed[i].Meta.Partition)
-		} else {
-			in.writers = newWriters(&t.cfg, t.cfg.Plan.Nodes[in.node], t.stages[in.stage].merge.Watermark())
-		}
+		t.openInput(in, t.stages[in.stage].merge.Watermark())
 		t.setWatermark(i, in.Watermark())
 	}
 	return nil
+}
+
+// openInput gives an input its kind. committed is the watermark at which its operators resume.
+func (t *Task) openInput(in *Input, committed int64) {
+	if in.Internal {
+		kind := newRepartitionInput(in, &t.order, &t.cfg, committed)
+		in.kind, t.repartitions = kind, append(t.repartitions, kind)
+	} else {
+		kind := newSourceInput(in, &t.order, &t.cfg)
+		in.kind, t.sources = kind, append(t.sources, kind)
+	}
 }
 
 func (t *Task) openSources() error {
@@ -333,21 +326,6 @@ func (t *Task) linkOps() {
 		t.linkChainedUpdates(byNode)
 	}
 }
-
-// Input returns the input of a topic, nil if the task does not read it.
-func (t *Task) Input(topic string) *Input {
-	if i := t.indexOf(topic); i >= 0 {
-		return t.inputs[i]
-	}
-	return nil
-}
-
-func (t *Task) indexOf(topic string) int {
-	return slices.IndexFunc(t.inputs, func(in *Input) bool { return in.Topic == topic })
-}
-
-// InputList returns the inputs, in order.
-func (t *Task) InputList() []*Input { return t.inputs }
 
 // Watermark returns the task's watermark.
 func (t *Task) Watermark() int64 { return t.merge.Watermark() }

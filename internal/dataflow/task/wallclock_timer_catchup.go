@@ -25,7 +25,7 @@ type catchUp struct {
 	warnAt int64            // wall-clock time of the next warning
 	feeds  map[int][]*Input // by repartition sink: the inputs whose records reach it
 
-	cancelers map[*op][]*Input // the repartition topics whose records can cancel the timers of an operator
+	cancelers map[*op][]*repartitionInput // the repartition topics whose records can cancel the timers of an operator
 }
 
 // beginCatchUp is called once the deadlines of the restored timers are known.
@@ -34,16 +34,18 @@ func (t *Task) beginCatchUp() {
 	if t.cfg.Ends == nil || !slices.ContainsFunc(t.cfg.Plan.Nodes, (*graph.Node).HasWallClockTimers) {
 		return
 	}
-	t.catchUp = catchUp{from: t.wallDeadline, warnAt: t.clock + catchUpWarnAfter, feeds: map[int][]*Input{}, cancelers: map[*op][]*Input{}}
+	t.catchUp = catchUp{from: t.wallDeadline, warnAt: t.clock + catchUpWarnAfter, feeds: map[int][]*Input{}}
+	t.catchUp.cancelers = map[*op][]*repartitionInput{}
 	for i, in := range t.inputs {
 		in.backlogEnd = t.cfg.Ends[i]
-		if in.Internal {
-			in.writers.TrackTimers(in.backlogEnd, in.Position)
+		written := findTopic(t.repartitions, in.Topic)
+		if written != nil {
+			written.writers.TrackTimers(in.backlogEnd, in.Position)
 		}
 		reached := t.sub.Reached(t.cfg.Plan.Nodes[in.node], nil)
 		for _, o := range t.ops {
-			if in.Internal && reached[o.node.ID] != nil && o.node.HasCancelableWallTimers() {
-				t.catchUp.cancelers[o] = append(t.catchUp.cancelers[o], in)
+			if written != nil && reached[o.node.ID] != nil && o.node.HasCancelableWallTimers() {
+				t.catchUp.cancelers[o] = append(t.catchUp.cancelers[o], written)
 			}
 		}
 		for _, sink := range t.sub.Repartitions {
@@ -54,15 +56,8 @@ func (t *Task) beginCatchUp() {
 	}
 }
 
-func (in *Input) startupBacklog() (writers int, end int64) {
-	if in.Internal {
-		writers, end = in.writers.StartupBacklog()
-	}
-	return writers, max(end, in.backlogEnd)
-}
-
 func (in *Input) catchingUp() bool {
-	writers, end := in.startupBacklog()
+	writers, end := in.kind.StartupBacklog()
 	return (writers > 0 || in.Position() < end) && !in.hasEnded()
 }
 
@@ -127,7 +122,7 @@ func (t *Task) warnOfWaitingTimers() {
 	}
 	t.catchUp.warnAt = t.clock + catchUpWarnAfter
 	in := t.inputs[i]
-	writers, end := in.startupBacklog()
+	writers, end := in.kind.StartupBacklog()
 	t.flow.Log.Warn("overdue wall-clock timers are delayed until the task has processed its startup backlog",
 		"task", t.ID, "topic", in.Topic, "partition", in.Partition, "offset", in.next, "end_offset", end,
 		"upstream_tasks_catching_up", writers)
@@ -149,7 +144,7 @@ func (t *Task) warnOfSilentWriter() {
 func writersCatchingUp(writers []*Task, sink int) (list []byte) {
 	for _, t := range writers {
 		isBehind := func(in *Input) bool {
-			return in.catchingUp() || in.reportedAt() < t.clock-reportTolerance
+			return in.catchingUp() || in.kind.ReportedAt() < t.clock-reportTolerance
 		}
 		if slices.ContainsFunc(t.catchUp.feeds[sink], isBehind) {
 			list = repartition.AppendBehind(list, t.ID.Partition)

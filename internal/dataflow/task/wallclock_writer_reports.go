@@ -31,23 +31,16 @@ func reportInterval(p *graph.Plan, sink *graph.Node, minInterval int64) int64 {
 }
 
 // reportedUntil returns the time up to which the writers upstream of o let its timers fire, and the input that sets this limit, if any.
-func (t *Task) reportedUntil(o *op) (until int64, by *Input) {
+func (t *Task) reportedUntil(o *op) (until int64, by *repartitionInput) {
 	tolerance := int64(reportTolerance)
 	if o.node.Saga != nil {
 		tolerance = 0
 	}
 	until = math.MaxInt64
 	for _, in := range t.catchUp.cancelers[o] {
-		if at := ahead(in.reportedAt(), tolerance); at < until {
+		if at := ahead(in.ReportedAt(), tolerance); at < until {
 			until, by = at, in
 		}
 	}
 	return until, by
-}
-
-func (in *Input) reportedAt() int64 {
-	if !in.Internal || in.hasEnded() {
-		return math.MaxInt64
-	}
-	return in.writers.ReportedAt()
 }

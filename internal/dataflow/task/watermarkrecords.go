@@ -95,7 +95,7 @@ func (r *reportedTopic) find(tasks []*Task) {
 		if t.ID.Sub == r.writerSub.ID && !t.suspended {
 			r.writers = append(r.writers, t)
 		}
-		if t.indexOf(r.name) >= 0 && !t.suspended {
+		if findTopic(t.repartitions, r.name) != nil && !t.suspended {
 			r.readers = append(r.readers, t)
 		}
 	}

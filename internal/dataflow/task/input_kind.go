@@ -1,0 +1,42 @@
+package task
+
+import (
+	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/watermark"
+)
+
+// An inputKind is a *sourceInput or a *repartitionInput. Code that concerns only one kind uses its list in inputSet instead.
+type inputKind interface {
+	// Watermark returns the watermark after the records that were processed.
+	Watermark() int64
+	// Idle reports whether the input is confirmed to be idle, and has nothing to process.
+	Idle() bool
+	// Quiet is like Idle, but ignores unprocessed offsets, which may turn out to hold no event time.
+	Quiet() bool
+	// StartupBacklog returns how many writers have yet to process theirs, and the offset at which that of the input ends.
+	StartupBacklog() (writers int, end int64)
+	// ReportedAt is repartition.Writers.ReportedAt.
+	ReportedAt() int64
+
+	// head returns the rank of the next record, or the lowest rank that an awaited record can have.
+	head() (repartition.Rank, repartition.State)
+	// canReadOn reports whether an awaited head may be among the queued records.
+	canReadOn() bool
+	// hasUnknownEnd reports whether there may be a backlog beyond the known end offset.
+	hasUnknownEnd() bool
+	// unprocessed returns the number of fetched records that await processing.
+	unprocessed() int
+
+	// directWatermark returns the watermark, unless the input has ended or has lanes. Other rules pass it to the task then.
+	directWatermark() (w int64, ok bool)
+
+	// position returns the offset of the first unprocessed record, and the leader epoch to commit with it.
+	position() (offset int64, epoch int32)
+	// orderPosition returns the fields of the committed position that belong to the input. hasEnded is set after a bounded run.
+	orderPosition(hasEnded bool) repartition.Position
+	// resumeOrder continues from a committed position.
+	resumeOrder(at repartition.Position)
+}
+
+// unknownRank is the head of an input of whose next record nothing is known.
+var unknownRank = repartition.Rank{Time: watermark.None, Writer: repartition.UnknownWriter}

@@ -1,0 +1,166 @@
+package task
+
+import (
+	"math"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/watermark"
+)
+
+// A sourceInput is a partition of a source topic. It derives its watermark from its own records, and learns from listings of its end
+// offset that it has no more.
+type sourceInput struct {
+	*Input
+	order *inputOrder
+
+	strategy watermark.Strategy
+	own      *watermark.Partition
+	idleness *watermark.Idleness
+	received bool  // a record with an event time was processed since the last idleness check
+	listedAt int64 // at this wall-clock time, the partition had no records beyond Input.end
+
+	future  futureCheck
+	movedBy Mover
+}
+
+func newSourceInput(in *Input, order *inputOrder, cfg *Config) *sourceInput {
+	strategy := cfg.Plan.Nodes[in.node].Reader.Strategy
+	return &sourceInput{
+		Input: in, order: order, strategy: strategy, own: watermark.NewPartition(strategy, cfg.Committed[in.index].Meta.Partition),
+		idleness: watermark.NewIdleness(strategy, cfg.Now()), listedAt: watermark.None, movedBy: Mover{Time: watermark.None},
+	}
+}
+
+func (in *sourceInput) Watermark() int64 { return in.own.Watermark() }
+func (in *sourceInput) Idle() bool       { return in.next >= in.end && in.Quiet() }
+func (in *sourceInput) Quiet() bool      { return in.idleness.Idle() }
+
+func (in *sourceInput) StartupBacklog() (writers int, end int64) { return 0, in.backlogEnd }
+
+func (in *sourceInput) ReportedAt() int64 { return math.MaxInt64 }
+
+func (in *sourceInput) directWatermark() (int64, bool) { return in.Watermark(), !in.done }
+
+// highestEventTime returns the highest event time that the source has read.
+func (in *sourceInput) highestEventTime() int64 {
+	return flow.Shift(in.Watermark(), in.strategy.BoundMs())
+}
+
+// stallsWatermark reports whether the task's watermark waits for the source, and only a record that has yet to be written can move it.
+func (in *sourceInput) stallsWatermark() bool {
+	return in.strategy.IdleMs() == 0 && !in.lookupOnly && !in.done && in.fetched >= in.end
+}
+
+// tick passes the wall clock to the detection of idleness, and reports whether that needs the end offset.
+func (in *sourceInput) tick(now int64, paused bool) (needsEnd bool) {
+	needsEnd = in.idleness.Observe(now, in.next, in.received, paused)
+	in.received = false
+	return needsEnd
+}
+
+// setEnd applies the response to an end offset request.
+func (in *sourceInput) setEnd(sentAt, end int64) {
+	in.end, in.listedAt = max(in.end, end), max(in.listedAt, sentAt)
+	in.idleness.Answer(sentAt, end, in.next)
+}
+
+func (in *sourceInput) head() (repartition.Rank, repartition.State) {
+	next, state := in.queueHead()
+	switch {
+	case state == repartition.InLog:
+		if in.waitsForClock() && in.endsInTombstones() && in.promised() < next.Time && next.Time <= in.order.horizon {
+			next.Time, state = in.promised(), repartition.Awaited // a row may still follow that lowers their time
+		}
+	case state == repartition.Awaited:
+	case in.isEndOutdated():
+		state = repartition.Awaited
+	case in.waitsForClock():
+		next.Time, state = in.promised(), repartition.Awaited
+	}
+	return next, state
+}
+
+// waitsForClock reports whether other inputs wait for the source at the end of its log; see OrderConfig.Wait.
+func (in *sourceInput) waitsForClock() bool { return in.order.wait > 0 && !in.order.ctx.Bounded }
+
+// promised returns the lowest order time that OrderConfig.Wait allows for a record beyond the known end.
+func (in *sourceInput) promised() int64 {
+	return max(in.orderTime, flow.Shift(in.listedAt, -in.order.wait))
+}
+
+// isEndOutdated reports whether the end offset dates from before an interruption.
+func (in *sourceInput) isEndOutdated() bool {
+	return in.listedAt < in.order.interruptedAt && !in.held()
+}
+
+func (in *sourceInput) hasUnknownEnd() bool {
+	awaitsFirstListing := in.waitsForClock() && in.listedAt == watermark.None && !in.held()
+	return awaitsFirstListing || in.isEndOutdated()
+}
+
+func (in *sourceInput) canReadOn() bool          { return false }
+func (in *sourceInput) unprocessed() int         { return in.Queued() }
+func (in *sourceInput) position() (int64, int32) { return in.next, in.epoch }
+
+func (in *sourceInput) orderPosition(bool) repartition.Position {
+	return repartition.Position{Cut: repartition.Rank{Time: in.orderTime}}
+}
+
+func (in *sourceInput) resumeOrder(at repartition.Position) {
+	if highest := in.highestEventTime(); at == repartition.Start && highest <= in.order.horizon {
+		in.orderTime = highest
+	}
+}
+
+// process processes the first queued record.
+func (in *sourceInput) process(t *Task, h *head) {
+	r := in.pop()
+	switch {
+	case in.limit.endsBefore(r.Offset):
+		in.next = in.limit.Offset
+	case r.Attrs.IsControl(): // transaction marker
+	case !in.deliver(t, h, r):
+		in.unpop(r)
+		return
+	}
+	r.Recycle()
+}
+
+// deliver processes a data record. It returns false if that has failed, or must be retried.
+func (in *sourceInput) deliver(t *Task, h *head, r *kgo.Record) bool {
+	if !t.beginRecord(h) {
+		return false
+	}
+	t.ctx.Carried = in.Watermark()
+	ms, ok := t.read(in.Input, r)
+	if !ok {
+		return false
+	}
+	if ms != watermark.None {
+		in.observe(t.flow, r.Offset, ms)
+	}
+	if in.order.isTracked {
+		// A replay would find this record behind the last tombstone, and give that its earlier time; see tombstoneTime.
+		movesTombstone := in.untimedTombstones && r.Value != nil && h.Time != watermark.None && h.orderTime() > in.highestEventTime()
+		in.order.processed(h, movesTombstone)
+	}
+	return true
+}
+
+// observe accounts for the event time of a record that has been processed.
+func (in *sourceInput) observe(env *flow.Env, offset, ms int64) {
+	in.own.Observe(ms)
+	if ms > in.movedBy.Time {
+		in.movedBy = Mover{offset, ms}
+		if ms > in.future.checked {
+			in.checkFuture(env, offset, ms)
+		}
+	}
+	in.received = true
+	if in.idleness.Idle() {
+		in.idleness.Observe(env.Now(), in.next, true, false)
+	}
+}
