@@ -124,7 +124,7 @@ func (m *meter) Late(c *flow.Context, node int32) {
 func (t *Task) attachMeter(now int64) {
 	m := &meter{task: t}
 	m.current, m.previous = m.newPeriod(now), m.newPeriod(now)
-	t.meter, t.flow.Observer = m, m
+	t.meter, t.Env.Observer = m, m
 	for i, in := range t.inputs {
 		in.source = &meteredSource{Source: in.source, meter: m, input: i}
 	}
@@ -135,7 +135,7 @@ func (t *Task) tickMeter(now int64) {
 	switch m := t.meter; {
 	case m == nil:
 	case now >= m.until || now < m.current.began:
-		t.meter, t.flow.Observer = nil, nil
+		t.meter, t.Env.Observer = nil, nil
 		for _, in := range t.inputs {
 			in.source = in.source.(*meteredSource).Source
 		}
@@ -168,7 +168,7 @@ func (t *Task) Activity() Activity {
 	m.until = now + MeasureFor
 	a := Activity{
 		Watermark: t.Watermark(), Elapsed: time.Duration(now-m.previous.began) * time.Millisecond, Busy: m.previous.busy + m.current.busy,
-		Misses: maps.Clone(m.previous.misses), LateTotal: countLate(maps.Clone(t.lateTotal), t.flow.Drops), Late: slices.Clone(t.late),
+		Misses: maps.Clone(m.previous.misses), LateTotal: countLate(maps.Clone(t.lateTotal), t.Env.Drops), Late: slices.Clone(t.late),
 	}
 	for node, n := range m.current.misses {
 		a.Misses[node] += n

@@ -3,8 +3,7 @@ package task
 import (
 	"slices"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/dataflow/scheduler"
 )
 
 // Tick updates the task's wall clock, which drives idleness detection, watermark advancement while idle, and wall-clock
@@ -15,6 +14,7 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 		return
 	}
 	t.clock = nowMs
+	t.scheduler.SetClock(nowMs)
 	t.tickMeter(nowMs)
 	if t.order.tick(nowMs) {
 		t.mustCommit = true // the format decides the version of the offset metadata
@@ -24,22 +24,19 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 		return
 	}
 	t.order.requestEnds(requestEnd)
-	t.followLanes()
-	t.warnOfWaitingTimers()
-	t.warnOfPausedInput()
-	for _, in := range t.sources {
-		if in.strategy.IdleMs() == 0 || in.done {
-			continue
+	t.scheduler.Update(func(u scheduler.Update) {
+		t.feed.followLanes(u)
+		for _, in := range t.sources {
+			if in.strategy.IdleMs() == 0 || in.done {
+				continue
+			}
+			if in.tick(nowMs, paused) {
+				requestEnd(in.Topic, in.Partition)
+			}
+			u.CheckIdle(in.index)
 		}
-		if in.tick(nowMs, paused) {
-			requestEnd(in.Topic, in.Partition)
-		}
-		t.updateIdle(in.index)
-	}
-	t.expireRenewals()
-	t.advanceWhileIdle(nowMs)
-	t.followEarlierStages()
-	t.updateFired()
+		u.Tick()
+	})
 }
 
 // ReportEndOffset delivers the response to an end offset request that was sent at sentAtMs.
@@ -49,42 +46,24 @@ func (t *Task) ReportEndOffset(topic string, sentAtMs, end int64) {
 		return
 	}
 	in.setEnd(sentAtMs, end)
-	t.updateIdle(in.index)
-	t.advanceWhileIdle(t.clock)
-	t.updateFired()
+	t.scheduler.Update(func(u scheduler.Update) {
+		u.CheckIdle(in.index)
+		u.AdvanceWhileIdle()
+	})
 }
 
 // Advance raises the watermarks of the source partitions to ms, except for the listed topics. Tests use it to advance
 // event time without a record.
 func (t *Task) Advance(ms int64, except ...string) {
-	for _, in := range t.sources {
-		if ms > in.Watermark() && !slices.Contains(except, in.Topic) {
-			in.own.Restore(ms)
-			t.setWatermark(in.index, ms)
+	t.scheduler.Update(func(u scheduler.Update) {
+		for _, in := range t.sources {
+			if ms > in.Watermark() && !slices.Contains(except, in.Topic) {
+				in.own.Restore(ms)
+				u.SetWatermark(in.index, ms)
+			}
 		}
-	}
-	staysBehind := func(in *Input) bool { return slices.Contains(except, in.Topic) || in.Internal && in.stage == 0 }
-	if first := t.stages[0].merge; !slices.ContainsFunc(t.inputs, staysBehind) && first.Idle() {
-		first.Advance(ms)
-	}
-	t.updateFired()
-}
-
-// Done reports whether a bounded run of the task is over.
-func (t *Task) Done() bool {
-	return t.merge.Watermark() == watermark.Infinite && !t.Due() && t.PendingCalls() == 0
-}
-
-// Progress returns the task's entry in a watermark record for the repartition sink node. Readers do not wait for an idle
-// task, so it is not idle while a pending call or event time will make it send a record. Wall-clock timers do not count.
-func (t *Task) Progress(node int, tasks int32) watermark.Progress {
-	if t.endUndecided {
-		return watermark.Progress{Task: t.ID.Partition, Tasks: tasks, Watermark: watermark.None}
-	}
-	s := t.stageOf(node)
-	limit, pending := t.limitOf[node].progress()
-	idle := !pending && t.idle(s) && !t.eventTimeDue() && !slices.ContainsFunc(t.clockDriven[node], (*op).awaitsClock)
-	return watermark.Progress{
-		Task: t.ID.Partition, Tasks: tasks, Watermark: flow.Behind(min(s.fired, limit), t.sub.Delays[node]), Idle: idle,
-	}
+		if !slices.ContainsFunc(t.inputs, func(in *Input) bool { return slices.Contains(except, in.Topic) }) {
+			u.AdvanceIdleTo(ms)
+		}
+	})
 }

@@ -15,8 +15,8 @@ import (
 
 // SendChangelogs sends the buffered changelog records of the stores that are furthest downstream.
 // The task must be flushed, and all records that it has sent must be acknowledged. A commit repeats that until nothing is left.
-func (t *Task) SendChangelogs() {
-	for _, level := range slices.Backward(t.changelogLevels) {
+func (s *operatorSet) SendChangelogs() {
+	for _, level := range slices.Backward(s.changelogLevels) {
 		sent := false
 		for _, log := range level {
 			if log.buffer.size() > 0 {
@@ -31,14 +31,14 @@ func (t *Task) SendChangelogs() {
 }
 
 // HasExpiries reports whether SendChangelogs has left tombstones for SendExpiries.
-func (t *Task) HasExpiries() bool {
-	return t.cfg.AtLeastOnce && slices.ContainsFunc(t.ops, func(o *op) bool { return o.log != nil && len(o.log.buffer.expiries) > 0 })
+func (s *operatorSet) HasExpiries() bool {
+	return s.changelogLevels != nil && slices.ContainsFunc(s.ops, func(o *op) bool { return o.log != nil && len(o.log.buffer.expiries) > 0 })
 }
 
 // SendExpiries sends the tombstones of expired rows. The offsets must be committed. The tombstones must be acknowledged before Committed
 // is called, so that Pebble never lacks a row that the changelog keeps.
-func (t *Task) SendExpiries() {
-	for _, level := range t.changelogLevels {
+func (s *operatorSet) SendExpiries() {
+	for _, level := range s.changelogLevels {
 		for _, log := range level {
 			log.buffer.drainExpiries(log.send)
 		}
@@ -52,8 +52,8 @@ func (l *changelog) DelaysExpiry() bool { return l.buffer != nil }
 func (l *changelog) Expiring(key string, last []byte, ms int64) { l.buffer.expire(key, last, ms) }
 
 // BufferedChangelogBytes returns the memory of the records that wait for SendChangelogs.
-func (t *Task) BufferedChangelogBytes() (n int64) {
-	for _, level := range t.changelogLevels {
+func (s *operatorSet) BufferedChangelogBytes() (n int64) {
+	for _, level := range s.changelogLevels {
 		for _, log := range level {
 			n += log.buffer.size()
 		}
@@ -62,22 +62,22 @@ func (t *Task) BufferedChangelogBytes() (n int64) {
 }
 
 // orderChangelogs assigns each changelog to its level.
-func (t *Task) orderChangelogs() {
-	order := newStoreOrder(t.cfg.Plan.Nodes)
-	for _, o := range t.ops {
+func (s *operatorSet) orderChangelogs(nodes []*graph.Node) {
+	order := newStoreOrder(nodes)
+	for _, o := range s.ops {
 		if o.log == nil {
 			continue
 		}
 		level := order.level(o.node)
-		for len(t.changelogLevels) <= level {
-			t.changelogLevels = append(t.changelogLevels, nil)
+		for len(s.changelogLevels) <= level {
+			s.changelogLevels = append(s.changelogLevels, nil)
 		}
-		t.changelogLevels[level] = append(t.changelogLevels[level], o.log)
+		s.changelogLevels[level] = append(s.changelogLevels[level], o.log)
 
 		// The last changes of a window that closes are normally not logged. After a crash it would close again, without the records
 		// that an upstream store suppresses.
 		if o.node.ClosesRows() && level > 0 {
-			o.flushFirst = append(o.flushFirst, o)
+			o.FlushBeforeFiring()
 		}
 	}
 }

@@ -11,7 +11,7 @@ type Key struct {
 // TakeKeys returns the source keys sampled since the previous call, for the co-partitioning check.
 func (t *Task) TakeKeys() (keys []Key) {
 	for _, in := range t.inputs {
-		for _, key := range flow.KeysOf(t.flow, in.node).Take() {
+		for _, key := range flow.KeysOf(t.Env, in.node).Take() {
 			keys = append(keys, Key{in.Topic, key})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -22,11 +23,11 @@ import (
 // It may be far ahead of the records that were processed. The other inputs that drive the watermark hold it back, but a table that is only
 // looked up does not. So a deadline has an order time of its own, and waits for the rows up to that time; see watermarkCap.
 type deadlineOrder struct {
-	stage  *stage
-	env    *flow.Env
-	matter bool
-	expire bool  // the task has a store with a TTL; see mayEnd
-	bound  int64 // a watermark plus bound is at most the order time of the next record; see graph.Sub.Bound
+	scheduler *scheduler.Scheduler
+	env       *flow.Env
+	matter    bool
+	expire    bool  // the task has a store with a TTL; see mayEnd
+	bound     int64 // a watermark plus bound is at most the order time of the next record; see graph.Sub.Bound
 
 	// The deadlines are not all known here, so every step of the watermark counts as one.
 	areDownstream bool // in other tasks, which go by the stamps
@@ -37,12 +38,12 @@ type deadlineOrder struct {
 	firedAt int64 // the order time of the last deadline; Infinite if there is none
 }
 
-func (t *Task) newDeadlineOrder() deadlineOrder {
+func newDeadlineOrder(sub *graph.Sub, s *scheduler.Scheduler, env *flow.Env) deadlineOrder {
 	return deadlineOrder{
-		stage: &t.stage, matter: t.sub.OrderedDeadlines || t.sub.FeedsOrderedDeadlines, bound: t.sub.Bound,
-		areDownstream: t.sub.FeedsOrderedDeadlines, areBuffered: len(t.buffering) > 0, passed: watermark.Infinite, firedAt: watermark.Infinite,
-		env: t.flow, hasProcessor: slices.ContainsFunc(t.sub.Stores, (*graph.Node).IsProcessor),
-		expire: slices.ContainsFunc(t.sub.Stores, func(n *graph.Node) bool { return n.Store != nil && n.Store.TTL > 0 }),
+		scheduler: s, matter: sub.OrderedDeadlines || sub.FeedsOrderedDeadlines, bound: sub.Bound,
+		areDownstream: sub.FeedsOrderedDeadlines, areBuffered: s.Buffers(), passed: watermark.Infinite, firedAt: watermark.Infinite,
+		env: env, hasProcessor: slices.ContainsFunc(sub.Stores, (*graph.Node).IsProcessor),
+		expire: slices.ContainsFunc(sub.Stores, func(n *graph.Node) bool { return n.Store != nil && n.Store.TTL > 0 }),
 	}
 }
 
@@ -51,12 +52,12 @@ func (d *deadlineOrder) orderTime(deadline int64) int64 { return flow.Shift(dead
 // awaitDeadline replaces the record h by the writer that it must wait for, if there is one.
 func (o *inputOrder) awaitDeadline(h *head) {
 	d := &o.deadlines
-	nextStep, sendsRecords := ahead(d.stage.merge.Watermark(), 1), !h.in.lookupOnly
+	nextStep, sendsRecords := min(d.scheduler.Watermark(), watermark.Infinite-1)+1, !h.in.lookupOnly
 	if d.areBuffered || sendsRecords && (d.areDownstream || d.env.ReadsWatermark) {
 		h.passes = o.await(h, nextStep, o.wait)
 		return
 	}
-	h.passes = o.await(h, d.stage.deadline, o.wait)
+	h.passes = o.await(h, d.scheduler.Deadline(), o.wait)
 	if d.hasProcessor && sendsRecords && h.state != repartition.Awaited { // this record may be the first to read the watermark
 		h.passesStep = o.await(h, nextStep, 0)
 	}
@@ -132,9 +133,9 @@ func (o *inputOrder) watermarkCap() int64 {
 // if it is not expected to.
 func (o *inputOrder) undecidedResults() int64 {
 	d := &o.deadlines
-	if in := o.undecidedBy(d.stage.deadline); d.matter && in != nil {
-		at := d.orderTime(d.stage.deadline)
-		if _, isAwaited := in.lanes.Holder(d.stage.deadline, min(flow.Shift(at, o.wait), o.horizon)); isAwaited {
+	if in := o.undecidedBy(d.scheduler.Deadline()); d.matter && in != nil {
+		at := d.orderTime(d.scheduler.Deadline())
+		if _, isAwaited := in.lanes.Holder(d.scheduler.Deadline(), min(flow.Shift(at, o.wait), o.horizon)); isAwaited {
 			return at
 		}
 	}
@@ -145,61 +146,12 @@ func (o *inputOrder) undecidedResults() int64 {
 func (o *inputOrder) decidePassed() {
 	switch d := &o.deadlines; {
 	case d.passed == watermark.Infinite:
-	case d.stage.merge.Watermark() >= d.passed:
+	case d.scheduler.Watermark() >= d.passed:
 		o.outOfOrder++
 		d.passed = watermark.Infinite
 	case o.highestPossibleWatermark() < d.passed:
 		d.passed = watermark.Infinite
 	}
-}
-
-// followLanes passes the watermarks of the inputs with lanes to the task. Through watermarkCap, any input can change them.
-func (t *Task) followLanes() {
-	if t.endUndecided {
-		t.decideEnd()
-	}
-	if len(t.order.laned) == 0 || t.endUndecided || t.firing { // a closing must end at the watermark at which it began
-		return
-	}
-	limit := t.order.watermarkCap()
-	for _, in := range t.order.laned {
-		w, wasCapped := in.Watermark(), in.isCapped
-		if w == watermark.Infinite && !in.lookupOnly && !t.mayEnd() {
-			w = t.order.finalWatermark()
-		}
-		if w != watermark.Infinite && !in.lookupOnly {
-			w = min(w, limit)
-		}
-		in.isCapped = w < in.Watermark()
-		t.setWatermark(in.index, w)
-		if in.isCapped != wasCapped {
-			t.updateIdle(in.index)
-		}
-	}
-	t.order.decidePassed()
-}
-
-// mayEnd reports whether an input with lanes may pass on the infinite watermark of a bounded run. That one fires timers by other rules than
-// a finite one, and expires no row. Which finite ones a reader gets to see depends on commits, so the task always fires up to the highest
-// possible first.
-func (t *Task) mayEnd() bool {
-	return t.endsAtOnce() || t.hasFiredFinal() && !t.reachedDeadline() // the last record may have set a deadline in the past
-}
-
-func (t *Task) endsAtOnce() bool {
-	d := &t.order.deadlines
-	return !d.matter && !d.expire || len(t.early) > 0 || t.merge.Watermark() == watermark.Infinite
-}
-
-func (t *Task) hasFiredFinal() bool {
-	isOpen := func(in *Input) bool { return !in.done && in.Watermark() != watermark.Infinite }
-	return !slices.ContainsFunc(t.inputs, isOpen) && t.fired >= t.order.finalWatermark()
-}
-
-// hasEndToPass reports whether followLanes has withheld an infinite watermark that it would now pass on.
-func (t *Task) hasEndToPass() bool {
-	isWithheld := func(in *repartitionInput) bool { return in.isCapped && in.Watermark() == watermark.Infinite }
-	return slices.ContainsFunc(t.order.laned, isWithheld) && t.mayEnd() || t.canDecideEnd()
 }
 
 // finalWatermark returns the highest finite watermark that any input has had. It therefore holds back none of them.
@@ -216,11 +168,4 @@ func (o *inputOrder) finalWatermark() int64 {
 		}
 	}
 	return final
-}
-
-// beginDeadline gives the results of a deadline, which is a value of the task's watermark, their order time.
-func (t *Task) beginDeadline(deadline int64) {
-	if at := t.order.deadlines.orderTime(deadline); at > t.ctx.Order && at <= t.order.horizon {
-		t.ctx.Order, t.order.deadlines.firedAt = at, at
-	}
 }

@@ -1,5 +1,5 @@
 // Package task runs one sub-topology on one partition number. A task reads its input queues, pushes records through its
-// operators, tracks its watermark, fires windows and timers, and takes part in commits. It starts no goroutines and sends no
+// operators, lets its scheduler fire windows and timers, and takes part in commits. It starts no goroutines and sends no
 // requests. Its worker supplies the records, and the clock that results may depend on; the task reads the system clock only
 // to measure how busy it is.
 //
@@ -23,47 +23,48 @@
 // A node has fired up to w if it has emitted and deleted everything that is due at w. If the invariant holds, each record
 // finds the windows and rows that its carried watermark entitles it to, whatever the timing. Operators judge a record by the
 // greater of the two watermarks, so a violation is no crash: it is a record that is wrongly late, or a row that is missing.
-// Rules 3 to 7 exist to keep the invariant.
+// The rules for firing and for repartition topics exist to keep the invariant.
 //
-// # Rules
+// # When a record waits
 //
-// 1. Order. Of the records at the heads of its inputs, a task processes the one with the earliest event time. A tie goes to a
-// table that is looked up, and then to the first input. It waits for an input that is known to have more records, but for one at
-// the end of its log only under OrderConfig.Wait. In format 2, an ordered repartition topic is one input per writer, whose records
-// keep the order time that they had there. See inputOrder, and deadlineOrder for the place of windows and timers.
+// Each input offers a head: its next record, or the lowest time that this can still have. The task takes the earliest head, and waits if
+// that is not a record yet; see inputOrder. A tie goes to a table that is looked up, and then to the first input. In format 2, an ordered
+// repartition topic is one input per writer, a lane, whose records keep the order time that they had there. So a record waits for:
 //
-// 2. No event time. Transaction markers, watermark records, records that their source rejects, and tombstones in a topic with a
-// timestamp extractor have no event time of their own. They do not move the watermark or restart the idle timeout. They go
-// first, except that a tombstone waits until its Kafka timestamp or the next event time in its partition, whichever is earlier.
+//  1. An input that is known to have more records, until they are fetched. An input whose end offset may be outdated counts as one; see
+//     NoteInterruption and RestrictOrder.
+//  2. A source at the end of its log, but only under OrderConfig.Wait, and not in a bounded run. The wait ends when a listing of the end
+//     offset, that long after the record's time, has found nothing more.
+//  3. A writer with an empty lane, until it has sent or promised a later order time. A writer that has not reported since the task opened
+//     has promised nothing. One that keeps up with its input (lagDetector) is not awaited, except under OrderConfig.Wait.
+//  4. A writer whose empty lane is all that holds back a deadline, so that the deadline fires between the same records in every run. If
+//     that writer keeps up and is silent, the record passes the deadline instead; see deadlineOrder.
+//  5. The windows and timers that are due, and the records in MapAsync that it could overtake.
+//  6. The Limit of its input, the backoff after a transient error, a MapDurable operator that is full, and the end of a suspension.
 //
-// 3. Firing. Whatever is due fires before the next record, upstream first (graph.Sub.FiresAfter). The fired watermark
-// advances only afterwards, so the results of one window are on time for the next. A commit may interrupt firing. Each store
-// therefore commits its own frontier, from which it resumes. Where it can change a result (graph.Sub.OrderedDeadlines), the task fires
-// in steps, as if its watermark had stopped at each deadline; see deadlineSteps.
+// For example, a record of 12:05 waits while another writer has a backlog at 12:03, but not if that writer has caught up at 12:03. Lanes
+// that cannot read on wait for no writer; see repartition.Lanes. A record that arrives after its place has passed is processed at once,
+// and counted as out of order.
 //
-// 4. Delay. A window with a grace period, or a join, emits results that are up to a constant time behind its input. Every node
-// downstream follows the task watermark at the sum of those delays (graph.Sub.Delays).
+// Transaction markers, watermark records, records that their source rejects, and tombstones in a topic with a timestamp extractor have no
+// event time of their own. They do not move the watermark or restart the idle timeout. They go first, except that a tombstone waits until
+// its Kafka timestamp or the next event time in its partition, whichever is earlier.
 //
-// 5. Held records. MapAsync queues watermarks in order with its records. MapDurable and Updates put a watermarkLimit on the
-// nodes downstream, for as long as they hold a record.
+// # When a timer fires
 //
-// 6. Lookups. A table whose rows expire counts as downstream of each stream that looks it up, for rules 3 to 5. A table that is
-// only looked up does not take part in the task watermark, because it sends no records that anything could wait for.
+// A window or an event-time timer fires before the next record, once the watermarks of all inputs that count have reached it. Package
+// scheduler has the exact rule, and that for wall-clock timers. This package supplies the watermarks, through a watermarkFeed:
 //
-// 7. Repartition topics. After its data, and in the same transaction, a task reports how far each repartition sink has fired.
-// The reader takes the minimum over the writers. A task that reads its own output through a feedback topic has one stage for
-// each such topic, with a watermark that ignores the inputs of later stages; otherwise event time would wait for itself.
-//
-// 8. Idleness. A source partition is idle once it has had no event time for its timeout, and the broker has confirmed that
-// nothing is left to read. A repartition topic is idle if all its writers are. The minimum ignores idle inputs. While all
-// are idle, the watermark is the highest of theirs, and follows the wall clock under AdvanceWhenIdle. A task reports itself as
-// idle only if event time will make it send nothing more without a further record, and a stage waits for the earlier ones by the
-// same rule. A wall-clock timer does not count, since a periodic one would hold back the reader for good. When one input or
-// writer wakes after all were idle, the others count again for a timeout (idle.Renewal).
-//
-// 9. End of input. A bounded run ends with an infinite watermark, once every input has one, idle or not. The task commits the
-// time at which its last window closed instead, so that a later run can open new windows. For the same reason, a later run
-// ignores the infinite watermarks that are left in repartition topics.
+//   - That of a sourceInput is its highest event time minus its bound. It is idle once it has had no event time for its timeout, and the
+//     broker has confirmed that nothing is left to read.
+//   - That of a repartitionInput is the minimum over its writers that are not idle, and it is idle if they all are. A writer reports how
+//     far it has fired after its data, in the same transaction. It reports itself as idle only if event time will make it send nothing
+//     more without a further record. A writer that is silent but not idle thus holds back timers, although no record waits for it.
+//   - With lanes, that watermark does not exceed the stamp of a lane's first record. It also stays below the deadlines that come after an
+//     unprocessed row of a table that is only looked up.
+//   - An input that has reached a final Limit has an infinite watermark. A bounded run ends once every input has one, idle or not. The task
+//     commits the time at which its last window closed instead, so that a later run can open new windows. For the same reason, a later run
+//     ignores the infinite watermarks that are left in repartition topics.
 //
 // # Example
 //

@@ -17,6 +17,3 @@ func (t *Task) ToleratesDelay(untilMs int64) bool {
 		return in.strategy.MaxAheadMs() > 0 || in.Idle() && !in.lookupOnly
 	})
 }
-
-// HasWallTimerBy reports whether a wall-clock timer is due at or before the given time.
-func (t *Task) HasWallTimerBy(ms int64) bool { return t.wallDeadline <= ms }

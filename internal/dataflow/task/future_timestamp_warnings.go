@@ -24,7 +24,7 @@ func (in *sourceInput) checkFuture(env *flow.Env, offset, ms int64) {
 		in.future.checked = limit
 		return
 	}
-	in.future.checked = ahead(ms, 1000) // a partition full of such records must not read the clock for each
+	in.future.checked = flow.Shift(ms, 1000) // a partition full of such records must not read the clock for each
 	if now < in.future.warnAt {
 		return
 	}

@@ -13,15 +13,17 @@ import (
 // An initial record has no offset that could be committed. It is processed exactly once because it leaves a row, in the same transaction
 // as its output, and only a store without rows receives it.
 
-// findInitialRecords lists the stores that must receive their graph.InitialRecord before any input.
-func (t *Task) findInitialRecords() error {
-	plan := t.cfg.Plan
-	for _, o := range t.ops {
+// initialRecords lists the stores that must receive their graph.InitialRecord before any input, upstream first.
+type initialRecords []*graph.Node
+
+func (r *initialRecords) find(cfg *Config, ops []*op) error {
+	plan := cfg.Plan
+	for _, o := range ops {
 		if o.node.Initial == nil || plan.Slice != nil && plan.Slice.Copied[o.node.ID] {
 			continue
 		}
-		owner, err := t.ownerOfInitialRecord(o.node)
-		isDue := err == nil && owner == t.ID.Partition
+		owner, err := ownerOfInitialRecord(cfg, o.node)
+		isDue := err == nil && owner == cfg.ID.Partition
 		if isDue {
 			err = o.Each(func(any, window.Span, any) bool {
 				isDue = false
@@ -29,33 +31,31 @@ func (t *Task) findInitialRecords() error {
 			})
 		}
 		if err != nil {
-			return fmt.Errorf("task %v: store %s: %w", t.ID, o.node.Name, err)
+			return fmt.Errorf("task %v: store %s: %w", cfg.ID, o.node.Name, err)
 		}
 		if isDue {
-			t.uninitialized = append(t.uninitialized, o)
+			*r = append(*r, o.node)
 		}
 	}
 	return nil
 }
 
-func (t *Task) ownerOfInitialRecord(store *graph.Node) (partition int32, _ error) {
-	plan := t.cfg.Plan
+func ownerOfInitialRecord(cfg *Config, store *graph.Node) (partition int32, _ error) {
+	plan := cfg.Plan
 	source, reader, _ := plan.KeySource(store)
 	if s := plan.Slice; s != nil { // the source may be the changelog of a copied table, whose reader places no keys
 		_, reader, _ = s.Whole.KeySource(s.Whole.Nodes[store.ID])
 	}
-	return reader.Place([]byte(store.Initial.Key), t.cfg.Partitions(plan.TopicOf(source)))
+	return reader.Place([]byte(store.Initial.Key), cfg.Partitions(plan.TopicOf(source)))
 }
 
-// pushInitialRecords goes downstream first, so that each store is still empty.
-func (t *Task) pushInitialRecords() error {
-	c := &t.ctx
-	for i := len(t.uninitialized) - 1; i >= 0 && c.Err == nil; i-- {
-		n := t.uninitialized[i].node
+// push goes downstream first, so that each store is still empty.
+func (r initialRecords) push(c *flow.Context) error {
+	for i := len(r) - 1; i >= 0 && c.Err == nil; i-- {
+		n := r[i]
 		c.Time, c.Carried = flow.InitialTime, watermark.None
 		arguments := []reflect.Value{reflect.ValueOf(c), reflect.ValueOf(n.Initial.Key), reflect.ValueOf(n.Initial.Value)}
-		reflect.ValueOf(t.flow.InitialPush[n.ID]).Call(arguments)
+		reflect.ValueOf(c.Env.InitialPush[n.ID]).Call(arguments)
 	}
-	t.uninitialized, t.mustCommit = nil, true
 	return c.Err
 }

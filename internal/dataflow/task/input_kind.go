@@ -2,21 +2,13 @@ package task
 
 import (
 	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/watermark"
 )
 
 // An inputKind is a *sourceInput or a *repartitionInput. Code that concerns only one kind uses its list in inputSet instead.
 type inputKind interface {
-	// Watermark returns the watermark after the records that were processed.
-	Watermark() int64
-	// Idle reports whether the input is confirmed to be idle, and has nothing to process.
-	Idle() bool
-	// Quiet is like Idle, but ignores unprocessed offsets, which may turn out to hold no event time.
-	Quiet() bool
-	// StartupBacklog returns how many writers have yet to process theirs, and the offset at which that of the input ends.
-	StartupBacklog() (writers int, end int64)
-	// ReportedAt is repartition.Writers.ReportedAt.
-	ReportedAt() int64
+	scheduler.Input
 
 	// head returns the rank of the next record, or the lowest rank that an awaited record can have.
 	head() (repartition.Rank, repartition.State)

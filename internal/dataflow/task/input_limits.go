@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/dataflow/scheduler"
 )
 
 // A Limit says where a task stops reading one input. Bounded runs, pauses, drains and side runs all stop a task in this way, and differ
@@ -54,19 +54,12 @@ func (t *Task) SetLimits(limitOf func(*Input) Limit) {
 		return
 	}
 	t.ctx.Bounded = true
-	for _, in := range t.inputs {
-		t.checkEndOfInput(in)
-	}
-	t.decideEnd()
-	t.updateFired()
-}
-
-// checkEndOfInput marks an input as done once it has reached a final limit.
-func (t *Task) checkEndOfInput(in *Input) {
-	if in.limit.endsBefore(in.next) && !in.done {
-		in.done = true
-		t.setWatermark(in.index, watermark.Infinite)
-	}
+	t.scheduler.Update(func(u scheduler.Update) {
+		for _, in := range t.inputs {
+			t.feed.checkEndOfInput(u, in)
+		}
+		t.feed.decideEnd(u)
+	})
 }
 
 func (l *Limit) endsBefore(offset int64) bool { return l.IsFinal && offset >= l.Offset }
@@ -75,8 +68,14 @@ func (l *Limit) excludesTime(ms int64) bool { return l.OrderTime != 0 && ms > l.
 
 func (in *Input) willEnd() bool { return in.limit.IsFinal }
 
-// held reports whether the input has reached the offset of a limit that may move.
-func (in *Input) held() bool {
+// Bounds returns the floor and the ceiling of the input's limit.
+func (in *Input) Bounds() (floor, ceiling int64) { return in.limit.Floor, in.limit.Ceiling }
+
+// Done reports whether the input has reached the offset of a final limit.
+func (in *Input) Done() bool { return in.done }
+
+// Held reports whether the input has reached the offset of a limit that may move.
+func (in *Input) Held() bool {
 	hasReached := in.next >= in.limit.Offset || in.Queued() > 0 && in.peek().Offset >= in.limit.Offset
 	return hasReached && !in.limit.IsFinal
 }

@@ -28,7 +28,7 @@ type OrderConfig struct {
 // so one wrong timestamp would otherwise end all ordering until the clock had reached it.
 const maxOrderAhead = 60_000
 
-// An inputOrder decides which record a task processes next, and counts those that it cannot give their place. See rules 1 and 2.
+// An inputOrder decides which record a task processes next, and counts those that it cannot give their place.
 //
 // Each input offers a head: its next record, or the least rank that one can still have. The lowest head wins, and if it is only awaited,
 // the task waits. A source offers the event time of its record, not the order time. On a backlog that is the same order, because a record
@@ -89,7 +89,7 @@ func (h *head) orderTime() int64 {
 func (o *inputOrder) next(h *head) bool {
 	if len(o.inputs) == 1 && !o.isTracked && len(o.laned) == 0 {
 		h.in, h.state, h.Time = o.inputs[0], repartition.InLog, watermark.None
-		return h.in.Queued() > 0 && !h.in.held()
+		return h.in.Queued() > 0 && !h.in.Held()
 	}
 	for _, in := range o.laned {
 		if in.lanes.Len() < laneLookahead && in.canReadOn() && !in.lanes.IsFull() {
@@ -127,7 +127,7 @@ func (h *head) isUnknown() bool { return h.state == repartition.Awaited && h.Tim
 // headOf sets h to the head of an input. An awaited head of which nothing is known has the time None.
 func (o *inputOrder) headOf(in *Input, h *head) {
 	h.in, h.passes, h.passesStep = in, watermark.Infinite, watermark.Infinite
-	if in.held() {
+	if in.Held() {
 		h.Rank, h.state = unknownRank, repartition.Exhausted
 	} else {
 		h.Rank, h.state = in.kind.head()

@@ -22,5 +22,8 @@ func (t *Task) NoteInterruption(until int64) {
 		return
 	}
 	o.interruptedAt = until
-	t.awaitWriters(func(string, int32) int64 { return math.MaxInt64 }, until)
+	t.reporter.lag = lagDetector{}
+	for _, in := range o.laned {
+		in.writers.Forget(repartition.Since{Offset: math.MaxInt64, Time: until}, until)
+	}
 }

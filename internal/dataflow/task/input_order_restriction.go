@@ -32,5 +32,5 @@ func (o *inputOrder) isRestricted(h *head) bool {
 }
 
 func (o *inputOrder) hasEmptyInput() bool {
-	return slices.ContainsFunc(o.inputs, func(in *Input) bool { return in.kind.unprocessed() == 0 && !in.done && !in.held() })
+	return slices.ContainsFunc(o.inputs, func(in *Input) bool { return in.kind.unprocessed() == 0 && !in.done && !in.Held() })
 }

@@ -9,13 +9,13 @@ import (
 )
 
 // openOrder resumes the order of the inputs from the last commit.
-func (t *Task) openOrder() error {
+func (t *opener) openOrder() error {
 	nodes, o := t.cfg.Plan.Nodes, &t.order
 	feedsTable := func(in *Input) bool { return nodes[in.node].FeedsTable }
 	tables := slices.DeleteFunc(slices.Clone(t.inputs), func(in *Input) bool { return !feedsTable(in) })
 	others := slices.DeleteFunc(slices.Clone(t.inputs), feedsTable)
 	*o = inputOrder{cfg: t.cfg.Order, inputSet: &t.inputSet, byPriority: append(tables, others...), matters: t.sub.Ordered, format: 1}
-	o.deadlines = t.newDeadlineOrder()
+	o.deadlines = newDeadlineOrder(t.sub, t.scheduler, t.Env)
 	if o.matters {
 		o.wait = o.cfg.Wait
 	}
@@ -36,7 +36,7 @@ func (t *Task) openOrder() error {
 		if err != nil {
 			return fmt.Errorf("task %v: %s, partition %d: %w", t.ID, in.Topic, in.Partition, err)
 		}
-		in.inputRank = inputRank{priority: priority, lookupOnly: t.isLookupOnly(in), orderTime: at.Cut.Time}
+		in.inputRank = inputRank{priority: priority, lookupOnly: nodes[in.node].LookupOnly, orderTime: at.Cut.Time}
 		o.resume(in, at)
 		t.ctx.Order = max(t.ctx.Order, at.Order, in.orderTime)
 		t.mustCommit = t.mustCommit || metadata != "" && o.format < repartition.OrderedFormat // so that a downgrade can follow
@@ -44,7 +44,6 @@ func (t *Task) openOrder() error {
 	if o.highest != nil && t.ctx.Order > o.highest.orderTime {
 		o.deadlines.firedAt = t.ctx.Order
 	}
-	t.stamper.open(t)
 	return nil
 }
 
@@ -59,7 +58,7 @@ func (o *inputOrder) resume(in *Input, at repartition.Position) {
 
 // metadata returns checkpoint.Meta.Order for an input. Under format 1, it is empty unless a restart could not do without it.
 func (o *inputOrder) metadata(in *Input, taskTime int64) string {
-	hasEnded := o.deadlines.stage.fired == watermark.Infinite
+	hasEnded := o.deadlines.scheduler.Fired() == watermark.Infinite
 	at := in.kind.orderPosition(hasEnded)
 	at.Order, at.Passed = taskTime, o.deadlines.passed
 	if hasEnded && at.Read == 0 {
@@ -75,13 +74,8 @@ func (o *inputOrder) metadata(in *Input, taskTime int64) string {
 // BeginBacklog makes the task wait for its writers as if it had just opened, with the given end offsets of its repartition topics. All
 // writers must then report again; see WatermarkWriter.SendAgain.
 func (t *Task) BeginBacklog(end func(topic string, partition int32) int64) {
-	t.awaitWriters(end, 0)
-}
-
-// awaitWriters makes the task wait for a report of each writer from the offset end on, or from after the given wall-clock time.
-func (t *Task) awaitWriters(end func(topic string, partition int32) int64, after int64) {
-	t.lag = lagDetector{}
+	t.reporter.lag = lagDetector{}
 	for _, in := range t.order.laned {
-		in.writers.Forget(repartition.Since{Offset: end(in.Topic, in.Partition), Time: after}, after)
+		in.writers.Forget(repartition.Since{Offset: end(in.Topic, in.Partition)}, t.clock)
 	}
 }

@@ -18,14 +18,10 @@ type Input struct {
 	Internal  bool // a repartition topic
 	Paused    bool // fetching is paused; see UpdateBackpressure
 
-	kind        inputKind // nil in the results of Inputs
-	index       int       // in inputSes.inputs
-	node        int
-	stage       int
-	loops       bool  // see graph.Node.Loops
-	flushFirst  []*op // buffering operators to flush before processing a record
-	idleTimeout int64 // see graph.Plan.IdleTimeout
-	source      flow.Source
+	kind   inputKind // nil in the results of Inputs
+	index  int       // in inputSes.inputs
+	node   int
+	source flow.Source
 
 	untimedTombstones bool // see graph.Plan.HasUntimedTombstones
 	ahead             lookahead

@@ -18,8 +18,7 @@ func Inputs(p *graph.Plan, id ID, partitions func(topic string) int32) []*Input 
 	for _, n := range p.Subs[id.Sub].Sources {
 		if topic := p.TopicOf(n); id.Partition < partitions(topic) {
 			in := &Input{Topic: topic, Partition: id.Partition, Internal: n.Kind == graph.RepartitionSource, node: n.ID, limit: NoLimit}
-			in.index, in.stage, in.loops = len(list), p.Subs[id.Sub].Stages[n.ID], n.Loops
-			in.untimedTombstones, in.idleTimeout = p.HasUntimedTombstones(n), p.IdleTimeout(n)
+			in.index, in.untimedTombstones = len(list), p.HasUntimedTombstones(n)
 			list = append(list, in)
 		}
 	}

@@ -6,8 +6,8 @@ type countingStore interface {
 }
 
 // EachKeyCount calls f for each state variable that a processor exports as a gauge.
-func (t *Task) EachKeyCount(f func(operator, variable string, keys int64)) {
-	for _, o := range t.ops {
+func (s *operatorSet) EachKeyCount(f func(operator, variable string, keys int64)) {
+	for _, o := range s.ops {
 		if store, ok := o.Stateful.(countingStore); ok {
 			store.EachCount(func(variable string, keys int64) { f(o.node.Declared(), variable, keys) })
 		}

@@ -12,18 +12,21 @@ import (
 // OrderTime returns the highest order time of the records and deadlines that the task has processed.
 func (t *Task) OrderTime() int64 { return max(t.ctx.Order, t.stamper.highest) }
 
-// formatOf returns the format in which the task writes to a repartition sink.
-func (t *Task) formatOf(sink *graph.Node) int {
-	if sink.Ordered {
-		return t.order.format
-	}
-	return 1
+// A reporter decides what a task says about itself in watermark records. A reportSchedule decides when.
+type reporter struct {
+	task *Task
+	lag  lagDetector
 }
 
-// orderedProgress extends Progress by the order time. It is exact after Flush, when MapAsync and Updates hold no records.
-func (t *Task) orderedProgress(sink *graph.Node, tasks int32) repartition.Progress {
-	p := repartition.Unordered(t.Progress(sink.ID, tasks))
-	if t.formatOf(sink) < repartition.OrderedFormat {
+// isBehind reports whether the wall-clock timers downstream of a sink must wait for the task.
+func (r *reporter) isBehind(sink *graph.Node) bool { return r.task.scheduler.Sink(sink.ID).IsBehind() }
+
+// progress returns the task's entry for a repartition sink. It is exact after Flush, when MapAsync and Updates hold no records.
+func (r *reporter) progress(sink *graph.Node, tasks int32) repartition.Progress {
+	t := r.task
+	w, isIdle := t.scheduler.Sink(sink.ID).Progress()
+	p := repartition.Unordered(watermark.Progress{Task: t.ID.Partition, Tasks: tasks, Watermark: w, Idle: isIdle})
+	if !sink.Ordered || t.order.format < repartition.OrderedFormat {
 		return p
 	}
 	if p.Watermark == watermark.Infinite {
@@ -31,19 +34,20 @@ func (t *Task) orderedProgress(sink *graph.Node, tasks int32) repartition.Progre
 		return p
 	}
 	// Under a final limit, the watermark will move again: readers must wait for the end.
-	p.CaughtUp = t.lag.isCaughtUp(t) && !slices.ContainsFunc(t.inputs, (*Input).willEnd)
+	p.CaughtUp = r.lag.isCaughtUp(t) && !slices.ContainsFunc(t.inputs, (*Input).willEnd)
 	if p.CaughtUp && t.order.wait == 0 {
 		return p
 	}
-	if p.Order = t.nextOrderTime(); p.Order == watermark.Infinite && !p.CaughtUp {
+	if p.Order = r.nextOrderTime(); p.Order == watermark.Infinite && !p.CaughtUp {
 		p.Order = t.OrderTime()
 	}
 	return p
 }
 
 // nextOrderTime returns the lowest order time that the task expects to process.
-func (t *Task) nextOrderTime() int64 {
-	if t.eventTimeDue() {
+func (r *reporter) nextOrderTime() int64 {
+	t := r.task
+	if t.scheduler.EventTimeDue() {
 		return t.OrderTime()
 	}
 	next := t.order.undecidedResults()
@@ -86,17 +90,17 @@ type lagDetector struct {
 func (l *lagDetector) isCaughtUp(t *Task) bool {
 	o := &t.order
 	hasUnknownEnd := func(in *Input) bool { return in.limit.Continues || in.kind.hasUnknownEnd() }
-	hasUnfetched := func(in *Input) bool { return in.Unfetched() > 0 && !in.held() }
-	isBeforeTarget := func(in *Input) bool { return in.Position() < l.target[in.index] && !in.held() }
+	hasUnfetched := func(in *Input) bool { return in.Unfetched() > 0 && !in.Held() }
+	isBeforeTarget := func(in *Input) bool { return in.Position() < l.target[in.index] && !in.Held() }
 	isInTime := t.clock-l.since <= maxLag+2*o.wait // a record may wait for the clock, and then for a deadline
 	switch {
 	case slices.ContainsFunc(t.inputs, hasUnknownEnd):
 		*l = lagDetector{}
-	case !t.eventTimeDue() && !slices.ContainsFunc(t.inputs, hasUnfetched) && !o.next(&head{}):
+	case !t.scheduler.EventTimeDue() && !slices.ContainsFunc(t.inputs, hasUnfetched) && !o.next(&head{}):
 		*l = lagDetector{caughtUp: true}
 	case l.target == nil:
 		l.target, l.since = t.EndOffsets(), t.clock
-	case t.eventTimeDue() || slices.ContainsFunc(t.inputs, isBeforeTarget):
+	case t.scheduler.EventTimeDue() || slices.ContainsFunc(t.inputs, isBeforeTarget):
 		l.caughtUp = l.caughtUp && isInTime
 	default:
 		*l = lagDetector{caughtUp: isInTime, target: t.EndOffsets(), since: t.clock}

@@ -1,19 +1,17 @@
 package task
 
 import (
-	"time"
+	"cmp"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
+// CloseStep is the default number of window or timer results emitted before the worker gets a chance to commit.
+const CloseStep = 10_000
+
 // Pace sets the maximum number of window or timer results per Step, which the worker lowers when user functions are
 // slow. If watch is not nil, it times those functions.
 func (t *Task) Pace(closeStep int, watch *flow.Stopwatch) {
-	t.cfg.CloseStep, t.flow.Watch = closeStep, watch
+	t.scheduler.SetMaxResults(cmp.Or(closeStep, CloseStep))
+	t.Env.Watch = watch
 }
-
-// Waited returns the total time that the task has been blocked on asynchronous calls.
-func (t *Task) Waited() time.Duration { return t.flow.Waited }
-
-// Emitting returns the estimated time spent forwarding results and updates since the previous call.
-func (t *Task) Emitting() time.Duration { return t.flow.Emitted.Take() }

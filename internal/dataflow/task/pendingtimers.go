@@ -14,7 +14,7 @@ func (t *Task) LogPendingTimers() {
 		if !ok {
 			continue
 		}
-		log := t.flow.Log.With("task", t.ID, "operator", o.node.Name)
+		log := t.Env.Log.With("task", t.ID, "operator", o.node.Name)
 		next, deferred, err := store.PendingTimers()
 		if err != nil {
 			log.Warn("cannot list the timers that are still pending at the end of the bounded run", "error", err)

@@ -1,12 +1,12 @@
 package task
 
 import (
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -14,7 +14,7 @@ import (
 func (t *Task) Add(topic string, recs []*kgo.Record, end int64) {
 	if in := t.Input(topic); in != nil {
 		in.add(recs, end)
-		t.updateIdle(in.index)
+		t.scheduler.RecordsQueued(in.index)
 	}
 }
 
@@ -25,29 +25,22 @@ func (t *Task) Step(limit int) (more bool, err error) {
 	if t.meter != nil {
 		defer t.meter.addBusy(time.Now())
 	}
-	if t.uninitialized != nil {
-		if err := t.pushInitialRecords(); err != nil {
+	if stores := t.uninitialized; stores != nil {
+		t.uninitialized, t.mustCommit = nil, true
+		if err := stores.push(&t.ctx); err != nil {
 			return false, err
 		}
 	}
-	if len(t.order.laned) > 0 || t.endUndecided {
-		t.followLanes()
-		t.updateFired()
+	if len(t.order.laned) > 0 || t.scheduler.IsEndUndecided() {
+		t.scheduler.Update(t.feed.followLanes)
 	}
-	if t.callsReady() && !t.eventTimeDue() { // wall-clock timers may be due without a break
-		if err := t.stepCalls(); err != nil {
-			return false, err
-		}
+	if err := t.scheduler.StepCalls(); err != nil {
+		return false, err
 	}
 	var h head
 	for ; limit > 0; limit-- {
-		if slices.ContainsFunc(t.chainedUpdates, (*op).hasUnflushed) {
-			if err := t.flushEarly(t.chainedUpdates); err != nil {
-				return false, err
-			}
-		}
-		if t.Due() {
-			return true, t.fire()
+		if fired, err := t.scheduler.FireDue(); fired || err != nil {
+			return fired, err
 		}
 		if !t.chooseInput(&h) {
 			break
@@ -64,30 +57,25 @@ func (t *Task) Step(limit int) (more bool, err error) {
 }
 
 func (t *Task) hasWork() bool {
-	return t.Due() || t.hasInput() || t.callsReady() || t.hasEndToPass() || t.uninitialized != nil
+	return t.scheduler.Due() || t.chooseInput(&head{}) || t.scheduler.CallsReady() || t.feed.hasEndToPass() || t.uninitialized != nil
 }
-
-func (t *Task) hasInput() bool { return t.chooseInput(&head{}) }
 
 // chooseInput sets h to the next step on an input. It returns false if the order allows none, the task is backing off, or too many calls
 // are pending.
 func (t *Task) chooseInput(h *head) bool {
-	return !t.inBackoff() && !t.callsFull() && t.order.next(h) && !t.order.isRestricted(h)
+	return !t.inBackoff() && !t.scheduler.CallsFull() && t.order.next(h) && !t.order.isRestricted(h)
 }
 
 // recoverPanic converts a user function's panic that no error policy handled into an error naming the operator and the
 // record.
 func (t *Task) recoverPanic(err *error) {
 	if p := recover(); p != nil {
-		*err = &flow.RecordError{Operator: t.flow.Names[t.ctx.Operator], Where: t.ctx.Where(), Err: flow.Recovered(p)}
+		*err = &flow.RecordError{Operator: t.Env.Names[t.ctx.Operator], Where: t.ctx.Where(), Err: flow.Recovered(p)}
 	}
 }
 
 // Ready reports whether Step has work to do.
 func (t *Task) Ready() bool { return !t.suspended && t.hasWork() }
-
-// Firing reports whether the task is partway through firing due windows and timers.
-func (t *Task) Firing() bool { return t.firing && !t.endUndecided }
 
 // process takes the step that inputOrder has chosen. A call through inputKind would move h to the heap.
 func (t *Task) process(h *head) {
@@ -102,26 +90,13 @@ func (t *Task) process(h *head) {
 	if t.ctx.Err != nil {
 		return
 	}
-	t.followInput(h.in)
-}
-
-// followInput updates the task's event time after an input has moved.
-func (t *Task) followInput(in *Input) {
-	if w, ok := in.kind.directWatermark(); ok {
-		t.setWatermark(in.index, w)
-	}
-	t.followLanes()
-	if in.next >= in.end {
-		t.updateIdle(in.index)
-	}
-	t.checkEndOfInput(in)
-	t.updateFired()
+	t.scheduler.Update(func(u scheduler.Update) { t.feed.followInput(u, h.in) })
 }
 
 // beginRecord moves the task to the order time of a data record, and emits what must precede it. It returns false if that has failed.
 func (t *Task) beginRecord(h *head) bool {
 	t.ctx.Order = max(t.ctx.Order, h.orderTime())
-	err := t.drainBeforeRecord(h.in)
+	err := t.scheduler.DrainBeforeRecord(h.in.index)
 	if err != nil {
 		t.ctx.Fail(err)
 	}

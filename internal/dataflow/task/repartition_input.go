@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/internal/dataflow/spill"
 	"github.com/weirstream/weir/watermark"
 )
@@ -74,9 +75,14 @@ func (in *repartitionInput) Idle() bool {
 
 func (in *repartitionInput) Quiet() bool { return in.writers.Idle() }
 
-func (in *repartitionInput) StartupBacklog() (writers int, end int64) {
-	writers, end = in.writers.StartupBacklog()
-	return writers, max(end, in.backlogEnd)
+func (in *repartitionInput) CatchingUp() bool {
+	writers, end := in.writers.StartupBacklog()
+	return (writers > 0 || in.Position() < max(end, in.backlogEnd)) && in.Watermark() != watermark.Infinite
+}
+
+func (in *repartitionInput) Backlog() scheduler.Backlog {
+	writers, end := in.writers.StartupBacklog()
+	return scheduler.Backlog{Offset: in.next, End: max(end, in.backlogEnd), Writers: writers, Slowest: in.writers.Slowest()}
 }
 
 func (in *repartitionInput) ReportedAt() int64 {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/watermark"
@@ -154,7 +155,7 @@ func (s *reportSchedule) sent(r report, nowMs int64) {
 	case !r.hasActive():
 		s.renewalEnd = nowMs
 	case !s.last.hasActive():
-		s.renewalEnd = ahead(nowMs, s.idleTimeout)
+		s.renewalEnd = flow.Shift(nowMs, s.idleTimeout)
 	}
 	s.last, s.sentAt = r, nowMs
 	s.listener.answered()
@@ -162,3 +163,21 @@ func (s *reportSchedule) sent(r report, nowMs int64) {
 
 // forget makes the next report due at once.
 func (s *reportSchedule) forget() { s.last = report{} }
+
+// reportTolerance is the age in ms at which a report no longer shows that its writer is running.
+const reportTolerance = 2 * MaxWatermarkInterval
+
+// sagaReportFactor is the interval between the reports to a saga, as a multiple of the shortest interval.
+const sagaReportFactor = 5
+
+// reportInterval returns the longest time in ms between two watermark records of a repartition sink.
+func reportInterval(p *graph.Plan, sink *graph.Node, minInterval int64) int64 {
+	if reader := p.SubOf(sink.Twin); reader != nil {
+		for _, n := range reader.Reached(sink.Twin, nil) {
+			if n.Saga != nil {
+				return max(sagaReportFactor*minInterval, 1)
+			}
+		}
+	}
+	return MaxWatermarkInterval
+}

@@ -2,10 +2,8 @@ package task
 
 import (
 	"math"
-	"slices"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/scheduler"
 )
 
 // A Pacer moves the limits of a side run, whose inputs never become idle. It must be safe for concurrent use.
@@ -15,13 +13,6 @@ type Pacer interface {
 	// Report tells the pacedPosition of each input. A task is settled if it has committed all that it can do under that version
 	// with the records that it has fetched.
 	Report(id ID, version int, positions []int64, settled bool)
-}
-
-// joinSideRun prepares a task of a side run, before it resumes.
-func (t *Task) joinSideRun(s *graph.Slice) {
-	t.flow.Backfill, t.flow.Router, t.flow.History = &s.Backfill, s.Whole, s.History
-	t.flow.IdempotencyScheme = func(node int) *flow.IdempotencyScheme { return s.Whole.IdempotencyScheme(s.Whole.Nodes[node]) }
-	t.loadLimits()
 }
 
 func (t *Task) loadLimits() (version int) {
@@ -42,25 +33,26 @@ func (t *Task) loadLimits() (version int) {
 
 // followPacer applies the present limits, and reports the task's progress.
 func (t *Task) followPacer() {
-	if t.firing { // a closing must end at the watermark at which it began
+	if t.scheduler.InStep() { // a closing must end at the watermark at which it began
 		return
 	}
 	version := t.loadLimits()
-	t.updateStageFloors()
-	for i, in := range t.inputs {
-		if in.held() && in.next < in.limit.Offset { // the offsets in between were aborted or compacted
-			in.next, in.epoch = in.limit.Offset, -1
+	t.scheduler.Update(func(u scheduler.Update) {
+		u.LoadBounds()
+		for i, in := range t.inputs {
+			if in.Held() && in.next < in.limit.Offset { // the offsets in between were aborted or compacted
+				in.next, in.epoch = in.limit.Offset, -1
+			}
+			if w, ok := in.kind.directWatermark(); ok {
+				u.SetWatermark(i, w)
+			}
 		}
-		if w, ok := in.kind.directWatermark(); ok {
-			t.setWatermark(i, w)
-		}
-	}
+		t.feed.followLanes(u)
+	})
 	read := t.positions()
 	for _, in := range t.repartitions {
 		read[in.index] = in.pacedPosition()
 	}
-	t.followLanes()
-	t.updateFired()
 	t.cfg.Pacer.Report(t.ID, version, read, !t.Changed() && !t.hasWork())
 }
 
@@ -74,20 +66,4 @@ func (in *repartitionInput) pacedPosition() int64 {
 		return math.MaxInt64
 	}
 	return in.next
-}
-
-// updateStageFloors gives each later stage the lowest floor of its own inputs. For that stage, it also applies to the earlier inputs that
-// have a floor. Their ceiling is that of their own stage, which a later one passes in the application while they are idle.
-func (t *Task) updateStageFloors() {
-	for _, s := range t.stages[1:] {
-		var floors []int64
-		for _, in := range t.inputs {
-			if in.stage == s.number && !t.isLookupOnly(in) {
-				floors = append(floors, in.limit.Floor)
-			}
-		}
-		if len(floors) > 0 {
-			s.floor = slices.Min(floors)
-		}
-	}
 }

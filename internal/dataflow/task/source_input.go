@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -38,7 +39,13 @@ func (in *sourceInput) Watermark() int64 { return in.own.Watermark() }
 func (in *sourceInput) Idle() bool       { return in.next >= in.end && in.Quiet() }
 func (in *sourceInput) Quiet() bool      { return in.idleness.Idle() }
 
-func (in *sourceInput) StartupBacklog() (writers int, end int64) { return 0, in.backlogEnd }
+func (in *sourceInput) CatchingUp() bool {
+	return in.next < in.backlogEnd && !in.done && in.Watermark() != watermark.Infinite
+}
+
+func (in *sourceInput) Backlog() scheduler.Backlog {
+	return scheduler.Backlog{Offset: in.next, End: in.backlogEnd}
+}
 
 func (in *sourceInput) ReportedAt() int64 { return math.MaxInt64 }
 
@@ -93,11 +100,11 @@ func (in *sourceInput) promised() int64 {
 
 // isEndOutdated reports whether the end offset dates from before an interruption.
 func (in *sourceInput) isEndOutdated() bool {
-	return in.listedAt < in.order.interruptedAt && !in.held()
+	return in.listedAt < in.order.interruptedAt && !in.Held()
 }
 
 func (in *sourceInput) hasUnknownEnd() bool {
-	awaitsFirstListing := in.waitsForClock() && in.listedAt == watermark.None && !in.held()
+	awaitsFirstListing := in.waitsForClock() && in.listedAt == watermark.None && !in.Held()
 	return awaitsFirstListing || in.isEndOutdated()
 }
 
@@ -140,7 +147,7 @@ func (in *sourceInput) deliver(t *Task, h *head, r *kgo.Record) bool {
 		return false
 	}
 	if ms != watermark.None {
-		in.observe(t.flow, r.Offset, ms)
+		in.observe(t.Env, r.Offset, ms)
 	}
 	if in.order.isTracked {
 		// A replay would find this record behind the last tombstone, and give that its earlier time; see tombstoneTime.

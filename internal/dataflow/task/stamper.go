@@ -3,6 +3,7 @@ package task
 import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -15,17 +16,16 @@ type stamper struct {
 }
 
 type stampedSink struct {
-	delay int64
-	limit *watermarkLimit
-	last  int64 // order time
+	*scheduler.Sink
+	last int64 // order time
 }
 
 func (s *stamper) open(t *Task) {
 	*s = stamper{task: t, sinks: make([]*stampedSink, len(t.cfg.Plan.Nodes)), highest: t.ctx.Order}
 	for _, n := range t.sub.Repartitions {
 		if n.Ordered {
-			s.sinks[n.ID] = &stampedSink{delay: t.sub.Delays[n.ID], limit: t.limitOf[n.ID], last: t.ctx.Order}
-			t.flow.Stamp = s.stamp
+			s.sinks[n.ID] = &stampedSink{Sink: t.scheduler.Sink(n.ID), last: t.ctx.Order}
+			t.Env.Stamp = s.stamp
 		}
 	}
 }
@@ -38,10 +38,9 @@ func (s *stamper) stamp(c *flow.Context, node int32) []byte {
 	}
 	sink.last = max(sink.last, c.Order)
 	s.highest = max(s.highest, sink.last)
-	limit, _ := sink.limit.progress()
 	// A record can carry less, as the last result of a global window does. But if its stamp were below what a commit may have reported
 	// before it, the reader's timers would depend on whether there was such a commit.
-	w := flow.Behind(min(c.FiredAt(node), limit), sink.delay)
+	w := sink.WatermarkAt(c.FiredAt(node))
 	if w == watermark.Infinite { // only a report can end a bounded run
 		w = c.Carried
 	}

@@ -4,15 +4,13 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/internal/dataflow/repartition"
+	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/state"
-	"github.com/weirstream/weir/watermark"
 )
 
 // An ID identifies a task by sub-topology and partition number.
@@ -88,62 +86,35 @@ type Marker interface {
 	Mark(t *flow.Topic, partition int32) state.Mark
 }
 
-// A Task is one sub-topology on one partition number. It is used by one
-// goroutine at a time.
+// A Task is one sub-topology on one partition number. It is used by one goroutine at a time.
 type Task struct {
 	ID  ID
+	Env *flow.Env // shared by its operators; the owner reads their measurements here
+
 	cfg Config
 	sub *graph.Sub
+	ctx flow.Context
 
-	// Inputs and operators, fixed after New.
-	flow *flow.Env
 	inputSet
-	ops       []*op
-	buffering []*op // the subset of ops that buffer records
+	operatorSet
+	leases []*state.Partition
 
-	changelogLevels [][]*changelog // by the number of stores upstream; nil with transactions
-	chainedUpdates  []*op          // flushed after every record; nil with transactions
+	// These decide what happens next.
+	order         inputOrder
+	feed          watermarkFeed
+	scheduler     *scheduler.Scheduler
+	schedule      // the same scheduler
+	uninitialized initialRecords
+	retry         *retryState // nil unless a transient serde error is being retried
+	suspended     bool        // see Suspend
+	clock         int64       // wall-clock time at the last Tick
 
-	durables []flow.Durable
-	limits   []*watermarkLimit
-	limitOf  map[int]*watermarkLimit // by node
-	warnAt   int64                   // see warnOfPausedInput
+	// These tell the readers of repartition topics how far the task has come.
+	stamper  stamper
+	reporter reporter
 
-	order   inputOrder
-	stamper stamper
-	lag     lagDetector
-
-	// Event-time progress, saved with each commit.
-	stage           // the last stage, usually the only one
-	early  []*stage // all stages but the last
-	stages []*stage // all stages
-
-	tracked []*op // operators whose frontiers are committed
-	steps   deadlineSteps
-
-	ctx           flow.Context
-	interval      int64           // number of the next commit
-	firing        bool            // fire was interrupted and must finish before the next record
-	clock         int64           // wall-clock time at the last Tick
-	wallDeadline  int64           // wall-clock time at which the next timer is due
-	endUndecided  bool            // see mayHaveEnded
-	suspended     bool            // see Suspend
-	mustCommit    bool            // there is progress besides offsets, such as a fired window or timer
-	committed     progressSummary // progress at the last commit
-	watermarkSent bool            // a watermark record was written in this interval
-	leases        []*state.Partition
-	idleSince     int64 // wall-clock time at which all inputs became idle; None if any is active
-	idleAt        int64 // the watermark at idleSince
-
-	followsClock bool          // see graph.Plan.FollowsClock
-	clockDriven  map[int][]*op // by repartition sink: the operators that the wall clock can make send records there
-
-	uninitialized []*op // the stores that await their initial records
-	untimed       bool  // see graph.Plan.IsUntimed
-
-	catchUp catchUp
-	wall    wallShare
-	retry   *retryState // nil unless a transient serde error is being retried
+	consumedAtCommit int64 // see inputSet.consumed
+	mustCommit       bool  // there is progress besides offsets and event time, such as a watermark record
 
 	// See Activity.
 	meter     *meter
@@ -151,189 +122,24 @@ type Task struct {
 	lateTotal map[int32]int64
 }
 
-// An op is a stateful or buffering operator together with its scheduling data.
-type op struct {
-	flow.Stateful
-	node       *graph.Node
-	stage      *stage
-	delay      int64
-	limit      *watermarkLimit // nil unless it waits for MapDurable or Updates
-	flushFirst []*op           // operators to flush before this one fires
-	log        *changelog      // nil if it has no store
-
-	resumed        frontier // the store's frontier when the task opened
-	hasResultsLeft bool     // set by nextStepAtEnd
-
-	holder     flow.Holder // non-nil if the operator buffers records
-	downstream []*op       // for a holder: the downstream operators, up to the next holder
+// A schedule has the methods of scheduler.Scheduler that the owner of a task may call. None of them fires anything.
+type schedule interface {
+	Begin(commit int64)
+	Watermark() int64
+	Idle() bool
+	Due() bool
+	Firing() bool
+	Done() bool
+	HasWallTimerBy(ms int64) bool
+	PendingCalls() int
+	NextRetry() int64
+	EachCallStats(f func(operator string, s flow.CallStats))
 }
-
-// New opens the task's stores and builds its operators. The caller must close the task even if New fails.
-func New(cfg Config) (*Task, error) {
-	if cfg.Pause == nil {
-		cfg.Pause = &atomic.Bool{}
-	}
-	t := &Task{ID: cfg.ID, cfg: cfg, sub: cfg.Plan.Subs[cfg.ID.Sub], idleSince: watermark.None}
-	t.inputs = Inputs(cfg.Plan, cfg.ID, cfg.Partitions)
-	t.flow = flow.NewEnv(cfg.ID.Sub, cfg.ID.Partition, cfg.Out, cfg.Plan.Names, t.openStore)
-	t.flow.Trace, t.flow.Calls = cfg.Trace, cfg.Calls
-	t.flow.App, t.flow.Now, t.flow.Sleep, t.flow.Delays = cfg.Plan.App, cfg.Now, cfg.Sleep, t.sub.Delays
-	t.flow.Synchronous, t.flow.Router, t.flow.History = t.sub.Synchronous, cfg.Plan, cfg.History
-	t.flow.IdempotencyScheme = func(node int) *flow.IdempotencyScheme { return cfg.Plan.IdempotencyScheme(cfg.Plan.Nodes[node]) }
-	if cfg.Life != nil {
-		t.flow.Life = cfg.Life
-	}
-	if cfg.Async != nil {
-		t.flow.Async = cfg.Async
-	}
-	if cfg.Log != nil {
-		t.flow.Log = cfg.Log
-	}
-	if cfg.Launch != nil {
-		t.flow.Launch = cfg.Launch
-	}
-	if cfg.Random != nil {
-		t.flow.Random = cfg.Random
-	}
-	t.flow.Globals, t.flow.AtLeastOnce, t.flow.ExactBackoff = cfg.Globals, cfg.AtLeastOnce, cfg.ExactBackoff
-	t.flow.ForcedCombining, t.flow.Partials.Dropped = cfg.Plan.ForcedCombining, cfg.Plan.Dropped
-	t.flow.Partials.Allowed = func() bool { return t.order.negotiated >= repartition.OrderedFormat }
-	t.ctx.Env, t.flow.InitialPush = t.flow, map[int]any{}
-	t.untimed = cfg.Plan.IsUntimed(t.sub)
-	if cfg.Plan.Slice != nil {
-		t.joinSideRun(cfg.Plan.Slice)
-	}
-	if err := t.resume(); err != nil {
-		return t, err
-	}
-	if err := t.openSources(); err != nil {
-		return t, err
-	}
-	t.linkOps()
-	t.flow.OnLowerDeadline(t.lowerDeadline)
-	t.clock = cfg.Now()
-	if err := t.openOrder(); err != nil {
-		return t, err
-	}
-	t.flow.OnLowerWallDeadline(t.lowerWallDeadline)
-	t.findDeadline()
-	t.committed = t.summarize()
-	t.beginCatchUp()
-	for _, in := range t.sources {
-		in.warnOfFutureWatermark(t.flow, t.clock)
-	}
-	t.trackFrontiers()
-	t.endUndecided = t.mayHaveEnded()
-	t.updateFired()
-	return t, t.findInitialRecords()
-}
-
-// resume restores offsets and watermarks from the last commit.
-func (t *Task) resume() error {
-	for i, in := range t.inputs {
-		o := t.cfg.Committed[i]
-		in.next, in.fetched, in.end, in.epoch = o.Offset, o.Offset, o.Offset, o.Epoch
-		t.firing = t.firing || len(o.Meta.Stores) > 0 // finish the interrupted firing before any record
-	}
-	t.openStages()
-	t.ctx.Fired = t.fired
-	for i, in := range t.inputs {
-		t.openInput(in, t.stages[in.stage].merge.Watermark())
-		t.setWatermark(i, in.Watermark())
-	}
-	return nil
-}
-
-// openInput gives an input its kind. committed is the watermark at which its operators resume.
-func (t *Task) openInput(in *Input, committed int64) {
-	if in.Internal {
-		kind := newRepartitionInput(in, &t.order, &t.cfg, committed)
-		in.kind, t.repartitions = kind, append(t.repartitions, kind)
-	} else {
-		kind := newSourceInput(in, &t.order, &t.cfg)
-		in.kind, t.sources = kind, append(t.sources, kind)
-	}
-}
-
-func (t *Task) openSources() error {
-	i := 0
-	for _, n := range t.sub.Sources {
-		if t.ID.Partition >= t.cfg.Partitions(t.cfg.Plan.TopicOf(n)) {
-			continue
-		}
-		source, err := n.Reader.Open(t.flow)
-		if err != nil {
-			return fmt.Errorf("task %v: %w", t.ID, err)
-		}
-		t.inputs[i].source = source
-		i++
-	}
-	return nil
-}
-
-// openStore implements flow.OpenStore.
-func (t *Task) openStore(node int, _ state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
-	n := t.cfg.Plan.Nodes[node]
-	part, err := t.cfg.Lease(n)
-	if err != nil {
-		return nil, nil, state.Progress{}, err
-	}
-	t.leases = append(t.leases, part)
-	part.Passed(flow.Behind(t.stageOf(node).merge.Watermark(), t.sub.Delays[n.ID]), t.positions())
-	topic, err := t.cfg.Out.Topic(t.cfg.Plan.ChangelogTopic(n))
-	if err != nil {
-		return nil, nil, state.Progress{}, err
-	}
-	log := &changelog{part: part, topic: topic, partition: t.ID.Partition, out: t.cfg.Out, clock: t.flow.Now}
-	if t.cfg.AtLeastOnce {
-		log.buffer = &changelogBuffer{}
-	}
-	resumed := resumeFrontier(t.cfg.Committed, n, flow.Behind(t.stageOf(node).fired, t.sub.Delays[node]))
-	t.skipPartialWindows(n, &resumed)
-	t.ops = append(t.ops, &op{node: n, delay: t.sub.Delays[node], log: log, resumed: resumed})
-	return part, log, resumed.Progress, nil
-}
-
-// linkOps orders the operators upstream first and resolves their flush dependencies.
-func (t *Task) linkOps() {
-	byNode := map[int]*op{}
-	for _, o := range t.ops {
-		byNode[o.node.ID] = o
-	}
-	t.ops = t.ops[:0]
-	for _, s := range t.flow.Stateful() {
-		o := byNode[s.Node()]
-		if o == nil { // it has no store
-			o = &op{node: t.cfg.Plan.Nodes[s.Node()], delay: t.sub.Delays[s.Node()], resumed: frontier{target: watermark.None}}
-			byNode[s.Node()] = o
-		}
-		o.Stateful, o.stage = s, t.stageOf(s.Node())
-		t.ops = append(t.ops, o)
-	}
-	t.ops = inFiringOrder(t.sub, t.ops, byNode)
-	for _, o := range t.ops {
-		for _, up := range t.sub.FlushFirst[o.node.ID] {
-			o.flushFirst = append(o.flushFirst, byNode[up])
-		}
-	}
-	t.linkHolders(byNode)
-	t.linkLimits()
-	t.linkSteps()
-	t.linkClockDriven(byNode)
-	t.linkExpiringTables()
-	if t.cfg.AtLeastOnce {
-		t.orderChangelogs()
-		t.linkChainedUpdates(byNode)
-	}
-}
-
-// Watermark returns the task's watermark.
-func (t *Task) Watermark() int64 { return t.merge.Watermark() }
 
 // Close closes the processors and releases the stores, discarding uncommitted changes.
 func (t *Task) Close() {
-	if err := t.flow.Close(); err != nil {
-		t.flow.Log.Warn("a processor could not be closed", "task", t.ID, "error", err)
+	if err := t.Env.Close(); err != nil {
+		t.Env.Log.Warn("a processor could not be closed", "task", t.ID, "error", err)
 	}
 	for _, p := range t.leases {
 		p.Release()
@@ -342,43 +148,4 @@ func (t *Task) Close() {
 	for _, in := range t.order.laned {
 		in.lanes.Close()
 	}
-}
-
-// A changelog appends a store's changes to its topic.
-type changelog struct {
-	part      *state.Partition
-	topic     *flow.Topic
-	partition int32
-	out       Output
-	clock     func() int64
-	now       int64            // latest reading of clock
-	buffer    *changelogBuffer // nil with transactions
-}
-
-// Append implements state.Changelog.
-func (l *changelog) Append(key string, value []byte, ms int64) {
-	if l.buffer != nil {
-		l.buffer.add(key, value, ms)
-		return
-	}
-	l.send(flow.View(key), value, ms)
-}
-
-// send produces a record. Restoration reads event time from the row, never from the Kafka timestamp, so the
-// timestamp can be clamped to the topic's limits.
-func (l *changelog) send(key, value []byte, ms int64) {
-	ms = max(ms, 0)
-	if l.topic.Timed && (l.topic.Behind < math.MaxInt64 || ms-l.now > l.topic.Ahead/2) { // an old reading is safe for Ahead
-		l.now = l.clock()
-		ms = l.topic.Clamp(ms, l.now)
-	}
-	l.out.Send(l.topic, l.partition, key, value, ms, nil)
-}
-
-// ahead returns w + delay, saturating: the task watermark at which an operator's input reaches w.
-func ahead(w, delay int64) int64 {
-	if w > math.MaxInt64-delay {
-		return math.MaxInt64
-	}
-	return w + delay
 }

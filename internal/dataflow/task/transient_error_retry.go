@@ -35,13 +35,13 @@ func (t *Task) retryIfTransient(in *Input) bool {
 	}
 	wait, shouldLog := t.retry.RecordFailure(err, now)
 	if t.retry.until = now + wait.Milliseconds(); shouldLog {
-		t.flow.Log.Warn("transient serde error; retrying the record after a backoff", "task", t.ID, "error", err)
+		t.Env.Log.Warn("transient serde error; retrying the record after a backoff", "task", t.ID, "error", err)
 	}
 	return true
 }
 
 // clearRetry ends the backoff after a record was decoded.
 func (t *Task) clearRetry() {
-	t.flow.Log.Info("serde recovered from a transient error", "task", t.ID)
+	t.Env.Log.Info("serde recovered from a transient error", "task", t.ID)
 	t.retry = nil
 }

@@ -31,7 +31,7 @@ type reportedTopic struct {
 type report struct {
 	format int
 	tasks  []repartition.Progress
-	behind []byte // see writersCatchingUp
+	behind []byte // see repartition.AppendBehind
 }
 
 // NewWatermarkWriter returns a writer that sends changes at most once per minInterval ms. With 0, it sends each change in the commit that
@@ -112,9 +112,12 @@ func (r *reportedTopic) nextReport(upstream func(topic string) int32, nowMs int6
 		return next, false
 	}
 	first, tasks := r.writers[0], upstream(r.name)
-	next = report{first.order.negotiated, make([]repartition.Progress, len(r.writers)), writersCatchingUp(r.writers, r.sink.ID)}
+	next = report{format: first.order.negotiated, tasks: make([]repartition.Progress, len(r.writers))}
 	for i, t := range r.writers {
-		next.tasks[i] = t.orderedProgress(r.sink, tasks)
+		next.tasks[i] = t.reporter.progress(r.sink, tasks)
+		if t.reporter.isBehind(r.sink) {
+			next.behind = repartition.AppendBehind(next.behind, t.ID.Partition)
+		}
 	}
 	return next, r.schedule.isDue(next, first.cfg.Partitions(r.name), nowMs)
 }

@@ -228,7 +228,7 @@ func (m *taskManager) dirtyRows() (n int) {
 // takeEmitTime returns the approximate time that tasks spent emitting results and updates since the previous call.
 func (m *taskManager) takeEmitTime() (d time.Duration) {
 	for _, t := range m.running {
-		d += t.Emitting()
+		d += t.Env.Emitted.Take()
 	}
 	return d
 }
@@ -236,7 +236,7 @@ func (m *taskManager) takeEmitTime() (d time.Duration) {
 // asyncWaitTime returns the total time that tasks have waited for asynchronous calls.
 func (m *taskManager) asyncWaitTime() (d time.Duration) {
 	for _, t := range m.running {
-		d += t.Waited()
+		d += t.Env.Waited
 	}
 	return d
 }

@@ -1,4 +1,4 @@
-package task
+package scheduler
 
 import (
 	"time"
@@ -20,45 +20,39 @@ const (
 // A wallShare divides a task's time between wall-clock timers and input. All times are in ms.
 type wallShare struct {
 	spent      int64 // on timers since the last record
-	positions  int64 // sum of the input positions when spent was last updated
+	consumed   int64 // Reader.Consumed when spent was last updated
 	inputUntil int64 // before this time, available input has priority
 	dueSince   int64 // since this time some timer has always been due; 0 if none is
 	warnAt     int64
 	lastDue    int64 // if not 0, the input of a bounded run had ended at this time, and later timers stay pending
 }
 
-// mayFireWall reports whether a wall-clock timer is due, and need not wait for anything else.
-func (t *Task) mayFireWall() bool {
-	return t.wallDue() && !t.callsFull() && (t.clock >= t.wall.inputUntil || !t.hasInput() && !t.AwaitsEndOffsets())
-}
-
-// chargeWall accounts for the timers that have fired since began.
-func (t *Task) chargeWall(began int64) {
-	w, now := &t.wall, t.cfg.Now()
-	t.warnOfSlowTimers(now)
-	if positions := t.summarize().positions; positions != w.positions {
-		w.positions, w.spent = positions, 0
+// charge accounts for the timers that have fired since began.
+func (w *wallShare) charge(s *Scheduler, began int64) {
+	now := s.env.Now()
+	w.warnOfSlowTimers(s, now)
+	if consumed := s.cfg.Reader.Consumed(); consumed != w.consumed {
+		w.consumed, w.spent = consumed, 0
 	}
 	if w.spent += now - began; w.spent < maxWallTurn {
 		return
 	}
-	if t.merge.Watermark() == watermark.Infinite && w.lastDue == 0 { // otherwise the run would never end
-		w.lastDue = t.clock
+	if s.merge.Watermark() == watermark.Infinite && w.lastDue == 0 { // otherwise the run would never end
+		w.lastDue = s.clock
 	}
 	w.inputUntil, w.spent = now+w.spent, 0
 }
 
-func (t *Task) warnOfSlowTimers(now int64) {
-	w := &t.wall
+func (w *wallShare) warnOfSlowTimers(s *Scheduler, now int64) {
 	switch {
-	case t.wallDeadline > now:
+	case s.wall.deadline > now:
 		w.dueSince = 0
 	case w.dueSince == 0:
 		w.dueSince = now
 	case now-w.dueSince >= wallWarnAfter && now >= w.warnAt:
 		w.warnAt = now + wallWarnEvery
-		t.flow.Log.Warn("wall-clock timers become due faster than their callbacks return, so they fire late and share the task's "+
-			"time with its input", "task", t.ID, "for", time.Duration(now-w.dueSince)*time.Millisecond,
+		s.env.Log.Warn("wall-clock timers become due faster than their callbacks return, so they fire late and share the task's "+
+			"time with its input", "task", s.cfg.Task, "for", time.Duration(now-w.dueSince)*time.Millisecond,
 			"hint", "lengthen their period, move slow calls to MapDurable, or add partitions")
 	}
 }

@@ -1,4 +1,4 @@
-package task
+package scheduler
 
 import (
 	"math"
@@ -18,7 +18,7 @@ import (
 // report progress. Nil is no limit.
 type watermarkLimit struct {
 	calls     []flow.Durable
-	updates   []*op
+	updates   []*Operator
 	released  int64 // the latest limit at which nothing was due or unflushed; see flow.Env.LimitedFired
 	committed int64 // fired() at the last commit
 }
@@ -60,18 +60,18 @@ func (l *watermarkLimit) progress() (limit int64, pending bool) {
 }
 
 // linkLimits finds the operators that hold records, and gives each node that waits for some of them its limit.
-func (t *Task) linkLimits() {
-	waits := make([]watermarkLimit, len(t.cfg.Plan.Nodes)) // by node
-	for _, o := range t.ops {
+func (s *Scheduler) linkLimits() (limitOf map[int]*watermarkLimit) {
+	waits := make([]watermarkLimit, len(s.plan.Nodes)) // by node
+	for _, o := range s.ops {
 		if d, ok := o.Stateful.(flow.Durable); ok {
-			t.durables = append(t.durables, d)
-			for id := range t.sub.WaitsFor(o.node) {
+			s.durables = append(s.durables, d)
+			for id := range s.sub.WaitsFor(o.node) {
 				if id != o.node.ID {
 					waits[id].calls = append(waits[id].calls, d)
 				}
 			}
 		}
-		for id := range t.sub.WaitsForUpdates(o.node) {
+		for id := range s.sub.WaitsForUpdates(o.node) {
 			waits[id].updates = append(waits[id].updates, o)
 		}
 	}
@@ -79,31 +79,32 @@ func (t *Task) linkLimits() {
 		if len(w.calls)+len(w.updates) == 0 {
 			continue
 		}
-		if t.limitOf == nil {
-			t.limitOf, t.flow.LimitedFired = map[int]*watermarkLimit{}, make([]*int64, len(waits))
+		if limitOf == nil {
+			limitOf, s.env.LimitedFired = map[int]*watermarkLimit{}, make([]*int64, len(waits))
 		}
-		i := slices.IndexFunc(t.limits, func(l *watermarkLimit) bool {
+		i := slices.IndexFunc(s.limits, func(l *watermarkLimit) bool {
 			return slices.Equal(l.calls, w.calls) && slices.Equal(l.updates, w.updates)
 		})
 		if i < 0 {
 			w.released, w.committed = w.current(), math.MinInt64
-			i, t.limits = len(t.limits), append(t.limits, &w)
+			i, s.limits = len(s.limits), append(s.limits, &w)
 		}
-		t.limitOf[id], t.flow.LimitedFired[id] = t.limits[i], &t.limits[i].released
+		limitOf[id], s.env.LimitedFired[id] = s.limits[i], &s.limits[i].released
 	}
-	for _, o := range t.ops {
-		o.limit = t.limitOf[o.node.ID]
+	for _, o := range s.ops {
+		o.limit = limitOf[o.node.ID]
 	}
+	return limitOf
 }
 
 // releaseLimits follows the limits: down at once, and up only after everything that became due has fired and left the
 // buffers of MapAsync. It must run before the fired watermark of a stage advances.
-func (t *Task) releaseLimits() {
-	due := t.eventTimeDue() || slices.ContainsFunc(t.buffering, func(o *op) bool { return o.limit != nil && o.hasUnflushed() })
-	for _, l := range t.limits {
+func (s *Scheduler) releaseLimits() {
+	due := s.EventTimeDue() || slices.ContainsFunc(s.buffering, func(o *Operator) bool { return o.limit != nil && o.hasUnflushed() })
+	for _, l := range s.limits {
 		limit := l.current()
 		for _, o := range l.updates {
-			if o.hasUnflushed() || slices.ContainsFunc(o.flushFirst, (*op).hasUnflushed) {
+			if o.hasUnflushed() || slices.ContainsFunc(o.flushFirst, (*Operator).hasUnflushed) {
 				limit = min(limit, l.released, o.stage.fired)
 			}
 		}
@@ -114,4 +115,6 @@ func (t *Task) releaseLimits() {
 }
 
 // hasUnflushed reports whether Flush may emit records.
-func (o *op) hasUnflushed() bool { return o.Dirty() > 0 || o.holder != nil && o.holder.Held() > 0 }
+func (o *Operator) hasUnflushed() bool {
+	return o.Dirty() > 0 || o.holder != nil && o.holder.Held() > 0
+}

@@ -1,4 +1,4 @@
-package task
+package scheduler
 
 import (
 	"slices"
@@ -11,24 +11,24 @@ import (
 // another one in the same task is flushed after every record, which makes it independent of the times of commits.
 
 // linkChainedUpdates finds the operators of those update streams.
-func (t *Task) linkChainedUpdates(byNode map[int]*op) {
-	var feeding []*op
-	for _, n := range t.cfg.Plan.Nodes {
+func (s *Scheduler) linkChainedUpdates() {
+	var feeding []*Operator
+	for _, n := range s.plan.Nodes {
 		if !n.FromUpdates || len(n.Parents) == 0 {
 			continue
 		}
-		if table := byNode[n.Parents[0].ID]; table != nil && table.buffersUpdates() {
+		if table := s.byNode[n.Parents[0].ID]; table != nil && table.buffersUpdates() {
 			feeding = append(feeding, table.flushFirst...)
 		}
 	}
-	for _, o := range t.ops {
+	for _, o := range s.ops {
 		if o.holder == nil && slices.Contains(feeding, o) {
-			t.chainedUpdates = append(t.chainedUpdates, o)
+			s.chainedUpdates = append(s.chainedUpdates, o)
 		}
 	}
 }
 
-func (o *op) buffersUpdates() bool {
+func (o *Operator) buffersUpdates() bool {
 	_, ok := o.Stateful.(flow.UpdateBuffer)
 	return ok
 }

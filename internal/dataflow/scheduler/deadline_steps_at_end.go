@@ -1,4 +1,4 @@
-package task
+package scheduler
 
 import (
 	"math"
@@ -21,38 +21,38 @@ type resultChecker interface {
 }
 
 // nextStepAtEnd returns the next step once a stage has an infinite watermark. After the last result, that is a whole step.
-func (t *Task) nextStepAtEnd() (step, error) {
-	for _, o := range t.ops {
+func (s *Scheduler) nextStepAtEnd() (step, error) {
+	for _, o := range s.ops {
 		if at := o.Resume(); at != watermark.None {
 			return step{until: ahead(at, o.delay), only: o}, nil
 		}
 	}
 	next := wholeStep
-	for _, o := range t.steps.emitters {
-		if slices.ContainsFunc(o.flushFirst, (*op).hasUnflushed) { // a held record may have the earliest deadline
-			if err := t.flushEarly(o.flushFirst); err != nil {
+	for _, o := range s.steps.emitters {
+		if slices.ContainsFunc(o.flushFirst, (*Operator).hasUnflushed) { // a held record may have the earliest deadline
+			if err := s.flushEarly(o.flushFirst); err != nil {
 				return next, err
 			}
 		}
 	}
-	for _, o := range t.steps.emitters {
+	for _, o := range s.steps.emitters {
 		var err error
-		if o.hasResultsLeft, err = t.fireResult(t.steps.checkResults(o)); err != nil {
+		if o.hasResultsLeft, err = s.fireResult(s.steps.checkResults(o)); err != nil {
 			return next, err
 		}
-		mayFire := o.hasResultsLeft && !slices.ContainsFunc(t.steps.upstream[o], t.steps.emitsOutOfTime)
+		mayFire := o.hasResultsLeft && !slices.ContainsFunc(s.steps.upstream[o], s.steps.emitsOutOfTime)
 		if d := o.nextResult(); mayFire && d <= o.reach() && d < next.until {
 			next = step{until: d, only: o}
 		}
 	}
 	if next == wholeStep {
-		return next, t.flushEarly(t.buffering)
+		return next, s.flushEarly(s.buffering)
 	}
 	return next, nil
 }
 
-// checkResults computes op.hasResultsLeft, which must be up to date for the emitters upstream.
-func (s *deadlineSteps) checkResults(o *op) (bool, error) {
+// checkResults computes Operator.hasResultsLeft, which must be up to date for the emitters upstream.
+func (s *deadlineSteps) checkResults(o *Operator) (bool, error) {
 	checker, canCheck := o.Stateful.(resultChecker)
 	switch {
 	case o.nextResult() == math.MaxInt64:
@@ -67,13 +67,13 @@ func (s *deadlineSteps) checkResults(o *op) (bool, error) {
 	return true, nil
 }
 
-func (s *deadlineSteps) awaitsResults(o *op) bool {
-	return slices.ContainsFunc(s.upstream[o], func(up *op) bool { return up.hasResultsLeft })
+func (s *deadlineSteps) awaitsResults(o *Operator) bool {
+	return slices.ContainsFunc(s.upstream[o], func(up *Operator) bool { return up.hasResultsLeft })
 }
 
 // emitsOutOfTime reports whether o will emit results whose time is unrelated to their deadline, so that the operators downstream must
 // wait for all of them. The last result of a global window has the time of its key's latest record.
-func (s *deadlineSteps) emitsOutOfTime(o *op) bool {
+func (s *deadlineSteps) emitsOutOfTime(o *Operator) bool {
 	switch {
 	case o.reach() != watermark.Infinite:
 		return false
@@ -85,6 +85,6 @@ func (s *deadlineSteps) emitsOutOfTime(o *op) bool {
 
 // endIsDue reports whether the end of the input has yet to pass the buffering operators. It cannot wait in their queues like another
 // watermark, because their records may add steps.
-func (t *Task) endIsDue() bool {
-	return len(t.buffering) > 0 && t.steps.enabled() && t.merge.Watermark() == watermark.Infinite && t.fired != watermark.Infinite
+func (s *Scheduler) endIsDue() bool {
+	return len(s.buffering) > 0 && s.steps.enabled() && s.merge.Watermark() == watermark.Infinite && s.fired != watermark.Infinite
 }

@@ -1,4 +1,4 @@
-package task
+package scheduler
 
 import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -10,25 +10,25 @@ import (
 // A table that stores the updates of such a table again treats each deletion as an expiry.
 
 // linkExpiringTables finds the operators that may hold an update of a row of each such table: the table, and those downstream.
-func (t *Task) linkExpiringTables() {
-	buffers := make([][]*op, len(t.cfg.Plan.Nodes)) // by table, upstream first
-	t.flow.DeletesAreExpiries = map[int]bool{}
-	for _, table := range t.ops {
+func (s *Scheduler) linkExpiringTables() {
+	buffers := make([][]*Operator, len(s.plan.Nodes)) // by table, upstream first
+	s.env.DeletesAreExpiries = map[int]bool{}
+	for _, table := range s.ops {
 		n := table.node
 		isCopy := n.Properties().State == graph.LatestRows && n.ReceivesExpiries()
 		hasTTL := n.Store != nil && n.Store.TTL > 0
 		if !isCopy && !hasTTL {
 			continue
 		}
-		t.flow.DeletesAreExpiries[n.ID] = isCopy
-		reached := t.sub.Reached(n, nil)
-		for _, o := range t.ops {
+		s.env.DeletesAreExpiries[n.ID] = isCopy
+		reached := s.sub.Reached(n, nil)
+		for _, o := range s.ops {
 			if o.buffersUpdates() && reached[o.node.ID] != nil {
 				buffers[n.ID] = append(buffers[n.ID], o)
 			}
 		}
 	}
-	t.flow.BeforeExpiry = func(c *flow.Context, table int, key string, expiresAt int64) error {
+	s.env.BeforeExpiry = func(c *flow.Context, table int, key string, expiresAt int64) error {
 		for _, o := range buffers[table] {
 			if err := o.Stateful.(flow.UpdateBuffer).EmitUpdate(c, key, expiresAt, o.watermark()); err != nil {
 				return err

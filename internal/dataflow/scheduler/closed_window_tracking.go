@@ -1,4 +1,4 @@
-package task
+package scheduler
 
 import (
 	"github.com/weirstream/weir/checkpoint"
@@ -66,18 +66,18 @@ func resumeFrontier(committed []checkpoint.Offset, n *graph.Node, fired int64) f
 
 // skipPartialWindows makes the windows that begin before the input of a store count as closed, so that they are never emitted. Operators
 // whose windows have no fixed bounds do that themselves, by flow.Env.Starts.
-func (t *Task) skipPartialWindows(n *graph.Node, resumed *frontier) {
-	start, beginsLate := t.cfg.Starts[n.Name]
-	if s := t.cfg.Plan.Slice; s != nil {
-		start, beginsLate = s.Starts[n.Name]
+func (s *Scheduler) skipPartialWindows(n *graph.Node, resumed *frontier) {
+	start, beginsLate := s.cfg.Starts[n.Name]
+	if slice := s.plan.Slice; slice != nil {
+		start, beginsLate = slice.Starts[n.Name]
 	}
 	if !beginsLate {
 		return
 	}
-	if t.flow.Starts == nil {
-		t.flow.Starts = map[int]flow.Start{}
+	if s.env.Starts == nil {
+		s.env.Starts = map[int]flow.Start{}
 	}
-	t.flow.Starts[n.ID] = flow.Start{Input: start, PartialUntil: n.PartialUntil(start)}
+	s.env.Starts[n.ID] = flow.Start{Input: start, PartialUntil: n.PartialUntil(start)}
 	if closed, ok := n.LastPartialClose(start); ok && closed > resumed.Closed {
 		resumed.Progress = state.Progress{Closed: closed}
 	}
@@ -107,45 +107,45 @@ func CommittedProgress(committed []checkpoint.Offset, sub *graph.Sub, n *graph.N
 
 // trackFrontiers selects the stores whose frontiers are committed. If one is missing, the task commits even without input:
 // the next deployment may change the grace period.
-func (t *Task) trackFrontiers() {
+func (s *Scheduler) trackFrontiers() {
 	var missing, untracked []string
-	for _, o := range t.ops {
+	for _, o := range s.ops {
 		switch {
-		case o.log == nil || !o.node.HasFrontier():
-		case len(t.tracked) == checkpoint.MaxFrontiers:
+		case !o.hasStore || !o.node.HasFrontier():
+		case len(s.tracked) == checkpoint.MaxFrontiers:
 			untracked = append(untracked, o.node.Name)
 		default:
-			t.tracked = append(t.tracked, o)
-			if _, ok := committedFrontier(t.cfg.Committed, o.node); ok || o.watermark() == watermark.None {
+			s.tracked = append(s.tracked, o)
+			if _, ok := committedFrontier(s.cfg.Committed, o.node); ok || o.watermark() == watermark.None {
 				continue
 			}
-			t.mustCommit = true
+			s.mustCommit = true
 			if o.node.ClosesRows() {
 				missing = append(missing, o.node.Name)
 			}
 		}
 	}
 	if len(missing) > 0 {
-		t.flow.Log.Info("cannot detect grace period changes for window stores that are new or were written by an earlier "+
-			"version of Weir; assuming that their grace periods are unchanged", "task", t.ID, "stores", missing)
+		s.env.Log.Info("cannot detect grace period changes for window stores that are new or were written by an earlier "+
+			"version of Weir; assuming that their grace periods are unchanged", "task", s.cfg.Task, "stores", missing)
 	}
 	if len(untracked) > 0 {
-		t.flow.Log.Warn("the task has too many windowed stores and processors to track their closed windows in offset commit "+
+		s.env.Log.Warn("the task has too many windowed stores and processors to track their closed windows in offset commit "+
 			"metadata; changing the grace period of the listed stores, or upstream of them, would lose or repeat final results",
-			"task", t.ID, "limit", checkpoint.MaxFrontiers, "stores", untracked)
+			"task", s.cfg.Task, "limit", checkpoint.MaxFrontiers, "stores", untracked)
 	}
 }
 
 // frontiers returns what to commit along with the watermarks.
-func (t *Task) frontiers() []checkpoint.Frontier {
+func (s *Scheduler) frontiers() []checkpoint.Frontier {
 	var list []checkpoint.Frontier
-	for _, o := range t.tracked {
-		at := min(t.commitWatermark(o.stage), o.limit.current())
+	for _, o := range s.tracked {
+		at := min(s.commitWatermark(o.stage), o.limit.current())
 		closed := max(o.resumed.Closed, o.Progress().Closed, flow.Behind(min(o.stage.fired, o.limit.fired(), at), o.delay))
 		target := closed
 		// Until a limited store begins to close, upstream operators may still add calls that lower its limit.
-		if t.firing && (o.limit == nil || o.Resume() != watermark.None) {
-			target = max(closed, o.resumed.target, flow.Behind(min(at, t.steps.current.until), o.delay))
+		if s.InStep() && (o.limit == nil || o.Resume() != watermark.None) {
+			target = max(closed, o.resumed.target, flow.Behind(min(at, s.steps.current.until), o.delay))
 		}
 		list = append(list, checkpoint.Frontier{
 			Store: flow.StoreHash(o.node.Name), Closed: flow.Shift(closed, -o.node.Grace), Target: flow.Shift(target, -o.node.Grace),
@@ -156,7 +156,7 @@ func (t *Task) frontiers() []checkpoint.Frontier {
 
 // closingAt returns the watermark at which an operator fires in a step, and whether it has to. An interrupted
 // closing is completed even if the grace period is longer now: a window cannot stay closed for only some of its keys.
-func (o *op) closingAt(s step) (at int64, due bool) {
+func (o *Operator) closingAt(s step) (at int64, due bool) {
 	if s.only != nil {
 		return flow.Behind(s.until, o.delay), o == s.only
 	}

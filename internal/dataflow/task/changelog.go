@@ -1,0 +1,39 @@
+package task
+
+import (
+	"math"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/state"
+)
+
+// A changelog appends a store's changes to its topic.
+type changelog struct {
+	part      *state.Partition
+	topic     *flow.Topic
+	partition int32
+	out       Output
+	clock     func() int64
+	now       int64            // latest reading of clock
+	buffer    *changelogBuffer // nil with transactions
+}
+
+// Append implements state.Changelog.
+func (l *changelog) Append(key string, value []byte, ms int64) {
+	if l.buffer != nil {
+		l.buffer.add(key, value, ms)
+		return
+	}
+	l.send(flow.View(key), value, ms)
+}
+
+// send produces a record. Restoration reads event time from the row, never from the Kafka timestamp, so the
+// timestamp can be clamped to the topic's limits.
+func (l *changelog) send(key, value []byte, ms int64) {
+	ms = max(ms, 0)
+	if l.topic.Timed && (l.topic.Behind < math.MaxInt64 || ms-l.now > l.topic.Ahead/2) { // an old reading is safe for Ahead
+		l.now = l.clock()
+		ms = l.topic.Clamp(ms, l.now)
+	}
+	l.out.Send(l.topic, l.partition, key, value, ms, nil)
+}
