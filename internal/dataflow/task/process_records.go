@@ -31,7 +31,7 @@ func (t *Task) Step(limit int) (more bool, err error) {
 			return false, err
 		}
 	}
-	if len(t.order.laned) > 0 || t.scheduler.IsEndUndecided() {
+	if t.feed.mayWithhold() {
 		t.scheduler.Update(t.feed.followLanes)
 	}
 	if err := t.scheduler.StepCalls(); err != nil {
@@ -96,6 +96,9 @@ func (t *Task) process(h *head) {
 // beginRecord moves the task to the order time of a data record, and emits what must precede it. It returns false if that has failed.
 func (t *Task) beginRecord(h *head) bool {
 	t.ctx.Order = max(t.ctx.Order, h.orderTime())
+	if !t.scheduler.Buffers() {
+		return true
+	}
 	err := t.scheduler.DrainBeforeRecord(h.in.index)
 	if err != nil {
 		t.ctx.Fail(err)

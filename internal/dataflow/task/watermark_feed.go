@@ -21,11 +21,20 @@ func (f *watermarkFeed) followInput(u scheduler.Update, in *Input) {
 	if w, ok := in.kind.directWatermark(); ok {
 		u.SetWatermark(in.index, w)
 	}
-	f.followLanes(u)
+	if f.mayWithhold() {
+		f.followLanes(u)
+	}
 	if in.next >= in.end {
 		u.CheckIdle(in.index)
 	}
-	f.checkEndOfInput(u, in)
+	if in.willEnd() {
+		f.checkEndOfInput(u, in)
+	}
+}
+
+// mayWithhold reports whether followLanes can have anything to do.
+func (f *watermarkFeed) mayWithhold() bool {
+	return len(f.order.laned) > 0 || f.scheduler.IsEndUndecided()
 }
 
 // checkEndOfInput marks an input as done once it has reached a final limit.
