@@ -305,9 +305,13 @@ func (c *comparer) describeBackfill() {
 			}
 		}
 	}
+	correction := "these existing sinks are corrected: "
+	if s.Options.CorrectSinks {
+		correction = "these existing sinks are corrected, and lose all keys of other writers: "
+	}
 	for heading, names := range map[string][]string{
-		"these new sinks receive all past results: ":                                      sinks,
-		"these existing sinks are corrected, and lose all keys of other writers: ":        corrected,
+		"these new sinks receive all past results: ": sinks,
+		correction: corrected,
 		"old records look up the current rows of these tables: ":                          s.Options.CurrentRows,
 		"these existing sinks and stores receive no corrections for the past: ":           stale,
 		"the functions at these lines run again for old records, with any side effects: ": functions,
