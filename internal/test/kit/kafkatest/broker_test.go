@@ -16,13 +16,8 @@ import (
 
 // A broker and a cluster survive every supported disruption without losing acknowledged records.
 func TestRealBroker(t *testing.T) {
-	type testCase struct {
-		name string
-		live func(t *testing.T)
-	}
-	for _, l := range Some([]testCase{{"one node", testSingleNode}, {"cluster", testCluster}}) {
-		t.Run(l.name, l.live)
-	}
+	t.Run("one node", testSingleNode)
+	t.Run("cluster", testCluster)
 }
 
 func testSingleNode(t *testing.T) {
