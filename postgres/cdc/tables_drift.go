@@ -26,12 +26,13 @@ const (
 	keysCollided = "rows of several tables or partitions have had the same key"
 	rowsReturned = "has returned, and a copy would repeat its rows"
 	rowsAttached = "was attached with rows, and its table has no key"
+	rowsInserted = "the rest of it would repeat new rows"
 )
 
 // isProven reports whether the source has seen the rows that make the topic wrong. The catalog alone proves nothing: a partition that
 // is gone may have been empty, and a rewritten key may have kept its values.
 func (d drift) isProven() bool {
-	return slices.ContainsFunc([]string{keysCollided, rowsReturned, rowsAttached}, func(end string) bool {
+	return slices.ContainsFunc([]string{keysCollided, rowsReturned, rowsAttached, rowsInserted}, func(end string) bool {
 		return strings.HasSuffix(d.Cause, end)
 	})
 }

@@ -214,6 +214,7 @@ func (f *tablesFeed) track(ctx context.Context, t *table) error {
 	} else if err := cmp.Or(f.compareKey(t, state), f.checkScan(t)); err != nil {
 		return err
 	} else {
+		f.noteRepeats(ctx, t)
 		f.compareRows(ctx, t, state)
 	}
 	state.KeyNumbers, state.KeyForms, state.Removed, state.MovedBy = t.key.numbers(), t.keyForms(), 0, 0

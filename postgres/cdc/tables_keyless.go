@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"context"
 	"fmt"
 	"hash/crc32"
 	"math"
@@ -59,6 +60,11 @@ func (t *table) scanQuery(filter string, resume bool) string {
 	return query // a sequential scan with the settings of openTableReader has this order, without sorting the table
 }
 
+const (
+	copyInterrupted = "the copy of table %s, which has no key, was interrupted, and "
+	mayRepeatRows   = "would repeat rows that were inserted since"
+)
+
 // checkScan returns an error if an interrupted copy cannot continue.
 func (f *tablesFeed) checkScan(t *table) error {
 	switch cursor := f.pos.Cursors[t.OID]; {
@@ -69,11 +75,35 @@ func (f *tablesFeed) checkScan(t *table) error {
 	case cursor[cursorUpdated] != "" && !f.snapshot.has(t.OID):
 		return stop("table %s, which has no key, was updated during a copy that was interrupted, so the rest of the copy would lack the "+
 			"updated rows; map the table to a new topic", t.SQLName)
-	case f.published.seen.xmax > math.MaxUint32 && !f.snapshot.has(t.OID) && !f.options.acceptsDrift(t.topic, 0):
-		f.noteDrift(t.topic, "the copy of table %s, which has no key, was interrupted, and would repeat rows that were inserted since",
-			t.SQLName)
+	case f.resumesWithNewRows(t):
+		f.noteDrift(t.topic, copyInterrupted+mayRepeatRows, t.SQLName)
 	}
 	return nil
+}
+
+// newRowsQuery finds a row after the cursor whose xmin the first snapshot did not see. A frozen row can have such an xmin by chance.
+const newRowsQuery = `SELECT true FROM %s WHERE (tableoid, ctid) > (%s::oid, %s::tid)
+	AND (age(xmin) BETWEEN 0 AND age(pg_snapshot_xmax(%[4]s)::xid) OR xmin = ANY (ARRAY(SELECT pg_snapshot_xip(%[4]s)::xid))) LIMIT 1`
+
+// resumesWithNewRows reports whether a copy is about to resume without its test of xmin, and without the user's consent. That of
+// a topic with a proven drift does not resume.
+func (f *tablesFeed) resumesWithNewRows(t *table) bool {
+	isInterrupted := t.isKeyless() && f.pos.Cursors[t.OID] != nil && !f.snapshot.has(t.OID)
+	return isInterrupted && f.published.seen.xmax > math.MaxUint32 && !f.options.acceptsDrift(t.topic, 0) && !f.pos.Drifts[t.topic].isProven()
+}
+
+// noteRepeats proves the drift of such a copy if the rest of the table has new rows. Like noteReturn, it assumes that there are some if
+// the table cannot be read now.
+func (f *tablesFeed) noteRepeats(ctx context.Context, t *table) {
+	if !f.resumesWithNewRows(t) {
+		return
+	}
+	cursor := f.pos.Cursors[t.OID]
+	row, err := f.probe(ctx, fmt.Sprintf(newRowsQuery,
+		t.ownRows(), quoteLiteral(cursor[cursorTable]), quoteLiteral(cursor[cursorRow]), quoteLiteral(cursor[cursorSnapshot])))
+	if err != nil || row != "" {
+		f.noteDrift(t.topic, copyInterrupted+rowsInserted, t.SQLName)
+	}
 }
 
 // noteUpdate records an UPDATE of a table that is being copied, which only the first snapshot can ignore.
