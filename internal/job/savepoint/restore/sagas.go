@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/sagacheck"
+	"github.com/weirstream/weir/internal/kafka/client"
 )
 
 // checkSagas names the saved sagas that cannot follow the job's definitions. They become stuck without harm, which is no reason to block
@@ -75,6 +76,11 @@ func (r *restore) recordOpenCommands(ctx context.Context) error {
 			records, err = sagacheck.OpenCommands(ctx, r.topics, n, changelog)
 			return err
 		})
+		// An outage ends, but the restore would by then have replaced the only record of the commands. A handover has the current sagas.
+		if client.IsTransient(err) && !r.opts.AcceptGap && r.manifest.Handover == nil {
+			return fmt.Errorf("cannot read the open commands of saga %s: %w; try again when the topic is available, or if it is lost, "+
+				"run streamrun restore with %s", n.Declared(), err, acceptGap)
+		}
 		if err != nil { // a corrupt changelog may be the reason for the restore
 			fmt.Fprintln(r.job.Out, unknownCommands(n, fmt.Sprintf("topic %s cannot be read (%v)", changelog, err)))
 		}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -256,6 +258,26 @@ func TestRestoreNeedsWriteOnRepliesOnlyForAStepThatItLacks(t *testing.T) {
 		a.serve("hotel")
 		require.Equal(t, []string{"mail", "flight", "hotel"}, a.commandsOf("ann"))
 		require.NoError(t, a.restore(changed, o))
+	})
+}
+
+func TestRestoreKeepsTheSagasThatAnOutageHides(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		a, changed := &agency{w, map[[2]int64]bool{}}, travelWith(mail, flight, pay, ticket)
+		a.start(travel)
+		a.book("", "ann")
+		a.serve("flight")
+		o := restore.Options{Savepoint: a.savepoint(travel), ReplayOutputs: true, NoBackup: true}
+		a.serve("hotel")
+		a.stop()
+		outage := a.cluster.Fault(kfake.Fault{
+			Keys: []kmsg.Key{kmsg.Fetch}, Topic: app + "-booking-changelog", Err: kerr.NotLeaderForPartition, Count: -1,
+		})
+		require.ErrorContains(t, a.restore(changed, o), "try again when the topic is available")
+		outage.Remove()
+		replies := len(a.read(replyTopic))
+		require.NoError(t, a.restore(changed, o))
+		require.Len(t, a.read(replyTopic), replies+1, "the open command is recorded")
 	})
 }
 
