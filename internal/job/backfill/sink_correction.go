@@ -46,7 +46,7 @@ type sinkCorrection struct {
 	latest       map[int32]int64 // the highest timestamp in each partition of the sink
 	latestWanted int64           // takes the place of latest if the sink is unreadable
 
-	// The keys that are not wanted, and that differences has left alone because their writer is unknown.
+	// The keys that are not wanted, and that differences has left alone because their writer is uncertain.
 	doubtful      int
 	firstDoubtful []string
 }
@@ -202,17 +202,32 @@ func (c *sinkCorrection) isOwn(key, row []byte, writers map[int64]writer) (bool,
 	if c.exclusive || row == nil {
 		return true, nil
 	}
-	if w := writers[int64(binary.BigEndian.Uint64(row[digestBytes:]))]; w != unknownWriter {
-		return w == thisApplication, nil
+	w := writers[int64(binary.BigEndian.Uint64(row[digestBytes:]))]
+	if w == thisApplication {
+		return true, nil
 	}
+	switch isDeployed, err := c.isDeployed(key); {
+	case err != nil:
+		return false, err
+	case w == unknownWriter && isDeployed:
+		return true, nil
+	case w == otherApplication && !isDeployed:
+		return false, nil
+	}
+	// What looks like another application can be this one, under an earlier guarantee or ID.
+	c.doubtful++
+	if c.doubtful <= maxListed {
+		c.firstDoubtful = append(c.firstDoubtful, flow.Text(key))
+	}
+	return false, nil
+}
+
+// isDeployed reports whether a deployed table has a key.
+func (c *sinkCorrection) isDeployed(key []byte) (bool, error) {
 	for _, table := range c.deployed {
 		if found, err := table.has(c.place(key)); err != nil || found {
 			return found, err
 		}
-	}
-	c.doubtful++
-	if c.doubtful <= maxListed {
-		c.firstDoubtful = append(c.firstDoubtful, flow.Text(key))
 	}
 	return false, nil
 }

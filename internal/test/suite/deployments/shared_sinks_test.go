@@ -42,7 +42,23 @@ func TestSharedSinkKeepsTheKeysOfOtherWriters(t *testing.T) {
 		}
 		w.deploy(paymentsFrom(10).backfillLikeSQL("balances", 1))
 		w.hasRows("out", "ann=10", "cy=30", "plain=7", "moved=7", "shop=7", "taken=7", "eu=7")
-		require.Len(t, w.log.Lines("another application may have written them", "keys=1", "eu"), 1)
+		require.Len(t, w.log.Lines("another application may have written them", "keys=3", "eu", "moved", "taken"), 1)
+	})
+}
+
+func TestSharedSinkNamesTheKeysOfAnEarlierGuarantee(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.guarantee = stream.AtLeastOnce
+		w.send("in", 0, "ann=10", "bob=2")
+		w.start(paymentsFrom(0))
+		w.settle()
+		w.stop()
+		w.guarantee = stream.ExactlyOnce
+		w.start(paymentsFrom(0))
+		w.send("in", 1, "cy=3")
+		w.settle()
+		w.deploy(paymentsFrom(10).backfillLikeSQL("balances", 1))
+		require.Len(t, w.log.Lines("write tombstones for them", "keys=1", "bob"), 1)
 	})
 }
 
