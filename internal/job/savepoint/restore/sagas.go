@@ -76,10 +76,11 @@ func (r *restore) recordOpenCommands(ctx context.Context) error {
 			records, err = sagacheck.OpenCommands(ctx, r.topics, n, changelog)
 			return err
 		})
-		// An outage ends, but the restore would by then have replaced the only record of the commands. A handover has the current sagas.
-		if client.IsTransient(err) && !r.opts.AcceptGap && r.manifest.Handover == nil {
-			return fmt.Errorf("cannot read the open commands of saga %s: %w; try again when the topic is available, or if it is lost, "+
-				"run streamrun restore with %s", n.Declared(), err, acceptGap)
+		// The restore must not replace the only record of the commands while that is intact. A handover has the current sagas.
+		isIntact := client.IsTransient(err) || errors.Is(err, kerr.TopicAuthorizationFailed)
+		if isIntact && !r.opts.AcceptGap && r.manifest.Handover == nil {
+			return fmt.Errorf("cannot read the open commands of saga %s: %w; try again when the topic is available and the restore has "+
+				"Read on it, or if it is lost, run streamrun restore with %s", n.Declared(), err, acceptGap)
 		}
 		if err != nil { // a corrupt changelog may be the reason for the restore
 			fmt.Fprintln(r.job.Out, unknownCommands(n, fmt.Sprintf("topic %s cannot be read (%v)", changelog, err)))

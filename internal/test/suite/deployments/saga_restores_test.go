@@ -270,11 +270,13 @@ func TestRestoreKeepsTheSagasThatAnOutageHides(t *testing.T) {
 		o := restore.Options{Savepoint: a.savepoint(travel), ReplayOutputs: true, NoBackup: true}
 		a.serve("hotel")
 		a.stop()
-		outage := a.cluster.Fault(kfake.Fault{
-			Keys: []kmsg.Key{kmsg.Fetch}, Topic: app + "-booking-changelog", Err: kerr.NotLeaderForPartition, Count: -1,
-		})
-		require.ErrorContains(t, a.restore(changed, o), "try again when the topic is available")
-		outage.Remove()
+		for _, cause := range []*kerr.Error{kerr.NotLeaderForPartition, kerr.TopicAuthorizationFailed} {
+			outage := a.cluster.Fault(kfake.Fault{
+				Keys: []kmsg.Key{kmsg.Fetch}, Topic: app + "-booking-changelog", Err: cause, Count: -1,
+			})
+			require.ErrorContains(t, a.restore(changed, o), "try again when the topic is available")
+			outage.Remove()
+		}
 		replies := len(a.read(replyTopic))
 		require.NoError(t, a.restore(changed, o))
 		require.Len(t, a.read(replyTopic), replies+1, "the open command is recorded")
