@@ -50,7 +50,8 @@ func pin(ctx context.Context, checkout string, out io.Writer) (err error) {
 		return err
 	}
 	fmt.Fprintf(out, "The nested modules require %s. Do not rebase or squash that commit.\n", version)
-	return h.adopt(ctx, fmt.Sprintf("modules: require commit %.12s\n\ngo get and go install use this version instead of go.work.", h.head), nil)
+	message := fmt.Sprintf("modules: require commit %.12s\n\ngo get and go install use this version instead of go.work.", h.head)
+	return h.adopt(ctx, message, nil)
 }
 
 // headVersion returns the version that the go command gives to the root module at HEAD.
@@ -84,7 +85,7 @@ func (h *localHost) verifyPins(ctx context.Context, w *workspace) error {
 // neverImported matches the files that cannot affect a module's importers. Module files are among them, because pinning changes them, and
 // a tidy importer lists all dependencies itself.
 var neverImported = []string{
-	"**/*_test.go", "**/testdata/**", "**/internal/test/**", "**/benchmarks/**", "**/examples/**", "cmd/**", "docs/**", "**/*.md",
+	"**/*_test.go", "**/testdata/**", "**/internal/test/**", "cmd/**", "docs/**", "**/*.md",
 	"**/go.mod", "**/go.sum", "go.work", "Makefile", ".*", ".*/**",
 }
 

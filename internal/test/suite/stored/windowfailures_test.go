@@ -283,7 +283,9 @@ func TestCumulativeWindowsFailUntilTheEndOfThePeriod(t *testing.T) {
 		d.Send(in, "a", 1, atMilli(11))
 		d.Send(in, "a", -5, atMilli(12))
 		d.Send(in, "a", -5, atMilli(20))
-		d.SendRecord(in, stream.Record[string, int64]{Key: "a", Value: 7, Time: atMilli(70), Headers: stream.Headers{{Key: "weir.failed-window"}}})
+		d.SendRecord(in, stream.Record[string, int64]{
+			Key: "a", Value: 7, Time: atMilli(70), Headers: stream.Headers{{Key: "weir.failed-window"}},
+		})
 		d.Finish()
 		results := d.Latest(finals)
 		require.Equal(t, results, d.Latest(updates))
