@@ -105,6 +105,11 @@ func (f *fetcher) pollClient(ctx context.Context, limit int) kgo.Fetches {
 func (f *fetcher) awaitFetch(ctx context.Context, timeout time.Duration, limit int) kgo.Fetches {
 	ctx, cancel := f.waker.withTimeout(ctx, timeout)
 	defer cancel()
+	if ctx.Err() != nil {
+		// A poll with a canceled context ignores the buffered records, so a worker that is woken in every round would never get any.
+		//lint:ignore SA1012 nil means: do not wait
+		return f.pollClient(nil, limit)
+	}
 	return f.pollClient(ctx, limit)
 }
 

@@ -26,6 +26,7 @@ type session struct {
 // setSession switches the worker and all of its components to a new session. The previous session's tasks must be closed.
 func (w *Worker) setSession(s *session) {
 	w.session, w.txn.session, w.fetcher.session = s, s, s
+	w.ends = newEndLister(w.cfg, s, w.waker)
 	w.status.session.Store(s)
 	w.tasks.reset(s)
 }

@@ -216,11 +216,9 @@ func (w *Worker) receive(ctx context.Context) error {
 		select {
 		case o := <-w.tasks.opened:
 			w.tasks.starting.add(o)
-		case a := <-w.endOffsets:
+		case reply := <-w.ends.replies:
 			w.fetcher.noticePollGap()
-			if t := w.tasks.byInput[input{a.topic, a.partition}]; t != nil {
-				t.ReportEndOffset(a.topic, a.sentAt, a.end)
-			}
+			w.ends.deliver(reply, w.tasks)
 		case r := <-w.fetcher.stableOffsets:
 			w.fetcher.noticePollGap()
 			w.fetcher.applyStableOffsets(r)

@@ -129,6 +129,7 @@ type Worker struct {
 	tasks        *taskManager
 	txn          *transaction
 	fetcher      *fetcher
+	ends         *endLister
 	pace         *pace
 	caches       *cacheBudget
 	purger       *purger
@@ -144,7 +145,6 @@ type Worker struct {
 	status            *status
 	waker             *waker
 	joins             client.Joins // client hook that tracks JoinGroup requests
-	endOffsets        chan endOffsetReply
 	rebalancePending  atomic.Bool  // a rebalance is waiting for the next commit
 	rebalancesAllowed atomic.Int64 // counts the calls of allowRebalance
 	rejoinRequested   atomic.Bool
@@ -162,7 +162,6 @@ func New(cfg Config) *Worker {
 		diagnostics: &diagnostics{cfg: &cfg},
 		status:      &status{},
 		waker:       &waker{},
-		endOffsets:  make(chan endOffsetReply, 256),
 	}
 	w.tasks = newTaskManager(&cfg, w.status, w.waker, &w.pace.pause)
 	w.fetcher = &fetcher{
