@@ -179,6 +179,9 @@ func (l *Lanes) Len() int {
 // Watermark returns the lowest watermark in the stamps of the lanes' first records. The partition's watermark must not exceed it.
 func (l *Lanes) Watermark() int64 { return l.queues.watermarks.min() }
 
+// LowestOrder returns the lowest order time in the lanes, or watermark.Infinite.
+func (l *Lanes) LowestOrder() int64 { return l.queues.orders.min() }
+
 // Oldest returns the lowest offset in the lanes, which must not all be empty, and the leader epoch of that record.
 func (l *Lanes) Oldest() (offset int64, epoch int32) {
 	if l.oldest < 0 {

@@ -49,6 +49,21 @@ func newDeadlineOrder(sub *graph.Sub, s *scheduler.Scheduler, env *flow.Env) dea
 
 func (d *deadlineOrder) orderTime(deadline int64) int64 { return flow.Shift(deadline, d.bound) }
 
+// latestForDeadline limits the order time of a deadline that fires now. That matters only if a wrong time has moved a watermark ahead of
+// the order; see timeCheck.
+func (o *inputOrder) latestForDeadline(deadline int64) int64 {
+	latest := watermark.Infinite
+	for _, in := range o.sources {
+		if !in.lookupOnly && in.Watermark() >= deadline && !o.cfg.SimulatedClock { // see Advance
+			latest = min(latest, in.orderTime)
+		}
+	}
+	for _, in := range o.laned {
+		latest = min(latest, in.lanes.LowestOrder())
+	}
+	return latest
+}
+
 // awaitDeadline replaces the record h by the writer that it must wait for, if there is one.
 func (o *inputOrder) awaitDeadline(h *head) {
 	d := &o.deadlines

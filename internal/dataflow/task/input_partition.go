@@ -19,13 +19,14 @@ type Input struct {
 	Paused    bool // fetching is paused; see UpdateBackpressure
 
 	kind   inputKind // nil in the results of Inputs
-	index  int       // in inputSes.inputs
+	index  int       // in inputSet.inputs
 	node   int
 	source flow.Source
 
 	untimedTombstones bool // see graph.Plan.HasUntimedTombstones
 	ahead             lookahead
-	maxAhead          int // see LimitLookahead; 0 for no limit
+	maxAhead          int  // see LimitLookahead; 0 for no limit
+	awaitsEvidence    bool // a timeCheck has searched the whole queue in vain
 
 	ms     int64 // event time of the next record
 	timed  bool  // ms is known
@@ -131,7 +132,7 @@ func copyRecord(r *kgo.Record) *kgo.Record {
 func (in *Input) UpdateBackpressure(limit int) bool {
 	n := in.Queued()
 	isFull := n > limit || in.Paused && n >= limit/2
-	if in.Paused == (limit < 0 || isFull && !in.looksAhead()) {
+	if in.Paused == (limit < 0 || isFull && !in.looksAhead() && !in.awaitsEvidence) {
 		return false
 	}
 	in.Paused = !in.Paused
@@ -158,7 +159,7 @@ func (in *Input) add(recs []*kgo.Record, end int64) {
 			continue
 		}
 		in.queue = append(in.queue, r)
-		in.fetched = r.Offset + 1
+		in.fetched, in.awaitsEvidence = r.Offset+1, false
 	}
 	in.end = max(in.end, end, in.fetched)
 }
@@ -184,7 +185,7 @@ func (in *Input) unpop(r *kgo.Record) {
 
 // NeedsRecords reports whether the input has nothing that its task could process before the next fetch.
 func (in *Input) NeedsRecords() bool {
-	return in.Queued() == 0 || in.looksAhead() && in.Unfetched() > 0
+	return in.Queued() == 0 || in.awaitsEvidence || in.looksAhead() && in.Unfetched() > 0
 }
 
 // awaitsFetch reports whether the queue is empty although the partition has more records.

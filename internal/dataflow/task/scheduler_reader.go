@@ -14,7 +14,7 @@ func (r schedulerReader) KeepsOrder() bool { return r.t.order.format >= repartit
 // BeginDeadline gives the results of a deadline their order time.
 func (r schedulerReader) BeginDeadline(deadline int64) {
 	o := &r.t.order
-	if at := o.deadlines.orderTime(deadline); at > o.ctx.Order && at <= o.horizon {
+	if at := min(o.deadlines.orderTime(deadline), o.latestForDeadline(deadline)); at > o.ctx.Order && at <= o.horizon {
 		o.ctx.Order, o.deadlines.firedAt = at, at
 	}
 }

@@ -23,16 +23,19 @@ type sourceInput struct {
 	received bool  // a record with an event time was processed since the last idleness check
 	listedAt int64 // at this wall-clock time, the partition had no records beyond Input.end
 
+	times   timeCheck
 	future  futureCheck
 	movedBy Mover
 }
 
 func newSourceInput(in *Input, order *inputOrder, cfg *Config) *sourceInput {
 	strategy := cfg.Plan.Nodes[in.node].Reader.Strategy
-	return &sourceInput{
+	source := &sourceInput{
 		Input: in, order: order, strategy: strategy, own: watermark.NewPartition(strategy, cfg.Committed[in.index].Meta.Partition),
 		idleness: watermark.NewIdleness(strategy, cfg.Now()), listedAt: watermark.None, movedBy: Mover{Time: watermark.None},
 	}
+	source.times = timeCheck{in: source, decidedAt: -1, openVoteAt: -1}
+	return source
 }
 
 func (in *sourceInput) Watermark() int64 { return in.own.Watermark() }
@@ -78,8 +81,8 @@ func (in *sourceInput) head() (repartition.Rank, repartition.State) {
 	next, state := in.queueHead()
 	switch {
 	case state == repartition.InLog:
-		if in.waitsForClock() && in.endsInTombstones() && in.promised() < next.Time && next.Time <= in.order.horizon {
-			next.Time, state = in.promised(), repartition.Awaited // a row may still follow that lowers their time
+		if in.order.isTracked {
+			next.Time, state = in.placeFirst(next.Time)
 		}
 	case state == repartition.Awaited:
 	case in.isEndOutdated():
@@ -88,6 +91,20 @@ func (in *sourceInput) head() (repartition.Rank, repartition.State) {
 		next.Time, state = in.promised(), repartition.Awaited
 	}
 	return next, state
+}
+
+// placeFirst returns the head for the first queued record, which has the time ms unless a later record lowers that.
+func (in *sourceInput) placeFirst(ms int64) (int64, repartition.State) {
+	ms, isFinal := in.times.place(ms)
+	in.awaitsEvidence = !isFinal && in.Unfetched() > 0
+	mayFall := !isFinal && in.times.isAheadOfClock(ms) || in.endsInTombstones()
+	switch {
+	case in.awaitsEvidence:
+		return watermark.None, repartition.Awaited
+	case in.waitsForClock() && mayFall && in.promised() < ms && ms <= in.order.horizon:
+		return in.promised(), repartition.Awaited
+	}
+	return ms, repartition.InLog
 }
 
 // waitsForClock reports whether other inputs wait for the source at the end of its log; see OrderConfig.Wait.
@@ -152,7 +169,8 @@ func (in *sourceInput) deliver(t *Task, h *head, r *kgo.Record) bool {
 	if in.order.isTracked {
 		// A replay would find this record behind the last tombstone, and give that its earlier time; see tombstoneTime.
 		movesTombstone := in.untimedTombstones && r.Value != nil && h.Time != watermark.None && h.orderTime() > in.highestEventTime()
-		in.order.processed(h, movesTombstone)
+		contradictsVote := ms != watermark.None && in.times.contradictsVote(r, ms)
+		in.order.processed(h, movesTombstone || contradictsVote)
 	}
 	return true
 }

@@ -1,0 +1,187 @@
+package task
+
+import (
+	"sort"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/watermark"
+)
+
+// A timeCheck keeps an event time that is too high from moving the other records of its source partition.
+//
+// A partition is never reordered, so a record that waits for its time makes all behind it wait, and they would look up rows from their
+// future. The check finds such a record, and orders it by the time at which it was written. Its event time stays as it is.
+//
+// No clock can decide that alone. Kafka timestamps may be constant, and all times of a topic may be simulated. So the evidence is that the
+// partition goes on at an earlier time, which is also the only case in which the record does harm:
+//
+//   - A record is ahead of its own Kafka timestamp. It takes that timestamp if the next record that is not ahead of its own was written
+//     at another time, and before the first one's event time. See compareWithWitness.
+//   - A record agrees with its Kafka timestamp, but jumps beyond the partition's bound. Either it is ahead, or those behind it are late.
+//     The majority of the next Kafka timestamps decides. See vote.
+//
+// Both depend only on the log, so a backlog has the same order in every run. A live record may have nothing behind it yet. If it is ahead
+// of the wall clock, one following record that is not is enough. If there is none, it is believed, unless its partition has had a wrong
+// time before.
+type timeCheck struct {
+	in *sourceInput
+
+	witness      witnessSearch
+	hasHadWrong  bool
+	decidedAt    int64 // offset of the record for which decided is final, or -1
+	decided      int64
+	openVoteAt   int64 // offset of the last record whose vote has reached the end of the log, or -1
+	unseenVoters int64 // that end
+	lateVoters   int   // see contradictsVote
+}
+
+const (
+	// maxClockSkew is the difference, in ms, up to which two clocks agree.
+	maxClockSkew = 1000
+
+	// A vote ends when the records against a time, or those for it, lead by this many. The record itself counts for its time.
+	leadAgainst = 2
+	leadFor     = 32
+
+	// Beyond these limits, a time is believed. They do not depend on the memory limit, which must not change a result.
+	maxVoters        = 128
+	maxEvidenceBytes = 256 << 10
+)
+
+// A verdict is what the records behind a record say about its time.
+type verdict uint8
+
+const (
+	believed verdict = iota
+	wrong
+	undecided // the queue has ended
+)
+
+// place returns the time by which to order the first queued record, whose event time is ms. If that is not final, a record that has yet to
+// be queued may lower it.
+func (c *timeCheck) place(ms int64) (at int64, isFinal bool) {
+	in := c.in
+	r := in.peek()
+	if c.decidedAt == r.Offset {
+		return c.decided, true
+	}
+	written, earliest := r.Timestamp.UnixMilli(), flow.Shift(ms, -maxClockSkew)
+	v := believed
+	switch {
+	case ms <= watermark.None+1 || in.untimedTombstones && r.Value == nil:
+		return ms, true
+	case written < earliest:
+		v = c.compareWithWitness(written, earliest)
+	case c.isAheadOfClock(ms) || in.orderTime < flow.Shift(earliest, -in.strategy.BoundMs()):
+		written, v = c.vote(ms)
+	}
+	if v == undecided && c.hasHadWrong && c.isAheadOfClock(ms) && in.Unfetched() == 0 {
+		written, v = min(written, in.order.clock), wrong
+	}
+	switch v {
+	case undecided:
+		return ms, false
+	case wrong:
+		ms, c.hasHadWrong = written, true
+	}
+	c.decidedAt, c.decided = r.Offset, ms
+	return ms, true
+}
+
+func (c *timeCheck) isAheadOfClock(ms int64) bool {
+	o := c.in.order
+	return ms > o.clock+maxClockSkew && !o.cfg.SimulatedClock
+}
+
+// A witnessSearch looks for the next record that is not ahead of its Kafka timestamp. Its result holds for all records that it has passed,
+// so that each is decoded once.
+type witnessSearch struct {
+	lookahead      // ms is the Kafka timestamp of the witness
+	records, bytes int
+}
+
+func (s *witnessSearch) isOver() bool {
+	return s.found || s.records >= minLookahead || s.bytes > maxEvidenceBytes
+}
+
+// compareWithWitness judges a record that has the Kafka timestamp written, but claims to be from the time earliest or later.
+func (c *timeCheck) compareWithWitness(written, earliest int64) verdict {
+	in, s := c.in, &c.witness
+	if in.orderTime > flow.Shift(written, maxOrderAhead) { // the whole partition is ahead of its timestamps
+		return believed
+	}
+	queue := in.queue[in.first:]
+	if s.offset <= queue[0].Offset {
+		*s = witnessSearch{lookahead: lookahead{offset: queue[0].Offset}}
+	}
+	for i := sort.Search(len(queue), func(i int) bool { return queue[i].Offset > s.offset }); i < len(queue) && !s.isOver(); i++ {
+		r := queue[i]
+		s.offset, s.ms, s.records, s.bytes = r.Offset, r.Timestamp.UnixMilli(), s.records+1, s.bytes+len(r.Value)
+		if s.ms != written && r.Value != nil {
+			ms := in.timeOf(r)
+			s.found = ms != watermark.None && ms <= flow.Shift(s.ms, maxClockSkew)
+		}
+	}
+	switch {
+	case !s.isOver():
+		return undecided
+	case s.found && s.ms < earliest:
+		return wrong
+	}
+	return believed
+}
+
+// vote judges the time ms of the first queued record. If that is wrong, written is the timestamp of the first record against it. A record
+// from before the partition's order time is late in any case, and has no vote.
+func (c *timeCheck) vote(ms int64) (written int64, _ verdict) {
+	in := c.in
+	from, earliest := flow.Shift(in.orderTime, -maxClockSkew), flow.Shift(ms, -maxClockSkew)
+	until, isAhead := flow.Shift(earliest, -in.strategy.BoundMs()), c.isAheadOfClock(ms)
+	written = ms
+	lead, bytes := -1, 0
+	for i, r := range in.queue[in.first+1:] {
+		switch at := r.Timestamp.UnixMilli(); {
+		case r.Attrs.IsControl():
+		case isAhead && at < earliest && !c.isAheadOfClock(at):
+			return at, wrong
+		case at >= until:
+			lead--
+		case at >= from && (!in.untimedTombstones || in.timeOf(r) < until): // with Timestamps, the event time must agree
+			if lead++; written == ms {
+				written = at
+			}
+		}
+		if lead == leadAgainst {
+			return written, wrong
+		}
+		if bytes += len(r.Value); lead == -leadFor || i == maxVoters || bytes > maxEvidenceBytes {
+			return ms, believed
+		}
+	}
+	if c.openVoteAt < 0 || in.next > c.openVoteAt+maxVoters {
+		c.lateVoters = 0
+	}
+	if in.Unfetched() == 0 {
+		c.openVoteAt, c.unseenVoters = in.peek().Offset, in.fetched
+	}
+	return ms, undecided
+}
+
+// contradictsVote accounts for a processed record with the event time ms. It reports whether this record might have changed a vote, had it
+// arrived in time.
+func (c *timeCheck) contradictsVote(r *kgo.Record, ms int64) bool {
+	in := c.in
+	earliest := flow.Shift(in.orderTime, -maxClockSkew)
+	if ms >= earliest {
+		return false
+	}
+	c.hasHadWrong = c.hasHadWrong || c.isAheadOfClock(in.orderTime) && !c.isAheadOfClock(ms)
+	isVoter := c.openVoteAt >= 0 && r.Offset <= c.openVoteAt+maxVoters
+	if !isVoter || r.Timestamp.UnixMilli() >= flow.Shift(earliest, -in.strategy.BoundMs()) {
+		return false
+	}
+	c.lateVoters++
+	return c.lateVoters > leadAgainst && r.Offset >= c.unseenVoters
+}
