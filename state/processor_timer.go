@@ -201,17 +201,22 @@ func (s *Pieces) RingStep(c Clock, step storehooks.TimerStep, limit int) (a Alar
 			s.Touch(timer)
 			continue
 		}
-		key := []byte(PieceKey(timer.key))
-		if set.timer.taskScoped {
-			key = nil
-		}
-		headers, err := decodeTimerHeaders(set.headers)
-		if err != nil {
-			return Alarm{}, false, forgotten, s.wb.part.fail(fmt.Sprintf("decode the headers of timer %q", timer.key), err)
-		}
-		return Alarm{set.timer, key, at, timer.Time, timer, headers}, true, forgotten, nil
+		a, err = s.alarmOf(timer)
+		return a, err == nil, forgotten, err
 	}
 	return Alarm{}, false, forgotten, nil
+}
+
+func (s *Pieces) alarmOf(timer *Row[cell]) (Alarm, error) {
+	set, key := timer.Value.(*timerCell), []byte(PieceKey(timer.key))
+	if set.timer.taskScoped {
+		key = nil
+	}
+	headers, err := decodeTimerHeaders(set.headers)
+	if err != nil {
+		return Alarm{}, s.wb.part.fail(fmt.Sprintf("decode the headers of timer %q", timer.key), err)
+	}
+	return Alarm{set.timer, key, set.at, timer.Time, timer, headers}, nil
 }
 
 // expiredBefore returns an entry that expires no later than the timer fires, or nil.

@@ -176,6 +176,7 @@ func (top *Topology) startProcessor(
 	p.config = operator.Processor{
 		Node: int32(n.ID), Policy: n.Policy, Descriptor: *n.Store, Delay: t.Delays[n.ID], Call: &p.call.Call,
 		Keyed: op.keyed, Scheduled: op.hasSchedules, Closes: n.Derived || op.computed, Guards: n.Guards,
+		ProtectsDueTimers: n.ProtectsDueTimers() && !op.computed,
 	}
 	if n.Kind != graph.Stateless {
 		p.config.Variables = op.variables
@@ -197,10 +198,7 @@ func openProcessor[K, V, V2 any, P Processor[K, V, V2]](
 	}
 	user, _ := p.user.(P) // fails for a nil interface
 	ctx := &Context[V2]{Context: t.Life, call: p.call, out: &operator.Output[V2]{}, copyValue: deepcopy.For[V2]()}
-	var retry deepcopy.Func[V]
-	if p.config.Policy.Retry > 0 {
-		retry = operator.ArgumentCopier[V]()
-	}
+	original, retries := operator.ArgumentCopier[V](), p.config.Policy.Retry > 0
 	if p.computed {
 		next = withoutOrigin(next)
 	}
@@ -211,7 +209,10 @@ func openProcessor[K, V, V2 any, P Processor[K, V, V2]](
 			if len(call.sides) > 0 {
 				call.key = k
 			}
-			return user.Process(ctx, recordOf(c, k, retry.Of(v)))
+			if retries || call.IsTrial {
+				v = original.Of(v)
+			}
+			return user.Process(ctx, recordOf(c, k, v))
 		},
 		OnTimer: func(timer *state.Timer, k K, at int64) error {
 			if len(call.sides) > 0 {

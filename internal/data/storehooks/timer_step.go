@@ -10,3 +10,7 @@ type TimerStep struct {
 	AtEnd   bool   // the input of a bounded run has ended, so no state expires
 	Last    bool   // with AtEnd: nothing upstream will send another record
 }
+
+// EventTimersOf returns a func(dst []state.Alarm, after, until int64) []state.Alarm for a *state.Pieces. During a call with a key, that
+// appends the key's event-time timers in a range of times, in the order in which they fire.
+var EventTimersOf func(pieces any) any

@@ -30,6 +30,8 @@ type Processor struct {
 	Shared    sharedStores
 	Closes    bool // the time of the timers that fire at the end of a bounded run stays closed, like that of windows
 	Guards    bool // its output is its input record, which keeps its identity
+
+	ProtectsDueTimers bool // see graph.Node.ProtectsDueTimers
 }
 
 // A Call holds the context and the staged output of one processor invocation.
@@ -40,6 +42,7 @@ type Call struct {
 	OnFlush   func()             // for built-in processors; may be nil
 	Time      int64              // event time for subsequent outputs, in ms
 	Resumed   int64              // what earlier runs have closed
+	IsTrial   bool               // the call may be repeated, even if it succeeds
 	sent      []stagedOutput
 	values    int // number of sent records that are for the main output
 	err       error
@@ -110,6 +113,8 @@ type processor struct {
 	interrupted      bool   // the last FireStep reached its limit
 	armed            bool   // the schedules have been started
 	lastAtEnd        int64  // with Closes: the latest timer that the end of a bounded run has fired
+
+	timersOfKey func(dst []state.Alarm, after, until int64) []state.Alarm // nil without ProtectsDueTimers
 }
 
 // openProcessor creates a task's operator, and opens its store if it has one.
@@ -128,6 +133,9 @@ func openProcessor(t *flow.Env, p Processor, typed typedProcessor) (*processor, 
 	if p.Call != nil { // the store of a shared map has no calls of its own
 		op.UseHeaders(&p.Call.Headers)
 		p.Call.Resumed = progress.Closed
+	}
+	if p.ProtectsDueTimers {
+		op.timersOfKey = storehooks.EventTimersOf(op.Pieces).(func([]state.Alarm, int64, int64) []state.Alarm)
 	}
 	if p.Loader != nil {
 		op.Begin(nil, progress.Closed, progress.Closed, false)
@@ -166,6 +174,11 @@ func (op *processor) push(c *flow.Context, process func() error) {
 	key, ok := op.encodedKey(c)
 	if !ok {
 		return
+	}
+	if op.user.ProtectsDueTimers {
+		if due := op.dueTimers(c, key); len(due) > 0 && op.tryBeforeTimers(c, key, due, process) {
+			return
+		}
 	}
 	op.Begin(key, c.Time, expiry, op.needsRollback())
 	op.user.Shared.begin(c.Time, expiry, op.needsRollback())
@@ -208,9 +221,21 @@ func (op *processor) needsRollback() bool {
 
 // call runs a user function for the store's current key and forwards its output.
 func (op *processor) call(c *flow.Context, watermark int64, f func() error) {
-	ok := op.run(c, watermark, f)
-	if err := op.End(); err != nil {
+	op.finishCall(c, op.run(c, watermark, f))
+}
+
+// endCall reports whether the store has worked since Begin, and otherwise fails the task.
+func (op *processor) endCall(c *flow.Context) bool {
+	err := op.End()
+	if err != nil {
 		c.Fail(fmt.Errorf("operator %s: %w", c.Env.Names[op.user.Node], err))
+	}
+	return err == nil
+}
+
+// finishCall ends a call, and forwards its output if ok is set.
+func (op *processor) finishCall(c *flow.Context, ok bool) {
+	if !op.endCall(c) {
 		return
 	}
 	op.lowerDeadlines(c)

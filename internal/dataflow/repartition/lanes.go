@@ -25,6 +25,7 @@ type Lanes struct {
 
 	refused    Rank // valid if hasRefused
 	hasRefused bool
+	refusedAt  int64 // the watermark in its stamp
 	reread     int64 // the committed Position.Read
 
 	oldest  int32 // the last result of Oldest, which usually remains valid; -1 if not
@@ -63,7 +64,7 @@ func (l *Lanes) Add(r *kgo.Record) (taken bool, err error) {
 	case isPassed && r.Offset < l.reread:
 		l.writers.updateAwaited(s.Writer)
 	case isPassed || !l.queues.isEmpty(s.Writer) && s.Order < l.queues.byWriter[s.Writer].last:
-		l.refused, l.hasRefused = rank, true
+		l.refused, l.hasRefused, l.refusedAt = rank, true, s.Watermark
 	default:
 		err = l.push(s, r)
 	}
@@ -141,6 +142,14 @@ func (l *Lanes) Peek(writer int32) (*kgo.Record, error) {
 		return nil, err
 	}
 	return l.decoder.decode(entry), nil
+}
+
+// Stamped returns the watermark in the stamp of the writer's record that Next has returned.
+func (l *Lanes) Stamped(writer int32) int64 {
+	if l.queues.isEmpty(writer) {
+		return l.refusedAt
+	}
+	return l.queues.byWriter[writer].head.watermark
 }
 
 // Pop removes the record for which Next has returned InLane.

@@ -22,7 +22,7 @@ func (t *opener) openOrder() error {
 	o.stamps = t.sub.WritesOrdered()
 	o.ctx, o.openedAt, o.interruptedAt = &t.ctx, t.clock, watermark.None
 	o.tick(t.clock)
-	t.ctx.Order = watermark.None
+	t.ctx.Order, t.ctx.Others = watermark.None, watermark.None
 	for _, in := range t.repartitions {
 		current := repartition.Since{Time: o.cfg.AssignedAt}
 		if t.cfg.Ends != nil {

@@ -27,6 +27,7 @@ type repartitionInput struct {
 	fromLanes int64              // the number of records that were processed from lanes
 	isCapped  bool               // the task has a lower watermark than the input; see followLanes
 
+	hasOnePath       bool  // see graph.Node.HasOnePath
 	followsDeadlines bool  // see graph.Node.FollowsDeadlines
 	writerBound      int64 // see graph.Plan.WriterBound
 	rereadEpoch      int32 // the committed repartition.Position.ReadEpoch
@@ -40,7 +41,7 @@ func newRepartitionInput(in *Input, order *inputOrder, cfg *Config, committed in
 	n := cfg.Plan.Nodes[in.node]
 	return &repartitionInput{
 		Input: in, order: order, writers: newWriters(cfg, n, committed), isOrdered: n.Ordered, followsDeadlines: n.FollowsDeadlines,
-		writerBound: cfg.Plan.WriterBound(n),
+		writerBound: cfg.Plan.WriterBound(n), hasOnePath: n.HasOnePath(),
 	}
 }
 
@@ -214,12 +215,34 @@ func (in *repartitionInput) deliver(t *Task, h *head, r *kgo.Record) bool {
 	if !t.beginRecord(h) {
 		return false
 	}
+	if in.order.deadlines.hasProcessor && in.waitsForWriters() && h.Writer != repartition.UnknownWriter && in.lanes != nil {
+		t.ctx.Others = in.otherSources(h.Writer)
+	}
 	_, ok := t.read(in.Input, r)
+	t.ctx.Others = watermark.None
 	if ok && in.order.isTracked {
 		bypassedLanes := h.state == repartition.InLog
 		in.order.processed(h, bypassedLanes)
 	}
 	return ok
+}
+
+// otherSources returns flow.Context.Others for the next record of a writer. Its stamp covers the sources that were merged upstream.
+func (in *repartitionInput) otherSources(writer int32) int64 {
+	w := watermark.Infinite
+	if !in.hasOnePath {
+		w = in.lanes.Stamped(writer)
+	}
+	for _, other := range in.order.inputs {
+		switch {
+		case other == in.Input || other.lookupOnly || other.done || other.Idle():
+		case other.Internal: // how far its watermark is ahead of the task's depends on commits
+			return watermark.None
+		default:
+			w = min(w, other.Watermark())
+		}
+	}
+	return w
 }
 
 // fillLanes moves some records from the queue to the lanes. Watermarks are applied as they are read, ahead of the records before them.

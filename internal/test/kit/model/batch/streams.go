@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/weirstream/weir/internal/test/kit/model"
 )
 
 // stateless evaluates an operator that looks at one record at a time.
@@ -227,10 +229,32 @@ func (it *interpreter) watchdog(in flow, timeout int64) flow {
 			}
 			if k == len(group)-1 || at.compare(group[k+1].at) < 0 {
 				out = append(out, record{Record: Record{Key: r.Key, Value: r.Value, Time: due}, carried: in.tasks.fired(at) - in.delay, at: at})
+			} else if next := group[k+1]; it.isDueFor(in, next, due) {
+				out = append(out, record{Record: Record{Key: r.Key, Value: r.Value, Time: due}, carried: due - 1, at: next.at})
 			}
 		}
 	}
 	return in.with(out)
+}
+
+// isDueFor reports whether a timer that the watermark has not reached fires before the record r can reset it.
+func (it *interpreter) isDueFor(in flow, r record, due int64) bool {
+	if !in.tasks.followsLanes || r.at.deadline != model.None || due > r.carried || due <= in.tasks.fired(r.at)-in.delay {
+		return false
+	}
+	hasOneSource := len(in.tasks.drivers[r.at.task]) == it.Partitions
+	for v := it.layout.exit[in.node]; v != nil && hasOneSource; {
+		if hasOneSource = len(v.senders) <= 1; len(v.senders) == 1 {
+			v = v.senders[0]
+		} else {
+			v = v.writer
+		}
+	}
+	if !hasOneSource {
+		it.limit = byOtherSources
+		panic(undefined("another source may hold back a timer"))
+	}
+	return true
 }
 
 // sortByTime evaluates both outputs of SortByTime.
