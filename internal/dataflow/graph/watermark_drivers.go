@@ -73,8 +73,13 @@ func (n *Node) HasFrontier() bool {
 // HasWallClockTimers reports whether n is a processor with timers or schedules that follow the wall clock.
 func (n *Node) HasWallClockTimers() bool { return n.hasVariable("wall-timer", "wall-schedule") }
 
-// HasCancelableWallTimers is like HasWallClockTimers, without the schedules, which no record can cancel.
-func (n *Node) HasCancelableWallTimers() bool { return n.hasVariable("wall-timer") }
+// HasTimeouts reports whether it matters that a wall-clock timer of n fires before a record that would cancel it.
+func (n *Node) HasTimeouts() bool { return n.hasVariable("wall-timer") && !n.catchesUp }
+
+// Feeds reports whether n is upstream of a node that matches, across repartition topics.
+func (p *Plan) Feeds(n *Node, matches func(*Node) bool) bool {
+	return slices.ContainsFunc(p.Nodes, func(to *Node) bool { return matches(to) && slices.Contains(p.Upstream(to), n) })
+}
 
 // DependsOnPastClock reports whether the results of n depend on when its wall-clock timers have fired, which no backfill can repeat.
 func (n *Node) DependsOnPastClock() bool { return n.HasWallClockTimers() && !n.catchesUp }

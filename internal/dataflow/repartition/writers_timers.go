@@ -1,71 +1,58 @@
 package repartition
 
 import (
-	"encoding/binary"
-	"fmt"
 	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/watermark"
 )
 
-// The record that cancels a wall-clock timer may still be upstream of a repartition topic. So the value of a watermark record's header
-// lists the writers that are behind, as uvarint task numbers: they have yet to process the backlog that they found when they opened, or
-// lack a recent report from a writer of their own. Unlike Progress.CaughtUp, that list exists in both formats, and ignores later lag.
-
-// A timerColumn tracks when each writer last reported that it was not behind. Times are those of the writers' clocks.
+// A timerColumn tracks up to when each writer has processed its input; see Lag. Times are those of the writers' clocks.
 type timerColumn struct {
-	reportedAt []int64      // by writer
-	position   func() int64 // the offset of the reader's first unprocessed record
+	certain, presumed []int64 // by writer; see Processed
+	tolerance         int64
+	position          func() int64 // the offset of the reader's first unprocessed record
 
 	withBacklog int   // writers with hasStartupBacklog
 	backlogEnd  int64 // only reports from this offset on clear that flag
 
-	pending []reportedAll // lanes may still hold records that precede these
-	reached int64         // the time of the last reportedAll that the reader has passed
+	pending []processedAt // lanes may still hold records that precede these
+	reached Processed     // of the last one that the reader has passed
 }
 
-// A reportedAll says that by an offset, all writers have reported at a time or later.
-type reportedAll struct{ offset, at int64 }
+// Processed has the wall-clock times up to which all writers have passed on what had reached the source topics.
+type Processed struct {
+	Certain  int64
+	Presumed int64 // a writer that was not behind is presumed to keep up until its next report is overdue
+}
+
+type processedAt struct {
+	Processed
+	offset int64
+}
 
 // TrackTimers adds the column for wall-clock timers. end is the end offset of the partition when the reader opened, and position returns
-// the offset of its first unprocessed record.
-func (w *Writers) TrackTimers(end int64, position func() int64) {
+// the offset of its first unprocessed record. A report is overdue tolerance ms after the last.
+func (w *Writers) TrackTimers(end, tolerance int64, position func() int64) {
 	if w.cfg.Count == 0 {
 		return
 	}
-	w.timers = &timerColumn{
-		reportedAt: slices.Repeat([]int64{math.MinInt64}, len(w.status)), position: position, backlogEnd: end, reached: math.MinInt64,
-	}
+	none := slices.Repeat([]int64{watermark.None}, len(w.status))
+	w.timers = &timerColumn{certain: none, presumed: slices.Clone(none), tolerance: tolerance, position: position, backlogEnd: end}
+	w.timers.reached = w.timers.lowest()
 	for writer := range w.status {
 		w.timers.withBacklog += w.status[writer].set(hasStartupBacklog, true)
 	}
 }
 
-// AppendBehind adds a writer to the value of a watermark record's header.
-func AppendBehind(list []byte, writer int32) []byte {
-	return binary.AppendUvarint(list, uint64(writer))
-}
-
-func parseBehind(list []byte) (behind []uint64, _ error) {
-	for len(list) > 0 {
-		writer, n := binary.Uvarint(list)
-		if n <= 0 {
-			return nil, fmt.Errorf("watermark record header %s is not a list of task numbers", flow.ControlHeader)
-		}
-		behind, list = append(behind, writer), list[n:]
-	}
-	return behind, nil
-}
-
 func (w *Writers) applyToTimers(r *kgo.Record, entries []Progress) error {
-	t := w.timers
+	t, writtenAt := w.timers, r.Timestamp.UnixMilli()
 	if t == nil {
 		return nil
 	}
-	behind, err := parseBehind(r.Headers[0].Value)
+	lag, err := parseLag(r.Headers[0].Value, writtenAt)
 	if err != nil {
 		return err
 	}
@@ -73,26 +60,41 @@ func (w *Writers) applyToTimers(r *kgo.Record, entries []Progress) error {
 	if endsBacklogs {
 		t.backlogEnd = r.Offset // lanes may still hold the records before it
 	}
-	before := slices.Min(t.reportedAt)
+	before := t.lowest()
 	for _, p := range entries {
-		if p.Task >= w.cfg.Count || slices.Contains(behind, uint64(p.Task)) {
-			continue
-		}
-		t.reportedAt[p.Task] = r.Timestamp.UnixMilli()
-		if endsBacklogs {
+		if p.Task < w.cfg.Count && t.apply(p.Task, lag, writtenAt) && endsBacklogs {
 			t.withBacklog += w.status[p.Task].set(hasStartupBacklog, false)
 		}
 	}
-	if oldest := slices.Min(t.reportedAt); oldest != before {
-		t.pending = append(t.pending, reportedAll{r.Offset, oldest})
+	if lowest := t.lowest(); lowest != before {
+		t.pending = append(t.pending, processedAt{lowest, r.Offset})
 	}
 	t.applyPending()
 	return nil
 }
 
+// apply applies the report of one writer, and returns whether that shows it to be beyond its startup backlog.
+func (t *timerColumn) apply(writer int32, lag Lag, writtenAt int64) bool {
+	isBehind, hasTime := slices.Contains(lag.Behind, writer), lag.ProcessedUntil != watermark.None
+	switch {
+	case hasTime:
+		t.certain[writer] = lag.ProcessedUntil
+	case !isBehind:
+		t.certain[writer] = writtenAt
+	}
+	if t.presumed[writer] = t.certain[writer]; !isBehind {
+		t.presumed[writer] = writtenAt + t.tolerance
+	}
+	return hasTime || !isBehind
+}
+
+func (t *timerColumn) lowest() Processed {
+	return Processed{slices.Min(t.certain), slices.Min(t.presumed)}
+}
+
 func (t *timerColumn) applyPending() {
 	for len(t.pending) > 0 && t.pending[0].offset < t.position() {
-		t.reached, t.pending = t.pending[0].at, t.pending[1:]
+		t.reached, t.pending = t.pending[0].Processed, t.pending[1:]
 	}
 }
 
@@ -104,20 +106,19 @@ func (w *Writers) StartupBacklog() (writers int, end int64) {
 	return w.timers.withBacklog, w.timers.backlogEnd
 }
 
-// ReportedAt returns a time at or after which every writer has reported that it is not behind, in the records that the reader has
-// processed. It is MaxInt64 if no report is needed.
-func (w *Writers) ReportedAt() int64 {
+// ProcessedUntil returns what the writers have reported, in the records that the reader has processed.
+func (w *Writers) ProcessedUntil() Processed {
 	if w.timers == nil {
-		return math.MaxInt64
+		return Processed{math.MaxInt64, math.MaxInt64}
 	}
 	w.timers.applyPending()
 	return w.timers.reached
 }
 
-// Slowest returns the writer that holds back ReportedAt, or UnknownWriter.
+// Slowest returns the writer that holds back ProcessedUntil, or UnknownWriter.
 func (w *Writers) Slowest() int {
 	if w.timers == nil {
 		return UnknownWriter
 	}
-	return slices.Index(w.timers.reportedAt, slices.Min(w.timers.reportedAt))
+	return slices.Index(w.timers.certain, slices.Min(w.timers.certain))
 }

@@ -24,9 +24,10 @@ type Input interface {
 
 	// CatchingUp reports whether the task or a writer of the input has yet to process the backlog that it found when it opened.
 	CatchingUp() bool
-	// ReportedAt returns a wall-clock time at or after which each writer has reported that it is not behind, or MaxInt64 if none must.
-	ReportedAt() int64
-	// Backlog explains CatchingUp and ReportedAt, for a warning.
+	// ProcessedUntil returns a wall-clock time such that the task has processed all records that had reached this input, or a source topic
+	// upstream of it, by then. Unless isStrict is set, it presumes that a writer which has kept up with its input still does.
+	ProcessedUntil(isStrict bool) int64
+	// Backlog explains CatchingUp and ProcessedUntil, for a warning.
 	Backlog() Backlog
 }
 
@@ -34,7 +35,7 @@ type Input interface {
 type Backlog struct {
 	Offset, End int64
 	Writers     int // the number of those that are catching up
-	Slowest     int // the writer with the oldest report
+	Slowest     int // the writer with the oldest report; negative for a source
 }
 
 // An input is an Input with its place in the topology.
@@ -45,6 +46,9 @@ type input struct {
 	idleTimeout    int64       // see graph.Plan.IdleTimeout
 	flushFirst     []*Operator // buffering operators to flush before processing a record
 	floor, ceiling int64       // see Input.Bounds
+
+	cancels           []*Operator // those whose wall-clock timers wait for its records
+	cancelsDownstream bool        // so do the timers of other tasks
 }
 
 func (in *input) isSource() bool { return in.node.Kind != graph.RepartitionSource }

@@ -23,11 +23,10 @@ type Config struct {
 	// OpenInput is called by New for each input, with the watermark at which its operators resume.
 	OpenInput func(i int, committed int64) Input
 
-	Starts          map[string]int64 // by store name: the event time from which it has all its input, if it lacks some
-	MaxResults      int              // of one operator, before a step is interrupted for a commit
-	Pause           *atomic.Bool     // if it is set, no further step begins in the same call
-	AwaitsBacklog   bool             // wall-clock timers wait for Input.CatchingUp and Input.ReportedAt
-	ReportTolerance int64            // the age in ms at which a report no longer shows that its writer is running
+	Starts        map[string]int64 // by store name: the event time from which it has all its input, if it lacks some
+	MaxResults    int              // of one operator, before a step is interrupted for a commit
+	Pause         *atomic.Bool     // if it is set, no further step begins in the same call
+	AwaitsBacklog bool             // wall-clock timers wait for Input.CatchingUp and Input.ProcessedUntil
 }
 
 // A Reader is the part of a task that chooses its records.

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -16,6 +17,7 @@ type Sink struct {
 
 	clockDriven []*Operator // those that the wall clock can make send records here
 	feeds       []*input    // those whose records reach it; nil without Config.AwaitsBacklog
+	cancels     bool        // its records can cancel wall-clock timers
 }
 
 // Sink returns the progress of a repartition sink node.
@@ -38,9 +40,21 @@ func (k *Sink) Progress() (w int64, isIdle bool) {
 	return k.WatermarkAt(k.stage.fired), isIdle
 }
 
-// IsBehind reports whether the wall-clock timers of the readers must wait, because a record that cancels one may have yet to get here.
-func (k *Sink) IsBehind() bool {
-	return slices.ContainsFunc(k.feeds, func(in *input) bool {
-		return in.CatchingUp() || in.ReportedAt() < k.s.clock-k.s.cfg.ReportTolerance
-	})
+// maxTimerLag is the lag, in ms, up to which the timers downstream presume that a task keeps up.
+const maxTimerLag = 1000
+
+// Lag returns what the wall-clock timers downstream must know: the strict Input.ProcessedUntil of the records that reach the sink, and
+// whether the task has fallen behind. The time is None during a startup backlog.
+func (k *Sink) Lag() (processedUntil int64, isBehind bool) {
+	processedUntil = math.MaxInt64
+	for _, in := range k.feeds {
+		if in.CatchingUp() {
+			return watermark.None, true
+		}
+		if k.cancels && in.cancelsDownstream {
+			processedUntil = min(processedUntil, in.ProcessedUntil(true))
+			isBehind = isBehind || in.ProcessedUntil(false) < k.s.clock-maxTimerLag
+		}
+	}
+	return processedUntil, isBehind
 }

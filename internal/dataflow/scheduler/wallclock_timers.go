@@ -6,24 +6,26 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
 // wallTimers decides when the wall-clock timers of a task fire. All times are in ms.
 //
-// A record that cancels a timer may have arrived in time while the task was not running. Restored timers therefore wait until the task has
-// caught up: it has processed each input up to the end offset that it saw when it opened, and so have the writers of its inputs.
+// A timer must not overtake a record that cancels it and has reached Kafka in time. So it waits until each input that feeds its operator
+// has been processed up to the timer's time; see Input.ProcessedUntil. For a repartition topic, that takes a later report from every
+// writer. A saga waits for those, and its writers report more often. An ordinary timer is to be punctual, so it waits only for a writer
+// that has reported lag or has stopped, or whose report is overdue.
 //
-// The record may also be waiting upstream of a repartition topic, in the input of a writer that has stopped. A timer therefore waits until
-// every writer has reported that it is not behind, at about the timer's time or later. For an ordinary timer, a report from up to
-// Config.ReportTolerance earlier will do, so that the timer is punctual while all writers run. A saga must not compensate for a writer
-// that stops just before the deadline. It has no tolerance, and its writers report more often.
+// Restored timers and schedules also wait until the task has caught up: it has processed each input up to the end offset that it saw when
+// it opened, and so have the writers of its inputs.
 type wallTimers struct {
 	s        *Scheduler
 	deadline int64 // when the next timer is due
 
 	restoredFrom int64                  // timers for this time or later wait for the task to catch up; MaxInt64 if none does
-	cancelers    map[*Operator][]*input // the repartition topics whose records can cancel the timers of an operator
+	cancelers    map[*Operator][]*input // the inputs whose records can cancel the timers of an operator
 	warnAt       int64                  // see warnOfWaiting
+	dueSince     int64                  // the last tick at which no timer was due; one may be set for a time long past
 
 	share wallShare
 }
@@ -49,20 +51,41 @@ func (w *wallTimers) beginCatchUp() {
 		return
 	}
 	w.restoredFrom, w.warnAt, w.cancelers = w.deadline, s.clock+catchUpWarnAfter, map[*Operator][]*input{}
+	for node, sink := range s.sinks {
+		sink.cancels = s.plan.Slice == nil && s.plan.Feeds(s.plan.Nodes[node], (*graph.Node).HasTimeouts)
+	}
 	for _, in := range s.inputs {
-		reached := s.sub.Reached(in.node, nil)
+		reached, sendsRecords := s.sub.Reached(in.node, nil), !in.node.FeedsTable || !in.node.LookupOnly
 		for _, o := range s.ops {
-			if !in.isSource() && reached[o.node.ID] != nil && o.node.HasCancelableWallTimers() {
-				w.cancelers[o] = append(w.cancelers[o], in)
+			if sendsRecords && reached[o.node.ID] != nil && o.node.HasTimeouts() {
+				w.cancelers[o], in.cancels = append(w.cancelers[o], in), append(in.cancels, o)
 			}
 		}
 		for node, sink := range s.sinks {
 			if reached[node] != nil {
 				sink.feeds = append(sink.feeds, in)
+				in.cancelsDownstream = in.cancelsDownstream || sendsRecords && sink.cancels
 			}
 		}
 	}
 }
+
+// AwaitsArrivals reports whether timers need a recent end offset of input i. due is the time of the task's own earliest such timer, or
+// MinInt64 if there is none.
+func (s *Scheduler) AwaitsArrivals(i int) (due int64, isAwaited bool) {
+	in, due := s.inputs[i], int64(math.MaxInt64)
+	for _, o := range in.cancels {
+		if in.isSource() || !o.hasStrictTimers() { // otherwise the reports of the writers tell
+			due = min(due, o.nextWallTimer())
+		}
+	}
+	if due > s.clock {
+		return math.MinInt64, in.cancelsDownstream
+	}
+	return due, true
+}
+
+func (o *Operator) hasStrictTimers() bool { return o.node.Saga != nil }
 
 // until returns the time up to which timers may fire.
 func (w *wallTimers) until() int64 {
@@ -72,21 +95,17 @@ func (w *wallTimers) until() int64 {
 	return cmp.Or(w.share.lastDue, w.s.clock)
 }
 
-// untilFor is until for one operator, whose timers may also wait for writers.
+// untilFor is until for one operator, whose timers may also wait for records.
 func (w *wallTimers) untilFor(o *Operator) int64 {
-	reported, _ := w.reportedUntil(o)
-	return min(w.until(), reported)
+	processed, _ := w.processedUntil(o)
+	return min(w.until(), processed)
 }
 
-// reportedUntil returns the time up to which the writers upstream of o let its timers fire, and the input that sets this limit, if any.
-func (w *wallTimers) reportedUntil(o *Operator) (until int64, by *input) {
-	tolerance := w.s.cfg.ReportTolerance
-	if o.node.Saga != nil {
-		tolerance = 0
-	}
+// processedUntil returns the time up to which the inputs of o let its timers fire, and the one that sets this limit, if any.
+func (w *wallTimers) processedUntil(o *Operator) (until int64, by *input) {
 	until = math.MaxInt64
 	for _, in := range w.cancelers[o] {
-		if at := ahead(in.ReportedAt(), tolerance); at < until {
+		if at := in.ProcessedUntil(o.hasStrictTimers()); at < until {
 			until, by = at, in
 		}
 	}
@@ -136,8 +155,8 @@ func (w *wallTimers) endCatchUp() error {
 		w.restoredFrom = math.MaxInt64
 	}
 	for _, o := range w.s.ops {
-		awaitedWriters := len(w.cancelers[o]) > 0 && o.nextWallTimer() < w.s.clock-maxWallTurn
-		if hasWaited := firesRestored || awaitedWriters; !hasWaited || !o.node.HasWallClockTimers() {
+		awaitedRecords := len(w.cancelers[o]) > 0 && o.nextWallTimer() <= w.untilFor(o)
+		if hasWaited := firesRestored || awaitedRecords; !hasWaited || !o.node.HasWallClockTimers() {
 			continue
 		}
 		if err := w.s.flushEarly(o.flushFirst); err != nil {
@@ -149,12 +168,16 @@ func (w *wallTimers) endCatchUp() error {
 
 func (w *wallTimers) warnOfWaiting() {
 	s := w.s
-	if w.deadline > s.clock || s.clock < w.warnAt || w.isDue() || w.share.lastDue != 0 {
+	if w.deadline > s.clock {
+		w.dueSince = s.clock
+		return
+	}
+	if s.clock < w.warnAt || w.isDue() || w.share.lastDue != 0 {
 		return
 	}
 	i := slices.IndexFunc(s.inputs, (*input).CatchingUp)
 	if i < 0 {
-		w.warnOfSilentWriter()
+		w.warnOfLag()
 		return
 	}
 	w.warnAt = s.clock + catchUpWarnAfter
@@ -164,15 +187,24 @@ func (w *wallTimers) warnOfWaiting() {
 		"upstream_tasks_catching_up", backlog.Writers)
 }
 
-func (w *wallTimers) warnOfSilentWriter() {
+func (w *wallTimers) warnOfLag() {
 	s := w.s
 	for _, o := range s.ops {
-		if until, in := w.reportedUntil(o); o.nextWallTimer() <= s.clock && until < s.clock-catchUpWarnAfter {
-			w.warnAt = s.clock + catchUpWarnAfter
-			s.env.Log.Warn("overdue wall-clock timers are delayed until every upstream task has reported that it is caught up",
-				"task", s.cfg.Task, "operator", o.node.Declared(), "topic", s.plan.TopicOf(in.node), "upstream_partition", in.Backlog().Slowest,
-				"hint", "check that the upstream task is running, the lag of both tasks, and the clocks of their instances")
-			return
+		_, in := w.processedUntil(o)
+		if in == nil || max(o.nextWallTimer(), w.dueSince) > s.clock-catchUpWarnAfter {
+			continue
 		}
+		w.warnAt = s.clock + catchUpWarnAfter
+		log := s.env.Log.With("task", s.cfg.Task, "operator", o.node.Declared(), "topic", s.plan.TopicOf(in.node))
+		if in.isSource() {
+			log.Warn("overdue wall-clock timers are delayed until the task has processed the records that reached Kafka before their time",
+				"partition", s.env.Partition, "offset", in.Backlog().Offset,
+				"hint", "check the lag of the partition, and whether a producer has left a transaction open")
+		} else {
+			log.Warn("overdue wall-clock timers are delayed until every upstream task has reported that it is caught up",
+				"upstream_partition", in.Backlog().Slowest,
+				"hint", "check that the upstream task is running, the lag of both tasks, and the clocks of their instances")
+		}
+		return
 	}
 }

@@ -7,8 +7,8 @@ import (
 )
 
 // Tick updates the task's wall clock, which drives idleness detection, watermark advancement while idle, and wall-clock
-// timers. It calls requestEnd for each input that may be idle, and regularly under OrderConfig.Wait; the caller passes that
-// partition's end offset to ReportEndOffset.
+// timers. It calls requestEnd for each input that may be idle or that timers wait for, and regularly under OrderConfig.Wait; the caller
+// passes that partition's high watermark to ReportEndOffset.
 func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, partition int32)) {
 	if t.suspended {
 		return
@@ -24,6 +24,7 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 		return
 	}
 	t.order.requestEnds(requestEnd)
+	t.requestEndsForTimers(requestEnd)
 	t.scheduler.Update(func(u scheduler.Update) {
 		t.feed.followLanes(u)
 		for _, in := range t.sources {
@@ -41,6 +42,9 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 
 // ReportEndOffset delivers the response to an end offset request that was sent at sentAtMs.
 func (t *Task) ReportEndOffset(topic string, sentAtMs, end int64) {
+	if in := t.Input(topic); in != nil && in.arrivals != nil {
+		in.arrivals.add(sentAtMs, end)
+	}
 	in := findTopic(t.sources, topic)
 	if in == nil || t.suspended {
 		return

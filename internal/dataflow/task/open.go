@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/watermark"
 )
 
 // New opens the task's stores and builds its operators. The caller must close the task even if New fails.
@@ -97,7 +98,7 @@ func (t *opener) resume() {
 	t.scheduler = scheduler.New(scheduler.Config{
 		Task: t.ID, Plan: cfg.Plan, Context: &t.ctx, Reader: schedulerReader{t.Task}, Inputs: nodes, Committed: cfg.Committed,
 		OpenInput: t.openInput, Starts: cfg.Starts, MaxResults: cmp.Or(cfg.CloseStep, CloseStep), Pause: cfg.Pause,
-		AwaitsBacklog: t.awaitsBacklog, ReportTolerance: reportTolerance,
+		AwaitsBacklog: t.awaitsBacklog,
 	})
 	t.schedule = t.scheduler
 }
@@ -108,6 +109,9 @@ func (t *opener) openInput(i int, committed int64) scheduler.Input {
 	if t.awaitsBacklog {
 		in.backlogEnd = t.cfg.Ends[i]
 	}
+	if t.awaitsBacklog && !t.cfg.Order.SimulatedClock { // a simulated clock moves only while there is no lag
+		in.arrivals = &arrivals{processed: watermark.None}
+	}
 	if !in.Internal {
 		kind := newSourceInput(in, &t.order, &t.cfg)
 		in.kind, t.sources = kind, append(t.sources, kind)
@@ -116,7 +120,7 @@ func (t *opener) openInput(i int, committed int64) scheduler.Input {
 	kind := newRepartitionInput(in, &t.order, &t.cfg, committed)
 	in.kind, t.repartitions = kind, append(t.repartitions, kind)
 	if t.awaitsBacklog {
-		kind.writers.TrackTimers(in.backlogEnd, in.Position)
+		kind.writers.TrackTimers(in.backlogEnd, reportTolerance, in.Position)
 	}
 	return kind
 }

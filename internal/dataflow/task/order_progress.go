@@ -18,8 +18,14 @@ type reporter struct {
 	lag  lagDetector
 }
 
-// isBehind reports whether the wall-clock timers downstream of a sink must wait for the task.
-func (r *reporter) isBehind(sink *graph.Node) bool { return r.task.scheduler.Sink(sink.ID).IsBehind() }
+// addLag adds the task to what its worker tells the wall-clock timers downstream of a sink.
+func (r *reporter) addLag(sink *graph.Node, to *repartition.Lag) {
+	processedUntil, isBehind := r.task.scheduler.Sink(sink.ID).Lag()
+	to.ProcessedUntil = min(to.ProcessedUntil, processedUntil)
+	if isBehind {
+		to.Behind = append(to.Behind, r.task.ID.Partition)
+	}
+}
 
 // progress returns the task's entry for a repartition sink. It is exact after Flush, when MapAsync and Updates hold no records.
 func (r *reporter) progress(sink *graph.Node, tasks int32) repartition.Progress {

@@ -86,11 +86,15 @@ func (in *repartitionInput) Backlog() scheduler.Backlog {
 	return scheduler.Backlog{Offset: in.next, End: max(end, in.backlogEnd), Writers: writers, Slowest: in.writers.Slowest()}
 }
 
-func (in *repartitionInput) ReportedAt() int64 {
+func (in *repartitionInput) ProcessedUntil(isStrict bool) int64 {
 	if in.Watermark() == watermark.Infinite {
 		return math.MaxInt64
 	}
-	return in.writers.ReportedAt()
+	until := in.writers.ProcessedUntil()
+	if isStrict {
+		return until.Certain
+	}
+	return min(until.Presumed, in.arrivalsUntil())
 }
 
 func (in *repartitionInput) directWatermark() (int64, bool) {

@@ -67,6 +67,9 @@ func (s *reportSchedule) interval(next report, partitions int32, nowMs int64) in
 	}
 	urgent := s.urgentInterval(partitions)
 	periodic := max(s.maxInterval, urgent)
+	if next.lag.ProcessedUntil != s.last.lag.ProcessedUntil && (len(next.lag.Behind) > 0 || s.minInterval == 0) {
+		periodic = max(timerReportFactor*s.minInterval, urgent)
+	}
 	renewalEnded := s.sentAt < s.renewalEnd && s.renewalEnd <= nowMs
 	switch {
 	case urgent > s.minInterval && s.holdsBack(next):
@@ -88,7 +91,8 @@ func (s *reportSchedule) interval(next report, partitions int32, nowMs int64) in
 // other writer of the worker makes them wait already.
 func (s *reportSchedule) holdsBack(next report) bool {
 	before, after := s.last.lowestActive(), next.lowestActive()
-	return after < before && s.readers.Distinguish(after, before) || next.lowestOrder() < s.last.lowestOrder()
+	return after < before && s.readers.Distinguish(after, before) || next.lowestOrder() < s.last.lowestOrder() ||
+		len(next.lag.Behind) > 0 && len(s.last.lag.Behind) == 0
 }
 
 func (s *reportSchedule) hasNewWriter(next report) bool {
@@ -100,7 +104,7 @@ func (s *reportSchedule) hasNewWriter(next report) bool {
 
 // repeats reports whether nothing has changed since the last report.
 func (s *reportSchedule) repeats(next report) bool {
-	return next.format == s.last.format && slices.Equal(next.behind, s.last.behind) && slices.Equal(next.tasks, s.last.tasks)
+	return next.format == s.last.format && slices.Equal(next.lag.Behind, s.last.lag.Behind) && slices.Equal(next.tasks, s.last.tasks)
 }
 
 // isUrgent reports whether a reader may be able to act on a change.
@@ -114,7 +118,7 @@ func (s *reportSchedule) isUrgent(next report) bool {
 		}
 		return a == b
 	}
-	return next.format != s.last.format || !slices.Equal(next.behind, s.last.behind) ||
+	return next.format != s.last.format || !slices.Equal(next.lag.Behind, s.last.lag.Behind) ||
 		!slices.EqualFunc(next.tasks, s.last.tasks, isEquivalent) ||
 		!slices.EqualFunc(next.extremes(), s.last.extremes(), func(a, b int64) bool { return !s.readers.Distinguish(a, b) })
 }
@@ -167,17 +171,13 @@ func (s *reportSchedule) forget() { s.last = report{} }
 // reportTolerance is the age in ms at which a report no longer shows that its writer is running.
 const reportTolerance = 2 * MaxWatermarkInterval
 
-// sagaReportFactor is the interval between the reports to a saga, as a multiple of the shortest interval.
-const sagaReportFactor = 5
+// timerReportFactor is the interval between the reports that timers wait for, as a multiple of the shortest interval.
+const timerReportFactor = 5
 
 // reportInterval returns the longest time in ms between two watermark records of a repartition sink.
 func reportInterval(p *graph.Plan, sink *graph.Node, minInterval int64) int64 {
-	if reader := p.SubOf(sink.Twin); reader != nil {
-		for _, n := range reader.Reached(sink.Twin, nil) {
-			if n.Saga != nil {
-				return max(sagaReportFactor*minInterval, 1)
-			}
-		}
+	if p.Feeds(sink, func(n *graph.Node) bool { return n.Saga != nil }) {
+		return max(timerReportFactor*minInterval, 1)
 	}
 	return MaxWatermarkInterval
 }

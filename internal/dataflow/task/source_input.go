@@ -1,8 +1,6 @@
 package task
 
 import (
-	"math"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -47,10 +45,10 @@ func (in *sourceInput) CatchingUp() bool {
 }
 
 func (in *sourceInput) Backlog() scheduler.Backlog {
-	return scheduler.Backlog{Offset: in.next, End: in.backlogEnd}
+	return scheduler.Backlog{Offset: in.next, End: in.backlogEnd, Slowest: repartition.UnknownWriter}
 }
 
-func (in *sourceInput) ReportedAt() int64 { return math.MaxInt64 }
+func (in *sourceInput) ProcessedUntil(bool) int64 { return in.arrivalsUntil() }
 
 func (in *sourceInput) directWatermark() (int64, bool) { return in.Watermark(), !in.done }
 

@@ -2,6 +2,7 @@ package task
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,7 +32,7 @@ type reportedTopic struct {
 type report struct {
 	format int
 	tasks  []repartition.Progress
-	behind []byte // see repartition.AppendBehind
+	lag    repartition.Lag
 }
 
 // NewWatermarkWriter returns a writer that sends changes at most once per minInterval ms. With 0, it sends each change in the commit that
@@ -113,11 +114,10 @@ func (r *reportedTopic) nextReport(upstream func(topic string) int32, nowMs int6
 	}
 	first, tasks := r.writers[0], upstream(r.name)
 	next = report{format: first.order.negotiated, tasks: make([]repartition.Progress, len(r.writers))}
+	next.lag.ProcessedUntil = math.MaxInt64
 	for i, t := range r.writers {
 		next.tasks[i] = t.reporter.progress(r.sink, tasks)
-		if t.reporter.isBehind(r.sink) {
-			next.behind = repartition.AppendBehind(next.behind, t.ID.Partition)
-		}
+		t.reporter.addLag(r.sink, &next.lag)
 	}
 	return next, r.schedule.isDue(next, first.cfg.Partitions(r.name), nowMs)
 }
@@ -134,7 +134,7 @@ func (r *reportedTopic) sendReport(next report, nowMs int64, out Output) error {
 		t.MarkWatermarkSent()
 	}
 	r.schedule.sent(next, nowMs)
-	return r.broadcast(record.Append(nil, next.format), next.behind, nowMs, out)
+	return r.broadcast(record.Append(nil, next.format), next.lag.Append(nil, max(nowMs, 0)), nowMs, out)
 }
 
 func (r *reportedTopic) broadcast(value, header []byte, nowMs int64, out Output) error {

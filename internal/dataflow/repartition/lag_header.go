@@ -1,0 +1,50 @@
+package repartition
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/watermark"
+)
+
+// A Lag is the value of a watermark record's header, in both formats. It tells wall-clock timers whether a record that cancels one may
+// still be upstream. It is a list of uvarints: the writers in Behind, and then lagBase plus the time by which ProcessedUntil precedes the
+// record's timestamp. A reader that does not know the last item takes it for a writer that does not exist.
+type Lag struct {
+	// Behind lists the writers that have a startup backlog or more than a second of lag, or have stopped. So has one whose own writers have.
+	Behind []int32
+	// ProcessedUntil is a wall-clock time by which the record's writers have passed on all that had reached the source topics. With None, the
+	// item is absent, and the timestamp applies to the writers that are not behind.
+	ProcessedUntil int64
+}
+
+const lagBase = 1 << 32
+
+// Append encodes the header of a record with the given timestamp.
+func (l Lag) Append(dst []byte, timestamp int64) []byte {
+	for _, writer := range l.Behind {
+		dst = binary.AppendUvarint(dst, uint64(writer))
+	}
+	if l.ProcessedUntil == watermark.None || l.ProcessedUntil >= timestamp && len(l.Behind) == 0 {
+		return dst
+	}
+	return binary.AppendUvarint(dst, lagBase+uint64(timestamp-min(l.ProcessedUntil, timestamp)))
+}
+
+func parseLag(list []byte, timestamp int64) (Lag, error) {
+	l := Lag{ProcessedUntil: watermark.None}
+	for len(list) > 0 {
+		item, n := binary.Uvarint(list)
+		switch {
+		case n <= 0:
+			return l, fmt.Errorf("watermark record header %s is not a list of task numbers", flow.ControlHeader)
+		case item >= lagBase:
+			l.ProcessedUntil = timestamp - int64(item-lagBase)
+		default:
+			l.Behind = append(l.Behind, int32(item))
+		}
+		list = list[n:]
+	}
+	return l, nil
+}
