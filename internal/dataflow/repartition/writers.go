@@ -22,6 +22,9 @@ import (
 // It is a table with a row for each writer. A job has such a row for each pair of a writer and a reader, so the table is stored by
 // column, and a column exists only if the reader needs it.
 type Writers struct {
+	// PassesImports reports whether records may go ahead of a writer whose backlog is old; see isImport. Nil means that they may not.
+	PassesImports func() bool
+
 	cfg WritersConfig
 
 	status     []status

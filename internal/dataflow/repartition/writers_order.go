@@ -10,6 +10,7 @@ import (
 type orderColumn struct {
 	promises []promise   // by writer
 	queues   *laneQueues // the records that have come; only Lanes changes them
+	cut      *Rank       // likewise
 
 	awaited minTree // promise.from of the writers whose lanes are empty
 	lagging int     // writers with isLagging
@@ -25,11 +26,11 @@ type promise struct {
 }
 
 // trackOrder adds the column, in which no writer is awaited.
-func (w *Writers) trackOrder(queues *laneQueues) {
+func (w *Writers) trackOrder(queues *laneQueues, cut *Rank) {
 	none := promise{from: watermark.Infinite, watermark: watermark.None, silentTo: watermark.None}
 	w.order = &orderColumn{
 		promises: slices.Repeat([]promise{none}, len(w.status)), queues: queues, awaited: minTree(nil).grown(len(w.status)),
-		final: watermark.None,
+		cut: cut, final: watermark.None,
 	}
 }
 
@@ -53,6 +54,8 @@ func (w *Writers) applyToOrder(p Progress, isCurrent bool) {
 	case p.Watermark == watermark.Infinite:
 		o.final = max(o.final, p.Final)
 		w.expect(p.Task, watermark.Infinite, true)
+	case isCurrent && w.isImport(p):
+		w.expect(p.Task, watermark.Infinite, true)
 	case isCurrent:
 		w.expect(p.Task, p.Order, p.CaughtUp)
 	case p.Order != watermark.Infinite:
@@ -64,6 +67,17 @@ func (w *Writers) applyToOrder(p Progress, isCurrent bool) {
 		next.silentTo = o.queues.highest + 1
 		w.expect(p.Task, max(next.from, next.silentTo), false)
 	}
+}
+
+// importAge is the difference, in ms, between live records and old ones.
+const importAge = 60_000
+
+// isImport reports whether a writer's backlog is old, while the reader has already processed live records. A writer recognizes an import
+// itself, unless its partition has had no recent record to compare with.
+func (w *Writers) isImport(p Progress) bool {
+	cut := w.order.cut.Time
+	isOld := p.Order != watermark.None && cut > w.clock-importAge && p.Order < min(cut, w.clock)-importAge
+	return isOld && w.PassesImports != nil && w.PassesImports()
 }
 
 // applyStamp applies the stamp of the next data record of the log. An idle writer rejoins the watermark only by a report.

@@ -22,7 +22,7 @@ func (t *Task) NoteInterruption(until int64) {
 		return
 	}
 	o.interruptedAt = until
-	t.reporter.lag = lagDetector{}
+	t.reporter.beginBacklog()
 	for _, in := range o.laned {
 		in.writers.Forget(repartition.Since{Offset: math.MaxInt64, Time: until}, until)
 	}

@@ -74,7 +74,7 @@ func (o *inputOrder) metadata(in *Input, taskTime int64) string {
 // BeginBacklog makes the task wait for its writers as if it had just opened, with the given end offsets of its repartition topics. All
 // writers must then report again; see WatermarkWriter.SendAgain.
 func (t *Task) BeginBacklog(end func(topic string, partition int32) int64) {
-	t.reporter.lag = lagDetector{}
+	t.reporter.beginBacklog()
 	for _, in := range t.order.laned {
 		in.writers.Forget(repartition.Since{Offset: end(in.Topic, in.Partition)}, t.clock)
 	}

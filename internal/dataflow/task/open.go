@@ -33,6 +33,7 @@ func New(cfg Config) (*Task, error) {
 	}
 	t.stamper.open(t)
 	t.reporter = reporter{task: t}
+	t.reporter.beginBacklog()
 	t.feed = watermarkFeed{order: &t.order, scheduler: t.scheduler, hasFeedback: t.sub.LastStage > 0}
 	t.consumedAtCommit = t.consumed()
 	for _, in := range t.sources {
@@ -118,6 +119,7 @@ func (t *opener) openInput(i int, committed int64) scheduler.Input {
 		return kind
 	}
 	kind := newRepartitionInput(in, &t.order, &t.cfg, committed)
+	kind.writers.PassesImports = t.Task.passesImports
 	in.kind, t.repartitions = kind, append(t.repartitions, kind)
 	if t.awaitsBacklog {
 		kind.writers.TrackTimers(in.backlogEnd, reportTolerance, in.Position)

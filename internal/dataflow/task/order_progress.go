@@ -16,6 +16,29 @@ func (t *Task) OrderTime() int64 { return max(t.ctx.Order, t.stamper.highest) }
 type reporter struct {
 	task *Task
 	lag  lagDetector
+
+	backlogFrom int64 // the task's order time when it opened, or last had no lag
+}
+
+// beginBacklog makes readers wait for the task until it has caught up, whatever the times of its records.
+func (r *reporter) beginBacklog() {
+	r.lag, r.backlogFrom = lagDetector{}, r.task.OrderTime()
+	for _, in := range r.task.sources {
+		in.imports = noImport
+	}
+}
+
+// isAwaited reports whether readers should wait for the task's backlog.
+func (r *reporter) isAwaited() bool {
+	t := r.task
+	if !r.lag.isCaughtUp(t) {
+		return !t.IsImporting()
+	}
+	r.backlogFrom = t.OrderTime()
+	for _, in := range t.sources {
+		in.imports.caughtUp(in)
+	}
+	return slices.ContainsFunc(t.inputs, (*Input).willEnd) // the watermark will move again, at the end
 }
 
 // addLag adds the task to what its worker tells the wall-clock timers downstream of a sink.
@@ -39,13 +62,15 @@ func (r *reporter) progress(sink *graph.Node, tasks int32) repartition.Progress 
 		p.Final = flow.Behind(t.order.finalWatermark(), t.sub.Delays[sink.ID])
 		return p
 	}
-	// Under a final limit, the watermark will move again: readers must wait for the end.
-	p.CaughtUp = r.lag.isCaughtUp(t) && !slices.ContainsFunc(t.inputs, (*Input).willEnd)
+	p.CaughtUp = !r.isAwaited()
 	if p.CaughtUp && t.order.wait == 0 {
 		return p
 	}
 	if p.Order = r.nextOrderTime(); p.Order == watermark.Infinite && !p.CaughtUp {
 		p.Order = t.OrderTime()
+	}
+	if p.Order <= r.backlogFrom && t.passesImports() { // readers would take an old time for that of the backlog, and pass it as an import
+		p.Order = watermark.None
 	}
 	return p
 }
@@ -78,38 +103,4 @@ func (r *reporter) nextOrderTime() int64 {
 		}
 	}
 	return max(next, t.OrderTime())
-}
-
-// maxLag is how long, in ms, a task may take for the records that it knows of, and still count as caught up.
-const maxLag = 1000
-
-// A lagDetector decides whether a task has caught up. Readers wait for a writer that has not, and hear from it at most once per
-// MinWatermarkInterval. Under a steady load, a task is rarely at the very end of its input when it commits, so that cannot be the rule.
-// Instead, the task takes the end offsets as a target, again and again, and has caught up while it reaches each within maxLag. It opens
-// as not caught up.
-type lagDetector struct {
-	caughtUp bool
-	target   []int64 // by input; nil if there is none
-	since    int64   // when the target was taken
-}
-
-func (l *lagDetector) isCaughtUp(t *Task) bool {
-	o := &t.order
-	hasUnknownEnd := func(in *Input) bool { return in.limit.Continues || in.kind.hasUnknownEnd() }
-	hasUnfetched := func(in *Input) bool { return in.Unfetched() > 0 && !in.Held() }
-	isBeforeTarget := func(in *Input) bool { return in.Position() < l.target[in.index] && !in.Held() }
-	isInTime := t.clock-l.since <= maxLag+2*o.wait // a record may wait for the clock, and then for a deadline
-	switch {
-	case slices.ContainsFunc(t.inputs, hasUnknownEnd):
-		*l = lagDetector{}
-	case !t.scheduler.EventTimeDue() && !slices.ContainsFunc(t.inputs, hasUnfetched) && !o.next(&head{}):
-		*l = lagDetector{caughtUp: true}
-	case l.target == nil:
-		l.target, l.since = t.EndOffsets(), t.clock
-	case t.scheduler.EventTimeDue() || slices.ContainsFunc(t.inputs, isBeforeTarget):
-		l.caughtUp = l.caughtUp && isInTime
-	default:
-		*l = lagDetector{caughtUp: isInTime, target: t.EndOffsets(), since: t.clock}
-	}
-	return l.caughtUp
 }

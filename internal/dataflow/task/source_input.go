@@ -22,6 +22,7 @@ type sourceInput struct {
 	listedAt int64 // at this wall-clock time, the partition had no records beyond Input.end
 
 	times   timeCheck
+	imports importDetector
 	future  futureCheck
 	movedBy Mover
 }
@@ -69,9 +70,13 @@ func (in *sourceInput) tick(now int64, paused bool) (needsEnd bool) {
 	return needsEnd
 }
 
-// setEnd applies the response to an end offset request.
+// setEnd applies a listing of the high watermark. An open transaction may keep that out of reach, so it counts as lag, for which other
+// records wait, only if the order has asked for it.
 func (in *sourceInput) setEnd(sentAt, end int64) {
-	in.end, in.listedAt = max(in.end, end), max(in.listedAt, sentAt)
+	if in.waitsForClock() || in.listedAt < in.order.interruptedAt {
+		in.end = max(in.end, end)
+	}
+	in.listedAt = max(in.listedAt, sentAt)
 	in.idleness.Answer(sentAt, end, in.next)
 }
 
@@ -176,6 +181,7 @@ func (in *sourceInput) deliver(t *Task, h *head, r *kgo.Record) bool {
 // observe accounts for the event time of a record that has been processed.
 func (in *sourceInput) observe(env *flow.Env, offset, ms int64) {
 	in.own.Observe(ms)
+	in.imports.observe(ms)
 	if ms > in.movedBy.Time {
 		in.movedBy = Mover{offset, ms}
 		if ms > in.future.checked {
