@@ -18,6 +18,20 @@ type reporter struct {
 	lag  lagDetector
 
 	backlogFrom int64 // the task's order time when it opened, or last had no lag
+	isWithdrawn bool  // see Withdraw
+}
+
+// Withdraw tells a task that it will stop after the next commit, and reports whether its readers need that commit. It takes back "idle" and
+// "caught up" there, which hold only while a task watches its input. Readers then wait until the task reports again, from any worker.
+func (t *Task) Withdraw() (needsCommit bool) {
+	hasReaders := len(t.sub.Repartitions) > 0 && t.cfg.Pacer == nil && !t.Done()
+	if !hasReaders || t.suspended {
+		return false
+	}
+	if !t.reporter.isWithdrawn {
+		t.reporter.isWithdrawn, t.mustCommit = true, true
+	}
+	return t.mustCommit
 }
 
 // beginBacklog makes readers wait for the task until it has caught up, whatever the times of its records.
@@ -45,7 +59,7 @@ func (r *reporter) isAwaited() bool {
 func (r *reporter) addLag(sink *graph.Node, to *repartition.Lag) {
 	processedUntil, isBehind := r.task.scheduler.Sink(sink.ID).Lag()
 	to.ProcessedUntil = min(to.ProcessedUntil, processedUntil)
-	if isBehind {
+	if isBehind || r.isWithdrawn {
 		to.Behind = append(to.Behind, r.task.ID.Partition)
 	}
 }
@@ -54,7 +68,7 @@ func (r *reporter) addLag(sink *graph.Node, to *repartition.Lag) {
 func (r *reporter) progress(sink *graph.Node, tasks int32) repartition.Progress {
 	t := r.task
 	w, isIdle := t.scheduler.Sink(sink.ID).Progress()
-	p := repartition.Unordered(watermark.Progress{Task: t.ID.Partition, Tasks: tasks, Watermark: w, Idle: isIdle})
+	p := repartition.Unordered(watermark.Progress{Task: t.ID.Partition, Tasks: tasks, Watermark: w, Idle: isIdle && !r.isWithdrawn})
 	if !sink.Ordered || t.order.format < repartition.OrderedFormat {
 		return p
 	}
@@ -62,14 +76,15 @@ func (r *reporter) progress(sink *graph.Node, tasks int32) repartition.Progress 
 		p.Final = flow.Behind(t.order.finalWatermark(), t.sub.Delays[sink.ID])
 		return p
 	}
-	p.CaughtUp = !r.isAwaited()
+	p.CaughtUp = !r.isWithdrawn && !r.isAwaited()
 	if p.CaughtUp && t.order.wait == 0 {
 		return p
 	}
 	if p.Order = r.nextOrderTime(); p.Order == watermark.Infinite && !p.CaughtUp {
 		p.Order = t.OrderTime()
 	}
-	if p.Order <= r.backlogFrom && t.passesImports() { // readers would take an old time for that of the backlog, and pass it as an import
+	// Readers would take an old time for that of the backlog, and pass it as an import.
+	if t.passesImports() && (p.Order <= r.backlogFrom || r.isWithdrawn) {
 		p.Order = watermark.None
 	}
 	return p

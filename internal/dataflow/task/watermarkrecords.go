@@ -118,8 +118,9 @@ func (r *reportedTopic) nextReport(upstream func(topic string) int32, nowMs int6
 	for i, t := range r.writers {
 		next.tasks[i] = t.reporter.progress(r.sink, tasks)
 		t.reporter.addLag(r.sink, &next.lag)
+		isDue = isDue || t.reporter.isWithdrawn && t.Changed()
 	}
-	return next, r.schedule.isDue(next, first.cfg.Partitions(r.name), nowMs)
+	return next, isDue || r.schedule.isDue(next, first.cfg.Partitions(r.name), nowMs)
 }
 
 func (r *reportedTopic) sendReport(next report, nowMs int64, out Output) error {

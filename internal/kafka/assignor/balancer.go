@@ -33,6 +33,8 @@ type Config struct {
 	// Copying returns the status of the instance's standby replicas, under the same rules as Warm. Nil means that the
 	// instance cannot host replicas.
 	Copying func() *ReplicaStatus
+	// Releases is called when an Ownership with Releasing tasks has been published, before the client revokes them. It may be nil.
+	Releases func()
 	// Address is the host:port on which the instance serves interactive queries, or empty. Other instances read it with
 	// ParseMemberInfo. It does not affect assignment.
 	Address string
@@ -250,6 +252,9 @@ func (b *Balancer) adopt(d shareData) {
 		b.followUps = 0
 	}
 	b.now.Store(next)
+	if len(next.Releasing) > 0 && b.cfg.Releases != nil {
+		b.cfg.Releases()
+	}
 }
 
 // disown drops all tasks and records err, which may be nil, as the cause.

@@ -95,6 +95,7 @@ func (w *Worker) commit(ctx context.Context) error {
 	if err := w.stepUntilCommittable(); err != nil {
 		return err
 	}
+	w.tasks.withdrawReleased(w.session.balancer.Owned())
 	grants := make([]assignor.Grant, 0, len(w.tasks.running))
 	parts := make([]checkpoint.Participant, 0, len(w.tasks.running))
 	for _, t := range w.tasks.running {

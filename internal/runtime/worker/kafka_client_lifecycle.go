@@ -33,7 +33,10 @@ func (w *Worker) setSession(s *session) {
 
 // runSession creates a Kafka client and runs the worker loop until shutdown or an error.
 func (w *Worker) runSession(ctx context.Context) error {
-	balancer, err := assignor.New(w.cfg.Balance)
+	var cl *client.Client
+	balance := w.cfg.Balance
+	balance.Releases = func() { w.revocations.close(cl) }
+	balancer, err := assignor.New(balance)
 	if err != nil {
 		return err
 	}
@@ -44,7 +47,6 @@ func (w *Worker) runSession(ctx context.Context) error {
 	cfg := w.cfg.Client
 	cfg.Context, cfg.Balancer = sessionCtx, balancer
 	cfg.Assigned = func(map[string][]int32) { w.waker.wake() }
-	var cl *client.Client
 	cfg.Blocked = func() { w.onRebalanceBlocked(cl) }
 	cfg.Last = append(slices.Clone(cfg.Last), kgo.WithHooks(&w.joins))
 	cl, err = client.New(cfg)
@@ -91,7 +93,7 @@ func (w *Worker) endSession(runCtx context.Context, err error) error {
 	}
 	defer cancel()
 	if err == nil {
-		if err = w.commit(ctx); err == nil {
+		if err = w.commitLast(ctx); err == nil {
 			w.status.blockedOn.Store(forDisk)
 			err = w.tasks.writeAll(w.txn.interval)
 		}

@@ -64,7 +64,7 @@ func (w *Worker) drainAfterFailure(ctx context.Context, err error) error {
 		}
 	}
 	if err == nil {
-		err = w.commit(w.session.ctx)
+		err = w.commitLast(w.session.ctx)
 	}
 	if err != nil {
 		w.cfg.Log.Warn("cannot commit the healthy tasks after a task failure", "worker", w.cfg.Client.Instance, "error", err)

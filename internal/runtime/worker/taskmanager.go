@@ -113,6 +113,9 @@ func (m *taskManager) reconcile(ctx context.Context) error {
 	if errors.As(owned.Err, &topology) {
 		return topology
 	}
+	if m.withdrawReleased(owned) {
+		return nil // isOutdated makes the commit due
+	}
 	m.seq = owned.Seq
 	m.abortOrphans(ctx)
 	want := map[task.ID]assignor.Grant{}

@@ -147,6 +147,7 @@ type Worker struct {
 	joins             client.Joins // client hook that tracks JoinGroup requests
 	rebalancePending  atomic.Bool  // a rebalance is waiting for the next commit
 	rebalancesAllowed atomic.Int64 // counts the calls of allowRebalance
+	revocations       revocationGate
 	rejoinRequested   atomic.Bool
 	viewsRequested    atomic.Bool
 }
@@ -267,9 +268,11 @@ func (w *Worker) loop(ctx context.Context) error {
 // allowRebalance lets a pending rebalance proceed. There must be no uncommitted work.
 func (w *Worker) allowRebalance() {
 	w.rebalancePending.Store(false)
+	if !w.revocations.open(w.tasks) {
+		return
+	}
 	w.rebalancesAllowed.Add(1)
 	w.tasks.idleSince, w.mayRebalance = time.Now(), true
-	w.session.client.AllowRebalance()
 }
 
 // blockRebalance undoes allowRebalance before anything is processed, and closes the tasks that were revoked in between. Later
