@@ -53,6 +53,9 @@ func (r *Renewal) InProgress() bool { return r.wokeAt != watermark.None }
 // AllIdle reports whether no input is active.
 func (r *Renewal) AllIdle() bool { return r.active == 0 }
 
+// Active returns the number of inputs that are not idle.
+func (r *Renewal) Active() int { return r.active }
+
 // Covers reports whether the renewal still applies to an input with the given idle timeout. A clock that was set back ends it too.
 func (r *Renewal) Covers(timeout, now int64) bool {
 	return r.InProgress() && max(now-r.wokeAt, r.wokeAt-now) < timeout

@@ -8,6 +8,9 @@ func (w *Writers) Watermark() int64 { return w.watermarks.Watermark() }
 // Idle reports whether the last report of every writer was that it is idle.
 func (w *Writers) Idle() bool { return w.renewal.AllIdle() }
 
+// AnyIdle reports whether the last report of some writer was that it is idle.
+func (w *Writers) AnyIdle() bool { return w.renewal.Active() < len(w.status) }
+
 // applyToWatermark applies the entries of one watermark record. They describe one instant, so all writers that are active again rejoin
 // the minimum before any watermark moves.
 func (w *Writers) applyToWatermark(entries []Progress, writtenAt int64) error {

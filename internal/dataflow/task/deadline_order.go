@@ -23,11 +23,12 @@ import (
 // It may be far ahead of the records that were processed. The other inputs that drive the watermark hold it back, but a table that is only
 // looked up does not. So a deadline has an order time of its own, and waits for the rows up to that time; see watermarkCap.
 type deadlineOrder struct {
-	scheduler *scheduler.Scheduler
-	env       *flow.Env
-	matter    bool
-	expire    bool  // the task has a store with a TTL; see mayEnd
-	bound     int64 // a watermark plus bound is at most the order time of the next record; see graph.Sub.Bound
+	scheduler    *scheduler.Scheduler
+	env          *flow.Env
+	matter       bool
+	expire       bool  // the task has a store with a TTL; see mayEnd
+	followsClock bool  // see graph.Plan.MovedByClock
+	bound        int64 // a watermark plus bound is at most the order time of the next record; see graph.Sub.Bound
 
 	// The deadlines are not all known here, so every step of the watermark counts as one.
 	areDownstream bool // in other tasks, which go by the stamps
@@ -38,11 +39,12 @@ type deadlineOrder struct {
 	firedAt int64 // the order time of the last deadline; Infinite if there is none
 }
 
-func newDeadlineOrder(sub *graph.Sub, s *scheduler.Scheduler, env *flow.Env) deadlineOrder {
+func newDeadlineOrder(plan *graph.Plan, sub *graph.Sub, s *scheduler.Scheduler, env *flow.Env) deadlineOrder {
 	return deadlineOrder{
 		scheduler: s, matter: sub.OrderedDeadlines || sub.FeedsOrderedDeadlines, bound: sub.Bound,
 		areDownstream: sub.FeedsOrderedDeadlines, areBuffered: s.Buffers(), passed: watermark.Infinite, firedAt: watermark.Infinite,
-		env: env, hasProcessor: slices.ContainsFunc(sub.Stores, (*graph.Node).IsProcessor),
+		followsClock: slices.ContainsFunc(sub.Sources, plan.MovedByClock),
+		env:          env, hasProcessor: slices.ContainsFunc(sub.Stores, (*graph.Node).IsProcessor),
 		expire: slices.ContainsFunc(sub.Stores, func(n *graph.Node) bool { return n.Store != nil && n.Store.TTL > 0 }),
 	}
 }
@@ -157,16 +159,26 @@ func (o *inputOrder) undecidedResults() int64 {
 	return watermark.Infinite
 }
 
-// decidePassed counts a record that has turned out to be ahead of a deadline, whether or not that still exists.
+// decidePassed counts a record that has turned out to be ahead of a deadline, whether or not that still exists. If it took an idle
+// timeout or the wall clock to reach the deadline, a replay would not have fired it first either.
 func (o *inputOrder) decidePassed() {
 	switch d := &o.deadlines; {
 	case d.passed == watermark.Infinite:
 	case d.scheduler.Watermark() >= d.passed:
-		o.outOfOrder++
+		if !o.isMovedByClock() {
+			o.outOfOrder++
+		}
 		d.passed = watermark.Infinite
 	case o.highestPossibleWatermark() < d.passed:
 		d.passed = watermark.Infinite
 	}
+}
+
+// isMovedByClock reports whether the watermark may be where it is because of the wall clock.
+func (o *inputOrder) isMovedByClock() bool {
+	return o.deadlines.followsClock ||
+		slices.ContainsFunc(o.sources, func(in *sourceInput) bool { return !in.lookupOnly && in.Quiet() }) ||
+		slices.ContainsFunc(o.laned, func(in *repartitionInput) bool { return !in.lookupOnly && in.writers.AnyIdle() })
 }
 
 // finalWatermark returns the highest finite watermark that any input has had. It therefore holds back none of them.

@@ -15,7 +15,7 @@ func (t *opener) openOrder() error {
 	tables := slices.DeleteFunc(slices.Clone(t.inputs), func(in *Input) bool { return !feedsTable(in) })
 	others := slices.DeleteFunc(slices.Clone(t.inputs), feedsTable)
 	*o = inputOrder{cfg: t.cfg.Order, inputSet: &t.inputSet, byPriority: append(tables, others...), matters: t.sub.Ordered, format: 1}
-	o.deadlines = newDeadlineOrder(t.sub, t.scheduler, t.Env)
+	o.deadlines = newDeadlineOrder(t.cfg.Plan, t.sub, t.scheduler, t.Env)
 	if o.matters {
 		o.wait = o.cfg.Wait
 	}

@@ -32,7 +32,7 @@ func New(cfg Config) (*Task, error) {
 		return t, err
 	}
 	t.stamper.open(t)
-	t.reporter = reporter{task: t}
+	t.reporter = reporter{task: t, promised: watermark.None}
 	t.reporter.beginBacklog()
 	t.feed = watermarkFeed{order: &t.order, scheduler: t.scheduler, hasFeedback: t.sub.LastStage > 0}
 	t.consumedAtCommit = t.consumed()

@@ -18,6 +18,7 @@ type reporter struct {
 	lag  lagDetector
 
 	backlogFrom int64 // the task's order time when it opened, or last had no lag
+	promised    int64 // the highest order time that it has reported under OrderConfig.Wait
 	isWithdrawn bool  // see Withdraw
 }
 
@@ -82,6 +83,9 @@ func (r *reporter) progress(sink *graph.Node, tasks int32) repartition.Progress 
 	}
 	if p.Order = r.nextOrderTime(); p.Order == watermark.Infinite && !p.CaughtUp {
 		p.Order = t.OrderTime()
+	}
+	if t.order.wait > 0 && p.Order != watermark.Infinite {
+		r.promised = max(r.promised, p.Order)
 	}
 	// Readers would take an old time for that of the backlog, and pass it as an import.
 	if t.passesImports() && (p.Order <= r.backlogFrom || r.isWithdrawn) {

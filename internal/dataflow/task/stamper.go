@@ -37,6 +37,10 @@ func (s *stamper) stamp(c *flow.Context, node int32) []byte {
 		return nil
 	}
 	sink.last = max(sink.last, c.Order)
+	// A result that the wall clock has caused has no place in a replay. It takes the first that is left, so as not to count as out of order.
+	if t := s.task; sink.last <= t.reporter.promised && c.Source == nil && t.order.isMovedByClock() {
+		sink.last = t.reporter.promised
+	}
 	s.highest = max(s.highest, sink.last)
 	// A record can carry less, as the last result of a global window does. But if its stamp were below what a commit may have reported
 	// before it, the reader's timers would depend on whether there was such a commit.
