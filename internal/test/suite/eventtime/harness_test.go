@@ -31,10 +31,11 @@ func second(n int) time.Time { return time.Unix(int64(n), 0) }
 
 // A world is a broker with the topics left, right and out.
 type world struct {
-	t      *testing.T
-	broker *kfake.Cluster
-	disk   vfs.FS
-	cfg    stream.Config
+	t        *testing.T
+	broker   *kfake.Cluster
+	disk     vfs.FS
+	cfg      stream.Config
+	distance kafkatest.Distance
 
 	plain, transactional, reader *kgo.Client
 
@@ -89,7 +90,7 @@ func (w *world) build(top *stream.Topology) *stream.App {
 	require.NoError(w.t, err)
 	cfg := w.cfg
 	cfg.StateDir = plan.App
-	hooks.Override(&cfg, hooks.Replacements{FS: w.disk, Client: []kgo.Opt{kgo.Dialer(kafkatest.Dial)}})
+	hooks.Override(&cfg, hooks.Replacements{FS: w.disk, Client: []kgo.Opt{kgo.Dialer(w.distance.Dial)}})
 	app, err := top.Build(cfg)
 	require.NoError(w.t, err)
 	return app

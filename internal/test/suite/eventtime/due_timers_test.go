@@ -1,0 +1,97 @@
+package eventtime
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+)
+
+// A watchdog emits the last value of a key after three seconds without another.
+type watchdog struct {
+	last    *state.Value[string]
+	timeout *stream.Timer
+	resets  bool // otherwise the timer stays at the first record
+}
+
+func (d *watchdog) Process(_ *stream.Context[string], r stream.Record[string, string]) error {
+	if _, isSet := d.last.Get(); d.resets || !isSet {
+		d.timeout.Set(r.Time.Add(3 * time.Second))
+	}
+	d.last.Set(r.Value)
+	return nil
+}
+
+func watch(s texts, resets bool) {
+	s.Process("watchdog", func(op *stream.Operator) *watchdog {
+		d := &watchdog{last: op.Value[string]("last"), resets: resets}
+		d.timeout = op.Timer("timeout", func(ctx *stream.Context[string], _ string, _ time.Time) error {
+			last, _ := d.last.Get()
+			ctx.Emit(last)
+			d.last.Clear()
+			return nil
+		})
+		return d
+	}).To(out)
+}
+
+// writeDevices writes to partition 0 for a device that reports every second, and one that reports at 0, 10 and 20 s.
+func (w *world) writeDevices() {
+	for at := range 30 {
+		if w.write(record(left, "steady", "steady", second(at))); at%10 == 0 {
+			w.write(record(left, "rare", fmt.Sprint(at), second(at)))
+		}
+	}
+}
+
+func TestRecordDoesNotEraseDueTimer(t *testing.T) {
+	for hops := 1; hops <= 2; hops++ {
+		simulate(t, 2, func(t *testing.T, w *world) {
+			w.writeDevices()
+			top := stream.New("job")
+			s := top.Stream(left, stream.Watermarks(watermark.Bounded(0).Idle(10*time.Second)))
+			for hop := range hops {
+				s = s.Repartition(fmt.Sprint("hop", hop))
+			}
+			watch(s, true)
+			w.start(top)
+			require.Equal(t, []string{"0", "10"}, w.output(5*time.Second))
+			require.Equal(t, []string{"20"}, w.output(20*time.Second), "once the empty partition is idle")
+		})
+	}
+}
+
+func TestTimerThatNoRecordErasesWaitsForQuietPartition(t *testing.T) {
+	simulate(t, 2, func(t *testing.T, w *world) {
+		w.writeDevices()
+		top := stream.New("job")
+		watch(top.Stream(left).Repartition("devices"), false)
+		w.start(top)
+		require.Empty(t, w.output(5*time.Second))
+	})
+}
+
+func TestDueTimerWaitsForAnotherSource(t *testing.T) {
+	for name, merge := range map[string]func(a, b texts) texts{
+		"upstream":    func(a, b texts) texts { return a.Merge(b).Repartition("devices") },
+		"in its task": func(a, b texts) texts { return a.Repartition("devices").Merge(b) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 2, func(t *testing.T, w *world) {
+				w.writeDevices()
+				for partition := range 2 { // the other source passes the first deadline, but not the second
+					w.write(into(int32(partition), record(right, keyOf(partition), "other", second(5))))
+				}
+				top := stream.New("job")
+				watch(merge(top.Stream(left), top.Stream(right)), true)
+				w.start(top)
+				require.Equal(t, []string{"0"}, w.output(5*time.Second))
+			})
+		})
+	}
+}

@@ -1,0 +1,105 @@
+package eventtime
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/stream"
+)
+
+// A paymentTimeout emits the key of an order that is not paid within eight seconds.
+type paymentTimeout struct{ timer *stream.Timer }
+
+func (p paymentTimeout) Process(ctx *stream.Context[string], r stream.Record[string, string]) error {
+	switch r.Value {
+	case "order":
+		p.timer.Set(ctx.Now().Add(8 * time.Second))
+	case "paid":
+		p.timer.Cancel()
+	}
+	return nil
+}
+
+// unpaidOrders takes 100 ms for each record with the value "slow", before some repartition topics or after them.
+func unpaidOrders(hops int, lagsUpstream bool) *stream.Topology {
+	top := stream.New("job")
+	s, delay := top.Stream(left), slow(100*time.Millisecond, "slow")
+	if lagsUpstream {
+		s = s.Map(delay)
+	}
+	for hop := range hops {
+		s = s.Repartition(fmt.Sprint("hop", hop))
+	}
+	if !lagsUpstream {
+		s = s.Map(delay)
+	}
+	s.Process("timeout", func(op *stream.Operator) paymentTimeout {
+		return paymentTimeout{op.WallTimer("timeout", func(ctx *stream.Context[string], key string, _ time.Time) error {
+			ctx.Emit(key)
+			return nil
+		})}
+	}).To(out)
+	return top
+}
+
+// repeat writes n equal records to a partition of the topic left.
+func (w *world) repeat(n int, partition int32, value string, at time.Time) {
+	records := make([]*kgo.Record, n)
+	for i := range records {
+		records[i] = into(partition, record(left, "other", value, at))
+	}
+	w.write(records...)
+}
+
+func (w *world) placeOrders() {
+	w.write(record(left, "paid", "order", time.Now()), record(left, "unpaid", "order", time.Now()))
+	require.Empty(w.t, w.output(3*time.Second))
+}
+
+func TestTimeoutWaitsForLagButNotForever(t *testing.T) {
+	for _, c := range []struct {
+		hops         int
+		lagsUpstream bool
+	}{{0, true}, {1, true}, {1, false}, {2, true}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			simulate(t, 1, func(t *testing.T, w *world) {
+				w.start(unpaidOrders(c.hops, c.lagsUpstream))
+				w.placeOrders()
+				w.repeat(200, 0, "slow", time.Now())
+				w.write(record(left, "paid", "paid", time.Now()))
+				var timedOut []string
+				for range 35 { // the lag stays at 20 s
+					w.repeat(10, 0, "slow", time.Now())
+					timedOut = append(timedOut, w.output(time.Second)...)
+				}
+				require.Equal(t, []string{"unpaid"}, timedOut)
+			})
+		})
+	}
+}
+
+// openTransaction leaves a transaction open in partition 0 of the topic left, and returns the function that commits it.
+func (w *world) openTransaction() (commit func()) {
+	producer := w.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.TransactionalID("open"), kgo.TransactionTimeout(5*time.Minute))
+	require.NoError(w.t, producer.BeginTransaction())
+	require.NoError(w.t, producer.ProduceSync(context.Background(), record(left, "other", "hidden", time.Now())).FirstErr())
+	return func() { require.NoError(w.t, producer.EndTransaction(context.Background(), kgo.TryCommit)) }
+}
+
+func TestTimeoutWaitsForReplyBehindOpenTransaction(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, w *world) {
+		w.start(unpaidOrders(0, true))
+		w.placeOrders()
+		commit := w.openTransaction()
+		w.write(record(left, "paid", "paid", time.Now()))
+		require.Empty(t, w.output(70*time.Second))
+		require.Contains(t, w.log.String(), "whether a producer has left a transaction open")
+		commit()
+		require.Equal(t, []string{"unpaid"}, w.output(time.Second))
+	})
+}
