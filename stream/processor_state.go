@@ -76,17 +76,20 @@ func (op *Operator) Map[MK, MV any](name string, opts ...state.Option) *state.Ma
 // Shorter keys fire first. A timer that a callback sets fires in the same watermark advance if it is due. Output carries
 // the watermark just before the timer's time, and has the correlation-id, traceparent and tracestate headers (at most the
 // last 18) of the call that last set the timer. The output of a schedule has no headers.
+//
+// Behind a repartition topic, a timer also fires before a record that would cancel or postpone it, if the watermark of that
+// record's own partition has reached it. The first call of Process for that record is then discarded.
 func (op *Operator) Timer[K, V any](name string, callback func(ctx *Context[V], key K, at time.Time) error) *Timer {
 	return op.timer(name, state.EventTime, callback)
 }
 
 // WallTimer declares a per-key timer, which calls callback when the wall clock (processing time) reaches the time that
 // it is set to. name must be unique within the processor. Its output is timestamped with the current watermark unless
-// callback calls [Context.SetTime]. After a restart, overdue timers fire only after the task has processed the input
-// that arrived while it was down.
+// callback calls [Context.SetTime].
 //
-// Downstream of a repartition topic, they also wait for the upstream tasks to report that they have caught up, which can
-// add 5 seconds. A wait of more than a minute is logged.
+// A timer waits until the task has processed the records that reached Kafka before its time, so lag delays it. After a
+// restart, overdue timers wait for all input that arrived while the task was down. Downstream of a repartition topic, they
+// also wait for upstream tasks that lag or have stopped. A wait of more than a minute is logged.
 func (op *Operator) WallTimer[K, V any](name string, callback func(ctx *Context[V], key K, at time.Time) error) *Timer {
 	return op.timer(name, state.WallTime, callback)
 }

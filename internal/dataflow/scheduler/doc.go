@@ -23,13 +23,17 @@
 // are on time for the next. Where it can change a result (graph.Sub.OrderedDeadlines), the operators fire in steps, as if the watermark
 // had stopped at each deadline; see deadlineSteps.
 //
+// One timer fires without this package: if a record of an ordered topic would erase it although its carried watermark has reached it, the
+// processor fires it first; see graph.Node.ProtectsDueTimers.
+//
 // # When a wall-clock timer fires
 //
 // It fires before the next record once the clock has reached it, and nothing is due in event time. It waits longer in four cases:
 //
 //   - The task has restored timers when it opened, and it or a task upstream has yet to process the backlog of that moment. This holds back
-//     all timers from the time of the first restored one on. Lag that arises later in a source topic holds back none.
-//   - A record of a repartition topic could cancel it, and the task has yet to reach a report that a writer has sent at about its time.
+//     all timers from the time of the first restored one on.
+//   - A record could cancel it, and the task has yet to process all that had reached its inputs by the timer's time. That includes the
+//     inputs of the tasks upstream: always for a saga, and otherwise while they lag or do not run. Schedules do not wait for this.
 //   - MapDurable has reached its limit of pending records.
 //   - Timers have run for 100 ms without a record in between, and a record is ready. The input then gets as much time.
 //

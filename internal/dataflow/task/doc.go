@@ -29,14 +29,16 @@
 //
 // Each input offers a head: its next record, or the lowest time that this can still have. The task takes the earliest head, and waits if
 // that is not a record yet; see inputOrder. A tie goes to a table that is looked up, and then to the first input. In format 2, an ordered
-// repartition topic is one input per writer, a lane, whose records keep the order time that they had there. So a record waits for:
+// repartition topic is one input per writer, a lane, whose records keep the order time that they had there. A source record has its event
+// time, unless the records behind it show that to be too high; see timeCheck. So a record waits for:
 //
 //  1. An input that is known to have more records, until they are fetched. An input whose end offset may be outdated counts as one; see
-//     NoteInterruption and RestrictOrder.
+//     NoteInterruption and RestrictOrder. Records behind an open transaction count only then, or under OrderConfig.Wait.
 //  2. A source at the end of its log, but only under OrderConfig.Wait, and not in a bounded run. The wait ends when a listing of the end
 //     offset, that long after the record's time, has found nothing more.
 //  3. A writer with an empty lane, until it has sent or promised a later order time. A writer that has not reported since the task opened
-//     has promised nothing. One that keeps up with its input (lagDetector) is not awaited, except under OrderConfig.Wait.
+//     has promised nothing. One that keeps up with its input (lagDetector) is not awaited, nor is one whose lag is an import of old records
+//     (importDetector), except under OrderConfig.Wait. One that has stopped cleanly is always awaited; see Task.Withdraw.
 //  4. A writer whose empty lane is all that holds back a deadline, so that the deadline fires between the same records in every run. If
 //     that writer keeps up and is silent, the record passes the deadline instead; see deadlineOrder.
 //  5. The windows and timers that are due, and the records in MapAsync that it could overtake.
