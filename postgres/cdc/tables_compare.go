@@ -75,7 +75,7 @@ func (f *tablesFeed) compareMembership(ctx context.Context, t *table, state *tab
 	wasAway := relinked && state.Shape != 0 && state.Attachment != "" && t.Attachment != ""
 	switch {
 	case wasAway, state.Removed != 0:
-		f.noteDrift(t.topic, "table %s was detached or outside of the publication for a while", t.SQLName)
+		f.noteDrift(t.topic, tableWasAway, t.SQLName)
 	case relisted && t.Filter != "" && t.Filter != state.Filter && f.removesRows(state):
 		f.noteDrift(t.topic, "table %s has another row filter", t.SQLName)
 	case relisted && !f.stayedListed(ctx, t, state):

@@ -182,11 +182,28 @@ func (f *tablesFeed) noteReturns(ctx context.Context) error {
 	return nil
 }
 
+// returnedRowsQuery finds a row of the table %[1]s, with the OID %[2]d, that the topic may have. Only a row that was written after
+// the return is certainly new, because a rewrite gives old rows a new xmin too.
+//
+// The return is no later than the newest catalog row that can have caused it. A later rewrite updates pg_class as well. If no such row is
+// newer than the inspection %[3]d, the cause is unknown, and all rows count. The age of a frozen row can be negative.
+const returnedRowsQuery = `SELECT true FROM %[1]s WHERE age(xmin) < 0 OR age(xmin) >= (
+	SELECT coalesce(min(age(changed)), 0)
+	FROM (SELECT %[2]d::oid UNION SELECT pg_partition_ancestors(%[2]d::oid)::oid UNION SELECT relid::oid FROM pg_partition_tree(%[2]d::oid))
+		relatives(id),
+	LATERAL (SELECT c.xmin FROM pg_class c WHERE c.oid = id
+		UNION ALL SELECT r.xmin FROM pg_publication_rel r WHERE r.prrelid = id
+		UNION ALL SELECT p.xmin FROM pg_publication p) changes(changed)
+	WHERE age(changed) BETWEEN 0 AND age(nullif(%[3]d, 0)::text::xid)) LIMIT 1`
+
 // noteReturn records a drift if a table without a key brings rows back to its topic. If they cannot be read now, it assumes that there
 // are some, because repeated records cannot be taken back.
 func (f *tablesFeed) noteReturn(ctx context.Context, t *table) {
-	if row, err := f.probe(ctx, "SELECT true FROM "+t.ownRows()+" LIMIT 1"); err != nil || row != "" {
+	if row, err := f.probe(ctx, fmt.Sprintf(returnedRowsQuery, t.ownRows(), t.OID, f.pos.Checked)); err != nil || row != "" {
 		f.noteDrift(t.topic, "table %s, which has no key, "+rowsReturned, t.SQLName)
+	} else if d := f.pos.Drifts[t.topic]; d.Cause == fmt.Sprintf(tableLeft, t.OID) {
+		// The next inspection could not date the return, so hasReturned must not report it again.
+		f.addDrift(t.topic, drift{At: d.At, Cause: fmt.Sprintf(tableWasAway, t.SQLName)})
 	}
 }
 
@@ -202,6 +219,8 @@ func (f *tablesFeed) hasReturned(t *table) bool {
 }
 
 const tableLeft = "it keeps any rows of the table or partition with OID %d, which was dropped, detached, unpublished or given another topic"
+
+const tableWasAway = "table %s was detached or outside of the publication for a while"
 
 // removesRows reports whether a table's topic is meant to lose the rows that the table loses.
 func (f *tablesFeed) removesRows(state *tableState) bool {

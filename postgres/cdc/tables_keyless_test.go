@@ -159,3 +159,57 @@ func TestPartitionWithoutAKeyThatReturnsNeedsANewTopic(t *testing.T) {
 	mapToNewTopic(p)
 	p.expect(`new snapshot  {"n":1}`)
 }
+
+func TestOnlyRowsFromBeforeItsReturnSuspendATableWithoutAKey(t *testing.T) {
+	const (
+		plain       = "CREATE TABLE t (n int)"
+		partitioned = plain + " PARTITION BY LIST (n); CREATE TABLE t1 PARTITION OF t DEFAULT"
+		unpublish   = "ALTER PUBLICATION pub DROP TABLE t"
+		publish     = "ALTER PUBLICATION pub ADD TABLE t"
+		detach      = "ALTER TABLE t DETACH PARTITION t1"
+		attach      = "ALTER TABLE t ATTACH PARTITION t1 DEFAULT"
+	)
+	for name, c := range map[string]struct {
+		table, leave string
+		then         []string
+		repeats      bool
+	}{
+		"truncated partition":   {partitioned, detach, []string{"TRUNCATE t1", attach}, false},
+		"emptied partition":     {partitioned, detach, []string{"DELETE FROM t1", attach}, false},
+		"truncated table":       {plain, unpublish, []string{"TRUNCATE t", publish}, false},
+		"unchanged parent":      {partitioned, unpublish, []string{publish}, true},
+		"updated while away":    {partitioned, detach, []string{"UPDATE t1 SET n = n", attach}, true},
+		"rewritten afterwards": {partitioned, detach, []string{attach, "ALTER TABLE t ADD r float DEFAULT random()"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := captureTables(t, c.table, "CREATE TABLE other (id int PRIMARY KEY); CREATE PUBLICATION pub FOR TABLE t, other",
+				"INSERT INTO t VALUES (1)").with(keyless)
+			p.expect(`t snapshot  {"n":1}`)
+			p.exec(c.leave)
+			p.expect()
+			p.crash()
+			p.exec(append(c.then, "INSERT INTO t VALUES (2)")...)
+			if c.repeats {
+				p.expectProblem("would repeat its rows")
+				require.Empty(t, p.take())
+				return
+			}
+			require.NoError(t, p.catchUp())
+			require.Equal(t, []string{`t snapshot  {"n":2}`}, p.take())
+			require.False(t, slices.ContainsFunc(p.problems, isHeldBack))
+		})
+	}
+}
+
+// The catalog has no trace of this return, and the row is newer than every change of the catalog.
+func TestTableWithoutAKeyThatIsMappedBackToItsTopicIsSuspended(t *testing.T) {
+	p := captureTables(t, "CREATE TABLE t (n int)", "CREATE TABLE other (id int PRIMARY KEY); CREATE PUBLICATION pub FOR TABLE t, other",
+		"INSERT INTO t VALUES (1)").with(keyless)
+	p.expect(`t snapshot  {"n":1}`)
+	p.crash()
+	p.topics["public.t"] = "new"
+	p.expect(`new snapshot  {"n":1}`)
+	p.crash()
+	p.topics["public.t"] = "t"
+	p.expectProblem("would repeat its rows")
+}
