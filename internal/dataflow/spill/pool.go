@@ -6,8 +6,11 @@ package spill
 
 import (
 	"cmp"
+	"errors"
+	"io/fs"
 	"math"
 	"slices"
+	"syscall"
 
 	"github.com/weirstream/weir/internal/data/disk"
 )
@@ -38,16 +41,26 @@ func (p *Pool) NewQueue() *Queue { return &Queue{pool: p} }
 // WrapFile lets a test inject faults into the file. Call it before the first Push.
 func (p *Pool) WrapFile(wrap func(File) File) { p.file.wrap = wrap }
 
-// ProbeFile checks that the file can be created. If not, it returns the reason, and the pool keeps all entries in memory. Push then
+// ProbeFile checks that the directory is writable. If not, it returns the reason, and the pool keeps all entries in memory. Push then
 // succeeds beyond the limit, so the caller must remove entries while the pool IsFull. Call it before the first Push.
+//
+// It ignores a failure that can be transient, such as a full disk. Push reports that one if it persists until the file is needed.
 func (p *Pool) ProbeFile() error {
 	file, err := disk.CreateScratch(p.file.dir, filePrefix)
-	if err != nil {
+	if isUnwritable(err) {
 		p.isMemoryOnly = true
 		return err
 	}
-	_ = file.Close() // it is empty
+	if err == nil {
+		_ = file.Close() // it is empty
+	}
 	return nil
+}
+
+// isUnwritable reports whether err says that a directory is missing or read-only.
+func isUnwritable(err error) bool {
+	isMissing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+	return isMissing || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS)
 }
 
 // IsFull reports whether the pool has exceeded its limit, and has no file to move entries to.
