@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/stream"
 )
@@ -38,7 +39,7 @@ func sum(db *DB) stream.Database[string, int64] {
 var sums = []string{"CREATE TABLE sums (n bigint)", "INSERT INTO sums VALUES (0)"}
 
 // follow applies all records as the engine does, claiming the log again after each failure.
-func follow(ctx context.Context, db stream.Database[string, int64], log stream.Log, all records) error {
+func follow(ctx context.Context, random *rand.Rand, db stream.Database[string, int64], log stream.Log, all records) error {
 	for {
 		c, err := db.Claim(ctx, log)
 		for err == nil {
@@ -46,7 +47,7 @@ func follow(ctx context.Context, db stream.Database[string, int64], log stream.L
 			if from == len(all) {
 				return nil
 			}
-			to := min(len(all), from+1+rand.IntN(20))
+			to := min(len(all), from+1+random.IntN(20))
 			err = db.Apply(ctx, c, all[from:to], int64(to-1))
 			c.Position = int64(to - 1)
 		}
@@ -71,8 +72,9 @@ func TestExactlyOnceAcrossServerCrashes(t *testing.T) {
 	var fenced atomic.Int64
 	errs := make(chan error, 2)
 	for range 2 {
+		random := tier.Random(t)
 		instances.Go(func() {
-			errs <- follow(t.Context(), counting{sum(New(pool)), &fenced}, stream.Log{Topic: "t"}, all)
+			errs <- follow(t.Context(), random, counting{sum(New(pool)), &fenced}, stream.Log{Topic: "t"}, all)
 		})
 	}
 	for range 3 {
@@ -187,7 +189,7 @@ func TestPausedInTransaction(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- old.Apply(t.Context(), claim, make(records, 1), 0) }()
 	<-entered
-	require.NoError(t, follow(t.Context(), sum(New(pool)), log, records{{Value: 1}, {Value: 2}}))
+	require.NoError(t, follow(t.Context(), tier.Random(t), sum(New(pool)), log, records{{Value: 1}, {Value: 2}}))
 	close(resume)
 	err = <-done
 	require.Error(t, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/proc"
 	"github.com/weirstream/weir/internal/test/kit/wait"
@@ -156,7 +157,8 @@ func newInput(t *testing.T, brokers []string) *input {
 	client := kafkatest.NewClient(t, brokers, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- in.write(ctx, client) }()
+	random := tier.Random(t)
+	go func() { done <- in.write(ctx, client, random) }()
 	in.stop = func() {
 		cancel()
 		require.NoError(t, <-done)
@@ -165,7 +167,7 @@ func newInput(t *testing.T, brokers []string) *input {
 	return in
 }
 
-func (in *input) write(ctx context.Context, client *kgo.Client) error {
+func (in *input) write(ctx context.Context, client *kgo.Client, random *rand.Rand) error {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -173,7 +175,7 @@ func (in *input) write(ctx context.Context, client *kgo.Client) error {
 		var records []*kgo.Record
 		for range 50 {
 			for p := range int32(partitions) {
-				key, n := fmt.Sprintf("%d-%d", p, rand.IntN(20)), rand.Int64N(1000)
+				key, n := fmt.Sprintf("%d-%d", p, random.IntN(20)), random.Int64N(1000)
 				value, err := serde.Int64.Append(nil, n)
 				if err != nil {
 					return err

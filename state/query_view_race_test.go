@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -25,6 +26,7 @@ func TestViewReadsAreAtomicAndMonotonic(t *testing.T) {
 	var wg sync.WaitGroup
 	over := make(chan struct{})
 	for range 3 {
+		random := tier.Random(t)
 		wg.Go(func() {
 			for seen := int64(0); ; {
 				select {
@@ -36,7 +38,7 @@ func TestViewReadsAreAtomicAndMonotonic(t *testing.T) {
 				if v == nil {
 					continue
 				}
-				n, err := oneValue(t, v)
+				n, err := oneValue(t, v, random)
 				if err != nil {
 					continue // the view is opening or was released
 				}
@@ -86,10 +88,10 @@ func TestViewReadsAreAtomicAndMonotonic(t *testing.T) {
 }
 
 // oneValue queries one key or all keys, checks that the values are equal, and returns that value.
-func oneValue(t *testing.T, v *View) (int64, error) {
+func oneValue(t *testing.T, v *View, random *rand.Rand) (int64, error) {
 	var p Page
 	var err error
-	if rand.IntN(2) == 0 {
+	if random.IntN(2) == 0 {
 		p, err = v.Get("k00")
 	} else {
 		p, err = v.Select(t.Context(), Selection{})

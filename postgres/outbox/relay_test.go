@@ -87,7 +87,8 @@ func relayUnderFaults(t *testing.T, name string, ids []string, pooled bool) {
 	var writers sync.WaitGroup
 	errs := make(chan error, 8)
 	for range 8 {
-		writers.Go(func() { errs <- changeMany(t.Context(), pool, name, faults*50) })
+		random := tier.Random(t)
+		writers.Go(func() { errs <- changeMany(t.Context(), random, pool, name, faults*50) })
 	}
 	topic := follow(t, broker.Addr(), name)
 	var paused []*proc.Child
@@ -120,7 +121,7 @@ func relayUnderFaults(t *testing.T, name string, ids []string, pooled bool) {
 	require.NoError(t, server.Kill9())
 	require.NoError(t, server.Restart())
 	pool.Reset()
-	require.NoError(t, changeMany(t.Context(), pool, name, 20))
+	require.NoError(t, changeMany(t.Context(), tier.Random(t), pool, name, 20))
 	topic.untilWhile(relay.Running, t, changes())
 	awaitEmpty(t, pool)
 	require.Len(t, slices.Concat(kafkatest.ReadAll(t, broker.Addrs(), name, kgo.ReadCommitted())...), changes())
@@ -152,13 +153,13 @@ func change(ctx context.Context, tx pgx.Tx, topic string, thing int) error {
 
 var errRollBack = errors.New("not this time")
 
-func changeMany(ctx context.Context, pool *pgxpool.Pool, topic string, n int) error {
+func changeMany(ctx context.Context, random *rand.Rand, pool *pgxpool.Pool, topic string, n int) error {
 	for range n {
 		err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-			if err := change(ctx, tx, topic, rand.IntN(aggregates)); err != nil {
+			if err := change(ctx, tx, topic, random.IntN(aggregates)); err != nil {
 				return err
 			}
-			if rand.IntN(4) == 0 {
+			if random.IntN(4) == 0 {
 				return errRollBack
 			}
 			return nil

@@ -167,7 +167,7 @@ func BenchmarkAppend(b *testing.B) {
 
 func BenchmarkLookup(b *testing.B) {
 	const rows = 10_000_000
-	f := newFixture(b, vfs.Default, b.TempDir())
+	f, random := newFixture(b, vfs.Default, b.TempDir()), rand.New(rand.NewPCG(1, 2))
 	f.append(0, rows, distinct)
 	for _, budget := range []int64{32 << 20, 1 << 20} {
 		b.Run(fmt.Sprint(budget>>20, "MiB"), func(b *testing.B) {
@@ -175,7 +175,7 @@ func BenchmarkLookup(b *testing.B) {
 				if i%1000 == 0 {
 					require.NoError(b, f.log.Shrink(f.log.Bytes()-budget))
 				}
-				f.requireRows(1, rand.IntN(rows), 0, rows)
+				f.requireRows(1, random.IntN(rows), 0, rows)
 			}
 		})
 	}

@@ -5,7 +5,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"math/rand/v2"
 	"os"
 	"testing"
 	"time"
@@ -36,7 +35,7 @@ func TestChaos(t *testing.T) {
 	o := options{nodes: 1, seen: map[string]bool{}, seconds: 15, records: 40_000, seed: 1, age: 3 * time.Second,
 		transaction: 30 * time.Second}
 	if tier.Thorough() {
-		o.seed = rand.Uint64N(1_000_000)
+		o.seed = tier.Seed(t)
 	}
 	t.Log("seed", o.seed)
 	s, err := run(t.Context(), o, a, &out, testLog{t})

@@ -37,12 +37,13 @@ func prepare(c childapp.Config, cfg *stream.Config) (*stream.Topology, error) {
 	killer := &outputKiller{outputs: jobs[c.Job].Outputs}
 	onSignal(afterOutputSignal, func() { killer.armed.Store(true) })
 	cfg.Client = append(cfg.Client, kgo.WithHooks(killer))
+	random := rand.New(rand.NewPCG(c.Seed, 0))
 	r := hooks.Replacements{FS: fillableFS()}
-	if rand.IntN(2) == 0 {
+	if random.IntN(2) == 0 {
 		r.CacheBytes = smallCacheBytes
 	}
 	cfg.OrderWait = jobs[c.Job].OrderWait
-	if cfg.OrderWait > 0 && rand.IntN(2) == 0 {
+	if cfg.OrderWait > 0 && random.IntN(2) == 0 {
 		r.QueueBytes = smallQueueBytes
 	}
 	hooks.Override(cfg, r)

@@ -83,6 +83,7 @@ func (g *harness) launch(s *childapp.Instance, once bool) error {
 	return s.Start(g.dir, childapp.Config{
 		Job: g.app.Name, Brokers: strings.Join(g.kafka.Addrs(), ","), Client: g.client(s), Workers: n, Standbys: g.standbys, Once: once,
 		Commit: cmp.Or(g.interval, commits[g.rng.IntN(len(commits))]), Age: g.age, Session: sessionTimeout, Transaction: g.transaction,
+		Seed: g.rng.Uint64(),
 	}, g.ledger.note)
 }
 

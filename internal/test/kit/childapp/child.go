@@ -34,7 +34,8 @@ type Config struct {
 	Session     time.Duration
 	Transaction time.Duration
 	Standbys    int
-	Once        bool // exit at the end of the input
+	Once        bool   // exit at the end of the input
+	Seed        uint64 // for the random choices of the child
 }
 
 func (c *Config) flags(f *flag.FlagSet) {
@@ -50,6 +51,7 @@ func (c *Config) flags(f *flag.FlagSet) {
 	f.DurationVar(&c.Transaction, "transaction", 0, "transaction timeout")
 	f.IntVar(&c.Standbys, "standbys", 0, "standbys of each task")
 	f.BoolVar(&c.Once, "once", false, "exit at the end of the input")
+	f.Uint64Var(&c.Seed, "seed", 0, "seed of the random choices")
 }
 
 // IsChild reports whether this process was started by Launch. If so, main must call Run and exit.
@@ -58,7 +60,7 @@ func IsChild() bool { return len(os.Args) > 1 && os.Args[1] == "child" }
 func (c *Config) args() []string {
 	return []string{
 		"child", "-job=" + c.Job, fmt.Sprint("-once=", c.Once), fmt.Sprint("-client=", c.Client), fmt.Sprint("-workers=", c.Workers),
-		fmt.Sprint("-standbys=", c.Standbys),
+		fmt.Sprint("-standbys=", c.Standbys), fmt.Sprint("-seed=", c.Seed),
 		"-brokers=" + c.Brokers, "-instance=" + c.Instance, "-dir=" + c.Dir, fmt.Sprint("-commit=", c.Commit),
 		fmt.Sprint("-age=", c.Age), fmt.Sprint("-session=", c.Session), fmt.Sprint("-transaction=", c.Transaction),
 	}

@@ -43,8 +43,8 @@ func (a *asyncApp) top() *stream.Topology {
 func (a *asyncApp) call(ctx context.Context, v string) (string, error) {
 	a.running.Add(1)
 	defer a.running.Add(-1)
-	a.made.Add(1)
-	t := time.NewTimer(3*time.Millisecond + rand.N(4*time.Millisecond))
+	random := rand.New(rand.NewPCG(uint64(a.made.Add(1)), 0))
+	t := time.NewTimer(3*time.Millisecond + time.Duration(random.Int64N(int64(4*time.Millisecond))))
 	defer t.Stop()
 	select {
 	case <-t.C:

@@ -117,7 +117,8 @@ func TestQueriesDuringFailover(t *testing.T) {
 		if n%4 == 0 {
 			stale = 10 * time.Second
 		}
-		working.Go(func() { c.queryLoop(ctx, time.Second*clients/time.Duration(perSecond), stale) })
+		random := tier.Random(t)
+		working.Go(func() { c.queryLoop(ctx, random, time.Second*clients/time.Duration(perSecond), stale) })
 	}
 	for what, do := range []func(){func() {}, func() { instances[0].Kill() }, func() { start(instances[3]) }, func() { start(instances[0]) }} {
 		do()
@@ -211,9 +212,9 @@ func (c *loadDriver) get(at, key string, stale time.Duration) (value int64, erro
 
 // getAnywhere tries instances in random order until one responds. A killed instance stays listed until its session
 // expires.
-func (c *loadDriver) getAnywhere(key string, stale time.Duration) (value int64, errorCode string, err error) {
+func (c *loadDriver) getAnywhere(random *rand.Rand, key string, stale time.Duration) (value int64, errorCode string, err error) {
 	at := *c.endpoints.Load()
-	for _, i := range rand.Perm(len(at)) {
+	for _, i := range random.Perm(len(at)) {
 		if value, errorCode, err = c.get(at[i], key, stale); err == nil || errorCode != "" {
 			break
 		}
@@ -222,14 +223,14 @@ func (c *loadDriver) getAnywhere(key string, stale time.Duration) (value int64, 
 }
 
 // queryLoop queries random keys at a fixed rate.
-func (c *loadDriver) queryLoop(ctx context.Context, every, stale time.Duration) {
+func (c *loadDriver) queryLoop(ctx context.Context, random *rand.Rand, every, stale time.Duration) {
 	for next := time.Now(); ctx.Err() == nil; next = next.Add(every) {
 		if sleep.For(ctx, time.Until(next)) != nil {
 			return
 		}
-		key := c.keys[rand.IntN(len(c.keys))]
+		key := c.keys[random.IntN(len(c.keys))]
 		q := c.ledger.beginQuery(key, stale)
-		value, errorCode, err := c.getAnywhere(key, stale)
+		value, errorCode, err := c.getAnywhere(random, key, stale)
 		took := time.Since(q.sent)
 		if err == nil {
 			if err := c.checkResult(q, value, stale); err != nil {
