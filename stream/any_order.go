@@ -6,4 +6,11 @@ package stream
 //
 // Count, and Summarize with aggregate.Count, Sum, Average, Min and Max, need no declaration. Build rejects one for an aggregation with a
 // TTL, sessions or a global window. It cannot check the function: if that does depend on order, a replay can give other results.
+//
+// If name is that of a Repartition or GroupBy, the job gives up the order of that topic for latency, whatever reads it. Its readers take
+// its records as they arrive, wait for none of its writers, and do not count them as out of order. The same holds for a later repartition
+// topic that gets all its records from there. The records of one writer keep their order, and windows still wait for the watermark. But on
+// a backlog, a lookup can see a row that is much older or newer than its record.
+//
+// The declaration is not stored, so a rolling restart can add or remove it.
 func (top *Topology) AnyOrder(name string) { top.graph.AllowAnyOrder(name) }

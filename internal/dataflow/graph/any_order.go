@@ -1,19 +1,27 @@
 package graph
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
-// AllowAnyOrder declares that the function of an aggregation or processor does not depend on the order of its records.
+// AllowAnyOrder declares that the function of an aggregation or processor does not depend on the order of its records, or that a
+// repartition topic need not keep it.
 func (g *Graph) AllowAnyOrder(name string) {
 	g.anyOrder = append(g.anyOrder, annotation{name: name, where: g.CallSite()})
 }
 
-// resolveAnyOrder sets Node.AnyOrder, and rejects the declarations that cannot hold.
+// resolveAnyOrder sets Node.AnyOrder and Node.OrderWaived, and rejects the declarations that cannot hold.
 func (g *Graph) resolveAnyOrder() (errs []error) {
 	for _, a := range g.anyOrder {
 		n := g.names[a.name]
+		if n != nil && n.Kind == RepartitionSink {
+			n.Twin.OrderWaived = true
+			continue
+		}
 		if n == nil || n.Op.declared.State != Aggregate && n.Op.declared.State != UserState {
-			errs = append(errs, fmt.Errorf("%s: AnyOrder(%q): the topology has no aggregation, processor or shared store with this name; "+
-				"correct the name, or remove the call", a.where, a.name))
+			errs = append(errs, fmt.Errorf("%s: AnyOrder(%q): the topology has no aggregation, processor or shared store with this name, "+
+				"and no such Repartition or GroupBy; correct the name, or remove the call", a.where, a.name))
 			continue
 		}
 		n.AnyOrder = true
@@ -22,5 +30,17 @@ func (g *Graph) resolveAnyOrder() (errs []error) {
 				"whatever its function; remove the call", a.where, a.name))
 		}
 	}
+	g.waiveOrderDownstream()
 	return errs
+}
+
+// waiveOrderDownstream waives the order of each repartition topic whose records have all lost theirs. Waiting could not restore it. Nodes
+// are added upstream first, so one pass is enough.
+func (g *Graph) waiveOrderDownstream() {
+	for _, sink := range filter(g.Nodes, func(n *Node) bool { return n.Kind == RepartitionSink }) {
+		inputs := filter(closure([]*Node{sink}, (*Node).recordParents), func(n *Node) bool { return len(n.Parents) == 0 && !n.ServesEdits() })
+		if len(inputs) > 0 && !slices.ContainsFunc(inputs, func(n *Node) bool { return !n.OrderWaived }) {
+			sink.Twin.OrderWaived = true
+		}
+	}
 }

@@ -180,6 +180,7 @@ type Node struct {
 	Feedback           bool  // its sub-topology feeds the sub-topology that writes the topic
 	Loops              bool  // a feedback source whose records have already passed its sub-topology
 	Ordered            bool  // the reader merges the records of the topic's writers by time; also set on the repartition sink
+	OrderWaived        bool  // its records have no place in the order, so they neither count as out of order nor make others count
 	FeedsTable         bool  // its records reach the table of a lookup in its sub-topology, and the stream of none
 	FollowsDeadlines   bool  // a window or timer in a task upstream can give its order time to the records
 	KeyUnread          bool  // keys need not be decoded

@@ -26,7 +26,7 @@ func (p *Plan) markOrderOf(s *Sub, marked map[*Sub]bool) {
 		sink.Ordered = false
 		if reader := p.reader(sink); reader != nil && !sink.Twin.Feedback { // on a cycle, a reader would wait for itself
 			p.markOrderOf(reader, marked)
-			sink.Ordered = reader.Ordered
+			sink.Ordered = reader.Ordered && !sink.Twin.OrderWaived
 			if sink.Ordered && (reader.OrderedDeadlines || reader.FeedsOrderedDeadlines) {
 				s.FeedsOrderedDeadlines = true
 			}

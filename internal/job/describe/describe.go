@@ -59,6 +59,8 @@ type Operator struct {
 	Rekeyed bool `json:"rekeyed,omitempty"`
 	// Feedback marks the source of a repartition topic that leads back to its own writer, and is therefore never ordered.
 	Feedback bool `json:"feedback,omitempty"`
+	// AnyOrder marks the source of a repartition topic whose order the job has given up, there or upstream.
+	AnyOrder bool `json:"any_order,omitempty"`
 	// CombinesFor names the store whose partial aggregates a repartition sink sends. NotCombined says why one that feeds an aggregation
 	// sends none.
 	CombinesFor string `json:"combines_for,omitempty"`
@@ -211,7 +213,7 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	o := Operator{
 		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op.Name, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
 		LooksUp: n.LooksUp(), Timing: timing(p, n), Saga: sagaOf(n.Saga), Signature: n.Signature, Stated: n.Properties(),
-		Rekeyed: n.Kind == graph.Sink && n.NeedsRepartition(), Feedback: n.Feedback,
+		Rekeyed: n.Kind == graph.Sink && n.NeedsRepartition(), Feedback: n.Feedback, AnyOrder: n.OrderWaived,
 		CombinesFor: combinesFor(p, n), NotCombined: n.NotCombined,
 	}
 	if n.Declared() != n.Name {

@@ -29,7 +29,9 @@ func (t *Topology) writeOrder(w io.Writer) {
 			if o.Rekeyed {
 				losses = append(losses, rekeyedNote(o))
 			}
-			if o.Feedback && len(s.Ordered) > 0 {
+			if o.AnyOrder {
+				losses = append(losses, fmt.Sprintf("%s (%s) is not ordered, because of AnyOrder", title(o), o.Where))
+			} else if o.Feedback && len(s.Ordered) > 0 {
 				losses = append(losses, fmt.Sprintf("%s (%s) leads back to its own writer, so its records are not ordered", title(o), o.Where))
 			}
 		}
