@@ -95,7 +95,8 @@ type Env struct {
 	onWallDeadline func(at int64)
 	onPass         func(node int, watermark int64)
 	memo           map[int]any
-	tables         map[int]any // lookup views of tables, by node
+	tables         map[int]any       // lookup views of tables, by node
+	lookupSamples  [][]*LookupSample // by node, for both the join and the store
 	open           OpenStore
 }
 
@@ -113,7 +114,7 @@ func NewEnv(sub, partition int32, out Output, names []string, open OpenStore) *E
 		Launch: func(call func()) { call() }, Random: rand.Uint64,
 		BeforeExpiry: func(*Context, int, string, int64) error { return nil },
 		Stamp:        func(*Context, int32) []byte { return nil }, Misses: make([]int64, len(names)),
-		Partials: Partials{Mergers: map[PartialID]PartialMerger{}},
+		Partials: Partials{Mergers: map[PartialID]PartialMerger{}}, lookupSamples: make([][]*LookupSample, len(names)),
 	}
 }
 

@@ -31,6 +31,7 @@ func Lookup[K, V, V2, R any](s LookupSpec[K, V, V2, R]) flow.Push[K, V] {
 		}
 		row := s.Table(c, k, key)
 		if c.Err == nil {
+			c.Env.NoteLookup(s.Node, key, row.Present)
 			emitLookupResult(c, s.Policy, s.Node, k, v, row, s.Pair, s.Unmatched, s.Next)
 		}
 	}

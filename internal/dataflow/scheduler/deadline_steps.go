@@ -31,6 +31,7 @@ type deadlineSteps struct {
 	current  step                      // valid while Scheduler.InStep
 	emitters []*Operator               // the operators whose deadlines can have results, in firing order; nil if all steps are whole
 	upstream map[*Operator][]*Operator // by emitter: the emitters that fire before it
+	timers   map[int][]*Operator       // by source node; see HasTimerBy
 }
 
 func (s *deadlineSteps) enabled() bool { return len(s.emitters) > 0 }
@@ -38,6 +39,7 @@ func (s *deadlineSteps) enabled() bool { return len(s.emitters) > 0 }
 // A timerOperator is a processor, which must know more about a step than where it ends.
 type timerOperator interface {
 	FireStep(c *flow.Context, s storehooks.TimerStep, limit int) (more bool, err error)
+	HasTimerBy(ms int64) (bool, error)
 }
 
 // linkSteps finds the emitters, and the step that the last commit interrupted.
@@ -56,6 +58,7 @@ func (s *Scheduler) linkSteps() {
 		s.steps.upstream[o] = slices.DeleteFunc(slices.Clone(s.steps.emitters), func(up *Operator) bool { return !before[up.node.ID] })
 		s.steps.emitters = append(s.steps.emitters, o)
 	}
+	s.linkTimers()
 }
 
 // needsSteps reports whether steps can change a result. A single built-in operator emits in the order of its deadlines anyway, but

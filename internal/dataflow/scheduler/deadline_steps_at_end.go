@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/watermark"
 )
@@ -87,4 +88,31 @@ func (s *deadlineSteps) emitsOutOfTime(o *Operator) bool {
 // watermark, because their records may add steps.
 func (s *Scheduler) endIsDue() bool {
 	return len(s.buffering) > 0 && s.steps.enabled() && s.merge.Watermark() == watermark.Infinite && s.fired != watermark.Infinite
+}
+
+// linkTimers finds the processors that depend on order, and get the records of each source without waiting for a deadline.
+func (s *Scheduler) linkTimers() {
+	s.steps.timers = map[int][]*Operator{}
+	for _, source := range s.sub.Sources {
+		reached := s.sub.Reached(source, func(n *graph.Node) bool { return n.EmitsAtDeadlines() && !n.IsProcessor() })
+		for _, o := range s.steps.emitters {
+			_, hasTimers := o.Stateful.(timerOperator)
+			if hasTimers && !o.node.AnyOrder && !source.LookupOnly && reached[o.node.ID] != nil {
+				s.steps.timers[source.ID] = append(s.steps.timers[source.ID], o)
+			}
+		}
+	}
+}
+
+// HasTimerBy reports whether the next record of a source node would pass an event-time timer that is due at the task watermark w.
+func (s *Scheduler) HasTimerBy(source int, w int64) (bool, error) {
+	if w < s.deadline {
+		return false, nil
+	}
+	for _, o := range s.steps.timers[source] {
+		if found, err := o.Stateful.(timerOperator).HasTimerBy(flow.Behind(w, o.delay)); found || err != nil {
+			return s.fireResult(found, err)
+		}
+	}
+	return false, nil
 }

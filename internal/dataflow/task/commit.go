@@ -68,6 +68,10 @@ func (t *Task) MayCommit() bool {
 func (t *Task) Committed(commit, wall int64) {
 	t.consumedAtCommit, t.mustCommit = t.consumed(), false
 	t.scheduler.Committed()
+	t.endOrder.conclude(&t.order)
+	for _, check := range t.earlyLookups {
+		check.conclude(t.Env, t.ID)
+	}
 	positions := t.positions()
 	for _, o := range t.ops {
 		if o.log == nil {

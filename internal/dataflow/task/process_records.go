@@ -109,6 +109,12 @@ func (t *Task) beginRecord(h *head) bool {
 // read passes a data record to its source, and returns its event time or None. ok is false if it has failed, or must be retried.
 func (t *Task) read(in *Input, r *kgo.Record) (ms int64, ok bool) {
 	c := &t.ctx
+	if c.Bounded && t.sub.OrderedDeadlines {
+		if err := t.endOrder.observe(in, r); err != nil {
+			c.Fail(err)
+			return watermark.None, false
+		}
+	}
 	in.read, in.newest = in.read+1, r.Timestamp
 	c.Span = t.cfg.Trace.Process(r)
 	var accepted bool

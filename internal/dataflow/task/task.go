@@ -116,6 +116,10 @@ type Task struct {
 	consumedAtCommit int64 // see inputSet.consumed
 	mustCommit       bool  // there is progress besides offsets and event time, such as a watermark record
 
+	// These report the results that the order may have spoiled.
+	earlyLookups []*earlyLookupCheck
+	endOrder     endOrderCheck
+
 	// See Activity.
 	meter     *meter
 	late      []LateRecord

@@ -1,0 +1,36 @@
+package graph
+
+import "slices"
+
+// A TableLookup is a stream-table join, together with one store in which it finds rows.
+type TableLookup struct {
+	Join, Store *Node
+	Inputs      []*Node // the sources of their sub-topology that feed the store
+}
+
+// IndependentLookups returns the lookups of a sub-topology whose tables could be loaded before their streams, because the two share no
+// source topic.
+func (p *Plan) IndependentLookups(s *Sub) (list []TableLookup) {
+	for _, join := range filter(p.Nodes, func(n *Node) bool { return n.LookupTable != nil && p.SubOf(n) == s }) {
+		stores := []*Node{join.LookupTable}
+		if join.LookupTable.Kind != Stateful {
+			stores = join.LookupTable.InputStores()
+		}
+		stream := idSet(closure([]*Node{join}, (*Node).senders))
+		for _, store := range stores {
+			feeders := closure([]*Node{store}, (*Node).senders)
+			if !slices.ContainsFunc(feeders, func(n *Node) bool { return stream[n.ID] }) {
+				list = append(list, TableLookup{join, store, filter(s.Sources, func(n *Node) bool { return slices.Contains(feeders, n) })})
+			}
+		}
+	}
+	return list
+}
+
+// senders is like recordParents, but crosses repartition topics.
+func (n *Node) senders() []*Node {
+	if n.Kind == RepartitionSource {
+		return []*Node{n.Twin}
+	}
+	return n.recordParents()
+}
