@@ -13,6 +13,8 @@ type Pacer interface {
 	// Report tells the pacedPosition of each input. A task is settled if it has committed all that it can do under that version
 	// with the records that it has fetched.
 	Report(id ID, version int, positions []int64, settled bool)
+	// CountOutOfOrder receives the results of Task.TakeOutOfOrder, because a side run exports no metrics.
+	CountOutOfOrder(records int64)
 }
 
 func (t *Task) loadLimits() (version int) {

@@ -26,6 +26,8 @@ type pacer struct {
 	byTask   map[task.ID][]input // in the task's order
 	outgrown atomic.Bool         // a source has gained partitions
 
+	outOfOrder atomic.Int64
+
 	mu        sync.Mutex // guards the fields below
 	limits    map[input]task.Limit
 	version   int
@@ -77,6 +79,9 @@ func (p *pacer) Report(id task.ID, version int, positions []int64, settled bool)
 		p.positions[in] = positions[i]
 	}
 }
+
+// CountOutOfOrder implements task.Pacer.
+func (p *pacer) CountOutOfOrder(records int64) { p.outOfOrder.Add(records) }
 
 // move changes the limits of all inputs at once.
 func (p *pacer) move(change func(input, *task.Limit)) {

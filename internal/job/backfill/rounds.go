@@ -89,16 +89,7 @@ func (r *Run) announceRound(ctx context.Context) error {
 // loadCurrentRows brings the tables of CurrentRows to a position ahead of the streams. In event-time order, a record would miss a row
 // whose only remaining version is later.
 func (r *Run) loadCurrentRows(ctx context.Context, pos *position) error {
-	first := map[*graph.Node]bool{}
-	for _, n := range r.slice.Nodes {
-		whole := r.slice.Slice.Tables[n.ID]
-		if whole == nil {
-			whole = r.topics.Plan.Nodes[n.ID]
-		}
-		if n.Kind == graph.Source && r.selection.LoadsCurrentRows(whole) {
-			first[n] = true
-		}
-	}
+	first := r.currentRowSources()
 	if len(first) == 0 {
 		return nil
 	}

@@ -92,6 +92,7 @@ func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.
 	app := r.record.App
 	r.slice = c.Backfill.Slice(app, whole.Of(k.Plan), rows.CopyReader)
 	r.slice.Slice.Failures = &flow.Failures{Topic: app + "-failures-changelog"} // no topic pattern matches that suffix
+	r.waiveOrderOfCurrentRows()
 	r.slice.Slice.History = c.Next.History
 	layout, err := (&topics.Manager{Client: k.Client, Admin: k.Admin, Catalog: k.Catalog, Plan: r.slice, Log: k.Log}).InitialLayout(ctx)
 	if err != nil {
@@ -173,6 +174,7 @@ func (r *Run) Start(ctx context.Context, dir string, report func(text string)) e
 func (r *Run) Stop() {
 	r.cancel()
 	<-r.ended
+	r.warnOfDisorder()
 	if r.copies != nil {
 		_ = r.copies.Close() // they are never read again
 	}

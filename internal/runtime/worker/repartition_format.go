@@ -101,6 +101,10 @@ func (m *taskManager) orderConfig(g assignor.Grant) task.OrderConfig {
 // countOutOfOrder updates the metric. It warns only where no record should be out of order: live ones race by default.
 func (c *Config) countOutOfOrder(t *task.Task) {
 	n := t.TakeOutOfOrder()
+	if c.Pacer != nil {
+		c.Pacer.CountOutOfOrder(n)
+		return
+	}
 	c.Metrics.OutOfOrder.WithLabelValues(t.ID.String()).Add(float64(n))
 	if n > 0 && (c.OrderWait > 0 || c.Bounded != nil) && c.LogOnce.first(warnOutOfOrder, "", "") {
 		c.Log.Warn("records were processed out of order, so a replay may give other results", "task", t.ID, "records", n,
