@@ -15,6 +15,8 @@ type Timing struct {
 	Grace int64 `json:"grace_ms,omitempty"`
 	// NoTimers is set for a derived or signed processor whose results follow only from records.
 	NoTimers bool `json:"no_timers,omitempty"`
+	// WallTimers is set for a processor with wall-clock timers that a record can cancel.
+	WallTimers bool `json:"wall_timers,omitempty"`
 
 	// These fields apply to operators that read a topic.
 	LookupOnly bool  `json:"lookup_only,omitempty"` // only feeds lookup tables, and is excluded from the watermark
@@ -33,6 +35,7 @@ func timing(p *graph.Plan, n *graph.Node) *Timing {
 	sub := p.SubOf(n)
 	t := &Timing{Stage: sub.Stages[n.ID], Delay: sub.Delays[n.ID], Grace: n.Grace, LookupOnly: n.LookupOnly, NeverIdle: n.Loops}
 	t.NoTimers = (n.Derived || n.Signature != "") && n.IsProcessor() && len(n.Timers) == 0 && !n.AnyKey
+	t.WallTimers = n.HasCancelableWallTimers()
 	if n.Kind == graph.Source {
 		s := n.Reader.Strategy
 		t.Bound, t.Idle, t.Advances, t.MaxAhead = s.BoundMs(), s.IdleMs(), s.Advances(), s.MaxAheadMs()

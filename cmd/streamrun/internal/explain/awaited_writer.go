@@ -14,7 +14,7 @@ func (tr *trace) followAwaited(t task) (found bool) {
 		tr.add(finding(AwaitsWriter, "Check that it runs, and wait until it has caught up. With order-wait, a record also waits until the "+
 			"clock has passed its time by that much, so check the producers' clocks.",
 			"Task %v keeps its records in order, and waits for task %v, which may still send earlier ones to %v.", t.id, writer.id, in), true)
-		tr.addStep(t, in)
+		tr.addStep(step(t, in))
 		t, found = writer, true
 	}
 	if !found {
@@ -22,16 +22,19 @@ func (tr *trace) followAwaited(t task) (found bool) {
 	}
 	tr.add(tr.notRunning(t))
 	for _, in := range t.inputs {
+		if tr.followTransaction(t, in) {
+			break
+		}
 		if tr.add(tr.undelivered(in)) {
-			tr.addStep(t, in)
+			tr.addStep(step(t, in))
 			break
 		}
 	}
 	return true
 }
 
-func (tr *trace) addStep(t task, in input) {
-	if s := step(t, in); !slices.Contains(tr.path, s) {
+func (tr *trace) addStep(s Step) {
+	if !slices.Contains(tr.path, s) {
 		tr.path = append(tr.path, s)
 	}
 }
@@ -53,5 +56,5 @@ func (s *Snapshot) awaitedWriter(t task) (in input, writer task, ok bool) {
 
 // explainUndelivered adds the reason why records of an input of t have not been processed, and reports whether there are any.
 func (tr *trace) explainUndelivered(t task, in input) bool {
-	return in.isBehind() && tr.followAwaited(t) || tr.add(tr.undelivered(in))
+	return (in.isBehind() && tr.followAwaited(t)) || tr.followTransaction(t, in) || tr.add(tr.undelivered(in))
 }

@@ -8,6 +8,9 @@
 // partition. Without a key it explains the store's slowest task, and without a store every store. For a store without windows or
 // timers, it looks for records that are waiting upstream.
 //
+// If an ordered task commits nothing of its backlog while an open transaction blocks one of its sources, or one upstream, the cause is that
+// transaction and not the lag. For a store with wall-clock timers, any such transaction is a cause.
+//
 // An answer lists every cause on the path. In JSON, "cause" is the first, and "severity" is "ok", "waiting" or "problem". The exit code
 // is 0 for every answer. docs/operations/troubleshooting.md lists the causes with their remedies.
 //

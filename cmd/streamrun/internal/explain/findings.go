@@ -163,8 +163,7 @@ func (s *Snapshot) undelivered(in input) (f Finding, found bool) {
 		}
 		return finding(Lagging, remedy, "The job lags on %v by %d offsets.", in, in.lag()), true
 	case in.isBlocked():
-		return finding(OpenTransaction, "Wait for the transaction to commit or time out. streamrun txn list names its producer.",
-			"A transaction that is still open blocks %v at offset %d, with %d offsets after it.", in, in.Stable, in.High-in.Stable), true
+		return openTransaction(in), true
 	}
 	return f, false
 }

@@ -61,6 +61,7 @@ func (r *Reader) Read(ctx context.Context) (*Snapshot, error) {
 		for i, p := range s.Partitions {
 			if at, ok := slices.BinarySearchFunc(earlier, p, comparePartitions); ok && earlier[at].High <= p.High {
 				s.Partitions[i].Earlier = earlier[at].Ends
+				s.Partitions[i].HasAdvanced = p.Position > earlier[at].Position
 			}
 		}
 	}

@@ -46,6 +46,8 @@ type Partition struct {
 	// Earlier holds the end offsets of an earlier reading. A job that keeps up always has some lag and an open transaction, so
 	// only what is left over from then counts as a delay.
 	Earlier Ends
+	// HasAdvanced is set if Position has risen since that reading.
+	HasAdvanced bool
 }
 
 // Ends holds the end offsets of a partition.

@@ -224,6 +224,7 @@ func (s *Snapshot) explainStore(st store, q Question) (Answer, error) {
 		return cmp.Compare(a, b)
 	})
 	s.walk(t, topicSet{}, func(_ task, in input, _ []Step) bool { return !tr.add(s.aheadOfClock(in)) })
+	tr.explainWallTimers(st, tasks)
 	at, _ := t.watermarks(stage)
 	a.Task, a.Watermark = t.id.String(), activity.Time(at)
 	if q.Key != nil {
