@@ -174,11 +174,11 @@ func TestOnlyRowsFromBeforeItsReturnSuspendATableWithoutAKey(t *testing.T) {
 		then         []string
 		repeats      bool
 	}{
-		"truncated partition":   {partitioned, detach, []string{"TRUNCATE t1", attach}, false},
-		"emptied partition":     {partitioned, detach, []string{"DELETE FROM t1", attach}, false},
-		"truncated table":       {plain, unpublish, []string{"TRUNCATE t", publish}, false},
-		"unchanged parent":      {partitioned, unpublish, []string{publish}, true},
-		"updated while away":    {partitioned, detach, []string{"UPDATE t1 SET n = n", attach}, true},
+		"truncated partition":  {partitioned, detach, []string{"TRUNCATE t1", attach}, false},
+		"emptied partition":    {partitioned, detach, []string{"DELETE FROM t1", attach}, false},
+		"truncated table":      {plain, unpublish, []string{"TRUNCATE t", publish}, false},
+		"unchanged parent":     {partitioned, unpublish, []string{publish}, true},
+		"updated while away":   {partitioned, detach, []string{"UPDATE t1 SET n = n", attach}, true},
 		"rewritten afterwards": {partitioned, detach, []string{attach, "ALTER TABLE t ADD r float DEFAULT random()"}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
