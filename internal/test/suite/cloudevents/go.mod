@@ -35,3 +35,6 @@ require (
 	golang.org/x/crypto v0.41.0 // indirect
 	golang.org/x/net v0.43.0 // indirect
 )
+
+// Pebble depends on this module. With another version than Weir's, the checks would compile and analyze the whole engine again.
+exclude github.com/rogpeppe/go-internal v1.10.0
