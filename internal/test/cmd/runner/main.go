@@ -191,7 +191,7 @@ func (r *runner) runJob(ctx context.Context, j *job) error {
 	output, log := string(raw), j.binary+".log"
 	results := parseResults(output)
 	if code := cmd.ProcessState.ExitCode(); len(j.mustFail) > 0 && (code == 0 || code == 1) { // a panic or a timeout has another code
-		err = results.verifyFailures(j.mustFail)
+		err = verifyFailures(output, j.mustFail)
 	}
 	err = cmp.Or(err, r.verify(j, results), verifyOptIn(ctx, j), os.WriteFile(log, []byte(readable(output)), 0o644))
 	switch {
