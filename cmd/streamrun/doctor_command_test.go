@@ -85,9 +85,7 @@ func wordsJob(t *testing.T) string {
 func joinJob(t *testing.T) string {
 	tier.Integration(t, "links a job")
 	t.Parallel()
-	binary := t.TempDir() + "/doctorjob"
-	require.NoError(t, streamruntest.Command("go", "build", "-ldflags=-s -w", "-o", binary, "./testdata/doctorjob"))
-	return binary
+	return streamruntest.Program(t, "doctorjob", "cmd/streamrun/testdata/doctorjob")
 }
 
 // recordChangingRequests returns a function that lists the requests to a cluster that could have changed it.

@@ -41,7 +41,9 @@ func shopModule(t *testing.T, old, new string) string {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	mod := strings.Replace(read("go.mod"), "module github.com/weirstream/weir", "module shop", 1)
-	write("go.mod", mod+"\nrequire github.com/weirstream/weir v0.0.0\n\nreplace github.com/weirstream/weir => "+root+"\n")
+	// The version is part of the key in Go's build cache. streamrun init writes this one, so the tutorial's test shares the compiled engine.
+	mod += "\nrequire github.com/weirstream/weir v0.0.0-00010101000000-000000000000\n"
+	write("go.mod", mod+"\nreplace github.com/weirstream/weir => "+root+"\n")
 	write("go.sum", read("go.sum"))
 	source := read("examples/clickstream/clickstream.go")
 	require.Contains(t, source, old)

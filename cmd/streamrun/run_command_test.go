@@ -43,12 +43,7 @@ func TestBuildTranscript(t *testing.T) {
 // buildCrashingJob builds a job that exits immediately with status 1, and returns the path of its binary.
 func buildCrashingJob(t *testing.T) string {
 	t.Helper()
-	dir, err := filepath.Abs("testdata/crashing")
-	require.NoError(t, err)
-	out := filepath.Join(t.TempDir(), "crashing")
-	output, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", out, dir).CombinedOutput()
-	require.NoError(t, err, string(output))
-	return out
+	return streamruntest.Program(t, "crashing", "cmd/streamrun/testdata/crashing")
 }
 
 func TestRunTranscript(t *testing.T) {

@@ -46,7 +46,7 @@ func build(ctx context.Context, jobPackage, dir, commit string, currentJob bool)
 		root = tree
 	}
 	binary = filepath.Join(dir, filepath.Base(jobPackage))
-	_, err = output(ctx, filepath.Join(root, jobPackage), "go", "build", "-trimpath", "-o", binary, ".")
+	_, err = output(ctx, filepath.Join(root, jobPackage), "go", "build", "-trimpath", "-ldflags=-w", "-o", binary, ".")
 	return binary, err
 }
 

@@ -40,21 +40,21 @@ const module = "github.com/weirstream/weir"
 
 // Build builds streamrun, once for all tests, and returns its path.
 var Build = sync.OnceValues(func() (string, error) {
-	return buildOnce("streamrun", func(path string) error {
+	return BuildOnce("streamrun", func(path string) error {
 		return buildProgram(path, module+"/cmd/streamrun")
 	})
 })
 
 // BuildSQL builds weir-sql next to streamrun, once for all tests, and returns its path.
 var BuildSQL = sync.OnceValues(func() (string, error) {
-	return buildOnce("weir-sql", func(path string) error {
+	return BuildOnce("weir-sql", func(path string) error {
 		return buildProgram(path, module+"/streamsql/cmd/weir-sql")
 	})
 })
 
 // Service builds the example of an embedding service, once for all tests, and returns its path.
 var Service = sync.OnceValues(func() (string, error) {
-	return buildOnce("service", func(path string) error { return buildProgram(path, module+"/examples/service") })
+	return BuildOnce("service", func(path string) error { return buildProgram(path, module+"/examples/service") })
 })
 
 // Words builds the word count example as a job package, once for all tests, and returns its path.
@@ -63,10 +63,18 @@ var Words = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return buildOnce("words.job", func(path string) error {
+	return BuildOnce("words.job", func(path string) error {
 		return Command(streamrun, "build", module+"/examples/wordcount", "-o", path)
 	})
 })
+
+// Program builds the main package in a directory of the module, once for all tests, and returns its path.
+func Program(t *testing.T, name, dir string) string {
+	t.Helper()
+	path, err := BuildOnce(name, func(path string) error { return buildProgram(path, module+"/"+dir) })
+	require.NoError(t, err)
+	return path
+}
 
 // buildProgram builds a package. It also reads the directories of its sources: go test does not see what a child process reads, and
 // would reuse a cached result after they have changed.
@@ -86,9 +94,12 @@ func buildProgram(path, pkg string) error {
 	return nil
 }
 
-// buildOnce builds a file unless the tests of another package have built it during this run.
-func buildOnce(name string, build func(path string) error) (string, error) {
+// BuildOnce builds a file unless a test of any package has built it during this run, and returns its path. It needs [Main].
+func BuildOnce(name string, build func(path string) error) (string, error) {
 	path := filepath.Join(built, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return "", err
+	}
 	lock, err := os.Create(path + ".lock")
 	if err != nil {
 		return "", err

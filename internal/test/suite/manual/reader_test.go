@@ -62,7 +62,8 @@ func copyWorkingTree(t *testing.T, to string) {
 }
 
 // newUserEnvironment has none of the settings of the test run, and an empty GOPATH to install to. It keeps this machine's Go caches
-// and its access to modules.
+// and its access to modules. It builds with the flags of the Makefile: others would compile all dependencies again, and without -trimpath,
+// each clone would compile the engine.
 func newUserEnvironment(t *testing.T) []string {
 	env := slices.DeleteFunc(os.Environ(), func(entry string) bool {
 		return slices.ContainsFunc([]string{"GO", "CGO_", "WEIR_", "MAKE", "ARGS="}, func(p string) bool { return strings.HasPrefix(entry, p) })
@@ -72,7 +73,7 @@ func newUserEnvironment(t *testing.T) []string {
 		require.NoError(t, err)
 		env = append(env, name+"="+strings.TrimSpace(string(value)))
 	}
-	return append(env, "GOENV=off", "GOPATH="+t.TempDir(), "TMPDIR="+t.TempDir())
+	return append(env, "GOENV=off", "CGO_ENABLED=0", "GOFLAGS=-trimpath", "GOPATH="+t.TempDir(), "TMPDIR="+t.TempDir())
 }
 
 // follow runs a block of commands, or checks a block of output.

@@ -23,10 +23,7 @@ type shell struct {
 func newShell(w *world) shell {
 	streamrun, err := streamruntest.Build()
 	require.NoError(w.t, err)
-	s := shell{world: w, streamrun: streamrun, binary: filepath.Join(w.t.TempDir(), "ledger")}
-	require.NoError(w.t, streamruntest.Command("go", "build", "-ldflags=-w", "-o", s.binary,
-		"github.com/weirstream/weir/internal/test/suite/restores/ledger/job"))
-	return s
+	return shell{world: w, streamrun: streamrun, binary: streamruntest.Program(w.t, "ledger", "internal/test/suite/restores/ledger/job")}
 }
 
 func (s shell) try(args ...string) (string, error) {

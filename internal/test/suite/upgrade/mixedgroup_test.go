@@ -4,6 +4,7 @@ package upgrade
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"net/http"
@@ -22,6 +23,8 @@ import (
 )
 
 var release = flag.String("release", "", "commit that the first instance of TestMixedGroup is built from (default: the working tree)")
+
+func TestMain(m *testing.M) { streamruntest.Main(m) }
 
 // Two instances, which may be different releases, share the tasks of one application and route queries to each other.
 // The second one is in the first step of turning query security on.
@@ -77,14 +80,21 @@ func checkLatestPayment(address string, account []byte, cents int) error {
 // build builds a command with the engine of a commit, or of the working tree if commit is empty. dir is relative to this package.
 func build(t *testing.T, commit, dir string) string {
 	const pkg = "internal/test/suite/upgrade"
-	root, binary := "../../../..", filepath.Join(t.TempDir(), filepath.Base(dir))
+	root := "../../../.."
 	if commit != "" {
-		archive := binary + ".tar"
-		require.NoError(t, streamruntest.Command("git", "-C", root, "archive", "-o", archive, commit))
-		root = t.TempDir()
-		require.NoError(t, streamruntest.Command("tar", "-xf", archive, "-C", root, "--exclude", pkg))
-		require.NoError(t, os.CopyFS(filepath.Join(root, pkg), os.DirFS(".")))
+		tree, err := streamruntest.BuildOnce("tree-"+commit, func(tree string) error {
+			return errors.Join(
+				streamruntest.Command("git", "-C", root, "archive", "-o", tree+".tar", commit),
+				os.CopyFS(filepath.Join(tree, pkg), os.DirFS(".")),
+				streamruntest.Command("tar", "-xf", tree+".tar", "-C", tree, "--exclude", pkg),
+			)
+		})
+		require.NoError(t, err)
+		root = tree
 	}
-	require.NoError(t, streamruntest.Command("go", "-C", root, "build", "-ldflags=-s -w", "-o", binary, "./"+filepath.Join(pkg, dir)))
+	binary, err := streamruntest.BuildOnce(filepath.Join("programs-"+commit, pkg, dir), func(binary string) error {
+		return streamruntest.Command("go", "-C", root, "build", "-ldflags=-s -w", "-o", binary, "./"+filepath.Join(pkg, dir))
+	})
+	require.NoError(t, err)
 	return binary
 }

@@ -26,7 +26,8 @@ const example = "github.com/weirstream/weir/postgres/examples/checkout"
 // Build compiles the example into dir. It returns the program's path and the SQL that creates its tables.
 func Build(ctx context.Context, dir string) (program, schema string, err error) {
 	program = filepath.Join(dir, "checkout")
-	if out, err := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", program, example).CombinedOutput(); err != nil {
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", program, example)
+	if out, err := build.CombinedOutput(); err != nil {
 		return "", "", fmt.Errorf("cannot build %s; run this command in a clone of the repository: %w\n%s", example, err, out)
 	}
 	source, err := exec.CommandContext(ctx, "go", "list", "-find", "-buildvcs=false", "-f", "{{.Dir}}", example).Output()
