@@ -63,6 +63,7 @@ func TestWhyNamesTheTransactionForWhichWallTimersWait(t *testing.T) {
 	top := stream.New("app")
 	top.Stream(topic("tx")).Repartition("by-region").Process("timeouts", func(op *stream.Operator) timeouts {
 		op.WallTimer("due", func(*stream.Context[string], string, time.Time) error { return nil })
+		op.Timer("by-watermark", func(*stream.Context[string], string, time.Time) error { return nil })
 		return timeouts{}
 	}).To(topic("out"))
 	w := newWorld(t, top)
