@@ -74,6 +74,9 @@ func (op *aggregate[K, V, A]) isLive[_ onDemand](c *flow.Context, r *state.Row[A
 // upsert returns the row that the current record will change. That row may have expired for the record before Fire has deleted it.
 func (op *aggregate[K, V, A]) upsert[_ onDemand](c *flow.Context, key []byte) (r *state.Row[A], existed bool, err error) {
 	r, existed, err = op.store.Upsert(key)
+	if !existed {
+		c.Env.NoteNewRow(op.Spec.Node, key)
+	}
 	if existed && op.Descriptor.TTL > 0 && !op.isLive(c, r, existed) {
 		err = op.beforeExpiry(c, r, flow.Shift(r.Time, op.Descriptor.TTL))
 	}

@@ -63,6 +63,7 @@ type inputOrder struct {
 type inputRank struct {
 	priority   int   // lower wins ties
 	lookupOnly bool  // see graph.Node.LookupOnly
+	isWaived   bool  // see graph.Node.OrderWaived
 	orderTime  int64 // the highest of the processed records
 }
 
@@ -79,7 +80,7 @@ type head struct {
 
 // orderTime returns the order time of the record, or a lower bound.
 func (h *head) orderTime() int64 {
-	if h.future {
+	if h.future || h.in.isWaived {
 		return h.in.orderTime
 	}
 	return max(h.Time, h.in.orderTime)
@@ -143,6 +144,9 @@ func (o *inputOrder) headOf(in *Input, h *head) {
 
 // processed accounts for a data record that the task has processed. isMisplaced is set if its input knows it to be out of order.
 func (o *inputOrder) processed(h *head, isMisplaced bool) {
+	if h.in.isWaived {
+		return
+	}
 	in, at := h.in, h.orderTime()
 	followsRecord := at == o.highest.orderTime && in.priority < o.highest.priority
 	followsDeadline := in.lookupOnly && at == o.deadlines.firedAt

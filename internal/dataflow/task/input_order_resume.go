@@ -37,6 +37,7 @@ func (t *opener) openOrder() error {
 			return fmt.Errorf("task %v: %s, partition %d: %w", t.ID, in.Topic, in.Partition, err)
 		}
 		in.inputRank = inputRank{priority: priority, lookupOnly: nodes[in.node].LookupOnly, orderTime: at.Cut.Time}
+		in.isWaived = nodes[in.node].OrderWaived
 		o.resume(in, at)
 		t.ctx.Order = max(t.ctx.Order, at.Order, in.orderTime)
 		t.mustCommit = t.mustCommit || metadata != "" && o.format < repartition.OrderedFormat // so that a downgrade can follow

@@ -31,6 +31,7 @@ func New(cfg Config) (*Task, error) {
 	if err := o.openOrder(); err != nil {
 		return t, err
 	}
+	t.earlyLookups = newEarlyLookupChecks(t)
 	t.stamper.open(t)
 	t.reporter = reporter{task: t, promised: watermark.None}
 	t.reporter.beginBacklog()

@@ -35,7 +35,7 @@ func timing(p *graph.Plan, n *graph.Node) *Timing {
 	sub := p.SubOf(n)
 	t := &Timing{Stage: sub.Stages[n.ID], Delay: sub.Delays[n.ID], Grace: n.Grace, LookupOnly: n.LookupOnly, NeverIdle: n.Loops}
 	t.NoTimers = (n.Derived || n.Signature != "") && n.IsProcessor() && len(n.Timers) == 0 && !n.AnyKey
-	t.WallTimers = n.HasCancelableWallTimers()
+	t.WallTimers = n.HasTimeouts()
 	if n.Kind == graph.Source {
 		s := n.Reader.Strategy
 		t.Bound, t.Idle, t.Advances, t.MaxAhead = s.BoundMs(), s.IdleMs(), s.Advances(), s.MaxAheadMs()

@@ -84,7 +84,19 @@ func (j *Job) hasDeadlines() bool {
 // KeepsOrder reports whether no record of an Ordered job may be counted as out of order on a backlog.
 func (j *Job) KeepsOrder() bool {
 	goesIdle := j.Ending == Idle || j.Ending == Advance
-	return !goesIdle && !j.Rescaled && !j.has(MapDurable) && !j.hasFeedback() && !j.readsWatermarkInGap()
+	return !goesIdle && !j.Rescaled && !j.has(MapDurable) && !j.hasFeedback() && !j.readsWatermarkInGap() && !j.mayPassTimersAtEnd()
+}
+
+// mayPassTimersAtEnd reports whether the results at the end of a bounded run reach timers through a repartition topic.
+func (j *Job) mayPassTimersAtEnd() bool {
+	follows := func(n Node, is func(Node) bool) bool {
+		upstream := closure(n.In, func(i int) []int { return j.Nodes[i].In })
+		return slices.ContainsFunc(upstream, func(i int) bool { return is(j.Nodes[i]) })
+	}
+	hasTimers := func(n Node) bool { return slices.Contains([]Op{ProcessTimer, Watchdog, Forever, Every}, n.Op) }
+	emits := func(n Node) bool { return n.emitsAtDeadlines() || hasTimers(n) }
+	movesResults := func(n Node) bool { return (n.Op == Rekey || n.Op == Repartition) && follows(n, emits) }
+	return j.Ending == Bounded && slices.ContainsFunc(j.Nodes, func(n Node) bool { return hasTimers(n) && follows(n, movesResults) })
 }
 
 // readsWatermarkInGap reports whether a timer may read the watermark while that skips over 10,000 periods. In a bounded run, ProcessTimer
