@@ -3,7 +3,6 @@ package sensors
 import (
 	"cmp"
 	"errors"
-	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -44,28 +43,13 @@ func (o *oracle) Add(r *kgo.Record) error {
 	return err
 }
 
-// watermarks returns the watermark of its task before each reading: the lowest that any writer had before its next reading for that task.
-func watermarks(sorted []record) []int64 {
-	result := make([]int64, len(sorted))
-	next := slices.Repeat([]int64{math.MaxInt64}, readers*writers)
-	for i, r := range slices.Backward(sorted) {
-		if r.input == reading {
-			ofTask := next[r.sensor%readers*writers:][:writers]
-			ofTask[r.writer] = r.before
-			result[i] = slices.Min(ofTask)
-		}
-	}
-	return result
-}
-
 func (o *oracle) Checks(wrong job.Reporter) map[string]job.Check {
 	slices.SortStableFunc(o.records, func(a, b record) int {
 		return cmp.Or(cmp.Compare(a.orderTime(), b.orderTime()), cmp.Compare(a.input, b.input), cmp.Compare(a.writer, b.writer))
 	})
 	lookups, timeouts := &check{calibrated.Name, wrong, map[int64][]int64{}}, &check{alerts.Name, wrong, map[int64][]int64{}}
 	calibratedAt, readAt := map[int64]int64{}, map[int64]int64{}
-	for i, watermark := range watermarks(o.records) {
-		r := o.records[i]
+	for _, r := range o.records {
 		if r.input == calibration {
 			calibratedAt[r.sensor] = r.time
 			continue
@@ -73,7 +57,7 @@ func (o *oracle) Checks(wrong job.Reporter) map[string]job.Check {
 		if at, ok := calibratedAt[r.sensor]; ok {
 			lookups.expect(r.sensor, at)
 		}
-		if at, ok := readAt[r.sensor]; ok && at+timeoutMs <= watermark {
+		if at, ok := readAt[r.sensor]; ok && at+timeoutMs <= r.before {
 			timeouts.expect(r.sensor, at)
 		}
 		readAt[r.sensor] = r.time
