@@ -227,16 +227,20 @@ func TestJoinWhileRecordTakesLong(t *testing.T) {
 	})
 }
 
-// Wall-clock timers fire between commits while a backlog is being processed.
+// Wall-clock schedules fire between commits while a backlog is being processed. Timers wait, because the backlog may cancel them.
 func TestWallTimerDuringBacklog(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		broker := backlog(t, 1, 60, uniqueKey)
 		cfg := configFor(broker.ListenAddrs(), "one")
 		cfg.CommitInterval, cfg.TransactionTimeout, cfg.FetchMaxBytes = 20*time.Second, 100*time.Second, 0
-		var firedAt, processed atomic.Int64
+		var scheduledAt, firedAt, processed atomic.Int64
 		top := lines(func(s stream.Stream[string, string]) stream.Stream[string, string] {
 			return s.Map(after(10*time.Millisecond)).Process("timers", func(op *stream.Operator) *timerSetter {
 				r := &timerSetter{processed: &processed}
+				op.WallSchedule("often", 100*time.Millisecond, func(*stream.TaskContext[string, string], time.Time) error {
+					scheduledAt.CompareAndSwap(0, processed.Load())
+					return nil
+				})
 				r.timer = op.WallTimer("soon", func(*stream.Context[string], string, time.Time) error {
 					firedAt.CompareAndSwap(0, processed.Load())
 					return nil
@@ -247,8 +251,9 @@ func TestWallTimerDuringBacklog(t *testing.T) {
 		i := start(t, &instance{cfg: cfg, top: top}, (*stream.App).RunUntilEnd)
 		require.NoError(t, i.wait())
 		require.EqualValues(t, 60, processed.Load())
-		require.Positive(t, firedAt.Load())
-		require.Less(t, firedAt.Load(), int64(40))
+		require.EqualValues(t, 60, firedAt.Load())
+		require.Positive(t, scheduledAt.Load())
+		require.Less(t, scheduledAt.Load(), int64(40))
 	})
 }
 
