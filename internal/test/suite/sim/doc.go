@@ -8,7 +8,7 @@
 //
 // TestGenerated does the same for the topologies of package topogen, under that package's conditions. TestGeneratedAtLeastOnce
 // runs them without transactions, and checks for lost results. TestOrderedBacklog and TestOrderedLive run jobs that depend on the
-// order across partitions.
+// order across partitions. TestGeneratedDisturbances checks the results and delays of jobs under wrong clocks, lag and restarts.
 //
 // The command in ./mistakes measures which injected bugs the simulation detects.
 package sim

@@ -1,0 +1,255 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// An expectation says what the manual allows for one result.
+type expectation struct {
+	values []string      // several if records may race
+	by     time.Duration // when it must be readable, or at least never if it may be missing
+}
+
+// A promise derives the results of a case from its events and their true times. It knows nothing of lanes, reports or order times.
+type promise struct {
+	*disturbedCase
+	events []event
+}
+
+// results returns the expectations by the name of their result. No other result may appear, except for strayKey.
+func (p promise) results(began time.Time) map[string]expectation {
+	byKey := map[string][]event{}
+	for _, e := range p.events {
+		if e.Key != "" && e.Key != strayKey {
+			byKey[e.Key] = append(byKey[e.Key], e)
+		}
+	}
+	want := map[string]expectation{}
+	for key, events := range byKey {
+		switch p.Kind {
+		case routedStream, routedTable:
+			p.lookups(events, want)
+		case watchdogJob:
+			p.alarms(events, want)
+		case finalsJob:
+			p.finals(events, began, want)
+		default:
+			want[key] = p.verdict(events[0], events[1:])
+		}
+	}
+	return want
+}
+
+// lookups allows each row that can be the last one before a lookup.
+func (p promise) lookups(events []event, want map[string]expectation) {
+	isLookup := func(e event) bool { return (e.topic == directTopic) == (p.Kind == routedTable) }
+	rows := slices.DeleteFunc(slices.Clone(events), isLookup)
+	for _, e := range events {
+		if !isLookup(e) {
+			continue
+		}
+		var values []string
+		if !slices.ContainsFunc(rows, func(row event) bool { return p.precedes(row, e) }) {
+			values = append(values, "no row")
+		}
+		for _, row := range rows {
+			replaces := func(next event) bool { return p.precedes(row, next) && p.precedes(next, e) }
+			if !p.precedes(e, row) && !slices.ContainsFunc(rows, replaces) {
+				values = append(values, resultName(row.Key, row.ID))
+			}
+		}
+		want[resultName(e.Key, e.ID)] = expectation{values, p.limit(e.sent(), p.isBlocked(e))}
+	}
+}
+
+func (p promise) alarms(readings []event, want map[string]expectation) {
+	for i, e := range readings {
+		deadline := e.at + alarmAfter
+		due := p.watermarkReaches(deadline)
+		if i+1 < len(readings) {
+			next := readings[i+1]
+			isReached := p.carriedWatermark(next) >= deadline
+			switch {
+			case isReached && p.otherSourcesReach(deadline, next):
+				due = min(due, next.sent())
+			case isReached || p.mayBeLate(next, deadline):
+				due = never
+			default:
+				continue
+			}
+		}
+		want[resultName(e.Key, e.ID)] = expectation{[]string{"alarm"}, p.limit(due, true)}
+	}
+}
+
+func (p promise) finals(events []event, began time.Time, want map[string]expectation) {
+	all, onTime := map[time.Duration]int{}, map[time.Duration]int{}
+	for _, e := range events {
+		end := e.at.Truncate(windowSize) + windowSize
+		all[end]++
+		if !p.mayBeLate(e, end) {
+			onTime[end]++
+		}
+	}
+	for end := range all {
+		final := expectation{by: never}
+		if onTime[end] > 0 {
+			final.by = p.limit(p.watermarkReaches(end), true)
+		}
+		for n := onTime[end]; n <= all[end]; n++ {
+			final.values = append(final.values, fmt.Sprint(n))
+		}
+		want[resultName(events[0].Key, int(began.Add(end).Unix()))] = final
+	}
+}
+
+func (p promise) verdict(request event, replies []event) expectation {
+	deadline := max(request.sent(), p.Start) + replyTimeout // at the earliest
+	timedOutBy := p.limit(deadline, true) + noticeTime
+	if p.has(constantLag) { // which delays the request, and then its timer
+		timedOutBy += laggingBy
+	}
+	if len(replies) == 0 {
+		return expectation{[]string{"timed out"}, timedOutBy}
+	}
+	reply := replies[0]
+	if p.Kind == timeoutJob && p.Hops > 0 && reply.sent()+noticeTime+p.transit() > deadline {
+		return expectation{[]string{"answered", "timed out"}, timedOutBy}
+	}
+	return expectation{[]string{"answered"}, p.limit(reply.sent(), p.isBlocked(request) || p.isBlocked(reply))}
+}
+
+// noticeTime is how long it may take until readers know that a writer has fallen behind.
+const noticeTime = 2 * time.Second
+
+// commitTime bounds the time from a record's arrival in a topic to the commit of its results, if it waits for no other.
+func (p promise) commitTime() time.Duration {
+	if p.has(slowRequests) {
+		return 12 * slowRequest // the commit in progress, a fetch and the next commit
+	}
+	return 150 * time.Millisecond
+}
+
+// transit bounds the time that a record takes to the last task of its route.
+func (p promise) transit() time.Duration {
+	return p.commitTime()/2 + time.Duration(p.Hops)*p.commitTime()
+}
+
+// precedes reports whether a must be processed before b.
+func (p promise) precedes(a, b event) bool { return p.racesUntil(a) < b.at }
+
+// racesUntil returns the latest true time of a record that may overtake e.
+func (p promise) racesUntil(e event) time.Duration {
+	switch {
+	case p.OrderWait > 0 || !p.isLive():
+		return e.at
+	case p.isBlocked(e):
+		return never
+	case p.has(ofLoad...) && e.sent()+p.transit() >= disturbedAt:
+		return e.sent() + p.transit() + noticeTime
+	}
+	return e.sent() + p.transit()
+}
+
+// isBlocked reports whether e is behind an open transaction in its partition, or behind an import in its task.
+func (p promise) isBlocked(e event) bool {
+	sharesTask := e.topic == routedTopic || (e.topic == mergedTopic && p.MergeAt == 0) || (p.Hops == 0 && p.Kind != sagaJob)
+	followsImport := p.has(oldImport, importIntoEmpty) && sharesTask && e.number == p.Loaded.number
+	return e.at >= disturbedAt && (followsImport || e.partition == p.Blocked)
+}
+
+// mayBeLate reports whether the watermark may reach a deadline before e arrives, because its partition was idle.
+func (p promise) mayBeLate(e event, deadline time.Duration) bool {
+	ahead := time.Duration(0)
+	if !p.MaxAhead {
+		ahead = max(p.ClockError, 0)
+	}
+	return p.Idle && e.partition == p.Quiet && max(p.racesUntil(e), e.sent()+p.transit())+ahead >= deadline+p.Bound
+}
+
+// watermarkAfter returns the watermark to which e raises its partition.
+func (p promise) watermarkAfter(e event) time.Duration {
+	if p.MaxAhead && e.skew > 0 {
+		return -never
+	}
+	return e.at + e.skew - p.Bound
+}
+
+func (p promise) carriedWatermark(e event) time.Duration {
+	carried := -never
+	for _, earlier := range p.events[:slices.Index(p.events, e)] {
+		if earlier.partition == e.partition {
+			carried = max(carried, p.watermarkAfter(earlier))
+		}
+	}
+	return carried
+}
+
+// firstToReach returns the event that raises the watermark of a partition to a deadline, or one that never happens.
+func (p promise) firstToReach(deadline time.Duration, in partition) event {
+	for _, e := range p.events {
+		if e.partition == in && p.watermarkAfter(e) >= deadline {
+			return e
+		}
+	}
+	return event{at: never}
+}
+
+// otherSourcesReach reports whether the watermarks of all topics but that of e must have reached a deadline before e.
+func (p promise) otherSourcesReach(deadline time.Duration, e event) bool {
+	return !slices.ContainsFunc(p.sourcePartitions(), func(in partition) bool {
+		return in.topic != e.topic && !p.precedes(p.firstToReach(deadline, in), e)
+	})
+}
+
+// watermarkReaches returns when the input lets the watermark of the whole job reach a deadline.
+func (p promise) watermarkReaches(deadline time.Duration) (at time.Duration) {
+	for _, in := range p.sourcePartitions() {
+		reached := p.firstToReach(deadline, in).sent()
+		// Without a repartition topic or a second source, a task has no other partition to follow.
+		if p.Advance || (p.Idle && in == p.Quiet && (p.Hops > 0 || p.MergeAt >= 0)) {
+			reached = min(reached, max(deadline+p.Bound, p.Start)+2*idleTimeout)
+		}
+		at = max(at, reached)
+	}
+	return at
+}
+
+// limit returns by when a result must be readable, given when the input for it is complete, and whether it needs a blocked partition.
+func (p promise) limit(due time.Duration, needsBlocked bool) time.Duration {
+	tasks := time.Duration(1 + p.Hops)
+	if p.HopAfter {
+		tasks++
+	}
+	if p.Kind == sagaJob { // the topics of signals and replies
+		tasks += 2
+	}
+	const reportInterval = 200 * time.Millisecond
+	limit := max(due, p.Start) + 2*p.OrderWait + tasks*(p.commitTime()+reportInterval) + time.Second
+	for _, d := range p.Disturbances {
+		switch d {
+		case openTransaction, oldImport, importIntoEmpty:
+			limit += noticeTime
+			if needsBlocked || p.OrderWait > 0 || !p.isLive() {
+				limit += blockedFor
+			}
+		case burst, temporaryLag, constantLag:
+			limit += laggingBy
+		case cleanRestart:
+			limit += downFor + p.rebalanceTime()
+		case scaleIn, scaleOut:
+			limit += p.rebalanceTime()
+		}
+	}
+	return limit
+}
+
+// rebalanceTime bounds the time in which a task moves or opens.
+func (p promise) rebalanceTime() time.Duration { return 2*time.Second + 5*p.commitTime() }
+
+// keepsOrder reports whether no record may be counted as out of order.
+func (p promise) keepsOrder() bool {
+	return (p.OrderWait > 0 || !p.isLive()) && !p.has(wrongRecord, wrongDevice, oldImport, importIntoEmpty)
+}
