@@ -251,6 +251,9 @@ func (g *inputGenerator) place(topic string, at time.Duration, value payload) bo
 func (g *inputGenerator) addDisturbances() {
 	wrong := event{payload{Key: strayKey}, partition{pick(g.rng, g.sources()...), 0}, disturbedAt, g.ClockError}
 	load := event{payload{Cost: recordCost}, g.Loaded, disturbedAt, 0}
+	if g.has(slowRequests) { // commits then take half of a worker's time
+		load.Cost /= 2
+	}
 	for _, d := range g.Disturbances {
 		switch d {
 		case wrongRecord:
@@ -265,13 +268,13 @@ func (g *inputGenerator) addDisturbances() {
 			g.add(int(blockedFor/recordCost), load)
 		case burst:
 			for range laggingBy / (2 * recordCost) {
-				g.addData(disturbedAt, recordCost)
+				g.addData(disturbedAt, load.Cost)
 			}
 		case temporaryLag:
 			g.add(int(laggingBy/recordCost), load)
 		case constantLag:
 			g.add(int(laggingBy/recordCost), load)
-			load.Cost = recordCost * 19 / 20 // the rest of the time goes to commits
+			load.Cost = load.Cost * 19 / 20 // the rest of the time goes to commits
 			for load.at += sendEvery; load.at < g.heartbeatsEnd(); load.at += sendEvery {
 				g.add(int(sendEvery/recordCost), load)
 			}

@@ -251,5 +251,12 @@ func (p promise) rebalanceTime() time.Duration { return 2*time.Second + 5*p.comm
 
 // keepsOrder reports whether no record may be counted as out of order.
 func (p promise) keepsOrder() bool {
-	return (p.OrderWait > 0 || !p.isLive()) && !p.has(wrongRecord, wrongDevice, oldImport, importIntoEmpty)
+	switch {
+	case p.has(wrongRecord, wrongDevice, oldImport, importIntoEmpty):
+		return false
+	case p.Kind == watchdogJob && p.has(rarePartition) && !p.Advance: // a record may pass a timer that the silent partition holds back
+		return false
+	}
+	hasLiveResults := p.Idle && p.HopAfter // an idle timeout releases them after the backlog
+	return p.OrderWait > 0 || (!p.isLive() && !hasLiveResults)
 }
