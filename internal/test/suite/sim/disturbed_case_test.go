@@ -115,6 +115,9 @@ func generateDisturbed(seed uint64) *disturbedCase {
 	if !c.has(openTransaction, constantLag) && (c.oneIn(4) || (c.has(ofClocks...) && c.oneIn(2))) {
 		c.Start = pick(rng, 2*dataEnd, time.Hour)
 	}
+	if c.Idle && c.has(ofGroup...) && len(c.Disturbances) == 1 && c.oneIn(2) { // so that a task stops while it is idle
+		c.Disturbances = append(c.Disturbances, rarePartition)
+	}
 	c.choosePartitions()
 	if c.has(wrongRecord, wrongDevice) {
 		c.chooseClockError()

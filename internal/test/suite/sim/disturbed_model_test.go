@@ -72,6 +72,8 @@ func (p promise) alarms(readings []event, want map[string]expectation) {
 			next := readings[i+1]
 			isReached := p.carriedWatermark(next) >= deadline
 			switch {
+			case p.otherSourceHolds(deadline, next):
+				continue
 			case isReached && p.otherSourcesReach(deadline, next):
 				due = min(due, next.sent())
 			case isReached || p.mayBeLate(next, deadline):
@@ -201,6 +203,13 @@ func (p promise) firstToReach(deadline time.Duration, in partition) event {
 func (p promise) otherSourcesReach(deadline time.Duration, e event) bool {
 	return !slices.ContainsFunc(p.sourcePartitions(), func(in partition) bool {
 		return in.topic != e.topic && !p.precedes(p.firstToReach(deadline, in), e)
+	})
+}
+
+// otherSourceHolds reports whether the task that reads e has another source, whose watermark cannot have reached a deadline before e.
+func (p promise) otherSourceHolds(deadline time.Duration, e event) bool {
+	return p.MergeAt == 0 && !p.Idle && slices.ContainsFunc(p.sources(), func(topic string) bool {
+		return topic != e.topic && p.precedes(e, p.firstToReach(deadline, partition{topic, e.number}))
 	})
 }
 

@@ -199,7 +199,8 @@ func (r *disturbedRun) changeGroup(ctx context.Context) error {
 func (r *disturbedRun) recordOf(e event) *kgo.Record {
 	e.Time = r.began.Add(e.at + e.skew).UnixMilli()
 	value, _ := json.Marshal(e.payload)
-	return record(e.topic, int(e.number), cmp.Or(e.Key, "heartbeat"), string(value), r.began.Add(r.kafkaTime(e)).UnixMilli())
+	key := cmp.Or(e.Key, fmt.Sprint("heartbeat", e.number))
+	return record(e.topic, int(e.number), key, string(value), r.began.Add(r.kafkaTime(e)).UnixMilli())
 }
 
 func (r *disturbedRun) produce(ctx context.Context) error {
