@@ -57,7 +57,7 @@ const (
 	year       = 365 * 24 * time.Hour
 )
 
-// strayKey is the key of the records with a wrong or old time, whose own results may be anything.
+// strayKey begins the keys of the records with a wrong or old time, whose own results may be anything.
 const strayKey = "stray"
 
 // A disturbedCase is a job with its deployment and input.
@@ -235,7 +235,7 @@ func (g *inputGenerator) addData(at, cost time.Duration) {
 func (g *inputGenerator) place(topic string, at time.Duration, value payload) bool {
 	p := partition{topic, g.rng.Int32N(int32(g.Partitions))}
 	if topic == directTopic || (g.Hops == 0 && g.Kind != sagaJob) {
-		p.number = int32(kgo.StickyKeyPartitioner(nil).ForTopic(topic).Partition(&kgo.Record{Key: []byte(value.Key)}, g.Partitions))
+		p.number = g.partitionOf(value.Key)
 	}
 	if topic == routedTopic && g.MergeAt >= 0 && g.oneIn(3) {
 		p.topic = mergedTopic
@@ -251,8 +251,20 @@ func (g *inputGenerator) place(topic string, at time.Duration, value payload) bo
 	return true
 }
 
+func (g *inputGenerator) partitionOf(key string) int32 {
+	return int32(kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(&kgo.Record{Key: []byte(key)}, g.Partitions))
+}
+
+func (g *inputGenerator) strayKeyIn(number int32) string {
+	key := strayKey
+	for g.partitionOf(key) != number {
+		key += "+"
+	}
+	return key
+}
+
 func (g *inputGenerator) addDisturbances() {
-	wrong := event{payload{Key: strayKey}, partition{pick(g.rng, g.sources()...), 0}, disturbedAt, g.ClockError}
+	wrong := event{payload{Key: g.strayKeyIn(0)}, partition{pick(g.rng, g.sources()...), 0}, disturbedAt, g.ClockError}
 	load := event{payload{Cost: recordCost}, g.Loaded, disturbedAt, 0}
 	if g.has(slowRequests) { // commits then take half of a worker's time
 		load.Cost /= 2
@@ -267,7 +279,7 @@ func (g *inputGenerator) addDisturbances() {
 				g.add(1, wrong)
 			}
 		case oldImport, importIntoEmpty:
-			load.Key, load.skew = strayKey, -24*time.Hour
+			load.Key, load.skew = g.strayKeyIn(load.number), -24*time.Hour
 			g.add(int(blockedFor/recordCost), load)
 		case burst:
 			for range laggingBy / (2 * recordCost) {

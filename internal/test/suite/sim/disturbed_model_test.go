@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -22,7 +23,7 @@ type promise struct {
 func (p promise) results(began time.Time) map[string]expectation {
 	byKey := map[string][]event{}
 	for _, e := range p.events {
-		if e.Key != "" && e.Key != strayKey {
+		if e.Key != "" && !strings.HasPrefix(e.Key, strayKey) {
 			byKey[e.Key] = append(byKey[e.Key], e)
 		}
 	}
@@ -219,7 +220,7 @@ func (p promise) watermarkReaches(deadline time.Duration) (at time.Duration) {
 		reached := p.firstToReach(deadline, in).sent()
 		// Without a repartition topic or a second source, a task has no other partition to follow.
 		if p.Advance || (p.Idle && in == p.Quiet && (p.Hops > 0 || p.MergeAt >= 0)) {
-			reached = min(reached, max(deadline+p.Bound, p.Start)+2*idleTimeout)
+			reached = min(reached, max(deadline, p.Start+alarmAfter)+p.Bound+2*idleTimeout)
 		}
 		at = max(at, reached)
 	}
@@ -263,7 +264,7 @@ func (p promise) keepsOrder() bool {
 	switch {
 	case p.has(wrongRecord, wrongDevice, oldImport, importIntoEmpty):
 		return false
-	case p.Kind == watchdogJob && p.has(rarePartition) && !p.Advance: // a record may pass a timer that the silent partition holds back
+	case p.Kind.usesWatermark() && p.has(rarePartition) && !p.Advance: // a record may pass a deadline that the silent partition holds back
 		return false
 	}
 	hasLiveResults := p.Idle && p.HopAfter // an idle timeout releases them after the backlog
