@@ -68,7 +68,8 @@ type disturbedCase struct {
 	OrderWait                      time.Duration
 	Start                          time.Duration // of the job on a backlog, or 0 if the input is live
 	ClockError                     time.Duration
-	Quiet, Loaded, Blocked         partition // with few records or none, with an import or lag, and with an open transaction
+	ImportStep                     time.Duration // between the times of old records, which wrap around
+	Quiet, Loaded, Blocked         partition     // with few records or none, with an import or lag, and with an open transaction
 
 	rng *rand.Rand
 }
@@ -121,6 +122,9 @@ func generateDisturbed(seed uint64) *disturbedCase {
 	c.choosePartitions()
 	if c.has(wrongRecord, wrongDevice) {
 		c.chooseClockError()
+	}
+	if c.has(oldImport, importIntoEmpty) {
+		c.ImportStep = pick(rng, 0, time.Second, 77*time.Second)
 	}
 	return c
 }
@@ -279,8 +283,7 @@ func (g *inputGenerator) addDisturbances() {
 				g.add(1, wrong)
 			}
 		case oldImport, importIntoEmpty:
-			load.Key, load.skew = g.strayKeyIn(load.number), -24*time.Hour
-			g.add(int(blockedFor/recordCost), load)
+			g.addImport(load)
 		case burst:
 			for range laggingBy / (2 * recordCost) {
 				g.addData(disturbedAt, load.Cost)
@@ -294,6 +297,17 @@ func (g *inputGenerator) addDisturbances() {
 				g.add(int(sendEvery/recordCost), load)
 			}
 		}
+	}
+}
+
+// addImport adds records like e from the day before. Their times ascend, or are equal as in an export, or are in no order.
+func (g *inputGenerator) addImport(e event) {
+	e.Key = g.strayKeyIn(e.number)
+	e.at += batchSpan / 2
+	const count = blockedFor / recordCost
+	for n := range count {
+		e.ID, e.skew = len(g.events), -24*time.Hour+n*g.ImportStep%(count*time.Second)
+		g.events = append(g.events, e)
 	}
 }
 
