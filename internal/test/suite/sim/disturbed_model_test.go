@@ -242,7 +242,8 @@ func (p promise) limit(due time.Duration, needsBlocked bool) time.Duration {
 		switch d {
 		case openTransaction, oldImport, importIntoEmpty:
 			limit += noticeTime
-			if needsBlocked || p.OrderWait > 0 || !p.isLive() {
+			isBacklog := !p.isLive() || (d != openTransaction && p.has(ofGroup...)) // a task that opens during an import finds one
+			if needsBlocked || p.OrderWait > 0 || isBacklog {
 				limit += blockedFor
 			}
 		case burst, temporaryLag, constantLag:
