@@ -69,14 +69,14 @@ func (w *Writers) applyToOrder(p Progress, isCurrent bool) {
 	}
 }
 
-// importAge is the difference, in ms, between live records and old ones.
-const importAge = 60_000
+// ImportAge is the difference, in ms, between live records and old ones.
+const ImportAge = 60_000
 
 // isImport reports whether a writer's backlog is old, while the reader has already processed live records. A writer recognizes an import
 // itself, unless its partition has had no recent record to compare with.
 func (w *Writers) isImport(p Progress) bool {
 	cut := w.order.cut.Time
-	isOld := p.Order != watermark.None && cut > w.clock-importAge && p.Order < min(cut, w.clock)-importAge
+	isOld := p.Order != watermark.None && cut > w.clock-ImportAge && p.Order < min(cut, w.clock)-ImportAge
 	return isOld && w.PassesImports != nil && w.PassesImports()
 }
 

@@ -54,7 +54,7 @@ var noImport = importDetector{oldBefore: watermark.None}
 
 // caughtUp notes that the task keeps up with a source.
 func (d *importDetector) caughtUp(in *sourceInput) {
-	d.oldBefore = flow.Shift(in.orderTime, -in.strategy.BoundMs()-maxClockSkew)
+	d.oldBefore = flow.Shift(max(in.orderTime, in.order.ctx.Order), -in.strategy.BoundMs()-maxClockSkew)
 }
 
 func (d *importDetector) observe(ms int64) {

@@ -49,7 +49,9 @@ func (r *reporter) isAwaited() bool {
 	if !r.lag.isCaughtUp(t) {
 		return !t.IsImporting()
 	}
-	r.backlogFrom = t.OrderTime()
+	if r.lag.target == nil { // a task also counts as caught up in the first second of an import
+		r.backlogFrom = t.OrderTime()
+	}
 	for _, in := range t.sources {
 		in.imports.caughtUp(in)
 	}
@@ -88,7 +90,8 @@ func (r *reporter) progress(sink *graph.Node, tasks int32) repartition.Progress 
 		r.promised = max(r.promised, p.Order)
 	}
 	// Readers would take an old time for that of the backlog, and pass it as an import.
-	if t.passesImports() && (p.Order <= r.backlogFrom || r.isWithdrawn) {
+	isOld := p.Order < t.clock-repartition.ImportAge/2
+	if isOld && t.passesImports() && (p.Order <= r.backlogFrom || r.isWithdrawn) {
 		p.Order = watermark.None
 	}
 	return p

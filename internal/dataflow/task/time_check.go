@@ -45,6 +45,9 @@ const (
 	leadAgainst = 2
 	leadFor     = 32
 
+	// maxFirstError is how far, in ms, the first record of a partition may be found ahead. Nothing else tells voters from an import.
+	maxFirstError = 3_600_000
+
 	// Beyond these limits, a time is believed. They do not depend on the memory limit, which must not change a result.
 	maxVoters        = 128
 	maxEvidenceBytes = 256 << 10
@@ -73,7 +76,12 @@ func (c *timeCheck) place(ms int64) (at int64, isFinal bool) {
 	case ms <= watermark.None+1 || in.untimedTombstones && r.Value == nil:
 		return ms, true
 	case written < earliest:
-		v = c.compareWithWitness(written, earliest)
+		if v = c.compareWithWitness(written, earliest); v == wrong {
+			// The next record may have taken longer to reach Kafka, and must keep its place too.
+			if next := in.timeOf(in.queue[in.first+1]); next != watermark.None {
+				written = min(written, next)
+			}
+		}
 	case c.isAheadOfClock(ms) || in.orderTime < flow.Shift(earliest, -in.strategy.BoundMs()):
 		written, v = c.vote(ms)
 	}
@@ -139,6 +147,9 @@ func (c *timeCheck) vote(ms int64) (written int64, _ verdict) {
 	in := c.in
 	from, earliest := flow.Shift(in.orderTime, -maxClockSkew), flow.Shift(ms, -maxClockSkew)
 	until, isAhead := flow.Shift(earliest, -in.strategy.BoundMs()), c.isAheadOfClock(ms)
+	if in.orderTime == watermark.None {
+		from = flow.Shift(ms, -maxFirstError)
+	}
 	written = ms
 	lead, bytes := -1, 0
 	for i, r := range in.queue[in.first+1:] {

@@ -95,7 +95,6 @@ func (w *Worker) commit(ctx context.Context) error {
 	if err := w.stepUntilCommittable(); err != nil {
 		return err
 	}
-	w.tasks.withdrawReleased(w.session.balancer.Owned())
 	grants := make([]assignor.Grant, 0, len(w.tasks.running))
 	parts := make([]checkpoint.Participant, 0, len(w.tasks.running))
 	for _, t := range w.tasks.running {
@@ -180,7 +179,8 @@ func (w *Worker) stepUntilCommittable() error {
 func (w *Worker) commitOrAbort(ctx context.Context) error {
 	began := time.Now()
 	w.txn.endsEarly = began.Before(w.fetcher.intervalEnd()) && w.mayCommitEarly()
-	err := w.commit(w.session.ctx) // not ctx: interrupting a commit would leave its outcome unknown
+	w.tasks.withdrawReleased(w.session.balancer.Owned()) // saves them a commit of their own
+	err := w.commit(w.session.ctx)                       // not ctx: interrupting a commit would leave its outcome unknown
 	var failed *checkpoint.NotCommittedError
 	switch {
 	case err == nil:
