@@ -72,10 +72,11 @@ func (p promise) alarms(readings []event, want map[string]expectation) {
 		if i+1 < len(readings) {
 			next := readings[i+1]
 			isReached := p.carriedWatermark(next) >= deadline
+			tellsSourcesApart := p.MergeAt < 0 || p.Hops < 2
 			switch {
 			case p.otherSourceHolds(deadline, next):
 				continue
-			case isReached && p.otherSourcesReach(deadline, next):
+			case isReached && tellsSourcesApart && p.otherSourcesReach(deadline, next):
 				due = min(due, next.sent())
 			case isReached || p.mayBeLate(next, deadline):
 				due = never
