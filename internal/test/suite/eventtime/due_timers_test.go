@@ -95,3 +95,14 @@ func TestDueTimerWaitsForAnotherSource(t *testing.T) {
 		})
 	}
 }
+
+func TestSortByTimeProtectsTimersOfMergedTopics(t *testing.T) {
+	simulate(t, 2, func(t *testing.T, w *world) {
+		w.writeDevices()
+		top, idle := stream.New("job"), stream.Watermarks(watermark.Bounded(0).Idle(time.Second))
+		sorted, _ := top.Stream(left, idle).Repartition("a").Merge(top.Stream(right, idle).Repartition("b")).SortByTime("sorted", 0)
+		watch(sorted, true)
+		w.start(top)
+		require.Equal(t, []string{"0", "10", "20"}, w.output(10*time.Second))
+	})
+}
