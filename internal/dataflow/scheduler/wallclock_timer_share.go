@@ -17,12 +17,16 @@ const (
 	wallWarnEvery = 60_000
 )
 
+// Timers count as slow only while they take at least one part in minSlowShare of the time.
+const minSlowShare = 100
+
 // A wallShare divides a task's time between wall-clock timers and input. All times are in ms.
 type wallShare struct {
 	spent      int64 // on timers since the last record
 	consumed   int64 // Reader.Consumed when spent was last updated
 	inputUntil int64 // before this time, available input has priority
 	dueSince   int64 // since this time some timer has always been due; 0 if none is
+	busy       int64 // on timers since then
 	warnAt     int64
 	lastDue    int64 // if not 0, the input of a bounded run had ended at this time, and later timers stay pending
 }
@@ -30,6 +34,7 @@ type wallShare struct {
 // charge accounts for the timers that have fired since began.
 func (w *wallShare) charge(s *Scheduler, began int64) {
 	now := s.env.Now()
+	w.busy += now - began
 	w.warnOfSlowTimers(s, now)
 	if consumed := s.cfg.Reader.Consumed(); consumed != w.consumed {
 		w.consumed, w.spent = consumed, 0
@@ -47,8 +52,8 @@ func (w *wallShare) warnOfSlowTimers(s *Scheduler, now int64) {
 	switch {
 	case s.wall.deadline > now:
 		w.dueSince = 0
-	case w.dueSince == 0:
-		w.dueSince = now
+	case w.dueSince == 0, w.busy < (now-w.dueSince)/minSlowShare: // timers that wait for lag are overdue too
+		w.dueSince, w.busy = now, 0
 	case now-w.dueSince >= wallWarnAfter && now >= w.warnAt:
 		w.warnAt = now + wallWarnEvery
 		s.env.Log.Warn("wall-clock timers become due faster than their callbacks return, so they fire late and share the task's "+
