@@ -12,10 +12,11 @@ type orderColumn struct {
 	queues   *laneQueues // the records that have come; only Lanes changes them
 	cut      *Rank       // likewise
 
-	awaited minTree // promise.from of the writers whose lanes are empty
-	lagging int     // writers with isLagging
-	final   int64   // the highest Progress.Final
-	holder  int32   // the last result of holder, which usually remains valid
+	awaited  minTree // promise.from of the writers whose lanes are empty
+	lagging  int     // writers with isLagging
+	final    int64   // the highest Progress.Final
+	keptUpTo int64   // the highest watermark that was reported while no writer lagged
+	holder   int32   // the last result of holder, which usually remains valid
 }
 
 // A promise has the lower bounds for the next record of one writer.
@@ -30,7 +31,7 @@ func (w *Writers) trackOrder(queues *laneQueues, cut *Rank) {
 	none := promise{from: watermark.Infinite, watermark: watermark.None, silentTo: watermark.None}
 	w.order = &orderColumn{
 		promises: slices.Repeat([]promise{none}, len(w.status)), queues: queues, awaited: minTree(nil).grown(len(w.status)),
-		cut: cut, final: watermark.None,
+		cut: cut, final: watermark.None, keptUpTo: watermark.None,
 	}
 }
 
@@ -57,7 +58,9 @@ func (w *Writers) applyToOrder(p Progress, isCurrent bool) {
 	case isCurrent && w.isImport(p):
 		w.expect(p.Task, watermark.Infinite, true)
 	case isCurrent:
-		w.expect(p.Task, p.Order, p.CaughtUp)
+		if w.expect(p.Task, p.Order, p.CaughtUp); o.lagging == 0 {
+			o.keptUpTo = max(o.keptUpTo, p.Watermark)
+		}
 	case p.Order != watermark.Infinite:
 		w.expect(p.Task, p.Order, false)
 		if p.CaughtUp {
@@ -72,11 +75,11 @@ func (w *Writers) applyToOrder(p Progress, isCurrent bool) {
 // ImportAge is the difference, in ms, between live records and old ones.
 const ImportAge = 60_000
 
-// isImport reports whether a writer's backlog is old, while the reader has already processed live records. A writer recognizes an import
+// isImport reports whether a writer's backlog is old, while the job has already processed live records. A writer recognizes an import
 // itself, unless its partition has had no recent record to compare with.
 func (w *Writers) isImport(p Progress) bool {
-	cut := w.order.cut.Time
-	isOld := p.Order != watermark.None && cut > w.clock-ImportAge && p.Order < min(cut, w.clock)-ImportAge
+	reached := max(w.order.cut.Time, w.order.keptUpTo)
+	isOld := p.Order != watermark.None && reached > w.clock-ImportAge && p.Order < min(reached, w.clock)-ImportAge
 	return isOld && w.PassesImports != nil && w.PassesImports()
 }
 
