@@ -126,8 +126,8 @@ func (l *Lanes) Next(read int64, waits bool) (Rank, State) {
 }
 
 // Holder returns a writer that is not known to have reached the watermark w, and whether the reader should wait to learn more. It should
-// not if the writer is silent: it has caught up, and expects to send nothing up to the order time until. One such writer is enough to
-// keep the partition below w, so it does not matter which holder is found.
+// not if the writer is silent: it is beyond its backlog, and expects to send nothing up to the order time until. One such writer is
+// enough to keep the partition below w, so it does not matter which holder is found.
 func (l *Lanes) Holder(w, until int64) (writer int32, isAwaited bool) {
 	if l.hasRefused || l.IsFull() {
 		return 0, false

@@ -22,9 +22,6 @@ import (
 // It is a table with a row for each writer. A job has such a row for each pair of a writer and a reader, so the table is stored by
 // column, and a column exists only if the reader needs it.
 type Writers struct {
-	// PassesImports reports whether records may go ahead of a writer whose backlog is old; see isImport. Nil means that they may not.
-	PassesImports func() bool
-
 	cfg WritersConfig
 
 	status     []status
@@ -74,6 +71,11 @@ type WritersConfig struct {
 	IsOrdered   bool  // see graph.Node.Ordered
 	IdleTimeout int64 // in ms; see graph.Plan.IdleTimeout
 	Watermark   int64 // the reader's committed watermark, which applies until all writers have reported
+
+	// IsLive reports whether input keeps arriving by the wall clock, so that lag need not end. Nil means that it does not.
+	IsLive func() bool
+	// AwaitsImports makes records wait even for a writer whose backlog is old; see isImport.
+	AwaitsImports bool
 
 	// CountsIdle makes the watermark the minimum over all writers, idle or not. It is set if they follow the same watermark records.
 	// An idle one is then never behind for lack of input, only because it has yet to read what the others have, and the results

@@ -80,7 +80,15 @@ const ImportAge = 60_000
 func (w *Writers) isImport(p Progress) bool {
 	reached := max(w.order.cut.Time, w.order.keptUpTo)
 	isOld := p.Order != watermark.None && reached > w.clock-ImportAge && p.Order < min(reached, w.clock)-ImportAge
-	return isOld && w.PassesImports != nil && w.PassesImports()
+	return isOld && !w.cfg.AwaitsImports && w.isLive()
+}
+
+func (w *Writers) isLive() bool { return w.cfg.IsLive != nil && w.cfg.IsLive() }
+
+// isBeyondBacklog reports whether a writer's order time is from after the reader has opened. Its lag may then last for good, and so may a
+// silent partition upstream of it. A record that waited to learn its next watermark would never be processed.
+func (w *Writers) isBeyondBacklog(order int64) bool {
+	return w.requests.expectedSince < order && order <= w.clock && w.isLive()
 }
 
 // applyStamp applies the stamp of the next data record of the log. An idle writer rejoins the watermark only by a report.
@@ -132,7 +140,7 @@ func (w *Writers) holder(deadline, until int64) (writer int32, isAwaited bool) {
 		next, status := &o.promises[o.holder], w.status[o.holder]
 		counts := status.has(isLagging) || !status.has(isIdle)
 		if counts && next.watermark < deadline {
-			maySend := status.has(isLagging) || next.from <= until
+			maySend := next.from <= until || status.has(isLagging) && !w.isBeyondBacklog(next.from)
 			return o.holder, maySend && next.silentTo <= until
 		}
 		o.holder = (o.holder + 1) % w.cfg.Count

@@ -65,9 +65,14 @@ func (d *importDetector) observe(ms int64) {
 	}
 }
 
+// isLive implements repartition.WritersConfig.IsLive.
+func (t *Task) isLive() bool {
+	return !t.ctx.Bounded && t.cfg.Pacer == nil && !t.cfg.Order.SimulatedClock
+}
+
 // passesImports reports whether records go ahead of a writer whose backlog is old. OrderConfig.Wait promises order to the live records
-// behind that backlog, and bounded runs and side runs have no live input.
-func (t *Task) passesImports() bool { return t.order.wait == 0 && !t.ctx.Bounded && t.cfg.Pacer == nil }
+// behind that backlog.
+func (t *Task) passesImports() bool { return t.order.wait == 0 && t.isLive() }
 
 // IsImporting reports whether the task's lag is an import, for which nothing should wait.
 func (t *Task) IsImporting() bool {

@@ -119,8 +119,7 @@ func (t *opener) openInput(i int, committed int64) scheduler.Input {
 		in.kind, t.sources = kind, append(t.sources, kind)
 		return kind
 	}
-	kind := newRepartitionInput(in, &t.order, &t.cfg, committed)
-	kind.writers.PassesImports = t.Task.passesImports
+	kind := newRepartitionInput(in, t.Task, committed)
 	in.kind, t.repartitions = kind, append(t.repartitions, kind)
 	if t.awaitsBacklog {
 		kind.writers.TrackTimers(in.backlogEnd, reportTolerance, in.Position)

@@ -37,16 +37,17 @@ type repartitionInput struct {
 // were fetched together. Beyond it, records stay in the queue, whose length limits fetching.
 const laneLookahead = 256
 
-func newRepartitionInput(in *Input, order *inputOrder, cfg *Config, committed int64) *repartitionInput {
-	n := cfg.Plan.Nodes[in.node]
+func newRepartitionInput(in *Input, t *Task, committed int64) *repartitionInput {
+	n := t.cfg.Plan.Nodes[in.node]
 	return &repartitionInput{
-		Input: in, order: order, writers: newWriters(cfg, n, committed), isOrdered: n.Ordered, followsDeadlines: n.FollowsDeadlines,
-		writerBound: cfg.Plan.WriterBound(n), hasOnePath: n.HasOnePath(),
+		Input: in, order: &t.order, writers: newWriters(t, n, committed), isOrdered: n.Ordered, followsDeadlines: n.FollowsDeadlines,
+		writerBound: t.cfg.Plan.WriterBound(n), hasOnePath: n.HasOnePath(),
 	}
 }
 
 // newWriters returns the writers of the topic that source reads. committed is the reader's watermark.
-func newWriters(cfg *Config, source *graph.Node, committed int64) *repartition.Writers {
+func newWriters(t *Task, source *graph.Node, committed int64) *repartition.Writers {
+	cfg := &t.cfg
 	plan, topic := cfg.Plan, cfg.Plan.TopicOf(source)
 	sub, tasks := plan.Writer(source), cfg.Upstream(topic)
 	differs := func(n *graph.Node) bool {
@@ -54,7 +55,7 @@ func newWriters(cfg *Config, source *graph.Node, committed int64) *repartition.W
 	}
 	writers := repartition.WritersConfig{
 		Count: tasks, CountVaries: plan.ReadsPattern(sub), IsOrdered: source.Ordered, IdleTimeout: plan.IdleTimeout(source),
-		Watermark: committed, CountsIdle: !slices.ContainsFunc(sub.Sources, differs),
+		Watermark: committed, CountsIdle: !slices.ContainsFunc(sub.Sources, differs), IsLive: t.isLive, AwaitsImports: cfg.Order.Wait > 0,
 	}
 	if cfg.RunStart != nil {
 		writers.RunStart = cfg.RunStart(topic, cfg.ID.Partition)
