@@ -238,6 +238,9 @@ func (p promise) limit(due time.Duration, needsBlocked bool) time.Duration {
 		tasks += 2
 	}
 	const reportInterval = 200 * time.Millisecond
+	if needsBlocked && p.has(openTransaction) && p.has(constantLag) { // the result follows the records that have passed the transaction
+		due = max(due, disturbedAt+blockedFor)
+	}
 	limit := max(due, p.Start) + 2*p.OrderWait + tasks*(p.commitTime()+reportInterval) + time.Second
 	for _, d := range p.Disturbances {
 		switch d {

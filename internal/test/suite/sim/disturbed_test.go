@@ -45,6 +45,8 @@ func runDisturbed(t *testing.T, seed uint64) {
 	})
 	if *log {
 		t.Log(r.transcript())
+	} else if err != nil {
+		t.Log(r.log.String())
 	}
 	if err != nil {
 		t.Fatalf("%v\nwrong: %v\nagain: go test ./internal/test/suite/sim -run TestGeneratedDisturbances -sim.seed %d -sim.delays %d -sim.log",
