@@ -1,0 +1,187 @@
+//go:build unix
+
+package upgrade
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/test/kit/apptest"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/streamruntest"
+	"github.com/weirstream/weir/internal/test/suite/upgrade/invoices"
+	"github.com/weirstream/weir/stream"
+)
+
+// The long term outlasts a restart, and the 10 s for which the released version presumes that a stopped writer runs.
+const shortTerm, longTerm = "100ms", "20s"
+
+// Each instance is replaced while payments wait in its input. Every mix of versions must also fire timeouts, which takes reports from the
+// writers of both.
+func TestLookupsAndTimeoutsRollForwardAndBack(t *testing.T) {
+	b := newBilling(t)
+	const released, current = true, false
+	stops := map[string]func(){"blue": b.start("blue", released), "green": b.start("green", released)}
+	for i, step := range []struct {
+		instance string
+		to       bool
+	}{{"blue", current}, {"green", current}, {"blue", released}, {"green", released}} {
+		paid, unpaid, partition := invoiceNumbers("paid", i), invoiceNumbers("unpaid", i), b.partitionOf(step.instance)
+		b.setPrice(append(paid, unpaid...), "10")
+		b.awaitPrices()
+		b.send(paid, partition, longTerm)
+		b.requireResults()
+
+		stops[step.instance]()
+		b.send(paid, partition, invoices.Paid)
+		if hasWithdrawn := step.to == released; hasWithdrawn { // readers of both versions must then wait for the payments
+			b.setPrice(paid, "99")
+		}
+		stops[step.instance] = b.start(step.instance, step.to)
+		b.leaveUnpaid(unpaid, partition, shortTerm)
+	}
+	b.leaveUnpaid(invoiceNumbers("unpaid", 0), 0, longTerm) // any timer that was not canceled fires before these
+}
+
+// invoiceNumbers returns enough keys to reach every reader.
+func invoiceNumbers(kind string, step int) (numbers []string) {
+	for i := range 16 {
+		numbers = append(numbers, fmt.Sprint(kind, "-", step, "-", i))
+	}
+	return numbers
+}
+
+// A billing writes the input of package invoices, and knows its results.
+type billing struct {
+	t        *testing.T
+	addrs    []string
+	client   *kgo.Client
+	released string // the program
+	dirs     map[string]string
+
+	eventTime time.Time
+	prices    int64
+	want      []string
+}
+
+func newBilling(t *testing.T) *billing {
+	addrs := kafkatest.Shared(t).Addrs()
+	kafkatest.CreateTopic(t, addrs, invoices.Events, 4, nil)
+	kafkatest.CreateTopic(t, addrs, invoices.Prices, 4, map[string]string{"cleanup.policy": "compact"})
+	kafkatest.CreateTopic(t, addrs, invoices.Out, 1, nil)
+	return &billing{
+		t: t, addrs: addrs, client: kafkatest.NewClient(t, addrs, kgo.RecordPartitioner(kgo.ManualPartitioner())),
+		released: build(t, "4587dafa", "invoices/instance"), dirs: map[string]string{"blue": t.TempDir(), "green": t.TempDir()},
+		eventTime: time.Now(),
+	}
+}
+
+func (b *billing) start(instance string, isReleased bool) (stop func()) {
+	t := b.t
+	if isReleased {
+		p := streamruntest.Launch(t, exec.Command(b.released, "-brokers", b.addrs[0], "-instance", instance, "-workers", "1",
+			"-state-dir", b.dirs[instance]))
+		p.AwaitOutput(t, &p.Err, `msg="task started".* task=1_`)
+		return func() { require.NoError(t, p.Stop(t, syscall.SIGTERM)) }
+	}
+	log := &apptest.Log{}
+	log.ShowOnFailure(t)
+	app, err := invoices.Topology().Build(stream.Config{
+		Brokers: b.addrs, Instance: instance, Workers: 1, Logger: log.Logger(), StateDir: b.dirs[instance],
+	})
+	require.NoError(t, err)
+	return apptest.Start(t, app.Run).Stop
+}
+
+// partitionOf waits until an instance reads a partition of the events, and returns that.
+func (b *billing) partitionOf(instance string) (partition int32) {
+	kafkatest.Eventually(b.t, time.Minute, func() error {
+		groups, err := kadm.NewClient(b.client).DescribeGroups(b.t.Context(), invoices.App)
+		if err != nil {
+			return err
+		}
+		for _, member := range groups[invoices.App].Members {
+			assigned, ok := member.Assigned.AsConsumer()
+			if !ok || !strings.Contains(*member.InstanceID, instance) {
+				continue
+			}
+			for _, topic := range assigned.Topics {
+				if topic.Topic == invoices.Events && len(topic.Partitions) > 0 {
+					partition = topic.Partitions[0]
+					return nil
+				}
+			}
+		}
+		return fmt.Errorf("instance %s reads no events", instance)
+	})
+	return partition
+}
+
+// records returns a record for each invoice, with a later time than all before.
+func (b *billing) records(topic string, numbers []string, value string) (records []*kgo.Record) {
+	b.eventTime = b.eventTime.Add(time.Millisecond)
+	for _, number := range numbers {
+		records = append(records, &kgo.Record{Topic: topic, Key: []byte(number), Value: []byte(value), Timestamp: b.eventTime})
+	}
+	return records
+}
+
+func (b *billing) setPrice(numbers []string, price string) {
+	produce(b.t, b.addrs, b.records(invoices.Prices, numbers, price))
+	b.prices += int64(len(numbers))
+}
+
+// awaitPrices keeps the next events from racing with their prices.
+func (b *billing) awaitPrices() {
+	kafkatest.Eventually(b.t, time.Minute, func() error {
+		var committed int64
+		for _, offset := range kafkatest.CommittedOffsets(b.t, b.addrs, invoices.App)[invoices.Prices] {
+			committed += max(offset.At, 0)
+		}
+		if committed < b.prices {
+			return fmt.Errorf("%d of %d prices are committed", committed, b.prices)
+		}
+		return nil
+	})
+}
+
+func (b *billing) send(numbers []string, partition int32, event string) {
+	records := b.records(invoices.Events, numbers, event)
+	for _, r := range records {
+		r.Partition = partition
+		b.want = append(b.want, fmt.Sprintf("%s %s at 10", r.Key, event))
+	}
+	require.NoError(b.t, b.client.ProduceSync(b.t.Context(), records...).FirstErr())
+}
+
+// leaveUnpaid sends invoices, and waits until they are overdue.
+func (b *billing) leaveUnpaid(numbers []string, partition int32, term string) {
+	b.send(numbers, partition, term)
+	for _, number := range numbers {
+		b.want = append(b.want, number+" overdue")
+	}
+	b.requireResults()
+}
+
+func (b *billing) requireResults() {
+	var got []string
+	kafkatest.Eventually(b.t, 2*time.Minute, func() error {
+		got = nil
+		for _, r := range kafkatest.ReadAll(b.t, b.addrs, invoices.Out, kgo.ReadCommitted())[0] {
+			got = append(got, string(r.Value))
+		}
+		if len(got) < len(b.want) {
+			return fmt.Errorf("%d of %d results", len(got), len(b.want))
+		}
+		return nil
+	})
+	require.ElementsMatch(b.t, b.want, got)
+}
