@@ -20,9 +20,10 @@ import (
 // maxEarlyFirings limits the firings before one record, because a wrong time can make a periodic timer due for decades.
 const maxEarlyFirings = 10_000
 
-// dueTimers returns the timers of a key that are due for the current record, but not by the watermark.
+// dueTimers returns the timers of a key that are due for the current record, but not by the watermark. A record from before a timer's
+// time may always erase it, even if a wrong clock has moved its carried watermark.
 func (op *processor) dueTimers(c *flow.Context, key []byte) []state.Alarm {
-	fired, until := op.fired(c), min(c.Carried, flow.Behind(c.Others, op.user.Delay))
+	fired, until := op.fired(c), min(c.Carried, c.Time, flow.Behind(c.Others, op.user.Delay))
 	if until <= fired || until < op.NextResult() {
 		return nil
 	}

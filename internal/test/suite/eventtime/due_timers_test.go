@@ -106,3 +106,14 @@ func TestSortByTimeProtectsTimersOfMergedTopics(t *testing.T) {
 		require.Equal(t, []string{"0", "10", "20"}, w.output(10*time.Second))
 	})
 }
+
+func TestWrongClockMakesNoTimerDue(t *testing.T) {
+	simulate(t, 2, func(t *testing.T, w *world) {
+		w.write(record(left, "phone", "ahead", second(240)))
+		w.writeDevices()
+		top := stream.New("job")
+		watch(top.Stream(left).Repartition("devices"), true)
+		w.start(top)
+		require.Equal(t, []string{"0", "10"}, w.output(5*time.Second))
+	})
+}

@@ -76,7 +76,7 @@ func (p promise) alarms(readings []event, want map[string]expectation) {
 			switch {
 			case p.otherSourceHolds(deadline, next):
 				continue
-			case isReached && tellsSourcesApart && p.otherSourcesReach(deadline, next):
+			case isReached && next.at >= deadline && tellsSourcesApart && p.otherSourcesReach(deadline, next):
 				due = min(due, next.sent())
 			case isReached || p.mayBeLate(next, deadline):
 				due = never

@@ -239,7 +239,7 @@ func (it *interpreter) watchdog(in flow, timeout int64) flow {
 
 // isDueFor reports whether a timer that the watermark has not reached fires before the record r can reset it.
 func (it *interpreter) isDueFor(in flow, r record, due int64) bool {
-	if !in.tasks.followsLanes || r.at.deadline != model.None || due > r.carried || due <= in.tasks.fired(r.at)-in.delay {
+	if !in.tasks.followsLanes || r.at.deadline != model.None || due > min(r.carried, r.Time) || due <= in.tasks.fired(r.at)-in.delay {
 		return false
 	}
 	hasOneSource := len(in.tasks.drivers[r.at.task]) == it.Partitions
