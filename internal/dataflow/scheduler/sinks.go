@@ -53,7 +53,7 @@ func (k *Sink) Lag() (processedUntil int64, isBehind bool) {
 		}
 		if k.cancels && in.cancelsDownstream {
 			processedUntil = min(processedUntil, in.ProcessedUntil(true))
-			isBehind = isBehind || in.ProcessedUntil(false) < k.s.clock-maxTimerLag
+			isBehind = isBehind || in.ProcessedUntil(false) < k.s.env.Now()-maxTimerLag
 		}
 	}
 	return processedUntil, isBehind

@@ -92,7 +92,7 @@ func (in *repartitionInput) ProcessedUntil(isStrict bool) int64 {
 		return math.MaxInt64
 	}
 	until := in.writers.ProcessedUntil()
-	if isStrict {
+	if isStrict || until.Presumed < in.order.clock { // a report is overdue
 		return until.Certain
 	}
 	return min(until.Presumed, in.arrivalsUntil())

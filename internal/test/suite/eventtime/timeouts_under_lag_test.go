@@ -25,10 +25,10 @@ func (p paymentTimeout) Process(ctx *stream.Context[string], r stream.Record[str
 	return nil
 }
 
-// unpaidOrders takes 100 ms for each record with the value "slow", before some repartition topics or after them.
-func unpaidOrders(hops int, lagsUpstream bool) *stream.Topology {
+// unpaidOrders takes some time for each record with the value "slow", before some repartition topics or after them.
+func unpaidOrders(hops int, lagsUpstream bool, each time.Duration) *stream.Topology {
 	top := stream.New("job")
-	s, delay := top.Stream(left), slow(100*time.Millisecond, "slow")
+	s, delay := top.Stream(left), slow(each, "slow")
 	if lagsUpstream {
 		s = s.Map(delay)
 	}
@@ -68,7 +68,7 @@ func TestTimeoutWaitsForLagButNotForever(t *testing.T) {
 	}{{0, true}, {1, true}, {1, false}, {2, true}} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			simulate(t, 1, func(t *testing.T, w *world) {
-				w.start(unpaidOrders(c.hops, c.lagsUpstream))
+				w.start(unpaidOrders(c.hops, c.lagsUpstream, 100*time.Millisecond))
 				w.placeOrders()
 				w.repeat(200, 0, "slow", time.Now())
 				w.write(record(left, "paid", "paid", time.Now()))
@@ -93,7 +93,7 @@ func (w *world) openTransaction() (commit func()) {
 
 func TestTimeoutWaitsForReplyBehindOpenTransaction(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, w *world) {
-		w.start(unpaidOrders(0, true))
+		w.start(unpaidOrders(0, true, 0))
 		w.placeOrders()
 		commit := w.openTransaction()
 		w.write(record(left, "paid", "paid", time.Now()))
@@ -101,5 +101,14 @@ func TestTimeoutWaitsForReplyBehindOpenTransaction(t *testing.T) {
 		require.Contains(t, w.log.String(), "whether a producer has left a transaction open")
 		commit()
 		require.Equal(t, []string{"unpaid"}, w.output(time.Second))
+	})
+}
+
+func TestTimeoutWaitsAfterOneSlowCall(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, w *world) {
+		w.start(unpaidOrders(1, true, 20*time.Second))
+		w.placeOrders()
+		w.write(record(left, "other", "slow", time.Now()), record(left, "paid", "paid", time.Now()))
+		require.Equal(t, []string{"unpaid"}, w.output(25*time.Second))
 	})
 }
