@@ -19,8 +19,8 @@ import (
 //
 //   - A record is ahead of its own Kafka timestamp. It takes that timestamp if the next record that is not ahead of its own was written
 //     at another time, and before the first one's event time. See compareWithWitness.
-//   - A record agrees with its Kafka timestamp, but jumps beyond the partition's bound. Either it is ahead, or those behind it are late.
-//     The majority of the next Kafka timestamps decides. See vote.
+//   - A record agrees with its Kafka timestamp, but jumps ahead of the partition. Either it is wrong, or those behind it are late.
+//     The next Kafka timestamps decide. See timeVote.
 //
 // Both depend only on the log, so a backlog has the same order in every run. A live record may have nothing behind it yet. If it is ahead
 // of the wall clock, one following record that is not is enough. If there is none, it is believed, unless its partition has had a wrong
@@ -30,6 +30,7 @@ type timeCheck struct {
 
 	witness      witnessSearch
 	hasHadWrong  bool
+	hasWarned    bool
 	decidedAt    int64 // offset of the record for which decided is final, or -1
 	decided      int64
 	openVoteAt   int64 // offset of the last record whose vote has reached the end of the log, or -1
@@ -41,15 +42,8 @@ const (
 	// maxClockSkew is the difference, in ms, up to which two clocks agree.
 	maxClockSkew = 1000
 
-	// A vote ends when the records against a time, or those for it, lead by this many. The record itself counts for its time.
-	leadAgainst = 2
-	leadFor     = 32
-
-	// maxFirstError is how far, in ms, the first record of a partition may be found ahead. Nothing else tells voters from an import.
-	maxFirstError = 3_600_000
-
 	// Beyond these limits, a time is believed. They do not depend on the memory limit, which must not change a result.
-	maxVoters        = 128
+	maxVoters        = 256
 	maxEvidenceBytes = 256 << 10
 )
 
@@ -82,7 +76,7 @@ func (c *timeCheck) place(ms int64) (at int64, isFinal bool) {
 				written = min(written, next)
 			}
 		}
-	case c.isAheadOfClock(ms) || in.orderTime < flow.Shift(earliest, -in.strategy.BoundMs()):
+	case c.isAheadOfClock(ms) || in.orderTime < earliest:
 		written, v = c.vote(ms)
 	}
 	if v == undecided && c.hasHadWrong && c.isAheadOfClock(ms) && in.Unfetched() == 0 {
@@ -92,10 +86,21 @@ func (c *timeCheck) place(ms int64) (at int64, isFinal bool) {
 	case undecided:
 		return ms, false
 	case wrong:
+		c.warn(r.Offset, ms, written)
 		ms, c.hasHadWrong = written, true
 	}
 	c.decidedAt, c.decided = r.Offset, ms
 	return ms, true
+}
+
+func (c *timeCheck) warn(offset, ms, orderedAt int64) {
+	if c.hasWarned {
+		return
+	}
+	c.hasWarned = true
+	c.in.order.ctx.Env.Log.Warn("a record's time is ahead of its partition, so it is ordered by an earlier one; further such records are "+
+		"not logged", "topic", c.in.Topic, "partition", c.in.Partition, "offset", offset, "event_time", formatTime(ms),
+		"ordered_at", formatTime(orderedAt), "hint", "check the clocks of the topic's producers")
 }
 
 func (c *timeCheck) isAheadOfClock(ms int64) bool {
@@ -141,33 +146,26 @@ func (c *timeCheck) compareWithWitness(written, earliest int64) verdict {
 	return believed
 }
 
-// vote judges the time ms of the first queued record. If that is wrong, written is the timestamp of the first record against it. A record
-// from before the partition's order time is late in any case, and has no vote.
+// vote judges the time ms of the first queued record. If that is wrong, written is the timestamp of the first record against it.
 func (c *timeCheck) vote(ms int64) (written int64, _ verdict) {
 	in := c.in
-	from, earliest := flow.Shift(in.orderTime, -maxClockSkew), flow.Shift(ms, -maxClockSkew)
-	until, isAhead := flow.Shift(earliest, -in.strategy.BoundMs()), c.isAheadOfClock(ms)
-	if in.orderTime == watermark.None {
-		from = flow.Shift(ms, -maxFirstError)
-	}
-	written = ms
-	lead, bytes := -1, 0
+	v, isAhead := newTimeVote(in.orderTime, ms, in.strategy.BoundMs()), c.isAheadOfClock(ms)
+	result, bytes := undecided, 0
 	for i, r := range in.queue[in.first+1:] {
 		switch at := r.Timestamp.UnixMilli(); {
 		case r.Attrs.IsControl():
-		case isAhead && at < earliest && !c.isAheadOfClock(at):
+		case isAhead && at < flow.Shift(ms, -maxClockSkew) && !c.isAheadOfClock(at):
 			return at, wrong
-		case at >= until:
-			lead--
-		case at >= from && (!in.untimedTombstones || in.timeOf(r) < until): // with Timestamps, the event time must agree
-			if lead++; written == ms {
-				written = at
-			}
+		case result != undecided:
+		case v.isInGap(at) && in.untimedTombstones: // the topic has Timestamps, so the event time must agree
+			result = v.add(in.timeOf(r))
+		default:
+			result = v.add(at)
 		}
-		if lead == leadAgainst {
-			return written, wrong
+		if result == wrong {
+			return v.resumesAt, wrong
 		}
-		if bytes += len(r.Value); lead == -leadFor || i == maxVoters || bytes > maxEvidenceBytes {
+		if bytes += len(r.Value); result == believed && !isAhead || i == maxVoters || bytes > maxEvidenceBytes {
 			return ms, believed
 		}
 	}
@@ -194,5 +192,5 @@ func (c *timeCheck) contradictsVote(r *kgo.Record, ms int64) bool {
 		return false
 	}
 	c.lateVoters++
-	return c.lateVoters > leadAgainst && r.Offset >= c.unseenVoters
+	return c.lateVoters > plainMajority.lead && r.Offset >= c.unseenVoters
 }

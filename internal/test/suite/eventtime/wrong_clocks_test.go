@@ -48,7 +48,7 @@ func rightClock(at int) (event, kafka int) { return at, at }
 func aheadBy(seconds, nth int, inKafka bool) func(i, at int) (event, kafka int) {
 	return func(i, at int) (int, int) {
 		switch {
-		case i%nth != 0 || i > historyRounds-5:
+		case i%nth != nth-1 || i > historyRounds-10:
 			return at, at
 		case inKafka:
 			return at + seconds, at + seconds
