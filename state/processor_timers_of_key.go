@@ -3,38 +3,47 @@ package state
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
 )
 
 func init() {
-	storehooks.EventTimersOf = func(pieces any) any { return pieces.(*Pieces).eventTimers().appendAlarms }
+	storehooks.TimersOf = func(pieces, clock any, schedules bool) any {
+		if timers := pieces.(*Pieces).timersOf(clock.(Clock), schedules); timers != nil {
+			return timers.appendAlarms
+		}
+		return nil
+	}
 }
 
-// keyTimers is the per-key event-time timers of a processor, by name.
-type keyTimers []*Timer
+// A timerList is some timers of a processor, by name.
+type timerList []*Timer
 
-func (s *Pieces) eventTimers() (timers keyTimers) {
+func (s *Pieces) timersOf(clock Clock, schedules bool) (timers timerList) {
 	for _, name := range slices.Sorted(maps.Keys(s.declared)) {
-		if t, ok := s.declared[name].(*Timer); ok && t.clock == EventTime && !t.taskScoped {
+		if t, ok := s.declared[name].(*Timer); ok && t.clock == clock && t.taskScoped == schedules {
 			timers = append(timers, t)
 		}
 	}
 	return timers
 }
 
-func (timers keyTimers) appendAlarms(dst []Alarm, after, until int64) []Alarm {
+func (timers timerList) appendAlarms(dst []Alarm, after, until int64) []Alarm {
 	for _, t := range timers {
 		row := t.get("")
 		if row == nil {
 			continue
 		}
-		if at := row.Value.(*timerCell).at; after < at && at <= until {
+		if set := row.Value.(*timerCell); after < set.at && set.at <= until && !(set.setAtEnd && t.store.ending) {
 			a, err := t.store.alarmOf(row)
 			if err != nil {
 				t.store.fail(err)
 				break
+			}
+			if t.clock == WallTime && until != math.MaxInt64 {
+				a.At = set.nextFiring(storehooks.TimerStep{Horizon: until}, t.store.ending)
 			}
 			dst = append(dst, a)
 		}

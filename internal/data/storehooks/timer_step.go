@@ -11,6 +11,7 @@ type TimerStep struct {
 	Last    bool   // with AtEnd: nothing upstream will send another record
 }
 
-// EventTimersOf returns a func(dst []state.Alarm, after, until int64) []state.Alarm for a *state.Pieces. During a call with a key, that
-// appends the key's event-time timers in a range of times, in the order in which they fire.
-var EventTimersOf func(pieces any) any
+// TimersOf returns a func(dst []state.Alarm, after, until int64) []state.Alarm for a *state.Pieces and a state.Clock. During a call, that
+// appends the timers of the current key, or else the schedules, in a range of times and in the order in which they fire. It is nil if the
+// processor declares none.
+var TimersOf func(pieces, clock any, schedules bool) any

@@ -234,6 +234,9 @@ type Clocked interface {
 	WallDeadline() int64
 	// FireWall is like Fire, for wall-clock time.
 	FireWall(c *Context, now int64, limit int) (more bool, err error)
+	// ScheduleDeadline and FireSchedules are the same for the schedules alone. An error is left in c.
+	ScheduleDeadline() int64
+	FireSchedules(c *Context, now int64)
 }
 
 // An UpdateBuffer is a stateful operator whose Flush emits only the latest change of each row.

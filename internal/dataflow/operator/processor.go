@@ -32,6 +32,7 @@ type Processor struct {
 	Guards    bool // its output is its input record, which keeps its identity
 
 	ProtectsDueTimers bool // see graph.Node.ProtectsDueTimers
+	MayBatch          bool // see batchTimers
 }
 
 // A Call holds the context and the staged output of one processor invocation.
@@ -114,7 +115,9 @@ type processor struct {
 	armed            bool   // the schedules have been started
 	lastAtEnd        int64  // with Closes: the latest timer that the end of a bounded run has fired
 
-	timersOfKey func(dst []state.Alarm, after, until int64) []state.Alarm // nil without ProtectsDueTimers
+	eventTimers timerFinder
+	schedules   wallSchedules
+	batches     batchTimers
 }
 
 // openProcessor creates a task's operator, and opens its store if it has one.
@@ -134,8 +137,9 @@ func openProcessor(t *flow.Env, p Processor, typed typedProcessor) (*processor, 
 		op.UseHeaders(&p.Call.Headers)
 		p.Call.Resumed = progress.Closed
 	}
-	if p.ProtectsDueTimers {
-		op.timersOfKey = storehooks.EventTimersOf(op.Pieces).(func([]state.Alarm, int64, int64) []state.Alarm)
+	op.eventTimers, op.schedules = op.finderOf(state.EventTime, false), wallSchedules{op.finderOf(state.WallTime, true), math.MinInt64}
+	if p.MayBatch && t.Backfill == nil { // a side run fires no wall-clock timers
+		op.batches = batchTimers{op.finderOf(state.WallTime, false), t.Now(), map[*state.Timer]bool{}, map[overdueTimer]int{}}
 	}
 	if p.Loader != nil {
 		op.Begin(nil, progress.Closed, progress.Closed, false)
@@ -165,7 +169,8 @@ func (op *processor) push(c *flow.Context, process func() error) {
 		}
 		return
 	}
-	op.Clock(c.Env.Now())
+	now := c.Env.Now()
+	op.Clock(now)
 	if op.user.Scheduled && !op.armed {
 		if op.armed = true; !op.arm(c) {
 			return
@@ -175,14 +180,16 @@ func (op *processor) push(c *flow.Context, process func() error) {
 	if !ok {
 		return
 	}
-	if op.user.ProtectsDueTimers {
+	if op.user.ProtectsDueTimers && op.eventTimers != nil {
 		if due := op.dueTimers(c, key); len(due) > 0 && op.tryBeforeTimers(c, key, due, process) {
 			return
 		}
 	}
+	overdue := op.overdueTimers(c, key, now)
 	op.Begin(key, c.Time, expiry, op.needsRollback())
 	op.user.Shared.begin(c.Time, expiry, op.needsRollback())
 	op.call(c, fired, process)
+	op.endBatches(c, key, overdue, now)
 }
 
 // encodedKey is base.requireKey, except that a processor without per-key state accepts a null key.
@@ -210,6 +217,7 @@ func (op *processor) arm(c *flow.Context) bool {
 		c.Fail(fmt.Errorf("operator %s: %w", c.Env.Names[op.user.Node], err))
 		return false
 	}
+	op.schedules.next = math.MinInt64
 	op.lowerDeadlines(c)
 	return true
 }

@@ -27,12 +27,30 @@ func (op *processor) dueTimers(c *flow.Context, key []byte) []state.Alarm {
 	if until <= fired || until < op.NextResult() {
 		return nil
 	}
-	op.Begin(key, c.Time, fired, false)
-	due := op.timersOfKey(nil, fired, until)
+	return op.findTimers(c, op.eventTimers, key, fired, until)
+}
+
+// A timerFinder is a result of storehooks.TimersOf.
+type timerFinder = func(dst []state.Alarm, after, until int64) []state.Alarm
+
+func (op *processor) finderOf(clock state.Clock, schedules bool) timerFinder {
+	find, _ := storehooks.TimersOf(op.Pieces, clock, schedules).(timerFinder)
+	return find
+}
+
+// findTimers uses a timerFinder outside of a call.
+func (op *processor) findTimers(c *flow.Context, find timerFinder, key []byte, after, until int64) []state.Alarm {
+	op.Begin(key, c.Time, op.fired(c), false)
+	found := find(nil, after, until)
 	if !op.endCall(c) {
 		return nil
 	}
-	return due
+	return found
+}
+
+// isKept reports whether a timer is among those that are set after a call, and has not been postponed.
+func isKept(a state.Alarm, after []state.Alarm) bool {
+	return slices.ContainsFunc(after, func(k state.Alarm) bool { return k.Timer == a.Timer && k.At <= a.At })
 }
 
 // tryBeforeTimers processes a record for whose key some timers are due. It returns false if they have fired instead.
@@ -43,10 +61,8 @@ func (op *processor) tryBeforeTimers(c *flow.Context, key []byte, due []state.Al
 	ok := op.run(c, op.fired(c), process)
 	op.user.Call.IsTrial = false
 
-	kept := op.timersOfKey(nil, math.MinInt64, due[len(due)-1].At)
-	erased := slices.DeleteFunc(due, func(a state.Alarm) bool {
-		return slices.ContainsFunc(kept, func(k state.Alarm) bool { return k.Timer == a.Timer && k.At <= a.At })
-	})
+	kept := op.eventTimers(nil, math.MinInt64, due[len(due)-1].At)
+	erased := slices.DeleteFunc(due, func(a state.Alarm) bool { return isKept(a, kept) })
 	if !ok || len(erased) == 0 {
 		op.finishCall(c, ok)
 		return true
@@ -62,16 +78,21 @@ func (op *processor) fireEarly(c *flow.Context, key []byte, erased []state.Alarm
 	isErased := func(a state.Alarm) bool {
 		return slices.ContainsFunc(erased, func(e state.Alarm) bool { return e.Timer == a.Timer })
 	}
-	record := *c
-	c.Part, c.Via, c.Pair, c.Maker, c.Row = 0, 0, 0, 0, "" // the identity of a timer's output must not depend on what has made it fire
 	for range maxEarlyFirings {
 		due := op.dueTimers(c, key)
 		if c.Err != nil || !slices.ContainsFunc(due, isErased) {
-			break
+			return
 		}
-		if err := op.fireTimer(c, state.EventTime, due[0], storehooks.TimerStep{At: due[0].At, Horizon: due[0].At}); err != nil {
-			c.Fail(err)
-		}
+		op.fireOutOfTurn(c, state.EventTime, due[0])
+	}
+}
+
+// fireOutOfTurn fires a timer that a timerFinder has returned.
+func (op *processor) fireOutOfTurn(c *flow.Context, by state.Clock, a state.Alarm) {
+	record := *c
+	c.Part, c.Via, c.Pair, c.Maker, c.Row = 0, 0, 0, 0, "" // the identity of a timer's output must not depend on what has made it fire
+	if err := op.fireTimer(c, by, a, storehooks.TimerStep{At: a.At, Horizon: a.At}); err != nil {
+		c.Fail(err)
 	}
 	record.Err = c.Err
 	*c = record

@@ -32,8 +32,9 @@
 //
 //   - The task has restored timers when it opened, and it or a task upstream has yet to process the backlog of that moment. This holds back
 //     all timers from the time of the first restored one on.
-//   - A record could cancel it, and the task has yet to process all that had reached its inputs by the timer's time. That includes the
-//     inputs of the tasks upstream: always for a saga, and otherwise while they lag or do not run. Schedules do not wait for this.
+//   - It belongs to a key, so that a record may cancel it, and the task has yet to process all that had reached its inputs by the timer's
+//     time. A saga also waits until each task upstream has reported the same. Another timer waits only for one that has reported lag, has
+//     stopped cleanly, or has not reported for 10 s. A timer that has turned out to end a batch fires after the next record of its key.
 //   - MapDurable has reached its limit of pending records.
 //   - Timers have run for 100 ms without a record in between, and a record is ready. The input then gets as much time.
 //

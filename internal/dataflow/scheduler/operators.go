@@ -39,6 +39,12 @@ func (o *Operator) nextWallTimer() int64 {
 	return math.MaxInt64
 }
 
+// hasScheduleBy reports whether a wall-clock schedule of the operator may be due at the given time.
+func (o *Operator) hasScheduleBy(ms int64) bool {
+	clocked, ok := o.Stateful.(flow.Clocked)
+	return ok && clocked.ScheduleDeadline() <= ms
+}
+
 // FlushBeforeFiring makes the operator log its last changes before its windows close. Call it before Start.
 func (o *Operator) FlushBeforeFiring() { o.flushFirst = append(o.flushFirst, o) }
 

@@ -117,7 +117,8 @@ func (w *wallTimers) isDue() bool {
 	if w.deadline > w.s.clock || w.deadline > w.until() {
 		return false
 	}
-	return len(w.cancelers) == 0 || slices.ContainsFunc(w.s.ops, func(o *Operator) bool { return o.nextWallTimer() <= w.untilFor(o) })
+	hasDue := func(o *Operator) bool { return o.nextWallTimer() <= w.untilFor(o) || o.hasScheduleBy(w.until()) }
+	return len(w.cancelers) == 0 || slices.ContainsFunc(w.s.ops, hasDue)
 }
 
 // mayFire reports whether a timer is due, and need not wait for anything else.
@@ -133,18 +134,26 @@ func (w *wallTimers) fire() error {
 		return err
 	}
 	for _, o := range s.ops {
-		now := w.untilFor(o)
-		clocked, ok := o.Stateful.(flow.Clocked)
-		if !ok || clocked.WallDeadline() > now {
-			continue
-		}
-		s.mustCommit = true
-		if more, err := s.fireResult(clocked.FireWall(s.ctx, now, s.cfg.MaxResults)); more || err != nil {
+		if more, err := s.fireResult(w.fireOperator(o)); more || err != nil {
 			return err
 		}
 	}
 	s.findDeadline()
 	return nil
+}
+
+func (w *wallTimers) fireOperator(o *Operator) (more bool, err error) {
+	s := w.s
+	clocked, _ := o.Stateful.(flow.Clocked)
+	if now := w.untilFor(o); o.nextWallTimer() <= now {
+		s.mustCommit = true
+		more, err = clocked.FireWall(s.ctx, now, s.cfg.MaxResults)
+	}
+	if !more && err == nil && o.hasScheduleBy(w.until()) {
+		s.mustCommit = true
+		clocked.FireSchedules(s.ctx, w.until())
+	}
+	return more, err
 }
 
 // endCatchUp runs before timers fire. If some have waited, it delivers the part of the backlog that operators still buffer: results of

@@ -33,12 +33,14 @@
 // time, unless the records behind it show that to be too high; see timeCheck. So a record waits for:
 //
 //  1. An input that is known to have more records, until they are fetched. An input whose end offset may be outdated counts as one; see
-//     NoteInterruption and RestrictOrder. Records behind an open transaction count only then, or under OrderConfig.Wait.
+//     NoteInterruption and RestrictOrder. So does a source that needs its next records to check a time. An open transaction is awaited
+//     only after an interruption, and under OrderConfig.Wait.
 //  2. A source at the end of its log, but only under OrderConfig.Wait, and not in a bounded run. The wait ends when a listing of the end
 //     offset, that long after the record's time, has found nothing more.
 //  3. A writer with an empty lane, until it has sent or promised a later order time. A writer that has not reported since the task opened
 //     has promised nothing. One that keeps up with its input (lagDetector) is not awaited, nor is one whose lag is an import of old records
-//     (importDetector), except under OrderConfig.Wait. One that has stopped cleanly is always awaited; see Task.Withdraw.
+//     (importDetector and repartition.Writers), except under OrderConfig.Wait. One that has stopped cleanly is always awaited; see
+//     Task.Withdraw.
 //  4. A writer whose empty lane is all that holds back a deadline, so that the deadline fires between the same records in every run. If
 //     that writer is silent, and beyond the backlog of the start, the record passes the deadline instead; see deadlineOrder.
 //  5. The windows and timers that are due, and the records in MapAsync that it could overtake.

@@ -3,12 +3,14 @@ package eventtime
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -110,5 +112,46 @@ func TestTimeoutWaitsAfterOneSlowCall(t *testing.T) {
 		w.placeOrders()
 		w.write(record(left, "other", "slow", time.Now()), record(left, "paid", "paid", time.Now()))
 		require.Equal(t, []string{"unpaid"}, w.output(25*time.Second))
+	})
+}
+
+// A batcher takes 10 ms for each record, and emits the number of records a second after the first.
+type batcher struct {
+	size  *state.Value[int]
+	flush *stream.Timer
+}
+
+func (b *batcher) Process(ctx *stream.Context[string], r stream.Record[string, string]) error {
+	<-time.After(10 * time.Millisecond)
+	size, hasBegun := b.size.Get()
+	if b.size.Set(size + 1); !hasBegun {
+		b.flush.Set(ctx.Now().Add(time.Second))
+	}
+	return nil
+}
+
+func TestBatchesAndSchedulesContinueOnBacklog(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, w *world) {
+		var ticks atomic.Int64
+		top := stream.New("job")
+		top.Stream(left).Process("batch", func(op *stream.Operator) *batcher {
+			b := &batcher{size: op.Value[int]("size")}
+			b.flush = op.WallTimer("flush", func(ctx *stream.Context[string], _ string, _ time.Time) error {
+				size, _ := b.size.Get()
+				ctx.Emit(fmt.Sprint(size))
+				b.size.Clear()
+				return nil
+			})
+			op.WallSchedule("tick", time.Second, func(*stream.TaskContext[string, string], time.Time) error {
+				ticks.Add(1)
+				return nil
+			})
+			return b
+		}).To(out)
+		w.write(record(left, "single", "its timer waits", time.Now()))
+		w.repeat(1200, 0, "x", time.Now())
+		w.start(top)
+		require.GreaterOrEqual(t, len(w.output(10*time.Second)), 8)
+		require.InDelta(t, 10, ticks.Load(), 1)
 	})
 }
