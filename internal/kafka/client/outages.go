@@ -49,3 +49,10 @@ func (c *Client) LastOutage() time.Time {
 	defer c.outages.mu.Unlock()
 	return c.outages.last()
 }
+
+// IsCutOff reports whether no broker has responded for a while.
+func (c *Client) IsCutOff() bool {
+	c.outages.mu.Lock()
+	defer c.outages.mu.Unlock()
+	return !c.outages.lastResponse.IsZero() && time.Since(c.outages.lastResponse) >= minOutage
+}

@@ -44,10 +44,12 @@ func (m *taskManager) withdrawReleased(owned assignor.Ownership) (needsCommit bo
 	return needsCommit
 }
 
-// commitLast is the commit after which all tasks stop.
+// commitLast is the commit after which all tasks stop. Without a broker, a withdrawal would only delay the shutdown of an idle worker.
 func (w *Worker) commitLast(ctx context.Context) error {
-	for _, t := range w.tasks.running {
-		t.Withdraw()
+	if !w.session.client.IsCutOff() {
+		for _, t := range w.tasks.running {
+			t.Withdraw()
+		}
 	}
 	return w.commit(ctx)
 }

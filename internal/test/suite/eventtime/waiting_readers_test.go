@@ -123,3 +123,14 @@ func (w *world) requireOrderAround(event func()) {
 	}
 	require.Equal(w.t, map[string][]string{"0": want, "1": want}, got)
 }
+
+func TestIdleJobStopsAtOnceDuringOutage(t *testing.T) {
+	simulate(t, 2, func(t *testing.T, w *world) {
+		run := w.startInstance("a", vfs.NewMem(), relayed(watermark.Bounded(0)))
+		w.requireFlowing(1, 15*time.Second)
+		w.broker.Close()
+		began := <-time.After(3 * time.Second)
+		run.Stop()
+		require.Less(t, time.Since(began), time.Second)
+	})
+}
