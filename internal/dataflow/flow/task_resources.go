@@ -234,8 +234,9 @@ type Clocked interface {
 	WallDeadline() int64
 	// FireWall is like Fire, for wall-clock time.
 	FireWall(c *Context, now int64, limit int) (more bool, err error)
-	// ScheduleDeadline and FireSchedules are the same for the schedules alone. An error is left in c.
+	// ScheduleDeadline is WallDeadline for the schedules alone.
 	ScheduleDeadline() int64
+	// FireSchedules fires those that are due at now. An error is left in c.
 	FireSchedules(c *Context, now int64)
 }
 
