@@ -96,7 +96,8 @@ func (j *Job) mayPassTimersAtEnd() bool {
 	hasTimers := func(n Node) bool { return slices.Contains([]Op{ProcessTimer, Watchdog, Forever, Every}, n.Op) }
 	emits := func(n Node) bool { return n.emitsAtDeadlines() || hasTimers(n) }
 	movesResults := func(n Node) bool { return (n.Op == Rekey || n.Op == Repartition) && follows(n, emits) }
-	return j.Ending == Bounded && slices.ContainsFunc(j.Nodes, func(n Node) bool { return hasTimers(n) && follows(n, movesResults) })
+	hasBoundedRun := j.Ending == Bounded || j.has(Cut) // the writer of a Cut always runs to its end
+	return hasBoundedRun && slices.ContainsFunc(j.Nodes, func(n Node) bool { return hasTimers(n) && follows(n, movesResults) })
 }
 
 // readsWatermarkInGap reports whether a timer may read the watermark while that skips over 10,000 periods. In a bounded run, ProcessTimer
