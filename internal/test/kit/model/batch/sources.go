@@ -126,6 +126,7 @@ func (it *interpreter) cut(i int, n Node) flow {
 		for _, r := range list {
 			records = append(records, rd.read(r.Record))
 		}
+		placeWrongTimes(records[first:])
 		if written.loose || !inOneLane(list) { // any record of the partition may be ahead of any other
 			limit = byCut
 			for k, r := range list {
@@ -138,4 +139,26 @@ func (it *interpreter) cut(i int, n Node) flow {
 		f.reached = slices.Repeat([]int64{model.None}, it.Partitions)
 	}
 	return f
+}
+
+// placeWrongTimes sets the order times of one partition of a Cut. A tombstone without an event time has its Kafka timestamp there, which is
+// decades ahead. It takes the next earlier time if such records behind it outnumber the others by five.
+func placeWrongTimes(partition []record) {
+	reached := model.None
+	for k, r := range partition {
+		lead, rest := 0, partition[k+1:]
+		isInGap := func(next record) bool { return reached-1000 <= next.Time && next.Time < LoadTime }
+		for i := 0; i < len(rest) && lead < 5; i++ {
+			if isInGap(rest[i]) {
+				lead++
+			} else {
+				lead--
+			}
+		}
+		if r.Time >= LoadTime && reached != model.None && lead == 5 {
+			r.Time = rest[slices.IndexFunc(rest, isInGap)].Time
+		}
+		reached = max(reached, r.Time)
+		partition[k].position.time = reached
+	}
 }
