@@ -242,6 +242,9 @@ func (p promise) limit(due time.Duration, needsBlocked bool) time.Duration {
 		due = max(due, disturbedAt+blockedFor)
 	}
 	limit := max(due, p.Start) + 2*p.OrderWait + tasks*(p.commitTime()+reportInterval) + time.Second
+	if !p.isLive() && p.Instances > 1 { // the first instance to join still hands tasks over after all are ready
+		limit += p.rebalanceTime()
+	}
 	for _, d := range p.Disturbances {
 		switch d {
 		case openTransaction, oldImport, importIntoEmpty:
