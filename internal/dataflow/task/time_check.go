@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -133,8 +134,7 @@ func (c *timeCheck) compareWithWitness(written, earliest int64) verdict {
 		r := queue[i]
 		s.offset, s.ms, s.records, s.bytes = r.Offset, r.Timestamp.UnixMilli(), s.records+1, s.bytes+len(r.Value)
 		if s.ms != written && r.Value != nil {
-			ms := in.timeOf(r)
-			s.found = ms != watermark.None && ms <= flow.Shift(s.ms, maxClockSkew)
+			s.found = c.isWitness(in.timeOf(r), s.ms)
 		}
 	}
 	switch {
@@ -144,6 +144,16 @@ func (c *timeCheck) compareWithWitness(written, earliest int64) verdict {
 		return wrong
 	}
 	return believed
+}
+
+// isWitness reports whether a record shows that event times and Kafka timestamps are of one clock. An old record of an import does not,
+// because it is behind any clock.
+func (c *timeCheck) isWitness(ms, written int64) bool {
+	recent := written
+	if c.in.orderTime != watermark.None {
+		recent = min(recent, c.in.orderTime)
+	}
+	return flow.Shift(recent, -repartition.ImportAge) <= ms && ms <= flow.Shift(written, maxClockSkew)
 }
 
 // vote judges the time ms of the first queued record. If that is wrong, written is the timestamp of the first record against it.

@@ -35,6 +35,12 @@ func TestGeneratedDisturbances(t *testing.T) {
 	forSeeds(t, seeds, runDisturbed)
 }
 
+// TestDisturbanceRegressions runs the seeds that have found a fault in the engine.
+func TestDisturbanceRegressions(t *testing.T) {
+	seeds := []uint64{331, 553, 733, 1386, 1882, 1930, 3697}
+	forSeeds(t, len(seeds), func(t *testing.T, n uint64) { runDisturbed(t, seeds[(n-1)%uint64(len(seeds))]) })
+}
+
 func runDisturbed(t *testing.T, seed uint64) {
 	c := generateDisturbed(seed)
 	r := &disturbedRun{promise: promise{c, c.generateInput()}, got: map[string][]result{}}
