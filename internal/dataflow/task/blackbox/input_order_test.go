@@ -77,9 +77,9 @@ func (f *laneFixture) fetch(r *kgo.Record) {
 	run(f.t, f.reader)
 }
 
-// write delivers a record whose value is its time. w is its writer's watermark.
+// write delivers a record whose value is its time. w is its writer's watermark. It carries none, so only the scheduler fires timers.
 func (f *laneFixture) write(writer int32, ms, w int64) {
-	key, value := flow.FirstHeader(nil, repartition.Stamp{Writer: writer, Order: ms, Watermark: w}.Append(nil, ms), ms, w)
+	key, value := flow.FirstHeader(nil, repartition.Stamp{Writer: writer, Order: ms, Watermark: w}.Append(nil, ms), ms, watermark.None)
 	headers := []kgo.RecordHeader{{Key: key, Value: value}}
 	f.deliver(&kgo.Record{Key: []byte("k"), Value: fmt.Append(nil, ms), Timestamp: time.UnixMilli(ms), Headers: headers})
 }
@@ -233,8 +233,13 @@ func TestFutureTimestampNeitherWaitsNorEndsTheOrder(t *testing.T) {
 	tk.Add("left", []*kgo.Record{rec("left", 0, f.now+3_600_000), rec("left", 1, 20)}, 2)
 	tk.Add("right", []*kgo.Record{rec("right", 0, 10), rec("right", 1, 30)}, 2)
 	run(t, tk)
-	require.Equal(t, []string{"left-0", "left-1+right-0"}, f.values("out"))
-	require.EqualValues(t, 1, tk.TakeOutOfOrder())
+	require.Equal(t, []string{"left-0+right-0", "left-1+right-0"}, f.values("out"))
+	require.Zero(t, tk.TakeOutOfOrder(), "it takes the time of the next record")
+
+	tk.Add("left", []*kgo.Record{rec("left", 2, f.now+3_600_000), rec("left", 3, 40)}, 4)
+	tk.Add("right", []*kgo.Record{rec("right", 2, 50)}, 3)
+	run(t, tk)
+	require.Equal(t, []string{"left-2+right-1", "left-3+right-1"}, f.values("out"))
 }
 
 func TestWriterIsAwaitedOnlyWhileItHasABacklog(t *testing.T) {
@@ -253,12 +258,12 @@ func TestWriterIsAwaitedOnlyWhileItHasABacklog(t *testing.T) {
 		require.NoError(t, err)
 		return record.Writers[0].Order
 	}
-	require.EqualValues(t, 10, orderAfter(0, 2, 4), "the backlog at the start")
-	require.EqualValues(t, 30, orderAfter(5000, 2, 6), "what has arrived meanwhile")
-	require.Equal(t, caughtUp, orderAfter(100, 2, 7), "a steady load")
-	require.Equal(t, caughtUp, orderAfter(100, 1, 100))
-	require.EqualValues(t, 70, orderAfter(2000, 1, 100), "a burst")
-	require.Equal(t, caughtUp, orderAfter(2000, 92, 100))
+	require.EqualValues(t, 1010, orderAfter(0, 102, 104), "the backlog at the start")
+	require.EqualValues(t, 1030, orderAfter(5000, 2, 106), "what has arrived meanwhile")
+	require.Equal(t, caughtUp, orderAfter(100, 2, 107), "a steady load")
+	require.Equal(t, caughtUp, orderAfter(100, 1, 200))
+	require.EqualValues(t, 1070, orderAfter(2000, 1, 200), "a burst")
+	require.Equal(t, caughtUp, orderAfter(2000, 92, 200))
 }
 
 func TestRowThatWouldMoveATombstoneIsCounted(t *testing.T) {
