@@ -77,9 +77,12 @@ func (f *laneFixture) fetch(r *kgo.Record) {
 	run(f.t, f.reader)
 }
 
-// write delivers a record whose value is its time. w is its writer's watermark. It carries none, so only the scheduler fires timers.
-func (f *laneFixture) write(writer int32, ms, w int64) {
-	key, value := flow.FirstHeader(nil, repartition.Stamp{Writer: writer, Order: ms, Watermark: w}.Append(nil, ms), ms, watermark.None)
+// write delivers a record whose value is its time. w is its writer's watermark.
+func (f *laneFixture) write(writer int32, ms, w int64) { f.writeCarrying(writer, ms, w, w) }
+
+// writeCarrying is like write. With a carried watermark below a timer, only the scheduler can fire that.
+func (f *laneFixture) writeCarrying(writer int32, ms, w, carried int64) {
+	key, value := flow.FirstHeader(nil, repartition.Stamp{Writer: writer, Order: ms, Watermark: w}.Append(nil, ms), ms, carried)
 	headers := []kgo.RecordHeader{{Key: key, Value: value}}
 	f.deliver(&kgo.Record{Key: []byte("k"), Value: fmt.Append(nil, ms), Timestamp: time.UnixMilli(ms), Headers: headers})
 }
@@ -148,7 +151,7 @@ func TestRecordWaitsUntilEmptyLanesHaveDecidedADeadline(t *testing.T) {
 		f := newLaneFixture(t)
 		f.report(1, 200, 10)
 		f.write(0, 0, watermark.None)
-		f.write(0, 100, 50)
+		f.writeCarrying(0, 100, 50, 0)
 		require.Equal(t, []string{"0"}, f.values("out"))
 		f.write(1, 200, stamp)
 		require.Equal(t, want, f.values("out"))
@@ -161,7 +164,7 @@ func TestPassingADeadlineCountsOnlyIfAReplayWouldFireIt(t *testing.T) {
 		f := newLaneFixture(t)
 		f.report(1, caughtUp, 10)
 		f.write(0, 0, watermark.None)
-		f.write(0, 100, 50)
+		f.writeCarrying(0, 100, 50, 0)
 		require.Equal(t, []string{"0", "100"}, f.values("out"))
 		f.restart()
 		f.report(0, caughtUp, 100)
