@@ -164,12 +164,16 @@ func TestEventTimeAndStateMetrics(t *testing.T) {
 					errs = append(errs, fmt.Errorf("%s is %v, not %v", name, value, want))
 				}
 			}
+			for p, at := range sent.latest { // a scrape is not atomic, so it may have the new watermark with the old delay
+				if delay := got[fmt.Sprintf("input_watermark_delay_seconds 0_%d in", p)]; delay > time.Since(at).Seconds() {
+					errs = append(errs, fmt.Errorf("the delay of partition %d is %v", p, delay))
+				}
+			}
 			return errors.Join(errs...)
 		})
 		for p, at := range sent.latest {
 			delay := got[fmt.Sprintf("input_watermark_delay_seconds 0_%d in", p)]
 			require.GreaterOrEqual(t, delay, began.Sub(at).Seconds())
-			require.LessOrEqual(t, delay, time.Since(at).Seconds())
 		}
 		require.Positive(t, got["cache_bytes totals"])
 		require.Positive(t, got["dead_letter_oldest_seconds dead"])
