@@ -180,7 +180,8 @@ func (w *Worker) commitOrAbort(ctx context.Context) error {
 	began := time.Now()
 	w.txn.endsEarly = began.Before(w.fetcher.intervalEnd()) && w.mayCommitEarly()
 	w.tasks.withdrawReleased(w.session.balancer.Owned()) // saves them a commit of their own
-	err := w.commit(w.session.ctx)                       // not ctx: interrupting a commit would leave its outcome unknown
+	// The commit does not use ctx, because an interruption would leave its outcome unknown.
+	err := w.commit(w.session.ctx)
 	var failed *checkpoint.NotCommittedError
 	switch {
 	case err == nil:
