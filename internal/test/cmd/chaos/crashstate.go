@@ -22,7 +22,8 @@ import (
 type tail struct {
 	recent int64 // offsets committed within the checkpoint age before the kill
 	lags   []lag
-	// hasNewTask says that a task is left out, because it has run for less than the age: its restore may not be checkpointed yet.
+	// hasNewTask says that a task is left out, because it has run for less than the age: its restore may not be checkpointed yet, and
+	// a worker that waits for a broker in a commit writes no rows.
 	hasNewTask bool
 }
 
@@ -78,7 +79,7 @@ func (g *harness) inspect(s *childapp.Instance, k killed) (*tail, clone, error) 
 		if json.Unmarshal([]byte(id), &task) != nil {
 			continue
 		}
-		if k.at.Sub(g.ledger.runsSince(s.Process.Name, id)) < g.age+slack {
+		if k.at.Sub(g.ledger.runsSince(s.Process.Name, id, k.at)) < g.age+slack {
 			t.hasNewTask = true
 			continue
 		}

@@ -36,14 +36,28 @@ func (l *ledger) note(at time.Time, what childapp.EventKind, name, task string) 
 	l.events = append(l.events, event{at, what, name, task})
 }
 
-// runsSince returns when a process last started a task, or was paused, resumed or disconnected.
-func (l *ledger) runsSince(process, task string) (since time.Time) {
+// runsSince returns the time from which a process could commit a task without interruption, if it was killed at end. That is when it last
+// started the task, was paused, resumed or disconnected, or had recovered from a broker fault.
+func (l *ledger) runsSince(process, task string, end time.Time) (since time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	brokerFault := false // the harness records these events itself, so they are in order
 	for _, e := range l.events {
-		if e.process == process && e.at.After(since) && (e.what == childapp.Doubtful || (e.what == childapp.Runs && e.task == task)) {
-			since = e.at
+		var from time.Time
+		switch {
+		case e.what == brokerFaultStarted:
+			brokerFault = true
+		case e.what == brokerFaultEnded && brokerFault:
+			brokerFault, from = false, e.at.Add(sessionTimeout)
+		case e.process == process && (e.what == childapp.Doubtful || (e.what == childapp.Runs && e.task == task)):
+			from = e.at
 		}
+		if from.After(since) {
+			since = from
+		}
+	}
+	if brokerFault {
+		return end
 	}
 	return since
 }

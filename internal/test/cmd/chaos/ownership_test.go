@@ -71,6 +71,13 @@ func TestTaskRunsSinceItsLastStartOrPause(t *testing.T) {
 	l.note(time.Unix(1, 0), childapp.Runs, "a1", "1_1")
 	l.note(time.Unix(3, 0), childapp.Doubtful, "a1", "")
 	l.note(time.Unix(9, 0), childapp.Doubtful, "b1", "")
-	require.Equal(t, time.Unix(5, 0), l.runsSince("a1", "1_0"))
-	require.Equal(t, time.Unix(3, 0), l.runsSince("a1", "1_1"))
+	end := time.Unix(99, 0)
+	require.Equal(t, time.Unix(5, 0), l.runsSince("a1", "1_0", end))
+	require.Equal(t, time.Unix(3, 0), l.runsSince("a1", "1_1", end))
+
+	l.note(time.Unix(10, 0), brokerFaultStarted, "", "")
+	require.Equal(t, end, l.runsSince("a1", "1_1", end))
+	l.note(time.Unix(20, 0), brokerFaultEnded, "", "")
+	l.note(time.Unix(50, 0), brokerFaultEnded, "", "") // the recovery from any other fault
+	require.Equal(t, time.Unix(20, 0).Add(sessionTimeout), l.runsSince("a1", "1_1", end))
 }
