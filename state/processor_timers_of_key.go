@@ -12,7 +12,7 @@ import (
 func init() {
 	storehooks.TimersOf = func(pieces, clock any, schedules bool) any {
 		if timers := pieces.(*Pieces).timersOf(clock.(Clock), schedules); timers != nil {
-			return timers.appendAlarms
+			return timers.alarms
 		}
 		return nil
 	}
@@ -30,7 +30,7 @@ func (s *Pieces) timersOf(clock Clock, schedules bool) (timers timerList) {
 	return timers
 }
 
-func (timers timerList) appendAlarms(dst []Alarm, after, until int64) []Alarm {
+func (timers timerList) alarms(after, until int64) (found []Alarm) {
 	for _, t := range timers {
 		row := t.get("")
 		if row == nil {
@@ -45,9 +45,9 @@ func (timers timerList) appendAlarms(dst []Alarm, after, until int64) []Alarm {
 			if t.clock == WallTime && until != math.MaxInt64 {
 				a.At = set.nextFiring(storehooks.TimerStep{Horizon: until}, t.store.ending)
 			}
-			dst = append(dst, a)
+			found = append(found, a)
 		}
 	}
-	slices.SortStableFunc(dst, func(a, b Alarm) int { return cmp.Compare(a.At, b.At) })
-	return dst
+	slices.SortStableFunc(found, func(a, b Alarm) int { return cmp.Compare(a.At, b.At) })
+	return found
 }

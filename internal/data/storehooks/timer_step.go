@@ -11,7 +11,7 @@ type TimerStep struct {
 	Last    bool   // with AtEnd: nothing upstream will send another record
 }
 
-// TimersOf returns a func(dst []state.Alarm, after, until int64) []state.Alarm for a *state.Pieces and a state.Clock. During a call, that
-// appends the timers of the current key, or else the schedules, in a range of times and in the order in which they fire. It is nil if the
+// TimersOf returns a func(after, until int64) []state.Alarm for a *state.Pieces and a state.Clock. During a call, that
+// returns the timers of the current key, or else the schedules, in a range of times and in the order in which they fire. It is nil if the
 // processor declares none.
 var TimersOf func(pieces, clock any, schedules bool) any

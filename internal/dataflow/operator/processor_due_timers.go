@@ -31,7 +31,7 @@ func (op *processor) dueTimers(c *flow.Context, key []byte) []state.Alarm {
 }
 
 // A timerFinder is a result of storehooks.TimersOf.
-type timerFinder = func(dst []state.Alarm, after, until int64) []state.Alarm
+type timerFinder = func(after, until int64) []state.Alarm
 
 func (op *processor) finderOf(clock state.Clock, schedules bool) timerFinder {
 	find, _ := storehooks.TimersOf(op.Pieces, clock, schedules).(timerFinder)
@@ -41,7 +41,7 @@ func (op *processor) finderOf(clock state.Clock, schedules bool) timerFinder {
 // findTimers uses a timerFinder outside of a call.
 func (op *processor) findTimers(c *flow.Context, find timerFinder, key []byte, after, until int64) []state.Alarm {
 	op.Begin(key, c.Time, op.fired(c), false)
-	found := find(nil, after, until)
+	found := find(after, until)
 	if !op.endCall(c) {
 		return nil
 	}
@@ -61,7 +61,7 @@ func (op *processor) tryBeforeTimers(c *flow.Context, key []byte, due []state.Al
 	ok := op.run(c, op.fired(c), process)
 	op.user.Call.IsTrial = false
 
-	kept := op.eventTimers(nil, math.MinInt64, due[len(due)-1].At)
+	kept := op.eventTimers(math.MinInt64, due[len(due)-1].At)
 	erased := slices.DeleteFunc(due, func(a state.Alarm) bool { return isKept(a, kept) })
 	if !ok || len(erased) == 0 {
 		op.finishCall(c, ok)
