@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/data/storehooks"
 )
 
 // Processing is the value of Descriptor.Kind for the state store of a custom processor, which holds its values, lists,
@@ -99,6 +101,7 @@ type Pieces struct {
 	counted     []*variable         // see Count
 	callHeaders *[]kgo.RecordHeader // see UseHeaders
 	deferred    int                 // number of timers that a bounded run left for the next run
+	usage       storehooks.Usage
 
 	// State of the current processor call.
 	active    bool
@@ -280,6 +283,9 @@ func (p *variable) update(suffix string, f func(r *Row[cell], existed bool)) {
 	s.beforeChange(r, existed)
 	if p.count != nil && !existed {
 		p.count.keys++
+	}
+	if p.taskScoped {
+		s.usage.TaskWrites++
 	}
 	f(r, existed)
 	s.Touch(r)

@@ -92,7 +92,10 @@ func modulo(a, b int64) int64 { return ((a % b) + b) % b }
 
 // Cancel stops the timer from firing for the record key being processed. It does nothing if the timer is not set for
 // that key.
-func (t *Timer) Cancel() { t.remove("") }
+func (t *Timer) Cancel() {
+	t.noteErasure(math.MaxInt64)
+	t.remove("")
+}
 
 func (t *Timer) set(a *timerCell) {
 	s := t.store
@@ -105,6 +108,7 @@ func (t *Timer) set(a *timerCell) {
 	if s != nil && s.callHeaders != nil && len(*s.callHeaders) > 0 && !t.taskScoped {
 		a.headers = encodeTimerHeaders(*s.callHeaders)
 	}
+	t.noteErasure(a.at)
 	t.put("", a)
 }
 

@@ -10,6 +10,7 @@ import (
 )
 
 func init() {
+	storehooks.UsageOf = func(pieces any) *storehooks.Usage { return &pieces.(*Pieces).usage }
 	storehooks.TimersOf = func(pieces, clock any, schedules bool) any {
 		if timers := pieces.(*Pieces).timersOf(clock.(Clock), schedules); timers != nil {
 			return timers.alarms
@@ -50,4 +51,12 @@ func (timers timerList) alarms(after, until int64) (found []Alarm) {
 	}
 	slices.SortStableFunc(found, func(a, b Alarm) int { return cmp.Compare(a.At, b.At) })
 	return found
+}
+
+// noteErasure is called before the timer of the current key is moved to a time, which is MaxInt64 if it is canceled.
+func (t *Timer) noteErasure(to int64) {
+	if s := t.store; s != nil && t.clock == WallTime && !t.taskScoped && s.firing == nil && !s.usage.ErasedWallTimer {
+		row := t.get("")
+		s.usage.ErasedWallTimer = row != nil && row.Value.(*timerCell).at < to
+	}
 }

@@ -15,3 +15,12 @@ type TimerStep struct {
 // returns the timers of the current key, or else the schedules, in a range of times and in the order in which they fire. It is nil if the
 // processor declares none.
 var TimersOf func(pieces, clock any, schedules bool) any
+
+// Usage is what the calls of a processor have done with its store since that was opened.
+type Usage struct {
+	TaskWrites      int  // to variables that all keys share
+	ErasedWallTimer bool // a record has canceled or postponed a wall-clock timer
+}
+
+// UsageOf returns the Usage of a *state.Pieces, which keeps it up to date.
+var UsageOf func(pieces any) *Usage

@@ -234,6 +234,8 @@ type Clocked interface {
 	WallDeadline() int64
 	// FireWall is like Fire, for wall-clock time.
 	FireWall(c *Context, now int64, limit int) (more bool, err error)
+	// IgnoresLag reports whether the timers have turned out to end batches, so that they must not wait for records.
+	IgnoresLag() bool
 	// ScheduleDeadline is WallDeadline for the schedules alone.
 	ScheduleDeadline() int64
 	// FireSchedules fires those that are due at now. An error is left in c.

@@ -139,7 +139,7 @@ func openProcessor(t *flow.Env, p Processor, typed typedProcessor) (*processor, 
 	}
 	op.eventTimers, op.schedules = op.finderOf(state.EventTime, false), wallSchedules{op.finderOf(state.WallTime, true), math.MinInt64}
 	if p.MayBatch && t.Backfill == nil { // a side run fires no wall-clock timers
-		op.batches = batchTimers{op.finderOf(state.WallTime, false), t.Now(), map[*state.Timer]bool{}, map[overdueTimer]int{}}
+		op.batches = newBatchTimers(op, t.Now())
 	}
 	if p.Loader != nil {
 		op.Begin(nil, progress.Closed, progress.Closed, false)
@@ -185,11 +185,16 @@ func (op *processor) push(c *flow.Context, process func() error) {
 			return
 		}
 	}
-	overdue := op.overdueTimers(c, key, now)
-	op.Begin(key, c.Time, expiry, op.needsRollback())
-	op.user.Shared.begin(c.Time, expiry, op.needsRollback())
-	op.call(c, fired, process)
-	op.endBatches(c, key, overdue, now)
+	call := func() {
+		op.Begin(key, c.Time, expiry, op.needsRollback())
+		op.user.Shared.begin(c.Time, expiry, op.needsRollback())
+		op.call(c, fired, process)
+	}
+	if op.batches.find != nil {
+		op.watchBatches(c, key, now, call)
+	} else {
+		call()
+	}
 }
 
 // encodedKey is base.requireKey, except that a processor without per-key state accepts a null key.

@@ -3,6 +3,7 @@ package operator
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/state"
 )
@@ -12,12 +13,30 @@ import (
 // A wall-clock timer waits for lag, because a record may cancel it. A processor that collects the records of a key until its timer fires
 // would then collect a whole backlog. Nothing declares that use, so the evidence is that many records of one key have passed an overdue
 // timer, and that no record has canceled or postponed one. From then on, such a timer fires after the next record of its key.
+//
+// A batch of several keys is kept in a map of the task, and its timer may belong to a key that never recurs. There, the evidence is that
+// many records have written to such a map while a timer was overdue. No timer of the processor waits then, until a record erases one.
 type batchTimers struct {
 	find     timerFinder // nil if all timers are timeouts
 	openedAt int64       // timers that were overdue then wait for the startup backlog
 
 	endsBatch map[*state.Timer]bool // absent while there is no evidence
 	passed    map[overdueTimer]int  // the number of records
+
+	usage     []*storehooks.Usage // of the processor's own store, followed by the shared ones
+	collected int                 // records that have written to a map of the task since no timer was overdue
+	spansKeys bool
+}
+
+func newBatchTimers(op *processor, now int64) batchTimers {
+	b := batchTimers{
+		find: op.finderOf(state.WallTime, false), openedAt: now, endsBatch: map[*state.Timer]bool{}, passed: map[overdueTimer]int{},
+		usage: []*storehooks.Usage{storehooks.UsageOf(op.Pieces)},
+	}
+	for _, s := range op.user.Shared {
+		b.usage = append(b.usage, storehooks.UsageOf(s.op.Pieces))
+	}
+	return b
 }
 
 type overdueTimer struct {
@@ -45,24 +64,36 @@ func (b *batchTimers) observe(a state.Alarm, isKept bool) (fires bool) {
 	return isKept && b.endsBatch[a.Timer]
 }
 
-// overdueTimers returns the wall-clock timers of a key that are waiting.
-func (op *processor) overdueTimers(c *flow.Context, key []byte, now int64) []state.Alarm {
-	b := &op.batches
-	if b.find == nil {
-		return nil
+func (b *batchTimers) taskWrites() (n int) {
+	for _, u := range b.usage {
+		n += u.TaskWrites
 	}
-	if op.wall > now {
-		clear(b.passed)
-		return nil
-	}
-	return op.findTimers(c, b.find, key, b.openedAt, now)
+	return n
 }
 
-// endBatches is called after a record, with the result of overdueTimers before it.
-func (op *processor) endBatches(c *flow.Context, key []byte, overdue []state.Alarm, now int64) {
+// IgnoresLag implements flow.Clocked.
+func (op *processor) IgnoresLag() bool {
+	return op.batches.spansKeys && !op.batches.usage[0].ErasedWallTimer
+}
+
+// watchBatches runs call, which processes a record of the key, and then fires the timers that end its batch.
+func (op *processor) watchBatches(c *flow.Context, key []byte, now int64, call func()) {
+	b := &op.batches
+	if op.wall > now {
+		clear(b.passed)
+		b.collected = 0
+		call()
+		return
+	}
+	overdue, writes := op.findTimers(c, b.find, key, b.openedAt, now), b.taskWrites()
+	call()
+	if b.taskWrites() > writes {
+		b.collected++
+		b.spansKeys = b.spansKeys || b.collected > minBatchRecords
+	}
 	for _, a := range overdue {
-		after := op.findTimers(c, op.batches.find, key, op.batches.openedAt, now)
-		if c.Err == nil && op.batches.observe(a, isKept(a, after)) {
+		after := op.findTimers(c, b.find, key, b.openedAt, now)
+		if c.Err == nil && b.observe(a, isKept(a, after)) {
 			op.fireOutOfTurn(c, state.WallTime, after[slices.IndexFunc(after, func(k state.Alarm) bool { return k.Timer == a.Timer })])
 		}
 	}

@@ -35,6 +35,7 @@
 //   - It belongs to a key, so that a record may cancel it, and the task has yet to process all that had reached its inputs by the timer's
 //     time. A saga also waits until each task upstream has reported the same. Another timer waits only for one that has reported lag, has
 //     stopped cleanly, or has not reported for 10 s. A timer that has turned out to end a batch fires after the next record of its key.
+//     If the batch has several keys, the timers of its processor do not wait for lag at all.
 //   - MapDurable has reached its limit of pending records.
 //   - Timers have run for 100 ms without a record in between, and a record is ready. The input then gets as much time.
 //

@@ -104,6 +104,9 @@ func (w *wallTimers) untilFor(o *Operator) int64 {
 // processedUntil returns the time up to which the inputs of o let its timers fire, and the one that sets this limit, if any.
 func (w *wallTimers) processedUntil(o *Operator) (until int64, by *input) {
 	until = math.MaxInt64
+	if clocked, ok := o.Stateful.(flow.Clocked); ok && clocked.IgnoresLag() {
+		return until, nil
+	}
 	for _, in := range w.cancelers[o] {
 		if at := in.ProcessedUntil(o.hasStrictTimers()); at < until {
 			until, by = at, in

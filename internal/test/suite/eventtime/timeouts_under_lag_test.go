@@ -17,6 +17,13 @@ import (
 // A paymentTimeout emits the key of an order that is not paid within eight seconds.
 type paymentTimeout struct{ timer *stream.Timer }
 
+func newPaymentTimeout(op *stream.Operator) paymentTimeout {
+	return paymentTimeout{op.WallTimer("timeout", func(ctx *stream.Context[string], key string, _ time.Time) error {
+		ctx.Emit(key)
+		return nil
+	})}
+}
+
 func (p paymentTimeout) Process(ctx *stream.Context[string], r stream.Record[string, string]) error {
 	switch r.Value {
 	case "order":
@@ -40,12 +47,7 @@ func unpaidOrders(hops int, lagsUpstream bool, each time.Duration) *stream.Topol
 	if !lagsUpstream {
 		s = s.Map(delay)
 	}
-	s.Process("timeout", func(op *stream.Operator) paymentTimeout {
-		return paymentTimeout{op.WallTimer("timeout", func(ctx *stream.Context[string], key string, _ time.Time) error {
-			ctx.Emit(key)
-			return nil
-		})}
-	}).To(out)
+	s.Process("timeout", newPaymentTimeout).To(out)
 	return top
 }
 
@@ -153,5 +155,77 @@ func TestBatchesAndSchedulesContinueOnBacklog(t *testing.T) {
 		w.start(top)
 		require.GreaterOrEqual(t, len(w.output(10*time.Second)), 8)
 		require.InDelta(t, 10, ticks.Load(), 1)
+	})
+}
+
+// A taskBatcher is a batcher for all keys together. The timer belongs to the first key of a batch.
+type taskBatcher struct {
+	size  *state.Map[string, int]
+	flush *stream.Timer
+}
+
+func (b *taskBatcher) Process(ctx *stream.Context[string], _ stream.Record[string, string]) error {
+	<-time.After(10 * time.Millisecond)
+	size, hasBegun := b.size.Get("all")
+	if b.size.Put("all", size+1); !hasBegun {
+		b.flush.Set(ctx.Now().Add(time.Second))
+	}
+	return nil
+}
+
+func TestBatchOfSeveralKeysContinuesOnBacklog(t *testing.T) {
+	for _, isShared := range []bool{false, true} {
+		simulate(t, 1, func(t *testing.T, w *world) {
+			top := stream.New("job")
+			declare := func(op *stream.Operator) *state.Map[string, int] { return op.TaskMap[string, int]("size") }
+			if isShared {
+				shared := top.SharedMap[string, int]("size")
+				declare = func(op *stream.Operator) *state.Map[string, int] { return op.Shared(shared) }
+			}
+			top.Stream(left).Process("batch", func(op *stream.Operator) *taskBatcher {
+				b := &taskBatcher{size: declare(op)}
+				b.flush = op.WallTimer("flush", func(ctx *stream.Context[string], _ string, _ time.Time) error {
+					size, _ := b.size.Get("all")
+					ctx.Emit(fmt.Sprint(size))
+					b.size.Clear()
+					return nil
+				})
+				return b
+			}).To(out)
+			records := make([]*kgo.Record, 1200)
+			for i := range records {
+				records[i] = record(left, fmt.Sprint(i), "x", time.Now())
+			}
+			w.write(records...)
+			w.start(top)
+			require.GreaterOrEqual(t, len(w.output(10*time.Second)), 8)
+		})
+	}
+}
+
+// A countingTimeout is a paymentTimeout that keeps statistics for its task.
+type countingTimeout struct {
+	paymentTimeout
+	counts *state.Map[string, int]
+}
+
+func (p countingTimeout) Process(ctx *stream.Context[string], r stream.Record[string, string]) error {
+	n, _ := p.counts.Get(r.Value)
+	p.counts.Put(r.Value, n+1)
+	return p.paymentTimeout.Process(ctx, r)
+}
+
+func TestTimeoutBesideTaskMapWaitsForLag(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, w *world) {
+		top := stream.New("job")
+		top.Stream(left).Map(slow(100*time.Millisecond, "slow")).Process("timeout", func(op *stream.Operator) countingTimeout {
+			return countingTimeout{newPaymentTimeout(op), op.TaskMap[string, int]("counts")}
+		}).To(out)
+		w.start(top)
+		w.write(record(left, "first", "order", time.Now()), record(left, "first", "paid", time.Now()))
+		w.placeOrders()
+		w.repeat(200, 0, "slow", time.Now())
+		w.write(record(left, "paid", "paid", time.Now()))
+		require.Equal(t, []string{"unpaid"}, w.output(25*time.Second))
 	})
 }
