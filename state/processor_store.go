@@ -148,6 +148,7 @@ func OpenPieces(p *Partition, log Changelog, declared []Declared) (*Pieces, erro
 			}
 		}
 	}
+	s.usage.Uncanceled = len(s.timersOf(WallTime, false))
 	s.kv.onLoad, s.kv.onCache, s.kv.onUncache = s.decodeLoaded, s.addToGroup, s.removeFromGroup
 	return s, s.kv.enableDeadlines(func(r *rowBase) (Deadline, bool) { return typedRow[cell](r).Value.deadline(r.Time) })
 }

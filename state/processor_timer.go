@@ -19,6 +19,8 @@ type Timer struct {
 	variable
 	clock Clock
 	every int64 // period of a schedule, ms; 0 for a per-key timer
+
+	wasCanceled bool // by a record, for some key
 }
 
 // NewTimer creates a durable timer with one firing time per record key. name identifies its stored data and must be
@@ -93,7 +95,7 @@ func modulo(a, b int64) int64 { return ((a % b) + b) % b }
 // Cancel stops the timer from firing for the record key being processed. It does nothing if the timer is not set for
 // that key.
 func (t *Timer) Cancel() {
-	t.noteErasure(math.MaxInt64)
+	t.noteCancel()
 	t.remove("")
 }
 
@@ -108,7 +110,7 @@ func (t *Timer) set(a *timerCell) {
 	if s != nil && s.callHeaders != nil && len(*s.callHeaders) > 0 && !t.taskScoped {
 		a.headers = encodeTimerHeaders(*s.callHeaders)
 	}
-	t.noteErasure(a.at)
+	t.noteSet(a)
 	t.put("", a)
 }
 
@@ -120,6 +122,11 @@ type timerCell struct {
 	at       int64 // ms
 	period   int64 // ms; 0 for a one-shot timer
 	setAtEnd bool  // set by a timer callback at the end of a bounded run
+
+	// These are not stored; see storehooks.PassTimer.
+	isRepeated bool
+	passed     uint16
+	setAt      uint32 // the low bits of the wall clock
 
 	headers string // see encodeTimerHeaders
 }

@@ -10,6 +10,11 @@ import (
 )
 
 func init() {
+	storehooks.PassTimer = func(alarm any) (int, bool) {
+		set := alarm.(Alarm).row.Value.(*timerCell)
+		set.passed++
+		return int(set.passed), set.isRepeated
+	}
 	storehooks.UsageOf = func(pieces any) *storehooks.Usage { return &pieces.(*Pieces).usage }
 	storehooks.TimersOf = func(pieces, clock any, schedules bool) any {
 		if timers := pieces.(*Pieces).timersOf(clock.(Clock), schedules); timers != nil {
@@ -53,10 +58,30 @@ func (timers timerList) alarms(after, until int64) (found []Alarm) {
 	return found
 }
 
-// noteErasure is called before the timer of the current key is moved to a time, which is MaxInt64 if it is canceled.
-func (t *Timer) noteErasure(to int64) {
-	if s := t.store; s != nil && t.clock == WallTime && !t.taskScoped && s.firing == nil && !s.usage.ErasedWallTimer {
-		row := t.get("")
-		s.usage.ErasedWallTimer = row != nil && row.Value.(*timerCell).at < to
+// pendingWall returns the setting for the current key, if t is a wall-clock timer that a record is about to change.
+func (t *Timer) pendingWall() *timerCell {
+	if t.store == nil || t.clock != WallTime || t.taskScoped || t.store.firing != nil {
+		return nil
+	}
+	if row := t.get(""); row != nil {
+		return row.Value.(*timerCell)
+	}
+	return nil
+}
+
+func (t *Timer) noteCancel() {
+	if !t.wasCanceled && t.pendingWall() != nil {
+		t.wasCanceled = true
+		t.store.usage.Uncanceled--
+	}
+}
+
+// noteSet finds repeated settings. Two in the same millisecond do not count, because they may both be relative to the clock.
+func (t *Timer) noteSet(set *timerCell) {
+	if t.store != nil {
+		set.setAt = uint32(t.store.wall)
+	}
+	if old := t.pendingWall(); old != nil && old.at == set.at {
+		set.passed, set.isRepeated = old.passed, old.isRepeated || old.setAt != set.setAt
 	}
 }

@@ -90,6 +90,9 @@ func (op *Operator) Timer[K, V any](name string, callback func(ctx *Context[V], 
 // A timer waits until the task has processed the records that reached Kafka before its time, so lag delays it. After a
 // restart, overdue timers wait for all input that arrived while the task was down. Downstream of a repartition topic, they
 // also wait for upstream tasks that lag or have stopped. A wait of more than a minute is logged.
+//
+// A timer that flushes a batch does not wait for a whole backlog: it fires once 32 further records of its key have been processed,
+// or before the next one if records keep setting it to the same time.
 func (op *Operator) WallTimer[K, V any](name string, callback func(ctx *Context[V], key K, at time.Time) error) *Timer {
 	return op.timer(name, state.WallTime, callback)
 }

@@ -16,10 +16,14 @@ type TimerStep struct {
 // processor declares none.
 var TimersOf func(pieces, clock any, schedules bool) any
 
+// PassTimer notes that a record of its key has reached an overdue state.Alarm. It returns the number of such records, and whether an
+// earlier record has set the timer to the time that it already had. The store forgets both when it evicts the row.
+var PassTimer func(alarm any) (records int, isRepeated bool)
+
 // Usage is what the calls of a processor have done with its store since that was opened.
 type Usage struct {
-	TaskWrites      int  // to variables that all keys share
-	ErasedWallTimer bool // a record has canceled or postponed a wall-clock timer
+	TaskWrites int // to variables that all keys share
+	Uncanceled int // the declared wall-clock timers that no record has canceled for any key
 }
 
 // UsageOf returns the Usage of a *state.Pieces, which keeps it up to date.

@@ -89,15 +89,16 @@ type Env struct {
 	Waited  time.Duration // total time blocked on asynchronous calls
 	Emitted Emitted       // time spent forwarding updates in the current commit
 
-	stateful       []Stateful
-	closers        []func() error
-	onDeadline     func(node int, deadline int64)
-	onWallDeadline func(at int64)
-	onPass         func(node int, watermark int64)
-	memo           map[int]any
-	tables         map[int]any       // lookup views of tables, by node
-	lookupSamples  [][]*LookupSample // by node, for both the join and the store
-	open           OpenStore
+	stateful        []Stateful
+	closers         []func() error
+	onDeadline      func(node int, deadline int64)
+	onWallDeadline  func(at int64)
+	wallTimersUntil func() int64
+	onPass          func(node int, watermark int64)
+	memo            map[int]any
+	tables          map[int]any       // lookup views of tables, by node
+	lookupSamples   [][]*LookupSample // by node, for both the join and the store
+	open            OpenStore
 }
 
 // An OpenStore leases a restored state store partition. It also returns the store's changelog and its progress in
@@ -142,6 +143,12 @@ func (t *Env) OnLowerWallDeadline(f func(at int64)) { t.onWallDeadline = f }
 
 // LowerWallDeadline notifies the task that an operator must fire at the given wall-clock time.
 func (t *Env) LowerWallDeadline(at int64) { t.onWallDeadline(at) }
+
+// OnWallTimersUntil sets the callback for WallTimersUntil.
+func (t *Env) OnWallTimersUntil(f func() int64) { t.wallTimersUntil = f }
+
+// WallTimersUntil returns the time up to which wall-clock timers would fire if they did not wait for lag.
+func (t *Env) WallTimersUntil() int64 { return t.wallTimersUntil() }
 
 // OnPass sets the callback for Pass.
 func (t *Env) OnPass(f func(node int, watermark int64)) { t.onPass = f }

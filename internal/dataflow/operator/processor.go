@@ -139,7 +139,7 @@ func openProcessor(t *flow.Env, p Processor, typed typedProcessor) (*processor, 
 	}
 	op.eventTimers, op.schedules = op.finderOf(state.EventTime, false), wallSchedules{op.finderOf(state.WallTime, true), math.MinInt64}
 	if p.MayBatch && t.Backfill == nil { // a side run fires no wall-clock timers
-		op.batches = newBatchTimers(op, t.Now())
+		op.batches = newBatchTimers(op)
 	}
 	if p.Loader != nil {
 		op.Begin(nil, progress.Closed, progress.Closed, false)
@@ -169,8 +169,7 @@ func (op *processor) push(c *flow.Context, process func() error) {
 		}
 		return
 	}
-	now := c.Env.Now()
-	op.Clock(now)
+	op.Clock(c.Env.Now())
 	if op.user.Scheduled && !op.armed {
 		if op.armed = true; !op.arm(c) {
 			return
@@ -180,21 +179,19 @@ func (op *processor) push(c *flow.Context, process func() error) {
 	if !ok {
 		return
 	}
+	if op.batches.find != nil {
+		if op.endBatches(c, key); c.Err != nil {
+			return
+		}
+	}
 	if op.user.ProtectsDueTimers && op.eventTimers != nil {
 		if due := op.dueTimers(c, key); len(due) > 0 && op.tryBeforeTimers(c, key, due, process) {
 			return
 		}
 	}
-	call := func() {
-		op.Begin(key, c.Time, expiry, op.needsRollback())
-		op.user.Shared.begin(c.Time, expiry, op.needsRollback())
-		op.call(c, fired, process)
-	}
-	if op.batches.find != nil {
-		op.watchBatches(c, key, now, call)
-	} else {
-		call()
-	}
+	op.Begin(key, c.Time, expiry, op.needsRollback())
+	op.user.Shared.begin(c.Time, expiry, op.needsRollback())
+	op.call(c, fired, process)
 }
 
 // encodedKey is base.requireKey, except that a processor without per-key state accepts a null key.

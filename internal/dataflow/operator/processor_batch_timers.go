@@ -1,100 +1,78 @@
 package operator
 
 import (
-	"slices"
+	"math"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/state"
 )
 
-// batchTimers finds the wall-clock timers that end a batch instead of timing out a reply.
+// batchTimers limits the wait of the wall-clock timers that end a batch instead of timing out a reply.
 //
-// A wall-clock timer waits for lag, because a record may cancel it. A processor that collects the records of a key until its timer fires
-// would then collect a whole backlog. Nothing declares that use, so the evidence is that many records of one key have passed an overdue
-// timer, and that no record has canceled or postponed one. From then on, such a timer fires after the next record of its key.
+// A wall-clock timer waits for lag, because a record may cancel it. A processor that collects records until its timer fires would then
+// collect a whole backlog, and one that sets its timer to the next full minute would postpone it for ever. Nothing declares these uses.
+// So an overdue timer fires before the next record of its key if maxPassingRecords have passed it, or if records keep setting it to the
+// same time. Neither says anything about the timers of other keys. It also fires before a record from after its time, which came too late
+// to erase it.
 //
-// A batch of several keys is kept in a map of the task, and its timer may belong to a key that never recurs. There, the evidence is that
-// many records have written to such a map while a timer was overdue. No timer of the processor waits then, until a record erases one.
+// A batch of several keys is kept in a map of the task, and its timer may belong to a key that never recurs. Once more than
+// maxPassingRecords have written to such a map while a timer was overdue, no timer of the processor waits. That ends when records have
+// canceled each of its timers, which only a timeout has a use for.
 type batchTimers struct {
-	find     timerFinder // nil if all timers are timeouts
-	openedAt int64       // timers that were overdue then wait for the startup backlog
+	find  timerFinder         // nil if all timers are timeouts
+	usage []*storehooks.Usage // of the processor's own store, followed by the shared ones
 
-	endsBatch map[*state.Timer]bool // absent while there is no evidence
-	passed    map[overdueTimer]int  // the number of records
-
-	usage     []*storehooks.Usage // of the processor's own store, followed by the shared ones
-	collected int                 // records that have written to a map of the task since no timer was overdue
-	spansKeys bool
+	taskWrites int // their sum at the last record that found an overdue timer
+	collected  int // how often it has grown since a record found none
+	spansKeys  bool
 }
 
-func newBatchTimers(op *processor, now int64) batchTimers {
-	b := batchTimers{
-		find: op.finderOf(state.WallTime, false), openedAt: now, endsBatch: map[*state.Timer]bool{}, passed: map[overdueTimer]int{},
-		usage: []*storehooks.Usage{storehooks.UsageOf(op.Pieces)},
-	}
+const maxPassingRecords = 32
+
+func newBatchTimers(op *processor) batchTimers {
+	b := batchTimers{find: op.finderOf(state.WallTime, false), usage: []*storehooks.Usage{storehooks.UsageOf(op.Pieces)}}
 	for _, s := range op.user.Shared {
 		b.usage = append(b.usage, storehooks.UsageOf(s.op.Pieces))
 	}
 	return b
 }
 
-type overdueTimer struct {
-	timer *state.Timer
-	key   string
-}
-
-const (
-	minBatchRecords  = 32
-	maxCountedTimers = 1024
-)
-
-// observe notes what a record has done to an overdue timer, and reports whether that should fire now.
-func (b *batchTimers) observe(a state.Alarm, isKept bool) (fires bool) {
-	id := overdueTimer{a.Timer, string(a.Key)}
-	switch _, isKnown := b.endsBatch[a.Timer]; {
-	case isKnown:
-	case !isKept:
-		b.endsBatch[a.Timer] = false
-	case b.passed[id] == minBatchRecords:
-		b.endsBatch[a.Timer] = true
-	case b.passed[id] > 0 || len(b.passed) < maxCountedTimers:
-		b.passed[id]++
-	}
-	return isKept && b.endsBatch[a.Timer]
-}
-
-func (b *batchTimers) taskWrites() (n int) {
+func (b *batchTimers) countTaskWrites() {
+	sum := 0
 	for _, u := range b.usage {
-		n += u.TaskWrites
+		sum += u.TaskWrites
 	}
-	return n
+	if sum > b.taskWrites {
+		b.taskWrites = sum
+		b.collected++
+		b.spansKeys = b.spansKeys || b.collected > maxPassingRecords
+	}
 }
 
 // IgnoresLag implements flow.Clocked.
 func (op *processor) IgnoresLag() bool {
-	return op.batches.spansKeys && !op.batches.usage[0].ErasedWallTimer
+	return op.batches.spansKeys && op.batches.usage[0].Uncanceled > 0
 }
 
-// watchBatches runs call, which processes a record of the key, and then fires the timers that end its batch.
-func (op *processor) watchBatches(c *flow.Context, key []byte, now int64, call func()) {
-	b := &op.batches
+// endBatches fires the timers of a key that must not wait for its next record. Earlier timers of the key fire before them.
+func (op *processor) endBatches(c *flow.Context, key []byte) {
+	b, now := &op.batches, c.Env.WallTimersUntil()
 	if op.wall > now {
-		clear(b.passed)
 		b.collected = 0
-		call()
 		return
 	}
-	overdue, writes := op.findTimers(c, b.find, key, b.openedAt, now), b.taskWrites()
-	call()
-	if b.taskWrites() > writes {
-		b.collected++
-		b.spansKeys = b.spansKeys || b.collected > minBatchRecords
+	b.countTaskWrites()
+	count := 0
+	for i, a := range op.findTimers(c, b.find, key, math.MinInt64, now) {
+		isLater := a.At < c.Time && c.Time <= c.Env.Now() // a time in the future does not tell when the record arrived
+		if records, isRepeated := storehooks.PassTimer(a); records > maxPassingRecords || isRepeated || isLater {
+			count = i + 1
+		}
 	}
-	for _, a := range overdue {
-		after := op.findTimers(c, b.find, key, b.openedAt, now)
-		if c.Err == nil && b.observe(a, isKept(a, after)) {
-			op.fireOutOfTurn(c, state.WallTime, after[slices.IndexFunc(after, func(k state.Alarm) bool { return k.Timer == a.Timer })])
+	for ; count > 0 && c.Err == nil; count-- {
+		if due := op.findTimers(c, b.find, key, math.MinInt64, now); len(due) > 0 { // a callback may change the other timers
+			op.fireOutOfTurn(c, state.WallTime, due[0])
 		}
 	}
 }

@@ -1,8 +1,10 @@
 // Package repartition implements format 2 of repartition topics, in which a reader can restore the order of its writers' records.
 //
-// Every record has an order time: the highest event time that its writer had read when it sent the record. The writer puts that in a Stamp,
-// and reports in progress records how far it has come. The reader sorts its partition into Lanes, one per writer, takes the lowest Rank
-// first, and commits a Position. In both formats, Writers holds what the reader knows about each writer.
+// Every record has an order time: the highest event time that its writer had read when it sent the record, without the times that it found
+// to be wrong. The writer puts that in a Stamp, and reports in progress records how far it has come. The reader sorts its partition into
+// Lanes, one per writer, takes the lowest Rank first, and commits a Position.
+//
+// In both formats, Writers holds what the reader knows about each writer.
 // docs/internals/repartition-protocol.md has the invariants.
 package repartition
 

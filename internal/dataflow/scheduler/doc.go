@@ -23,8 +23,8 @@
 // are on time for the next. Where it can change a result (graph.Sub.OrderedDeadlines), the operators fire in steps, as if the watermark
 // had stopped at each deadline; see deadlineSteps.
 //
-// One timer fires without this package: if a record of an ordered topic would erase it although its carried watermark has reached it, the
-// processor fires it first; see graph.Node.ProtectsDueTimers.
+// A timer can also fire earlier. If a record of an ordered topic would erase it, although both its time and its carried watermark have
+// reached the timer, the processor fires that first; see graph.Node.ProtectsDueTimers.
 //
 // # When a wall-clock timer fires
 //
@@ -34,8 +34,9 @@
 //     all timers from the time of the first restored one on.
 //   - It belongs to a key, so that a record may cancel it, and the task has yet to process all that had reached its inputs by the timer's
 //     time. A saga also waits until each task upstream has reported the same. Another timer waits only for one that has reported lag, has
-//     stopped cleanly, or has not reported for 10 s. A timer that has turned out to end a batch fires after the next record of its key.
-//     If the batch has several keys, the timers of its processor do not wait for lag at all.
+//     stopped cleanly, or has not reported for 10 s. The task learns what had arrived from a listing of end offsets, so this takes one
+//     request even without lag. Records go on meanwhile, and may erase the timer unless their event time is after it. Schedules do not
+//     wait in this way, and the processor ends the wait of a timer that flushes a batch; see batchTimers in package operator.
 //   - MapDurable has reached its limit of pending records.
 //   - Timers have run for 100 ms without a record in between, and a record is ready. The input then gets as much time.
 //

@@ -126,6 +126,7 @@ func (s *Scheduler) Start(now int64, isEndUndecided bool) {
 	}
 	s.env.OnLowerDeadline(s.lowerDeadline)
 	s.env.OnLowerWallDeadline(s.wall.lowerDeadline)
+	s.env.OnWallTimersUntil(s.wall.until)
 	s.findDeadline()
 	s.committed = s.summarize()
 	s.wall.beginCatchUp()

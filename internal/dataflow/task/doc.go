@@ -42,7 +42,8 @@
 //     (importDetector and repartition.Writers), except under OrderConfig.Wait. One that has stopped cleanly is always awaited; see
 //     Task.Withdraw.
 //  4. A writer whose empty lane is all that holds back a deadline, so that the deadline fires between the same records in every run. If
-//     that writer is silent, and beyond the backlog of the start, the record passes the deadline instead; see deadlineOrder.
+//     that writer has promised a later order time, and either keeps up or has reached times after this task opened, the record passes the
+//     deadline instead; see deadlineOrder.
 //  5. The windows and timers that are due, and the records in MapAsync that it could overtake.
 //  6. The Limit of its input, the backoff after a transient error, a MapDurable operator that is full, and the end of a suspension.
 //

@@ -153,7 +153,7 @@ func TestBatchesAndSchedulesContinueOnBacklog(t *testing.T) {
 		w.write(record(left, "single", "its timer waits", time.Now()))
 		w.repeat(1200, 0, "x", time.Now())
 		w.start(top)
-		require.GreaterOrEqual(t, len(w.output(10*time.Second)), 8)
+		require.Len(t, w.output(10*time.Second), 7, "each batch takes a second and 32 more records")
 		require.InDelta(t, 10, ticks.Load(), 1)
 	})
 }
@@ -192,11 +192,7 @@ func TestBatchOfSeveralKeysContinuesOnBacklog(t *testing.T) {
 				})
 				return b
 			}).To(out)
-			records := make([]*kgo.Record, 1200)
-			for i := range records {
-				records[i] = record(left, fmt.Sprint(i), "x", time.Now())
-			}
-			w.write(records...)
+			w.writeDistinctKeys(1200)
 			w.start(top)
 			require.GreaterOrEqual(t, len(w.output(10*time.Second)), 8)
 		})

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
 )
 
 // A priceHistory has a new price every two seconds, and an order between each two. A clock turns the true second of a record into its
@@ -112,4 +113,21 @@ func TestWrongTimeDoesNotHoldLivePartition(t *testing.T) {
 			require.Subset(t, w.output(3*time.Second), want)
 		})
 	}
+}
+
+// All clocks are right, and a phone uploads its orders late. The log is the same as if the order before them were ahead.
+func TestJoinAsOfIsExactBeforeDelayedRecords(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, w *world) {
+		w.write(record(right, "a", "old", second(900)), record(right, "a", "new", second(1030)))
+		w.write(record(left, "b", "order", second(1000)), record(left, "a", "order", second(1060)))
+		for i := range 20 {
+			w.write(record(left, "b", "order", second(1001+i)))
+		}
+		top := stream.New("job")
+		prices := top.Stream(right).ToVersionedTable("prices", time.Hour)
+		top.Stream(left, stream.Watermarks(watermark.Bounded(2*time.Minute))).
+			JoinAsOf("priced", prices, 0, func(_, price string) string { return price }).To(out)
+		w.runToEnd(top)
+		require.Equal(t, []string{"new"}, w.output(time.Second))
+	})
 }
