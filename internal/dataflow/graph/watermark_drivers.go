@@ -39,6 +39,13 @@ func (p *Plan) IdleTimeout(input *Node) (ms int64) {
 	return ms
 }
 
+// HidesIdleness reports whether an idle timeout can move the watermark of an input although none of its writers is idle. That happens if
+// they read a repartition topic themselves.
+func (p *Plan) HidesIdleness(input *Node) bool {
+	mayIdle := func(n *Node) bool { return n.Kind == RepartitionSource && !n.LookupOnly && p.IdleTimeout(n) > 0 }
+	return mayIdle(input) && slices.ContainsFunc(p.Writer(input).Sources, mayIdle)
+}
+
 // WatermarkRank orders the inputs of a plan so that each has a higher rank than those from which its watermark is derived.
 func (p *Plan) WatermarkRank(input *Node) int {
 	if input.Kind != RepartitionSource {

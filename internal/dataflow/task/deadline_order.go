@@ -28,6 +28,7 @@ type deadlineOrder struct {
 	matter       bool
 	expire       bool  // the task has a store with a TTL; see mayEnd
 	followsClock bool  // see graph.Plan.MovedByClock
+	hidesIdle    bool  // see graph.Plan.HidesIdleness
 	bound        int64 // a watermark plus bound is at most the order time of the next record; see graph.Sub.Bound
 
 	// The deadlines are not all known here, so every step of the watermark counts as one.
@@ -43,8 +44,8 @@ func newDeadlineOrder(plan *graph.Plan, sub *graph.Sub, s *scheduler.Scheduler, 
 	return deadlineOrder{
 		scheduler: s, matter: sub.OrderedDeadlines || sub.FeedsOrderedDeadlines, bound: sub.Bound,
 		areDownstream: sub.FeedsOrderedDeadlines, areBuffered: s.Buffers(), passed: watermark.Infinite, firedAt: watermark.Infinite,
-		followsClock: slices.ContainsFunc(sub.Sources, plan.MovedByClock),
-		env:          env, hasProcessor: slices.ContainsFunc(sub.Stores, (*graph.Node).IsProcessor),
+		followsClock: slices.ContainsFunc(sub.Sources, plan.MovedByClock), hidesIdle: slices.ContainsFunc(sub.Sources, plan.HidesIdleness),
+		env: env, hasProcessor: slices.ContainsFunc(sub.Stores, (*graph.Node).IsProcessor),
 		expire: slices.ContainsFunc(sub.Stores, func(n *graph.Node) bool { return n.Store != nil && n.Store.TTL > 0 }),
 	}
 }
@@ -165,7 +166,7 @@ func (o *inputOrder) decidePassed() {
 	switch d := &o.deadlines; {
 	case d.passed == watermark.Infinite:
 	case d.scheduler.Watermark() >= d.passed:
-		if !o.isMovedByClock() {
+		if !o.isMovedByClock() && !d.hidesIdle {
 			o.outOfOrder++
 		}
 		d.passed = watermark.Infinite
