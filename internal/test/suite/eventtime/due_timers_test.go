@@ -66,6 +66,18 @@ func TestRecordDoesNotEraseDueTimer(t *testing.T) {
 	}
 }
 
+func TestBranchesOfOneSourceDoNotEraseDueTimer(t *testing.T) {
+	simulate(t, 2, func(t *testing.T, w *world) {
+		w.writeDevices()
+		top := stream.New("job")
+		s := top.Stream(left).Repartition("a")
+		steady, rare := s.Filter(func(v string) bool { return v == "steady" }), s.Filter(func(v string) bool { return v != "steady" })
+		watch(steady.Merge(rare).Repartition("b"), true)
+		w.start(top)
+		require.Equal(t, []string{"0", "10"}, w.output(5*time.Second))
+	})
+}
+
 func TestTimerThatNoRecordErasesWaitsForQuietPartition(t *testing.T) {
 	simulate(t, 2, func(t *testing.T, w *world) {
 		w.writeDevices()
