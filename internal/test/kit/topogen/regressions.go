@@ -116,6 +116,15 @@ var Regressions = map[string]Case{
 			{Key: "a", Time: 1030, Payload: 510}, {Source: 2, Key: "a", Time: 1001, Payload: 65}, {Source: 2, Key: "a", Time: 1049, Payload: 12},
 		},
 	}},
+	"the last updates of windows pass a timer at the end of a bounded run": {Job: batch.Job{
+		Partitions: 1, Ending: "bounded", Ordered: true,
+		Nodes: []batch.Node{
+			{Op: "stream", A: 10},
+			{Op: "window-updates", In: []int{0}, A: 2, B: 5, Variant: 1},
+			{Op: "process-timer", In: []int{1}, A: 12},
+		},
+		Records: []batch.Input{{Key: "a", Time: 604801082, Payload: 573}, {Key: "c", Time: 604801122, Payload: 531}},
+	}},
 	"a writer that reopens within a backlog has not caught up": {Job: batch.Job{
 		Partitions: 1, Ending: "heartbeat", Ordered: true,
 		Nodes: []batch.Node{

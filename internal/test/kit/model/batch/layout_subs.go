@@ -95,7 +95,10 @@ func (j *Job) mayPassTimersAtEnd() bool {
 	}
 	hasTimers := func(n Node) bool { return slices.Contains([]Op{ProcessTimer, Watchdog, Forever, Every}, n.Op) }
 	emits := func(n Node) bool { return n.emitsAtDeadlines() || hasTimers(n) }
-	movesResults := func(n Node) bool { return (n.Op == Rekey || n.Op == Repartition) && follows(n, emits) }
+	movesResults := func(n Node) bool {
+		hasOwnTopic := n.Op == WindowUpdates // whose last updates are emitted when their windows close
+		return hasOwnTopic || (n.Op == Rekey || n.Op == Repartition) && follows(n, emits)
+	}
 	hasBoundedRun := j.Ending == Bounded || j.has(Cut) // the writer of a Cut always runs to its end
 	return hasBoundedRun && slices.ContainsFunc(j.Nodes, func(n Node) bool { return hasTimers(n) && follows(n, movesResults) })
 }
