@@ -10,6 +10,8 @@ import (
 //
 // A majority alone proves little: after a silence, a busy producer whose clock is behind fills the gap too, and so does an import. So the
 // partition must also resume where it was before the jump. In doubt, the jump is believed.
+//
+// The gap ends one watermark bound before the jump. The job has declared such delays to be normal, so they are no evidence.
 type timeVote struct {
 	majority
 	from, until int64 // the gap
@@ -25,7 +27,7 @@ type majority struct{ lead, weight int }
 
 var (
 	plainMajority = majority{lead: 4, weight: 1}
-	// clearMajority applies if the bound allows such disorder, or no earlier record tells where the partition was.
+	// clearMajority applies if no earlier record tells where the partition was.
 	clearMajority = majority{lead: 8, weight: 3}
 )
 
@@ -38,17 +40,14 @@ const (
 
 // newTimeVote begins the vote on a jump from the time before, which may be None, to ms.
 func newTimeVote(before, ms, bound int64) timeVote {
-	v := timeVote{majority: clearMajority, until: flow.Shift(ms, -maxClockSkew), score: -1, resumesAt: watermark.None}
+	v := timeVote{majority: plainMajority, until: flow.Shift(flow.Shift(ms, -maxClockSkew), -bound), score: -1, resumesAt: watermark.None}
 	if before == watermark.None {
-		v.from, v.until = flow.Shift(ms, -firstGap), flow.Shift(v.until, -bound)
-		v.resumesBy, v.confirmedAt = v.until, flow.Shift(ms, firstGap)
+		v.majority = clearMajority
+		v.from, v.resumesBy, v.confirmedAt = flow.Shift(ms, -firstGap), v.until, flow.Shift(ms, firstGap)
 		return v
 	}
 	jump := max(ms-before, 0)
 	v.from, v.resumesBy, v.confirmedAt = flow.Shift(before, -maxClockSkew), flow.Shift(before, max(jump/4, maxClockSkew)), flow.Shift(ms, jump)
-	if jump-maxClockSkew > bound {
-		v.majority = plainMajority
-	}
 	return v
 }
 

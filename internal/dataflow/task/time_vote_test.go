@@ -18,7 +18,8 @@ func TestTimeVote(t *testing.T) {
 		isWrong       bool
 	}{
 		"one record ahead":             {60_000, 0, n(5, 61_000), true},
-		"within the bound":             {60_000, 300_000, n(9, 61_000), true},
+		"within the bound":             {60_000, 300_000, n(100, 61_000), false},
+		"beyond the bound":             {60_000, 200_000, n(5, 61_000), true},
 		"a batch ahead":                {60_000, 0, slices.Concat(n(40, jumpTo), n(50, 61_000)), true},
 		"the first record":             {watermark.None, 0, n(9, 61_000), true},
 		"a few late records":           {60_000, 0, n(20, 61_000, 61_000, jumpTo, jumpTo), false},

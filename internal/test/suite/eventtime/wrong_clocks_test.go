@@ -116,18 +116,29 @@ func TestWrongTimeDoesNotHoldLivePartition(t *testing.T) {
 }
 
 // All clocks are right, and a phone uploads its orders late. The log is the same as if the order before them were ahead.
-func TestJoinAsOfIsExactBeforeDelayedRecords(t *testing.T) {
-	simulate(t, 1, func(t *testing.T, w *world) {
-		w.write(record(right, "a", "old", second(900)), record(right, "a", "new", second(1030)))
-		w.write(record(left, "b", "order", second(1000)), record(left, "a", "order", second(1060)))
-		for i := range 20 {
-			w.write(record(left, "b", "order", second(1001+i)))
-		}
-		top := stream.New("job")
-		prices := top.Stream(right).ToVersionedTable("prices", time.Hour)
-		top.Stream(left, stream.Watermarks(watermark.Bounded(2*time.Minute))).
-			JoinAsOf("priced", prices, 0, func(_, price string) string { return price }).To(out)
-		w.runToEnd(top)
-		require.Equal(t, []string{"new"}, w.output(time.Second))
-	})
+func TestDelayedRecordsDoNotMoveCorrectOne(t *testing.T) {
+	for name, lookUp := range map[string]func(*stream.Topology) texts{
+		"within the bound": func(top *stream.Topology) texts {
+			return top.Stream(left, stream.Watermarks(watermark.Bounded(2*time.Minute))).JoinTable(top.Table(right), secondOf)
+		},
+		"beyond it, as of their time": func(top *stream.Topology) texts {
+			return top.Stream(left).JoinAsOf("priced", top.Stream(right).ToVersionedTable("prices", time.Hour), 0, secondOf)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, func(t *testing.T, w *world) {
+				w.write(record(right, "a", "old", second(900)), record(right, "a", "new", second(1030)))
+				w.write(record(left, "b", "order", second(1000)), record(left, "a", "order", second(1060)))
+				for i := range 20 {
+					w.write(record(left, "b", "order", second(1001+i)))
+				}
+				top := stream.New("job")
+				lookUp(top).To(out)
+				w.runToEnd(top)
+				require.Equal(t, []string{"new"}, w.output(time.Second))
+			})
+		})
+	}
 }
+
+func secondOf(_, b string) string { return b }
