@@ -39,22 +39,32 @@ func (w *world) writeDistinctKeys(n int) {
 }
 
 func TestTimerThatEachRecordSetsKeepsFiring(t *testing.T) {
+	report := func(set func(textContext, *stream.Timer)) *stream.Topology {
+		top := stream.New("job")
+		top.Stream(left).Map(slow(100*time.Millisecond, "slow")).Process("report", func(op *stream.Operator) processFunc {
+			timer := op.WallTimer("report", emitKey)
+			return func(ctx textContext, _ textRecord) { set(ctx, timer) }
+		}).To(out)
+		return top
+	}
 	for name, set := range map[string]func(textContext, *stream.Timer){
 		"periodic": func(_ textContext, timer *stream.Timer) { timer.Every(time.Second) },
 		"aligned": func(ctx textContext, timer *stream.Timer) {
 			timer.Set(ctx.Now().Truncate(time.Second).Add(time.Second))
 		},
 	} {
-		for _, gap := range []time.Duration{23 * time.Millisecond, 97 * time.Millisecond, 410 * time.Millisecond} {
+		t.Run(name+"/backlog", func(t *testing.T) {
+			simulate(t, 1, func(t *testing.T, w *world) {
+				w.repeat(100, 0, "slow", time.Now())
+				w.start(report(set))
+				require.GreaterOrEqual(t, len(w.output(15*time.Second)), 9)
+			})
+		})
+		for _, gap := range []time.Duration{7 * time.Millisecond, 23 * time.Millisecond, 97 * time.Millisecond, 410 * time.Millisecond} {
 			t.Run(fmt.Sprint(name, "/", gap), func(t *testing.T) {
 				simulate(t, 1, func(t *testing.T, w *world) {
 					w.distance = kafkatest.Distance(time.Millisecond)
-					top := stream.New("job")
-					top.Stream(left).Process("report", func(op *stream.Operator) processFunc {
-						timer := op.WallTimer("report", emitKey)
-						return func(ctx textContext, _ textRecord) { set(ctx, timer) }
-					}).To(out)
-					w.start(top)
+					w.start(report(set))
 					require.Empty(t, w.output(5*time.Second))
 					for range 20 * time.Second / gap {
 						w.write(record(left, "k", "x", <-time.After(gap)))

@@ -18,10 +18,7 @@ import (
 type paymentTimeout struct{ timer *stream.Timer }
 
 func newPaymentTimeout(op *stream.Operator) paymentTimeout {
-	return paymentTimeout{op.WallTimer("timeout", func(ctx *stream.Context[string], key string, _ time.Time) error {
-		ctx.Emit(key)
-		return nil
-	})}
+	return paymentTimeout{op.WallTimer("timeout", emitKey)}
 }
 
 func (p paymentTimeout) Process(ctx *stream.Context[string], r stream.Record[string, string]) error {
