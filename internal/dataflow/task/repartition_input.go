@@ -220,7 +220,7 @@ func (in *repartitionInput) deliver(t *Task, h *head, r *kgo.Record) bool {
 	if !t.beginRecord(h) {
 		return false
 	}
-	if in.order.deadlines.hasProcessor && in.waitsForWriters() && h.Writer != repartition.UnknownWriter && in.lanes != nil {
+	if in.order.deadlines.protectsTimers && in.waitsForWriters() && h.Writer != repartition.UnknownWriter && in.lanes != nil {
 		t.ctx.Others = in.otherSources(h.Writer)
 	}
 	_, ok := t.read(in.Input, r)
@@ -239,11 +239,7 @@ func (in *repartitionInput) otherSources(writer int32) int64 {
 		w = in.lanes.Stamped(writer)
 	}
 	for _, other := range in.order.inputs {
-		switch {
-		case other == in.Input || other.lookupOnly || other.done || other.Idle():
-		case other.Internal: // how far its watermark is ahead of the task's depends on commits
-			return watermark.None
-		default:
+		if other != in.Input && !other.lookupOnly && !other.done && !other.Idle() {
 			w = min(w, other.Watermark())
 		}
 	}

@@ -92,6 +92,7 @@ func TestDueTimerWaitsForAnotherSource(t *testing.T) {
 	for name, merge := range map[string]func(a, b texts) texts{
 		"upstream":    func(a, b texts) texts { return a.Merge(b).Repartition("devices") },
 		"in its task": func(a, b texts) texts { return a.Repartition("devices").Merge(b) },
+		"in parallel": func(a, b texts) texts { return a.Repartition("devices").Merge(b.Repartition("others")) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 2, func(t *testing.T, w *world) {
@@ -108,11 +109,31 @@ func TestDueTimerWaitsForAnotherSource(t *testing.T) {
 	}
 }
 
+// While the other source is slow, it reports that it is beyond the reading of 10 s, with a watermark that is still before the first alarm.
+func TestDueTimerDoesNotDependOnTheSpeedOfAnotherSource(t *testing.T) {
+	for _, cost := range []time.Duration{0, 50 * time.Millisecond} {
+		simulate(t, 2, func(t *testing.T, w *world) {
+			w.writeDevices()
+			for partition := range int32(2) {
+				for range 50 {
+					w.write(into(partition, record(right, "other", "slow", second(11))))
+				}
+				w.write(into(partition, record(right, "other", "last", second(30))))
+			}
+			top := stream.New("job")
+			others := top.Stream(right, stream.Watermarks(watermark.Bounded(9*time.Second))).Map(slow(cost, "slow"))
+			watch(top.Stream(left).Repartition("devices").Merge(others.Filter(func(string) bool { return false }).Repartition("others")), true)
+			w.start(top)
+			require.Equal(t, []string{"0", "10"}, w.output(10*time.Second), cost)
+		})
+	}
+}
+
 func TestSortByTimeProtectsTimersOfMergedTopics(t *testing.T) {
 	simulate(t, 2, func(t *testing.T, w *world) {
 		w.writeDevices()
 		top, idle := stream.New("job"), stream.Watermarks(watermark.Bounded(0).Idle(time.Second))
-		sorted, _ := top.Stream(left, idle).Repartition("a").Merge(top.Stream(right, idle).Repartition("b")).SortByTime("sorted", 0)
+		sorted, _ := top.Stream(left, idle).Repartition("a").Merge(top.Stream(right, idle)).Repartition("b").SortByTime("sorted", 0)
 		watch(sorted, true)
 		w.start(top)
 		require.Equal(t, []string{"0", "10", "20"}, w.output(10*time.Second))

@@ -106,7 +106,7 @@ func generateDisturbed(seed uint64) *disturbedCase {
 	if c.Kind == sagaJob { // which adds a repartition topic
 		c.Hops /= 2
 	}
-	c.AsyncAt, c.MergeAt = pick(rng, -1, -1, rng.IntN(c.Hops+1)), pick(rng, -1, -1, rng.IntN(max(c.Hops, 1)))
+	c.AsyncAt, c.MergeAt = pick(rng, -1, -1, rng.IntN(c.Hops+1)), pick(rng, -1, -1, rng.IntN(c.Hops+1))
 	c.HopAfter, c.Advance = c.Kind.usesWatermark() && c.oneIn(2), c.Idle && c.oneIn(2)
 	c.Partitions, c.Instances, c.Brokers = pick(rng, 2, 2, 3), pick(rng, 1, 1, 2), pick(rng, 1, 1, 1, 2)
 	c.OrderWait = pick(rng, 0, time.Second)

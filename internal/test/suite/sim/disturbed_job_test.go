@@ -123,7 +123,11 @@ func (j routedJob) route(top *stream.Topology) payloads {
 				return p, nil
 			})
 		}
-		if hop == j.MergeAt {
+		switch {
+		case hop != j.MergeAt:
+		case hop == j.Hops && hop > 0:
+			s = s.Merge(j.source(top, mergedTopic).Repartition("parallel"))
+		default:
 			s = s.Merge(j.source(top, mergedTopic))
 		}
 		switch {

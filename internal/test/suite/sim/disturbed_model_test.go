@@ -72,7 +72,7 @@ func (p promise) alarms(readings []event, want map[string]expectation) {
 		if i+1 < len(readings) {
 			next := readings[i+1]
 			isReached := p.carriedWatermark(next) >= deadline
-			tellsSourcesApart := p.MergeAt < 0 || p.Hops < 2
+			tellsSourcesApart := p.MergeAt < 0 || p.Hops < 2 || p.MergeAt == p.Hops
 			switch {
 			case p.otherSourceHolds(deadline, next):
 				continue
