@@ -93,7 +93,7 @@ type Env struct {
 	closers         []func() error
 	onDeadline      func(node int, deadline int64)
 	onWallDeadline  func(at int64)
-	wallTimersUntil func() int64
+	wallTimersUntil func(now int64) int64
 	onPass          func(node int, watermark int64)
 	memo            map[int]any
 	tables          map[int]any       // lookup views of tables, by node
@@ -145,10 +145,10 @@ func (t *Env) OnLowerWallDeadline(f func(at int64)) { t.onWallDeadline = f }
 func (t *Env) LowerWallDeadline(at int64) { t.onWallDeadline(at) }
 
 // OnWallTimersUntil sets the callback for WallTimersUntil.
-func (t *Env) OnWallTimersUntil(f func() int64) { t.wallTimersUntil = f }
+func (t *Env) OnWallTimersUntil(f func(now int64) int64) { t.wallTimersUntil = f }
 
 // WallTimersUntil returns the time up to which wall-clock timers would fire if they did not wait for lag.
-func (t *Env) WallTimersUntil() int64 { return t.wallTimersUntil() }
+func (t *Env) WallTimersUntil(now int64) int64 { return t.wallTimersUntil(now) }
 
 // OnPass sets the callback for Pass.
 func (t *Env) OnPass(f func(node int, watermark int64)) { t.onPass = f }

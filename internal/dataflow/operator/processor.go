@@ -169,7 +169,8 @@ func (op *processor) push(c *flow.Context, process func() error) {
 		}
 		return
 	}
-	op.Clock(c.Env.Now())
+	now := c.Env.Now()
+	op.Clock(now)
 	if op.user.Scheduled && !op.armed {
 		if op.armed = true; !op.arm(c) {
 			return
@@ -180,7 +181,7 @@ func (op *processor) push(c *flow.Context, process func() error) {
 		return
 	}
 	if op.batches.find != nil {
-		if op.endBatches(c, key); c.Err != nil {
+		if op.endBatches(c, key, now); c.Err != nil {
 			return
 		}
 	}

@@ -55,23 +55,24 @@ func (op *processor) IgnoresLag() bool {
 	return op.batches.spansKeys && op.batches.usage[0].Uncanceled > 0
 }
 
-// endBatches fires the timers of a key that must not wait for its next record. Earlier timers of the key fire before them.
-func (op *processor) endBatches(c *flow.Context, key []byte) {
-	b, now := &op.batches, c.Env.WallTimersUntil()
-	if op.wall > now {
+// endBatches fires the timers of a key that must not wait for its next record. Earlier timers of the key fire before them. now is the
+// time that the processor is about to see, which after slow records is well ahead of the scheduler's clock.
+func (op *processor) endBatches(c *flow.Context, key []byte, now int64) {
+	b, until := &op.batches, c.Env.WallTimersUntil(now)
+	if op.wall > until {
 		b.collected = 0
 		return
 	}
 	b.countTaskWrites()
 	count := 0
-	for i, a := range op.findTimers(c, b.find, key, math.MinInt64, now) {
-		isLater := a.At < c.Time && c.Time <= c.Env.Now() // a time in the future does not tell when the record arrived
+	for i, a := range op.findTimers(c, b.find, key, math.MinInt64, until) {
+		isLater := a.At < c.Time && c.Time <= now // a time in the future does not tell when the record arrived
 		if records, isRepeated := storehooks.PassTimer(a); records > maxPassingRecords || isRepeated || isLater {
 			count = i + 1
 		}
 	}
 	for ; count > 0 && c.Err == nil; count-- {
-		if due := op.findTimers(c, b.find, key, math.MinInt64, now); len(due) > 0 { // a callback may change the other timers
+		if due := op.findTimers(c, b.find, key, math.MinInt64, until); len(due) > 0 { // a callback may change the other timers
 			op.fireOutOfTurn(c, state.WallTime, due[0])
 		}
 	}

@@ -88,17 +88,17 @@ func (s *Scheduler) AwaitsArrivals(i int) (due int64, isAwaited bool) {
 func (o *Operator) hasStrictTimers() bool { return o.node.Saga != nil }
 
 // until returns the time up to which timers may fire.
-func (w *wallTimers) until() int64 {
-	if w.s.clock >= w.restoredFrom && slices.ContainsFunc(w.s.inputs, (*input).CatchingUp) {
+func (w *wallTimers) until(now int64) int64 {
+	if now >= w.restoredFrom && slices.ContainsFunc(w.s.inputs, (*input).CatchingUp) {
 		return max(w.restoredFrom, math.MinInt64+1) - 1
 	}
-	return cmp.Or(w.share.lastDue, w.s.clock)
+	return cmp.Or(w.share.lastDue, now)
 }
 
 // untilFor is until for one operator, whose timers may also wait for records.
 func (w *wallTimers) untilFor(o *Operator) int64 {
 	processed, _ := w.processedUntil(o)
-	return min(w.until(), processed)
+	return min(w.until(w.s.clock), processed)
 }
 
 // processedUntil returns the time up to which the inputs of o let its timers fire, and the one that sets this limit, if any.
@@ -117,10 +117,12 @@ func (w *wallTimers) processedUntil(o *Operator) (until int64, by *input) {
 
 // isDue reports whether a timer has reached its time, and waits for no record that could cancel it.
 func (w *wallTimers) isDue() bool {
-	if w.deadline > w.s.clock || w.deadline > w.until() {
+	if w.deadline > w.s.clock || w.deadline > w.until(w.s.clock) {
 		return false
 	}
-	hasDue := func(o *Operator) bool { return o.nextWallTimer() <= w.untilFor(o) || o.hasScheduleBy(w.until()) }
+	hasDue := func(o *Operator) bool {
+		return o.nextWallTimer() <= w.untilFor(o) || o.hasScheduleBy(w.until(w.s.clock))
+	}
 	return len(w.cancelers) == 0 || slices.ContainsFunc(w.s.ops, hasDue)
 }
 
@@ -152,9 +154,9 @@ func (w *wallTimers) fireOperator(o *Operator) (more bool, err error) {
 		s.mustCommit = true
 		more, err = clocked.FireWall(s.ctx, now, s.cfg.MaxResults)
 	}
-	if !more && err == nil && o.hasScheduleBy(w.until()) {
+	if !more && err == nil && o.hasScheduleBy(w.until(w.s.clock)) {
 		s.mustCommit = true
-		clocked.FireSchedules(s.ctx, w.until())
+		clocked.FireSchedules(s.ctx, w.until(w.s.clock))
 	}
 	return more, err
 }
@@ -162,7 +164,7 @@ func (w *wallTimers) fireOperator(o *Operator) (more bool, err error) {
 // endCatchUp runs before timers fire. If some have waited, it delivers the part of the backlog that operators still buffer: results of
 // asynchronous calls, and table updates.
 func (w *wallTimers) endCatchUp() error {
-	firesRestored := w.until() >= w.restoredFrom
+	firesRestored := w.until(w.s.clock) >= w.restoredFrom
 	if firesRestored {
 		w.restoredFrom = math.MaxInt64
 	}

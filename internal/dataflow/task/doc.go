@@ -43,7 +43,7 @@
 //     Task.Withdraw.
 //  4. A writer whose empty lane is all that holds back a deadline, so that the deadline fires between the same records in every run. If
 //     that writer has promised a later order time, and either keeps up or has reached times after this task opened, the record passes the
-//     deadline instead; see deadlineOrder.
+//     deadline instead; see deadlineOrder. Before a processor with timers, the watermarks of other repartition inputs count too.
 //  5. The windows and timers that are due, and the records in MapAsync that it could overtake.
 //  6. The Limit of its input, the backoff after a transient error, a MapDurable operator that is full, and the end of a suspension.
 //

@@ -53,10 +53,11 @@ func TestTimerThatEachRecordSetsKeepsFiring(t *testing.T) {
 			timer.Set(ctx.Now().Truncate(time.Second).Add(time.Second))
 		},
 	} {
-		t.Run(name+"/backlog", func(t *testing.T) {
+		t.Run(name+"/lag", func(t *testing.T) {
 			simulate(t, 1, func(t *testing.T, w *world) {
-				w.repeat(100, 0, "slow", time.Now())
 				w.start(report(set))
+				require.Empty(t, w.output(5*time.Second))
+				w.repeat(100, 0, "slow", time.Now())
 				require.GreaterOrEqual(t, len(w.output(15*time.Second)), 9)
 			})
 		})
