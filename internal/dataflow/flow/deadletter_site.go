@@ -55,6 +55,7 @@ type Failure struct {
 	SideRun bool `json:"side_run,omitempty"` // it failed in the backfill that begins Epoch
 
 	Input *SavedInput `json:"input,omitempty"`
+	Delivery
 
 	Doubt  string `json:"doubt,omitempty"`  // why a redrive may repeat an effect
 	Forced bool   `json:"forced,omitempty"` // the user has accepted that
