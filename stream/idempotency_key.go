@@ -27,6 +27,7 @@ import (
 //   - The source record's original topic, partition, offset and timestamp, also after a redrive or edit. With [EventID]
 //     or [ScopedEventID], that header instead. For the final result of a window or session, its store, key and window.
 //   - The record's position among the outputs of a FlatMap or Process.
+//   - The names of the repartitions on its way, but not its offsets in them. In a Processor, that needs [EventID] on the source.
 //
 // These records have no key, because they may differ on reprocessing:
 //
@@ -38,8 +39,8 @@ import (
 //   - In merged branches that can both contain a record, the copies cannot be distinguished. The two sides of a Split are
 //     not affected.
 //
-// A Repartition gives all of these a key, because only committed records are read from its topic. A record that is
-// written to that topic twice, under [AtLeastOnce] or by a redrive, has two keys.
+// A Repartition gives all of these a key, because only committed records are read from its topic. That key depends on
+// the offset there, so such a record gets another one if it is written again: under [AtLeastOnce], by a redrive or after a restore.
 func IdempotencyKey(ctx context.Context) string {
 	name, ok := ctx.Value(callKey{}).(func() (string, error))
 	if !ok {

@@ -51,6 +51,10 @@ func (c *processorCall) value(parent context.Context, key any) any {
 func (c *processorCall) idempotencyKey() (string, error) {
 	if c.naming == nil {
 		c.naming = c.Context.Env.IdempotencyScheme(c.node.ID)
+		if c.naming.ByOffset {
+			c.Context.Env.Log.Warn("the idempotency keys of a processor depend on offsets in a repartition topic, which a restore changes; "+
+				"declare stream.EventID on its source, even if the records have no such header", "operator", c.node.Declared())
+		}
 	}
 	return c.Context.IdempotencyKey(c.naming)
 }

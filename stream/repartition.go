@@ -43,7 +43,7 @@ func repartitionAs[K, V any](
 		key, _ := serdeOf[K](s.top)
 		value, _ := values()
 		sink := &operator.Sink[K, V]{Node: int32(out.ID), Policy: out.Policy, Key: key, Value: value, Partitioner: out.Partitioner, Topic: topic,
-			Internal: true, Place: sinkPartitioner[K, V](out.CustomPartitioner), Window: serde.WindowBytes(key)}
+			Internal: true, Place: sinkPartitioner[K, V](out.CustomPartitioner), Window: serde.WindowBytes(key), Identity: identityOf(task, out)}
 		if r.skipsUnchanged {
 			sink.Skip = operator.Unchanged(value)
 		}
@@ -122,6 +122,14 @@ func (r *repartitionTopic) check(out *graph.Node) error {
 func (r *repartitionTopic) combiner() any {
 	if target := r.source.Twin.Combined; target != nil {
 		return r.top.graph.Nodes[target.Node].OpenCombiner
+	}
+	return nil
+}
+
+// identityOf returns the value of operator.Sink.Identity for a repartition sink.
+func identityOf(task *flow.Env, sink *graph.Node) *flow.IdempotencyScheme {
+	if scheme := task.IdempotencyScheme(sink.ID); scheme.Carrier != "" {
+		return scheme
 	}
 	return nil
 }

@@ -65,7 +65,14 @@ func (s Stream[K, V]) TryMap[U any](f func(V) (U, error)) Stream[K, U] {
 // timestamp and headers. An error from f is handled by the stream's error policy; see [Stream.OnError]. Tombstones are
 // forwarded without calling f.
 func (s Stream[K, V]) TryMapRecord[U any](f func(Record[K, V]) (U, error)) Stream[K, U] {
-	g := func(c *flow.Context, k K, v V) (U, error) { return f(recordOf(c, k, v)) }
+	hasStableOrigins := s.h.top.stableOrigins
+	g := func(c *flow.Context, k K, v V) (U, error) {
+		r := recordOf(c, k, v)
+		if hasStableOrigins {
+			r.Origin = stableOrigin(c, r.Origin)
+		}
+		return f(r)
+	}
 	return Stream[K, U]{addStateless(s.h, graph.OpTryMap, f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {
 		return operator.TryMap(n, p, g, next)
 	}).markWindowSeen()}

@@ -29,6 +29,8 @@ type Topology struct {
 	windowKeys map[reflect.Type]func() (any, error) // default serdes for the key types of ByWindow
 
 	captures []tablehooks.Capture
+
+	stableOrigins bool // see callhooks.WithStableOrigins
 }
 
 type source struct {

@@ -38,7 +38,7 @@ func (c *coordinator[S]) onStart(ctx *stream.Context[Status[S]], r *stream.Recor
 		return err
 	}
 	if meta.ID == "" {
-		ids = possibleIDs(c.names(), r.Key, position(r.Origin, r.Time, now))
+		ids = possibleIDs(c.names(), r.Key, cmp.Or(callhooks.Of(ctx).CarriedIdentity(), position(r.Origin, r.Time, now)))
 		if saga.secondary && slices.ContainsFunc(ids, c.store.has) { // one input has started the sagas of several tenants
 			ids = possibleIDs(ids, meta.Tenant)
 		}

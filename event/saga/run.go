@@ -29,7 +29,7 @@ func (s Saga[S]) Run(top *stream.Topology, starts stream.Stream[string, S]) stre
 	replies := top.Stream(topic, stream.Watermarks(watermark.Bounded(0).Idle(repliesIdle)), stream.OnError(stream.Skip()))
 	first := starts.Map(startInput)
 	others := append([]stream.Stream[string, input[S]]{replies.Map(replyInput[S])}, d.signals(top)...)
-	out := first.Merge(others...).Process(s.Name, d.newCoordinator)
+	out := first.Merge(others...).Process(s.Name, d.newCoordinator) // the planner relies on the order of these inputs
 	d.names = d.declare(top, s.Name, s.Replies).Names
 	out.Side(timeoutsTag).To(topic)
 	hasCalls := false

@@ -58,7 +58,7 @@ func (d *definition[S]) signals(top *stream.Topology) (inputs []stream.Stream[st
 	for i, step := range d.steps {
 		if a := d.action(i, false); step.awaits {
 			var messages stream.Stream[string, []byte]
-			messages, a.apply = a.connect(top, step.name)
+			callhooks.WithStableOrigins(top, func() { messages, a.apply = a.connect(top, step.name) })
 			name := d.name + "-" + step.name + "-signals"
 			inputs = append(inputs, repartitionSignals(messages, name).Map(signalInput[S]))
 			d.steps[i].sources = callhooks.SourcesOf(top, name)

@@ -57,7 +57,8 @@ func parseDerivedID(id string) (derivedID, bool) {
 	return derivedID{parts[1], parts[2], parts[3], parts[4]}, true
 }
 
-// mayBeMoved reports whether two IDs differ at most in their offset, which a restore changes in a repartition topic and on another cluster.
+// mayBeMoved reports whether two IDs differ at most in their offset, which a restore changes on another cluster, and in a repartition
+// topic unless the record carries its identity.
 func (d derivedID) mayBeMoved(other derivedID) bool {
 	d.offset = other.offset
 	return d == other

@@ -14,6 +14,9 @@ type Call interface {
 	// KafkaTime returns the timestamp of the Kafka record that the task has read, in ms, even if Topic.Timestamps has replaced it.
 	KafkaTime() int64
 
+	// CarriedIdentity returns the identity with which the input has passed a repartition topic, or "".
+	CarriedIdentity() string
+
 	// ShrinkInput hides the value of the input record, and its headers if they exceed 64 KiB, from the operators that receive the latest
 	// side output. MapDurable would store them for dead letters, in one row with the output.
 	ShrinkInput()
@@ -28,6 +31,10 @@ type Key struct{}
 
 // Of returns the Call of a stream.Context.
 func Of(ctx context.Context) Call { return ctx.Value(Key{}).(Call) }
+
+// WithStableOrigins calls add, which adds a TryMapRecord to a *stream.Topology. If a record has a carried identity, the function of that
+// operator sees an Origin whose offset is derived from it. Package stream sets it.
+var WithStableOrigins func(topology any, add func())
 
 // SourcesOf returns the node IDs of the sources whose records can reach the named repartition of a *stream.Topology.
 // Package stream sets it.

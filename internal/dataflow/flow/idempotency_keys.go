@@ -17,6 +17,9 @@ type IdempotencyScheme struct {
 	Numbers     map[string]int    // for an unnamed operator: its index among the calls fed by each topic or window store
 	IDs         map[string]string // by topic: the header that holds the record ID, or the result of ScopedID
 	Unavailable string            // why no key can be derived; empty if one can
+
+	Carrier  string // for a repartition sink that sends identities: its name
+	ByOffset bool   // for a processor: it reads a repartition topic that could carry identities, but does not
 }
 
 // A MisuseError is a topology error that is detected only when a user function runs. It bypasses the error policy,
@@ -33,18 +36,25 @@ func (c *Context) IdempotencyKey(n *IdempotencyScheme) (string, error) {
 	if n.Unavailable != "" {
 		return "", noIdempotencyKey(n.Unavailable)
 	}
-	var from, id string
-	switch r := c.Source; {
-	case r != nil:
-		from, id = r.Topic, idOf(r, n.IDs[r.Topic])
-	case c.Maker > 0:
-		from = FinalsOf(c.Env.Names[c.Maker])
-		id = fmt.Sprintf("%q %d %d", c.Row, c.Window.StartMs(), c.Window.EndMs())
-	default:
+	from, id, ok := c.origin(n)
+	if !ok {
 		return "", noIdempotencyKey("after a crash, a timer may fire at a different time or not at all")
 	}
 	text := fmt.Appendf(nil, "%q %q %d %q %q %d", c.Env.owner(), n.Operator, n.Numbers[from], from, id, c.Part)
 	return uuid.NewHash(sha256.New(), uuid.Nil, text, 8).String(), nil
+}
+
+// origin returns the topic or window store that the current record comes from, and its ID there. The output of a timer has neither.
+func (c *Context) origin(n *IdempotencyScheme) (from, id string, ok bool) {
+	switch r, carried := c.Source, c.CarriedIdentity(); {
+	case carried != "":
+		return c.Env.ownersTopic(r.Topic), "carried " + carried, true
+	case r != nil:
+		return r.Topic, idOf(r, n.IDs[r.Topic]), true
+	case c.Maker > 0:
+		return FinalsOf(c.Env.Names[c.Maker]), fmt.Sprintf("%q %d %d", c.Row, c.Window.StartMs(), c.Window.EndMs()), true
+	}
+	return "", "", false
 }
 
 func noIdempotencyKey(reason string) error {
@@ -81,7 +91,7 @@ func idOf(r *kgo.Record, headers string) string {
 		return id
 	}
 	if n := len(r.Headers) - 1; n >= 0 && r.Headers[n].Key == HeaderOrigin {
-		if at := string(r.Headers[n].Value); strings.HasPrefix(at, partitionOf(r.Topic, r.Partition)) {
+		if at := string(r.Headers[n].Value); strings.HasPrefix(at, r.Topic+" ") { // a rescale can change its partition
 			return at
 		}
 	}

@@ -2,6 +2,7 @@ package graph
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
@@ -9,6 +10,20 @@ import (
 // IdempotencyScheme returns how n derives idempotency keys for external calls. Keys must survive topology changes, so
 // an unnamed operator is identified by its index among the calls that a topic feeds, not by its generated name.
 func (p *Plan) IdempotencyScheme(n *Node) *flow.IdempotencyScheme {
+	carriers := p.IdentityCarriers()
+	if n.Kind == RepartitionSink && !slices.Contains(carriers, n) {
+		return &flow.IdempotencyScheme{}
+	}
+	scheme := p.localScheme(n)
+	if n.Kind == RepartitionSink {
+		scheme.Carrier = n.Name
+	}
+	scheme.ByOffset = slices.ContainsFunc(p.identifiedWriters(n), func(sink *Node) bool { return !slices.Contains(carriers, sink) })
+	return scheme
+}
+
+// localScheme returns the part of the scheme that follows from the sub-topology of n.
+func (p *Plan) localScheme(n *Node) *flow.IdempotencyScheme {
 	upstream := n.upstreamPaths()
 	scheme := &flow.IdempotencyScheme{Numbers: map[string]int{}, IDs: map[string]string{}, Unavailable: p.noIdempotencyReason(upstream)}
 	if n.Named {

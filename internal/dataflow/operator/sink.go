@@ -23,6 +23,7 @@ type Sink[K, V any] struct {
 	Internal    bool                    // a repartition topic: records carry their watermark
 	Window      int                     // length of the window suffix of keys
 	Skip        func(value []byte) bool // optional; reports whether to omit a record
+	Identity    *flow.IdempotencyScheme // nil unless records carry their identity
 
 	buf []byte
 	limitChecker
@@ -34,7 +35,13 @@ func (s *Sink[K, V]) Push(c *flow.Context, k K, v V) {
 	if !ok || s.Skip != nil && s.Skip(value) {
 		return
 	}
+	own, sent := c.Headers, c.Headers // user functions and dead letters see only the former
+	if s.Identity != nil {
+		sent = c.WithIdentity(s.Identity)
+	}
+	c.Headers = sent
 	ms, rejection := s.checkLimits(c, s.Topic, key, value)
+	c.Headers = own
 	if rejection != nil {
 		policy := s.Policy
 		if c.Env.Partials.Sending != nil { // the policy is for single records, to which the partialSender falls back
@@ -45,7 +52,9 @@ func (s *Sink[K, V]) Push(c *flow.Context, k K, v V) {
 	}
 	partition, ok := s.partition(c, k, v, key)
 	if ok {
+		c.Headers = sent
 		s.send(c, partition, key, value, ms)
+		c.Headers = own
 	}
 }
 

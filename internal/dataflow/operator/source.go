@@ -243,7 +243,7 @@ func (s *RepartitionSource[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64,
 		c.Reject(stopPolicy, s.Node, flow.Undecodable, err, 1)
 		return 0, false
 	}
-	c.Time, c.Carried, c.Headers = ms, carried, c.Headers[1:]
+	c.Time, c.Carried, c.Headers = ms, carried, flow.WithoutIdentity(c.Headers[1:])
 	k, v, ok := decode(c, s.Node, stopPolicy, rec, nil, s.Key, s.Value)
 	if !ok {
 		return 0, false

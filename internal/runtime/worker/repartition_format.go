@@ -35,11 +35,24 @@ func (m *taskManager) closeLanes() {
 	m.cfg.Metrics.ObserveSpill(0, m.lanes.SpilledTotal())
 }
 
+// identifiedFormat is format 2 with flow.IdentityHeader. It exists only in the negotiation, because a reader of format 2 accepts that header.
+const identifiedFormat = repartition.OrderedFormat + 1
+
+// offeredFormat returns the format that the worker offers to its group.
+func (c *Config) offeredFormat() int {
+	if c.Balance.RepartitionFormat == repartition.OrderedFormat && len(c.Plan.IdentityCarriers()) > 0 {
+		return identifiedFormat
+	}
+	return c.Balance.RepartitionFormat
+}
+
 // isOrdered reports whether the group has agreed on a format that keeps the order of records.
 func (m *taskManager) isOrdered() bool { return m.format >= repartition.OrderedFormat }
 
 // adoptFormat applies the repartition format of a valid assignment. There must be no uncommitted work.
 func (m *taskManager) adoptFormat(owned assignor.Ownership) {
+	m.sendsIdentities = owned.RepartitionFormat >= identifiedFormat
+	owned.RepartitionFormat = min(owned.RepartitionFormat, repartition.OrderedFormat)
 	wasOrdered, offered := m.isOrdered(), m.cfg.Balance.RepartitionFormat
 	if owned.RepartitionFormat != m.format && offered > 1 {
 		message := "the group has agreed on the repartition format"

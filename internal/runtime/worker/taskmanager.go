@@ -42,15 +42,16 @@ type taskManager struct {
 	owesProgress bool                     // see renewProgress
 
 	// These fields persist across sessions.
-	format    int // of repartition topics; 0 before the first assignment
-	lanes     *spill.Pool
-	alignment writerAlignment
-	rereads   rereads
-	starting  startQueue
-	idleSince time.Time                 // when processing paused to allow a rebalance; zero during processing
-	retries   map[task.ID]*flow.Backoff // backoff state of tasks with transient errors
-	failed    map[task.ID]bool          // tasks with fatal errors; nil until startDrain
-	drained   func()                    // ends the drain; see Worker.drainAfterFailure
+	format          int  // of repartition topics; 0 before the first assignment
+	sendsIdentities bool // the group has agreed on identifiedFormat
+	lanes           *spill.Pool
+	alignment       writerAlignment
+	rereads         rereads
+	starting        startQueue
+	idleSince       time.Time                 // when processing paused to allow a rebalance; zero during processing
+	retries         map[task.ID]*flow.Backoff // backoff state of tasks with transient errors
+	failed          map[task.ID]bool          // tasks with fatal errors; nil until startDrain
+	drained         func()                    // ends the drain; see Worker.drainAfterFailure
 }
 
 func newTaskManager(cfg *Config, status *status, waker *waker, pause *atomic.Bool) *taskManager {
