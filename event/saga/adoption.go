@@ -79,6 +79,9 @@ func (t *transition) adoptWhileAdvancing(step string, undone, certain bool) {
 	case undone, done, slices.Contains(t.Undoable, step) && !passes:
 		return
 	default:
+		if i := t.plan.index(step); i >= 0 && i < t.plan.pivot && !t.plan.steps[i].hasUndo {
+			t.Settled = with(t.Settled, withoutUndoNote(step))
+		}
 		t.Undoable = with(t.Undoable, step)
 		if passes {
 			t.Pivot = pivotPassed

@@ -68,13 +68,27 @@ func (t *transition) wouldEraseResults(m *message) bool {
 	return m.Covers != "" && len(without(t.Done, strings.Split(m.Covers, ",")...)) > 0
 }
 
-// canUndo makes the saga stuck if the current step had an Undo, and has lost it by moving to or behind the pivot. An Undo that was
-// removed from an earlier step is passed over instead, because only a deliberate change can do that.
+// canUndo makes the saga stuck if the current step had an Undo and has lost it, by its removal or by moving to or behind the pivot.
 func (t *transition) canUndo() bool {
-	if t.plan.index(t.Step) < t.plan.pivot || !slices.Contains(t.Undoable, t.Step) {
+	var problem string
+	switch {
+	case !slices.Contains(t.Undoable, t.Step):
 		return true
+	case t.plan.index(t.Step) >= t.plan.pivot:
+		problem = "does not have it before the pivot; undo it by hand, then skip"
+	case t.step().hasUndo, slices.Contains(t.Settled, withoutUndoNote(t.Step)):
+		return true
+	default:
+		problem = "has none; restore the Undo and retry, or undo it by hand and skip"
 	}
-	t.stick(fmt.Sprintf("step %s has run and may need an Undo, but this definition does not have it before the pivot; "+
-		"undo it by hand, then skip", t.plan.label(t.Step)))
+	t.stick(fmt.Sprintf("step %s has run and may need an Undo, but this definition %s", t.plan.label(t.Step), problem))
 	return false
+}
+
+// withoutUndoNote returns the entry of Settled for a step that is in Undoable only because it was adopted, and so has lost no Undo.
+func withoutUndoNote(step string) string { return "~" + step }
+
+// markUndoable records that a step has an Undo as it takes effect.
+func (t *transition) markUndoable(step string) {
+	t.Undoable, t.Settled = with(t.Undoable, step), without(t.Settled, withoutUndoNote(step))
 }

@@ -30,7 +30,7 @@ type progress struct {
 
 	// Settled lists the steps whose late replies are no news: those that a compensation covers, and those that an operator has had
 	// the saga forget. It is complete if AllSettled is set, which earlier releases do not do when they begin to compensate.
-	// See also noteRefusal.
+	// See also noteRefusal and withoutUndoNote.
 	Settled    []string `msgpack:"S,omitempty" json:"-"`
 	AllSettled bool     `msgpack:"A,omitempty" json:"-"`
 	// Conflicts lists the steps that an abandoned history has undone although this saga needs them, or has done although this saga

@@ -96,7 +96,7 @@ func (t *transition) acceptSignal() {
 	t.inbox.remove(*e)
 	t.inbox.Received = with(t.inbox.Received, t.Step)
 	if t.step().hasUndo {
-		t.Undoable = with(t.Undoable, t.Step)
+		t.markUndoable(t.Step)
 	}
 }
 

@@ -316,7 +316,7 @@ func (t *transition) sendCommand() {
 	}
 	awaits := t.Phase == Running && t.step().awaits
 	if t.Phase == Running && t.step().hasUndo && !awaits {
-		t.Undoable = with(t.Undoable, t.Step)
+		t.markUndoable(t.Step)
 	}
 	t.Attempt++
 	t.Backoff, t.Stuck, t.send, t.wake = false, false, !awaits, t.now+t.replyTimeout()

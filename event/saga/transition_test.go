@@ -102,7 +102,12 @@ func TestChangedDefinition(t *testing.T) {
 		{"a current step that moves behind the pivot does not pass it", "done, deploy a c! b d, refused, done", "a b a:undo => compensated"},
 		{"a step that loses its Undo to the pivot is undone by hand", "done, done, deploy a c! b d, refused, retry", "a b c => stuck"},
 		{"skip passes a step that was undone by hand", "done, done, deploy a c! b d, refused, skip, done", "a b c a:undo => compensated"},
-		{"a removed Undo is passed over", "done, cancel, failed, deploy a b- c! d, retry", "a b b:undo a:undo => compensating"},
+		{"a removed Undo is not passed over", "done, cancel, failed, deploy a b- c! d, retry", "a b b:undo => stuck"},
+		{"a step that has lost its Undo is stuck", "done, done, deploy a b- c! d, refused", "a b c => stuck"},
+		{"retry sends a restored Undo", "done, done, deploy a b- c! d, refused, deploy a b c! d, retry", "a b c b:undo => compensating"},
+		{"skip passes a removed Undo", "done, done, deploy a b- c! d, refused, skip, done", "a b c a:undo => compensated"},
+		{"a step that ran without an Undo needs none", "deploy a b- c! d, done, done, refused, done", "a b c a:undo => compensated"},
+		{"nor does one that was adopted without", "deploy a b- c! d, b was done, done, done, refused, done", "a b c a:undo => compensated"},
 	} {
 		require.Equal(t, c.want, play("a b c! d", c.events), c.name)
 	}
