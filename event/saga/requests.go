@@ -69,7 +69,9 @@ func (t *transition) retry() {
 	case kept != nil && !t.undoing():
 		t.succeed(&message{Binary: t.inbox.stored.dataOf(*kept)})
 	case !t.undoing() || t.needsUndo():
+		step := t.Step
 		t.sendCommand()
+		t.useCorrection(step)
 	case t.canUndo():
 		t.undoNext()
 	}

@@ -14,6 +14,8 @@ func (t *transition) signal(m *message) {
 	steps := slices.DeleteFunc(m.steps(), func(step string) bool { return !t.plan.isAwait(step) })
 	isNewCopy := t.inbox.Arrivals.add(t.plan, m)
 	switch earlier := t.inbox.earlierForm(m); {
+	case t.inbox.corrects(m):
+		t.inbox.replace(m)
 	case t.inbox.isDuplicate(m):
 		t.ignored, t.signaled = stale, isNewCopy
 		return
@@ -69,10 +71,14 @@ func (t *transition) consumeSignals() {
 			t.finishUnless(err)
 			return
 		}
-		t.inbox.remove(e)
-		t.Backoff, t.Stuck, t.Acted = false, false, false
-		t.fail(&message{Outcome: outcomeRefused, Error: shorten(err.Error())})
+		t.refuseSignal(e, err)
 	}
+}
+
+func (t *transition) refuseSignal(e inboxEntry, refusal error) {
+	t.inbox.remove(e)
+	t.Backoff, t.Stuck, t.Acted = false, false, false
+	t.fail(&message{Outcome: outcomeRefused, Error: shorten(refusal.Error())})
 }
 
 // rejectIfInDoubt rejects a signal that another step may have consumed in another form, and reports whether it did. That is not known when

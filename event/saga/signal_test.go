@@ -131,6 +131,36 @@ func TestSignalThatCannotBeAppliedIsKeptForRetry(t *testing.T) {
 	require.Equal(t, "pen, accepted by risk", s.status("a").Data.Item)
 }
 
+func TestRetryUsesCorrectedSignal(t *testing.T) {
+	for name, c := range map[string]struct {
+		eventID  string
+		reported int64
+	}{"new event ID": {"r3", 2}, "same event ID": {"r1", 1}, "no event ID": {"", 2}} {
+		t.Run(name, func(t *testing.T) {
+			s := newShop(t, reviewed(0, func(o Order, r Review) (Order, error) {
+				if r.By == "???" {
+					return o, errors.New("garbled")
+				}
+				return withReview(o, r)
+			}))
+			s.start("a", "e1")
+			s.accept("???", "r1")
+			s.accept("???", "r2")
+			s.request("a", "retry")
+			s.accept("risk", c.eventID)
+			require.True(t, s.status("a").Stuck)
+			require.Empty(t, s.drops(), "a signal stays until another one has taken its place")
+
+			s.CrashAndWipe()
+			s.request("a", "retry")
+			require.Equal(t, "pen, accepted by risk", s.status("a").Data.Item)
+			require.False(t, s.status("a").Stuck)
+			require.Len(t, s.commands("reserves"), 1)
+			require.Equal(t, map[string]int64{"checkout unmatched": c.reported}, s.drops())
+		})
+	}
+}
+
 func TestRefusalOfSignalCountsWhileItsBranchRestarts(t *testing.T) {
 	top, checkout := stream.New("shop"), newCheckout()
 	checkout.Steps[0].Apply = func(o Order, _ []byte) (Order, error) { return o, errDown }
