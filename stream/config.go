@@ -52,7 +52,7 @@ type Config struct {
 	Rollback string
 	// ReplayOutputs makes the rollback restore the savepoint of that deployment, and repeat all results since.
 	ReplayOutputs bool
-	// ReplayInto names the database sinks that may receive those results a second time.
+	// ReplayInto names the database sinks, calls and sagas that may receive those results a second time.
 	ReplayInto []string
 
 	// DropState lists stores ("name") and fields ("name:Field") that the app may abandon, like [Topology.Dropped]. It is for going

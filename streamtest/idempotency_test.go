@@ -306,3 +306,50 @@ func TestEventID(t *testing.T) {
 	require.Equal(t, 2, p.repeated)
 	require.Empty(t, p.collisions)
 }
+
+// Wherever repartition topics are, a duplicate event repeats its keys, and different requests for one event never share one.
+func TestEventIDSurvivesRepartitions(t *testing.T) {
+	negate := func(n int64) int64 { return -n }
+	for route, before := range map[string]func(s numbers) numbers{
+		"one":       func(s numbers) numbers { return s.Repartition("a") },
+		"flat maps": func(s numbers) numbers { return s.FlatMap(parts).Repartition("a").FlatMap(parts).Repartition("b") },
+		"merged": func(s numbers) numbers {
+			return s.Repartition("a").Merge(s.Map(negate).Repartition("b")).Repartition("c")
+		},
+		"pending": func(s numbers) numbers {
+			pass := func(_ context.Context, r number) (int64, error) { return r.Value, nil }
+			return s.Repartition("a").FlatMap(parts).MapDurable("pass", 2, pass).Repartition("b")
+		},
+	} {
+		for _, name := range []string{"records", "repartitioned", "halves", "processor", "processor with state", "two calls"} {
+			t.Run(route+"/"+name, func(t *testing.T) {
+				p, top := &provider{}, stream.New("payments")
+				s := before(top.Stream(in, stream.EventID("event-id")))
+				s.To(out)
+				callTopologies[name](s, p)
+				d := streamtest.New(t, top, streamtest.Partitions(2))
+				for _, r := range slices.Repeat(payments(), 2) {
+					r.Headers = r.Headers.With("event-id", fmt.Append(nil, r.Value))
+					d.SendRecord(in, r)
+				}
+				d.Finish()
+				require.Empty(t, p.collisions)
+				require.NotEmpty(t, p.executed)
+				require.Equal(t, len(p.executed), p.repeated)
+				for _, r := range d.Received(out) {
+					require.Len(t, r.Headers, 1)
+				}
+			})
+		}
+	}
+}
+
+func TestCopiesOfOneEventInOneRepartitionTopicHaveDifferentKeys(t *testing.T) {
+	p, top := &provider{}, stream.New("payments")
+	s := top.Stream(in, stream.EventID("event-id")).Repartition("a")
+	p.end(s.Merge(s.Map(func(n int64) int64 { return -n })).Repartition("b").Repartition("c"))
+	d := streamtest.New(t, top)
+	d.SendRecord(in, number{Key: "a", Value: 1, Time: at(0), Headers: stream.Headers{}.With("event-id", []byte("1"))})
+	d.Finish()
+	require.ElementsMatch(t, []string{"a=1 @0", "a=-1 @0"}, p.executed)
+}

@@ -2,6 +2,7 @@ package saga
 
 import (
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/stream"
@@ -10,6 +11,8 @@ import (
 // declare describes the saga to restores, plans and streamrun. The topology must already have its processor.
 func (p *plan) declare(top *stream.Topology, name, replies string) *sagadef.Definition {
 	d := &sagadef.Definition{Replies: replies, Pivot: p.pivot, ProgressOf: declaredProgress}
+	d.Retain = time.Duration(p.retain) * time.Millisecond
+	d.RestartLimit = min(d.Retain, maxRestartDelay)
 	for _, s := range p.steps {
 		d.Steps = append(d.Steps, s.name)
 	}

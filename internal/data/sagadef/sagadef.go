@@ -2,7 +2,10 @@
 // on processing or on the topology's fingerprint.
 package sagadef
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // The state variables of a saga's store. A key's first saga is in values, and those of its other tenants are in maps by saga ID.
 const (
@@ -35,6 +38,10 @@ type Definition struct {
 	Steps []string // the IDs, in order
 	Pivot int      // index into Steps; len(Steps) if there is no pivot
 
+	Retain time.Duration
+	// RestartLimit is the delay from which participants take a start that is processed again for a second run.
+	RestartLimit time.Duration
+
 	// ProgressOf converts a decoded row of ProgressVariable or TenantProgressVariable.
 	ProgressOf func(row any) Progress
 }
@@ -45,7 +52,7 @@ type Progress struct {
 	Started         int64    // Unix milliseconds
 	Reached         []string // the IDs of the open steps and the finished ones
 	Undoable        []string // the IDs of the steps that were sent while they had an Undo, and are not undone
-	HasEventID      bool     // otherwise the command IDs are derived from the offset of the start
+	HasEventID      bool     // otherwise the command IDs are derived from the position or the carried identity of the start
 	SentPivot       bool
 	PassedPivot     bool
 }

@@ -127,7 +127,7 @@ func Compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 	}
 	r.Savepoint, r.Comparison = sp.Manifest.ID, inventory.Compare(plan, layout.Tasks, sp.Manifest.Inventory, facts)
 	r.FixedSources = layout.FixedSources(plan)
-	sagas, err := sagacheck.Saved(ctx, sp, r.Comparison)
+	sagas, err := sagacheck.Saved(ctx, plan, sp, r.Comparison)
 	if err == nil && k != nil && r.Verdict != inventory.Refused {
 		err = checkTombstones(ctx, job, k, sp, r.Comparison)
 	}

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -80,7 +81,16 @@ func (d *deployment) replayFlags(ctx context.Context) (flags string, ok bool) {
 			flags += " --replay-into " + n.Name
 		}
 	}
-	return flags, opts.Savepoint != "" && restore.Run(ctx, d.quietJob(), opts) == nil
+	if opts.Savepoint == "" {
+		return flags, false
+	}
+	err := restore.Run(ctx, d.quietJob(), opts)
+	if refused, ok := errors.AsType[*restore.RefusedError](err); ok && len(refused.Callers) > 0 {
+		opts.ReplayInto = slices.Concat(opts.ReplayInto, refused.Callers)
+		flags += " --replay-into " + strings.Join(refused.Callers, " --replay-into ")
+		err = restore.Run(ctx, d.quietJob(), opts)
+	}
+	return flags, err == nil
 }
 
 func (d *deployment) acceptsDrops(ctx context.Context, drops []string) bool {

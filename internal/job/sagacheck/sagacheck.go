@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -41,7 +42,7 @@ func (ch *Checker) Check(ctx context.Context, k *topics.Manager, c *inventory.Co
 		for _, reason := range s.reasonsToStop() {
 			c.RequireStop(reason)
 		}
-		c.Warnings = append(c.Warnings, s.warnings()...)
+		c.Warnings = append(c.Warnings, s.warnings(k.Plan)...)
 	}
 	return nil
 }
@@ -75,10 +76,14 @@ func (ch *Checker) catchUp(ctx context.Context, k *topics.Manager, change invent
 }
 
 // Findings describes the open sagas that cannot follow a release, and those that may not.
-type Findings struct{ Problems, Warnings []string }
+type Findings struct {
+	Problems, Warnings []string
+
+	WithoutEventID []*graph.Node // the sagas whose latest start has none
+}
 
 // Saved checks the sagas of a savepoint. c must compare the release with that savepoint.
-func Saved(ctx context.Context, sp *savepoint.Savepoint, c *inventory.Comparison) (found Findings, _ error) {
+func Saved(ctx context.Context, p *graph.Plan, sp *savepoint.Savepoint, c *inventory.Comparison) (found Findings, _ error) {
 	if c.Verdict == inventory.Refused {
 		return found, nil
 	}
@@ -93,7 +98,10 @@ func Saved(ctx context.Context, sp *savepoint.Savepoint, c *inventory.Comparison
 				return found, err
 			}
 		}
-		found.Problems, found.Warnings = append(found.Problems, s.problems()...), append(found.Warnings, s.warnings()...)
+		found.Problems, found.Warnings = append(found.Problems, s.problems()...), append(found.Warnings, s.warnings(p)...)
+		if s.last != nil && !s.last.HasEventID {
+			found.WithoutEventID = append(found.WithoutEventID, s.node)
+		}
 	}
 	return found, nil
 }

@@ -123,15 +123,9 @@ func (s *store) reasonsToStop() (list []string) {
 	return list
 }
 
-// followsRepartition reports whether records reach n through a repartition topic, whose offsets a restore changes.
-func followsRepartition(n *graph.Node) bool {
-	return n.Kind == graph.RepartitionSource ||
-		slices.ContainsFunc(n.Parents, func(up *graph.Node) bool { return up != n.LookupTable && followsRepartition(up) })
-}
-
 // warnings describes the moved steps of which the open sagas do not say whether they had an Undo, and starts that a restore would repeat
 // under other command IDs.
-func (s *store) warnings() (list []string) {
+func (s *store) warnings(p *graph.Plan) (list []string) {
 	counts := map[string]int{}
 	for _, steps := range s.unverified {
 		for _, step := range steps {
@@ -143,9 +137,12 @@ func (s *store) warnings() (list []string) {
 			"it (%d). If it had an Undo and an earlier version of Weir sent it, they will not undo it; in that case, wait until they have ended",
 			s.node.Declared(), step, counts[step]))
 	}
-	if s.last != nil && !s.last.HasEventID && followsRepartition(s.node) {
-		list = append(list, fmt.Sprintf("saga %s: its starts have no event ID and pass a repartition topic, so a start that a restore reads "+
-			"again gets new command IDs, and participants run its steps twice; give each start an event ID", s.node.Declared()))
+	if s.last == nil || s.last.HasEventID {
+		return list
+	}
+	if reason := p.IdentityOf(s.node).Unstable; reason != "" {
+		list = append(list, fmt.Sprintf("saga %s: its starts have no event ID, and %s. A start that a restore reads again can get new "+
+			"command IDs, so that participants run its steps twice; give each start an event ID", s.node.Declared(), reason))
 	}
 	return list
 }

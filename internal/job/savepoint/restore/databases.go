@@ -67,9 +67,12 @@ func (r *restore) planDatabases(ctx context.Context) error {
 			r.report.refuse("the database of sink %s is not ready: %v", n.Name, err)
 		}
 	}
+	for _, n := range r.plan.Callers() {
+		known[n.Name], known[n.Declared()] = true, true
+	}
 	for _, name := range r.opts.ReplayInto {
 		if !known[name] {
-			r.report.refuse("--replay-into %s: the job has no database sink of that name", name)
+			r.report.refuse("--replay-into %s: the job has no database sink of that name, and no such call or saga", name)
 		}
 	}
 	return nil

@@ -25,7 +25,7 @@ type Options struct {
 	AcceptSkew bool       `json:"accept_skew,omitempty"`
 
 	ReplayOutputs bool     `json:"replay_outputs,omitempty"`
-	ReplayInto    []string `json:"replay_into,omitempty"` // database sinks that may receive records again
+	ReplayInto    []string `json:"replay_into,omitempty"` // database sinks, calls and sagas that may receive records again
 
 	// DropUnused adds the stores that an earlier release has dropped to Drop. A deployment sets it, because it has no such flag.
 	DropUnused bool `json:"-"`

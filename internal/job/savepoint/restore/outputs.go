@@ -86,7 +86,7 @@ func (r *restore) noteLimits() {
 	switch {
 	case r.isFork() || !r.sameCluster():
 		r.report.note("Idempotency keys contain the application ID and source offsets, so they change: external calls can repeat.")
-	case has(func(n *graph.Node) bool { return n.Kind == graph.RepartitionSource }):
-		r.report.note("Idempotency keys downstream of repartition topics change, so external calls made there can repeat.")
+	case has(r.mayChangeKeysOf):
+		r.report.note("Idempotency keys can change in processors downstream of repartition topics, so external calls made there can repeat.")
 	}
 }

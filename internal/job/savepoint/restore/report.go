@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -17,6 +16,17 @@ import (
 type report struct {
 	notes    []string
 	problems []string
+	callers  []string // see RefusedError
+}
+
+// A RefusedError lists the obstacles to a restore.
+type RefusedError struct {
+	Callers  []string // the calls and sagas that Options.ReplayInto must name
+	problems []string
+}
+
+func (e *RefusedError) Error() string {
+	return "the savepoint cannot be restored:" + bullets(e.problems)
 }
 
 func (r *report) note(format string, args ...any) {
@@ -61,7 +71,7 @@ func (r *report) err() error {
 	if len(r.problems) == 0 {
 		return nil
 	}
-	return errors.New("the savepoint cannot be restored:" + bullets(r.problems))
+	return &RefusedError{r.callers, r.problems}
 }
 
 func (r *restore) printPlan() {

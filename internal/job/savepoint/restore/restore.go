@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/sagacheck"
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -53,6 +54,7 @@ type restore struct {
 	rows       *rows.Restore
 	copies     []*topicCopy
 	logs       []savedLog
+	savedSagas sagacheck.Findings
 	report     report
 
 	// formerInputs holds, by saved changelog, the topics that its task read. They are nil if the savepoint does not say.
@@ -119,7 +121,7 @@ func (r *restore) buildPlan(ctx context.Context) error {
 	for _, check := range []func(context.Context) error{
 		r.checkStopped, r.resolveLayout, r.checkACLs, r.surveyTarget, r.compareTopology, r.planInputs, r.planFormerSources,
 		r.planEventTime, r.planCopies, r.planDatabases, r.checkOutputs, r.checkEdits, r.checkTombstones, r.checkRows, r.checkUnreadRecords,
-		r.planInPlace, r.checkHandover, r.checkSagas,
+		r.planInPlace, r.checkHandover, r.checkSagas, r.checkIdentities,
 	} {
 		if err := check(ctx); err != nil {
 			return err

@@ -23,7 +23,8 @@ func (r *restore) checkSagas(ctx context.Context) error {
 	}
 	r.noteSagaReplies()
 	r.noteMissingSagas()
-	found, err := sagacheck.Saved(ctx, r.saved, r.comparison)
+	found, err := sagacheck.Saved(ctx, r.plan, r.saved, r.comparison)
+	r.savedSagas = found
 	for _, problem := range found.Problems {
 		r.report.note("Sagas will become stuck: %s", problem)
 	}

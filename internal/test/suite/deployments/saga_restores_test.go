@@ -189,7 +189,7 @@ func TestRestoreReadsSagaRepliesAgainDownstreamOfRepartition(t *testing.T) {
 		require.NotContains(t, a.plan(repartitioned, ""), "Warnings")
 		a.send(tripTopic, 0, "dan=1")
 		a.settle()
-		require.Contains(t, a.plan(repartitioned, ""), "its starts have no event ID and pass a repartition topic")
+		require.NotContains(t, a.plan(repartitioned, ""), "Warnings", "a start without an event ID carries its identity")
 	})
 }
 

@@ -1,0 +1,180 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/sagacheck"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/savepoint"
+)
+
+// checkIdentities requires consent for each call and saga that would repeat requests in a way that their receivers cannot recognize.
+func (r *restore) checkIdentities(ctx context.Context) error {
+	callers := r.plan.Callers()
+	if len(callers) == 0 || !r.mayRepeatInput() {
+		return nil
+	}
+	// The releases at the two ends stand for all that have run since the savepoint.
+	releases := []*inventory.Inventory{r.manifest.Inventory}
+	if log := r.topics.Inventory; r.topics.Catalog.Known(log.Topic) != nil {
+		current, _, _, err := log.Read(ctx)
+		if err != nil {
+			return err
+		}
+		if current != nil && len(current.Topics) > 0 {
+			releases = append(releases, current)
+		}
+	}
+	for _, n := range slices.DeleteFunc(callers, r.isNewStore) {
+		reason, err := r.identityChange(ctx, n, releases)
+		switch {
+		case err != nil:
+			return err
+		case n.Saga != nil:
+			r.checkStarts(ctx, n, reason)
+		case reason == "":
+		case n.MakesCalls():
+			r.requireReplayInto(n, fmt.Sprintf("the calls of %s at %s since the savepoint can repeat with other idempotency keys, because %s",
+				n.Declared(), n.Where, reason))
+		default: // it may not make any calls
+			r.report.note("Idempotency keys in processor %s change, because %s.", n.Declared(), reason)
+		}
+	}
+	return nil
+}
+
+func (r *restore) requireReplayInto(n *graph.Node, consequence string) {
+	accepted := slices.ContainsFunc(r.opts.ReplayInto, n.HasName)
+	r.report.require(accepted, "--replay-into "+n.Declared(), "%s", consequence)
+	if !accepted {
+		r.report.callers = appendOnce(r.report.callers, n.Declared())
+	}
+}
+
+// mayRepeatInput reports whether the job may read input that has been processed, and no earlier attempt has checked that.
+func (r *restore) mayRepeatInput() bool {
+	switch unfinished := r.target.control.Restoring; {
+	case r.manifest.Handover != nil:
+		return false
+	case unfinished != nil:
+		return unfinished.Savepoint != r.manifest.ID && unfinished.Savepoint != r.manifest.ReplacedBy
+	case !r.sameCluster():
+		return r.opts.Sources != SourcesAtStart // those topics hold only new records
+	}
+	return !r.isAtSavepoint(&r.target)
+}
+
+// isNewStore reports whether n has a store that neither the savepoint nor the application knows, so that it has made no calls.
+func (r *restore) isNewStore(n *graph.Node) bool {
+	_, exists := r.target.internal[r.plan.ChangelogTopic(n)]
+	return n.Store != nil && !exists && r.storedName(r.plan.ChangelogTopic(n)) == ""
+}
+
+// mayChangeKeysOf reports whether n is a processor whose keys depend on offsets in a repartition topic.
+func (r *restore) mayChangeKeysOf(n *graph.Node) bool {
+	if !n.IsProcessor() || n.Saga != nil {
+		return false
+	}
+	scheme := r.plan.IdempotencyScheme(n)
+	return scheme.Unavailable == "" && (scheme.ByOffset || r.plan.IdentityOf(n).Unstable != "")
+}
+
+// identityChange returns why the input of n would get other identities than it had in releases, or "".
+func (r *restore) identityChange(ctx context.Context, n *graph.Node, releases []*inventory.Inventory) (string, error) {
+	identity, paths := r.plan.IdentityOf(n), r.plan.IdentityPaths()
+	isRepartitioned := len(identity.Repartitions) > 0
+	switch {
+	case identity.Unstable != "":
+		return identity.Unstable, nil
+	case r.isFork() && n.Saga == nil:
+		return "they contain the application ID", nil
+	case slices.ContainsFunc(identity.ByOffset, r.hasOtherOffsets):
+		return "its input has other offsets than it had", nil
+	case isRepartitioned && r.job.RepartitionFormat == 1:
+		return "repartition format 1 identifies records by their offsets, which a restore changes", nil
+	}
+	for _, release := range releases {
+		if isRepartitioned && release.Identities == nil {
+			return identifiedByOffset, nil
+		}
+		for key := range identity.Paths {
+			if slices.ContainsFunc(release.Identities[key], func(path string) bool { return !slices.Contains(paths[key], path) }) {
+				return "a release since the savepoint had another EventID, Repartition, FlatMap, Process or MapAsync upstream of it", nil
+			}
+		}
+	}
+	return r.checkRecordsInFlight(ctx, identity.Repartitions)
+}
+
+const identifiedByOffset = "an earlier version of Weir, or repartition format 1, has identified records by their offsets in a " +
+	"repartition topic"
+
+// hasOtherOffsets reports whether a source is a copy of the saved topic in which the records have moved.
+func (r *restore) hasOtherOffsets(topic string) bool {
+	if r.isSavedTopic(topic) || r.opts.Sources == SourcesAtStart {
+		return false
+	}
+	saved, _ := r.manifest.Topic(topic)
+	was := r.savedOffsets(saved)
+	for _, o := range r.offsets() {
+		if o.Topic == topic && int(o.Partition) < len(was) && max(o.Offset, 0) != max(was[o.Partition].Offset, 0) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkRecordsInFlight returns a reason if a saved record of one of the repartition topics has no identity.
+func (r *restore) checkRecordsInFlight(ctx context.Context, sinks []*graph.Node) (reason string, _ error) {
+	for _, sink := range sinks {
+		for _, f := range r.manifest.FilesOf(r.storedName(r.plan.TopicOf(sink))) {
+			err := r.saved.Read(ctx, f, func(rec savepoint.Record) error {
+				if !flow.IsWatermarkRecord(rec.Headers) && !flow.HasIdentity(rec.Headers) {
+					reason = identifiedByOffset
+				}
+				return nil
+			})
+			if err != nil {
+				return "", err
+			}
+		}
+	}
+	return reason, nil
+}
+
+// checkStarts checks the sagas that have started since the savepoint, and will start again. change is the result of identityChange.
+func (r *restore) checkStarts(ctx context.Context, n *graph.Node, change string) {
+	if change == "" && time.Since(r.manifest.Created) < n.Saga.RestartLimit {
+		return
+	}
+	starts := r.startsSinceSavepoint(ctx, n)
+	if change != "" && starts.LackEventID {
+		r.requireReplayInto(n, fmt.Sprintf("saga %s can run its steps twice for the starts since the savepoint that have no event ID, "+
+			"because %s", n.Declared(), change))
+	}
+	if !starts.First.IsZero() && time.Since(starts.First) >= n.Saga.RestartLimit {
+		r.requireReplayInto(n, fmt.Sprintf("saga %s repeats its starts since %s, and participants take those that are older than %v for "+
+			"second runs: they refuse to undo their steps, and run them again if they have deleted the results",
+			n.Declared(), starts.First.UTC().Format(time.RFC3339), n.Saga.RestartLimit))
+	}
+}
+
+// startsSinceSavepoint takes the starts from the current changelog. If that may lack some, it assumes that they were like the saved ones,
+// and began at once. recordOpenCommands reports a changelog that cannot be read.
+func (r *restore) startsSinceSavepoint(ctx context.Context, n *graph.Node) sagacheck.Starts {
+	since := r.manifest.Created
+	assumed := sagacheck.Starts{First: since, LackEventID: slices.Contains(r.savedSagas.WithoutEventID, n)}
+	if _, exists := r.target.internal[r.plan.ChangelogTopic(n)]; !exists {
+		return assumed
+	}
+	found, err := sagacheck.StartsSince(ctx, r.topics, n, since)
+	if err != nil || time.Since(since) >= n.Saga.Retain {
+		found.First, found.LackEventID = since, found.LackEventID || assumed.LackEventID
+	}
+	return found
+}
