@@ -39,11 +39,16 @@ func newConsumer(isolation kgo.IsolationLevel, opts []kgo.Opt) (*kgo.Client, err
 // Scan yields the committed data records in the ranges, in offset order per partition. No range may end beyond its log. An error is
 // the last element. If records are deleted before they are read, it wraps client.ErrLogMoved.
 func Scan(ctx context.Context, opts []kgo.Opt, ranges Ranges) iter.Seq2[*kgo.Record, error] {
+	return ScanAt(ctx, kgo.ReadCommitted(), opts, ranges)
+}
+
+// ScanAt is [Scan] with an isolation level.
+func ScanAt(ctx context.Context, isolation kgo.IsolationLevel, opts []kgo.Opt, ranges Ranges) iter.Seq2[*kgo.Record, error] {
 	return func(yield func(*kgo.Record, error) bool) {
 		if ranges.IsEmpty() {
 			return
 		}
-		consumer, err := NewConsumer(opts...)
+		consumer, err := newConsumer(isolation, opts)
 		if err != nil {
 			yield(nil, err)
 			return

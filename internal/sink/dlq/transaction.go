@@ -37,6 +37,9 @@ type Actor struct {
 	bytes    int
 	count    int
 	status   string
+
+	// beforeCommit is called once the records of a transaction have offsets. An error aborts it. It may be nil.
+	beforeCommit func(context.Context) error
 }
 
 // Begin fences the topic's previous Actor, aborting its open transaction, and only then reads the topic. status is
@@ -103,6 +106,9 @@ func (a *Actor) Commit(ctx context.Context) error {
 		return fmt.Errorf("topic %s: cannot begin a transaction; run the command again for the remaining dead letters: %w", a.Name, err)
 	}
 	err := a.producer.ProduceSync(ctx, a.batch...).FirstErr()
+	if err == nil && a.beforeCommit != nil {
+		err = a.beforeCommit(ctx)
+	}
 	if err == nil {
 		err = a.producer.EndTransaction(ctx, kgo.TryCommit)
 	} else {

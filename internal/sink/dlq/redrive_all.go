@@ -1,0 +1,167 @@
+package dlq
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// RedriveOptions are the arguments of RedriveAll. The zero value redrives all open dead letters.
+type RedriveOptions struct {
+	Filter       Filter
+	AllowRepeats bool     // see Letter.Force
+	DryRun       bool     // only read, which does not fence an Actor
+	Tables       []string // topics that only tables read; the dead letters of earlier versions do not say so
+
+	Skip func(*RedriveError) // receives each selected dead letter that stays open; may be nil
+	Warn func(string)        // receives each distinct warning once, before its records are written; may be nil
+}
+
+// A RedriveResult counts the selected dead letters by outcome.
+type RedriveResult struct {
+	Redriven int            // in committed transactions
+	ByTopic  map[string]int // accepted, also in a dry run
+	Doubtful int            // skipped for lack of AllowRepeats
+	Refused  int            // skipped for any other reason
+}
+
+// RedriveAll redrives the selected dead letters of a topic, and deletes the closed ones. The result is valid even with an error.
+func RedriveAll(ctx context.Context, client *kgo.Client, topic string, o RedriveOptions) (RedriveResult, error) {
+	d := &redrive{RedriveOptions: o, rows: map[string]*rowIndex{}, inputs: map[string]*appInputs{}, warned: map[string]bool{}}
+	d.result.ByTopic = map[string]int{}
+	var err error
+	if o.DryRun {
+		if d.topic, err = Open(ctx, client, topic); err == nil {
+			err = d.run(ctx)
+		}
+		return d.result, err
+	}
+	if d.actor, err = Begin(ctx, client, topic, Redriven); err != nil {
+		return d.result, err
+	}
+	defer d.actor.End()
+	d.topic, d.actor.beforeCommit = d.actor.Topic, d.verifyRows
+	if err = d.run(ctx); err == nil {
+		err = d.actor.Commit(ctx)
+	}
+	d.result.Redriven = d.actor.Done
+	if err == nil && d.actor.Done > 0 {
+		err = d.actor.Trim(ctx)
+	}
+	return d.result, err
+}
+
+// A redrive is one call of RedriveAll.
+type redrive struct {
+	RedriveOptions
+	topic  *Topic
+	actor  *Actor                // nil in a dry run
+	rows   map[string]*rowIndex  // by source topic
+	groups map[string][]string   // see groupsByTopic; nil until it is needed
+	inputs map[string]*appInputs // by application
+	warned map[string]bool
+	result RedriveResult
+}
+
+func (d *redrive) run(ctx context.Context) error {
+	if err := d.loadRows(ctx); err != nil {
+		return err
+	}
+	return d.topic.Each(ctx, func(l *Letter) error {
+		if !d.Filter.Match(l) {
+			return nil
+		}
+		err := d.send(ctx, l)
+		if refused, ok := errors.AsType[*RedriveError](err); ok {
+			d.result.Refused++
+			d.skip(refused)
+			return nil
+		}
+		return err
+	})
+}
+
+func (d *redrive) send(ctx context.Context, l *Letter) error {
+	if d.AllowRepeats {
+		l.Force()
+	}
+	doubt := l.Doubt()
+	if err := d.checkRow(l); err != nil {
+		return err
+	}
+	r, err := d.topic.Redrive(l)
+	if err != nil {
+		return err
+	}
+	if err := d.checkReader(ctx, l); err != nil {
+		return err
+	}
+	if doubt != "" && !d.AllowRepeats {
+		d.result.Doubtful++
+		d.skip(&RedriveError{l.ID, "may take effect twice: " + doubt})
+		return nil
+	}
+	d.addRow(l, r)
+	d.warnOfGroups(ctx, l)
+	d.result.ByTopic[r.Topic]++
+	if d.DryRun {
+		return nil
+	}
+	return d.actor.Close(ctx, l, r)
+}
+
+// checkReader refuses a record that its application would never read, and so could not return either.
+func (d *redrive) checkReader(ctx context.Context, l *Letter) (err error) {
+	if l.App == "" {
+		return nil
+	}
+	if d.inputs[l.App] == nil {
+		if d.inputs[l.App], err = readInputs(ctx, d.topic.client, l.App); err != nil {
+			return fmt.Errorf("cannot tell which topics application %s reads; run the command again: %w", l.App, err)
+		}
+	}
+	if topic := l.Destination(); d.inputs[l.App].lacks(topic) {
+		return &RedriveError{l.ID, fmt.Sprintf("came from topic %s, which application %s no longer reads; start a release that reads it, "+
+			"or produce the record to a current source and purge the dead letter", topic, l.App)}
+	}
+	return nil
+}
+
+// warnOfGroups names the consumer groups that will fetch the copy of a dead letter.
+func (d *redrive) warnOfGroups(ctx context.Context, l *Letter) {
+	if d.groups == nil {
+		var err error
+		if d.groups, err = groupsByTopic(ctx, d.topic.admin); err != nil {
+			d.warn("cannot name all consumer groups that will see the redriven records: %v", err)
+		}
+	}
+	topic := l.Destination()
+	others := slices.DeleteFunc(slices.Clone(d.groups[topic]), func(group string) bool { return group == l.App })
+	effect := "they see the records again, unless they are Weir jobs of this version"
+	switch {
+	case len(others) == 0:
+		return
+	case l.IsResult():
+		effect = "they see a record without key and value for each computed result, unless they are Weir jobs of this version"
+	case d.topic.catalog.Known(topic).Keyed:
+		effect = "it is compacted, so they all see the rows again"
+	}
+	d.warn("other consumer groups read topic %s (%s): %s", topic, strings.Join(others, ", "), effect)
+}
+
+func (d *redrive) skip(e *RedriveError) {
+	if d.Skip != nil {
+		d.Skip(e)
+	}
+}
+
+func (d *redrive) warn(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); d.Warn != nil && !d.warned[text] {
+		d.warned[text] = true
+		d.Warn(text)
+	}
+}
