@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/deploy"
+	"github.com/weirstream/weir/internal/job/letterjson"
 	"github.com/weirstream/weir/internal/job/locate"
 	"github.com/weirstream/weir/internal/job/savepoint/export"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
@@ -34,6 +36,9 @@ func jobCommands() map[string]jobCommand {
 		export.Command: withArgs(func(ctx context.Context, job *command.Job, o export.Options) error {
 			return export.Run(ctx, job.Plan, o, job.Out)
 		}),
+		letterjson.Command: func(_ context.Context, job *command.Job, _ json.RawMessage) error {
+			return letterjson.Run(job.Plan, os.Stdin, job.Out)
+		},
 		locate.Command: withArgs(func(_ context.Context, job *command.Job, r locate.Request) error {
 			return json.NewEncoder(job.Out).Encode(locate.Key(job.Plan, r))
 		}),

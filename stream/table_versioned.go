@@ -3,6 +3,7 @@ package stream
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
@@ -59,6 +60,7 @@ func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.D
 			return operator.NewVersioned(t, sp)
 		})
 	}
+	n.RecordInput(0, reflect.TypeOf(flow.Push[K, V](nil)))
 	s.h.at.consumers = append(s.h.at.consumers, n)
 	s.h.at.next = append(s.h.at.next, func(t *flow.Env) (flow.Push[K, V], error) {
 		op, err := build(t)

@@ -81,6 +81,7 @@ func attachInput[K, V, Op any](
 	o *outlet[K, V], n *graph.Node, build func(t *flow.Env) (Op, error), push func(Op) flow.Push[K, V],
 ) {
 	port := nextPort(n, o.node, o.consumers)
+	n.RecordInput(port, reflect.TypeOf(flow.Push[K, V](nil)))
 	o.consumers = append(o.consumers, n)
 	o.next = append(o.next, func(t *flow.Env) (flow.Push[K, V], error) {
 		op, err := flow.Memo(t, n.ID, func() (Op, error) { return build(t) })

@@ -85,6 +85,8 @@ type Node struct {
 	Twin         *Node   // the other end of a repartition topic
 	LateOf       *Node   // the aggregation that emits an Output of late records; only its ID is valid in a derived plan
 
+	Inputs map[int]reflect.Type // the flow.Push type of each port; see RecordInput
+
 	// Operator behavior.
 	Attr              // attributes of the output stream
 	Delay       int64 // lag of the output watermark behind the input watermark, in ms
@@ -246,6 +248,14 @@ func (g *Graph) registerName(n *Node) {
 		return
 	}
 	g.names[n.Name] = n
+}
+
+// RecordInput notes the type of an input, so that commands can decode its dead letters.
+func (n *Node) RecordInput(port int, push reflect.Type) {
+	if n.Inputs == nil {
+		n.Inputs = map[int]reflect.Type{}
+	}
+	n.Inputs[port] = push
 }
 
 // Use marks the output of n as consumed.

@@ -17,9 +17,10 @@ import (
 // Invocation is one run of a command inside a job binary.
 type Invocation struct {
 	Name     string
-	Args     any      // encoded as JSON
-	Env      []string // the job's settings
-	Flags    []string // the job's own flags
+	Args     any       // encoded as JSON
+	Env      []string  // the job's settings
+	Flags    []string  // the job's own flags
+	In       io.Reader // for input that is too large for the environment; may be nil
 	Out, Err io.Writer
 }
 
@@ -42,7 +43,7 @@ func (p *Program) Run(ctx context.Context, in Invocation) error {
 	}
 	cmd := exec.CommandContext(ctx, p.Path, in.Flags...)
 	cmd.Env = append(p.Environ(in.Env...), command.Variable+"="+string(request))
-	cmd.Stdout, cmd.Stderr = in.Out, in.Err
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = in.In, in.Out, in.Err
 	process.InterruptOnCancel(cmd)
 	cmd.WaitDelay = interruptGrace
 	err = cmd.Run()

@@ -16,12 +16,13 @@ import (
 var unmarshalOptions = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsonv2.WithUnmarshalers(jsonv2.UnmarshalFromFunc(unmarshalSpecial)))
 
 // UnmarshalText reads the Text of a rendered key: JSON, or the contents of a JSON string.
-func UnmarshalText(text string, into any) error {
-	err := jsonv2.Unmarshal([]byte(text), into, unmarshalOptions)
+func UnmarshalText(text string, into any, opts ...jsonv2.Options) error {
+	options := jsonv2.JoinOptions(unmarshalOptions, jsonv2.JoinOptions(opts...))
+	err := jsonv2.Unmarshal([]byte(text), into, options)
 	if err == nil {
 		return nil
 	}
-	if quoted, qerr := jsontext.AppendQuote(nil, text); qerr == nil && jsonv2.Unmarshal(quoted, into, unmarshalOptions) == nil {
+	if quoted, qerr := jsontext.AppendQuote(nil, text); qerr == nil && jsonv2.Unmarshal(quoted, into, options) == nil {
 		return nil
 	}
 	return err
