@@ -16,6 +16,13 @@ type Starts struct {
 	LackEventID bool      // at least one of them
 }
 
+// Add notes the time of a start.
+func (s *Starts) Add(started time.Time) {
+	if s.First.IsZero() || started.Before(s.First) {
+		s.First = started
+	}
+}
+
 // StartsSince reads the changelog of the coordinator n. Compaction may have removed the sagas that have expired.
 func StartsSince(ctx context.Context, k *topics.Manager, n *graph.Node, since time.Time) (found Starts, _ error) {
 	reader, err := rows.NewSagaReader(n)
@@ -41,9 +48,7 @@ func StartsSince(ctx context.Context, k *topics.Manager, n *graph.Node, since ti
 			continue
 		}
 		found.LackEventID = found.LackEventID || !p.HasEventID
-		if started := time.UnixMilli(p.Started); found.First.IsZero() || started.Before(found.First) {
-			found.First = started
-		}
+		found.Add(time.UnixMilli(p.Started))
 	}
 	return found, nil
 }

@@ -73,8 +73,6 @@ type Inventory struct {
 	// Statements holds the SQL tables and views of the last topology, by stored name. Earlier versions of Weir erase it. It is not part of
 	// Outline, which identifies a release.
 	Statements map[string]planhooks.Definition `json:"statements,omitempty"`
-	// Identities holds the graph.Plan.IdentityPaths of the last topology. It is erased by a release that sends no identities.
-	Identities map[string][]string `json:"identities,omitempty"`
 
 	Control
 }

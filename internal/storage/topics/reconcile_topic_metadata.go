@@ -85,6 +85,7 @@ func (k *Manager) recordTopology(l *Layout, facts inventory.Facts) inventoryChan
 		}
 		c.Next.RecordAccepted(k.Release)
 		c.Next.RecordStart(k.Release)
+		c.Next.Identities = k.Plan.IdentityPaths()
 		if k.OmitsIdentities {
 			c.Next.Identities = nil
 		}

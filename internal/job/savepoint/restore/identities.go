@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/sagacheck"
+	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 )
@@ -20,15 +21,9 @@ func (r *restore) checkIdentities(ctx context.Context) error {
 		return nil
 	}
 	// The releases at the two ends stand for all that have run since the savepoint.
-	releases := []*inventory.Inventory{r.manifest.Inventory}
-	if log := r.topics.Inventory; r.topics.Catalog.Known(log.Topic) != nil {
-		current, _, _, err := log.Read(ctx)
-		if err != nil {
-			return err
-		}
-		if current != nil && len(current.Topics) > 0 {
-			releases = append(releases, current)
-		}
+	releases := []inventory.Control{r.manifest.Inventory.Control}
+	if len(r.target.committed) > 0 || len(r.target.internal) > 0 {
+		releases = append(releases, r.target.control)
 	}
 	for _, n := range slices.DeleteFunc(callers, r.isNewStore) {
 		reason, err := r.identityChange(ctx, n, releases)
@@ -36,7 +31,9 @@ func (r *restore) checkIdentities(ctx context.Context) error {
 		case err != nil:
 			return err
 		case n.Saga != nil:
-			r.checkStarts(ctx, n, reason)
+			if err := r.checkStarts(ctx, n, reason); err != nil {
+				return err
+			}
 		case reason == "":
 		case n.MakesCalls():
 			r.requireReplayInto(n, fmt.Sprintf("the calls of %s at %s since the savepoint can repeat with other idempotency keys, because %s",
@@ -85,7 +82,7 @@ func (r *restore) mayChangeKeysOf(n *graph.Node) bool {
 }
 
 // identityChange returns why the input of n would get other identities than it had in releases, or "".
-func (r *restore) identityChange(ctx context.Context, n *graph.Node, releases []*inventory.Inventory) (string, error) {
+func (r *restore) identityChange(ctx context.Context, n *graph.Node, releases []inventory.Control) (string, error) {
 	identity, paths := r.plan.IdentityOf(n), r.plan.IdentityPaths()
 	isRepartitioned := len(identity.Repartitions) > 0
 	switch {
@@ -148,11 +145,14 @@ func (r *restore) checkRecordsInFlight(ctx context.Context, sinks []*graph.Node)
 }
 
 // checkStarts checks the sagas that have started since the savepoint, and will start again. change is the result of identityChange.
-func (r *restore) checkStarts(ctx context.Context, n *graph.Node, change string) {
+func (r *restore) checkStarts(ctx context.Context, n *graph.Node, change string) error {
 	if change == "" && time.Since(r.manifest.Created) < n.Saga.RestartLimit {
-		return
+		return nil
 	}
-	starts := r.startsSinceSavepoint(ctx, n)
+	starts, err := r.startsSinceSavepoint(ctx, n)
+	if err != nil {
+		return fmt.Errorf("cannot read the replies of saga %s from topic %s: %w", n.Declared(), n.Saga.Replies, err)
+	}
 	if change != "" && starts.LackEventID {
 		r.requireReplayInto(n, fmt.Sprintf("saga %s can run its steps twice for the starts since the savepoint that have no event ID, "+
 			"because %s", n.Declared(), change))
@@ -162,19 +162,33 @@ func (r *restore) checkStarts(ctx context.Context, n *graph.Node, change string)
 			"second runs: they refuse to undo their steps, and run them again if they have deleted the results",
 			n.Declared(), starts.First.UTC().Format(time.RFC3339), n.Saga.RestartLimit))
 	}
+	return nil
 }
 
-// startsSinceSavepoint takes the starts from the current changelog. If that may lack some, it assumes that they were like the saved ones,
-// and began at once. recordOpenCommands reports a changelog that cannot be read.
-func (r *restore) startsSinceSavepoint(ctx context.Context, n *graph.Node) sagacheck.Starts {
-	since := r.manifest.Created
-	assumed := sagacheck.Starts{First: since, LackEventID: slices.Contains(r.savedSagas.WithoutEventID, n)}
-	if _, exists := r.target.internal[r.plan.ChangelogTopic(n)]; !exists {
-		return assumed
+// startsSinceSavepoint takes the starts from the current changelog. That lacks the sagas that have expired, or all if it cannot be read,
+// which recordOpenCommands reports. An old reply then stands for a start, and the saved sagas tell whether starts have an event ID.
+func (r *restore) startsSinceSavepoint(ctx context.Context, n *graph.Node) (found sagacheck.Starts, err error) {
+	since, knownFrom := r.manifest.Created, time.Now()
+	if _, exists := r.target.internal[r.plan.ChangelogTopic(n)]; exists {
+		if found, err = sagacheck.StartsSince(ctx, r.topics, n, since); err == nil {
+			knownFrom = knownFrom.Add(-n.Saga.Retain)
+		}
 	}
-	found, err := sagacheck.StartsSince(ctx, r.topics, n, since)
-	if err != nil || time.Since(since) >= n.Saga.Retain {
-		found.First, found.LackEventID = since, found.LackEventID || assumed.LackEventID
+	if knownFrom.Before(since) {
+		return found, nil
 	}
-	return found
+	found.LackEventID = found.LackEventID || slices.Contains(r.savedSagas.WithoutEventID, n)
+	unread, err := r.unreadRanges(ctx, n.Saga.Replies)
+	if err != nil {
+		return found, err
+	}
+	for reply, err := range topicio.Scan(ctx, r.job.Client, unread) {
+		if err != nil {
+			return found, err
+		}
+		if _, _, isReply := sagacheck.CommandOf(reply); isReply && reply.Timestamp.After(since) && reply.Timestamp.Before(knownFrom) {
+			found.Add(reply.Timestamp)
+		}
+	}
+	return found, nil
 }
