@@ -93,7 +93,7 @@ func TestSagaOfReusedKeySurvivesRestore(t *testing.T) {
 		kafkatest.Produce(t, a.addrs, start)
 		a.serve("hotel")
 		require.Equal(t, []string{"flight", "hotel", "pay", "flight", "hotel"}, a.commandsOf("ann"))
-		require.NoError(t, a.restore(r, restore.Options{Savepoint: saved, ReplayOutputs: true}))
+		require.NoError(t, a.restore(r, restore.Options{Savepoint: saved, ReplayOutputs: true, ReplayInto: []string{"booking"}}))
 		a.start(r)
 		a.serve()
 		<-time.After(5 * time.Minute)

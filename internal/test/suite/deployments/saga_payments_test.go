@@ -75,11 +75,10 @@ func TestSignalThatRestoreMovesToAnotherOffsetCountsOnce(t *testing.T) {
 		<-time.After(paymentTimeout + 5*time.Second)
 		a.serve()
 		require.Equal(t, []string{"flight", "deposit:undo", "flight:undo"}, a.commandsOf("ann"))
-		require.Len(t, a.read("failed"), 1)
-		require.Contains(t, string(a.lastLetter().Value), "the time and value of an earlier signal")
+		require.Empty(t, a.read("failed"), "the signal has kept its ID, so it is a duplicate")
 
 		a.payInstallment("ann")
-		require.Len(t, a.read("failed"), 2)
+		require.Len(t, a.read("failed"), 1)
 		require.Contains(t, string(a.lastLetter().Value), "the saga is compensated")
 	})
 }

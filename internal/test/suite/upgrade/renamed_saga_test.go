@@ -116,7 +116,7 @@ func TestRenamedSagaOfEarlierVersionsKeepsItsCommandIDsInARestore(t *testing.T) 
 			require.NoError(t, err)
 			require.Len(t, saved, 1)
 			restorer := commandJob(t, addrs, trips.Renamed(), io.Discard)
-			options := restore.Options{Savepoint: saved[0], ReplayOutputs: true, NoBackup: true, Execute: true}
+			options := restore.Options{Savepoint: saved[0], ReplayOutputs: true, ReplayInto: []string{"trip"}, NoBackup: true, Execute: true}
 			if c.crashAt != "" {
 				crashing, errCrash := options, errors.New("crash")
 				crashing.Hook = func(p restore.Point) error { return map[restore.Point]error{c.crashAt: errCrash}[p] }

@@ -107,7 +107,7 @@ func continueSagas(t *testing.T, file, from string) {
 		require.NoError(t, err)
 		require.Len(t, saved, 1)
 		require.NoError(t, restore.Run(t.Context(), commandJob(t, addrs, trips.Topology(""), io.Discard),
-			restore.Options{Savepoint: saved[0], ReplayOutputs: true, Execute: true}))
+			restore.Options{Savepoint: saved[0], ReplayOutputs: true, ReplayInto: []string{"trip"}, Execute: true}))
 	}
 	all := slices.Concat(situations, newcomers)
 	for _, s := range all {

@@ -172,7 +172,7 @@ func (w *world) takeSavepoint() savepoint {
 func (w *world) rollBack(saved savepoint, r release) {
 	w.stop()
 	require.NoError(w.t, restore.Run(w.t.Context(), w.commandJob(r),
-		restore.Options{Savepoint: saved.location, ReplayOutputs: true, Execute: true}))
+		restore.Options{Savepoint: saved.location, ReplayOutputs: true, ReplayInto: []string{"trip"}, Execute: true}))
 	for _, tr := range w.trips {
 		tr.view = saved.views[tr.key]
 	}
