@@ -35,7 +35,7 @@ func (m *taskManager) closeLanes() {
 	m.cfg.Metrics.ObserveSpill(0, m.lanes.SpilledTotal())
 }
 
-// identifiedFormat is format 2 with flow.IdentityHeader. It exists only in the negotiation, because a reader of format 2 accepts that header.
+// identifiedFormat is format 2 with flow.IdentityHeader. It exists only in the negotiation, because readers of format 2 accept it.
 const identifiedFormat = repartition.OrderedFormat + 1
 
 // offeredFormat returns the format that the worker offers to its group.
