@@ -16,7 +16,7 @@ import (
 var commandACLs = map[string]string{
 	"streamrun dev": "Create, Describe, Read and Write on the job's topics and internal topics; Read on its consumer group; " +
 		"Write on its transactional IDs",
-	"streamrun status": "Describe on the app's group and its topics",
+	"streamrun status": "Describe on the app's group and its topics; optionally Read on its inventory and dead-letter topics",
 	"streamrun lag":    "Describe on the app's group and its topics",
 	"streamrun tasks":  "Describe on the app's group and its topics",
 	"streamrun topics": "Describe on the app's group and its topics",
@@ -25,11 +25,12 @@ var commandACLs = map[string]string{
 	"streamrun txn list": "Describe on transactional ids; with --topic, Read on the topic and DescribeConfigs on the cluster",
 	"streamrun txn abort": "Describe and Write on the transactional id; with --topic, Read on the topic, and Alter and DescribeConfigs on " +
 		"the cluster",
-	"streamrun dlq list":    "Read on the dead-letter topic",
-	"streamrun dlq show":    "Read on the dead-letter topic",
-	"streamrun dlq edit":    redriveACLs,
-	"streamrun dlq purge":   redriveACLs,
-	"streamrun dlq redrive": redriveACLs + "; Describe, DescribeConfigs and Write on the original source topics",
+	"streamrun dlq list":  "Read on the dead-letter topic",
+	"streamrun dlq show":  "Read on the dead-letter topic",
+	"streamrun dlq edit":  redriveACLs,
+	"streamrun dlq purge": redriveACLs,
+	"streamrun dlq redrive": redriveACLs + "; Describe, DescribeConfigs and Write on the original source topics; optionally " +
+		"Read on those, to find later records of a key, and Describe on other groups, to name them",
 
 	"streamrun saga list":   "Describe on the app's group",
 	"streamrun saga show":   "Describe on the app's group",

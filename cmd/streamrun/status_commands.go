@@ -227,7 +227,7 @@ and in denied_topics with --json. To detect them for a stopped application, spec
 
 ` + cli.AppHelp,
 		Example: `  streamrun status clickstream --brokers localhost:9092`,
-	}, cli.OneApp, (*cli.Connection).Open, nil, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
+	}, cli.OneApp, (*cli.Connection).Open, statusJSON, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
 		fmt.Fprintf(w, "app        %s\n", app.Name)
 		fmt.Fprintf(w, "group      %s\n", strings.ToLower(cmp.Or(app.State, "unknown")))
 		fmt.Fprintf(w, "instances  %d%s\n", len(app.Instances()), inParens(app.Instances()))
@@ -245,6 +245,7 @@ and in denied_topics with --json. To detect them for a stopped application, spec
 		fmt.Fprintf(w, "tasks      %s\n", tasks)
 		fmt.Fprintf(w, "lag        %d offsets\n", app.Lag())
 		fmt.Fprintf(w, "watermark  %s (lowest committed watermark of all tasks)\n", cli.EventTime(app.Watermark()))
+		printOpenLetters(w, a)
 		deployment := printDeployment(w, a)
 		printFutureInputs(w, app.FutureInputs(time.Now()))
 		switch {

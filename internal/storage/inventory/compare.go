@@ -20,6 +20,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 	c := newComparer(p.App, stored, f)
 	c.plan, c.nodes, c.drops = p, nodesOf(p), slices.Concat(p.Dropped, f.Drop)
 	c.statements, c.Next.Statements = statementsOf(p, c.stored), definitionsOf(p)
+	c.Next.DeadLetters = p.DeadLetterTopics()
 	c.selectBackfill()
 	want := Of(p, tasks)
 	for _, name := range slices.Sorted(maps.Keys(want)) {

@@ -73,6 +73,8 @@ type Inventory struct {
 	// Statements holds the SQL tables and views of the last topology, by stored name. Earlier versions of Weir erase it. It is not part of
 	// Outline, which identifies a release.
 	Statements map[string]planhooks.Definition `json:"statements,omitempty"`
+	// DeadLetters lists the dead-letter topics of the last topology, for streamrun status. Earlier versions of Weir erase it.
+	DeadLetters []string `json:"dead_letters,omitempty"`
 
 	Control
 }

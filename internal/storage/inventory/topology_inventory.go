@@ -57,7 +57,7 @@ func fromTopics(p *graph.Plan, topics map[string]Topic, ids map[string]string) *
 	}
 	return &Inventory{
 		Layout: layout, Topics: topics, Inputs: restoredInputs(p), Structure: StructureOf(p), Aliases: AliasesOf(p), Outline: OutlineOf(p),
-		Statements: definitionsOf(p),
+		Statements: definitionsOf(p), DeadLetters: p.DeadLetterTopics(),
 	}
 }
 

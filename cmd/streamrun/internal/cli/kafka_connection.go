@@ -26,6 +26,9 @@ type Connection struct {
 	App      string             // application name
 	Topology *describe.Topology // nil if only the name was given
 
+	KeepJob bool // makes Open set Job
+	Job     *Job // nil if only the name was given; its binary exists until Close
+
 	flags *Settings
 }
 
@@ -87,6 +90,9 @@ func (c *Connection) Close() {
 	if c.Client != nil {
 		c.Client.Close()
 	}
+	if c.Job != nil {
+		c.Job.Close()
+	}
 }
 
 // Open connects to the brokers and resolves target, which is a job or an application name.
@@ -132,7 +138,11 @@ func (c *Connection) describe(ctx context.Context, v settings.Values, target str
 	if err != nil {
 		return Failed(err)
 	}
-	defer p.Close()
+	if c.KeepJob {
+		c.Job = &Job{Program: p, Values: v, Flags: args}
+	} else {
+		p.Close()
+	}
 	c.Topology, c.App = p.Job.Topology, p.Job.Topology.App
 	return nil
 }

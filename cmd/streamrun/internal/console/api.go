@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/cmd/streamrun/internal/deadletters"
 	"github.com/weirstream/weir/cmd/streamrun/internal/explain"
 	"github.com/weirstream/weir/cmd/streamrun/internal/get"
 	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
@@ -153,10 +154,11 @@ func (a *api) deadLetters(ctx context.Context, _ url.Values) (any, error) {
 					return nil
 				}
 				open++
+				contents := deadletters.ContentsOf(l, a.Topology)
 				letters = append(letters, letter{
 					Topic: name, ID: l.ID.String(), FirstSeen: activity.Time(l.FirstSeen.UnixMilli()), From: l.Origin.String(),
 					Operator: l.Operator, Reason: l.Reason, Error: cli.Brief(l.Error, maxTextLength),
-					Key: cli.Brief(cli.Printable(l.Key), maxTextLength), Value: cli.Brief(cli.Printable(l.Value), maxTextLength),
+					Key: cli.Brief(contents.Printable(dlq.Key), maxTextLength), Value: cli.Brief(contents.Printable(dlq.Value), maxTextLength),
 				})
 				if len(letters) == 10*maxLetters {
 					keepNewest()

@@ -41,8 +41,8 @@ type target struct {
 func newTarget(cmd *cobra.Command) target { return target{Connection: cli.AddConnection(cmd)} }
 
 // resolveTopic connects to the brokers and returns the dead-letter topic for target, which is a topic name or a job.
-func (a target) resolveTopic(ctx context.Context, target string) (string, error) {
-	if err := a.Open(ctx, target); err != nil {
+func (a target) resolveTopic(ctx context.Context, target string, jobFlags []string) (string, error) {
+	if err := a.Open(ctx, target, jobFlags...); err != nil {
 		return "", err
 	}
 	if a.Topology == nil {
@@ -59,28 +59,40 @@ func (a target) resolveTopic(ctx context.Context, target string) (string, error)
 	}
 }
 
+// ownArgs returns the number of arguments before the job's own flags. "--" may also precede the wanted ones, to protect a leading dash.
+func ownArgs(cmd *cobra.Command, args []string, want int) int {
+	if cmd.ArgsLenAtDash() == want {
+		return want
+	}
+	return len(args)
+}
+
 func oneTopic(cmd *cobra.Command, args []string) error {
-	if len(args) != 1 {
+	if ownArgs(cmd, args, 1) != 1 {
 		return errors.New("expected one argument: a dead-letter topic, or a job that has one")
 	}
 	return nil
 }
 
+// inputSuffix follows the ID of a dead letter to select its saved input.
+const inputSuffix = "/input"
+
 func topicAndID(cmd *cobra.Command, args []string) error {
-	if len(args) != 2 {
+	if ownArgs(cmd, args, 2) != 2 {
 		return errors.New("expected two arguments: a dead-letter topic (or a job that has one) and a dead letter ID such as 0:17")
 	}
-	_, err := dlq.ParseID(args[1])
+	_, err := dlq.ParseID(strings.TrimSuffix(args[1], inputSuffix))
 	return err
 }
 
-// findLetter reads the dead letter identified by the TOPIC and ID arguments.
+// findLetter reads the dead letter identified by the TOPIC and ID arguments. The caller must call Close, even after an error.
 func (a target) findLetter(ctx context.Context, args []string) (*dlq.Letter, error) {
-	id, err := dlq.ParseID(args[1])
+	id, err := dlq.ParseID(strings.TrimSuffix(args[1], inputSuffix))
 	if err != nil {
 		return nil, err
 	}
-	name, err := a.resolveTopic(ctx, args[0])
+	a.KeepJob = true
+	name, err := a.resolveTopic(ctx, args[0], args[2:])
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package deadletters
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,8 +19,11 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// TestMain makes the test binary act as the clickstream job when it is run with a describe request.
+// TestMain makes the test binary act as the clickstream job when it is run with a describe request, and with billingFlag as a service.
 func TestMain(m *testing.M) {
+	if slices.Contains(os.Args, billingFlag) {
+		stream.HandleCommands(func(*stream.Config) (*stream.Topology, error) { return billing(), nil })
+	}
 	if os.Getenv(describe.Request) != "" {
 		stream.Main(clickstream.Topology)
 		return

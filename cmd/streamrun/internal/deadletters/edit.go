@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -41,14 +44,18 @@ If TOPIC is a job, edit rejects a key or value that the job could not decode.`,
 			if cmd.Flags().Changed("value") && e.file != "" {
 				return errors.New("--value cannot be combined with --value-file")
 			}
+			defer e.Close()
 			l, err := e.findLetter(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
-			defer e.Close()
-			key, value, err := e.newContents(cmd, l)
+			value := dlq.Value
+			if strings.HasSuffix(args[1], inputSuffix) && !l.IsResult() {
+				value = dlq.InputValue
+			}
+			changes, err := e.changes(cmd, l, value)
 			if err == nil {
-				err = e.edit(cmd, l, key, value)
+				err = e.edit(cmd, l, changes)
 			}
 			return cli.Failed(err)
 		},
@@ -61,35 +68,72 @@ If TOPIC is a job, edit rejects a key or value that the job could not decode.`,
 	return cmd
 }
 
-// newContents returns the new key and value. Unless --force is set, it checks that the job can decode them.
-func (e *editFlags) newContents(cmd *cobra.Command, l *dlq.Letter) (key, value []byte, err error) {
-	key, value = l.Key, l.Value
-	if cmd.Flags().Changed("key") {
-		key = []byte(e.key)
+// changes returns the parts that differ after the edit. value is the part that --value replaces.
+func (e *editFlags) changes(cmd *cobra.Command, l *dlq.Letter, value dlq.Part) (_ map[dlq.Part]dlq.Encoded, err error) {
+	isInput := value == dlq.InputValue || l.IsResult()
+	if in := l.Failure().Input; isInput && (in == nil || in.Value == nil) {
+		return nil, fmt.Errorf("dead letter %v has no saved input with a value; dlq show lists what it has", l.ID)
 	}
-	fromEditor := false
+	edits, fromEditor := map[dlq.Part][]byte{}, false
+	if cmd.Flags().Changed("key") {
+		if isInput {
+			return nil, errors.New("the key of a saved input cannot be changed, because it has chosen the task; edit only the value")
+		}
+		edits[dlq.Key] = []byte(e.key)
+	}
 	switch {
 	case cmd.Flags().Changed("value"):
-		value = []byte(e.value)
+		edits[value] = []byte(e.value)
 	case e.file != "":
-		value, err = os.ReadFile(e.file)
-	case !cmd.Flags().Changed("key"):
+		edits[value], err = os.ReadFile(e.file)
+	case len(edits) == 0:
 		fromEditor = true
-		value, err = runEditor(cmd, l.Value)
+		edits[value], err = e.askEditor(cmd, l, value)
 	}
-	if err != nil || e.force {
-		return key, value, err
+	if err != nil {
+		return nil, err
 	}
-	err = validateEdit(e.Topology, l, key, value)
+	changes, err := e.encode(cmd, l, edits)
 	if err != nil && fromEditor {
-		err = errors.Join(err, saveRejectedEdit(value))
+		err = errors.Join(err, saveRejectedEdit(edits[value]))
 	}
-	return key, value, err
+	return changes, err
 }
 
-func (a target) edit(cmd *cobra.Command, l *dlq.Letter, key, value []byte) error {
+func (e *editFlags) askEditor(cmd *cobra.Command, l *dlq.Letter, part dlq.Part) ([]byte, error) {
+	c, err := e.contents(cmd, l, nil)
+	if err != nil {
+		return nil, err
+	}
+	return runEditor(cmd, c.text(part))
+}
+
+// encode returns the stored form of the edits that change something. With --force, an invalid edit is stored as it is.
+func (e *editFlags) encode(cmd *cobra.Command, l *dlq.Letter, edits map[dlq.Part][]byte) (map[dlq.Part]dlq.Encoded, error) {
+	c, err := e.contents(cmd, l, edits)
+	if err != nil {
+		return nil, err
+	}
+	changes := map[dlq.Part]dlq.Encoded{}
+	for _, part := range slices.Sorted(maps.Keys(edits)) {
+		text, stored := edits[part], c.parts[part].Bytes
+		if flow.Same(text, stored) || flow.Same(text, c.text(part)) {
+			continue
+		}
+		encoded, invalid := c.encode(e.Topology, part, text)
+		if invalid != nil && !e.force {
+			err = errors.Join(err, undecodable(l, part, text, invalid))
+		}
+		if !flow.Same(encoded.Bytes, stored) {
+			changes[part] = encoded
+		}
+	}
+	return changes, err
+}
+
+func (a target) edit(cmd *cobra.Command, l *dlq.Letter, changes map[dlq.Part]dlq.Encoded) error {
 	ctx := cmd.Context()
-	if flow.Same(key, l.Key) && flow.Same(value, l.Value) {
+	if len(changes) == 0 {
 		fmt.Fprintln(cmd.OutOrStdout(), "nothing was changed")
 		return nil
 	}
@@ -103,7 +147,10 @@ func (a target) edit(cmd *cobra.Command, l *dlq.Letter, key, value []byte) error
 	if err != nil {
 		return err
 	}
-	record := now.Edit(name, key, value, time.Now())
+	for part, e := range changes {
+		now.Set(part, e)
+	}
+	record := now.Edit(name, now.Key, now.Value, time.Now())
 	if err := actor.CheckLimits(record); err != nil {
 		return err
 	}

@@ -1,44 +1,58 @@
 package deadletters
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/cmd/streamrun/internal/fileimport"
-	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/letterjson"
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
-// validateEdit returns an error if the job could not decode the changed key or value of a dead letter. It accepts any
-// edit if job is nil.
-func validateEdit(job *describe.Topology, l *dlq.Letter, key, value []byte) error {
-	if job == nil || l.Origin == nil {
+const nameTheJob = "specify the job instead of the topic, built with this version of Weir, and put its own flags after --"
+
+// encode returns the stored form of an edit. If the job could not decode that, it returns the text itself, and an error. job may be nil.
+func (c *Contents) encode(job *describe.Topology, part dlq.Part, text []byte) (dlq.Encoded, error) {
+	verbatim, stored := dlq.Encoded{Bytes: text}, c.parts[part]
+	isBinary := !letterjson.IsVerbatim(stored.Shape.Encoding, stored.Bytes)
+	switch typed, isTyped := c.typed[part]; {
+	case typed.Problem != "":
+		return verbatim, errors.New(typed.Problem)
+	case isTyped:
+		return typed.Edited, nil
+	case !c.letter.IsInternal(part):
+		return verbatim, checkSourceRecord(job, c.letter, part, text)
+	case isBinary && letterjson.IsText(text):
+		return verbatim, fmt.Errorf("its encoding is binary, and only a release with operator %s can convert JSON to that; %s",
+			c.letter.Operator, nameTheJob)
+	}
+	return verbatim, fileimport.CheckDecodable(stored.Shape.Encoding, nil, text)
+}
+
+// checkSourceRecord checks the key or value of a record from a source topic. It accepts any if job is nil.
+func checkSourceRecord(job *describe.Topology, l *dlq.Letter, part dlq.Part, text []byte) error {
+	if job == nil {
 		return nil
 	}
-	topic, ok := job.Topic(l.Origin.Topic)
-	if !ok {
-		return nil
+	topic, _ := job.Topic(l.Destination())
+	types := cmp.Or(topic.Takes, &describe.InputFormat{}) // older job binaries report only the encodings
+	if part == dlq.Key {
+		return fileimport.CheckDecodable(topic.Key, types.Key, text)
 	}
-	types := topic.Takes
-	if types == nil { // older job binaries report only the encodings
-		types = &describe.InputFormat{}
+	return fileimport.CheckDecodable(topic.Value, types.Value, text)
+}
+
+func undecodable(l *dlq.Letter, part dlq.Part, text []byte, cause error) error {
+	where := "dead letter " + l.ID.String()
+	if o := l.Origin; o != nil {
+		where = fmt.Sprintf("topic %s, partition %d, offset %d", o.Topic, o.Partition, o.Offset)
 	}
-	check := func(what, encoding string, shape *describe.Shape, before, now []byte) error {
-		if flow.Same(before, now) {
-			return nil
-		}
-		err := fileimport.CheckDecodable(encoding, shape, now)
-		if err == nil {
-			return nil
-		}
-		return fmt.Errorf("topic %s, partition %d, offset %d: the job could not decode the %s %s: %w; nothing was changed; use "+
-			"--force to write it anyway",
-			l.Origin.Topic, l.Origin.Partition, l.Origin.Offset, what, cli.Brief(cli.Printable(now), 200), err)
-	}
-	return errors.Join(check("key", topic.Key, types.Key, l.Key, key), check("value", topic.Value, types.Value, l.Value, value))
+	return fmt.Errorf("%s: the job could not decode the %s %s: %w; nothing was changed; use --force to write it anyway",
+		where, part, cli.Brief(cli.Printable(text), 200), cause)
 }
 
 // saveRejectedEdit writes a rejected value to a temporary file, so that the user does not have to retype it. It returns

@@ -68,7 +68,7 @@ func parseTimeOrAge(text string) (time.Time, error) {
 
 // withSelection checks that either --all or a filter is given, connects, and calls f with the name of the dead-letter
 // topic.
-func (d *selection) withSelection(cmd *cobra.Command, target string, all bool, f func(name string) error) error {
+func (d *selection) withSelection(cmd *cobra.Command, args []string, all bool, f func(name string) error) error {
 	if err := d.parseFilter(); err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (d *selection) withSelection(cmd *cobra.Command, target string, all bool, f
 		return errors.New("specify either --all or at least one filter: --letter, --from, --operator, --reason, --error, " +
 			"--correlation-id, --since or --until")
 	}
-	name, err := d.resolveTopic(cmd.Context(), target)
+	name, err := d.resolveTopic(cmd.Context(), args[0], args[1:])
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ filter flags are given, a dead letter must match all of them.
 			if err := d.parseFilter(); err != nil {
 				return err
 			}
-			name, err := d.resolveTopic(cmd.Context(), args[0])
+			name, err := d.resolveTopic(cmd.Context(), args[0], args[1:])
 			if err != nil {
 				return err
 			}

@@ -22,7 +22,7 @@ precede the first open dead letter of each partition.
 		Example: `  streamrun dlq purge clicks-dead --reason undecodable --until 720h --brokers localhost:9092`,
 		Args:    oneTopic,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return d.withSelection(cmd, args[0], all, func(name string) error { return d.purge(cmd, name, yes) })
+			return d.withSelection(cmd, args, all, func(name string) error { return d.purge(cmd, name, yes) })
 		},
 	}
 	d = addFilter(cmd)

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/internal/job/letterjson"
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
@@ -23,15 +24,22 @@ func showCommand() *cobra.Command {
 		Example: `  streamrun dlq show clicks-dead 0:17 --brokers localhost:9092`,
 		Args:    topicAndID,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			defer a.Close()
 			l, err := a.findLetter(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
-			defer a.Close()
-			if a.isJSON {
-				return cli.Failed(json.NewEncoder(cmd.OutOrStdout()).Encode(l))
+			c, err := a.contents(cmd, l, nil)
+			if err != nil {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning: the job has not decoded the dead letter:", err)
 			}
-			showLetter(cmd.OutOrStdout(), l)
+			if a.isJSON {
+				return cli.Failed(json.NewEncoder(cmd.OutOrStdout()).Encode(struct {
+					*dlq.Letter
+					Decoded map[dlq.Part]json.RawMessage `json:",omitempty"`
+				}{l, c.decoded()}))
+			}
+			showLetter(cmd.OutOrStdout(), l, c)
 			return nil
 		},
 	}
@@ -40,7 +48,7 @@ func showCommand() *cobra.Command {
 	return cmd
 }
 
-func showLetter(w io.Writer, l *dlq.Letter) {
+func showLetter(w io.Writer, l *dlq.Letter, c *Contents) {
 	line := func(name, format string, args ...any) {
 		fmt.Fprintf(w, "%-12s"+format+"\n", append([]any{name}, args...)...)
 	}
@@ -76,8 +84,17 @@ func showLetter(w io.Writer, l *dlq.Letter) {
 	for _, h := range l.Headers {
 		line("header", "%s: %s", h.Key, cli.Printable(h.Value))
 	}
-	line("key", "%s", cli.Printable(l.Key))
-	line("value", "%s", cli.Indent(cli.Printable(l.Value), 12))
+	for _, part := range []dlq.Part{dlq.Key, dlq.Value, dlq.InputKey, dlq.InputValue} {
+		if _, ok := c.parts[part]; ok {
+			line(string(part), "%s", cli.Indent(c.Printable(part), 12))
+		}
+	}
+	if _, ok := c.parts[dlq.InputValue]; ok {
+		line("", "A redrive gives this input to the operator. To change it, edit %v%s.", l.ID, inputSuffix)
+	}
+	if c.typed == nil && l.IsInternal(dlq.Value) && !letterjson.IsText(c.text(dlq.Value)) {
+		line("", "To see JSON, %s.", nameTheJob)
+	}
 	if l.Stack != "" {
 		fmt.Fprintf(w, "\n%s\n", strings.TrimSpace(l.Stack))
 	}

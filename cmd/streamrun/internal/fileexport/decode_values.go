@@ -62,3 +62,12 @@ func compact(encoded []byte) (json.RawMessage, error) {
 	err := json.Compact(&line, encoded)
 	return line.Bytes(), err
 }
+
+// ToJSON decodes a key or value without its type. It fails for encodings that only the job can decode.
+func ToJSON(encoding string, encoded []byte) (json.RawMessage, error) {
+	decode, err := decoderOf(encoding)
+	if err != nil {
+		return nil, err
+	}
+	return decode(encoded)
+}

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/inspect"
+	"github.com/weirstream/weir/internal/sink/dlq"
+)
+
+// countTimeout limits the time that status spends on dead letters, because it also serves as a health check.
+const countTimeout = 5 * time.Second
+
+// openLetters counts the open dead letters of an application in one topic, which others may share.
+type openLetters struct {
+	Topic  string    `json:"topic"`
+	Open   int       `json:"open"`
+	Oldest time.Time `json:"oldest,omitzero"` // the first failure
+	Error  string    `json:"error,omitempty"` // why the count is incomplete
+}
+
+func countOpenLetters(a *cli.Connection) (counts []openLetters) {
+	ctx, cancel := context.WithTimeout(context.Background(), countTimeout)
+	defer cancel()
+	var topics []string
+	if a.Topology != nil {
+		topics = a.Topology.With(describe.DeadLetter)
+	} else if inv, _ := inspect.Inventory(ctx, a.Client, a.App); inv != nil { // printDeployment reports an error
+		topics = inv.DeadLetters
+	}
+	for _, name := range topics {
+		count := openLetters{Topic: name}
+		if err := count.read(ctx, a); err != nil {
+			count.Error = err.Error()
+		}
+		counts = append(counts, count)
+	}
+	return counts
+}
+
+func (o *openLetters) read(ctx context.Context, a *cli.Connection) error {
+	topic, err := dlq.Open(ctx, a.Client, o.Topic)
+	if err != nil {
+		return err
+	}
+	return topic.Each(ctx, func(l *dlq.Letter) error {
+		if l.Status != "" || l.App != a.App {
+			return nil
+		}
+		o.Open++
+		if o.Open == 1 || l.FirstSeen.Before(o.Oldest) {
+			o.Oldest = l.FirstSeen.UTC()
+		}
+		return nil
+	})
+}
+
+func printOpenLetters(w io.Writer, a *cli.Connection) {
+	for _, c := range countOpenLetters(a) {
+		switch {
+		case c.Error != "":
+			fmt.Fprintf(w, "dlq        %s: cannot count the dead letters; use streamrun dlq list: %s\n", c.Topic, c.Error)
+		case c.Open == 0:
+			fmt.Fprintf(w, "dlq        %s: no open dead letters\n", c.Topic)
+		default:
+			fmt.Fprintf(w, "dlq        %s: %d open, the oldest since %s; streamrun dlq list shows these dead letters\n",
+				c.Topic, c.Open, c.Oldest.Format(time.RFC3339))
+		}
+	}
+}
+
+// statusJSON returns the application's status with its open dead letters.
+func statusJSON(a *cli.Connection, app *inspect.App) (any, error) {
+	return struct {
+		*inspect.App
+		DeadLetters []openLetters `json:"dead_letters,omitempty"`
+	}{app, countOpenLetters(a)}, nil
+}
