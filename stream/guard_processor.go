@@ -13,7 +13,7 @@ func init() {
 
 // DropOlder implements callhooks.Call.
 func (c *processorCall) DropOlder() {
-	c.SendSideOutput(dropper(int32(c.node.ID), c.node.Policy, flow.Older, nil))
+	c.SendSideOutput(dropper(c.node, flow.Older, nil))
 }
 
 // KafkaTime implements callhooks.Call.

@@ -201,6 +201,7 @@ func openProcessor[K, V, V2 any, P Processor[K, V, V2]](
 	original, retries := operator.ArgumentCopier[V](), p.config.Policy.Retry > 0
 	if p.computed {
 		next = withoutOrigin(next)
+		t.DeclareComputed(int(p.config.Node))
 	}
 	call := p.call
 	return operator.OpenProcessor(t, p.config, operator.ProcessorFuncs[K, V, V2]{

@@ -18,6 +18,6 @@ func (c *processorCall) SkipsWindow(ms int64) bool {
 	if !ok || ms >= start.Input {
 		return false
 	}
-	c.SendSideOutput(dropper(int32(c.node.ID), c.node.Policy, flow.Partial, nil))
+	c.SendSideOutput(dropper(c.node, flow.Partial, nil))
 	return true
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/state"
 )
 
@@ -37,7 +38,7 @@ const (
 
 // Drop counts the current record in the metric weir_records_dropped_total. If cause is not nil and the error policy is
 // [DeadLetter], the record also becomes a dead letter. Unlike returning an error, Drop does not stop the app under [Fail],
-// and keeps the state changes and output of the call.
+// and keeps the state changes and output of the call. A redriven record becomes a dead letter in any case, unless it is a duplicate.
 func (c *Context[V]) Drop(reason DropReason, cause error) { c.call.drop(reason, cause) }
 
 func (c *processorCall) drop(reason DropReason, cause error) {
@@ -45,15 +46,23 @@ func (c *processorCall) drop(reason DropReason, cause error) {
 		c.Fail(fmt.Errorf("invalid drop reason %d: use DropDuplicate, DropLate, DropUndecodable or DropUnmatched", reason))
 		return
 	}
-	c.SendSideOutput(dropper(int32(c.node.ID), c.node.Policy, flow.Reason(reason), cause))
+	c.SendSideOutput(dropper(c.node, flow.Reason(reason), cause))
 }
 
-func dropper(node int32, p *flow.Policy, reason flow.Reason, cause error) func(*flow.Context) {
+func dropper(n *graph.Node, reason flow.Reason, cause error) func(*flow.Context) {
+	node := int32(n.ID)
 	return func(c *flow.Context) {
-		if cause == nil || p.Action != flow.DeadLetter {
+		switch {
+		case cause != nil && n.Policy.Action == flow.DeadLetter:
+			c.Reject(n.Policy, node, reason, errors.New(cause.Error()), 1) // only the text, since a transient error would fail the task
+		case cause != nil:
+			c.Discard(node, reason, cause)
+		case reason == flow.Duplicate, reason == flow.Older, n.Saga != nil: // a saga gives a cause for all that needs a person
 			c.Drop(node, reason)
-			return
+		case reason == flow.Late, reason == flow.Partial:
+			c.Discard(node, reason, flow.TooLate)
+		default:
+			c.Discard(node, reason, flow.NotAccepted)
 		}
-		c.Reject(p, node, reason, errors.New(cause.Error()), 1) // only the text, since a transient error would fail the task
 	}
 }

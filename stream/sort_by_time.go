@@ -41,6 +41,9 @@ func (s Stream[K, V]) SortByTime[_ OnDemand](name string, grace time.Duration) (
 		if err := errors.Join(kerr, verr, nerr, rerr); err != nil {
 			return nil, err
 		}
+		if len(behind.next) == 0 {
+			rest = nil
+		}
 		return operator.SortByTime(t, operator.Spec[K, V, operator.Optional[V]]{
 			Node: int32(n.ID), Policy: n.Policy, Descriptor: *n.Store, Key: key, Value: operator.OptionalSerde[V]{Value: value},
 			Delay: t.Delays[n.ID], Late: rest,

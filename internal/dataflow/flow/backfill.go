@@ -152,6 +152,9 @@ func (c *Context) addFailureEntry(key, text string, headers ...kgo.RecordHeader)
 // redriveInSideRun processes the current record only if its original has failed; see Failures.
 func (c *Context) redriveInSideRun(source Source, route *Route) (int64, bool) {
 	failures := c.Env.Backfill.Failures
+	if route.Site.Result != nil || route.Obstacle != nil { // a side run computes its own results
+		return math.MinInt64, false
+	}
 	if c.ReplacesItsOriginal() {
 		return c.follow(source, route)
 	}

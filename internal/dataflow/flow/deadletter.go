@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -53,18 +54,24 @@ func (c *Context) deadLetter(topic string, node int32, reason Reason, err error,
 			return
 		}
 	}
-	if route := c.Route(); route != nil {
+	if c.Source == nil {
+		failure = c.resultFailure(node)
+	}
+	if route := c.Route(); route != nil && failure != nil {
 		route.continueIn(failure, node, err)
 	}
+	if loss, ok := errors.AsType[*Loss](err); ok && failure != nil {
+		failure.Doubt, failure.Partly = cmp.Or(failure.Doubt, loss.doubt), loss.partly
+	}
 	l := c.newLetter(topic, c.Env.Names[node], reason, err, attempts)
-	if failure != nil && len(failure.Repeats) > 0 {
+	if failure != nil && (len(failure.Repeats) > 0 || failure.Result != nil) {
 		c.holdLetter(l, *failure)
 		return
 	}
 	c.sendLetter(l, failure)
 }
 
-// newLetter returns the dead letter of the current record. A computed result has no source record, so it gets its store key and no value.
+// newLetter returns the dead letter of the current record. A computed result has no source record, so it gets its store key.
 func (c *Context) newLetter(topic, operator string, reason Reason, err error, attempts int) letter {
 	l := letter{topic: topic, operator: operator, partition: c.Env.Partition, key: c.RawKey, headers: c.Headers, cause: err}
 	if r := c.Source; r != nil {
@@ -100,11 +107,13 @@ func (c *Context) sendLetter(l letter, failure *Failure) {
 
 // withRoute returns the headers of a letter with as much of its route as fits: a redrive that needs consent is better than a stopped job.
 func (c *Context) withRoute(t *Topic, l letter, f Failure) []kgo.RecordHeader {
-	at := slices.IndexFunc(l.headers, func(h kgo.RecordHeader) bool { return h.Key == HeaderTime })
-	headers := slices.Insert(slices.Clone(l.headers), at, kgo.RecordHeader{Key: HeaderRoute, Value: []byte(f.Encode())})
+	headers := l.headersWith(f)
 	switch {
 	case l.fits(t, withBriefError(headers)):
 		return headers
+	case f.Shapes != nil:
+		f.Shapes = nil
+		return c.withRoute(t, l, f)
 	case f.Input != nil:
 		return c.withRoute(t, l, f.withoutInput("the input of the failed operator exceeds max.message.bytes of topic "+t.Name))
 	case l.fits(t, withBriefError(l.headers)):
@@ -112,6 +121,11 @@ func (c *Context) withRoute(t *Topic, l letter, f Failure) []kgo.RecordHeader {
 			"redrive will rely on the operator name; raise max.message.bytes of the dead-letter topic", "topic", t.Name, "record", c.Where())
 	}
 	return l.headers
+}
+
+func (l letter) headersWith(f Failure) []kgo.RecordHeader {
+	at := slices.IndexFunc(l.headers, func(h kgo.RecordHeader) bool { return h.Key == HeaderTime })
+	return slices.Insert(slices.Clone(l.headers), at, kgo.RecordHeader{Key: HeaderRoute, Value: []byte(f.Encode())})
 }
 
 func (l letter) fits(t *Topic, headers []kgo.RecordHeader) bool {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // A History lists the restores and backfills that have led to the state of an application, oldest first. Each begins an epoch, and a dead
@@ -24,6 +23,7 @@ type Epoch struct {
 	ID       string `json:"id"`
 	Previous string `json:"previous,omitempty"` // the epoch whose state it continues
 	BeganMs  int64  `json:"began_ms"`           // for consent, and for dead letters that name no epoch
+	ForkOf   string `json:"fork_of,omitempty"`  // the application of the savepoint, if that is another one
 
 	Abandoned []string `json:"abandoned,omitempty"` // the epochs whose state the restore has discarded
 	Compacted []string `json:"compacted,omitempty"` // the sources in which a redriven record may have replaced its original
@@ -115,7 +115,9 @@ func (h History) abandoning(id string) *Epoch {
 
 // applyHistory restricts the route of the current record to what restores and backfills have left to do.
 func (c *Context) applyHistory(r *Route) {
-	r.Site.Edited = r.Site.Edited || r.Site.Digest != Digest(c.Source.Key, c.Source.Value)
+	if r.Site.Result == nil && r.Site.Digest != Digest(c.Source.Key, c.Source.Value) {
+		r.Site.Edited = true
+	}
 	ofRoute, inSideRun := r.Doubt, c.Env.Backfill != nil
 	r.Doubt = ""
 	c.applyEpochs(r)
@@ -160,15 +162,16 @@ func (c *Context) applyEpochs(r *Route) {
 		}
 	}
 	if len(backfills) > 0 && !r.Settled && c.Env.Backfill == nil { // a side run starts with empty stores
-		r.Original = c.originalOffset()
-		c.Env.Router.ExcludeFilled(c.Source.Topic, c.Source.Partition, r, backfills)
+		r.OriginalPartition, r.Original = c.originalPlace()
+		c.Env.Router.ExcludeFilled(c.Source.Topic, r.Site.Partition, r, backfills)
 	}
 }
 
 // inferEpoch completes a failure of an earlier format from the other headers of the current record.
 func (c *Context) inferEpoch(f *Failure) {
 	rec := c.Source
-	f.Offset, f.Digest = c.originalOffset(), Digest(rec.Key, rec.Value)
+	_, f.Offset = c.originalPlace()
+	f.Digest = Digest(rec.Key, rec.Value)
 	firstSeen, _ := strconv.ParseInt(string(lastValue(rec, HeaderFirstSeen)), 10, 64)
 	for _, e := range c.Env.History {
 		if e.BeganMs < firstSeen {
@@ -177,24 +180,24 @@ func (c *Context) inferEpoch(f *Failure) {
 	}
 }
 
-// originalOffset returns the offset in HeaderOrigin; see PlaceOf.
-func (c *Context) originalOffset() int64 {
-	_, position, _ := strings.Cut(string(lastValue(c.Source, HeaderOrigin)), ":")
-	number, _, _ := strings.Cut(position, " ")
-	offset, _ := strconv.ParseInt(number, 10, 64)
-	return offset
+// originalPlace returns the position in HeaderOrigin, or zeros if that is invalid; see PlaceOf.
+func (c *Context) originalPlace() (partition int32, offset int64) {
+	_, _ = fmt.Sscanf(string(lastValue(c.Source, HeaderOrigin)), "%s %d:%d", new(string), &partition, &offset)
+	return partition, offset
 }
 
 func (c *Context) applyRewind(r *Route, e *Epoch) {
 	offsetIn := func(offsets map[string][]int64) int64 {
-		if list := offsets[c.Source.Topic]; int(c.Source.Partition) < len(list) {
-			return list[c.Source.Partition]
+		if list := offsets[c.Source.Topic]; uint(r.Site.Partition) < uint(len(list)) {
+			return list[r.Site.Partition]
 		}
 		return 0
 	}
 	from := offsetIn(e.Rewind.From)
 	switch offset := r.Site.Offset; {
 	case r.Site.SideRun:
+	case r.Site.Result != nil: // it has no offset
+		r.Doubt = "a restore may have computed the result again"
 	case offset >= max(from, offsetIn(e.Rewind.Unsure)):
 		c.settle(r, e)
 	case offset >= from || r.Waits:

@@ -26,6 +26,8 @@ type SavedInput struct {
 	Headers []kgo.RecordHeader `json:"headers,omitempty"`
 }
 
+func (in *SavedInput) span() window.Span { return window.Millis(in.Window[0], in.Window[1]) }
+
 type savedValue struct {
 	Bytes []byte      `json:"bytes"`
 	Shape shape.Shape `json:"shape"` // a fix may change the type, and decoders ignore unknown fields
@@ -38,6 +40,7 @@ type ResumePoint struct {
 	node   int32
 	port   int
 	source *kgo.Record // of the record between Enter and Leave
+	time   int64       // of that record
 	held   []heldLetter
 }
 
@@ -62,7 +65,7 @@ func (p *ResumePoint) valueType() reflect.Type { return p.push.Type().In(2) }
 
 // Enter precedes the call of the operator. It returns the argument for Leave.
 func (p *ResumePoint) Enter(c *Context) (outer *ResumePoint) {
-	outer, c.Env.entered, p.source = c.Env.entered, p, c.Source
+	outer, c.Env.entered, p.source, p.time = c.Env.entered, p, c.Source, c.Time
 	return outer
 }
 
@@ -74,8 +77,8 @@ func (p *ResumePoint) Leave(c *Context, outer *ResumePoint) bool {
 
 // Save writes the held dead letters, with the current record as their input.
 func (p *ResumePoint) Save(c *Context, k, v any) {
-	in := &SavedInput{
-		At: c.siteOf(p.node), Port: p.port, Time: c.Time, Carried: c.Carried, Headers: c.Headers,
+	in := SavedInput{
+		Port: p.port, Time: c.Time, Carried: c.Carried, Headers: c.Headers,
 		Window: [2]int64{c.Window.StartMs(), c.Window.EndMs()},
 	}
 	err := catchPanic(func() (err error) {
@@ -91,13 +94,30 @@ func (p *ResumePoint) Save(c *Context, k, v any) {
 		c.Fail(&RecordError{Operator: c.Env.Names[p.node], Where: c.Where(), Err: err})
 	}
 	for _, h := range p.held {
-		h.failure.Input = in
+		h.failure.Input = new(in)
+		h.failure.Input.At = c.siteOf(c.topicOf(h.failure), p.node)
 		if err != nil {
 			h.failure = h.failure.withoutInput("the input of the failed operator cannot be encoded: " + err.Error())
 		}
-		c.sendLetter(h.letter, &h.failure)
+		c.sendFailure(h.letter, h.failure)
 	}
 	p.held = nil
+}
+
+// topicOf returns the topic through which a failure of the current record is redriven.
+func (c *Context) topicOf(f Failure) string {
+	if f.Result != nil {
+		return f.Result.Topic
+	}
+	return c.Source.Topic
+}
+
+func (c *Context) sendFailure(l letter, f Failure) {
+	if f.Result != nil {
+		c.sendResult(l, f)
+	} else {
+		c.sendLetter(l, &f)
+	}
 }
 
 // RejectInput is Reject for an operator that has queued its input k and v, and so fails outside of its ResumePoint.
@@ -144,20 +164,27 @@ func (c *Context) loadValue(t reflect.Type, saved *savedValue) (v any, err error
 	if err != nil {
 		return nil, err
 	}
-	current := shape.Of(t, codec.Serde())
-	if current.Encoding != saved.Shape.Encoding {
-		return nil, fmt.Errorf("the encoding is now %s but was %s", current.Encoding, saved.Shape.Encoding)
-	}
-	for _, difference := range shape.Compare(saved.Shape.Certain(), current) {
-		if difference.Loses() {
-			return nil, errors.New(difference.String())
-		}
+	if err := checkShape(saved.Shape, shape.Of(t, codec.Serde())); err != nil {
+		return nil, err
 	}
 	err = catchPanic(func() (err error) {
 		v, err = codec.Decode(saved.Bytes)
 		return err
 	})
 	return v, err
+}
+
+// checkShape returns an error if the current type would misread bytes of the saved one.
+func checkShape(saved, current shape.Shape) error {
+	if current.Encoding != saved.Encoding {
+		return fmt.Errorf("the encoding is now %s but was %s", current.Encoding, saved.Encoding)
+	}
+	for _, difference := range shape.Compare(saved.Certain(), current) {
+		if difference.Loses() {
+			return errors.New(difference.String())
+		}
+	}
+	return nil
 }
 
 func (p *ResumePoint) load(c *Context, in *SavedInput) (k, v any, err error) {
@@ -178,7 +205,7 @@ func (c *Context) resumePointOf(r *Route) *ResumePoint {
 func (c *Context) checkInput(r *Route) error {
 	point := c.resumePointOf(r)
 	switch {
-	case r.Site.Digest != Digest(c.Source.Key, c.Source.Value):
+	case r.Site.Result == nil && r.Site.Digest != Digest(c.Source.Key, c.Source.Value):
 		return errors.New("the dead letter was edited")
 	case point == nil:
 		return errors.New("the failed operator was replaced, or no longer has a dead-letter policy")
@@ -196,7 +223,7 @@ func (p *ResumePoint) resume(c *Context, in *SavedInput) {
 		c.Fail(&RecordError{Operator: c.Env.Names[p.node], Where: c.Where(), Err: err})
 		return
 	}
-	c.Time, c.Carried, c.Window, c.Headers = in.Time, in.Carried, window.Millis(in.Window[0], in.Window[1]), in.Headers
+	c.Time, c.Carried, c.Window, c.Headers = in.Time, in.Carried, in.span(), in.Headers
 	c.NullKey, c.Deleted, c.RawKey = in.Key == nil, in.Value == nil, nil
 	c.Part, c.Via, c.Pair = in.At.Part, in.At.Via, in.At.Pair
 	p.push.Call([]reflect.Value{reflect.ValueOf(c), valueOrZero(p.keyType(), k), valueOrZero(p.valueType(), v)})

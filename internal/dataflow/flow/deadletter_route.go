@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/serdehooks"
+	"github.com/weirstream/weir/internal/data/shape"
 )
 
 // A Router translates between the nodes of a topology and failure sites, for records read from topic.
@@ -19,6 +20,19 @@ type Router interface {
 	RouteTo(topic string, site FailureSite, from *FailureSite) *Route
 	// ExcludeFilled keeps a record of a partition from the stores and sinks that backfills have given it to.
 	ExcludeFilled(topic string, partition int32, r *Route, backfills []*Filled)
+	// Delivery returns the Hash and Tables of a failure at a node.
+	Delivery(topic string, node int) Delivery
+	// Place returns the partition of the key of rec, or of result if that is not nil. If the key does not decide, it returns that of rec.
+	Place(topic string, rec *kgo.Record, result *Result, partitions int32) int32
+	// Shapes returns those of the key and value of a repartition topic, and nil for other topics.
+	Shapes(topic string) []shape.Shape
+	// ResultAt returns the topic for a computed result that has failed at a node, or nil if it cannot be redriven. computed lists the
+	// arguments of Env.DeclareComputed.
+	ResultAt(node int, computed []int) (r *Result, doubt string)
+	// HoldsSourceRecords reports whether no store computes or orders the records on their way to a table, also in other tasks.
+	HoldsSourceRecords(table int) bool
+	// DeadLetterTopics lists the topics of all dead-letter policies.
+	DeadLetterTopics() []string
 	// SavesInput reports whether the inputs of a node need a ResumePoint.
 	SavesInput(node int) bool
 	// Codec returns the serde of a type in state stores.
@@ -31,11 +45,13 @@ type Route struct {
 	Start   int   // the node that receives the saved input; -1 if the record starts at its source
 	Targets []int // the failed operator or, if it was replaced, the operators that it fed
 
-	Settled bool   // the application has processed the original again, so the record is dropped
-	Doubt   string // why the record may repeat an effect; empty if it cannot
+	Settled  bool   // the application has processed the original again, so the record is dropped
+	Doubt    string // why the record may repeat an effect; empty if it cannot
+	Obstacle error  // why the record must return even with the user's consent
 
-	Original        int64 // for Router.ExcludeFilled: the offset of the record before any redrive
-	MayLackOriginal bool  // the state was rebuilt from a topic that may have lost that record
+	Original          int64 // for Router.ExcludeFilled: the offset of the record before any redrive
+	OriginalPartition int32
+	MayLackOriginal   bool // the state was rebuilt from a topic that may have lost that record
 
 	Path      map[int]bool // the failed operator and the nodes that lead to it
 	Open      map[int]bool // nodes whose output is not restricted
@@ -43,6 +59,10 @@ type Route struct {
 	Exact     map[int]bool // nodes of Path downstream of all forks
 	Applied   map[int]bool // guards, tables and joins whose state already includes the record
 	Filled    map[int]bool // nodes that lead only to stores and sinks which a backfill has given the record to
+
+	Tables      map[int]bool // tables that get the record as a row, with no store in between that computes or orders records
+	TopicTables map[int]bool // tables that get each record of the topic under its own key
+	IsStateful  bool         // the record can reach a store, so it must be in the partition of its key
 
 	Trail map[Step]bool // the way of the one output that failed; nil if there are no forks, or the way is unknown
 
@@ -88,7 +108,10 @@ type routeCache struct {
 
 	request string // the arguments of the last call of RouteTo
 	result  *Route
-	sites   map[siteKey]FailureSite
+	sites   map[siteKey]siteInfo
+
+	resumed  resumedResult
+	computed []int // see Env.DeclareComputed
 }
 
 // IsRedriven reports whether a record has the headers of a redrive, possibly for another application.
@@ -98,7 +121,7 @@ func IsRedriven(rec *kgo.Record) bool {
 
 // Route returns the route of the current record, or nil unless it redrives a dead letter of this application.
 func (c *Context) Route() *Route {
-	if c.Source == nil || len(c.Source.Headers) < 2 {
+	if c.Source != nil && len(c.Source.Headers) < 2 {
 		return nil
 	}
 	return c.findRoute()
@@ -106,7 +129,7 @@ func (c *Context) Route() *Route {
 
 // Replays reports whether the current record is redriven and the state of node already includes it.
 func (c *Context) Replays(node int32) bool {
-	return c.Source != nil && len(c.Source.Headers) >= 2 && c.isApplied(node)
+	return (c.Source == nil || len(c.Source.Headers) >= 2) && c.isApplied(node)
 }
 
 func (c *Context) isApplied(node int32) bool {
@@ -118,7 +141,10 @@ func isRoute(h kgo.RecordHeader) bool { return h.Key == HeaderRoute }
 
 func (c *Context) findRoute() *Route {
 	rec, cache := c.Source, &c.Env.routes
-	if !IsRedriven(rec) || c.Env.Router == nil {
+	if r := &cache.resumed; rec == nil && r.maker == c.Maker && r.row == c.Row {
+		return r.route
+	}
+	if rec == nil || !IsRedriven(rec) || c.Env.Router == nil {
 		return nil
 	}
 	if cache.topic != rec.Topic || cache.offset != rec.Offset {
@@ -127,11 +153,11 @@ func (c *Context) findRoute() *Route {
 	return cache.route
 }
 
-// redrivenFailure returns the failure that the current record redrives, if that is one of this application in this partition.
+// redrivenFailure returns the failure that the current record redrives, possibly for another application.
 func (c *Context) redrivenFailure() (f Failure, ok bool) {
 	rec := c.Source
 	header := lastValue(rec, HeaderRoute)
-	if header == nil || !strings.HasPrefix(string(lastValue(rec, HeaderOrigin)), partitionOf(rec.Topic, rec.Partition)) {
+	if header == nil || !strings.HasPrefix(string(lastValue(rec, HeaderOrigin)), rec.Topic+" ") {
 		return f, false // another program may have copied the headers to this topic
 	}
 	f, err := ParseFailure(header)
@@ -143,24 +169,34 @@ func (c *Context) redrivenFailure() (f Failure, ok bool) {
 	if f.Format == 0 {
 		c.inferEpoch(&f)
 	}
-	return f, f.App == c.Env.owner()
+	if f.Partitions == 0 && f.Result == nil {
+		f.Partition, _ = c.originalPlace()
+	}
+	return f, true
 }
 
 func (c *Context) resolveRoute() *Route {
 	f, ok := c.redrivenFailure()
-	if !ok {
+	if !ok || !c.Env.isOwn(f) {
 		return nil
 	}
 	route := c.chooseStart(f)
-	if f.Format > RouteFormat {
+	if f.Format > resultFormat {
 		route.Doubt = "a newer version of Weir wrote the dead letter"
 	}
+	if f.Partly {
+		route.Obstacle = PartlyLate
+	}
 	c.applyHistory(route)
+	c.checkShapes(route)
 	return route
 }
 
 // chooseStart returns the route from the saved input, or from the source if there is no input that the operator can take.
 func (c *Context) chooseStart(f Failure) *Route {
+	if f.Result != nil {
+		return c.resultRoute(f)
+	}
 	if f.Input == nil {
 		return c.routeTo(f, nil)
 	}

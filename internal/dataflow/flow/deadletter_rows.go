@@ -11,7 +11,7 @@ func (c *Context) ReturnRow(p *Policy, node int32) bool {
 	f, ok := c.redrivenFailure()
 	later, found := c.Env.History.after(f.Epoch)
 	isRewound := len(later) > 0 && later[0].Rewind != nil
-	if !ok || (found && !isRewound) {
+	if !ok || f.App != c.Env.App || (found && !isRewound) {
 		return false
 	}
 	const doubt = "a restore or a reset may have computed the row again"

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"strings"
+
+	"github.com/weirstream/weir/internal/data/shape"
 )
 
 // HeaderRoute holds the Failure of a dead letter, and of the record that redrives it, as JSON.
@@ -13,6 +15,9 @@ const HeaderRoute = HeaderPrefix + "route"
 
 // RouteFormat is the format of HeaderRoute. Format 1 has no number, and is a FailureSite without Others.
 const RouteFormat = 2
+
+// resultFormat is the format of a route with a Result. A version that reads only RouteFormat returns such a record.
+const resultFormat = 3
 
 // A FailureSite identifies the operator at which a record failed. Generated operator names shift when the topology is
 // edited, as it often is before a redrive, so the operator is identified by the named operators that it feeds, or else by those that it
@@ -53,8 +58,10 @@ type Failure struct {
 
 	Edited  bool `json:"edited,omitempty"`   // the source record was the redrive of an edited dead letter
 	SideRun bool `json:"side_run,omitempty"` // it failed in the backfill that begins Epoch
+	Partly  bool `json:"partly,omitempty"`   // some windows of the operator have the record, and the others have closed
 
-	Input *SavedInput `json:"input,omitempty"`
+	Input  *SavedInput   `json:"input,omitempty"`
+	Shapes []shape.Shape `json:"shapes,omitempty"` // of the key and value, if they are from a repartition topic
 	Delivery
 
 	Doubt  string `json:"doubt,omitempty"`  // why a redrive may repeat an effect
@@ -101,34 +108,54 @@ type siteKey struct {
 	node  int32
 }
 
-// siteOf describes a node for the topic of the current record.
-func (c *Context) siteOf(node int32) FailureSite {
-	cache, key := &c.Env.routes, siteKey{c.Source.Topic, node}
-	site, ok := cache.sites[key]
+// A siteInfo holds what the Router has said about a siteKey.
+type siteInfo struct {
+	site     FailureSite
+	delivery Delivery
+}
+
+func (t *Env) siteInfo(topic string, node int32) siteInfo {
+	cache, key := &t.routes, siteKey{t.ownersTopic(topic), node}
+	info, ok := cache.sites[key]
 	if !ok {
 		if cache.sites == nil {
-			cache.sites = map[siteKey]FailureSite{}
+			cache.sites = map[siteKey]siteInfo{}
 		}
-		site = c.Env.Router.FailureSite(c.Env.ownersTopic(key.topic), int(node))
-		cache.sites[key] = site
+		info = siteInfo{t.Router.FailureSite(key.topic, int(node)), t.Router.Delivery(key.topic, int(node))}
+		cache.sites[key] = info
 	}
+	return info
+}
+
+// siteOf describes a node for the current record, which is redriven through topic.
+func (c *Context) siteOf(topic string, node int32) FailureSite {
+	site := c.Env.siteInfo(topic, node).site
 	site.Part, site.Via, site.Pair = c.Part, c.Via, c.Pair
 	return site
 }
 
-// failureAt describes a failure of the current record at node. It returns nil if a redrive would have no route.
-func (c *Context) failureAt(node int32) *Failure {
+// failureAt describes a failure of the current source record at node. It returns nil if a redrive would have no route.
+func (c *Context) failureAt(node int32) (f *Failure) {
 	r := c.Source
-	var site FailureSite
 	switch {
 	case r != nil && c.Env.Router != nil:
-		site = c.siteOf(node)
+		f = c.newFailure(c.siteOf(r.Topic, node))
+		f.Delivery, f.Shapes = c.Env.siteInfo(r.Topic, node).delivery, c.Env.Router.Shapes(c.Env.ownersTopic(r.Topic))
+		c.notePartition(f, r)
+		if f.Stray {
+			f.Hash = nil
+		}
 	case r != nil && isEntry(r):
-		site = FailureSite{App: c.Env.App, Operator: c.Env.Names[node]}
+		f = c.newFailure(FailureSite{App: c.Env.App, Operator: c.Env.Names[node]})
 	default:
 		return nil
 	}
-	f := &Failure{FailureSite: site, Format: RouteFormat, Epoch: c.Env.History.Current(), Offset: r.Offset, Digest: Digest(r.Key, r.Value)}
+	f.Offset, f.Digest = r.Offset, Digest(r.Key, r.Value)
+	return f
+}
+
+func (c *Context) newFailure(site FailureSite) *Failure {
+	f := &Failure{FailureSite: site, Format: RouteFormat, Epoch: c.Env.History.Current()}
 	if c.Env.Backfill != nil {
 		f.Epoch, f.SideRun = c.Env.App, true
 	}

@@ -66,7 +66,7 @@ func (c *Context) Reject(p *Policy, node int32, reason Reason, err error, attemp
 	}
 	switch action {
 	case Skip:
-		c.Drop(node, reason)
+		c.Discard(node, reason, err)
 	case DeadLetter:
 		c.Drop(node, reason)
 		c.deadLetter(p.Topic, node, reason, err, attempts)

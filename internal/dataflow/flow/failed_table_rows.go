@@ -136,7 +136,7 @@ func (c *Context) EndRow(node int32, ok bool) {
 func (c *Context) MarkedByRecord(table int, key []byte) bool {
 	headers, _ := c.Env.marks.stores[table].RowHeaders(c, key)
 	id := c.recordID()
-	return slices.ContainsFunc(c.decodeMarks(headers), func(m failureMark) bool { return m.Record == id })
+	return id != "" && slices.ContainsFunc(c.decodeMarks(headers), func(m failureMark) bool { return m.Record == id })
 }
 
 func (c *Context) recordID() string {

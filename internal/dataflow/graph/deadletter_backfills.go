@@ -91,10 +91,13 @@ func (f *filledRecord) leadsTo(topic string) bool {
 
 // outcomeIn reports whether the original passed the failed operator in a backfill, and whether that is known.
 func (f *filledRecord) outcomeIn(b *flow.Filled) (passed, sure bool) {
+	if f.route.Site.Result != nil { // a backfill lists only the failures of source records
+		return false, false
+	}
 	first, internal := f.route.Site, f.graph.nodes[0].Kind == RepartitionSource
 	record, output := first.RecordID(f.partition, internal)
 	first.Offset = f.route.Original // if a redriven copy has failed, the side run may have ignored it and failed with the first record
-	original, _ := first.RecordID(f.partition, internal)
+	original, _ := first.RecordID(f.route.OriginalPartition, internal)
 	onTheWay := func(n *Node) bool { return f.route.Path[n.ID] || f.route.Open[n.ID] }
 	sure = true
 	for _, failed := range b.Failed {

@@ -71,6 +71,9 @@ func (p *Plan) needsResumePoint(n *Node) bool {
 	if n.isTable() || isCogroup(n) {
 		failing = p.flowFromNodes(n).nodes
 	}
+	if n.Policy != nil && n.Policy.Action == flow.Skip { // it returns the repairs of other operators
+		failing = p.Nodes
+	}
 	if deadLetterTopic(failing) == "" || slices.ContainsFunc(n.Parents, isCogroup) {
 		return false
 	}
@@ -78,7 +81,7 @@ func (p *Plan) needsResumePoint(n *Node) bool {
 	if isCogroup(n) {
 		upstream = append(upstream, n)
 	}
-	return len(unrepeatable(upstream, n)) > 0
+	return len(unrepeatable(upstream, n)) > 0 || n.receivesResults()
 }
 
 // A CodecFunc returns the serde that a topology uses for a type in state stores.
@@ -113,7 +116,9 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite, from *flow.FailureSi
 	targets := g.targets(site)
 	r := &flow.Route{Site: flow.Failure{FailureSite: site}, Start: -1, Fork: -1, Overwrites: g.feedsOnlyTables()}
 	r.ReturnTo = deadLetterTopic(slices.Concat(targets, g.nodes, p.Nodes))
+	r.IsStateful, r.TopicTables = g.hasStore(), g.topicTables(p.topicSources(topic), targets...)
 	if len(targets) == 0 {
+		r.Tables = g.rowTables(nil, p.topicSources(topic))
 		r.Doubt = fmt.Sprintf("operator %s is no longer in the topology, so every branch would receive the record again", site.Operator)
 		r.Path, r.Open = idSet(g.nodes), idSet(g.nodes)
 		// If nothing is known about the failure, a duplicate is better than a lost record.
@@ -124,16 +129,21 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite, from *flow.FailureSi
 	way := closure(targets, g.parentsOf)
 	r.Waits = slices.ContainsFunc(way, func(n *Node) bool { return n.Properties().Calls == DurableCalls })
 	if from != nil {
-		if start := g.find(*from); slices.Contains(way, start) {
+		if start := g.find(*from); slices.Contains(closure(targets, (*Node).recordParents), start) {
 			r.Start, g = start.ID, p.flowFromNodes(start)
+			r.IsStateful = g.hasStore()
 		}
 	}
 	upstream := g.upstream(targets...)
+	r.Tables = g.rowTables(upstream, targets)
 	selectApplied(r, upstream, targets)
 	if r.Start < 0 {
 		g.selectPart(r, upstream, targets)
+	} else if slices.ContainsFunc(upstream, (*Node).emitsMany) {
+		r.Doubt = otherOutputsDoubt
 	}
 	g.selectPath(r, upstream, targets)
+	p.openLateStreams(r)
 	if site.Signed != 0 && site.Signed != g.signed() {
 		r.Doubt = "the rows of its topic have other columns or another signature now, so it would be misread, unless all its columns " +
 			"have kept their places and types"
@@ -143,11 +153,13 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite, from *flow.FailureSi
 
 // feedsOnlyTables reports whether a repeated record of the topic changes nothing.
 func (g flowGraph) feedsOnlyTables() bool {
-	ends := func(n *Node) bool { return n.Kind == Stateful || len(g.children[n]) == 0 }
-	reached := closure(g.nodes[:min(len(g.nodes), 1)], func(n *Node) []*Node {
-		return filter(g.children[n], func(*Node) bool { return !ends(n) })
-	})
-	return !slices.ContainsFunc(reached, func(n *Node) bool { return ends(n) && !n.keepsLatest() })
+	ends := g.reachedEnds(g.nodes[:min(len(g.nodes), 1)], func(n *Node) bool { return n.Kind != Stateful })
+	return !slices.ContainsFunc(ends, func(n *Node) bool { return !n.keepsLatest() })
+}
+
+// hasStore reports whether a node reads or writes the state of its task.
+func (g flowGraph) hasStore() bool {
+	return slices.ContainsFunc(g.nodes, func(n *Node) bool { return n.Kind == Stateful || n.LooksUp() || len(n.SharedStores) > 0 })
 }
 
 // selectPath determines the edges that the record may take.
@@ -178,6 +190,15 @@ func (g flowGraph) selectPath(r *flow.Route, upstream, targets []*Node) {
 			delete(r.Path, n.ID)
 		case n.LateOf != nil: // that store emits the late records, although it is not their parent
 			r.Path[n.LateOf.ID] = true
+		}
+	}
+}
+
+// openLateStreams admits a record that is late by now to the late stream of its store, which is not a child of that store.
+func (p *Plan) openLateStreams(r *flow.Route) {
+	for _, n := range p.Nodes {
+		if n.LateOf != nil && r.Open[n.LateOf.ID] {
+			maps.Copy(r.Open, idSet(p.flowFromNodes(n).nodes))
 		}
 	}
 }
@@ -215,6 +236,8 @@ func selectApplied(r *flow.Route, upstream, targets []*Node) {
 	}
 }
 
+const otherOutputsDoubt = "the output that failed cannot be told from the record's other outputs, which would be repeated"
+
 // selectPart restricts a route to the one output of its forks that failed, if that output can be identified: the forks
 // must be the same, and their outputs must not depend on state. A table needs no restriction, because it applies none again.
 func (g flowGraph) selectPart(r *flow.Route, upstream, targets []*Node) {
@@ -228,7 +251,7 @@ func (g flowGraph) selectPart(r *flow.Route, upstream, targets []*Node) {
 	}
 	if r.Trail == nil {
 		if !slices.ContainsFunc(upstream, (*Node).isTable) {
-			r.Doubt = "the output that failed cannot be told from the record's other outputs, which would be repeated"
+			r.Doubt = otherOutputsDoubt
 		}
 		return
 	}

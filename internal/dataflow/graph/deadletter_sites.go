@@ -14,9 +14,7 @@ type flowGraph struct {
 }
 
 func (p *Plan) flowFrom(topic string) flowGraph {
-	return p.flowFromNodes(filter(p.Nodes, func(n *Node) bool {
-		return (n.Kind == Source || n.Kind == RepartitionSource) && p.TopicOf(n) == topic
-	})...)
+	return p.flowFromNodes(p.topicSources(topic)...)
 }
 
 func (p *Plan) flowFromNodes(sources ...*Node) flowGraph {

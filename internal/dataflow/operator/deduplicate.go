@@ -89,7 +89,8 @@ func (op *deduplicate[K, V, ID]) push(c *flow.Context, k K, v V) {
 	if !ok {
 		return
 	}
-	if c.Time <= flow.Behind(op.expiryWatermark(c), op.user.Within) {
+	isLate := c.Time <= flow.Behind(op.expiryWatermark(c), op.user.Within)
+	if isLate && (c.Replays(op.Spec.Node) || !c.IsForced()) {
 		op.drop(c, k, v, flow.Late)
 		return
 	}
@@ -119,6 +120,9 @@ func (op *deduplicate[K, V, ID]) drop(c *flow.Context, k K, v V, reason flow.Rea
 		return
 	}
 	c.Drop(op.Spec.Node, reason)
+	if reason == flow.Late {
+		c.Return(op.Spec.Node, reason, flow.MayBeDuplicate)
+	}
 }
 
 // seen reports whether the ID was accepted less than Within from ms.

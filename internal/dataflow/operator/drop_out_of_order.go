@@ -30,8 +30,8 @@ func (op *newest[K, V]) push(c *flow.Context, k K, v V) {
 	if !ok {
 		return
 	}
-	if c.Time < flow.Behind(op.expiryWatermark(c), op.Descriptor.TTL) {
-		c.Drop(op.Spec.Node, flow.Late)
+	if c.Time < flow.Behind(op.expiryWatermark(c), op.Descriptor.TTL) && !c.IsForced() {
+		c.Discard(op.Spec.Node, flow.Late, flow.MayBeOutdated)
 		return
 	}
 	r, existed, err := op.store.Upsert(key)

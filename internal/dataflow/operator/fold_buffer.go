@@ -73,7 +73,7 @@ func (b *foldBuffer) mode() planhooks.Combining {
 	return b.current
 }
 
-// needsOrigin reports whether the current record must keep its own metadata: a redriven one for its route, and one that the topic rejects
+// needsOrigin reports whether the current record must keep its own metadata: a repair, which may return, and one that the topic rejects
 // for its dead letter. In an accumulator, its time would also make the topic reject the other records. to may be nil.
 func (b *foldBuffer) needsOrigin(c *flow.Context, to *flow.Topic) bool {
 	if to != nil {
@@ -81,7 +81,7 @@ func (b *foldBuffer) needsOrigin(c *flow.Context, to *flow.Topic) bool {
 			return true
 		}
 	}
-	return c.Route() != nil
+	return c.IsRepair()
 }
 
 // rowOf returns the row for b.key, of which the first keyBytes are the record key.

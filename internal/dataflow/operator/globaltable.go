@@ -44,6 +44,10 @@ func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (state.Change, b
 		c.Drop(s.Node, flow.NullKey)
 		return state.Change{}, false
 	}
+	if flow.IsSupersededCopy(rec) {
+		c.Drop(s.Node, flow.Older)
+		return state.Change{}, false
+	}
 	policy := s.Policy
 	if policy.Action == flow.Stop {
 		policy = stopPolicy

@@ -43,6 +43,9 @@ func emitLookupResult[K, V, V2, R any](
 ) {
 	if !row.Present {
 		if c.Miss(node); unmatched == nil {
+			if c.HasPassed(node) {
+				c.Return(node, flow.Unmatched, flow.RowMissing)
+			}
 			return
 		}
 	}

@@ -171,7 +171,7 @@ func (op *Join[K, L, R, O]) replay(c *flow.Context, k K, sides ...join.Row) {
 			return
 		}
 	}
-	c.Drop(op.Spec.Node, flow.Late)
+	c.Discard(op.Spec.Node, flow.Late, flow.TooLate)
 }
 
 // pairID returns the Context.Pair of a match with other, the nth buffered record with its timestamp. It is never 0.
@@ -194,7 +194,7 @@ func (op *Join[K, L, R, O]) admit(c *flow.Context, k K, w joinRecord[L, R], late
 		return false
 	}
 	if late {
-		c.Drop(op.Spec.Node, flow.Late)
+		c.Discard(op.Spec.Node, flow.Late, flow.TooLate)
 		return false
 	}
 	w.lag = c.Time - c.Carried

@@ -62,7 +62,7 @@ func SortByTime[K, V any](t *flow.Env, s Spec[K, V, Optional[V]], grace int64, n
 }
 
 func (op *timeSorter[K, V]) push(c *flow.Context, k K, v V) {
-	if key, ok := op.requireKey(c, k); ok && op.hold(c, key, Optional[V]{v, !c.Deleted}) {
+	if key, ok := op.requireKey(c, k); ok && op.hold(c, key, Optional[V]{v, !c.Deleted}) && op.Late != nil {
 		op.Late(c, k, v)
 	}
 }

@@ -68,7 +68,7 @@ func (b *base[K, V, A]) requireKeyAndValue[_ onDemand](c *flow.Context, k K) ([]
 // key cannot be encoded.
 func (b *base[K, V, A]) requireKey[_ onDemand](c *flow.Context, k K) ([]byte, bool) {
 	if c.NullKey {
-		c.Drop(b.Spec.Node, flow.NullKey)
+		c.Discard(b.Spec.Node, flow.NullKey, flow.KeyMissing)
 		return nil, false
 	}
 	if c.RawKey != nil {

@@ -26,6 +26,9 @@ func (op *table[K, V]) put(c *flow.Context, k K, v V) {
 		op.replay(c, k, key)
 		return
 	}
+	if c.IsRepair() && !c.Replays(op.Spec.Node) && !op.admitsRepair(c, key) {
+		return
+	}
 	if c.Deleted {
 		op.remove(c, k, key)
 		return

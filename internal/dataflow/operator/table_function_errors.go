@@ -1,6 +1,8 @@
 package operator
 
 import (
+	"math"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -69,6 +71,19 @@ func (op *aggregate[K, V, A]) replay[_ onDemand](c *flow.Context, k K, key []byt
 	if op.Changes != nil {
 		emitChange(c, op.Changes, k, key, Change[A]{row, row})
 	}
+}
+
+// admitsRepair reports whether a repair that is new to the table may write its key.
+func (op *table[K, V]) admitsRepair(c *flow.Context, key []byte) bool {
+	r, err := op.store.Get(key)
+	switch {
+	case err != nil:
+		c.Fail(err)
+		return false
+	case r == nil:
+		return c.MayReplaceRow(op.Spec.Node, math.MinInt64)
+	}
+	return c.MayReplaceRow(op.Spec.Node, r.Time)
 }
 
 // rewrites reports whether a redriven record that the table already includes may be written again, since it may have

@@ -53,7 +53,7 @@ func (op *Versioned[K, V]) Push(c *flow.Context, k K, value V) {
 	}
 	v := state.Version[V]{Value: value, Time: c.Time, Carried: c.Carried, Deleted: c.Deleted}
 	if op.store.TooOld(v) {
-		c.Drop(op.Spec.Node, flow.Late)
+		c.Discard(op.Spec.Node, flow.Late, flow.TooLate)
 		return
 	}
 	r, err := op.store.Put(key, v, op.horizon(op.fired(c)))

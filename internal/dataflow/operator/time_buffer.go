@@ -45,6 +45,9 @@ func (b *timeBuffer[K, V, S]) hold(c *flow.Context, key []byte, value S) (late b
 	deadline := b.wait.OverAt(0, c.Time)
 	if deadline <= b.expiryWatermark(c) || b.store.ClosedAt(0, c.Time) {
 		c.Drop(b.Spec.Node, flow.Late)
+		if b.Late == nil {
+			c.Return(b.Spec.Node, flow.Late, flow.TooLate)
+		}
 		return true
 	}
 	if err := b.add(c, key, value); err != nil {

@@ -102,11 +102,12 @@ func (op *cumulative[K, V, P, A]) push(c *flow.Context, k K, v V) {
 	if closed := max(c.Carried, fired); op.steps.Late(step, closed) { // late for at least its earliest window
 		dropFromClosedWindow(c, op.Spec.Node)
 		if step = op.firstOpen(begin, closed); op.window.Start(step) != begin {
-			if op.Late != nil && !inPartialWindow(c, op.Spec.Node) {
+			if missAllWindows(c, op.Spec.Node, op.Late != nil) {
 				op.Late(c, k, v)
 			}
 			return
 		}
+		c.Return(op.Spec.Node, flow.Late, flow.PartlyLate)
 	}
 	r, existed, err := op.store.Upsert(step, key)
 	if err != nil {

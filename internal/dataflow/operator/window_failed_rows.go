@@ -70,7 +70,7 @@ func sessionMarks[A any](store *state.Session[A]) windowMarks {
 
 // replay is aggregate.replay for the window whose row failed, or for all windows of the record if the dead letter names none.
 func (op *windowed[K, V, A]) replay(c *flow.Context, k K, key []byte) {
-	failedEnd := c.Route().Site.Window
+	failedEnd, hasClosed := c.Route().Site.Window, false
 	for start := op.fixed.First(c.Time); start <= c.Time && c.Err == nil; start = op.fixed.Next(start) {
 		w := window.Millis(start, op.fixed.EndOf(start))
 		if failedEnd != 0 && failedEnd != w.EndMs() {
@@ -81,16 +81,20 @@ func (op *windowed[K, V, A]) replay(c *flow.Context, k K, key []byte) {
 			c.Fail(err)
 		case r == nil || op.fixed.Late(start, op.fired(c)):
 			c.Drop(op.Spec.Node, flow.Late)
+			hasClosed = true
 		default:
 			op.reportWindowChange(c, k, key, w, r.Time, Change[A]{entryOf(r), entryOf(r)})
 		}
+	}
+	if hasClosed {
+		c.Return(op.Spec.Node, flow.Late, flow.TooLate)
 	}
 }
 
 // replay is aggregate.replay for the session that includes the record.
 func (op *session[K, V, A]) replay(c *flow.Context, k K, key []byte, touched []*state.Row[A]) {
 	if len(touched) == 0 {
-		c.Drop(op.Spec.Node, flow.Late)
+		c.Discard(op.Spec.Node, flow.Late, flow.TooLate)
 	}
 	for _, r := range touched {
 		op.reportWindowChange(c, k, key, window.Millis(r.Start, r.Last+1), r.Time, Change[A]{entryOf(r), entryOf(r)})

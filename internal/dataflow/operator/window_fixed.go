@@ -58,12 +58,13 @@ func (op *windowed[K, V, A]) push(c *flow.Context, k K, v V) {
 		op.replay(c, k, key)
 		return
 	}
-	accepted, fired := false, op.fired(c)
+	accepted, missed, fired := false, false, op.fired(c)
 	for next := op.fixed.First(c.Time); next <= c.Time; {
 		start := next
 		next = op.fixed.Next(start)
 		if op.fixed.Late(start, c.Carried) || op.store.Closed(start) || op.fixed.Late(start, fired) {
 			dropFromClosedWindow(c, op.Spec.Node)
+			missed = true
 			continue
 		}
 		accepted = true
@@ -83,7 +84,10 @@ func (op *windowed[K, V, A]) push(c *flow.Context, k K, v V) {
 		clear(op.staged)
 		op.staged = op.staged[:0]
 	}
-	if !accepted && op.Late != nil && !inPartialWindow(c, op.Spec.Node) {
+	if accepted && missed {
+		c.Return(op.Spec.Node, flow.Late, flow.PartlyLate)
+	}
+	if !accepted && missAllWindows(c, op.Spec.Node, op.Late != nil) {
 		op.Late(c, k, v)
 	}
 }

@@ -69,7 +69,7 @@ func (op *sliced[K, V, A]) push(c *flow.Context, k K, v V) {
 		missed++
 	}
 	if start > c.Time {
-		if op.Late != nil && !inPartialWindow(c, op.Spec.Node) {
+		if missAllWindows(c, op.Spec.Node, op.Late != nil) {
 			op.Late(c, k, v)
 		}
 		return
@@ -84,6 +84,9 @@ func (op *sliced[K, V, A]) push(c *flow.Context, k K, v V) {
 			op.store.Forget(r)
 		}
 		return
+	}
+	if missed > 0 {
+		c.Return(op.Spec.Node, flow.Late, flow.PartlyLate)
 	}
 	op.updateMetadata(r, c, existed)
 	op.store.Touch(r)

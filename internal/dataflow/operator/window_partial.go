@@ -20,6 +20,15 @@ func dropFromClosedWindow(c *flow.Context, node int32) {
 	}
 }
 
+// missAllWindows reports whether a record that no window has accepted goes to the stream of late records. Otherwise, a repair returns.
+func missAllWindows(c *flow.Context, node int32, hasLateStream bool) bool {
+	if hasLateStream && !inPartialWindow(c, node) {
+		return true
+	}
+	c.Return(node, flow.Late, flow.TooLate)
+	return false
+}
+
 // withoutPartialSessions withholds the results of sessions that may continue one from before the store's input. Their records cannot be
 // dropped instead, because the rest would then look like a whole session.
 func withoutPartialSessions[K, V any](t *flow.Env, node int32, next flow.Push[K, V]) flow.Push[K, V] {

@@ -59,6 +59,8 @@ func (op *session[K, V, A]) push(c *flow.Context, k K, v V) {
 		c.Drop(op.Spec.Node, flow.Late)
 		if op.Late != nil {
 			op.Late(c, k, v)
+		} else {
+			c.Return(op.Spec.Node, flow.Late, flow.TooLate)
 		}
 		return
 	}

@@ -113,11 +113,12 @@ func (op *sliding[K, V, P, A]) push(c *flow.Context, k K, v V) {
 	if from > c.Time { // late for at least the window that ends at its timestamp
 		dropFromClosedWindow(c, op.Spec.Node)
 		if op.window.Late(c.Time, closed) {
-			if op.Late != nil && !inPartialWindow(c, op.Spec.Node) {
+			if missAllWindows(c, op.Spec.Node, op.Late != nil) {
 				op.Late(c, k, v)
 			}
 			return
 		}
+		c.Return(op.Spec.Node, flow.Late, flow.PartlyLate)
 	}
 	g, err := op.store.Of(key)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/sink/dlq"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/stream"
@@ -204,6 +205,79 @@ func TestGeneratedRedrives(t *testing.T) {
 			for _, l := range openLetters(d) {
 				t.Fatalf("a dead letter of %s remains: %s", l.Operator, l.Error)
 			}
+			for _, check := range j.checks {
+				check(t, d)
+			}
+		})
+	}
+}
+
+// addFinals counts the records of a stream in a window, and passes the totals to a function that fails. It returns the sum of all.
+func (j *failingJob) addFinals(in modeled) int {
+	counts := in.GroupByKey().Windowed(window.Tumbling(time.Hour)).Aggregate("finals",
+		func() string { return "" }, func(n, _ string) string { return n + "I" })
+	counts.Final().MapRecord(recordValue).Map(j.check()).GroupByKey().Reduce("all", inner).Updates().To(out)
+	return len(in.values) * len(generatedKeys)
+}
+
+// generateClosing returns a job whose watermark is moved by records without a value, and the number of records that reach its window.
+func (j *failingJob) generateClosing(seed int, values []string) (*stream.Topology, int) {
+	top, in := withDeadLetters()
+	j.random, j.first, j.text, j.checks = rand.New(rand.NewPCG(uint64(seed), 1)), 0, nil, nil
+	j.streams = []modeled{{in.Filter(func(v string) bool { return v != "" }), values}}
+	for range 1 + j.random.IntN(4) {
+		kind := j.choose("Map", "MapAsync", "MapDurable", "Repartition", "Split", "FlatMap", "Deduplicate", "Process")
+		j.streams = append(j.streams, j.addOperator(kind, fmt.Sprint("op", len(j.streams))))
+	}
+	for i, s := range j.streams {
+		j.addSink(s, fmt.Sprint("out", i))
+	}
+	return top, j.addFinals(j.pick())
+}
+
+// Days later and with more partitions, each record must end in the total of its window or in an open dead letter, and reach all other
+// sinks once. A second job on the same topic must not notice.
+func TestGeneratedLateRedrives(t *testing.T) {
+	for seed := range tier.Cases(40) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			j, values := &failingJob{}, []string{"a", "b", "c"}
+			top, want := j.generateClosing(seed, values)
+			t.Log(strings.Join(j.text, " "))
+			other := stream.New("other")
+			other.Stream(left).To(out)
+			d, bystander := streamtest.New(t, top, streamtest.Partitions(2)), streamtest.New(t, other, streamtest.Partitions(4))
+			j.failing.Store(40)
+			d.Backlog(func() {
+				for _, key := range generatedKeys {
+					for _, v := range values {
+						d.Send(left, key, v, at(1))
+					}
+				}
+				for partition := range 2 {
+					d.SendBytes(left.Name, partition, nil, []byte{}, at(threeDays))
+				}
+			})
+			letters := openLetters(d)
+			top, _ = j.generateClosing(seed, values)
+			d.Restore(top, streamtest.Partitions(4))
+			isRepairable := func(l *dlq.Letter) bool { return l.Operator != "finals" }
+			for round := 0; slices.ContainsFunc(letters, isRepairable); round++ {
+				require.Less(t, round, 10)
+				j.failing.Store(uint64(max(30-15*round, 0)))
+				for _, l := range letters {
+					if l.Doubt() != "" {
+						require.Contains(t, l.Doubt(), "Deduplicate has forgotten")
+						l.Force()
+					}
+					if l.Record(dead.Name).Topic == left.Name {
+						sendLetters(bystander, []*dlq.Letter{l})
+					}
+				}
+				d.Backlog(func() { sendLetters(d, letters) })
+				letters = openLetters(d)
+			}
+			require.Equal(t, want, strings.Count(fmt.Sprint(d.Latest(out)), "I")+len(letters))
+			require.Empty(t, bystander.Received(out))
 			for _, check := range j.checks {
 				check(t, d)
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/sink/dlq"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -44,11 +45,21 @@ func openLetters(d *streamtest.Driver) (letters []*dlq.Letter) {
 	return letters
 }
 
-// sendLetters sends the records that streamrun would write.
+// nullable is a key serde that writes the empty string as null.
+type nullable struct{ serde.Serde[string] }
+
+func (nullable) Append(_ []byte, k string) ([]byte, error) { return append([]byte(nil), k...), nil }
+
+// sendLetters sends the records that streamrun would write, if it knew no partitioner.
 func sendLetters(d *streamtest.Driver, letters []*dlq.Letter) {
 	for _, l := range letters {
 		r := l.Record(dead.Name)
-		d.SendRecord(newTopic(r.Topic), record{
+		if f, _ := flow.ParseFailure([]byte(l.Route)); f.To != nil {
+			r.Partition = *f.To
+		}
+		to := newTopic(r.Topic)
+		to.Key = nullable{to.Key}
+		d.SendRecord(to, record{
 			Key: string(r.Key), Value: string(r.Value), Deleted: r.Value == nil, Time: r.Timestamp, Headers: r.Headers,
 			Origin: stream.Origin{Topic: r.Topic, Partition: r.Partition},
 		})

@@ -1,0 +1,147 @@
+package flow
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// A redrive closes its dead letter, so the job must not lose the record. A repair is a redriven record, or one that the job has derived
+// from it. Wherever a repair is dropped and nothing has taken its place, it becomes a dead letter of that operator, under every error
+// policy. The route of that dead letter keeps the next redrive from the branches that this one has reached.
+//
+// Operators therefore call Discard. Drop alone is for a record that leaves nothing undone, such as a duplicate or an outdated row.
+
+// A Loss says why a repair has had no effect at an operator, and what to do about it.
+type Loss struct {
+	cause  string
+	doubt  string // not empty if ForceFlag lets the record pass
+	partly bool   // see Failure.Partly
+}
+
+func (l *Loss) Error() string {
+	if l.doubt != "" {
+		return "the redrive was not processed: " + l.doubt + "; redrive this dead letter with --" + ForceFlag + ", or purge it"
+	}
+	return "the redriven record " + l.cause + "; or purge this dead letter"
+}
+
+// The ways in which a repair can miss its effect, apart from an error.
+var (
+	TooLate     = &Loss{cause: "is late, so the operator's results lack it; backfill the store, or redrive it with a later event time"}
+	PartlyLate  = &Loss{cause: "is in its open windows, but the closed ones lack it; backfill the store", partly: true}
+	KeyMissing  = &Loss{cause: "has no key; edit the key and redrive it"}
+	RowMissing  = &Loss{cause: "no longer finds its row in the table; write that row and redrive it"}
+	NotAccepted = &Loss{cause: "was dropped by the processor; redrive it once the processor can use it"}
+
+	MayBeDuplicate = &Loss{doubt: "Deduplicate has forgotten the IDs of its time, so a duplicate of it may have passed"}
+	MayBeOutdated  = &Loss{doubt: "it may replace a later record of its key"}
+)
+
+// Discard counts a record that has no effect at node, and returns it to the dead-letter topic if it is a repair.
+func (c *Context) Discard(node int32, reason Reason, why error) {
+	c.Drop(node, reason)
+	c.Return(node, reason, why)
+}
+
+// Return is Discard for a record that has been counted.
+func (c *Context) Return(node int32, reason Reason, why error) {
+	if topic := c.returnTopic(); topic != "" && c.Err == nil {
+		c.logRedrive("returning redriven records to the dead-letter topic, because an operator has dropped them", c.Env.Names[node])
+		c.deadLetter(topic, node, reason, why, 1)
+	}
+}
+
+// IsRepair reports whether the current record redrives a dead letter of this application, or derives from one that does.
+func (c *Context) IsRepair() bool { return c.Route() != nil || c.returnTopic() != "" }
+
+// IsForced reports whether the current record was redriven with ForceFlag.
+func (c *Context) IsForced() bool {
+	r := c.Route()
+	return r != nil && r.Site.Forced
+}
+
+// HasPassed reports whether the current record is redriven, and its original has passed node.
+func (c *Context) HasPassed(node int32) bool {
+	r := c.Route()
+	return r != nil && r.precedes(int(node))
+}
+
+// returnTopic returns the dead-letter topic for the current record if that is a repair, or else "".
+func (c *Context) returnTopic() string {
+	route, header := c.Route(), c.redrivenHeader()
+	if route == nil && header == nil {
+		return ""
+	}
+	cameFrom, _, _ := strings.Cut(string(header), " ")
+	switch {
+	case route != nil:
+		return cmp.Or(route.ReturnTo, cameFrom)
+	case c.Env.Router == nil, c.Source != nil && !carriesWatermark(c.Source): // other applications pass the header on to their sinks
+		return ""
+	case slices.Contains(c.Env.Router.DeadLetterTopics(), cameFrom):
+		return cameFrom
+	}
+	return ""
+}
+
+func carriesWatermark(r *kgo.Record) bool {
+	return len(r.Headers) > 0 && (r.Headers[0].Key == CarriedHeader || r.Headers[0].Key == StampedHeader)
+}
+
+func isRedrivenHeader(h kgo.RecordHeader) bool { return h.Key == HeaderRedriven }
+
+// redrivenHeader returns the value of HeaderRedriven, from the source record if there is one, because a function may replace headers.
+func (c *Context) redrivenHeader() []byte {
+	headers := c.Headers
+	if c.Source != nil {
+		headers = c.Source.Headers
+	}
+	if i := slices.IndexFunc(headers, isRedrivenHeader); i >= 0 {
+		return headers[i].Value
+	}
+	return nil
+}
+
+// WithRepairHeader returns the headers for a repartition topic, by which its reader recognizes a repair.
+func (c *Context) WithRepairHeader(headers []kgo.RecordHeader) []kgo.RecordHeader {
+	value := c.redrivenHeader()
+	if value == nil || slices.ContainsFunc(headers, isRedrivenHeader) || !c.IsRepair() {
+		return headers
+	}
+	return slices.Insert(slices.Clone(headers), len(WithoutMarks(headers)), kgo.RecordHeader{Key: HeaderRedriven, Value: value})
+}
+
+// MayReplaceRow reports whether a repair may write a key of the table at node, which has not had it before. Otherwise, it drops or returns
+// the record. rowTime is that of the key's row, or MinInt64.
+//
+// A table follows the order of its topic, which only streamrun can see. Without its finding, the times decide.
+func (c *Context) MayReplaceRow(node int32, rowTime int64) bool {
+	route := c.Route()
+	var found RowState
+	switch {
+	case route == nil && rowTime == c.Time, !c.isRowOf(node, route):
+		return true
+	case route != nil && route.TopicTables[int(node)]:
+		found = route.Site.Row
+	}
+	switch {
+	case found == SupersededRow, found == "" && rowTime > c.Time:
+		c.Drop(node, Older)
+		return false
+	case rowTime < c.Time, found == LatestRow && rowTime == c.Time, c.IsForced():
+		return true
+	}
+	c.Discard(node, Older, MayBeOutdated)
+	return false
+}
+
+// isRowOf reports whether a repair reaches a table as the old record that it is. What a store computes from it is new, whatever its time.
+func (c *Context) isRowOf(table int32, route *Route) bool {
+	if route != nil {
+		return route.Tables[int(table)]
+	}
+	return c.Env.Router.HoldsSourceRecords(int(table))
+}
