@@ -111,7 +111,7 @@ func (s *Sink[K, V]) send(c *flow.Context, partition int32, key, value []byte, m
 		if stamp == nil {
 			stamp = c.Env.Stamp(c, s.Node)
 		}
-		c.Env.Out.SendCarried(s.Topic, partition, key, value, c.Time, c.Carried, stamp, headers)
+		c.Env.Out.SendCarried(s.Topic, partition, key, value, c.Time, c.Carried, stamp, c.WithRepairHeader(headers))
 		return
 	}
 	c.Env.Out.Send(s.Topic, partition, key, value, ms, headers)

@@ -11,6 +11,9 @@ func (r *restore) epochID() string { return r.mark.Attempt[:8] }
 // history returns the history of the savepoint with the epoch that this restore begins. replaced is that of the application.
 func (r *restore) history(replaced flow.History) flow.History {
 	epoch := flow.Epoch{ID: r.epochID(), BeganMs: time.Now().UnixMilli()}
+	if r.manifest.App != r.plan.App {
+		epoch.ForkOf = r.manifest.App
+	}
 	if r.manifest.Handover == nil && !r.isAtSavepoint(&r.target) {
 		epoch.Rewind = r.rewind()
 	}
