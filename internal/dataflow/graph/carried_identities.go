@@ -23,9 +23,17 @@ func (p *Plan) Callers() []*Node {
 		case n.MakesCalls():
 			return p.identifiesInput(n)
 		}
-		return hasEventIDs && n.IsProcessor() && !n.Guards && p.identifiesInput(n) &&
-			slices.ContainsFunc(n.recordAncestors(), (*Node).declaresEventID)
+		return hasEventIDs && n.IsProcessor() && !n.Guards && p.identifiesInput(n) && n.followsEventID()
 	})
+}
+
+// CallsHaveEffects reports whether the topology shows that the calls of n do more than read. A MapAsync often does not.
+func (n *Node) CallsHaveEffects() bool {
+	return n.makesDurableCalls() || (n.MakesCalls() && n.followsEventID())
+}
+
+func (n *Node) followsEventID() bool {
+	return slices.ContainsFunc(n.recordAncestors(), (*Node).declaresEventID)
 }
 
 func (n *Node) declaresEventID() bool {

@@ -35,11 +35,11 @@ func (r *restore) checkIdentities(ctx context.Context) error {
 				return err
 			}
 		case reason == "":
-		case n.MakesCalls():
+		case n.CallsHaveEffects():
 			r.requireReplayInto(n, fmt.Sprintf("the calls of %s at %s since the savepoint can repeat with other idempotency keys, because %s",
 				n.Declared(), n.Where, reason))
-		default: // it may not make any calls
-			r.report.note("Idempotency keys in processor %s change, because %s.", n.Declared(), reason)
+		default: // it may not use any keys
+			r.report.note("Idempotency keys in operator %s change, because %s.", n.Declared(), reason)
 		}
 	}
 	return nil

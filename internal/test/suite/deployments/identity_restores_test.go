@@ -115,6 +115,30 @@ func TestRestoreThatRepeatsNoInputNeedsNoConsent(t *testing.T) {
 	})
 }
 
+func TestRestoreNeedsConsentForMapAsyncOnlyWithEventIDs(t *testing.T) {
+	for _, options := range [][]stream.SourceOption{nil, {stream.EventID("id")}} {
+		r := func(top *stream.Topology) {
+			viaUpdates(top.Stream(topic("in"), options...)).MapAsync(2, func(_ context.Context, n int64) (int64, error) { return n, nil }).
+				To(topic("out"))
+		}
+		simulateAgency(t, func(t *testing.T, a *agency) {
+			a.start(r)
+			a.send("in", 0, "ann=1")
+			a.settle()
+			o := restore.Options{Savepoint: a.savepoint(r), ReplayOutputs: true}
+			a.send("in", 1, "ann=2")
+			a.settle()
+			if options != nil {
+				var refused *restore.RefusedError
+				require.ErrorAs(t, a.restore(r, o), &refused)
+				o.ReplayInto = refused.Callers
+			}
+			require.NoError(t, a.restore(r, o))
+			require.Contains(t, a.log.String(), "depends on other records")
+		})
+	}
+}
+
 func TestOnlyTopicsUpstreamOfCallsCarryIdentities(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		w.start(new(keyLog).chargeAfter(func(s chargeInput) chargeInput {
