@@ -62,7 +62,7 @@ restore has been run again. Sink topics and databases are not rolled back.
 	f.StringVar(&watermark, "watermark", "", "cap the watermarks at this RFC 3339 `time`, or supply it if the savepoint has none")
 	f.BoolVar(&o.AcceptSkew, "accept-skew", false, "allow merging tasks whose watermarks differ")
 	f.BoolVar(&o.ReplayOutputs, "replay-outputs", false, "allow sink topics to receive results a second time")
-	f.StringSliceVar(&o.ReplayInto, "replay-into", nil, "`names` of database sinks that may receive records a second time")
+	f.StringSliceVar(&o.ReplayInto, "replay-into", nil, "`names` of database sinks, calls and sagas that may receive records again")
 	cmd.MarkFlagsMutuallyExclusive("backup", "no-backup")
 	return cmd
 }

@@ -48,7 +48,7 @@ var Deployment = []Setting{
 	{Name: "deploy", Kind: Text, Help: "first deploy this release unless it is deployed, with savepoints in this `location`"},
 	{Name: "rollback", Kind: Text, Help: "undo the last deployment, which has this `id`, and keep the present state"},
 	{Name: "replay-outputs", Kind: Switch, Help: "roll back to the savepoint of that deployment, and repeat all results since"},
-	{Name: "replay-into", Kind: List, Help: "`names` of the database sinks that may receive those results a second time"},
+	{Name: "replay-into", Kind: List, Help: "`names` of the database sinks, calls and sagas that may receive those results again"},
 }
 
 var general = []Setting{

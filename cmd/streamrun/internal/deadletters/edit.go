@@ -35,7 +35,8 @@ func editCommand() *cobra.Command {
 comes from --value, --value-file or $EDITOR. All metadata is preserved.
 
 ` + topicHelp + `
-If TOPIC is a job, edit rejects a key or value that the job could not decode.`,
+If TOPIC is a job, edit rejects a key or value that the job could not decode, and accepts JSON for one that Weir has
+encoded. The job's own flags follow --. An ID such as 0:17/input selects the saved input of the failed operator.`,
 		Example: `  streamrun dlq edit clicks-dead 0:17 --value '{"id":"c1","visitor":"ann","page":"home"}' --brokers localhost:9092
   EDITOR=vi streamrun dlq edit clicks-dead 0:17 --brokers localhost:9092
   EDITOR=vi streamrun dlq edit clickstream.job 0:17 --brokers localhost:9092`,

@@ -19,16 +19,17 @@ func redriveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "redrive TOPIC",
 		Short: "Send dead letters back to their source topic",
-		Long: `redrive writes dead letters back to their original topic and partition, and marks them as redriven in the same
-transaction. Repeating or resuming a redrive therefore creates no duplicates. If a record fails again, its new dead
+		Long: `redrive writes dead letters back to their original topic, and marks them as redriven in the same transaction.
+Repeating or resuming a redrive therefore creates no duplicates. If a record fails again, its new dead
 letter continues the attempt count and keeps the first-seen time.
 
 A redriven record takes effect once: it resumes at the operator that failed, and other branches do not process it
 again. If that cannot be guaranteed, the dead letter stays open and the command exits with 1, unless you pass
 --allow-repeats. If only the job can tell, it returns the record as a new dead letter that gives the reason.
 
-A dead letter is skipped and reported if its source topic no longer exists, if it is too large for that topic, or
-if it is a computed result that has no source record.
+A dead letter also stays open, and the command exits with 1, if its topic is gone or rejects it, if the job no
+longer reads that topic, if it is a row whose key has a later record, or if it is a computed result without a value.
+The command names the other consumer groups that will see the records, also with --dry-run.
 
 ` + topicHelp,
 		Example: `  streamrun dlq redrive clicks-dead --all --brokers localhost:9092
