@@ -87,6 +87,7 @@ func (s *sequence) play() {
 	first.branches[totalBranch].field = s.rng.IntN(2)
 	s.fields = 1
 	s.send("new", 0, "all=0")
+	checkSecondJob := s.startSecondJob()
 	s.oracle.deploy(s.t, first)
 	s.start(first.release())
 	s.feed()
@@ -102,6 +103,7 @@ func (s *sequence) play() {
 		s.feed()
 		s.check()
 	}
+	checkSecondJob()
 }
 
 func (s *sequence) newName() string {
@@ -192,8 +194,7 @@ func (s *sequence) feed() {
 	s.outage.Store(false)
 	if s.rng.IntN(2) == 0 {
 		o.redrive()
-		s.redrive(nil)
-		s.settle()
+		s.redriveAll()
 		s.deleteRecords("failed")
 	}
 	if s.rng.IntN(4) == 0 {

@@ -5,7 +5,6 @@ package deployments
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -71,6 +70,7 @@ type world struct {
 	distance       kafkatest.Distance // of the job from the brokers
 	app            *stream.App        // the running instance
 	run            *apptest.Run
+	onProduce      func([]*kgo.Record) // may be nil
 }
 
 // simulate runs a test in a new world that deploys by command.
@@ -208,7 +208,14 @@ func (w *world) send(topic string, minute int, records ...string) {
 		}
 		list = append(list, r)
 	}
-	kafkatest.Produce(w.t, w.addrs, list...)
+	w.produce(list...)
+}
+
+func (w *world) produce(records ...*kgo.Record) {
+	if w.onProduce != nil {
+		w.onProduce(records)
+	}
+	kafkatest.Produce(w.t, w.addrs, records...)
 }
 
 // deleteRecords empties a topic, as retention would.
@@ -241,11 +248,20 @@ func (w *world) hasRecords(topic string, want ...string) {
 func (w *world) hasRows(topic string, want ...string) {
 	w.t.Helper()
 	w.settle()
+	var got []string
+	for key, value := range w.rows(topic) {
+		got = append(got, key+"="+value)
+	}
+	require.ElementsMatch(w.t, want, got, "topic %s", topic)
+}
+
+func (w *world) rows(topic string) map[string]string {
 	rows := map[string]string{}
 	for _, r := range w.read(topic) {
-		if delete(rows, string(r.Key)); r.Value != nil {
-			rows[string(r.Key)] = fmt.Sprintf("%s=%s", r.Key, r.Value)
+		delete(rows, string(r.Key))
+		if r.Value != nil {
+			rows[string(r.Key)] = string(r.Value)
 		}
 	}
-	require.ElementsMatch(w.t, want, slices.Collect(maps.Values(rows)), "topic %s", topic)
+	return rows
 }
