@@ -43,7 +43,7 @@ func (c *Context) resultFailure(node int32) *Failure {
 		result.Row = []byte(c.Row)
 	}
 	f := c.newFailure(c.siteOf(result.Topic, node))
-	f.Format, f.Result, f.Doubt, f.Signed = resultFormat, result, doubt, 0
+	f.Format, f.Result, f.Doubt = resultFormat, result, doubt
 	c.notePartition(f, &kgo.Record{Topic: result.Topic, Partition: c.Env.Partition})
 	return f
 }

@@ -111,10 +111,11 @@ func (p *Plan) Shapes(topic string) (shapes []shape.Shape) {
 func inputsOf(n *Node) []*Node { return closure(n.recordParents(), (*Node).recordParents) }
 
 // receivesResults reports whether n can get a record that has no source, and that a redrive can repeat. That excludes the changes of a
-// table, each of which retracts the one before.
+// table, each of which retracts the one before, and the output of a store with a signature, whose type can hide a change.
 func (n *Node) receivesResults() bool {
 	inputs := inputsOf(n)
-	return !slices.ContainsFunc(inputs, (*Node).emitsEachChange) && slices.ContainsFunc(inputs, func(up *Node) bool {
+	isExcluded := func(up *Node) bool { return up.emitsEachChange() || up.Signature != "" }
+	return !slices.ContainsFunc(inputs, isExcluded) && slices.ContainsFunc(inputs, func(up *Node) bool {
 		return !up.passesSourceTo(n) || up.Properties().State == UserState || (up.isStreamJoin() && up.Properties().Watermark == Fires)
 	})
 }
