@@ -71,6 +71,9 @@ func (l *Letter) IsInternal(part Part) bool {
 		return true
 	}
 	topic := l.Destination()
-	isRepartition := strings.HasPrefix(topic, l.App+"-") && strings.HasSuffix(topic, "-repartition")
-	return isRepartition || isDatabaseLog(l.App, topic)
+	return isRepartitionTopic(l.App, topic) || isDatabaseLog(l.App, topic)
+}
+
+func isRepartitionTopic(app, topic string) bool {
+	return strings.HasPrefix(topic, app+"-") && strings.HasSuffix(topic, "-repartition")
 }

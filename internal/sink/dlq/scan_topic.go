@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,6 +30,7 @@ type Topic struct {
 type mark struct {
 	span
 	status string
+	at     time.Time
 }
 
 // Open reads the committed records of a dead-letter topic once and returns a snapshot of its marks.
@@ -46,7 +48,7 @@ func openWith(ctx context.Context, client *kgo.Client, catalog *clients.Catalog,
 		if status, ok := header(r, markHeader); ok {
 			list, _ := header(r, offsetsHeader)
 			for _, s := range parseRanges(list) {
-				t.marks[r.Partition] = append(t.marks[r.Partition], mark{s, status})
+				t.marks[r.Partition] = append(t.marks[r.Partition], mark{s, status, r.Timestamp})
 			}
 		}
 		return nil
@@ -74,18 +76,18 @@ func (t *Topic) Holds(id ID) bool {
 	return id.Offset < t.offsets[clients.Partition(t.Name, id.Partition)].To
 }
 
-// status returns the status of a dead letter, or "" if it is open. Marks never overlap, because each Actor has read all
+// markOf returns the mark of a dead letter, or zero if it is open. Marks never overlap, because each Actor has read all
 // earlier ones.
-func (t *Topic) status(id ID) string {
+func (t *Topic) markOf(id ID) mark {
 	list := t.marks[id.Partition]
 	i, found := slices.BinarySearchFunc(list, id.Offset, func(m mark, offset int64) int { return int(min(max(m.from-offset, -1), 1)) })
 	if !found {
 		i--
 	}
 	if i >= 0 && list[i].from <= id.Offset && id.Offset <= list[i].to {
-		return list[i].status
+		return list[i]
 	}
-	return ""
+	return mark{}
 }
 
 // Each calls f for every open or closed dead letter, in offset order per partition, until f returns an error.
@@ -95,7 +97,7 @@ func (t *Topic) Each(ctx context.Context, f func(*Letter) error) error {
 			return nil
 		}
 		l := Parse(r)
-		l.Status = t.status(l.ID)
+		l.Status, l.written = t.markOf(l.ID).status, r.Timestamp
 		return f(l)
 	})
 }

@@ -43,13 +43,12 @@ type Actor struct {
 }
 
 // Begin fences the topic's previous Actor, aborting its open transaction, and only then reads the topic. status is
-// recorded for each dead letter that is closed. The producer copies client's options, which must include a manual
-// partitioner. The caller must call End.
+// recorded for each dead letter that is closed. The producer copies client's options. The caller must call End.
 func Begin(ctx context.Context, client *kgo.Client, topic, status string) (*Actor, error) {
 	catalog := clients.NewCatalog(kadm.NewClient(client))
 	catalog.LimitTo(client)
 	producer, err := topicio.NewProducer(transactionalID(topic), append(slices.Clone(client.Opts()),
-		kgo.ProducerBatchMaxBytesFn(catalog.MaxBytes))...)
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytesFn(catalog.MaxBytes))...)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +121,7 @@ func (a *Actor) Commit(ctx context.Context) error {
 	}
 	for p, offsets := range a.closed {
 		for _, o := range offsets {
-			a.marks[p] = append(a.marks[p], mark{span{o, o}, a.status})
+			a.marks[p] = append(a.marks[p], mark{span{o, o}, a.status, time.Now()})
 		}
 		slices.SortFunc(a.marks[p], func(x, y mark) int { return int(min(max(x.from-y.from, -1), 1)) })
 	}
@@ -133,6 +132,13 @@ func (a *Actor) Commit(ctx context.Context) error {
 
 // Edit returns a dead-letter record that replaces l, with the given key and value.
 func (l *Letter) Edit(dlq string, key, value []byte, now time.Time) *kgo.Record {
+	edited := *l
+	edited.Key, edited.Value, edited.Edited = key, value, now
+	return edited.asNewLetter(dlq, now)
+}
+
+// asNewLetter returns the record of an open dead letter with the contents of l.
+func (l *Letter) asNewLetter(dlq string, now time.Time) *kgo.Record {
 	headers := slices.Clone(l.Headers)
 	add := func(key, value string) {
 		if value != "" {
@@ -155,18 +161,22 @@ func (l *Letter) Edit(dlq string, key, value []byte, now time.Time) *kgo.Record 
 	}
 	add(flow.HeaderRoute, l.Route)
 	add(flow.HeaderOrigin, l.First)
-	add(editedHeader, strconv.FormatInt(now.UnixMilli(), 10))
-	return &kgo.Record{Topic: dlq, Partition: l.ID.Partition, Key: key, Value: value, Headers: headers, Timestamp: now}
+	if !l.Edited.IsZero() {
+		add(editedHeader, strconv.FormatInt(l.Edited.UnixMilli(), 10))
+	}
+	return &kgo.Record{Topic: dlq, Partition: l.ID.Partition, Key: l.Key, Value: l.Value, Headers: headers, Timestamp: now}
 }
 
-// Trim deletes the records, including marks, before the first open dead letter of each partition.
+// Trim deletes the records, including marks, before the first open dead letter of each partition. A redrive also stops at the first one
+// that Reopen may need, and leaves the rest to retention or a purge.
 func (a *Actor) Trim(ctx context.Context) (err error) {
 	if err := a.listOffsets(ctx); err != nil {
 		return err
 	}
 	open := map[int32]int64{} // first open offset by partition
 	err = a.Each(ctx, func(l *Letter) error {
-		if _, ok := open[l.ID.Partition]; !ok && l.Status == "" {
+		isNeeded := l.Status == "" || (a.status == Redriven && l.canBeUndone())
+		if _, ok := open[l.ID.Partition]; !ok && isNeeded {
 			open[l.ID.Partition] = l.ID.Offset
 		}
 		return nil

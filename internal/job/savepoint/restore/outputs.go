@@ -77,7 +77,8 @@ func (r *restore) noteLimits() {
 	has := func(f func(*graph.Node) bool) bool { return slices.ContainsFunc(r.plan.Nodes, f) }
 	if !r.hasNothingNew(&r.target) && has(func(n *graph.Node) bool { return n.Policy != nil && n.Policy.Action == flow.DeadLetter }) {
 		r.report.note("Records that became dead letters after the savepoint are read again, and get new dead letters if they fail. " +
-			"Redrives of the earlier ones are dropped, and those to repartition topics since the savepoint are undone.")
+			"Redrives of the earlier ones are dropped, and those to repartition topics since the savepoint are undone. " +
+			"Their dead letters are reopened, unless retention or a purge has deleted them.")
 	}
 	if has((*graph.Node).HasWallClockTimers) {
 		r.report.note("Wall-clock timers that fell due since %s fire as soon as the application starts.",

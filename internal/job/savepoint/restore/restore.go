@@ -151,6 +151,7 @@ func (r *restore) execute(ctx context.Context) error {
 	if err := r.takeOver(ctx); err != nil {
 		return r.withdraw(ctx, err)
 	}
+	r.reopenDeadLetters(ctx)
 	for _, step := range []func(context.Context) error{r.replaceTables, r.recreateTopics, r.write, r.commit} {
 		if err := step(ctx); err != nil {
 			return r.explainInterruption(ctx, err)

@@ -132,22 +132,35 @@ func (b *billing) change(kind string) {
 	case "rename":
 		b.code.isRenamed = true
 	case "backfill":
-		b.code.revision++
+		b.code.revision = len(b.sent) // a new one, also after a rollback
 		b.deploy(b.release)
 	case "rollback":
-		b.code.revision++
+		before := b.code
+		b.code.revision = len(b.sent)
 		id := b.deploy(b.release)
 		b.pay()
-		b.code.revision--
+		b.code = before
 		b.deployWith(b.release, deploy.Options{Rollback: id, ReplayOutputs: b.rng.IntN(2) == 0})
 	case "restore":
-		b.stopAndLeave()
-		b.code = b.savedCode
-		o := restore.Options{Savepoint: b.savepoint, Execute: true, ReplayOutputs: true, Again: true, NoBackup: true}
-		require.NoError(b.t, restore.Run(b.t.Context(), b.job(b.release), o))
+		b.restore()
 	}
 	b.start(b.release)
 	b.settle()
+}
+
+// restore returns to the savepoint and its code, unless that would change idempotency keys.
+func (b *billing) restore() {
+	b.stopAndLeave()
+	current := b.code
+	b.code = b.savedCode
+	o := restore.Options{Savepoint: b.savepoint, Execute: true, ReplayOutputs: true, Again: true, NoBackup: true}
+	err := restore.Run(b.t.Context(), b.job(b.release), o)
+	if current.topic == b.code.topic {
+		require.NoError(b.t, err)
+		return
+	}
+	require.ErrorContains(b.t, err, "--replay-into charges")
+	b.code = current
 }
 
 func (b *billing) play(firstChange string) {
@@ -160,6 +173,9 @@ func (b *billing) play(firstChange string) {
 			saved, err := take.Take(b.t.Context(), b.job(b.release), take.Options{Dest: b.dest})
 			require.NoError(b.t, err)
 			b.savepoint, b.savedCode = saved.Location, b.code
+		}
+		if b.rng.IntN(4) == 0 {
+			b.redriveAll()
 		}
 		b.pay()
 		b.change(change)
@@ -213,26 +229,42 @@ func (b *billing) check() {
 			if b.code.deduplicates || result == "charges" {
 				want = 1
 			}
-			letters := slices.DeleteFunc(slices.Clone(open), func(l *dlq.Letter) bool { return !holdsPayment(l, n, result) })
-			got := sum >> (2 * n) & 3
-			require.LessOrEqual(b.t, got, want, "%s repeats payment %d", result, n)
-			require.GreaterOrEqual(b.t, got+int64(len(letters)), want, "%s has lost payment %d", result, n)
-			if got == want {
-				b.outcomes["in the result"]++
-			} else {
-				b.outcomes["open: "+particulars.ReplaceAllString(letters[0].Error+" "+letters[0].Doubt(), "")]++
+			got, held, outcome := timesIn(sum, n), int64(0), "in the result"
+			for _, l := range open {
+				if times := timesHeld(l, n, result); times > 0 && got < want {
+					held, outcome = held+times, "open: "+b.whyOpen(l)
+				}
 			}
+			require.LessOrEqual(b.t, got, want, "%s repeats payment %d", result, n)
+			require.GreaterOrEqual(b.t, got+held, want, "%s has lost payment %d", result, n)
+			b.outcomes[outcome]++
 		}
 	}
 }
 
-// holdsPayment reports whether a dead letter stands for a payment that a result lacks.
-func holdsPayment(l *dlq.Letter, n int, result string) bool {
-	if l.Origin == nil {
-		sum, err := serde.Int64.Decode(l.Value)
-		return err == nil && result == "daily" && sum>>(2*n)&3 > 0
+func timesIn(sum int64, payment int) int64 { return sum >> (2 * payment) & 3 }
+
+// timesHeld returns how often a dead letter has a payment for a result.
+func timesHeld(l *dlq.Letter, payment int, result string) int64 {
+	if sum, err := serde.Int64.Decode(l.Value); err == nil && l.IsResult() && result == "daily" {
+		return timesIn(sum, payment)
 	}
-	isOfOtherResult := func(name string) bool { return name != result && strings.HasPrefix(l.Operator, name) }
-	return !slices.ContainsFunc([]string{"totals", "daily", "charges"}, isOfOtherResult) &&
-		slices.ContainsFunc(l.Headers, func(h kgo.RecordHeader) bool { return h.Key == "id" && string(h.Value) == fmt.Sprint(n) })
+	isOtherResult := func(name string) bool { return name != result && strings.HasPrefix(l.Operator, name) }
+	isID := func(h kgo.RecordHeader) bool { return h.Key == "id" && string(h.Value) == fmt.Sprint(payment) }
+	if l.IsResult() || slices.ContainsFunc([]string{"totals", "daily", "charges"}, isOtherResult) || !slices.ContainsFunc(l.Headers, isID) {
+		return 0
+	}
+	return 1
+}
+
+// whyOpen requires a reason for a dead letter that three redrives have left open.
+func (b *billing) whyOpen(l *dlq.Letter) string {
+	switch topic := l.Destination(); {
+	case topic != "in" && topic != fmt.Sprintf("%s-accounts%d-repartition", app, b.code.topic):
+		return "its topic was removed"
+	case l.Doubt() != "":
+		return particulars.ReplaceAllString(l.Doubt(), "")
+	}
+	require.Equal(b.t, "daily late", l.Operator+" "+l.Reason, l.Error)
+	return "its day has closed"
 }

@@ -136,6 +136,28 @@ func TestRedriveAfterARestore(t *testing.T) {
 	}
 }
 
+func TestRestoreReopensTheLettersWhoseRedriveItUndoes(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		b := newLimitedBank(w, "before")
+		b.pay(2)
+		b.setLimit(200)
+		b.redriveAll() // the savepoint includes this one
+		b.pay(3)
+		goBack := b.save()
+		b.pay(4) // and this one is read again
+		b.setLimit(noLimit)
+		b.redriveAll()
+		goBack()
+		goBack()
+		require.Len(t, b.openLetters(), 1)
+		b.hasRows("out", "ann=609")
+		_, err := dlq.RedriveAll(t.Context(), kafkatest.NewClient(t, w.addrs), "failed", dlq.RedriveOptions{AllowRepeats: true})
+		require.NoError(t, err)
+		b.hasRows("out", "ann=909")
+		require.Empty(t, b.openLetters())
+	})
+}
+
 func TestRedriveAfterABackfill(t *testing.T) {
 	for shuffle, limit := range map[string]int64{"nowhere": 25, "before": noLimit} {
 		t.Run(shuffle, func(t *testing.T) {

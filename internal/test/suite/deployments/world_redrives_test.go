@@ -24,7 +24,9 @@ func (w *world) openLetters() (open []*dlq.Letter) {
 	letters, err := dlq.Open(w.t.Context(), kafkatest.NewClient(w.t, w.addrs), "failed")
 	require.NoError(w.t, err)
 	require.NoError(w.t, letters.Each(w.t.Context(), func(l *dlq.Letter) error {
-		open = append(open, l)
+		if l.Status == "" {
+			open = append(open, l)
+		}
 		return nil
 	}))
 	return open
