@@ -58,8 +58,8 @@ func (d Delivery) PartitionFor(key []byte, last, n int32) int32 {
 	return last % n
 }
 
-// Carrier returns the route and the other headers of the record that redrives a Result, given the value and headers of its dead letter. That
-// record has neither key nor value, so that no other reader of the topic can mistake it for an event.
+// Carrier returns the route and the other headers of the record that redrives a Result, given the value and headers of its dead letter.
+// That record has neither key nor value, so that no other reader of the topic can mistake it for an event.
 func (f Failure) Carrier(value []byte, headers []kgo.RecordHeader) (route string, own []kgo.RecordHeader) {
 	if f.Input != nil {
 		in := *f.Input
