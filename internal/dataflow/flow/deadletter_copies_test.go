@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestOnlyAForkAdoptsTheFailuresOfAnotherApplication(t *testing.T) {
@@ -21,4 +22,12 @@ func TestOnlyAForkAdoptsTheFailuresOfAnotherApplication(t *testing.T) {
 		env := &Env{App: "ledger", History: test.history}
 		require.Equal(t, test.want, env.isOwn(Failure{FailureSite: FailureSite{App: "mailer"}, Epoch: test.epoch}), name)
 	}
+}
+
+func TestForkThatHasReadTheOriginalIgnoresAnEditForTheOtherApplication(t *testing.T) {
+	env := &Env{App: "fork", History: History{{ID: "second", Previous: "first", Rewind: &Rewind{}}}}
+	c := &Context{Env: env, Source: &kgo.Record{Topic: "in"}}
+	r := &Route{Site: Failure{FailureSite: FailureSite{App: "mailer"}, Epoch: "first", Edited: true, Forced: true}}
+	c.applyHistory(r)
+	require.True(t, r.Settled)
 }

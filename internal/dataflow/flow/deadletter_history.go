@@ -121,8 +121,9 @@ func (c *Context) applyHistory(r *Route) {
 	ofRoute, inSideRun := r.Doubt, c.Env.Backfill != nil
 	r.Doubt = ""
 	c.applyEpochs(r)
-	// Only the user can decide whether an edit should count beside its original. A side run follows that decision.
-	if isSkipped := r.Settled || len(r.Filled) > 0; isSkipped && r.Site.Edited && (!inSideRun || r.Site.Forced) {
+	// Only the user can decide whether an edit should count beside its original. A side run follows that decision. A fork does not.
+	isOwnEdit := r.Site.Edited && r.Site.App == c.Env.owner()
+	if isSkipped := r.Settled || len(r.Filled) > 0; isSkipped && isOwnEdit && (!inSideRun || r.Site.Forced) {
 		r.Settled, r.Filled = false, nil
 		r.Doubt = "it was edited, but a restore or a backfill has processed its original again"
 	}
