@@ -19,6 +19,10 @@ func (t *Env) isOwn(f Failure) bool {
 // compaction replaces the original with its copy, and a table can take the latest row of a key twice.
 func (c *Context) readForeign(source Source, node int32) (ms int64, accepted bool) {
 	rec := c.Source
+	if isCarrier(rec) {
+		c.Drop(node, Duplicate)
+		return math.MinInt64, false
+	}
 	f, ok := c.redrivenFailure()
 	if !ok || c.Env.Router == nil {
 		return source.Read(c, rec)
@@ -27,7 +31,7 @@ func (c *Context) readForeign(source Source, node int32) (ms int64, accepted boo
 	switch {
 	case err != nil:
 		c.Fail(err)
-	case t.Keyed && f.Result == nil, f.Row == LatestRow && c.routeTo(Failure{}, nil).Overwrites:
+	case t.Keyed, f.Row == LatestRow && c.routeTo(Failure{}, nil).Overwrites:
 		return source.Read(c, rec)
 	default:
 		c.Drop(node, Duplicate)
@@ -35,11 +39,20 @@ func (c *Context) readForeign(source Source, node int32) (ms int64, accepted boo
 	return math.MinInt64, false
 }
 
-// IsSupersededCopy reports whether a record was redriven although its topic had a later one of its key.
-func IsSupersededCopy(rec *kgo.Record) bool {
+// IsCopyForStreams reports whether a record was redriven regardless of the later ones of its key, so that a global table must skip it.
+func IsCopyForStreams(rec *kgo.Record) bool {
 	if !IsRedriven(rec) {
 		return false
 	}
 	f, err := ParseFailure(lastValue(rec, HeaderRoute))
-	return err == nil && f.Row == SupersededRow
+	return err == nil && (f.Row == SupersededRow || f.Row == UncheckedRow)
+}
+
+// isCarrier recognizes the record of Failure.Carrier, also in a topic to which a bridge has copied it.
+func isCarrier(rec *kgo.Record) bool {
+	if rec.Key != nil || rec.Value != nil {
+		return false
+	}
+	f, err := ParseFailure(lastValue(rec, HeaderRoute))
+	return err == nil && f.Result != nil
 }

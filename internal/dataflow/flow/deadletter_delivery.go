@@ -37,6 +37,7 @@ type RowState string
 const (
 	LatestRow     RowState = "latest"
 	SupersededRow RowState = "superseded"
+	UncheckedRow  RowState = "unchecked" // it has failed as an event, in a topic that is not compacted
 )
 
 // A Result describes a failed record that an operator has computed. The value of its dead letter is that of its SavedInput.

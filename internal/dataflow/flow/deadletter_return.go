@@ -30,7 +30,7 @@ func (l *Loss) Error() string {
 
 // The ways in which a repair can miss its effect, apart from an error.
 var (
-	TooLate     = &Loss{cause: "is late, so the operator's results lack it; backfill the store, or redrive it with a later event time"}
+	TooLate     = &Loss{cause: "is late, so the operator's results lack it; backfill the store, or read its late stream and redrive it"}
 	PartlyLate  = &Loss{cause: "is in its open windows, but the closed ones lack it; backfill the store", partly: true}
 	KeyMissing  = &Loss{cause: "has no key; edit the key and redrive it"}
 	RowMissing  = &Loss{cause: "no longer finds its row in the table; write that row and redrive it"}
@@ -105,6 +105,18 @@ func (c *Context) redrivenHeader() []byte {
 	return nil
 }
 
+// ForgetUpstreamRepair removes HeaderRedriven from a source record that another application has derived from a repair, if both use the
+// same dead-letter topic. Behind a buffer or a repartition topic, the record would pass for a repair of this application.
+func (c *Context) ForgetUpstreamRepair() {
+	header := c.redrivenHeader()
+	if header == nil || IsRedriven(c.Source) || c.Env.Router == nil {
+		return
+	}
+	if cameFrom, _, _ := strings.Cut(string(header), " "); slices.Contains(c.Env.Router.DeadLetterTopics(), cameFrom) {
+		c.Headers = slices.Clip(slices.DeleteFunc(slices.Clone(c.Headers), isRedrivenHeader))
+	}
+}
+
 // WithRepairHeader returns the headers for a repartition topic, by which its reader recognizes a repair.
 func (c *Context) WithRepairHeader(headers []kgo.RecordHeader) []kgo.RecordHeader {
 	value := c.redrivenHeader()
@@ -124,7 +136,7 @@ func (c *Context) MayReplaceRow(node int32, rowTime int64) bool {
 	switch {
 	case route == nil && rowTime == c.Time, !c.isRowOf(node, route):
 		return true
-	case route != nil && route.TopicTables[int(node)]:
+	case route != nil && route.TopicTables[int(node)] && route.Site.Row != UncheckedRow:
 		found = route.Site.Row
 	}
 	switch {

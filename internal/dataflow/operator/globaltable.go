@@ -44,7 +44,7 @@ func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (state.Change, b
 		c.Drop(s.Node, flow.NullKey)
 		return state.Change{}, false
 	}
-	if flow.IsSupersededCopy(rec) {
+	if flow.IsCopyForStreams(rec) {
 		c.Drop(s.Node, flow.Older)
 		return state.Change{}, false
 	}

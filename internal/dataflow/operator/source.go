@@ -105,7 +105,9 @@ func kafkaTime(rec *kgo.Record) int64 {
 func (s *Source[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	ms := rec.Timestamp.UnixMilli()
 	begin(c, rec, ms)
-	c.Headers = s.Schemas.Remove(c.Headers)
+	if c.Headers = s.Schemas.Remove(c.Headers); len(c.Headers) > 0 {
+		c.ForgetUpstreamRepair()
+	}
 	key, value := s.Key, s.Value
 	if s.peeked == rec {
 		key, value = &s.peekedKey, &s.peekedValue

@@ -114,7 +114,7 @@ func TestRedriveNeverReplacesALaterRow(t *testing.T) {
 }
 
 func TestRedriveGivesStreamsARecordWhoseKeyHasALaterOne(t *testing.T) {
-	for tables, want := range map[flow.TableUse]string{"": "ann=1 ", flow.SomeTables: "ann=1 superseded"} {
+	for tables, want := range map[flow.TableUse]string{"": "ann=1 unchecked", flow.SomeTables: "ann=1 superseded"} {
 		s := newSource(t, "delete", tables)
 		s.fail(s.send(0, "ann=1"), "")
 		s.send(0, "ann=2")

@@ -80,6 +80,9 @@ func (d *redrive) checkRow(l *Letter) error {
 	l.setRow("") // a returned record has the state of its last redrive
 	kind := d.kindOf(l)
 	if kind == event {
+		if l.Origin != nil && l.Key != nil {
+			l.setRow(flow.UncheckedRow)
+		}
 		return nil
 	}
 	rows := d.rows[l.Origin.Topic]
