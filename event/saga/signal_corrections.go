@@ -24,7 +24,7 @@ func (b *inbox) replace(m *message) {
 }
 
 // useCorrection follows the retry of a step. If its signal has failed again, the step takes the first later one that it can apply or
-// refuses, and reports those before it. If there is none, all of them stay.
+// refuses, and reports those before it. If there is none, or one that another Await may need comes first, all of them stay.
 func (t *transition) useCorrection(step string) {
 	queue := slices.DeleteFunc(slices.Clone(t.inbox.Waiting), func(e inboxEntry) bool { return e.Step != step || e.IsReply })
 	hasFailedAgain := t.Phase == Running && t.Step == step && t.Stuck && len(queue) > 0 && queue[0].Claimed
@@ -35,6 +35,10 @@ func (t *transition) useCorrection(step string) {
 	for _, e := range queue[1:] {
 		if t.rejectIfInDoubt(e) {
 			continue
+		}
+		if t.waitsForOtherStep(e) {
+			t.stick("the next signal may be for another Await, so send a correction with the same event ID, or skip: " + t.Error)
+			return
 		}
 		err := t.user.applySignal(t.plan.index(step), t.inbox.stored.dataOf(e))
 		if err != nil && !stream.IsPermanent(err) {
@@ -53,4 +57,15 @@ func (t *transition) useCorrection(step string) {
 		t.consumeSignals()
 		return
 	}
+}
+
+// waitsForOtherStep reports whether an unfinished Await other than that of e has the same event, in any form.
+func (t *transition) waitsForOtherStep(e inboxEntry) bool {
+	var ids []string
+	for _, other := range t.inbox.Waiting {
+		if other.Step != e.Step && other.EventID != "" && !t.isFinished(other.Step) {
+			ids = append(ids, other.EventID)
+		}
+	}
+	return slices.Contains(ids, e.EventID) || t.inbox.Arrivals.otherForm(t.plan, e.Step, e.EventID, ids) != ""
 }

@@ -161,6 +161,33 @@ func TestRetryUsesCorrectedSignal(t *testing.T) {
 	}
 }
 
+func TestRetryLeavesSignalOfAnotherAwait(t *testing.T) {
+	apply := func(o Order, r Review) (Order, error) {
+		if r.By == "???" {
+			return o, errors.New("garbled")
+		}
+		return withReview(o, r)
+	}
+	top, checkout := stream.New("shop"), newCheckout()
+	events := top.Stream(reviews)
+	for i, name := range []string{"risk", "audit"} {
+		checkout.Steps = slices.Insert(checkout.Steps, i, saga.Step[Order]{Name: name, Do: saga.Await(events, apply), Timeout: time.Hour})
+	}
+	checkout.Run(top, top.Stream(orders)).To(statuses)
+	s := newShop(t, top)
+	s.start("a", "e1")
+	s.accept("???", "r1")
+	s.accept("audit", "r2")
+	s.request("a", "retry")
+	require.Equal(t, "pen", s.status("a").Data.Item)
+	require.True(t, s.status("a").Stuck)
+	require.Contains(t, s.status("a").Reason, "the same event ID")
+
+	s.accept("risk", "r1")
+	s.request("a", "retry")
+	require.Equal(t, "pen, accepted by risk, accepted by audit", s.status("a").Data.Item)
+}
+
 func TestRefusalOfSignalCountsWhileItsBranchRestarts(t *testing.T) {
 	top, checkout := stream.New("shop"), newCheckout()
 	checkout.Steps[0].Apply = func(o Order, _ []byte) (Order, error) { return o, errDown }
