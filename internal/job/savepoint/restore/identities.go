@@ -20,13 +20,8 @@ func (r *restore) checkIdentities(ctx context.Context) error {
 	if len(callers) == 0 || !r.mayRepeatInput() {
 		return nil
 	}
-	// The releases at the two ends stand for all that have run since the savepoint.
-	releases := []inventory.Control{r.manifest.Inventory.Control}
-	if len(r.target.committed) > 0 || len(r.target.internal) > 0 {
-		releases = append(releases, r.target.control)
-	}
-	for _, n := range slices.DeleteFunc(callers, r.isNewStore) {
-		reason, err := r.identityChange(ctx, n, releases)
+	for _, n := range slices.DeleteFunc(callers, r.hasMadeNoCalls) {
+		reason, err := r.identityChange(ctx, n)
 		switch {
 		case err != nil:
 			return err
@@ -66,10 +61,32 @@ func (r *restore) mayRepeatInput() bool {
 	return !r.isAtSavepoint(&r.target)
 }
 
-// isNewStore reports whether n has a store that neither the savepoint nor the application knows, so that it has made no calls.
-func (r *restore) isNewStore(n *graph.Node) bool {
-	_, exists := r.target.internal[r.plan.ChangelogTopic(n)]
-	return n.Store != nil && !exists && r.storedName(r.plan.ChangelogTopic(n)) == ""
+// hasMadeNoCalls reports whether the store of n shows that it has begun no call since the savepoint. MapDurable and sagas write each one
+// to their changelog first, and those in the savepoint keep their keys.
+func (r *restore) hasMadeNoCalls(n *graph.Node) bool {
+	changelog := r.plan.ChangelogTopic(n)
+	id, exists := r.target.internal[changelog]
+	if !exists {
+		return r.isUnsavedStore(n)
+	}
+	saved, _ := r.manifest.Topic(changelog)
+	isUnchanged := saved.ID == id.String() && saved.ID != noTopicID && slices.Equal(saved.Ends, r.target.ends[changelog])
+	return isUnchanged && (n.Saga != nil || !n.IsProcessor())
+}
+
+func (r *restore) isUnsavedStore(n *graph.Node) bool {
+	return n.Store != nil && r.storedName(r.plan.ChangelogTopic(n)) == ""
+}
+
+// releasesOf returns the saved release, unless it is known to lack n, and the current one. They stand for all that have run in between.
+func (r *restore) releasesOf(n *graph.Node) (releases []inventory.Control) {
+	if !r.isUnsavedStore(n) {
+		releases = append(releases, r.manifest.Inventory.Control)
+	}
+	if len(r.target.committed) > 0 || len(r.target.internal) > 0 {
+		releases = append(releases, r.target.control)
+	}
+	return releases
 }
 
 // mayChangeKeysOf reports whether n is a processor whose keys depend on offsets in a repartition topic.
@@ -81,8 +98,8 @@ func (r *restore) mayChangeKeysOf(n *graph.Node) bool {
 	return scheme.Unavailable == "" && (scheme.ByOffset || r.plan.IdentityOf(n).Unstable != "")
 }
 
-// identityChange returns why the input of n would get other identities than it had in releases, or "".
-func (r *restore) identityChange(ctx context.Context, n *graph.Node, releases []inventory.Control) (string, error) {
+// identityChange returns why the input of n would get other identities than it had, or "".
+func (r *restore) identityChange(ctx context.Context, n *graph.Node) (string, error) {
 	identity, paths := r.plan.IdentityOf(n), r.plan.IdentityPaths()
 	isRepartitioned := len(identity.Repartitions) > 0
 	switch {
@@ -95,7 +112,7 @@ func (r *restore) identityChange(ctx context.Context, n *graph.Node, releases []
 	case isRepartitioned && r.job.RepartitionFormat == 1:
 		return "repartition format 1 identifies records by their offsets, which a restore changes", nil
 	}
-	for _, release := range releases {
+	for _, release := range r.releasesOf(n) {
 		if isRepartitioned && release.Identities == nil {
 			return identifiedByOffset, nil
 		}

@@ -115,6 +115,44 @@ func TestRestoreThatRepeatsNoInputNeedsNoConsent(t *testing.T) {
 	})
 }
 
+func TestRestoreThatRepeatsNoCallNeedsNoConsent(t *testing.T) {
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		r := new(keyLog).chargeAfter(viaUpdates)
+		a.start(r)
+		a.send("in", 0, "ann=1")
+		a.settle()
+		saved := a.savepoint(r)
+		<-time.After(time.Minute) // an idle job still writes to its repartition topics
+		require.NoError(t, a.restore(r, restore.Options{Savepoint: saved}))
+	})
+}
+
+func TestRestoreKeepsKeysOfCallThatIsNewerThanTheSavepoint(t *testing.T) {
+	simulateAgency(t, func(t *testing.T, a *agency) {
+		var log keyLog
+		forward := func(s chargeInput) chargeInput {
+			s = s.Repartition("a")
+			s.To(topic("out"))
+			return s
+		}
+		before, after := func(top *stream.Topology) { forward(top.Stream(topic("in"))) }, log.chargeAfter(forward)
+		a.start(before)
+		a.send("in", 0, "ann=1")
+		a.settle()
+		o := restore.Options{Savepoint: a.savepoint(before), ReplayOutputs: true}
+		a.stop()
+		a.start(after)
+		a.send("in", 1, "bob=2")
+		a.settle()
+		first := log.take()
+		require.Len(t, first, 1)
+		require.NoError(t, a.restore(after, o))
+		a.start(after)
+		a.settle()
+		require.Equal(t, first, log.take())
+	})
+}
+
 func TestRestoreNeedsConsentForMapAsyncOnlyWithEventIDs(t *testing.T) {
 	for _, options := range [][]stream.SourceOption{nil, {stream.EventID("id")}} {
 		r := func(top *stream.Topology) {
