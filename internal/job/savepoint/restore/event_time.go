@@ -151,8 +151,12 @@ func (r *restore) inheritedMetas(sub *graph.Sub, in *input, former []string, own
 	}
 	metas := slices.Repeat([]checkpoint.Meta{checkpoint.NoMeta}, int(tasks))
 	for _, name := range former {
-		t, _ := r.manifest.Topic(name)
-		for p, meta := range r.savedMetas(sub, t) {
+		t, isSaved := r.manifest.Topic(name)
+		saved := r.savedMetas(sub, t)
+		if !isSaved && len(own) == 0 { // otherwise a backfill has made both the input and its stores
+			saved = r.metasOfRemovedInput(name, tasks)
+		}
+		for p, meta := range saved {
 			// Inputs of one task differ only if it reads a feedback topic. The earliest stage, which a new input joins, is furthest.
 			if p < len(metas) && meta.Task >= metas[p].Task {
 				metas[p] = meta

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"github.com/weirstream/weir/checkpoint"
 )
 
 // A restore of a savepoint.Handover rewinds nothing: the application continues where it has stopped. It therefore repeats no output and
@@ -37,4 +39,19 @@ func (r *restore) verifyHandover(now *target) error {
 			"it; deploy again, or restore %s", m.ID, r.plan.App, m.Handover.Backup)
 	}
 	return nil
+}
+
+// metasOfRemovedInput returns the metadata, by partition, of a repartition topic that a handover has left out because the release lacks it.
+// Its stores may remain, and nothing else says which of their windows have closed.
+func (r *restore) metasOfRemovedInput(topic string, tasks int32) []checkpoint.Meta {
+	if r.manifest.Handover == nil {
+		return nil
+	}
+	metas := slices.Repeat([]checkpoint.Meta{checkpoint.NoMeta}, int(tasks))
+	for _, o := range r.manifest.Handover.Committed {
+		if o.Topic == topic && o.Partition < tasks {
+			metas[o.Partition], _ = o.Meta()
+		}
+	}
+	return metas
 }

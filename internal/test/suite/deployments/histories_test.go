@@ -90,6 +90,31 @@ func TestNewSinkOfAKeptWindowWithAnIdlePartition(t *testing.T) {
 	})
 }
 
+// The changelog has no tombstone for a closed window, and may lack its last records.
+func TestClosedWindowStaysClosedIfItsRepartitionIsReplaced(t *testing.T) {
+	via := func(name string) release {
+		return func(top *stream.Topology) {
+			s := top.Stream(topic("in"), stream.Watermarks(watermark.Bounded(0).Idle(time.Second)))
+			if name != "" {
+				s = s.Repartition(name)
+			}
+			s.GroupByKey().Windowed(window.Tumbling(time.Hour)).Reduce("hourly", add).Final().SelectKeyRecord(bounds).To(topic("out"))
+		}
+	}
+	for _, next := range []string{"second", ""} {
+		simulate(t, func(t *testing.T, w *world) {
+			w.start(via("first"))
+			w.send("in", 0, "ann=1")
+			w.settle()
+			w.send("in", 60, "ann=2")
+			w.hasRecords("out", "0-60=1")
+			w.deploy(via(next))
+			w.send("in", 120, "ann=4")
+			w.hasRecords("out", "0-60=1", "60-120=2")
+		})
+	}
+}
+
 func TestSinceLeavesOutWindowsThatBeginEarlier(t *testing.T) {
 	type grouped = stream.Grouped[string, int64]
 	type sums = stream.WindowedTable[string, int64]
