@@ -2,6 +2,7 @@ package operator
 
 import (
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -64,16 +65,18 @@ func (op *processor) endBatches(c *flow.Context, key []byte, now int64) {
 		return
 	}
 	b.countTaskWrites()
-	count := 0
-	for i, a := range op.findTimers(c, b.find, key, math.MinInt64, until) {
+	var ended []state.Alarm
+	overdue := op.findTimers(c, b.find, key, math.MinInt64, until)
+	for i, a := range overdue {
 		isLater := a.At < c.Time && c.Time <= now // a time in the future does not tell when the record arrived
 		if records, isRepeated := storehooks.PassTimer(a); records > maxPassingRecords || isRepeated || isLater {
-			count = i + 1
+			ended = overdue[:i+1]
 		}
 	}
-	for ; count > 0 && c.Err == nil; count-- {
-		if due := op.findTimers(c, b.find, key, math.MinInt64, until); len(due) > 0 { // a callback may change the other timers
-			op.fireOutOfTurn(c, state.WallTime, due[0])
+	for _, a := range ended {
+		due := op.findTimers(c, b.find, key, math.MinInt64, until) // a callback may have changed the other timers
+		if i := slices.IndexFunc(due, func(d state.Alarm) bool { return d.Timer == a.Timer }); i >= 0 && c.Err == nil {
+			op.fireOutOfTurn(c, state.WallTime, due[i])
 		}
 	}
 }
