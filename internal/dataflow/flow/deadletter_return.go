@@ -30,8 +30,8 @@ func (l *Loss) Error() string {
 
 // The ways in which a repair can miss its effect, apart from an error.
 var (
-	TooLate     = &Loss{cause: "is late, so the operator's results lack it; backfill the store, or read its late stream and redrive it"}
-	PartlyLate  = &Loss{cause: "is in its open windows, but the closed ones lack it; backfill the store", partly: true}
+	TooLate     = &Loss{cause: "is late, so the results lack it; backfill the store into a new sink, or redrive it to a late stream"}
+	PartlyLate  = &Loss{cause: "is in its open windows, but the closed ones lack it; backfill the store into a new sink", partly: true}
 	KeyMissing  = &Loss{cause: "has no key; edit the key and redrive it"}
 	RowMissing  = &Loss{cause: "no longer finds its row in the table; write that row and redrive it"}
 	NotAccepted = &Loss{cause: "was dropped by the processor; redrive it once the processor can use it"}
