@@ -76,8 +76,6 @@ type Letter struct {
 
 	Key, Value []byte
 	Headers    []kgo.RecordHeader // the original record's headers
-
-	written time.Time // the timestamp in the dead-letter topic
 }
 
 // Origin is the topic, partition, offset and timestamp of a source record.

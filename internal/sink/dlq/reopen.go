@@ -38,10 +38,10 @@ func (t *Topic) Reopen(ctx context.Context, app string, saved time.Time) (reopen
 		return 0, err
 	}
 	var outcome kgo.FirstErrPromise
-	err = t.Each(ctx, func(l *Letter) error {
+	err = t.eachWithTime(ctx, func(l *Letter, written time.Time) error {
 		f := l.Failure()
 		isEditOfEarlier := !l.Edited.IsZero() && !l.FirstSeen.After(saved) && f.Doubt != doubt
-		wasOpen := (!l.written.After(saved) || isEditOfEarlier) && !t.markOf(l.ID).at.Before(saved.Truncate(time.Millisecond))
+		wasOpen := (!written.After(saved) || isEditOfEarlier) && !t.markOf(l.ID).at.Before(saved)
 		switch {
 		case l.App != app || !l.canBeUndone() || !wasOpen:
 		case openCopies[l.failureID()] > 0:

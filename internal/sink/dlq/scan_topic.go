@@ -92,13 +92,17 @@ func (t *Topic) markOf(id ID) mark {
 
 // Each calls f for every open or closed dead letter, in offset order per partition, until f returns an error.
 func (t *Topic) Each(ctx context.Context, f func(*Letter) error) error {
+	return t.eachWithTime(ctx, func(l *Letter, _ time.Time) error { return f(l) })
+}
+
+func (t *Topic) eachWithTime(ctx context.Context, f func(l *Letter, written time.Time) error) error {
 	return t.read(ctx, func(r *kgo.Record) error {
 		if _, isMark := header(r, markHeader); isMark {
 			return nil
 		}
 		l := Parse(r)
-		l.Status, l.written = t.markOf(l.ID).status, r.Timestamp
-		return f(l)
+		l.Status = t.markOf(l.ID).status
+		return f(l, r.Timestamp)
 	})
 }
 
