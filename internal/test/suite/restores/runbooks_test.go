@@ -104,7 +104,7 @@ func rollBack(w *world) {
 	plan, err := w.try(options{Savepoint: saved, ReplayOutputs: true})
 	require.NoError(w.t, err)
 	require.Contains(w.t, plan, "will receive all later results again")
-	require.Contains(w.t, plan, "Idempotency keys")
+	require.NotContains(w.t, plan, "Idempotency keys", "the job makes no calls")
 	require.Equal(w.t, before, w.fingerprint(), "a dry run must change nothing")
 	w.refused(options{Savepoint: saved}, "--replay-outputs")
 
