@@ -40,15 +40,6 @@ func Permanent(err error) bool {
 	return false
 }
 
-// IsMetadataFailure reports whether a poll's error says only that metadata requests are failing, as with a TLS or SASL error on a new
-// connection. franz-go reports that after MetadataMinAge, which is a fraction of a second here, and keeps retrying. Existing connections
-// may still work, so it must not stop a running job.
-func IsMetadataFailure(topic string, partition int32, err error) bool {
-	_, isGroupError := errors.AsType[*kgo.ErrGroupSession](err)
-	endedPoll := errors.Is(err, kgo.ErrClientClosed) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
-	return topic == "" && partition == -1 && !isGroupError && !endedPoll
-}
-
 // SettingError wraps a Kafka error with the setting that caused it and the brokers' limit.
 type SettingError struct {
 	Text string

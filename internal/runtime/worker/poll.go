@@ -96,17 +96,17 @@ func (w *Worker) fetchErrors(fetches kgo.Fetches) (fatal error) {
 		var topology *assignor.TopologyError
 		var sessionErr *kgo.ErrGroupSession
 		var lost *kgo.ErrDataLoss
-		switch {
-		case fatal != nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled):
+		switch class := client.ClassifyFetch(topic, partition, err); {
+		case fatal != nil || class == client.FetchIgnored:
 		case errors.As(err, &topology):
 			fatal = topology
 		case errors.Is(err, kerr.FencedInstanceID):
 			fatal = &fencedError{err}
-		case errors.Is(err, kerr.OffsetOutOfRange):
+		case class == client.FetchOutOfRange:
 			fatal = w.handleOutOfRange(topic, partition, err)
-		case client.IsMetadataFailure(topic, partition, err):
+		case class == client.FetchNoMetadata:
 			w.cfg.Log.Warn("cannot refresh the cluster metadata; retrying; if this persists, check the TLS and SASL settings", "error", err)
-		case client.Permanent(err):
+		case class == client.FetchPermanent:
 			fatal = w.fatalFetchError(topic, partition, err)
 		case errors.As(err, &lost):
 			fatal = w.handleDataLoss(lost)

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
@@ -228,15 +227,12 @@ var ErrStartAdvanced = errors.New("the changelog's log start offset advanced pas
 
 // partitionError classifies and wraps a fetch error. It returns nil for context errors and failed metadata refreshes.
 func partitionError(topic string, partition int32, err error) error {
-	var lost *kgo.ErrDataLoss
-	switch {
-	case err == nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled):
+	switch client.ClassifyFetch(topic, partition, err) {
+	case client.FetchIgnored, client.FetchNoMetadata:
 		return nil
-	case client.IsMetadataFailure(topic, partition, err):
-		return nil
-	case errors.Is(err, kerr.OffsetOutOfRange):
+	case client.FetchOutOfRange:
 		err = fmt.Errorf("%w: %w", ErrStartAdvanced, err)
-	case errors.As(err, &lost):
+	case client.FetchTruncated:
 		err = fmt.Errorf("%w: %w", ErrTruncated, err)
 	}
 	return fmt.Errorf("changelog %s, partition %d: %w", topic, partition, err)

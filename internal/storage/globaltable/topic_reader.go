@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -197,19 +196,21 @@ func (r *Reader) poll(ctx context.Context, timeout time.Duration) error {
 // fetchErrors logs transient fetch errors and returns the first fatal one.
 func (r *Reader) fetchErrors(fetches kgo.Fetches) (fatal error) {
 	fetches.EachError(func(topic string, partition int32, err error) {
-		var lost *kgo.ErrDataLoss
-		switch {
-		case fatal != nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled):
-		case errors.Is(err, kerr.OffsetOutOfRange):
+		switch class := client.ClassifyFetch(topic, partition, err); {
+		case fatal != nil || class == client.FetchIgnored:
+		case class == client.FetchOutOfRange:
 			fatal = fmt.Errorf("global table of topic %s, partition %d: %w; restart the application to reload the table",
 				topic, partition, errStartAdvanced)
-		case errors.As(err, &lost):
+		case class == client.FetchTruncated:
 			fatal = fmt.Errorf("global table of topic %s, partition %d: %w; restart the application to reload the table: %w",
 				topic, partition, errTruncated, err)
 		case errors.Is(err, kgo.ErrMaxDecompress): // franz-go stops fetching the partition
 			fatal = fmt.Errorf("global table of topic %s, partition %d: a record batch is too large to decompress; "+
 				"raise kgo.MaxDecompressBatchBytes in Config.Client: %w",
 				topic, partition, err)
+		case class == client.FetchPermanent:
+			fatal = fmt.Errorf("global table of topic %s, partition %d: cannot fetch records, so its rows would be outdated; "+
+				"check the credentials and the Read ACL, and restart the application: %w", topic, partition, err)
 		default:
 			r.Log.Warn("global table fetch failed; retrying", "topic", topic, "partition", partition, "error", err)
 		}

@@ -10,7 +10,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/runtime/hooks"
@@ -72,6 +75,23 @@ func TestTopicChanges(t *testing.T) {
 	require.NoError(t, err)
 	kafkatest.CreateTopic(t, s.addrs, s.prices.Name, 4, nil)
 	require.ErrorContains(t, <-ended, "topic global-changes-prices of a global table was deleted and recreated")
+}
+
+func TestRevokedReadStopsTheReader(t *testing.T) {
+	cluster := kafkatest.Fake(t)
+	s := open(t, cluster.ListenAddrs(), "global-revoked")
+	s.price("apple", "1")
+	r, table := s.reader()
+	require.NoError(t, r.Load(t.Context()))
+	revoked := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: s.prices.Name, Err: kerr.TopicAuthorizationFailed, Count: -1})
+	s.price("bread", "2")
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	require.ErrorIs(t, r.Follow(ctx), kerr.TopicAuthorizationFailed)
+
+	revoked.Remove()
+	require.NoError(t, r.Load(t.Context()))
+	require.EqualValues(t, 2, table.Rows())
 }
 
 func TestBeginDiscardsUnusableState(t *testing.T) {
