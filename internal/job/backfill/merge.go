@@ -158,8 +158,18 @@ func initialFrontier(s *graph.Selection, store *graph.Node) int64 {
 func frontierOf(
 	p *graph.Plan, offsets map[client.TopicPartition]savepoint.Offset, store *graph.Node, partition int32,
 ) (latest checkpoint.Frontier, found bool) {
+	var topics []string
 	for _, in := range p.SubOf(store).Sources {
-		meta, _ := offsets[client.Partition(p.TopicOf(in), partition)].Meta()
+		topics = append(topics, p.TopicOf(in))
+	}
+	return latestFrontier(topics, offsets, store, partition)
+}
+
+func latestFrontier(
+	topics []string, offsets map[client.TopicPartition]savepoint.Offset, store *graph.Node, partition int32,
+) (latest checkpoint.Frontier, found bool) {
+	for _, topic := range topics {
+		meta, _ := offsets[client.Partition(topic, partition)].Meta()
 		for _, f := range meta.Frontiers {
 			if f.Store == flow.StoreHash(store.Name) && (!found || f.Closed > latest.Closed) {
 				latest, found = f, true
@@ -242,6 +252,7 @@ func (g *merger) mergeEventTime(meta *checkpoint.Meta, n *graph.Node, inputs []i
 	sub := g.whole.SubOf(n)
 	for _, store := range sub.Stores {
 		if !g.selection.Filled[store.ID] {
+			g.carryFrontier(meta, n, store, inputs[0].Partition)
 			continue
 		}
 		meta.Frontiers = slices.DeleteFunc(meta.Frontiers, func(f checkpoint.Frontier) bool { return f.Store == flow.StoreHash(store.Name) })
@@ -257,6 +268,17 @@ func (g *merger) mergeEventTime(meta *checkpoint.Meta, n *graph.Node, inputs []i
 		if !in.node.LookupOnly && g.slice.SubOf(in.node).Stages[in.node.ID] == sub.Stages[n.ID] && side.Fired < meta.Fired {
 			meta.Task, meta.Fired = side.Fired, side.Fired
 		}
+	}
+}
+
+// carryFrontier gives the input n the frontier of a kept store whose task has read other topics, as when a Repartition is replaced.
+func (g *merger) carryFrontier(meta *checkpoint.Meta, n, store *graph.Node, partition int32) {
+	former := g.manifest.Inventory.Outline.InputsOf(g.whole.ChangelogTopic(store))
+	if slices.Contains(former, g.whole.TopicOf(n)) {
+		return
+	}
+	if f, ok := latestFrontier(former, g.live, store, partition); ok {
+		meta.Frontiers = append(slices.DeleteFunc(meta.Frontiers, func(old checkpoint.Frontier) bool { return old.Store == f.Store }), f)
 	}
 }
 

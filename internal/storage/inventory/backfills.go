@@ -179,6 +179,7 @@ func (c *comparer) checkBackfill() {
 			c.checkViewInputs(n, n)
 		}
 	}
+	c.checkKeptFrontiers()
 	c.checkLostHistory()
 	c.describeBackfill()
 }
@@ -208,6 +209,21 @@ func (c *comparer) checkContinuity(change *Change) {
 	case s.Retimed[n.ID] && n.FiresResults():
 		c.refuseBackfill("%s has another grace period, or its watermark follows other inputs, bounds or delays, so its sinks would lose or "+
 			"repeat results; "+separately+" (a new version of Weir can be such a change)", change.subject())
+	}
+}
+
+// checkKeptFrontiers refuses to rescale a store outside the side run that shares its tasks. Their offsets are merged by partition number.
+func (c *comparer) checkKeptFrontiers() {
+	runs := func(n *graph.Node) bool { return c.Backfill.Runs[n.ID] }
+	for _, change := range c.Changes {
+		n := change.Node
+		if n == nil || n.Kind != graph.Stateful || runs(n) || !n.ResumesFromWatermark() {
+			continue
+		}
+		isRescaled := change.FromPartitions != change.ToPartitions && min(change.FromPartitions, change.ToPartitions) > 0
+		if isRescaled && slices.ContainsFunc(c.plan.SubOf(n).Sources, runs) {
+			c.refuseBackfill("%s also changes its partition count; deploy that change in a release of its own first", change.subject())
+		}
 	}
 }
 

@@ -153,7 +153,7 @@ func (r *restore) inheritedMetas(sub *graph.Sub, in *input, former []string, own
 	for _, name := range former {
 		t, isSaved := r.manifest.Topic(name)
 		saved := r.savedMetas(sub, t)
-		if !isSaved && len(own) == 0 { // otherwise a backfill has made both the input and its stores
+		if !isSaved && (len(own) == 0 || !in.internal()) { // otherwise a backfill has made both the input and its stores
 			saved = r.metasOfRemovedInput(name, tasks)
 		}
 		for p, meta := range saved {

@@ -92,25 +92,44 @@ func TestNewSinkOfAKeptWindowWithAnIdlePartition(t *testing.T) {
 
 // The changelog has no tombstone for a closed window, and may lack its last records.
 func TestClosedWindowStaysClosedIfItsRepartitionIsReplaced(t *testing.T) {
-	via := func(name string) release {
+	via := func(name string, tasks int, filled ...string) release {
 		return func(top *stream.Topology) {
 			s := top.Stream(topic("in"), stream.Watermarks(watermark.Bounded(0).Idle(time.Second)))
 			if name != "" {
-				s = s.Repartition(name)
+				s = s.Repartition(name, stream.Partitions(tasks))
 			}
 			s.GroupByKey().Windowed(window.Tumbling(time.Hour)).Reduce("hourly", add).Final().SelectKeyRecord(bounds).To(topic("out"))
+			for _, store := range filled {
+				s.GroupByKey().Reduce(store, add).Updates().To(topic("new"))
+				top.Backfill(store, 1)
+			}
 		}
 	}
-	for _, next := range []string{"second", ""} {
-		simulate(t, func(t *testing.T, w *world) {
-			w.start(via("first"))
-			w.send("in", 0, "ann=1")
-			w.settle()
-			w.send("in", 60, "ann=2")
-			w.hasRecords("out", "0-60=1")
-			w.deploy(via(next))
-			w.send("in", 120, "ann=4")
-			w.hasRecords("out", "0-60=1", "60-120=2")
+	for name, c := range map[string]struct{ first, refused, next release }{
+		"replaced":               {first: via("first", 2), next: via("second", 2)},
+		"removed":                {first: via("first", 2), next: via("", 2)},
+		"removed and rescaled":   {first: via("first", 1), next: via("", 2)},
+		"replaced in a backfill": {first: via("first", 2), next: via("second", 2, "sums")},
+		"added in a backfill":    {first: via("", 2), next: via("second", 2, "sums")},
+		"rescaled in a backfill": {first: via("first", 2), refused: via("second", 4, "sums"), next: via("second", 4)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *world) {
+				w.start(c.first)
+				w.send("in", 0, "ann=1")
+				w.settle()
+				w.send("in", 60, "ann=2")
+				w.hasRecords("out", "0-60=1")
+				if c.refused != nil {
+					w.refused(c.refused, deploy.Options{}, "hourly also changes its partition count")
+				}
+				w.deploy(c.next)
+				if c.refused != nil {
+					w.deploy(c.refused)
+				}
+				w.send("in", 120, "ann=4")
+				w.hasRecords("out", "0-60=1", "60-120=2")
+			})
 		})
 	}
 }
