@@ -192,3 +192,12 @@ func TestRedriveFailsForDeadLettersThatCannotTakeEffect(t *testing.T) {
 	require.Equal(t, "20 CET t1", s.run()["table"])
 	require.Equal(t, "3 dead letters were purged\n", s.must("purge", "JOB", "--all", "--yes"))
 }
+
+func TestPurgeDeletesTheClosedDeadLettersThatARedriveKeeps(t *testing.T) {
+	s := newService(t, ofAnn("payments", "-5"))
+	s.must("redrive", "dead", "--all")
+	require.Equal(t, "no dead letters\n", s.must("purge", "dead", "--operator", "other", "--yes"))
+	require.NotEmpty(t, kafkatest.ReadAll(t, s.addrs, "dead", kgo.ReadCommitted())[0])
+	s.must("purge", "dead", "--all", "--yes")
+	require.Empty(t, kafkatest.ReadAll(t, s.addrs, "dead", kgo.ReadCommitted())[0])
+}

@@ -39,16 +39,18 @@ func (d *selection) purge(cmd *cobra.Command, name string, yes bool) error {
 	if err != nil {
 		return err
 	}
-	n := 0
+	n, hasClosed := 0, false
 	if err := snapshot.Each(ctx, func(l *dlq.Letter) error {
 		if d.filter.Match(l) {
 			n++
 		}
+		hasClosed = hasClosed || l.Status != ""
 		return nil
 	}); err != nil {
 		return err
 	}
-	if n == 0 {
+	deletesClosed := hasClosed && yes && d.filter.IsZero() // a redrive keeps some for a restore, and they may hold personal data
+	if n == 0 && !deletesClosed {
 		fmt.Fprintln(cmd.OutOrStdout(), "no dead letters")
 		return nil
 	}
