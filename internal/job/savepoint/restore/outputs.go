@@ -80,6 +80,10 @@ func (r *restore) noteLimits() {
 			"Redrives of the earlier ones are dropped, and those to repartition topics since the savepoint are undone. " +
 			"Their dead letters are reopened, unless retention or a purge has deleted them.")
 	}
+	if r.isFork() && r.redrivesInternally() {
+		r.report.note("The fork never receives the dead letters of repartition topics that were open at the savepoint. If there " +
+			"are any, redrive them, and take a new savepoint.")
+	}
 	if has((*graph.Node).HasWallClockTimers) {
 		r.report.note("Wall-clock timers that fell due since %s fire as soon as the application starts.",
 			r.manifest.Created.UTC().Format(time.RFC3339))

@@ -10,11 +10,16 @@ import (
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
+// redrivesInternally reports whether the job can have dead letters from a repartition topic.
+func (r *restore) redrivesInternally() bool {
+	isRepartition := func(n *graph.Node) bool { return n.Kind == graph.RepartitionSource }
+	return len(r.plan.DeadLetterTopics()) > 0 && slices.ContainsFunc(r.plan.Nodes, isRepartition)
+}
+
 // reopenDeadLetters keeps the records that were redriven to repartition topics since the savepoint. It runs before those are replaced,
 // so that a crash loses none. A failure is only reported, because the ACLs of a restore need not include Read on dead-letter topics.
 func (r *restore) reopenDeadLetters(ctx context.Context) {
-	repartitions := slices.ContainsFunc(r.plan.Nodes, func(n *graph.Node) bool { return n.Kind == graph.RepartitionSource })
-	if !repartitions || r.manifest.Handover != nil || r.isFork() || !r.sameCluster() {
+	if !r.redrivesInternally() || r.manifest.Handover != nil || r.isFork() || !r.sameCluster() {
 		return
 	}
 	for _, name := range r.plan.DeadLetterTopics() {

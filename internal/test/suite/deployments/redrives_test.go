@@ -158,6 +158,21 @@ func TestRestoreReopensTheLettersWhoseRedriveItUndoes(t *testing.T) {
 	})
 }
 
+func TestForkHasTheRecordsThatWereRedrivenBeforeItsSavepoint(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		b := newLimitedBank(w, "before")
+		b.pay(2)
+		b.setLimit(noLimit)
+		b.redriveAll()
+		fork := b.save()
+		w.id, w.dir = "fork", t.TempDir()
+		fork()
+		require.Contains(t, w.log.String(), "redrive them, and take a new savepoint")
+		b.pay(1)
+		b.hasRows("out", "ann=303")
+	})
+}
+
 func TestRedriveAfterABackfill(t *testing.T) {
 	for shuffle, limit := range map[string]int64{"nowhere": 25, "before": noLimit} {
 		t.Run(shuffle, func(t *testing.T) {
