@@ -16,7 +16,8 @@ type Delivery struct {
 	To   *int32       `json:"to,omitempty"`   // the partition that the job has asked for when it returned the record
 
 	Tables TableUse `json:"tables,omitempty"`
-	Row    RowState `json:"row,omitempty"` // set by streamrun
+	Row    RowState `json:"row,omitempty"`   // set by streamrun
+	Event  bool     `json:"event,omitempty"` // a store or sink would lack the record even after a later one of its key
 
 	Result *Result `json:"result,omitempty"`
 }

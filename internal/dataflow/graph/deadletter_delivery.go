@@ -33,7 +33,21 @@ func (p *Plan) Delivery(topic string, node int) (d flow.Delivery) {
 	case len(rows) > 0:
 		d.Tables = flow.SomeTables
 	}
+	d.Event = !slices.ContainsFunc(g.upstream(failed), (*Node).takesLatest) && p.needsEachRecord(failed)
 	return d
+}
+
+func (n *Node) takesLatest() bool { return n.keepsLatest() || n.ordersRecords() || n.Guards }
+
+// needsEachRecord reports whether the input of n reaches a result, in any task, without passing a node that takes only the latest of a key.
+func (p *Plan) needsEachRecord(n *Node) bool {
+	ends := p.flowFromNodes(n).reachedEnds([]*Node{n}, func(n *Node) bool { return !n.takesLatest() })
+	return slices.ContainsFunc(ends, func(end *Node) bool {
+		if end.Kind == RepartitionSink {
+			return p.needsEachRecord(end.Twin)
+		}
+		return !end.takesLatest()
+	})
 }
 
 // reachedEnds follows a record from some nodes through those that it passes, and returns the others that it reaches, and the sinks.

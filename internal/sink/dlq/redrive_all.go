@@ -27,6 +27,7 @@ type RedriveResult struct {
 	ByTopic  map[string]int // accepted, also in a dry run
 	Doubtful int            // skipped for lack of AllowRepeats
 	Refused  int            // skipped for any other reason
+	Outdated int            // those of Refused that no result lacks: unedited rows whose key has a later record
 }
 
 // RedriveAll redrives the selected dead letters of a topic, and deletes the closed ones. The result is valid even with an error.

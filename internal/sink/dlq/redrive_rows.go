@@ -91,6 +91,9 @@ func (d *redrive) checkRow(l *Letter) error {
 	}
 	switch later := rows.laterThan(l); {
 	case later != "" && kind == row:
+		if l.Edited.IsZero() && !l.Failure().Event {
+			d.result.Outdated++
+		}
 		return &RedriveError{l.ID, "would replace a later record of its key, " + later +
 			"; purge it, and produce the row again if the current one is wrong"}
 	case later != "":

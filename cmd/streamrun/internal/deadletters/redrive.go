@@ -29,6 +29,7 @@ again. If that cannot be guaranteed, the dead letter stays open and the command 
 
 A dead letter also stays open, and the command exits with 1, if its topic is gone or rejects it, if the job no
 longer reads that topic, if it is a row whose key has a later record, or if it is a computed result without a value.
+An unedited row that a later one has replaced in all tables does not affect the exit status.
 The command names the other consumer groups that will see the records, also with --dry-run.
 
 ` + topicHelp,
@@ -69,9 +70,9 @@ func (d *selection) redrive(cmd *cobra.Command, name string, o dlq.RedriveOption
 		err = errors.Join(err, fmt.Errorf("%s skipped: pass --%s to accept repeated effects, or use purge",
 			formatCountWithVerb(result.Doubtful), flow.ForceFlag))
 	}
-	if result.Refused > 0 {
+	if missing := result.Refused - result.Outdated; missing > 0 {
 		err = errors.Join(err, fmt.Errorf("%s left open: remove the cause that is given above, or use purge",
-			formatCountWithVerb(result.Refused)))
+			formatCountWithVerb(missing)))
 	}
 	return err
 }

@@ -173,6 +173,22 @@ func TestForkHasTheRecordsThatWereRedrivenBeforeItsSavepoint(t *testing.T) {
 	})
 }
 
+func TestReplacedRecordIsOutdatedOnlyForTables(t *testing.T) {
+	toTable := func(_ *stream.Topology, s paymentStream) {
+		s.Repartition("rows").ToTable("last").Updates().To(topic("out"))
+	}
+	for outdated, r := range []release{screening(20, bookBalances), screening(20, toTable)} {
+		simulate(t, func(t *testing.T, w *world) {
+			kafkatest.SetTopicConfigs(t, w.addrs, "in", map[string]string{"cleanup.policy": "compact"})
+			w.failPayment(r)
+			w.send("in", 1, "ann=300")
+			result, err := dlq.RedriveAll(t.Context(), kafkatest.NewClient(t, w.addrs), "failed", dlq.RedriveOptions{})
+			require.NoError(t, err)
+			require.Equal(t, dlq.RedriveResult{ByTopic: map[string]int{}, Refused: 1, Outdated: outdated}, result)
+		})
+	}
+}
+
 func TestRedriveAfterABackfill(t *testing.T) {
 	for shuffle, limit := range map[string]int64{"nowhere": 25, "before": noLimit} {
 		t.Run(shuffle, func(t *testing.T) {
