@@ -77,6 +77,18 @@ func (n *Node) HasFrontier() bool {
 	return n.ClosesRows() || (n.Store != nil && n.Store.Kind == state.Processing && !n.isGuard())
 }
 
+// CheckedFor returns for how long after its event time a guard can check a record, in ms. It is 0 if n drops no record as too old to check.
+// A task commits the frontier of such a guard too, because a longer period does not bring back the rows that have expired.
+func (n *Node) CheckedFor() int64 {
+	if !n.isGuard() || n.Op.declared.Watermark != Judges {
+		return 0
+	}
+	return cmp.Or(n.Horizon, n.Store.TTL)
+}
+
+// FrontierLag returns by how much the frontier of a store trails the watermark of its input, in ms.
+func (n *Node) FrontierLag() int64 { return n.Grace + n.CheckedFor() }
+
 // HasWallClockTimers reports whether n is a processor with timers or schedules that follow the wall clock.
 func (n *Node) HasWallClockTimers() bool { return n.hasVariable("wall-timer", "wall-schedule") }
 

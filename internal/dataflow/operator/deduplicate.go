@@ -58,7 +58,7 @@ func (SeenSerde) Describe() string { return "times" }
 
 // deduplicate is the operator for one task.
 type deduplicate[K, V, ID any] struct {
-	aggregate[K, V, Seen]
+	timedGuard[K, V, Seen]
 	user  Deduplicate[K, V, ID]
 	retry deepcopy.Func[V]
 	row   []byte // scratch
@@ -68,13 +68,9 @@ type deduplicate[K, V, ID any] struct {
 
 // Open creates the operator instance for one task.
 func (d Deduplicate[K, V, ID]) Open(t *flow.Env) (flow.Push[K, V], error) {
-	store, err := openKeyValue(t, d.Spec)
-	if err != nil {
+	op := &deduplicate[K, V, ID]{user: d, retry: retryCopier[V](d.Policy)}
+	if err := op.open(t, d.Spec); err != nil {
 		return nil, err
-	}
-	op := &deduplicate[K, V, ID]{
-		aggregate: aggregate[K, V, Seen]{base[K, V, Seen]{Spec: d.Spec}, newExpiring(store, d.Node)}, user: d,
-		retry: retryCopier[V](d.Policy),
 	}
 	if t.AtLeastOnce {
 		op.history = newReplayHistory()
@@ -89,7 +85,7 @@ func (op *deduplicate[K, V, ID]) push(c *flow.Context, k K, v V) {
 	if !ok {
 		return
 	}
-	isLate := c.Time <= flow.Behind(op.expiryWatermark(c), op.user.Within)
+	isLate := c.Time <= flow.Behind(op.latenessWatermark(c), op.user.Within)
 	if isLate && (c.Replays(op.Spec.Node) || !c.IsForced()) {
 		op.drop(c, k, v, flow.Late)
 		return

@@ -9,18 +9,17 @@ import (
 // newest drops records, including tombstones, that are older than a previous record with the same key. It stores each
 // key's latest event time as a row timestamp, until any older record would be late.
 type newest[K, V any] struct {
-	aggregate[K, V, int64]
+	timedGuard[K, V, int64]
 	next flow.Push[K, V]
 }
 
 // Newest creates a task's operator that drops out-of-order records per key. The store's TTL is how far a record may lag
 // its carried watermark.
 func Newest[K, V any](t *flow.Env, s Spec[K, V, int64], next flow.Push[K, V]) (flow.Push[K, V], error) {
-	store, err := openKeyValue(t, s)
-	if err != nil {
+	op := &newest[K, V]{next: next}
+	if err := op.open(t, s); err != nil {
 		return nil, err
 	}
-	op := &newest[K, V]{aggregate[K, V, int64]{base[K, V, int64]{Spec: s}, newExpiring(store, s.Node)}, next}
 	t.Register(op)
 	return op.push, nil
 }
@@ -30,7 +29,7 @@ func (op *newest[K, V]) push(c *flow.Context, k K, v V) {
 	if !ok {
 		return
 	}
-	if c.Time < flow.Behind(op.expiryWatermark(c), op.Descriptor.TTL) && !c.IsForced() {
+	if c.Time < flow.Behind(op.latenessWatermark(c), op.Descriptor.TTL) && !c.IsForced() {
 		c.Discard(op.Spec.Node, flow.Late, flow.MayBeOutdated)
 		return
 	}

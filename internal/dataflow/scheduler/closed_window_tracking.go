@@ -37,9 +37,9 @@ func committedFrontier(committed []checkpoint.Offset, n *graph.Node) (latest fro
 				continue
 			}
 			at, _ := interruptedAt(o.Meta, n)
-			f := frontier{state.Progress{Closed: flow.Shift(c.Closed, n.Grace), After: at.After}, watermark.None}
+			f := frontier{state.Progress{Closed: flow.Shift(c.Closed, n.FrontierLag()), After: at.After}, watermark.None}
 			if c.Target > c.Closed {
-				f.target = flow.Shift(c.Target, n.Grace)
+				f.target = flow.Shift(c.Target, n.FrontierLag())
 			}
 			if !found || f.Closed > latest.Closed || f.Closed == latest.Closed && f.After > latest.After {
 				latest, found = f, true
@@ -50,9 +50,14 @@ func committedFrontier(committed []checkpoint.Offset, n *graph.Node) (latest fro
 }
 
 // resumeFrontier returns where a store resumes. A store that is new, or was last committed in format 1, starts at fired,
-// the watermark of its input.
+// the watermark of its input. A guard has no closing to complete, and needs no frontier to follow that watermark.
 func resumeFrontier(committed []checkpoint.Offset, n *graph.Node, fired int64) frontier {
-	if f, ok := committedFrontier(committed, n); ok {
+	switch f, ok := committedFrontier(committed, n); {
+	case n.CheckedFor() > 0 && ok:
+		return frontier{f.Progress, watermark.None}
+	case n.CheckedFor() > 0:
+		return frontier{state.Progress{Closed: watermark.None}, watermark.None}
+	case ok:
 		return f
 	}
 	for _, o := range committed {
@@ -87,7 +92,7 @@ func (s *Scheduler) skipPartialWindows(n *graph.Node, resumed *frontier) {
 // shortened, that is less than the committed fired: otherwise the finals that are now overdue would be late downstream.
 func committedFired(committed []checkpoint.Offset, sub *graph.Sub, stage int, fired int64) int64 {
 	for _, n := range sub.Stores {
-		if f, ok := committedFrontier(committed, n); ok && sub.Stages[n.ID] == stage {
+		if f, ok := committedFrontier(committed, n); ok && sub.Stages[n.ID] == stage && n.CheckedFor() == 0 {
 			fired = min(fired, flow.Shift(f.Closed, sub.Delays[n.ID]))
 		}
 	}
@@ -125,6 +130,12 @@ func (s *Scheduler) trackFrontiers() {
 			}
 		}
 	}
+	for _, o := range s.ops { // last, so that they take no window's place
+		if o.node.CheckedFor() > 0 && len(s.tracked) < checkpoint.MaxFrontiers {
+			s.tracked = append(s.tracked, o)
+			s.mustCommit = s.mustCommit || o.resumed.Closed == watermark.None && o.watermark() != watermark.None
+		}
+	}
 	if len(missing) > 0 {
 		s.env.Log.Info("cannot detect grace period changes for window stores that are new or were written by an earlier "+
 			"version of Weir; assuming that their grace periods are unchanged", "task", s.cfg.Task, "stores", missing)
@@ -147,8 +158,9 @@ func (s *Scheduler) frontiers() []checkpoint.Frontier {
 		if s.InStep() && (o.limit == nil || o.Resume() != watermark.None) {
 			target = max(closed, o.resumed.target, flow.Behind(min(at, s.steps.current.until), o.delay))
 		}
+		lag := o.node.FrontierLag()
 		list = append(list, checkpoint.Frontier{
-			Store: flow.StoreHash(o.node.Name), Closed: flow.Shift(closed, -o.node.Grace), Target: flow.Shift(target, -o.node.Grace),
+			Store: flow.StoreHash(o.node.Name), Closed: flow.Shift(closed, -lag), Target: flow.Shift(target, -lag),
 		})
 	}
 	return list

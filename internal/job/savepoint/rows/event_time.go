@@ -116,7 +116,7 @@ func CapWatermark(p *graph.Plan, source *graph.Node, m checkpoint.Meta, ms int64
 	for _, n := range sub.Stores {
 		hash := flow.StoreHash(n.Name)
 		if i := slices.IndexFunc(saved, func(f checkpoint.Frontier) bool { return f.Store == hash }); i >= 0 {
-			closed := min(saved[i].Closed, flow.Behind(ms, sub.Delays[n.ID]+n.Grace))
+			closed := min(saved[i].Closed, flow.Behind(ms, sub.Delays[n.ID]+n.FrontierLag()))
 			m.Frontiers = append(m.Frontiers, checkpoint.Frontier{Store: saved[i].Store, Closed: closed, Target: closed})
 		}
 	}
