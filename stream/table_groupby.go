@@ -65,6 +65,7 @@ func regroup[K, V, K2 any](
 ) GroupedTable[K2, V] {
 	top := t.h.top
 	n := top.graph.Add(graph.Stateless, graph.OpRegroup, "", t.out.node)
+	n.Regroups = true
 	requireFuncs(top, n, user)
 	out := &outlet[K2, operator.Change[V]]{node: n}
 	attach(t.out.subscribe(), n, func(task *flow.Env) (flow.Push[K, operator.Change[V]], error) {
@@ -73,7 +74,7 @@ func regroup[K, V, K2 any](
 			return nil, err
 		}
 		keys, err := serdeOf[K2](top)
-		return operator.Regroup(int32(n.ID), n.Policy, keys, key, next), err
+		return operator.Regroup(task, int32(n.ID), n.Policy, keys, key, next), err
 	})
 	h := handle[K2, operator.Change[V]]{top: top, at: out}
 	from := repartitionAs(h, name, opts, graph.ChangeWrapper, typeOf[V](), func() (serde.Serde[operator.Change[V]], error) {

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// headerMarks is the last header of a stored table row that has failure marks. Its value is a JSON array of them.
+// headerMarks is the last header of a stored table row that has failure marks or GroupMarks. Its value is a JSON array.
 const headerMarks = "weir.failed"
 
 // A failureMark records that the function of a derived table failed for a key. A derived table has no store and
@@ -66,9 +66,14 @@ func (t *Env) StoreMarks(node int, s MarkStore) {
 	t.marks.stores[node] = s
 }
 
-// HasMarks reports whether the headers of a stored row include failure marks.
+// HasMarks reports whether the headers of a stored row include marks of either kind.
 func HasMarks(headers []kgo.RecordHeader) bool {
 	return len(headers) > 0 && headers[len(headers)-1].Key == headerMarks
+}
+
+// HasFailureMarks reports whether those are failure marks.
+func HasFailureMarks(headers []kgo.RecordHeader) bool {
+	return HasMarks(headers) && groupEntries(headers) == nil
 }
 
 // WithoutMarks returns the headers of a stored row as applications see them.
@@ -211,7 +216,7 @@ func (c *Context) markedNode(m failureMark) int {
 const maxCachedMarks = 1024
 
 func (c *Context) decodeMarks(headers []kgo.RecordHeader) (marks []failureMark) {
-	if !HasMarks(headers) {
+	if !HasFailureMarks(headers) {
 		return nil
 	}
 	if err := json.Unmarshal(headers[len(headers)-1].Value, &marks); err != nil {

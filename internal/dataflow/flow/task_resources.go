@@ -50,6 +50,8 @@ type Env struct {
 	routes routeCache
 	marks  markState
 
+	Groupings []*Grouping
+
 	History            History
 	resumePoints       map[portKey]*ResumePoint
 	entered            *ResumePoint // the innermost one on the call stack

@@ -98,6 +98,7 @@ type Node struct {
 	FromUpdates bool  // an Output that emits changed rows at each commit
 	Combines    bool  // it folds records until the next commit; see Graph.AddCombine
 	catchesUp   bool  // see planhooks.FollowsClock
+	Regroups    bool  // it computes the groups of a table's rows
 	SetsPolicy  bool  // it does nothing but change the error policy
 
 	// Partial aggregates, for stores.

@@ -40,6 +40,7 @@ func openKeyValue[K, V, A any](t *flow.Env, s Spec[K, V, A]) (*state.KeyValue[A]
 func (op *aggregate[K, V, A]) provide[_ onDemand](t *flow.Env) {
 	t.Provide(op.Node(), viewsOf[K](&op.expiring, op.expiryWatermark))
 	t.StoreMarks(op.Node(), &op.expiring)
+	op.groupMarks = t.GroupMarks(op.Node())
 	op.emitsDeletes = op.Changes != nil || op.Updates != nil
 	if op.Changes != nil {
 		op.expired = func(c *flow.Context, r *state.Row[A], old Entry[A]) error { return op.reportExpired(c, r, old) }
@@ -52,9 +53,20 @@ func (op *aggregate[K, V, A]) provide[_ onDemand](t *flow.Env) {
 	}
 }
 
+// reportChange emits the change of a row that has been touched.
+func (op *aggregate[K, V, A]) reportChange[_ onDemand](c *flow.Context, k K, key []byte, r *state.Row[A], ch Change[A]) {
+	if op.groupMarks == nil {
+		emitChange(c, op.Changes, k, key, ch)
+		return
+	}
+	op.groupMarks.Begin()
+	emitChange(c, op.Changes, k, key, ch)
+	r.Headers = op.groupMarks.End(c, key, ch.Old.Headers, r.Headers)
+}
+
 // reportExpired emits an expired row as a deletion.
 func (op *aggregate[K, V, A]) reportExpired[_ onDemand](c *flow.Context, r *state.Row[A], old Entry[A]) error {
-	gone := func(c *flow.Context, k K, _ A) { emitChange(c, op.Changes, k, c.RawKey, Change[A]{Old: old}) }
+	gone := func(c *flow.Context, k K, _ A) { op.reportChange(c, k, c.RawKey, r, Change[A]{Old: old}) }
 	return op.emit(c, gone, r.Key(), r, r.Time, r.Time, window.Span{}, false)
 }
 
@@ -114,7 +126,7 @@ func (op *aggregate[K, V, A]) push(c *flow.Context, k K, v V) {
 	op.updateMetadata(r, c, live)
 	op.touch(c, r)
 	if op.Changes != nil {
-		emitChange(c, op.Changes, k, key, Change[A]{old, entryOf(r)})
+		op.reportChange(c, k, key, r, Change[A]{old, entryOf(r)})
 	}
 }
 

@@ -139,7 +139,7 @@ func (op *groupedTable[K, V, A]) push(c *flow.Context, k K, ch Change[V]) {
 	}
 	ms := c.Time
 	c.Time = r.Time // also for a tombstone, which has no entry to take it from
-	emitChange(c, op.Changes, k, key, after)
+	op.reportChange(c, k, key, r, after)
 	c.Time = ms
 }
 

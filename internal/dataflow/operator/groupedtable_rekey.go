@@ -2,6 +2,7 @@ package operator
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -13,19 +14,11 @@ import (
 // Regroup rekeys table changes by group. If a row moves to another group, the retraction from the old group is emitted
 // before the addition to the new one.
 func Regroup[K, V, K2 any](
-	node int32, p *flow.Policy, keys serde.Serde[K2], group func(KeyedEntry[K, V]) K2, next flow.Push[K2, Change[V]],
+	t *flow.Env, node int32, p *flow.Policy, keys serde.Serde[K2], group func(KeyedEntry[K, V]) K2, next flow.Push[K2, Change[V]],
 ) flow.Push[K, Change[V]] {
 	group = onCopy(group, rowCopier[K, V]())
-	var buf [2][]byte
-	same := func(c *flow.Context, a, b K2) bool {
-		var errs [2]error
-		buf[0], errs[0] = keys.Append(buf[0][:0], a)
-		buf[1], errs[1] = keys.Append(buf[1][:0], b)
-		if err := errors.Join(errs[:]...); err != nil {
-			c.Fail(fmt.Errorf("operator %s: cannot encode the grouping key: %w", c.Env.Names[node], err))
-		}
-		return bytes.Equal(buf[0], buf[1])
-	}
+	var left, joined groupKey
+	grouping := t.GroupingAt(int(node))
 	return func(c *flow.Context, k K, ch Change[V]) {
 		var from, to K2
 		if ch.Old.Present {
@@ -34,12 +27,23 @@ func Regroup[K, V, K2 any](
 		if ch.New.Present {
 			to, ch.New.Present = evaluateNew(c, p, node, group, KeyedEntry[K, V]{k, ch.New})
 		}
+		isUpdate := ch.Old.Present && ch.New.Present
+		if isUpdate || grouping != nil {
+			// The sink applies its policy to a single key that cannot be encoded, but an update needs both for the comparison.
+			err := cmp.Or(left.set(keys, from, ch.Old.Present), joined.set(keys, to, ch.New.Present))
+			if err != nil && (isUpdate || flow.IsTransient(err)) {
+				c.Fail(fmt.Errorf("operator %s: cannot encode the grouping key: %w", c.Env.Names[node], err))
+			}
+		}
+		if grouping != nil {
+			grouping.Left, grouping.Joined = left.hash(), joined.hash()
+		}
 		raw := c.RawKey
 		c.RawKey = nil
 		switch {
-		case ch.Old.Present && ch.New.Present && same(c, from, to):
-			next(c, to, ch)
 		case c.Err != nil:
+		case isUpdate && bytes.Equal(left.encoded, joined.encoded):
+			next(c, to, ch)
 		default:
 			if ch.Old.Present {
 				next(c, from, Change[V]{Old: ch.Old})
@@ -50,6 +54,27 @@ func Regroup[K, V, K2 any](
 		}
 		c.RawKey = raw
 	}
+}
+
+// A groupKey is the group of one side of a change.
+type groupKey struct {
+	encoded []byte
+	exists  bool
+}
+
+func (g *groupKey) set[K any](keys serde.Serde[K], k K, exists bool) (err error) {
+	if exists {
+		g.encoded, err = keys.Append(g.encoded[:0], k)
+	}
+	g.exists = exists && err == nil
+	return err
+}
+
+func (g *groupKey) hash() flow.GroupHash {
+	if !g.exists {
+		return 0
+	}
+	return flow.HashGroup(g.encoded)
 }
 
 // ChangeSerde encodes changes for a repartition topic:

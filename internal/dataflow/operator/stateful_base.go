@@ -50,6 +50,8 @@ type base[K, V, A any] struct {
 	headerInterner
 	key   []byte       // scratch
 	guard *Guard[V, A] // rolls back failed aggregator calls; nil if not needed
+
+	groupMarks *flow.GroupMarks // nil for most operators
 }
 
 // Node implements flow.Stateful.

@@ -45,7 +45,7 @@ func (op *table[K, V]) put(c *flow.Context, k K, v V) {
 	r.Value, r.Time, r.Headers = v, c.Time, c.Headers
 	op.touch(c, r)
 	if op.Changes != nil {
-		emitChange(c, op.Changes, k, key, Change[V]{old, entryOf(r)})
+		op.reportChange(c, k, key, r, Change[V]{old, entryOf(r)})
 	}
 }
 
@@ -70,6 +70,6 @@ func (op *table[K, V]) remove(c *flow.Context, k K, key []byte) {
 	r.Time, r.Headers = c.Time, c.Headers
 	op.touch(c, r)
 	if op.Changes != nil {
-		emitChange(c, op.Changes, k, key, Change[V]{Old: old})
+		op.reportChange(c, k, key, r, Change[V]{Old: old})
 	}
 }

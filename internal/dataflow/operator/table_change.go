@@ -81,7 +81,9 @@ func viewsOf[K, V any](e *expiring[V], now func(*flow.Context) int64) func(Visib
 			}
 			row := entryOf(r)
 			if flow.HasMarks(row.Headers) {
-				c.NoteMarks(key)
+				if flow.HasFailureMarks(row.Headers) {
+					c.NoteMarks(key)
+				}
 				row.Headers = flow.WithoutMarks(row.Headers)
 			}
 			return row
@@ -93,9 +95,12 @@ func viewsOf[K, V any](e *expiring[V], now func(*flow.Context) int64) func(Visib
 func emitChange[K, V any](c *flow.Context, changes flow.Push[K, Change[V]], k K, key []byte, ch Change[V]) {
 	ms, raw, deleted := c.Time, c.RawKey, c.Deleted
 	c.Time, c.RawKey, c.Deleted = ch.New.notBefore(ms), key, false
-	if flow.HasMarks(ch.Old.Headers) {
-		c.BeginMarkedChange(key, ch.Old.Headers)
-		ch.Old.Headers, ch.New.Headers = flow.WithoutMarks(ch.Old.Headers), flow.WithoutMarks(ch.New.Headers)
+	old := ch.Old.Headers
+	if flow.HasMarks(old) {
+		ch.Old.Headers, ch.New.Headers = flow.WithoutMarks(old), flow.WithoutMarks(ch.New.Headers)
+	}
+	if flow.HasFailureMarks(old) {
+		c.BeginMarkedChange(key, old)
 		changes(c, k, ch)
 		c.EndMarkedChange(key)
 	} else {

@@ -199,7 +199,7 @@ func (op *aggregate[K, V, A]) replaceRow(c *flow.Context, key []byte, value *[]b
 		change.New = entryOf(r)
 	}
 	if op.Changes != nil {
-		emitChange(c, op.Changes, k, key, change)
+		op.reportChange(c, k, key, r, change)
 	}
 	return nil
 }

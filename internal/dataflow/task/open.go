@@ -76,6 +76,7 @@ func (t *opener) openEnv() {
 	env.Globals, env.AtLeastOnce, env.ExactBackoff = cfg.Globals, cfg.AtLeastOnce, cfg.ExactBackoff
 	env.ForcedCombining, env.Partials.Dropped = cfg.Plan.ForcedCombining, cfg.Plan.Dropped
 	env.Partials.Allowed = func() bool { return t.order.negotiated >= repartition.OrderedFormat }
+	env.Groupings = cfg.Plan.Groupings(sub, cfg.History, cfg.Revisions)
 	env.InitialPush = map[int]any{}
 	if s := cfg.Plan.Slice; s != nil {
 		env.Backfill, env.Router, env.History = &s.Backfill, s.Whole, s.History

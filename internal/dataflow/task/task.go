@@ -63,6 +63,8 @@ type Config struct {
 	ExactBackoff bool
 	// History is that of the application's inventory.
 	History flow.History
+	// Revisions holds the revision of the last backfill of each store, by name.
+	Revisions map[string]int
 	// Globals holds the instance's global tables, by node.
 	Globals map[int]flow.Global
 	// Pacer is set if Plan is that of a side run.

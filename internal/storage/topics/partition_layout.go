@@ -20,7 +20,8 @@ type Layout struct {
 	Generation int64    // of the inventory at startup; see inventory.Control
 	Restored   []string // the IDs of the topics that the last restore wrote
 
-	History flow.History // see inventory.Control
+	History   flow.History   // see inventory.Control
+	Revisions map[string]int // see inventory.Inventory.Revisions
 
 	LogIDs map[string]string // see inventory.Inventory
 	Starts map[string]int64  // see inventory.Inventory.Starts; valid once Manager.Admit has returned

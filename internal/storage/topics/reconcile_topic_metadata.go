@@ -27,7 +27,7 @@ func (k *Manager) checkTopology(ctx context.Context, l *Layout) (inventory.Verdi
 	for _, warning := range c.Warnings {
 		k.Log.Warn(warning)
 	}
-	k.resume, l.Starts = c.Resume, c.Next.Starts()
+	k.resume, l.Starts, l.Revisions = c.Resume, c.Next.Starts(), c.Next.Revisions()
 	return c.Verdict, facts, k.checkLocalState()
 }
 

@@ -1,0 +1,91 @@
+package deployments
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/stream"
+)
+
+// groupedFrom sums the balances from a threshold on.
+func groupedFrom(threshold int64, group func(int64) string) release {
+	return func(top *stream.Topology) {
+		top.Table(topic("in")).Filter(func(cents int64) bool { return cents >= threshold }).
+			GroupBy("all", group).Reduce("total", add, subtract).Updates().To(topic("out"))
+	}
+}
+
+func (w *world) stopsForBackfill(revision int) {
+	w.t.Helper()
+	err := w.run.Wait()
+	w.run = nil
+	require.ErrorIs(w.t, err, stream.ErrRefused)
+	require.ErrorContains(w.t, err, fmt.Sprintf(`top.Backfill("total", %d)`, revision))
+	require.Regexp(w.t, `changed_groups_test.go:\d+: .* key "?bob"? of table in .* offset \d`, err.Error())
+}
+
+func TestChangedGroupingStopsUntilItsBackfill(t *testing.T) {
+	bySize := func(cents int64) string { return map[bool]string{true: "all", false: "small"}[cents >= 100] }
+	for name, c := range map[string]struct {
+		before, after release
+		bob           string
+		want          []string
+	}{
+		"lower threshold":  {groupedFrom(100, all), groupedFrom(10, all), "bob=60", []string{"all=2060"}},
+		"higher threshold": {groupedFrom(10, all), groupedFrom(100, all), "bob=60", []string{"all=2000"}},
+		"deleted row":      {groupedFrom(10, all), groupedFrom(100, all), "bob", []string{"all=2000"}},
+		"another group":    {groupedFrom(10, all), groupedFrom(10, bySize), "bob=60", []string{"all=2000", "small=60"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *world) {
+				w.start(c.before)
+				w.send("in", 0, "ann=1000", "bob=50")
+				w.settle()
+				w.dir = t.TempDir() // the marks come from the changelog
+				w.start(c.after)
+				w.send("in", 1, "ann=2000")
+				w.settle()
+				before := w.rows("out")
+				w.send("in", 1, c.bob)
+				w.stopsForBackfill(1)
+				require.Equal(t, before, w.rows("out"))
+
+				w.deploy(c.after.backfill("total", 1))
+				w.hasRows("out", c.want...)
+			})
+		})
+	}
+}
+
+func TestGroupMarksFromBeforeABackfillAreIgnored(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.start(groupedFrom(100, all))
+		w.send("in", 0, "ann=1000", "bob=50")
+		w.settle()
+		w.deploy(groupedFrom(10, all).backfill("total", 1))
+		w.start(groupedFrom(10, all))
+		w.send("in", 1, "bob=60")
+		w.hasRows("out", "all=1060")
+
+		w.start(groupedFrom(100, all))
+		w.send("in", 2, "bob=70")
+		w.stopsForBackfill(2)
+	})
+}
+
+func TestChangeThatMovesNoStoredRowRolls(t *testing.T) {
+	updates := func(top *stream.Topology) { top.Table(topic("in")).Updates().To(topic("new")) }
+	simulate(t, func(t *testing.T, w *world) {
+		w.start(groupedFrom(100, all).and(updates))
+		w.send("in", 0, "ann=1000", "bob=50")
+		w.settle()
+		w.start(groupedFrom(55, all).and(updates))
+		w.send("in", 1, "ann=2000", "bob=60")
+		w.hasRows("out", "all=2060")
+		for _, r := range append(w.read("out"), w.read("new")...) {
+			require.Empty(t, r.Headers)
+		}
+	})
+}
