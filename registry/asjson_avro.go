@@ -159,7 +159,7 @@ func convertAvroBoolean(c *conversion) {
 
 func avroInteger(t *avroType) converter {
 	connectName, _ := t.node.Props["connect.name"].(string)
-	write := timeWriters[connectName]
+	write := connectTimeWriter(connectName)
 	if write == nil {
 		write = timeWriters[t.logical]
 	}

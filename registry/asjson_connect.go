@@ -3,10 +3,12 @@ package registry
 import (
 	"fmt"
 	"strconv"
+
+	"github.com/weirstream/weir/internal/data/connecttype"
 )
 
 // variableScaleDecimal names Debezium's struct of a scale and an unscaled value, for columns whose type has no scale.
-const variableScaleDecimal = "io.debezium.data.VariableScaleDecimal"
+const variableScaleDecimal = connecttype.VariableDecimal
 
 // A bytesWriter writes the value for which bytes stand.
 type bytesWriter func(c *conversion, data []byte)

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/weirstream/weir/internal/data/connecttype"
 )
 
 // newJSONConverter copies a document without its white space, and converts the values that have Kafka Connect types.
@@ -47,7 +49,7 @@ var noConnectTypes = &connectPlan{}
 // planConnectTypes compiles a schema only if it may have Connect types, so other records are readable even if that would fail.
 func planConnectTypes(w resolvedSchema) (*connectPlan, error) {
 	mentionsConnect := func(r reference) bool {
-		return strings.Contains(r.schema, "org.apache.kafka.connect.data.") || strings.Contains(r.schema, "io.debezium.")
+		return strings.Contains(r.schema, connecttype.Connect) || strings.Contains(r.schema, connecttype.Debezium)
 	}
 	if !mentionsConnect(reference{schema: w.Schema.Schema}) && !slices.ContainsFunc(w.refs, mentionsConnect) {
 		return noConnectTypes, nil
@@ -77,12 +79,12 @@ func (p connectPlanner) plan(schema *jsonschema.Schema) *connectPlan {
 	plan := &connectPlan{properties: map[string]*connectPlan{}}
 	p.plans[s] = plan
 	switch {
-	case s.Title == connectDecimal:
+	case s.Title == connecttype.Decimal:
 		plan.decimal = connectDecimalWriter(p.attributes(s))
 	case s.Title == variableScaleDecimal:
 		plan.variableScale = true
-	case strings.Contains(s.Title, "."): // a title such as "date" is not a logical type
-		plan.time = timeWriters[s.Title]
+	default:
+		plan.time = connectTimeWriter(s.Title)
 	}
 	for name, property := range s.Properties {
 		plan.properties[name] = p.plan(property)

@@ -3,12 +3,14 @@ package registry
 import (
 	"bytes"
 	"time"
+
+	"github.com/weirstream/weir/internal/data/connecttype"
 )
 
 // A timeWriter writes the date, time or duration for which an integer stands.
 type timeWriter func(c *conversion, n int64)
 
-// timeWriters has the temporal types by their Avro logical type or their name in Kafka Connect.
+// timeWriters has the temporal types by their Avro logical type.
 var timeWriters = map[string]timeWriter{
 	"date":                   (*conversion).writeDate,
 	"time-millis":            inUnit(time.Millisecond, (*conversion).writeTimeOfDay),
@@ -19,20 +21,24 @@ var timeWriters = map[string]timeWriter{
 	"local-timestamp-millis": inUnit(time.Millisecond, (*conversion).writeLocalTimestamp),
 	"local-timestamp-micros": inUnit(time.Microsecond, (*conversion).writeLocalTimestamp),
 	"local-timestamp-nanos":  inUnit(time.Nanosecond, (*conversion).writeLocalTimestamp),
+}
 
-	"org.apache.kafka.connect.data.Date":      (*conversion).writeDate,
-	"org.apache.kafka.connect.data.Time":      inUnit(time.Millisecond, (*conversion).writeTimeOfDay),
-	"org.apache.kafka.connect.data.Timestamp": orInfinity(inUnit(time.Millisecond, (*conversion).writeInstant)),
-
-	"io.debezium.time.Date":           (*conversion).writeDebeziumDate,
-	"io.debezium.time.Time":           inUnit(time.Millisecond, (*conversion).writeTimeOfDay),
-	"io.debezium.time.MicroTime":      inUnit(time.Microsecond, (*conversion).writeTimeOfDay),
-	"io.debezium.time.NanoTime":       inUnit(time.Nanosecond, (*conversion).writeTimeOfDay),
-	"io.debezium.time.Timestamp":      orInfinity(inUnit(time.Millisecond, (*conversion).writeLocalTimestamp)),
-	"io.debezium.time.MicroTimestamp": orInfinity(inUnit(time.Microsecond, (*conversion).writeLocalTimestamp)),
-	"io.debezium.time.NanoTimestamp":  orInfinity(inUnit(time.Nanosecond, (*conversion).writeLocalTimestamp)),
-	"io.debezium.time.MicroDuration":  inUnit(time.Microsecond, (*conversion).writeDuration),
-	"io.debezium.time.NanoDuration":   inUnit(time.Nanosecond, (*conversion).writeDuration),
+// connectTimeWriter returns nil unless name is that of a temporal type of Kafka Connect.
+func connectTimeWriter(name string) timeWriter {
+	t := connecttype.Named(name)
+	switch t.Kind {
+	case connecttype.Date:
+		return orInfinity(t, (*conversion).writeDate)
+	case connecttype.Instant:
+		return orInfinity(t, inUnit(t.Unit, (*conversion).writeInstant))
+	case connecttype.LocalTimestamp:
+		return orInfinity(t, inUnit(t.Unit, (*conversion).writeLocalTimestamp))
+	case connecttype.TimeOfDay:
+		return inUnit(t.Unit, (*conversion).writeTimeOfDay)
+	case connecttype.Duration:
+		return inUnit(t.Unit, (*conversion).writeDuration)
+	}
+	return nil
 }
 
 // inUnit splits a count of units into seconds and nanoseconds, which both have its sign.
@@ -41,29 +47,16 @@ func inUnit(unit time.Duration, write func(c *conversion, seconds, nanos int64))
 	return func(c *conversion, n int64) { write(c, n/perSecond, n%perSecond*int64(unit)) }
 }
 
-// orInfinity recognizes the numbers that Debezium sends for PostgreSQL's infinite timestamps, and the extremes beyond them.
-func orInfinity(finite timeWriter) timeWriter {
+func orInfinity(t connecttype.Temporal, finite timeWriter) timeWriter {
 	return func(c *conversion, n int64) {
-		switch {
-		case n >= 9223372036825200000:
+		switch t.Infinity(n) {
+		case 1:
 			c.write(`"infinity"`)
-		case n <= -9223372036832400000:
+		case -1:
 			c.write(`"-infinity"`)
 		default:
 			finite(c, n)
 		}
-	}
-}
-
-// writeDebeziumDate recognizes the numbers that Debezium sends for PostgreSQL's infinite dates.
-func (c *conversion) writeDebeziumDate(days int64) {
-	switch days {
-	case 2146033979:
-		c.write(`"infinity"`)
-	case -2147472691:
-		c.write(`"-infinity"`)
-	default:
-		c.writeDate(days)
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"strconv"
 
 	"github.com/twmb/avro"
+
+	"github.com/weirstream/weir/internal/data/connecttype"
 )
 
 const (
@@ -17,7 +19,7 @@ const (
 	maxConvertedDecimal = 1000
 	// assumedPrecision stands in for a missing or invalid precision. Only encoding enforces it.
 	assumedPrecision = 1000
-	connectDecimal   = "org.apache.kafka.connect.data.Decimal"
+	connectDecimal   = connecttype.Decimal
 )
 
 var (

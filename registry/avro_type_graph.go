@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/twmb/avro"
+
+	"github.com/weirstream/weir/internal/data/connecttype"
 )
 
 // An avroType is a node of an Avro schema whose references to named types are resolved. The graph may have cycles.
@@ -26,14 +28,24 @@ type avroField struct {
 	of *avroType
 }
 
-// debeziumTypes gives the logical types of Debezium's temporal types, which declare their unit only in connect.name.
-var debeziumTypes = map[string]string{
-	"int io.debezium.time.Date":            "date",
-	"int io.debezium.time.Time":            "time-millis",
-	"long io.debezium.time.MicroTime":      "time-micros",
-	"long io.debezium.time.Timestamp":      "local-timestamp-millis",
-	"long io.debezium.time.MicroTimestamp": "local-timestamp-micros",
-	"long io.debezium.time.NanoTimestamp":  "local-timestamp-nanos",
+// equivalentLogicalType returns Avro's logical type for a type of Debezium, which declares its unit only in connect.name, or "".
+func equivalentLogicalType(kind string, t connecttype.Temporal) string {
+	prefix, ok := map[connecttype.Kind]string{
+		connecttype.Date: "date", connecttype.TimeOfDay: "time-", connecttype.LocalTimestamp: "local-timestamp-",
+	}[t.Kind]
+	for logical, unit := range timeUnits {
+		node := avro.SchemaNode{Type: kind, LogicalType: logical}
+		if ok && unit == t.Unit && strings.HasPrefix(logical, prefix) && node.OkLogicalType() {
+			return logical
+		}
+	}
+	return ""
+}
+
+// temporal returns the temporal type that connect.name declares, if any.
+func (t *avroType) temporal() connecttype.Temporal {
+	name, _ := t.node.Props["connect.name"].(string)
+	return connecttype.Named(name)
 }
 
 // unusableDecimal is the unknown logical type of a decimal without a valid scale.
@@ -106,8 +118,8 @@ func newAvroType(n *avro.SchemaNode) *avroType {
 		}
 	case n.LogicalType != "":
 		t.unknown = n.LogicalType
-	case strings.HasPrefix(connectName, "io.debezium.time."):
-		if t.logical = debeziumTypes[t.kind+" "+connectName]; t.logical == "" {
+	case strings.HasPrefix(connectName, connecttype.DebeziumTime):
+		if t.logical = equivalentLogicalType(t.kind, t.temporal()); t.logical == "" {
 			t.unknown = connectName
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/connecttype"
 	"github.com/weirstream/weir/internal/data/fields"
 )
 
@@ -52,7 +53,7 @@ func convertScalar(value []byte, s *schema, to reflect.Type) []byte {
 	isNumber := strings.IndexByte("-0123456789", value[0]) >= 0
 	switch {
 	case isNumber && isFraction, isNumber && isInteger && !bytes.ContainsAny(value, ".eE"):
-	case to == reflect.TypeFor[json.Number]() && value[0] == '"' && s.Name != decimalSchema: // it accepts a quoted number
+	case to == reflect.TypeFor[json.Number]() && value[0] == '"' && s.Name != connecttype.Decimal: // it accepts a quoted number
 	case isInteger, isFraction:
 		if n := s.number(value); n != nil {
 			digits, _ := n.FloatPrec()

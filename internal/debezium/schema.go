@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"github.com/weirstream/weir/internal/data/connecttype"
 )
 
 // A schema is Kafka Connect's description of a value, and says what its JSON means. It is zero if the record has none.
@@ -47,31 +49,17 @@ func (c *schemaCache) parse(text []byte) (*schema, error) {
 	return &s, err
 }
 
-// The names of logical types.
-const (
-	timeSchemas    = "io.debezium.time."
-	connectSchemas = "org.apache.kafka.connect.data."
-	decimalSchema  = connectSchemas + "Decimal"
-)
-
-// The units of times. They are stored.
-const days, millis, micros, nanos = "days", "milliseconds", "microseconds", "nanoseconds"
+// unitNames are stored.
+var unitNames = map[time.Duration]string{
+	connecttype.Day: "days", time.Millisecond: "milliseconds", time.Microsecond: "microseconds", time.Nanosecond: "nanoseconds",
+}
 
 // unit says what a decimal or a time counts. It is empty for other types.
 func (s *schema) unit() string {
-	switch s.Name {
-	case decimalSchema:
+	if s.Name == connecttype.Decimal {
 		return "scale " + s.Parameters.Scale
-	case timeSchemas + "Date", connectSchemas + "Date":
-		return days
-	case timeSchemas + "Timestamp", timeSchemas + "Time", connectSchemas + "Timestamp", connectSchemas + "Time":
-		return millis
-	case timeSchemas + "MicroTimestamp", timeSchemas + "MicroTime", timeSchemas + "MicroDuration":
-		return micros
-	case timeSchemas + "NanoTimestamp", timeSchemas + "NanoTime", timeSchemas + "NanoDuration":
-		return nanos
 	}
-	return ""
+	return unitNames[connecttype.Named(s.Name).Unit]
 }
 
 func (s *schema) field(name string) *schema {
@@ -85,7 +73,7 @@ func (s *schema) field(name string) *schema {
 
 // fixedDecimal decodes a decimal whose scale is in its schema.
 func (s *schema) fixedDecimal(value []byte) (unscaled []byte, scale int16, ok bool) {
-	if s.Name != decimalSchema || value[0] != '"' {
+	if s.Name != connecttype.Decimal || value[0] != '"' {
 		return nil, 0, false
 	}
 	n, err := strconv.ParseInt(s.Parameters.Scale, 10, 16)
@@ -138,21 +126,11 @@ func variableDecimal(object []byte) (unscaled []byte, scale int16) {
 	return d.Value, *d.Scale
 }
 
-// instant decodes a count of days or fractions of a second. A time of day or an interval begins on 1 January 1970.
+// instant decodes a count of days or fractions of a second.
 func (s *schema) instant(value []byte) (_ time.Time, ok bool) {
 	n, err := strconv.ParseInt(string(value), 10, 64)
 	if err != nil {
 		return time.Time{}, false
 	}
-	switch s.unit() {
-	case days:
-		return time.Unix(n*24*60*60, 0), n == int64(int32(n))
-	case millis:
-		return time.UnixMilli(n), true
-	case micros:
-		return time.UnixMicro(n), true
-	case nanos:
-		return time.Unix(0, n), true
-	}
-	return time.Time{}, false
+	return connecttype.Named(s.Name).Time(n)
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/weirstream/weir/internal/data/connecttype"
 )
 
 // units has the scale or time unit of each column whose field can receive Debezium's bare count. The program assumes one unit for such a
@@ -108,7 +110,7 @@ func (u units) add(field reflect.Type, column *schema, in *rawObject) {
 		s = s.Items
 	}
 	scale, timeUnit := "", s.unit()
-	if s.Name == decimalSchema {
+	if s.Name == connecttype.Decimal {
 		scale, timeUnit = s.unit(), ""
 	}
 	switch {

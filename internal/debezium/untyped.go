@@ -3,9 +3,9 @@ package debezium
 import (
 	"cmp"
 	"strconv"
-	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/connecttype"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -76,11 +76,11 @@ func (t Type) Element() (_ Type, isArray bool) {
 func (t Type) IsText() bool { return t.schema().Type == "string" }
 
 // VariableDecimal is the type of a decimal that is an object with its scale.
-var VariableDecimal = Type{&schema{Name: "io.debezium.data.VariableScaleDecimal"}}
+var VariableDecimal = Type{&schema{Name: connecttype.VariableDecimal}}
 
 // FixedDecimal returns the type of a decimal that is the Base64 of its unscaled value.
 func FixedDecimal(scale int) Type {
-	s := &schema{Name: decimalSchema}
+	s := &schema{Name: connecttype.Decimal}
 	s.Parameters.Scale = strconv.Itoa(scale)
 	return Type{s}
 }
@@ -98,10 +98,8 @@ func (t Type) Decimal(value []byte) (numeral string, ok bool) {
 	return Decimal(unscaled, scale).FloatString(max(int(scale), 0)), true
 }
 
-var unitLengths = map[string]time.Duration{days: 24 * time.Hour, millis: time.Millisecond, micros: time.Microsecond, nanos: time.Nanosecond}
-
 // TimeUnit returns what an integer counts, or 0 if it is not a time. A time of day and a duration do not count from 1970.
 func (t Type) TimeUnit() (unit time.Duration, fromEpoch bool) {
-	name := t.schema().Name
-	return unitLengths[t.schema().unit()], strings.HasSuffix(name, "Date") || strings.HasSuffix(name, "Timestamp")
+	temporal := connecttype.Named(t.schema().Name)
+	return temporal.Unit, temporal.CountsFromEpoch()
 }

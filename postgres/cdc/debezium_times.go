@@ -9,13 +9,15 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/weirstream/weir/internal/data/connecttype"
 )
 
 // The numbers that Debezium writes for infinite values, by their sign.
 var (
 	infiniteMicros = map[int]int64{1: math.MaxInt64, -1: math.MinInt64}
-	infiniteMillis = map[int]int64{1: 9223372036825200000, -1: -9223372036832400000}
-	infiniteDate   = map[int]int64{1: 2146033979, -1: -2147472691}
+	infiniteMillis = map[int]int64{1: connecttype.InfiniteTimestamp, -1: connecttype.MinusInfiniteTimestamp}
+	infiniteDate   = map[int]int64{1: connecttype.InfiniteDate, -1: connecttype.MinusInfiniteDate}
 )
 
 // temporalConverter returns the converter for time.precision.mode=adaptive and interval.handling.mode=numeric, or nil if the type is not

@@ -7,11 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/connecttype"
 	"github.com/weirstream/weir/internal/debezium"
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
-const day = 24 * time.Hour
+const day = connecttype.Day
 
 // maxDimensions is PostgreSQL's limit for arrays. Each dimension is copied while it is converted.
 const maxDimensions = 6
@@ -67,18 +68,16 @@ func applyToElements(t debezium.Type, array string, depth int) (_ string, err er
 	return "[" + strings.Join(texts, ",") + "]", nil
 }
 
-// The counts with which Debezium writes PostgreSQL's infinities. For timestamps, it also uses those beyond.
-const (
-	infiniteDate, minusInfiniteDate           = 2146033979, -2147472691
-	infiniteTimestamp, minusInfiniteTimestamp = 9223372036825200000, -9223372036832400000
-)
-
 // instant converts a count of units since 1970.
 func instant(kind value.Kind, n int64, unit time.Duration) (value.Value, error) {
-	switch {
-	case n >= infiniteTimestamp, unit == day && n == infiniteDate:
+	counted := connecttype.Temporal{Kind: connecttype.Instant, Unit: unit}
+	if unit == day {
+		counted.Kind = connecttype.Date
+	}
+	switch counted.Infinity(n) {
+	case 1:
 		return value.NewTimestamp(kind, value.PlusInfinity), nil
-	case n <= minusInfiniteTimestamp, unit == day && n == minusInfiniteDate:
+	case -1:
 		return value.NewTimestamp(kind, value.MinusInfinity), nil
 	}
 	micros, err := inMicros(kind, n, unit)

@@ -34,20 +34,21 @@ var layers = map[string][]string{
 
 // sharedInternals lists packages of internal/ with the top-level packages that may import them, although the rest is closed to those.
 var sharedInternals = map[string][]string{
-	"internal/data/avrohooks":  {"registry", "streamsql"},
-	"internal/data/callhooks":  {"event", "streamsql"},
-	"internal/data/fields":     {"serde", "registry", "event"},
-	"internal/data/lenprefix":  {"serde"},
-	"internal/data/nullkeys":   {"bridge"},
-	"internal/data/planhooks":  {"event", "streamsql"},
-	"internal/data/remedy":     {"serde", "registry", "event", "bridge"},
-	"internal/data/sagadef":    {"event"},
-	"internal/data/serdehooks": {"serde", "event"},
-	"internal/data/tablehooks": {"streamsql"},
-	"internal/debezium":        {"event", "streamsql"},
-	"internal/sys/version":     {"streamsql"},
-	"internal/kafka/client":    {"bridge"},
-	"internal/runtime/ingest":  {"bridge"},
+	"internal/data/avrohooks":   {"registry", "streamsql"},
+	"internal/data/callhooks":   {"event", "streamsql"},
+	"internal/data/connecttype": {"registry", "streamsql"},
+	"internal/data/fields":      {"serde", "registry", "event"},
+	"internal/data/lenprefix":   {"serde"},
+	"internal/data/nullkeys":    {"bridge"},
+	"internal/data/planhooks":   {"event", "streamsql"},
+	"internal/data/remedy":      {"serde", "registry", "event", "bridge"},
+	"internal/data/sagadef":     {"event"},
+	"internal/data/serdehooks":  {"serde", "event"},
+	"internal/data/tablehooks":  {"streamsql"},
+	"internal/debezium":         {"event", "streamsql"},
+	"internal/sys/version":      {"streamsql"},
+	"internal/kafka/client":     {"bridge"},
+	"internal/runtime/ingest":   {"bridge"},
 }
 
 // internalLayers lists the groups of internal/ from top to bottom. A group may import itself and the groups after it.
