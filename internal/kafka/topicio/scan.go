@@ -4,14 +4,12 @@ package topicio
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -117,6 +115,11 @@ func poll(ctx context.Context, consumer *kgo.Client, left Ranges) (kgo.Fetches, 
 	limited, cancel := context.WithTimeout(ctx, StallTimeout)
 	defer cancel()
 	fetches := consumer.PollFetches(limited)
+	return fetches, fetchError(ctx, fetches, left)
+}
+
+// fetchError returns the first error that concerns left. Any such error ends a scan, and its caller decides on a retry.
+func fetchError(ctx context.Context, fetches kgo.Fetches, left Ranges) error {
 	for _, e := range fetches.Errors() {
 		p, err := client.Partition(e.Topic, e.Partition), e.Err
 		if _, ok := left[p]; !ok && e.Topic != "" && e.Partition >= 0 {
@@ -124,15 +127,15 @@ func poll(ctx context.Context, consumer *kgo.Client, left Ranges) (kgo.Fetches, 
 		} else if !ok {
 			p = left.first()
 		}
-		switch {
-		case errors.Is(err, kerr.OffsetOutOfRange):
+		switch class := client.ClassifyFetch(e.Topic, e.Partition, err); {
+		case class == client.FetchOutOfRange, class == client.FetchTruncated:
 			err = fmt.Errorf("%w: %w", client.ErrLogMoved, err)
-		case errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil:
+		case class == client.FetchIgnored && ctx.Err() == nil:
 			err = fmt.Errorf("no record arrived for %v; check the brokers, and for open transactions with streamrun txn list: %w", StallTimeout, err)
 		}
-		return nil, fmt.Errorf("cannot read %v, from offset %d: %w", p, left[p].From, err)
+		return fmt.Errorf("cannot read %v, from offset %d: %w", p, left[p].From, err)
 	}
-	return fetches, nil
+	return nil
 }
 
 // IsEmpty reports whether no range holds an offset.

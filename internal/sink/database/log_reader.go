@@ -2,7 +2,6 @@ package database
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -133,14 +132,25 @@ func (r *logReader) assignPending() {
 	r.assignedAt = time.Now()
 }
 
+// endsSubscription reports whether the writer of a partition must learn of a fetch error.
+func endsSubscription(p kgo.FetchTopicPartition) bool {
+	switch client.ClassifyFetch(p.Topic, p.Partition, p.Err) {
+	case client.FetchIgnored, client.FetchNoMetadata:
+		return false
+	case client.FetchRetriable: // the client retries by itself, but only the writer can report an error that lasts
+		return !client.IsTransient(p.Err)
+	}
+	return true
+}
+
 // distribute passes records and errors to their subscriptions.
 func (r *logReader) distribute(fetches kgo.Fetches) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var pause []int32
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		if client.IsTransient(p.Err) || errors.Is(p.Err, context.DeadlineExceeded) || errors.Is(p.Err, context.Canceled) {
-			p.Err = nil // the client retries by itself
+		if !endsSubscription(p) {
+			p.Err = nil
 		}
 		switch s := r.subscriptions[p.Partition]; {
 		case s != nil:

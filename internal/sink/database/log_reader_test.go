@@ -62,3 +62,11 @@ func TestPartitionsThatShareAReaderAreIndependent(t *testing.T) {
 		require.EqualValues(t, budget, freeBytes())
 	})
 }
+
+func TestEachClassOfFetchError(t *testing.T) {
+	for class, fetches := range kafkatest.FetchErrors("t") {
+		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+			require.Equal(t, class == "out of range" || class == "truncated" || class == "permanent", endsSubscription(p), class)
+		})
+	}
+}
