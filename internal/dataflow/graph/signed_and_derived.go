@@ -46,6 +46,12 @@ func (g *Graph) resolveAnnotations() (errs []error) {
 	return errs
 }
 
+// NeedTransactions returns the stores that a crash under at-least-once can leave wrong for good, beyond counting a record twice. They
+// retract what they have added, and a retraction that is lost or repeated is never corrected.
+func (p *Plan) NeedTransactions() []*Node {
+	return filter(p.Nodes, (*Node).IsView)
+}
+
 // CheckAtLeastOnce reports the operators that would be wrong for good after receiving a record twice.
 func (p *Plan) CheckAtLeastOnce() error {
 	for _, s := range p.SQL.Statements() {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -50,6 +51,18 @@ func retentionText(t *flow.Topic) string {
 		return "unlimited"
 	}
 	return (time.Duration(t.RetentionMs) * time.Millisecond).String()
+}
+
+// warnOfAtLeastOnce names the operators whose results need exactly-once.
+func warnOfAtLeastOnce(cfg *Config) {
+	var names []string
+	for _, n := range cfg.Plan.NeedTransactions() {
+		names = append(names, fmt.Sprintf("%s (%s)", n.Declared(), n.Where))
+	}
+	if len(names) > 0 && !cfg.ExactlyOnce {
+		cfg.Log.Warn("under at_least_once, a crash can leave the results of these operators wrong until they are backfilled; "+
+			"set guarantee to exactly_once to prevent that", "operators", strings.Join(names, ", "))
+	}
 }
 
 // warnOfLogAppendTime warns about source topics that use LogAppendTime. The broker overwrites the producer's timestamps

@@ -68,6 +68,7 @@ func (e *Engine) prepareFirstRound(ctx context.Context) error {
 	if err := e.prepareTopics(ctx); err != nil {
 		return err
 	}
+	warnOfAtLeastOnce(e.cfg)
 	warnOfLogAppendTime(e.cfg, e.catalog)
 	warnOfReplays(e.cfg.Plan, e.catalog.Known, e.cfg.Log)
 	tombstones.WarnAtRestart(ctx, e.topicManager, e.clientOptions())

@@ -9,6 +9,7 @@ const (
 	warnSlowFunction     = "slow function"
 	warnOutOfOrder       = "out of order"
 	warnNoScratchFile    = "no scratch file"
+	warnPartialWindow    = "partial window"
 )
 
 // LogOnce deduplicates warnings across the workers of an instance. The zero value is ready for concurrent use.

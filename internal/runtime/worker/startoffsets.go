@@ -84,6 +84,9 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 			if at.Offset, err = s.initialOffset(ctx, id, in, start, stores); err != nil {
 				return err
 			}
+			if at.Offset > 0 {
+				s.warnOfPartialWindows(ctx, in, at.Offset, start)
+			}
 			o.needsCommit = true
 		case at.Offset > end && at.Offset > s.highWatermark(ctx, in):
 			return fmt.Errorf("consumer group %s: topic %s, partition %d: committed offset %d is beyond the end of the log: "+
@@ -149,7 +152,7 @@ func (s *startOffsets) initialOffset(
 }
 
 func (s *startOffsets) listFirstOffsets(ctx context.Context, source *graph.Node) (kadm.ListedOffsets, error) {
-	return s.cfg.Admin.ListOffsetsAfterMilli(ctx, source.Reader.From.UnixMilli(), source.Topic)
+	return s.cfg.Admin.ListOffsetsAfterMilli(ctx, max(source.Reader.From.UnixMilli(), 0), source.Topic)
 }
 
 // checkFirstStart returns an error if an input without a committed offset appears to have been processed before.

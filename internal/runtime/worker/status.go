@@ -95,8 +95,8 @@ func (m *taskManager) setState(s *State) {
 // publishState publishes a new State snapshot and updates the task metrics.
 func (m *taskManager) publishState() {
 	s := State{
-		Assigned: m.status.assignment.Load() != nil, Generation: m.session.balancer.Owned().Generation,
-		Tasks: len(m.assigned), Running: len(m.running),
+		Assigned:   m.status.assignment.Load() != nil || len(m.cfg.Plan.Subs) == 0, // a client without topics never joins its group
+		Generation: m.session.balancer.Owned().Generation, Tasks: len(m.assigned), Running: len(m.running),
 	}
 	s.HasFirstTask = m.assigned[task.ID{}] != nil
 	for id, entry := range m.assigned {
