@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	protocol "github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/job/command"
@@ -78,7 +77,6 @@ func (top *Topology) Build(cfg Config) (*App, error) {
 	}
 	plan.Dropped, plan.ResumeWatermarks = slices.Concat(plan.Dropped, cfg.DropState), maps.Clone(cfg.ResumeWatermarks)
 	cfg.applyDefaults()
-	cfg.Logger = remedy.Logger(plan.SQLLocation(), cfg.Logger)
 	plan.SQL.SetLog(cfg.Logger)
 	cfg.Client = client.UsableOptions(cfg.Client, cfg.Logger)
 	queries, _ := cfg.queryAddress() // already validated by check
@@ -240,7 +238,7 @@ func (a *App) run(ctx context.Context, toEnd bool) error {
 	if err := command.CheckMayProcess(a.onKafka.Brokers()); err != nil {
 		return err
 	}
-	job := func(ctx context.Context) error { return remedy.Error(a.plan.SQLLocation(), a.engine.Run(ctx, toEnd)) }
+	job := func(ctx context.Context) error { return a.engine.Run(ctx, toEnd) }
 	if a.captures == nil || toEnd {
 		return job(ctx)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/sys/errclass"
@@ -34,7 +33,7 @@ func (a *App) Plan(ctx context.Context) (Plan, error) {
 	}
 	var text strings.Builder
 	r.WriteText(&text)
-	return Plan{Verdict: string(r.Verdict), Report: text.String()}, remedy.Error(a.plan.SQLLocation(), r.Err())
+	return Plan{Verdict: string(r.Verdict), Report: text.String()}, r.Err()
 }
 
 // Savepoint takes a savepoint of the whole application under dest, a directory or URL, and returns its location. It works like

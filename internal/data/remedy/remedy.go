@@ -1,85 +1,156 @@
-// Package remedy formats the advice of an error that can be resolved in several ways.
+// Package remedy describes problems and the ways to resolve them.
+//
+// A refusal is a Problem with a list of Remedy values. Code decides by their kinds and arguments, and renders them last, in the language
+// of the job. An error that no code inspects, and that reads the same for Go and SQL, may format its advice with List.
 package remedy
 
 import (
+	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 )
 
+// A Language is the one in which a job is written.
+type Language uint8
+
+// The languages.
 const (
-	heading = "do one of these:"
-	item    = "\n  - " // starts each alternative
-	nested  = "\n    " // starts each line that belongs to one
+	Go Language = iota
+	SQL
 )
 
-// Choice returns alternatives on one line each, with the most likely one first.
-func Choice(likely string, others ...string) string {
-	return heading + item + likely + item + strings.Join(others, item)
+// IsSQL reports whether a location, such as "job.sql:12", is in a SQL file.
+func IsSQL(where string) bool {
+	return strings.HasSuffix(strings.ToLower(strings.TrimRight(where, ":0123456789")), ".sql")
 }
 
-// List is Choice for appending to the cause of an error. The alternatives may contain verbs, for use in a format string.
-func List(likely string, others ...string) string { return "; " + Choice(likely, others...) }
-
-// Or adds an alternative to a text that ends with advice.
-func Or(text, other string) string {
-	if strings.Contains(text, item) {
-		return text + item + other
+// LanguageAt returns the language of the file at a location.
+func LanguageAt(where string) Language {
+	if IsSQL(where) {
+		return SQL
 	}
-	return text + "; or, " + other
+	return Go
 }
 
-// OneOf is List for one or more alternatives.
-func OneOf(choices []string) string {
-	if len(choices) == 1 {
-		return "; " + choices[0]
+// A Kind is an entry of the table in kinds.go. Kinds are compared by address.
+type Kind struct {
+	goText  string
+	sqlText string // empty if it is the same, or if SQL cannot have the problem
+}
+
+// String identifies the kind in the output of tests.
+func (k *Kind) String() string { return k.goText }
+
+// With returns a remedy of this kind.
+func (k *Kind) With(args ...any) Remedy { return Remedy{Kind: k, Args: args} }
+
+// In returns the text of the kind in a language.
+func (k *Kind) In(l Language, args ...any) string {
+	format := k.goText
+	if l == SQL && k.sqlText != "" {
+		format = k.sqlText
 	}
-	return List(choices[0], choices[1:]...)
+	if !strings.Contains(format, "%") { // only the other language needs the arguments
+		return format
+	}
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if part, ok := arg.(interface{ In(Language) string }); ok {
+			args[i] = part.In(l)
+		}
+	}
+	return fmt.Sprintf(format, args...)
 }
 
-// Without removes the alternatives that contain part from a text that ends with a List, unless none would remain.
-func Without(text, part string) string {
-	cause, list, _ := strings.Cut(text, "; "+heading+item)
-	choices := slices.DeleteFunc(strings.Split(list, item), func(choice string) bool { return Has(choice, part) })
-	if list == "" || len(choices) == 0 {
+// A Remedy is one way to resolve a problem.
+type Remedy struct {
+	Kind *Kind
+	Args []any // for the text of the kind; one may be a Remedy or All
+
+	Purpose string        // tells it from the alternatives, as in "to keep the state" or "if it was renamed"; may be empty
+	Steps   []Remedy      // must be applied along with it
+	Further []Consequence // what the next attempt would be refused for
+}
+
+// A Consequence is a problem that shows once a remedy is applied.
+type Consequence struct {
+	Condition string // as in "if it is now totals"; may be empty
+	Problem   Problem
+}
+
+// Otherf returns a remedy that no code inspects, and that reads the same in both languages.
+func Otherf(format string, args ...any) Remedy { return Other.With(fmt.Sprintf(format, args...)) }
+
+// For returns the remedy with a purpose.
+func (r Remedy) For(purpose string) Remedy {
+	r.Purpose = purpose
+	return r
+}
+
+// Also returns the remedy with further steps.
+func (r Remedy) Also(steps ...Remedy) Remedy {
+	r.Steps = slices.Concat(r.Steps, steps)
+	return r
+}
+
+// Matches reports whether two remedies have the same kind and arguments.
+func (r Remedy) Matches(other Remedy) bool {
+	return r.Kind == other.Kind && reflect.DeepEqual(r.Args, other.Args)
+}
+
+// In returns the text of the remedy in a language.
+func (r Remedy) In(l Language) string {
+	text := introduce(r.Purpose, r.Kind.In(l, r.Args...))
+	if len(r.Steps) > 0 {
+		text += "; also, " + strings.Join(texts(r.Steps, l), ", and ")
+	}
+	for _, c := range r.Further {
+		text += nested + introduce(c.Condition, "also resolve this: "+strings.ReplaceAll(c.Problem.Error(), "\n", nested))
+	}
+	return text
+}
+
+// All is an argument that consists of several declarations or options.
+type All []Remedy
+
+// In joins their texts. SQL statements follow each other, so that they can be copied as they are.
+func (all All) In(l Language) string {
+	if l == SQL {
+		return strings.Join(texts(all, l), " ")
+	}
+	return strings.Join(texts(all, l), " and ")
+}
+
+// A Problem is a reason to refuse a release.
+type Problem struct {
+	Subject  string   // the name of the store or topic that it concerns, if there is one
+	Cause    string   // a whole sentence
+	Remedies []Remedy // alternatives, with the most likely one first
+	Language Language
+}
+
+// Advise adds alternatives.
+func (p *Problem) Advise(remedies ...Remedy) { p.Remedies = slices.Concat(p.Remedies, remedies) }
+
+// Error returns the cause and the remedies.
+func (p Problem) Error() string {
+	if len(p.Remedies) == 0 {
+		return p.Cause
+	}
+	return p.Cause + OneOf(texts(p.Remedies, p.Language))
+}
+
+func texts(remedies []Remedy, l Language) (list []string) {
+	for _, r := range remedies {
+		list = append(list, r.In(l))
+	}
+	return list
+}
+
+func introduce(clause, text string) string {
+	if clause == "" {
 		return text
 	}
-	return cause + OneOf(choices)
-}
-
-// Then puts an indented text below the line of advice that contains part, if there is one.
-func Then(text, part, further string) string {
-	lines := strings.Split(text, "\n")
-	for i, line := range lines {
-		if isAdvice(line, part) {
-			lines[i] += nested + strings.ReplaceAll(further, "\n", nested)
-		}
-	}
-	return strings.Join(lines, "\n")
-}
-
-// Has reports whether a line of advice contains part. What Then has added does not count.
-func Has(text, part string) bool {
-	return slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool { return isAdvice(line, part) })
-}
-
-func isAdvice(line, part string) bool {
-	return strings.Contains(line, part) && !strings.HasPrefix("\n"+line, nested)
-}
-
-// Cause returns a problem without its advice.
-func Cause(problem string) string {
-	cause, _, _ := strings.Cut(problem, "; ")
-	return cause
-}
-
-// Lines splits a text into lines, but keeps the alternatives of a Choice with the line that introduces them.
-func Lines(text string) (lines []string) {
-	for line := range strings.SplitSeq(text, "\n") {
-		if next := "\n" + line; len(lines) > 0 && (strings.HasPrefix(next, item) || strings.HasPrefix(next, nested)) {
-			lines[len(lines)-1] += next
-		} else {
-			lines = append(lines, line)
-		}
-	}
-	return lines
+	return clause + ", " + text
 }

@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // A Backfill tells the operators of a side run how they relate to the application that it fills. All sets hold node IDs. It is shared
@@ -191,7 +193,7 @@ func (c *Context) CheckCopiedMarks(table int, headers []kgo.RecordHeader) {
 	for _, m := range c.decodeMarks(headers) {
 		if node := c.markedNode(m); c.Env.Backfill.Runs[node] {
 			c.Fail(fmt.Errorf("operator %s once failed for key %s of table %s, so the backfill cannot start from that table's changelog; "+
-				"declare Backfill for the table too", c.Env.Names[node], Text(c.RawKey), c.Env.Names[table]))
+				"%s", c.Env.Names[node], Text(c.RawKey), c.Env.Names[table], remedy.BackfillToo.In(c.Env.Language, "the table too")))
 		}
 	}
 }
@@ -199,5 +201,5 @@ func (c *Context) CheckCopiedMarks(table int, headers []kgo.RecordHeader) {
 // failUnmarked fails the task because a row of a copied table would need a failure mark, which the application's row would lack.
 func (c *Context) failUnmarked(table, node int, key []byte) {
 	c.Fail(fmt.Errorf("operator %s failed for key %s of table %s, which the backfill only reads; make the function accept that row, or "+
-		"declare Backfill for the table too", c.Env.Names[node], Text(key), c.Env.Names[table]))
+		"%s", c.Env.Names[node], Text(key), c.Env.Names[table], remedy.BackfillToo.In(c.Env.Language, "the table too")))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
@@ -22,6 +23,8 @@ type Env struct {
 	Sub       int32 // the sub-topology
 	Partition int32
 	App       string // prefix of internal topic names
+
+	Language remedy.Language // of the advice in errors and warnings
 
 	Out   Output
 	Trace *Tracer  // nil disables tracing

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // A Backfill declares that a store or sink must have the contents that it would have had from the start.
@@ -32,13 +34,18 @@ func (o BackfillOptions) With(more BackfillOptions) BackfillOptions {
 	}
 }
 
+// subject names the declaration in its errors.
+func (b Backfill) subject() string {
+	return remedy.BackfillSubject.In(remedy.LanguageAt(b.Where), b.Name, b.Revision)
+}
+
 // Backfill adds a declaration, which Build attaches to the nodes that it names.
 func (g *Graph) Backfill(b Backfill) {
 	switch b.Where = g.CallSite(); {
 	case b.Revision < 1:
-		g.Errorf("Backfill(%q, %d): the revision must be at least 1", b.Name, b.Revision)
+		g.Errorf("%s: the revision must be at least 1", b.subject())
 	case slices.ContainsFunc(g.backfills, func(other Backfill) bool { return other.Name == b.Name }):
-		g.Errorf("Backfill(%q, %d): an earlier call has this name; keep only the call with the highest revision", b.Name, b.Revision)
+		g.Errorf("%s: an earlier call has this name; keep only the call with the highest revision", b.subject())
 	default:
 		g.backfills = append(g.backfills, b)
 	}
@@ -52,8 +59,8 @@ func (g *Graph) resolveBackfills() (errs []error) {
 			named = filter(g.Nodes, func(n *Node) bool { return n.IsSink() && n.Named && n.Topic == b.Name && n.Kind == Sink })
 		}
 		if len(named) == 0 {
-			errs = append(errs, fmt.Errorf("%s: Backfill(%q, %d): the topology has no state store, sink topic or database sink with this name",
-				b.Where, b.Name, b.Revision))
+			errs = append(errs, fmt.Errorf("%s: %s: the topology has no state store, sink topic or database sink with this name",
+				b.Where, b.subject()))
 		}
 		for _, n := range named {
 			n.Backfill = b

@@ -125,7 +125,7 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 			}
 		}
 	}
-	return p, joinLocated(errs)
+	return p, errors.Join(errs...)
 }
 
 // resolveNames applies renames, drops and backfills. It runs after the nodes' checks, which may replace a store's descriptor.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/query"
@@ -244,7 +245,7 @@ func (g *Graph) registerName(n *Node) {
 	}
 	if other := g.names[n.Name]; other != nil {
 		g.Fail(n, fmt.Errorf("the name %q is already used by the %s at %s; rename one of them (a deployed operator keeps "+
-			"its state with Topology.Renamed)", n.Name, other.Op, other.Where))
+			"its state with %s)", n.Name, other.Op, other.Where, remedy.RenamedName.In(remedy.LanguageAt(n.Where))))
 		return
 	}
 	g.names[n.Name] = n

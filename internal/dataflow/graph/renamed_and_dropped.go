@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/shape"
 )
 
@@ -53,14 +54,15 @@ type drop struct{ name, field, where string }
 
 // Rename makes the operator called to keep from as the name of everything that it stores.
 func (g *Graph) Rename(from, to string) {
+	call := remedy.RenamedSubject.In(g.language(), from, to)
 	conflicts := func(r rename) bool { return r.from == from || r.to == to }
 	switch err := errors.Join(ValidName(from), ValidName(to)); {
 	case err != nil:
-		g.Errorf("Renamed(%q, %q): %w", from, to, err)
+		g.Errorf("%s: %w", call, err)
 	case slices.ContainsFunc(g.renames, conflicts):
-		g.Errorf("Renamed(%q, %q): an earlier call already has this old name or this new name", from, to)
+		g.Errorf("%s: an earlier call already has this old name or this new name", call)
 	case g.firstName(from) == to:
-		g.Errorf("Renamed(%q, %q) leads back to the first name; to undo a rename, remove its call", from, to)
+		g.Errorf("%s leads back to the first name; to undo a rename, remove its call", call)
 	default:
 		g.renames = append(g.renames, rename{from, to, g.CallSite()})
 	}
@@ -97,7 +99,7 @@ func (g *Graph) renamesTimer(r rename) bool {
 // Drop allows the topology to abandon the named store or, if fields are given, those fields of its values.
 func (g *Graph) Drop(name string, fields []string) {
 	if err := ValidName(name); err != nil {
-		g.Errorf("Dropped(%q): %w", name, err)
+		g.Errorf("%s: %w", remedy.DroppedSubject.In(g.language(), name), err)
 	}
 	if slices.Contains(fields, "") {
 		g.Errorf("Dropped(%q): a field name is empty", name)
@@ -125,7 +127,8 @@ func (n *Node) partSuffixes() []string {
 func (g *Graph) applyRenames() (errs []error) {
 	for _, r := range g.renames {
 		fail := func(format string, args ...any) {
-			errs = append(errs, fmt.Errorf("%s: Renamed(%q, %q): %s", r.where, r.from, r.to, fmt.Sprintf(format, args...)))
+			call := remedy.RenamedSubject.In(remedy.LanguageAt(r.where), r.from, r.to)
+			errs = append(errs, fmt.Errorf("%s: %s: %s", r.where, call, fmt.Sprintf(format, args...)))
 		}
 		n := g.names[r.to]
 		switch {
@@ -172,8 +175,8 @@ func (g *Graph) resolveDrops() (list []string, errs []error) {
 		case d.field != "":
 			list = append(list, d.name+":"+d.field)
 		case i >= 0 && g.Nodes[i].Kind != Stateless:
-			errs = append(errs, fmt.Errorf("%s: Dropped(%q): the %s at %s still uses this name; to start with empty state, give it a new one",
-				d.where, d.name, g.Nodes[i].Op, g.Nodes[i].Where))
+			errs = append(errs, fmt.Errorf("%s: %s: the %s at %s still uses this name; to start with empty state, give it a new one",
+				d.where, remedy.DroppedSubject.In(remedy.LanguageAt(d.where), d.name), g.Nodes[i].Op, g.Nodes[i].Where))
 		default:
 			list = append(list, d.name)
 		}

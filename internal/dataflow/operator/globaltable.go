@@ -57,7 +57,7 @@ func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (state.Change, b
 		if c.Err != nil && !flow.IsTransient(c.Err) {
 			c.Err = fmt.Errorf("%w"+remedy.List(
 				"check the serde of topic %s",
-				"skip such records with stream.OnError(stream.Skip())",
+				"skip such records with "+remedy.Skip.In(c.Env.Language),
 			), c.Err, rec.Topic)
 		}
 		return state.Change{}, false

@@ -44,7 +44,7 @@ func (s *decodePolicySource) reject(c *flow.Context) {
 	case s.policy == nil:
 		failed.Err = fmt.Errorf("%w; skipping a change of a table would leave a wrong result, so %s", failed.Err, redeploy)
 	case s.policy.Action == flow.Stop:
-		failed.Err = fmt.Errorf("%w"+remedy.List(redeploy, "handle such records with OnError(stream.Skip()) or DeadLetter"), failed.Err)
+		failed.Err = fmt.Errorf("%w"+remedy.List(redeploy, "handle such records with "+remedy.OperatorPolicy.In(c.Env.Language)), failed.Err)
 	default:
 		c.Err = nil
 		c.Reject(s.policy, s.node, flow.Undecodable, failed.Err, 1)

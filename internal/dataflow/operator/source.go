@@ -126,8 +126,9 @@ func (s *Source[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 		return ms, false
 	}
 	if s.tooFarAhead(ms, c.Env.Now) {
-		c.Reject(s.Policy, s.Node, flow.Future, fmt.Errorf("event time %s is further ahead of the clock than MaxAhead (%v) allows",
-			time.UnixMilli(ms).UTC().Format(time.RFC3339Nano), time.Duration(s.Strategy.MaxAheadMs())*time.Millisecond), 1)
+		c.Reject(s.Policy, s.Node, flow.Future, fmt.Errorf("event time %s is further ahead of the clock than %s (%v) allows",
+			time.UnixMilli(ms).UTC().Format(time.RFC3339Nano), remedy.MaxAheadName.In(c.Env.Language),
+			time.Duration(s.Strategy.MaxAheadMs())*time.Millisecond), 1)
 		return ms, false
 	}
 	if s.Raw {
@@ -203,17 +204,17 @@ func decode[K, V any](
 
 // reject applies the policy to a record that cannot be decoded.
 func reject(c *flow.Context, node int32, p *flow.Policy, what string, rec *kgo.Record, err error) {
-	c.Reject(p, node, flow.Undecodable, undecodable(what, p, rec, err), 1)
+	c.Reject(p, node, flow.Undecodable, undecodable(c, what, p, rec, err), 1)
 }
 
 // undecodable wraps a deserialization error, adding remedies if the user's policy will stop the app.
-func undecodable(what string, p *flow.Policy, rec *kgo.Record, err error) error {
+func undecodable(c *flow.Context, what string, p *flow.Policy, rec *kgo.Record, err error) error {
 	if p.Action != flow.Stop || p == stopPolicy || flow.IsTransient(err) {
 		return fmt.Errorf("cannot decode the %s: %w", what, err)
 	}
 	return fmt.Errorf("cannot decode the %s: %w"+remedy.List(
 		"check the serde of topic %s",
-		"handle such records with stream.OnError(stream.Skip()) or DeadLetter",
+		"handle such records with "+remedy.SkipOrDeadLetter.In(c.Env.Language),
 	), what, err, rec.Topic)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
@@ -36,10 +37,10 @@ func (t *timestampChecker) check(c *flow.Context, rec *kgo.Record, ms int64) (fl
 	var err error
 	switch {
 	case ms == noTimestamp && rec.Timestamp.Equal(time.UnixMilli(noTimestamp)):
-		reason, err = flow.NoTime, fmt.Errorf("the record has no timestamp; set one %s", timestampRemedies(rec))
+		reason, err = flow.NoTime, fmt.Errorf("the record has no timestamp; set one %s", timestampRemedies(c, rec))
 	case isOutOfRange(ms):
 		reason, err = flow.Future, fmt.Errorf("timestamp %d is not a valid time in milliseconds%s; write milliseconds %s",
-			ms, unitText(ms, c.Env.Now(), " but looks like "), timestampRemedies(rec))
+			ms, unitText(ms, c.Env.Now(), " but looks like "), timestampRemedies(c, rec))
 		if ms < 0 {
 			reason = flow.Past
 		}
@@ -57,13 +58,13 @@ func (t *timestampChecker) check(c *flow.Context, rec *kgo.Record, ms int64) (fl
 func isOutOfRange(ms int64) bool { return ms < startOfYear0 || ms > endOfYear9999 }
 
 // timestampRemedies completes the advice for a record with an invalid timestamp. A tombstone has no value to take its time from.
-func timestampRemedies(rec *kgo.Record) string {
-	detail := "extract event time from values (Topic.Timestamps)"
+func timestampRemedies(c *flow.Context, rec *kgo.Record) string {
+	detail := "extract event time from values (" + remedy.Timestamps.In(c.Env.Language) + ")"
 	if rec.Value == nil {
 		detail = "also for tombstones"
 	}
-	return fmt.Sprintf("in the producers of topic %s, %s, or handle such records with stream.OnError(stream.Skip()) or DeadLetter",
-		rec.Topic, detail)
+	return fmt.Sprintf("in the producers of topic %s, %s, or handle such records with %s",
+		rec.Topic, detail, remedy.SkipOrDeadLetter.In(c.Env.Language))
 }
 
 // logOnce logs the first suspicious timestamp of the partition.
@@ -87,7 +88,7 @@ func (t *timestampChecker) logOnce(c *flow.Context, rec *kgo.Record, ms, now int
 			level, message = slog.LevelInfo, "a record's timestamp is before the year 2000"
 		default:
 			message = "a record's timestamp is more than a day ahead of the clock, so later records may be late: see " +
-				"watermark.Strategy.MaxAhead"
+				remedy.MaxAhead.In(c.Env.Language)
 		}
 	}
 	c.Env.Log.Log(c.Env.Life, level, message+"; logged once per partition", attrs...)

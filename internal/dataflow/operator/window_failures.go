@@ -42,17 +42,17 @@ func recovering(f func() error) (failure, err error) {
 
 // rejectWindow applies the error policy to a window that has failed.
 func (b *base[K, V, A]) rejectWindow[_ onDemand](c *flow.Context, key string, w window.Span, failure error) error {
-	return rejectResult(c, b.Policy, b.Spec.Node, key, w.EndMs()-1, w, flow.Failed, windowError(b.Policy, key, w, failure), b.Policy.Retry+1)
+	return rejectResult(c, b.Policy, b.Spec.Node, key, w.EndMs()-1, w, flow.Failed, windowError(c, b.Policy, key, w, failure), b.Policy.Retry+1)
 }
 
-func windowError(p *flow.Policy, key string, w window.Span, failure error) error {
+func windowError(c *flow.Context, p *flow.Policy, key string, w window.Span, failure error) error {
 	err := fmt.Errorf("cannot combine the parts of window %v of key %s: %w", w, flow.Text(flow.View(key)), failure)
 	if p.Action != flow.Stop {
 		return err
 	}
 	return fmt.Errorf("%w"+remedy.List(
 		"correct the function",
-		"handle such windows with OnError(stream.Skip()) or DeadLetter",
+		"handle such windows with "+remedy.OperatorPolicy.In(c.Env.Language),
 	), err)
 }
 

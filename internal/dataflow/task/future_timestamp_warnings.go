@@ -3,6 +3,7 @@ package task
 import (
 	"time"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
@@ -30,7 +31,7 @@ func (in *sourceInput) checkFuture(env *flow.Env, offset, ms int64) {
 	}
 	in.future.warnAt = now + futureWarnEvery
 	env.Log.Warn("a record's event time is more than a day ahead of the clock. It advances the watermark, so later records of its "+
-		"partition may be dropped as late. Set watermark.Strategy.MaxAhead on the source to reject such records",
+		"partition may be dropped as late. Set "+remedy.MaxAhead.In(env.Language)+" on the source to reject such records",
 		"topic", in.Topic, "partition", in.Partition, "offset", offset, "event_time", formatTime(ms))
 }
 
@@ -38,7 +39,7 @@ func (in *sourceInput) checkFuture(env *flow.Env, offset, ms int64) {
 func (in *sourceInput) warnOfFutureWatermark(env *flow.Env, now int64) {
 	if in.Watermark() > now+max(flow.FarAhead, in.strategy.MaxAheadMs()) {
 		env.Log.Warn("the committed watermark of a partition is more than a day ahead of the clock, so its records may be dropped "+
-			"as late. Set watermark.Strategy.MaxAhead on the source. To keep the state, run streamrun savepoint take "+
+			"as late. Set "+remedy.MaxAhead.In(env.Language)+" on the source. To keep the state, run streamrun savepoint take "+
 			"--drain, then streamrun restore --watermark TIME; otherwise reset the application",
 			"topic", in.Topic, "partition", in.Partition, "watermark", formatTime(in.Watermark()))
 	}

@@ -54,6 +54,7 @@ type opener struct {
 func (t *opener) openEnv() {
 	cfg, sub := &t.cfg, t.sub
 	env := flow.NewEnv(cfg.ID.Sub, cfg.ID.Partition, cfg.Out, cfg.Plan.Names, t.openStore)
+	env.Language = cfg.Plan.Language()
 	env.Trace, env.Calls = cfg.Trace, cfg.Calls
 	env.App, env.Now, env.Sleep, env.Delays = cfg.Plan.App, cfg.Now, cfg.Sleep, sub.Delays
 	env.Synchronous, env.Router, env.History = sub.Synchronous, cfg.Plan, cfg.History

@@ -28,8 +28,8 @@ type checker struct {
 	committed  kadm.OffsetResponses
 	expired    []expiredSource
 
-	steps      []string // remedies that keep the backfill
-	impossible bool     // a source has lost records that no option can do without
+	steps      []remedy.Remedy // remedies that keep the backfill
+	impossible bool            // a source has lost records that no option can do without
 }
 
 // Check refuses the backfill of a comparison, if it has one, unless its input is complete and its sinks are empty. Once the side run has
@@ -84,8 +84,8 @@ func (ch *checker) run(ctx context.Context) (err error) {
 		case n.Kind == graph.Sink && n.Topic != "":
 			err = ch.checkSink(ctx, n)
 		case n.Kind == graph.Database && slices.Contains(c.Next.FilledDatabases, n.Name):
-			ch.refuse("database sink %s has received past results from an earlier backfill, which was undone or abandoned; empty its tables, "+
-				"and give it another name", n.Declared())
+			ch.refuse(n, fmt.Sprintf("%s has received past results from an earlier backfill, which was undone or abandoned", c.SubjectOf(n)),
+				remedy.Otherf("empty its tables, and give it another name"))
 		}
 		if err != nil {
 			return err
@@ -95,12 +95,14 @@ func (ch *checker) run(ctx context.Context) (err error) {
 	return nil
 }
 
-func (ch *checker) refuse(format string, args ...any) {
-	ch.comparison.Refuse("cannot backfill: " + ch.Plan.Advice(fmt.Sprintf(format, args...)))
+func (ch *checker) refuse(subject *graph.Node, cause string, remedies ...remedy.Remedy) {
+	ch.comparison.Refuse(remedy.Problem{Subject: subject.Declared(), Cause: cannotBackfill + cause, Remedies: remedies})
 }
 
+const cannotBackfill = "cannot backfill: "
+
 // need notes how to resolve a refusal and keep the backfill. Without a step, that is impossible.
-func (ch *checker) need(steps ...string) {
+func (ch *checker) need(steps ...remedy.Remedy) {
 	ch.steps = append(ch.steps, steps...)
 	ch.impossible = ch.impossible || len(steps) == 0
 }
@@ -109,8 +111,9 @@ func (ch *checker) checkSource(ctx context.Context, n *graph.Node) error {
 	s := ch.selection
 	o, ok := ch.committed.Lookup(n.Topic, 0)
 	if unfilled := s.Unfilled(n); len(unfilled) > 0 && (!ok || o.At < 0) { // the new release resumes where the side run has stopped
-		ch.refuse("topic %s is a new input, and %s would miss the records that the backfill reads from it; declare Backfill for that "+
-			"too, or add the input in a release of its own first", n.Topic, unfilled[0].Declared())
+		cause := fmt.Sprintf("topic %s is a new input, and %s would miss the records that the backfill reads from it",
+			n.Topic, unfilled[0].Declared())
+		ch.refuse(n, cause, remedy.BackfillToo.With("that too"), remedy.Otherf("add the input in a release of its own first"))
 	}
 	if ch.WillCreate(n.Topic) {
 		return nil
@@ -128,7 +131,7 @@ func (ch *checker) checkSource(ctx context.Context, n *graph.Node) error {
 		if loss, err := past.findLoss(ctx, func(client.TopicPartition) int64 { return math.MaxInt64 }); err != nil {
 			return err
 		} else if loss != "" {
-			ch.refuse("%s", loss)
+			ch.refuse(n, loss, past.remedies()...)
 			ch.need(past.currentRowsRemedy()...)
 			return nil
 		}
@@ -144,13 +147,13 @@ func (ch *checker) checkSink(ctx context.Context, n *graph.Node) error {
 	bounds, err := topicio.Bounds(ctx, ch.Client, topicio.HighWatermark, n.Topic)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		ch.refuse("sink topic %s does not exist; create it", n.Topic)
-		ch.need("create topic " + n.Topic)
+		ch.refuse(n, "sink topic "+n.Topic+" does not exist", remedy.Otherf("create it"))
+		ch.need(remedy.Otherf("create topic %s", n.Topic))
 		return nil
 	case err == nil && !bounds.IsEmpty():
-		ch.refuse("the new sink %s would receive all past results, but its topic already has records"+remedy.List(
-			"write to another topic", "delete its records", "to write only future results there, add the sink in a later release"), n.Topic)
-		ch.need(inventory.NewSinkRemedy(n))
+		ch.refuse(n, "the new sink "+n.Topic+" would receive all past results, but its topic already has records",
+			remedy.NewSink.With("to another topic"), remedy.ClearSink.With(), remedy.AddSinkLater.With())
+		ch.need(remedy.EmptyTopic.With(n.Topic))
 	}
 	return err
 }
@@ -162,8 +165,8 @@ func (ch *checker) checkEdits(ctx context.Context, table *graph.Node) error {
 		return err
 	}
 	if !bounds.IsEmpty() || ch.comparison.Next.Generation > 0 {
-		ch.refuse("table %s would be computed again from its input, without the edits that it may have; to accept that, remove its "+
-			"Editable call in this release", table.Declared())
+		ch.refuse(table, "table "+table.Declared()+" would be computed again from its input, without the edits that it may have",
+			remedy.Otherf("to accept that, remove its Editable call in this release"))
 	}
 	return nil
 }
@@ -178,8 +181,9 @@ func (ch *checker) checkFrontier(store *graph.Node) {
 			reachable := max(flow.Shift(flow.Behind(meta.Task, sub.Delays[store.ID]), -store.Grace), initialFrontier(ch.selection, store))
 			isAhead := func(f checkpoint.Frontier) bool { return f.Store == flow.StoreHash(store.Name) && f.Closed > reachable }
 			if sub.Stages[in.ID] == sub.Stages[store.ID] && slices.ContainsFunc(meta.Frontiers, isAhead) {
-				ch.refuse("partition %d of store %s is ahead of the watermark of its task, because an earlier release has added a slower input "+
-					"or extended a grace period; deploy again once the watermark has caught up, which streamrun why explains", p, store.Declared())
+				cause := fmt.Sprintf("partition %d of %s is ahead of the watermark of its task, because an earlier release has added a slower "+
+					"input or extended a grace period", p, ch.comparison.SubjectOf(store))
+				ch.refuse(store, cause, remedy.Otherf("deploy again once the watermark has caught up, which streamrun why explains"))
 				return
 			}
 		}

@@ -34,7 +34,7 @@ func isCompacted(k *topics.Manager, topic string) bool {
 	return strings.Contains(policyOf(k, topic), "compact")
 }
 
-// findLoss checks the records since its last call, up to limit. It describes a loss with its remedies, or returns "".
+// findLoss checks the records since its last call, up to limit. It describes a loss, or returns "".
 func (c *compactedPast) findLoss(ctx context.Context, limit func(client.TopicPartition) int64) (string, error) {
 	ranges, err := topicio.Bounds(ctx, c.topics.Client, topicio.HighWatermark, c.source.Topic)
 	if err == nil && c.verified == nil {
@@ -47,7 +47,7 @@ func (c *compactedPast) findLoss(ctx context.Context, limit func(client.TopicPar
 		r := ranges[p]
 		// Some brokers advance the log start offset instead of leaving a gap there. With retention, other checks report that.
 		if first := max(c.verified[p], 0); r.From > first && policyOf(c.topics, p.Topic) == "compact" {
-			return c.describeLoss(p, first), nil
+			return describeLoss(p, first), nil
 		}
 		from := min(max(r.From, c.verified[p]), r.To)
 		ranges[p] = topicio.Range{From: from, To: max(from, min(r.To, limit(p)))}
@@ -56,7 +56,7 @@ func (c *compactedPast) findLoss(ctx context.Context, limit func(client.TopicPar
 	if err != nil {
 		return "", fmt.Errorf("cannot check whether compaction has removed records of topic %s: %w", c.source.Topic, err)
 	} else if gap != nil {
-		return c.describeLoss(gap.TopicPartition, gap.Offset), nil
+		return describeLoss(gap.TopicPartition, gap.Offset), nil
 	}
 	for p, r := range ranges {
 		c.verified[p] = r.To
@@ -94,21 +94,25 @@ func (c *compactedPast) starts(ctx context.Context) (map[client.TopicPartition]i
 }
 
 // currentRowsRemedy is empty unless only lookups need the past.
-func (c *compactedPast) currentRowsRemedy() []string {
+func (c *compactedPast) currentRowsRemedy() []remedy.Remedy {
 	if tables, s := c.selection.WithCurrentRows(c.source); !s.Runs[c.source.ID] || s.NeedsOnlyLatest(c.source) {
 		return inventory.CurrentRowsRemedy(tables)
 	}
 	return nil
 }
 
-func (c *compactedPast) describeLoss(p client.TopicPartition, offset int64) string {
+// remedies lists what to do about a loss.
+func (c *compactedPast) remedies() []remedy.Remedy {
 	list := c.currentRowsRemedy()
 	if len(list) == 0 {
-		list = []string{"derive the new results from a table of that topic, with GroupBy, Join or JoinForeign"}
+		list = append(list, remedy.DeriveFromTable.With())
 	}
-	list = append(list, inventory.NoBackfillRemedy)
-	return fmt.Sprintf("topic %s is compacted and has lost offset %d of partition %d, but a stream or a lookup needs all its records%s",
-		p.Topic, offset, p.Partition, remedy.OneOf(list))
+	return append(list, inventory.NoBackfillRemedy)
+}
+
+func describeLoss(p client.TopicPartition, offset int64) string {
+	return fmt.Sprintf("topic %s is compacted and has lost offset %d of partition %d, but a stream or a lookup needs all its records",
+		p.Topic, offset, p.Partition)
 }
 
 // checkCompactedPasts fails if compaction may have been faster than the round that has led to a position.
@@ -118,7 +122,8 @@ func (r *Run) checkCompactedPasts(ctx context.Context, pos *position) error {
 		if err := r.retry(ctx, func() (err error) { loss, err = past.findLoss(ctx, pos.limitOf); return err }); err != nil {
 			return err
 		} else if loss != "" {
-			return &inventory.RefusedError{Err: fmt.Errorf("cannot backfill: %s", r.topics.Plan.Advice(loss))}
+			p := remedy.Problem{Cause: cannotBackfill + loss, Remedies: past.remedies(), Language: r.topics.Plan.Language()}
+			return &inventory.RefusedError{Err: p}
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/kafka/txn"
@@ -33,13 +34,15 @@ func (ch *checker) checkCorrectedSink(ctx context.Context, sink *graph.Node) err
 	if slices.ContainsFunc(sink.InputStores(), func(table *graph.Node) bool { return hasKeysOf(ch.comparison, table, sink) }) {
 		return nil
 	}
-	problem := fmt.Sprintf("sink topic %s has deleted old records, and no deployed table has its keys in their encoding, so its consumers "+
-		"could keep obsolete rows; write to a new topic", sink.Topic)
+	cause := fmt.Sprintf("sink topic %s has deleted old records, and no deployed table has its keys in their encoding, so its consumers "+
+		"could keep obsolete rows", sink.Topic)
+	advice := remedy.NewSink.With("to a new topic")
+	warning := cause + "; " + advice.In(ch.Plan.Language())
 	if ch.selection.Options.CorrectSinks {
-		ch.refuse("%s", problem)
-		ch.need(inventory.NewSinkRemedy(sink))
-	} else if !slices.Contains(ch.comparison.Warnings, problem) {
-		ch.comparison.Warnings = append(ch.comparison.Warnings, problem)
+		ch.refuse(sink, cause, advice)
+		ch.need(remedy.EmptyTopic.With(sink.Topic))
+	} else if !slices.Contains(ch.comparison.Warnings, warning) {
+		ch.comparison.Warnings = append(ch.comparison.Warnings, warning)
 	}
 	return nil
 }

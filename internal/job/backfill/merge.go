@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
@@ -104,8 +105,8 @@ func (g *merger) checkSources() error {
 			want.Offset, isRead = t.Ends[in.Partition], true
 		}
 		if got := g.reached[in.TopicPartition].Offset; isRead && got != want.Offset {
-			return fmt.Errorf("%w: it is at offset %d of %v, instead of %d; if offsets were reset, raise the revision of Backfill",
-				ErrMismatch, got, in.TopicPartition, want.Offset)
+			return fmt.Errorf("%w: it is at offset %d of %v, instead of %d; if offsets were reset, raise the revision of %s",
+				ErrMismatch, got, in.TopicPartition, want.Offset, remedy.BackfillName.In(g.topics.Plan.Language()))
 		}
 	}
 	return nil

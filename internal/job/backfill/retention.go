@@ -47,8 +47,8 @@ func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
 	for p := range int32(len(starts[n.Topic])) {
 		start, first := starts[n.Topic][p].Offset, firsts[n.Topic][p].Offset
 		if o, ok := ch.committed.Lookup(n.Topic, p); ok && o.At >= 0 && first > max(o.At, start) {
-			ch.refuse("the application has not reached %s in %v; choose an earlier time for Since",
-				from.UTC().Format(time.RFC3339), client.Partition(n.Topic, p))
+			cause := fmt.Sprintf("the application has not reached %s in %v", from.UTC().Format(time.RFC3339), client.Partition(n.Topic, p))
+			ch.refuse(n, cause, remedy.EarlierSince.With())
 		}
 		// An older record shows that none after the start was deleted. For an empty partition, only the retention can.
 		proof := proofs[n.Topic][p]
@@ -62,8 +62,8 @@ func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
 		return nil
 	}
 	if tables, s := ch.selection.WithCurrentRows(n); !s.Runs[n.ID] && inventory.CurrentRowsRemedy(tables) != nil { // only lookups need it
-		ch.refuse("topic %s has deleted old records, and now starts in %s%s", n.Topic, lost[0],
-			remedy.List(inventory.NoBackfillRemedy, inventory.CurrentRowsRemedy(tables)...))
+		ch.refuse(n, fmt.Sprintf("topic %s has deleted old records, and now starts in %s", n.Topic, lost[0]),
+			slices.Insert(inventory.CurrentRowsRemedy(tables), 0, inventory.NoBackfillRemedy)...)
 		ch.need(inventory.CurrentRowsRemedy(tables)...)
 		return nil
 	}
@@ -107,12 +107,12 @@ func (ch *checker) refuseExpired() {
 			strings.Join(e.partitions, ", ")))
 		helps = helps && !e.whole.IsZero() && ch.selection.WithSince(since).StartOf(e.node).Equal(since)
 	}
-	advice := "; " + inventory.NoBackfillRemedy
+	remedies := []remedy.Remedy{inventory.NoBackfillRemedy}
 	if helps {
-		advice = remedy.List(inventory.NoBackfillRemedy, ch.comparison.SinceRemedy(since))
+		remedies = append(remedies, ch.comparison.SinceRemedy(since))
 		ch.need(ch.comparison.SinceRemedy(since))
 	} else {
 		ch.need()
 	}
-	ch.refuse("%s%s", strings.Join(causes, "; "), advice)
+	ch.refuse(ch.expired[0].node, strings.Join(causes, "; "), remedies...)
 }

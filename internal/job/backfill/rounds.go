@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -175,8 +176,8 @@ func (r *Run) checkTombstones() error {
 	for topic := range r.slice.Slice.Compacted {
 		if retention := r.topics.Catalog.DeleteRetention(topic); time.Since(r.record.Read) > retention {
 			return fmt.Errorf("the backfill has been behind topic %s since %s, longer than its delete.retention.ms of %d, so it may have "+
-				"missed deletions; raise that setting, and the revision of Backfill to start again",
-				topic, r.record.Read.Format(time.RFC3339), retention.Milliseconds())
+				"missed deletions; raise that setting, and the revision of %s to start again",
+				topic, r.record.Read.Format(time.RFC3339), retention.Milliseconds(), remedy.BackfillName.In(r.topics.Plan.Language()))
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ func checkTombstones(ctx context.Context, job *command.Job, k *topics.Manager, s
 			return err
 		}
 		if c.Warnings = append(c.Warnings, found.Notes...); found.Gap != "" {
-			c.Verdict, c.Problems = inventory.Refused, append(c.Problems, found.Refusal())
+			c.Refuse(found.Refusal())
 		}
 	}
 	return nil

@@ -2,8 +2,8 @@ package changeplan
 
 import (
 	"context"
-	"fmt"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -29,7 +29,8 @@ func CheckInFlight(ctx context.Context, job *command.Job, k *topics.Manager, c *
 func RefuseInFlight(ctx context.Context, job *command.Job, c *inventory.Comparison) error {
 	found, err := take.FindInFlight(ctx, job)
 	if found != "" {
-		c.Refuse(job.Plan.Advice(fmt.Sprintf("cannot backfill: the application is stopped, and %s; %s", found, DrainRemedy)))
+		cause := "cannot backfill: the application is stopped, and " + found
+		c.Refuse(remedy.Problem{Cause: cause, Remedies: []remedy.Remedy{remedy.Otherf(DrainRemedy)}})
 	}
 	return err
 }

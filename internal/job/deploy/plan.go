@@ -86,7 +86,7 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 	}
 	switch refused := d.comparison.Verdict == inventory.Refused; {
 	case refused && d.undone != nil:
-		return false, fmt.Errorf("%w\nOr, %s", d.comparison.Err(), replayRemedy)
+		return false, fmt.Errorf("%w\nOr, %s", d.comparison.Err(), remedy.ReplayOutputs.In(remedy.Go, ""))
 	case refused:
 		changeplan.CheckVariants(ctx, d.topics, d.comparison)
 		return false, d.comparison.Err()

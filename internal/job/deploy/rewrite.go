@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/backfill"
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
@@ -112,7 +113,7 @@ func (d *deployment) cut(ctx context.Context) (*savepoint.Savepoint, error) {
 		err = fmt.Errorf("application %s is %w: this release cannot take over its records in flight or queued edits; %s",
 			d.job.Plan.App, take.ErrNotDrained, changeplan.DrainRemedy)
 		if d.undone != nil {
-			err = fmt.Errorf("%w\nOr, %s", err, replayRemedy)
+			err = fmt.Errorf("%w\nOr, %s", err, remedy.ReplayOutputs.In(remedy.Go, ""))
 		}
 	}
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,40 +14,51 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
-const replayRemedy = "to return to the state from before the deployment, add --replay-outputs"
-
-var proposedDrop = regexp.MustCompile(`set drop-state to ([^\s;]+)`)
-
 // checkRollback refuses a rollback that cannot keep the present state. The code of an older binary cannot follow the remedies of the
 // comparison, so the refusal has settings instead, and only those that were found to work.
 func (d *deployment) checkRollback(ctx context.Context) error {
 	drops, causes := d.lostState()
-	for _, problem := range d.comparison.Problems {
-		causes = append(causes, remedy.Cause(problem))
+	problems := slices.Clone(d.comparison.Refusals)
+	for _, p := range problems {
+		causes = append(causes, p.Cause)
 	}
-	var detailed []string // Problems does not name the stores of a SQL job
-	for _, change := range d.comparison.Changes {
-		detailed = append(detailed, change.Problems...)
+	for _, change := range d.comparison.Changes { // only these name the stores of a SQL job
+		problems = append(problems, change.Refusals...)
 	}
-	for _, problem := range append(detailed, d.comparison.Problems...) {
-		if m := proposedDrop.FindStringSubmatch(problem); m != nil && !slices.Contains(drops, m[1]) {
-			drops = append(drops, m[1])
+	for _, p := range problems {
+		if entry := proposedDrop(p); entry != "" && !slices.Contains(drops, entry) {
+			drops = append(drops, entry)
 		}
 	}
 	if len(causes) == 0 || d.control.Restoring != nil {
 		return d.comparison.Err()
 	}
-	var choices []string
+	var choices []remedy.Remedy
 	if flags, ok := d.replayFlags(ctx); ok {
-		choices = append(choices, replayRemedy+flags)
+		choices = append(choices, remedy.ReplayOutputs.With(flags))
 	} else if d.undone.Backup != "" {
 		causes = append(causes, fmt.Sprintf(`savepoint %s cannot be restored as it is, which "streamrun restore" explains`, d.undone.Backup))
 	}
 	if len(drops) > 0 && d.acceptsDrops(ctx, drops) {
-		choices = append(choices, "to accept that, set drop-state to "+strings.Join(drops, ","))
+		choices = append(choices, remedy.SetDropState.With(strings.Join(drops, ",")).For("to accept that"))
 	}
-	choices = append(choices, `deploy the older code as a new release, with the changes that "streamrun plan" prints for it`)
-	return refusef("%s\ncannot roll back %s on the present state%s", strings.Join(causes, "\n"), d.undone.ID, remedy.OneOf(choices))
+	var errs []error
+	for _, cause := range causes {
+		errs = append(errs, remedy.Problem{Cause: cause})
+	}
+	choices = append(choices, remedy.DeployAsNew.With())
+	errs = append(errs, remedy.Problem{Cause: fmt.Sprintf("cannot roll back %s on the present state", d.undone.ID), Remedies: choices})
+	return &inventory.RefusedError{Err: errors.Join(errs...)}
+}
+
+// proposedDrop returns the entry of the setting drop-state that resolves a problem, or "".
+func proposedDrop(p remedy.Problem) string {
+	for _, r := range p.Remedies {
+		if r.Kind == remedy.Drop || r.Kind == remedy.SetDropState {
+			return r.Args[len(r.Args)-1].(string)
+		}
+	}
+	return ""
 }
 
 // lostState lists the state that a rollback needs, but the deployment has dropped. An ordinary release may add an empty store, but this

@@ -153,16 +153,16 @@ func (t *Topology) ServesEdits(topic string) bool {
 	})
 }
 
-// SQLLocation returns the location of an operator if the whole topology is in SQL, or else "". It is for remedy.At.
-func (t *Topology) SQLLocation() (where string) {
+// Language returns SQL if the whole topology is in SQL.
+func (t *Topology) Language() (l remedy.Language) {
 	for _, s := range t.Subs {
 		for _, o := range s.Operators {
-			if where = o.Where; !remedy.IsSQL(where) {
-				return ""
+			if l = remedy.LanguageAt(o.Where); l != remedy.SQL {
+				return l
 			}
 		}
 	}
-	return where
+	return l
 }
 
 // database is the Kind of database sinks.

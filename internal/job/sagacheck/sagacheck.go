@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
@@ -77,7 +78,8 @@ func (ch *Checker) catchUp(ctx context.Context, k *topics.Manager, change invent
 
 // Findings describes the open sagas that cannot follow a release, and those that may not.
 type Findings struct {
-	Problems, Warnings []string
+	Problems []remedy.Problem
+	Warnings []string
 
 	WithoutEventID []*graph.Node // the sagas whose latest start has none
 }

@@ -74,7 +74,7 @@ func (s *store) add(rowKey, value []byte) error {
 }
 
 // problems describes each conflict of the open sagas, with its remedies.
-func (s *store) problems() (list []string) {
+func (s *store) problems() (list []remedy.Problem) {
 	counts, examples := map[sagadef.Conflict]int{}, map[sagadef.Conflict]string{}
 	for _, b := range s.blocked {
 		for _, c := range b.conflicts {
@@ -92,19 +92,19 @@ func (s *store) problems() (list []string) {
 		if counts[c] == 1 {
 			sagas = fmt.Sprintf("the open saga of key %.120q has", examples[c])
 		}
-		format := "saga %s no longer has step %s, which %s reached" + remedy.List(
-			"if the step was renamed, set its ID to %[2]q",
-			"keep the step with an If that returns false, and remove it when no open saga has run it",
-			wait,
-		)
-		if !c.Removed {
-			format = "saga %s cannot undo step %s, which is now the pivot or follows it, but %s sent it with an Undo and may still " +
-				"compensate" + remedy.List(
-				"keep the step and its Undo before the pivot with an If that returns false, and add a step with another ID in the new place",
-				wait,
-			)
+		p := remedy.Problem{Subject: s.node.Declared()}
+		if c.Removed {
+			p.Cause = fmt.Sprintf("saga %s no longer has step %s, which %s reached", p.Subject, c.Step, sagas)
+			p.Advise(remedy.Otherf("if the step was renamed, set its ID to %q", c.Step),
+				remedy.Otherf("keep the step with an If that returns false, and remove it when no open saga has run it"))
+		} else {
+			p.Cause = fmt.Sprintf("saga %s cannot undo step %s, which is now the pivot or follows it, but %s sent it with an Undo and may "+
+				"still compensate", p.Subject, c.Step, sagas)
+			p.Advise(remedy.Otherf("keep the step and its Undo before the pivot with an If that returns false, and add a step with another " +
+				"ID in the new place"))
 		}
-		list = append(list, fmt.Sprintf(format, s.node.Declared(), c.Step, sagas))
+		p.Advise(remedy.Other.With(wait))
+		list = append(list, p)
 	}
 	return list
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -60,7 +61,7 @@ func warnOfLogAppendTime(cfg *Config, catalog *client.Catalog) {
 	for _, name := range slices.Compact(names) {
 		if catalog.UsesLogAppendTime(name) {
 			cfg.Log.Warn("source topic uses LogAppendTime, so event time is the broker's append time unless it is extracted "+
-				"from values with stream.Topic.Timestamps",
+				"from values with "+remedy.Timestamps.In(cfg.Plan.Language()),
 				"topic", name, "message_timestamp_type", "LogAppendTime")
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 )
@@ -58,8 +59,7 @@ func (d *diagnostics) check(ctx context.Context, running []*task.Task) {
 		d.warnedEmpty.Store(true)
 		for topic, partitions := range empty {
 			d.cfg.Log.Warn("windows cannot close because empty partitions hold back the watermark; set an idle timeout with "+
-				"watermark.Strategy.Idle, as in "+
-				"stream.Watermarks(watermark.Bounded(5*time.Second).Idle(30*time.Second))", "topic", topic, "partitions", partitions)
+				remedy.IdleExample.In(d.cfg.Plan.Language()), "topic", topic, "partitions", partitions)
 		}
 	}()
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/watermark"
 )
@@ -46,7 +47,6 @@ func (d *diagnostics) warnOfStalled(running []*task.Task) {
 		d.warnedStalled = true
 		slices.Sort(list)
 		d.cfg.Log.Warn("windows cannot close because partitions without recent records hold back the watermark; set an idle "+
-			"timeout with watermark.Strategy.Idle, as in "+
-			"stream.Watermarks(watermark.Bounded(5*time.Second).Idle(30*time.Second))", "topic", topic, "partitions", list)
+			"timeout with "+remedy.IdleExample.In(d.cfg.Plan.Language()), "topic", topic, "partitions", list)
 	}
 }

@@ -104,7 +104,7 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult, s
 // restoreOrReset returns the remedies for an offset that no longer fits its topic. flag is what the restore needs for a source.
 func (s *startOffsets) restoreOrReset(in *task.Input, flag string) string {
 	if s.cfg.Plan.Slice != nil {
-		return s.cfg.Plan.Advice("raise the revision of Backfill to start it again, with stream.Since if older records are gone")
+		return remedy.RestartBackfill.In(s.cfg.Plan.Language())
 	}
 	keep := `run "streamrun savepoint take", then "streamrun restore ` + flag + `"`
 	if in.Internal {
@@ -220,7 +220,7 @@ func (s *startOffsets) checkNewInput(ctx context.Context, id task.ID, in *task.I
 	}
 	return fmt.Errorf("cannot recover the watermark of the task that reads topic %s, partition %d: all of its inputs are new, "+
 		"but changelog %s already holds state"+remedy.List(
-		s.cfg.Plan.Advice("to keep it, declare Topology.Renamed for a renamed GroupBy or Repartition"),
+		"to keep it, "+remedy.RenameRepartition.In(s.cfg.Plan.Language()),
 		"to keep it after another change, "+inventory.RestoreRemedy,
 		"to start with empty state, rename the operator or reset the application",
 	), in.Topic, in.Partition, changelog)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -51,6 +52,7 @@ func Open(db *state.DB, n *graph.Node, names []string, bytes int64) (*Table, err
 	}
 	t := &Table{Node: n, Global: n.NewGlobal(rows, bytes), stored: rows, extent: extent, ends: map[int32]int64{}}
 	t.ctx.Env = flow.NewEnv(-1, -1, nil, names, nil)
+	t.ctx.Env.Language = remedy.LanguageAt(n.Where)
 	return t, nil
 }
 

@@ -2,7 +2,6 @@ package inventory
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/internal/data/remedy"
@@ -11,17 +10,17 @@ import (
 
 // An Offer is a backfill that a refusal proposes. Only the brokers know whether it can run, so a plan completes or withdraws it.
 type Offer struct {
-	text     string // as it appears in the problems
+	remedy   remedy.Remedy
 	backfill *graph.Selection
-	steps    []string // that the inventory shows it to need
+	steps    []remedy.Remedy // that the inventory shows it to need
 }
 
 // offer completes the advice to fill some stores along with those that the release declares, and records it.
-func (c *comparer) offer(advice string, stores []*graph.Node, since time.Time) string {
+func (c *comparer) offer(advice remedy.Remedy, stores []*graph.Node, since time.Time) remedy.Remedy {
 	pending, _ := c.pendingBackfills()
-	advice += c.neededOptions(c.selectionOf(stores))
-	if !remedy.IsSQL(stores[0].Where) && !slices.ContainsFunc(c.Offers, func(o Offer) bool { return o.text == advice }) {
-		c.Offers = append(c.Offers, Offer{text: advice, backfill: c.selectionOf(append(pending, stores...)).WithSince(since)})
+	advice = advice.Also(c.neededOptions(c.selectionOf(stores))...)
+	if !remedy.IsSQL(stores[0].Where) && !slices.ContainsFunc(c.Offers, func(o Offer) bool { return o.remedy.Matches(advice) }) {
+		c.Offers = append(c.Offers, Offer{remedy: advice, backfill: c.selectionOf(append(pending, stores...)).WithSince(since)})
 	}
 	return advice
 }
@@ -45,18 +44,13 @@ func (c *comparer) recomputedInputs(store *graph.Node) (inputs []*graph.Node) {
 	return inputs
 }
 
-// NewSinkRemedy is a step of an offer whose results a sink cannot take.
-func NewSinkRemedy(sink *graph.Node) string {
-	return "write to an empty topic instead of " + sink.Topic
-}
-
 // checkOffers is checkSuccession for the offers. It needs the changes of all topics.
 func (c *comparer) checkOffers() {
 	for i, o := range c.Offers {
 		for _, store := range slices.DeleteFunc(o.backfill.Nodes(o.backfill.Filled), (*graph.Node).IsSink) {
 			for _, sink := range c.sinksOfOtherWindows(o.backfill, store) {
 				if sink.Topic != "" {
-					c.Offers[i].steps = append(c.Offers[i].steps, NewSinkRemedy(sink))
+					c.Offers[i].steps = append(c.Offers[i].steps, remedy.EmptyTopic.With(sink.Topic))
 				}
 			}
 		}
@@ -69,34 +63,9 @@ func (c *Comparison) Assuming(o Offer) *Comparison {
 }
 
 // Complete adds further steps to an offer.
-func (c *Comparison) Complete(o Offer, steps []string) {
-	steps = slices.Concat(o.steps, steps)
-	c.rewriteProblems(func(problem string) string { return strings.ReplaceAll(problem, o.text, o.text+also(steps)) })
+func (c *Comparison) Complete(o Offer, steps []remedy.Remedy) {
+	c.editRemedy(o.remedy, func(r *remedy.Remedy) { r.Steps = slices.Concat(r.Steps, o.steps, steps) })
 }
 
 // Withdraw removes an offer from the lists of remedies.
-func (c *Comparison) Withdraw(o Offer) { c.withdraw(o.text) }
-
-func (c *Comparison) withdraw(advice string) {
-	c.rewriteProblems(func(problem string) string { return remedy.Without(problem, advice) })
-}
-
-func (c *Comparison) rewriteProblems(rewrite func(string) string) {
-	lists := [][]string{c.Problems}
-	for _, change := range c.Changes {
-		lists = append(lists, change.Problems)
-	}
-	for _, list := range lists {
-		for i, problem := range list {
-			list[i] = rewrite(problem)
-		}
-	}
-}
-
-// also continues a remedy with further steps, if there are any.
-func also(steps []string) string {
-	if len(steps) == 0 {
-		return ""
-	}
-	return "; also, " + strings.Join(steps, ", and ")
-}
+func (c *Comparison) Withdraw(o Offer) { c.withdraw(o.remedy.Matches) }

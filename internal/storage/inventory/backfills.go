@@ -22,7 +22,7 @@ func (c *comparer) resultOf(n *graph.Node) *graph.Node {
 }
 
 // backfillRemedy says how to give a store the rows that it lacks.
-func (c *comparer) backfillRemedy(n *graph.Node) string {
+func (c *comparer) backfillRemedy(n *graph.Node) remedy.Remedy {
 	n = c.resultOf(n)
 	stores := []*graph.Node{n}
 	if n.Derived || n.Signature != "" {
@@ -30,15 +30,15 @@ func (c *comparer) backfillRemedy(n *graph.Node) string {
 	} else {
 		stores = append(stores, c.recomputedInputs(n)...)
 	}
-	var calls []string
+	var calls remedy.All
 	var since time.Time
 	if c.Backfill != nil && !remedy.IsSQL(n.Where) { // the calls of one release must agree
 		since = c.Backfill.Since
 	}
 	for _, store := range stores {
-		calls = append(calls, backfillCall(store, c.entryOf(store).Revision+1, since))
+		calls = append(calls, backfillCall(store.Declared(), c.entryOf(store).Revision+1, since))
 	}
-	return c.offer(remedy.At(n.Where, "declare "+strings.Join(calls, " and ")+` and run "streamrun deploy"`), append(stores, n), since)
+	return c.offer(remedy.Backfill.With(calls), append(stores, n), since)
 }
 
 // usableNodes returns the deployed stores and sinks that keep their definitions, by ID.
@@ -51,11 +51,11 @@ func (c *comparer) usableNodes() map[int]bool {
 	return usable
 }
 
-func backfillCall(store *graph.Node, revision int, since time.Time) string {
+func backfillCall(name string, revision int, since time.Time) remedy.Remedy {
 	if since.IsZero() {
-		return fmt.Sprintf("top.Backfill(%q, %d)", store.Declared(), revision)
+		return remedy.BackfillCall.With(name, revision)
 	}
-	return fmt.Sprintf("top.Backfill(%q, %d, stream.Since(time.UnixMilli(%d)))", store.Declared(), revision, since.UnixMilli())
+	return remedy.BackfillSinceCall.With(name, revision, since.UnixMilli(), since.UTC().Format("2006-01-02 15:04:05.999999Z"))
 }
 
 // offerBackfill adds a remedy to the refusal of a store whose rows a backfill could replace.
@@ -64,8 +64,7 @@ func (c *comparer) offerBackfill(change *Change, stored Topic) {
 		slices.ContainsFunc(c.plan.Upstream(change.Node), hasPendingWork) {
 		return
 	}
-	last := &change.Problems[len(change.Problems)-1]
-	*last = remedy.Or(*last, c.fillRemedy(change))
+	change.Refusals[len(change.Refusals)-1].Advise(c.fillRemedy(change))
 }
 
 // entryOf returns the stored entry of a store, database sink or repartition sink.
@@ -117,24 +116,27 @@ func (c *comparer) selectBackfill() {
 		return outline != nil && outline.Timing[timingKey(n)] == c.plan.Timing(n)
 	})
 	c.Backfill.Skipped = c.skippedWindows()
-	c.Variants = append(c.Variants, Variant{Plan: c.plan.WithoutBackfills, advice: c.plan.Advice(NoBackfillRemedy)})
+	c.Variants = append(c.Variants, Variant{Plan: c.plan.WithoutBackfills, advice: NoBackfillRemedy})
 	for _, n := range pending {
-		c.Backfills = append(c.Backfills, fmt.Sprintf("%s has yet to be filled for revision %d", subjectOf(n), n.Backfill.Revision))
+		c.Backfills = append(c.Backfills, fmt.Sprintf("%s has yet to be filled for revision %d", c.SubjectOf(n), n.Backfill.Revision))
 		c.checkDeclaredSinks(n)
 		if first := pending[0].Backfill; !n.Backfill.Since.Equal(first.Since) {
-			c.refuseBackfill("the calls at %s and %s have different Since times; deploy them one after the other", first.Where, n.Backfill.Where)
+			c.refuseBackfill("the calls at %s and %s have different %s", first.Where, n.Backfill.Where, remedy.SinceTimes.In(c.language)).
+				Advise(remedy.Otherf("deploy them one after the other"))
 		}
 	}
 	c.Backfills = slices.Compact(c.Backfills)
 }
 
-func (c *comparer) refuseBackfill(format string, args ...any) {
-	if problem := "cannot backfill: " + fmt.Sprintf(format, args...); !slices.Contains(c.Problems, problem) {
-		c.Problems = append(c.Problems, problem)
-	}
+func (c *comparer) refuseBackfill(format string, args ...any) *remedy.Problem {
+	return c.refuse("cannot backfill: "+format, args...)
 }
 
-func subjectOf(n *graph.Node) string {
+// SubjectOf names an operator in messages. A store or database sink of a SQL file is named by its table or view.
+func (c *Comparison) SubjectOf(n *graph.Node) string {
+	if s := c.statements.of(n); s != nil && (n.Kind == graph.Stateful || n.Kind == graph.Database) {
+		return s.subject()
+	}
 	switch n.Kind {
 	case graph.Stateful:
 		return "store " + n.Declared()
@@ -153,12 +155,12 @@ func (c *comparer) checkBackfill() {
 	case s == nil:
 		return
 	case c.facts.Savepoint:
-		c.refuseBackfill(`%s, which a restore does not do; restore the savepoint with the release that wrote it, then run "streamrun deploy"`,
-			c.Backfills[0])
+		c.refuseBackfill("%s, which a restore does not do", c.Backfills[0]).
+			Advise(remedy.Otherf(`restore the savepoint with the release that wrote it, then run "streamrun deploy"`))
 		return
 	case c.stored.Outline == nil:
-		c.refuseBackfill("the deployed release has not recorded its sinks; %s, without Backfill calls, and with Create, Read and Write on "+
-			"topic %s", AdoptRemedy, TopicOf(c.app))
+		c.refuseBackfill("the deployed release has not recorded its sinks").
+			Advise(remedy.Otherf("%s, without Backfill calls, and with Create, Read and Write on topic %s", AdoptRemedy, TopicOf(c.app)))
 		return
 	}
 	for _, n := range s.Nodes(s.Runs) {
@@ -189,26 +191,27 @@ func hasPendingWork(n *graph.Node) bool {
 	return n.Properties().Calls == graph.DurableCalls || n.DependsOnPastClock()
 }
 
+const separately = "deploy that change in a release of its own first"
+
 // checkContinuity refuses a second change to deployed state that the side run must read, or must meet at the cut.
 func (c *comparer) checkContinuity(change *Change) {
-	const separately = "deploy that change in a release of its own first"
 	switch s, n := c.Backfill, change.Node; {
 	case !s.Existing[n.ID]:
 	case c.movesToNewTasks(n) && !n.ResumesFromWatermark(): // nothing of its old tasks is needed
 	case c.movesToNewTasks(n) && (s.Retimed[n.ID] || change.FromPartitions != change.ToPartitions):
-		c.refuseBackfill("%s moves to other tasks, which cannot tell what results it has emitted; give it another name and a new sink",
-			change.subject())
+		c.refuseBackfill("%s moves to other tasks, which cannot tell what results it has emitted", change.subject()).
+			Advise(remedy.Otherf("give it another name and a new sink"))
 	case change.FromPartitions != change.ToPartitions && min(change.FromPartitions, change.ToPartitions) > 0:
-		c.refuseBackfill("%s also changes its partition count; "+separately, change.subject())
+		c.refuseBackfill("%s also changes its partition count", change.subject()).Advise(remedy.Otherf(separately))
 	case s.Copied[n.ID] && len(change.Migrate) > 0:
-		c.refuseBackfill("%s is an input of the backfill, and is also migrated; "+separately, change.subject())
+		c.refuseBackfill("%s is an input of the backfill, and is also migrated", change.subject()).Advise(remedy.Otherf(separately))
 	case s.Retimed[n.ID] && n.FiresResults() && c.statements.isSerial(n): // a view that connects tables cannot be deployed in two steps
 		c.refuseBackfill("%s must be computed again, but its watermark now follows other tables or delays, so it would lose or repeat "+
-			"results; give it another name and an empty topic, and pass the old name to CALL dropped, or deploy a new delay in a release of "+
-			"its own first", change.subject())
+			"results", change.subject()).Advise(remedy.Otherf("give it another name and an empty topic, and pass the old name to CALL " +
+			"dropped, or deploy a new delay in a release of its own first"))
 	case s.Retimed[n.ID] && n.FiresResults():
 		c.refuseBackfill("%s has another grace period, or its watermark follows other inputs, bounds or delays, so its sinks would lose or "+
-			"repeat results; "+separately+" (a new version of Weir can be such a change)", change.subject())
+			"repeat results", change.subject()).Advise(remedy.Otherf("%s (a new version of Weir can be such a change)", separately))
 	}
 }
 
@@ -222,7 +225,7 @@ func (c *comparer) checkKeptFrontiers() {
 		}
 		isRescaled := change.FromPartitions != change.ToPartitions && min(change.FromPartitions, change.ToPartitions) > 0
 		if isRescaled && slices.ContainsFunc(c.plan.SubOf(n).Sources, runs) {
-			c.refuseBackfill("%s also changes its partition count; deploy that change in a release of its own first", change.subject())
+			c.refuseBackfill("%s also changes its partition count", change.subject()).Advise(remedy.Otherf(separately))
 		}
 	}
 }
@@ -237,8 +240,10 @@ func (c *comparer) movesToNewTasks(n *graph.Node) bool {
 // deployed ones.
 func (c *comparer) checkSuccession(store *graph.Node) {
 	if sinks := c.sinksOfOtherWindows(c.Backfill, store); len(sinks) > 0 {
-		c.refuseBackfill("%s takes the place of other windows, so %s would miss some records or get them twice; write its results to a new "+
-			"sink", subjectOf(store), subjectOf(sinks[0]))
+		p := c.refuseBackfill("%s takes the place of other windows, so %s would miss some records or get them twice",
+			c.SubjectOf(store), c.SubjectOf(sinks[0]))
+		p.Subject = store.Declared()
+		p.Advise(remedy.NewSink.With("its results to a new sink"))
 	}
 }
 
@@ -264,10 +269,10 @@ func (c *comparer) checkHeldUpdates(store *graph.Node) {
 	switch unfilled := c.Backfill.Unfilled(store); {
 	case len(stampOf(store).Timers) == 0 || !c.plan.FoldsUpdates(store) || len(unfilled) == 0:
 	case len(unfilled) == 1 && unfilled[0] == store:
-		c.refuseBackfill(problem+"; to fill it too, %s", subjectOf(store), c.backfillRemedy(store))
+		c.refuseBackfill(problem, c.SubjectOf(store)).Advise(c.backfillRemedy(store).For("to fill it too"))
 	default:
-		c.refuseBackfill(problem+"; leave it to its present receivers without a backfill, and give new ones such an operator of their own",
-			subjectOf(store))
+		c.refuseBackfill(problem, c.SubjectOf(store)).
+			Advise(remedy.Otherf("leave it to its present receivers without a backfill, and give new ones such an operator of their own"))
 	}
 }
 
@@ -278,11 +283,11 @@ func (c *comparer) checkViewInputs(view, of *graph.Node) {
 		case !s.Filled[in.ID] && !s.Copied[in.ID] && c.statements.of(in) != nil:
 			c.recomputed = append(c.recomputed, c.statements.of(in))
 		case !s.Filled[in.ID] && in.OpenTable == nil && view.Derived:
-			c.refuseBackfill("%s must match what %s has emitted, which the backfill has to compute again; to fill both, also %s",
-				subjectOf(view), subjectOf(in), c.backfillRemedy(in))
+			c.refuseBackfill("%s must match what %s has emitted, which the backfill has to compute again",
+				c.SubjectOf(view), c.SubjectOf(in)).Advise(c.backfillRemedy(in).For("to fill both"))
 		case !s.Filled[in.ID] && !s.Copied[in.ID]:
 			c.refuseBackfill("%s must match the rows of %s, which the backfill has to compute again because they are windowed, looked up "+
-				"or read by Changes; to fill both, also %s", subjectOf(view), subjectOf(in), c.backfillRemedy(in))
+				"or read by Changes", c.SubjectOf(view), c.SubjectOf(in)).Advise(c.backfillRemedy(in).For("to fill both"))
 		case in.ForwardsChanges():
 			c.checkViewInputs(view, in)
 		}
@@ -312,7 +317,7 @@ func (c *comparer) describeBackfill() {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("the backfill lacks the records of any deleted topic that has matched %q", n.Name))
 		}
 		if n.LookupTable != nil && slices.ContainsFunc(c.plan.Upstream(n), isOutOfOrder) {
-			c.Warnings = append(c.Warnings, subjectOf(n)+" has an input behind a repartition topic or Updates, so old records may not see "+
+			c.Warnings = append(c.Warnings, c.SubjectOf(n)+" has an input behind a repartition topic or Updates, so old records may not see "+
 				"the rows of their time; JoinAsOf is exact")
 		}
 		if s.Filled[n.ID] && n.Kind == graph.Stateful {

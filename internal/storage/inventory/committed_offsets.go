@@ -33,11 +33,11 @@ func (c *comparer) compareOffsets(p *graph.Plan, tasks []int32) {
 			}
 		}
 		if len(missing) > 0 {
-			c.Problems = append(c.Problems, fmt.Sprintf("the committed offsets of %s have no watermarks, as after a rewrite with "+
-				"kafka-consumer-groups.sh, so tasks %s would emit closed windows again"+remedy.List(
-				"start once with resume-watermark (Config.ResumeWatermarks) set to the watermarks that they had, as in %s=2025-01-31T12:00:00Z",
-				`run "streamrun restore"`,
-			), strings.Join(inputs, ", "), strings.Join(missing, ", "), missing[0]))
+			c.refuse("the committed offsets of %s have no watermarks, as after a rewrite with kafka-consumer-groups.sh, so tasks %s would "+
+				"emit closed windows again", strings.Join(inputs, ", "), strings.Join(missing, ", ")).Advise(
+				remedy.Otherf("start once with resume-watermark (Config.ResumeWatermarks) set to the watermarks that they had, as in "+
+					"%s=2025-01-31T12:00:00Z", missing[0]),
+				remedy.Otherf(`run "streamrun restore"`))
 		}
 		for _, n := range s.Stores {
 			c.compareGrace(p.ChangelogTopic(n), n, byTask)
@@ -79,8 +79,8 @@ func (c *comparer) knowsWatermark(p *graph.Plan, s *graph.Sub, task string, offs
 		return false
 	}
 	c.Next.Adopted = append(c.Next.Adopted, position)
-	c.Warnings = append(c.Warnings, fmt.Sprintf("the committed offsets of task %s have no watermark, so store %s may emit closed "+
-		"windows again; set resume-watermark to prevent that", task, s.Stores[i].Declared()))
+	c.Warnings = append(c.Warnings, fmt.Sprintf("the committed offsets of task %s have no watermark, so %s may emit closed "+
+		"windows again; set resume-watermark to prevent that", task, c.SubjectOf(s.Stores[i])))
 	return true
 }
 
@@ -106,8 +106,8 @@ func (c *comparer) compareGrace(topic string, n *graph.Node, byTask [][]checkpoi
 		if closed && !slices.ContainsFunc(offsets, hasFrontier) {
 			change.Action = Incompatible
 			change.refuse("%s: the grace period is now %v but was %v, and partition %d has not committed which windows it has closed, so "+
-				"final results would be lost or repeated; deploy with the previous grace period, let every task start, then change it",
-				change.subject(), is, was, partition)
+				"final results would be lost or repeated", change.subject(), is, was, partition).
+				Advise(remedy.Otherf("deploy with the previous grace period, let every task start, then change it"))
 			return
 		}
 	}

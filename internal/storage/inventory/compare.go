@@ -20,7 +20,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 	c := newComparer(p.App, stored, f)
 	c.plan, c.nodes, c.drops = p, nodesOf(p), slices.Concat(p.Dropped, f.Drop)
 	c.statements, c.Next.Statements = statementsOf(p, c.stored), definitionsOf(p)
-	c.Next.DeadLetters = p.DeadLetterTopics()
+	c.Next.DeadLetters, c.language = p.DeadLetterTopics(), p.Language()
 	c.selectBackfill()
 	want := Of(p, tasks)
 	for _, name := range slices.Sorted(maps.Keys(want)) {
@@ -62,6 +62,7 @@ type comparer struct {
 	drops  []string
 
 	recomputed []*statement // that a declared backfill must fill too
+	stops      []stop
 }
 
 func newComparer(app string, stored *Inventory, f Facts) *comparer {
@@ -75,24 +76,29 @@ func newComparer(app string, stored *Inventory, f Facts) *comparer {
 	return c
 }
 
-func (c *comparer) stopFirst(format string, args ...any) {
-	if !c.facts.Savepoint {
-		c.Reasons = append(c.Reasons, fmt.Sprintf(format, args...))
-	}
-}
-
 func (c *comparer) finish() *Comparison {
-	var problems []string
+	var problems []remedy.Problem
 	for _, change := range c.Changes {
-		c.translate(change.Node, change.Problems)
-		if c.statements.byPart[change.Name] == nil {
-			problems = append(problems, change.Problems...)
+		language := c.language
+		if change.Node != nil {
+			language = remedy.LanguageAt(change.Node.Where)
+		}
+		for i := range change.Refusals {
+			change.Refusals[i].Language = language
+		}
+		if change.statement == nil {
+			problems = append(problems, change.Refusals...)
 		}
 	}
-	c.translate(nil, c.Problems)
 	problems = append(problems, c.reportByStatement()...)
-	switch c.Problems = append(problems, c.Problems...); {
-	case len(c.Problems) > 0:
+	c.Refusals = distinct(append(problems, c.Refusals...))
+	c.render()
+	c.reportStops()
+	for _, reason := range c.Restores {
+		c.rewrites = append(c.rewrites, remedy.Problem{Cause: reason, Remedies: []remedy.Remedy{rewriteRemedy}})
+	}
+	switch {
+	case len(c.Refusals) > 0:
 		c.Verdict = Refused
 	case c.Backfill != nil:
 		c.Verdict = NeedsBackfill
@@ -106,17 +112,6 @@ func (c *comparer) finish() *Comparison {
 	return &c.Comparison
 }
 
-// translate rewrites problems in the language in which their operator is declared. n is nil if they concern none of the topology.
-func (c *comparer) translate(n *graph.Node, problems []string) {
-	for i, text := range problems {
-		if n == nil {
-			problems[i] = c.plan.Advice(text)
-		} else {
-			problems[i] = remedy.At(n.Where, text)
-		}
-	}
-}
-
 // noID is the ID of every topic on brokers without topic IDs.
 var noID = kadm.TopicID{}.String()
 
@@ -128,6 +123,7 @@ func (c *comparer) compareTopic(name string, t Topic, partitions int32) {
 	if change.Node != nil {
 		change.Name = change.Node.Declared()
 	}
+	change.statement = c.statements.byPart[change.Name]
 	exists := recorded
 	if c.facts.IDs != nil {
 		t.ID, exists = c.facts.IDs[from], c.facts.IDs[from] != ""
@@ -161,13 +157,13 @@ func (c *comparer) compareTopic(name string, t Topic, partitions int32) {
 			t.Partitions = 0
 		}
 	case t.Role != DatabaseLog && isDeployed && (!recorded || stored.Unused != nil):
-		c.stopFirst("%s is not part of the deployed version", change.subject())
+		c.stopFor(&change, "%s is not part of the deployed version", change.subject())
 	}
 	if len(change.Migrate) == 0 { // the fields of a new type hold the old values, so a rollback must not drop them
 		c.noteAdditions(change.Name, t, stored)
 	}
 	c.comparePartitions(&change)
-	if len(change.Problems) > 0 {
+	if len(change.Refusals) > 0 {
 		change.Action = Incompatible
 		c.offerBackfill(&change, stored)
 	}
@@ -198,7 +194,7 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 	}
 	if change.Action = Kept; change.Node != nil && change.Name != change.Node.Name {
 		change.Action = Renamed
-		change.note("stored as %s", change.Node.Name)
+		change.Notes = append(change.Notes, storedAs(change.Node.Name))
 	}
 	if c.facts.Savepoint {
 		stored.Writers = 0 // a restore rewrites the watermark records
@@ -206,7 +202,8 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 	if stored.Format <= state.Format && c.compareSignature(change, stored) {
 		return
 	}
-	mismatch := t.encodingProblem(change.Stored, stored) != ""
+	cause, _ := t.encodingProblem(change, stored)
+	mismatch := cause != ""
 	if empty && mismatch && c.facts.Savepoint && t.Role == stored.Role && t.Placed == stored.Placed {
 		change.Action, change.Stored = StartsEmpty, ""
 		return
@@ -220,8 +217,8 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 		c.Restores = append(c.Restores, fmt.Sprintf("%s holds values of the old type of the Migrate call at %s", change.subject(), m.Where))
 	}
 	stored = t.migrated(stored, change.Migrate)
-	if problem := t.encodingProblem(change.Stored, stored); problem != "" {
-		change.refuse("%s", problem)
+	if cause, remedies := t.encodingProblem(change, stored); cause != "" {
+		change.refuse("%s", cause).Advise(remedies...)
 	} else if !empty {
 		change.compareKeys(*t, stored)
 		c.compareValues(change, *t, stored)
@@ -278,21 +275,17 @@ func (c *comparer) compareOrphans() {
 		case t.Role != Changelog:
 			c.compareUnprocessed(&change, t, addsTopic)
 		case c.facts.Savepoint:
-			change.refuse("the savepoint has rows of store %s, which the topology does not have"+remedy.List(
-				`if it was renamed, declare top.Renamed(%[1]q, "new-name")`,
-				"to give it up, declare top.Dropped(%[1]q) or pass --drop %[1]s",
-			), change.Name)
+			change.refuse("the savepoint has rows of %s, which the topology does not have", change.subject()).Advise(
+				renameRemedy(change.Name, "new-name"), remedy.DropSaved.With(remedy.DroppedCall.With(change.Name), change.Name).For("to give it up"))
 		case abandonedEarlier:
 			change.note("already unused")
 		default:
-			change.refuse("store %s is not in the topology, but its changelog %s holds state"+remedy.List(
-				`if it was renamed, declare top.Renamed(%[1]q, "new-name") to keep the state`,
-				"to give it up, %[3]s",
-			), change.Name, name, dropRemedy(change.Name, ""))
+			change.refuse("%s is not in the topology, but its changelog %s holds state", change.subject(), name).
+				Advise(remedy.Rename.With(change.Name).For("if it was renamed"), dropRemedy(change.Name, "").For("to give it up"))
 			c.noteRenames(change.Name, t)
 		}
 		if t.Unused == nil && t.Role != DatabaseLog && t.ID != "" {
-			c.stopFirst("%s is removed", change.subject())
+			c.stopFor(&change, "%s is removed", change.subject())
 		}
 		c.Changes = append(c.Changes, change)
 	}
@@ -303,18 +296,17 @@ func (c *comparer) compareUnprocessed(orphan *Change, stored Topic, addsTopic bo
 	abandonedEarlier := stored.Unused != nil || (c.stored.Outline == nil && !addsTopic)
 	switch unprocessed := c.facts.Unprocessed[orphan.Stored]; {
 	case unprocessed && c.facts.Savepoint:
-		orphan.refuse("the savepoint has records of %s %s that may be unprocessed, and the job no longer has it"+remedy.List(
-			"use a drained savepoint",
-			"add --drop %[2]s",
-		), orphan.Role, orphan.Name)
+		what := orphan.Role + " " + orphan.Name
+		if orphan.statement != nil {
+			what = orphan.subject()
+		}
+		orphan.refuse("the savepoint has records of %s that may be unprocessed, and the job no longer has it", what).
+			Advise(drainedSavepointRemedy, remedy.Otherf("add --drop %s", orphan.Name))
 	case abandonedEarlier || stored.Role != Repartition || !c.stored.Outline.FeedsAnyOf(orphan.Stored, c.Next.Outline):
 		orphan.note("records that are still unprocessed are skipped")
 	case unprocessed && c.Backfill == nil:
-		orphan.refuse("%s is not in the topology, but its topic %s has unprocessed records, which would be lost"+remedy.List(
-			`start the previous version, and run "streamrun deploy", which drains the topic`,
-			`if it was renamed, declare top.Renamed(%[3]q, "new-name")`,
-			"to give them up, %[4]s",
-		), orphan.subject(), orphan.Stored, orphan.Name, dropRemedy(orphan.Name, ""))
+		orphan.refuse("%s is not in the topology, but its topic %s has unprocessed records, which would be lost", orphan.subject(), orphan.Stored).
+			Advise(drainRemedy, renameRemedy(orphan.Name, "new-name"), dropRemedy(orphan.Name, "").For("to give them up"))
 	default:
 		orphan.note("must be drained")
 	}
@@ -322,8 +314,8 @@ func (c *comparer) compareUnprocessed(orphan *Change, stored Topic, addsTopic bo
 
 func (c *comparer) checkRestoreMark() {
 	if r := c.stored.Restoring; r != nil {
-		c.Problems = append(c.Problems, fmt.Sprintf("the restore of savepoint %s is in progress or was interrupted, so the internal "+
-			"topics are incomplete"+remedy.List("wait for it", `run "streamrun restore" again with %s`), r.Savepoint, r.Location))
+		c.refuse("the restore of savepoint %s is in progress or was interrupted, so the internal topics are incomplete", r.Savepoint).
+			Advise(remedy.Otherf("wait for it"), remedy.Otherf(`run "streamrun restore" again with %s`, r.Location))
 	}
 }
 
@@ -331,7 +323,7 @@ func (c *comparer) checkRestoreMark() {
 func (c *comparer) compareStructure(p *graph.Plan) {
 	const otherTasks = "the sub-topologies have other inputs or stores, or another order"
 	if c.stored.Inputs == nil { // the deployed version has yet to commit all its offsets
-		if was := c.stored.Outline; was != nil && len(c.Reasons) == 0 && !was.hasTasksOf(p) {
+		if was := c.stored.Outline; was != nil && len(c.stops) == 0 && !was.hasTasksOf(p) {
 			c.stopFirst(otherTasks)
 		}
 		return
@@ -351,10 +343,10 @@ func (c *comparer) compareStructure(p *graph.Plan) {
 			}
 		}
 	}
-	if len(c.Reasons) == 0 && c.stored.Structure != "" && !hasStructure(p, c.stored.Structure) {
+	if len(c.stops) == 0 && c.stored.Structure != "" && !hasStructure(p, c.stored.Structure) {
 		c.stopFirst(otherTasks)
 	}
-	if len(c.Reasons) == 0 && c.stored.Aliases != "" && c.stored.Aliases != c.Next.Aliases {
+	if len(c.stops) == 0 && c.stored.Aliases != "" && c.stored.Aliases != c.Next.Aliases {
 		c.stopFirst("the field aliases are now %s but were %s", c.Next.Aliases, c.stored.Aliases)
 	}
 }

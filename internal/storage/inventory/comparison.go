@@ -4,9 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strings"
+	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/sys/errclass"
 )
@@ -93,7 +94,9 @@ type Change struct {
 	Start string `json:"start,omitempty"`
 
 	Notes    []string `json:"notes,omitempty"`
-	Problems []string `json:"problems,omitempty"` // why the topology is refused
+	Problems []string `json:"problems,omitempty"` // the texts of Refusals
+
+	Refusals []remedy.Problem `json:"-"` // why the topology is refused
 
 	Node    *graph.Node       `json:"-"` // writes the topic; nil if the topology does not use it
 	Migrate []graph.Migration `json:"-"` // must run on the stored values, also if Action is Rekeyed
@@ -103,20 +106,28 @@ type Change struct {
 	// MustDrain says that the topic stays, but is refused if it is in Facts.Unprocessed. A deployment drains it.
 	MustDrain bool `json:"-"`
 
-	newFields           []string // zero in the stored values
-	lacksDeletedRecords bool     // it is refused because of what a source has lost
+	statement           *statement // nil unless it is part of a SQL table or view
+	newFields           []string   // zero in the stored values
+	lacksDeletedRecords bool       // it is refused because of what a source has lost
 }
 
 func (c *Change) note(format string, args ...any) {
 	c.Notes = append(c.Notes, fmt.Sprintf(format, args...))
 }
 
-func (c *Change) refuse(format string, args ...any) {
-	c.Problems = append(c.Problems, fmt.Sprintf(format, args...))
+// location returns "at file:line ", to follow the subject. It is empty if that has a location already.
+func (c *Change) location() string {
+	if c.statement != nil {
+		return ""
+	}
+	return "at " + c.Node.Where + " "
 }
 
 // subject names the topic in messages.
 func (c *Change) subject() string {
+	if c.statement != nil {
+		return c.statement.subject()
+	}
 	switch c.Role {
 	case Repartition:
 		return "repartition " + c.Name
@@ -130,12 +141,14 @@ func (c *Change) subject() string {
 type Comparison struct {
 	Verdict   Verdict  `json:"verdict"`
 	Changes   []Change `json:"changes"`             // by topic name
-	Problems  []string `json:"problems,omitempty"`  // all reasons for Refused, with their remedies
+	Problems  []string `json:"problems,omitempty"`  // the texts of Refusals
 	Restores  []string `json:"restores,omitempty"`  // all reasons for NeedsRestore
 	Reasons   []string `json:"reasons,omitempty"`   // all reasons for StopFirst
 	Backfills []string `json:"backfills,omitempty"` // all reasons for NeedsBackfill
 	Warnings  []string `json:"warnings,omitempty"`
 
+	// Refusals lists all reasons for Refused.
+	Refusals []remedy.Problem `json:"-"`
 	// Exclusive lists those Reasons that the consumer group cannot detect. A start must then wait until the group is empty.
 	Exclusive []string `json:"-"`
 
@@ -156,12 +169,15 @@ type Comparison struct {
 	// StoredKeyOf returns the deployed key encoding of a store.
 	StoredKeyOf func(*graph.Node) string `json:"-"`
 
-	historyLossOf func(*graph.Selection) (stores, consent string) // see comparer.historyLoss
+	historyLossOf func(*graph.Selection) (stores string, consent remedy.Remedy) // see comparer.historyLoss
 	statements    statements
+	language      remedy.Language
+	rewrites      []remedy.Problem // Restores, with their remedies
 }
 
-// RequireRestore adds a reason for NeedsRestore that Compare cannot see. A refusal or a backfill takes precedence.
+// RequireRestore adds a reason for NeedsRestore that Compare cannot see, with its remedies. A refusal or a backfill takes precedence.
 func (c *Comparison) RequireRestore(reason string) {
+	c.rewrites = append(c.rewrites, remedy.Problem{Cause: reason})
 	if c.Restores = append(c.Restores, reason); c.Verdict != Refused && c.Verdict != NeedsBackfill {
 		c.Verdict = NeedsRestore
 	}
@@ -172,11 +188,6 @@ func (c *Comparison) RequireStop(reason string) {
 	if c.Reasons = append(c.Reasons, reason); c.Verdict == Rolling {
 		c.Verdict = StopFirst
 	}
-}
-
-// Refuse adds a reason for Refused that Compare cannot see.
-func (c *Comparison) Refuse(problem string) {
-	c.Verdict, c.Problems = Refused, append(c.Problems, c.statements.reword(problem))
 }
 
 // Restored returns the inventory to write after a savepoint was restored for the topology p. ids holds the new topic IDs.
@@ -205,33 +216,27 @@ func (e *RefusedError) Is(target error) bool {
 }
 
 // Err returns a *RefusedError if the verdict is Refused.
-func (c *Comparison) Err() error { return c.refusal(c.Problems) }
+func (c *Comparison) Err() error { return c.refusal(c.Refusals) }
 
 // StartErr returns a *RefusedError if the topology cannot start on the state as it is.
 func (c *Comparison) StartErr() error { return c.refusal(c.Obstacles()) }
 
 // Obstacles lists the reasons why the topology cannot start on the state as it is, each with its remedy.
-func (c *Comparison) Obstacles() []string {
-	list := append([]string(nil), c.Problems...)
-	for _, reason := range c.Restores {
-		if !strings.Contains(reason, RestoreRemedy) {
-			reason += "; to keep the state, " + RestoreRemedy
-		}
-		list = append(list, reason)
-	}
+func (c *Comparison) Obstacles() []remedy.Problem {
+	list := slices.Concat(c.Refusals, c.rewrites)
 	for _, reason := range c.Backfills {
-		list = append(list, reason+`; run "streamrun deploy", or start the job with the setting deploy`)
+		list = append(list, remedy.Problem{Cause: reason, Remedies: []remedy.Remedy{deployRemedy}})
 	}
 	return list
 }
 
-func (c *Comparison) refusal(problems []string) error {
+func (c *Comparison) refusal(problems []remedy.Problem) error {
 	if len(problems) == 0 {
 		return nil
 	}
 	var errs []error
 	for _, p := range problems {
-		errs = append(errs, errors.New(p))
+		errs = append(errs, p)
 	}
 	return &RefusedError{Err: errors.Join(errs...), Restoring: c.Next != nil && c.Next.Restoring != nil}
 }

@@ -20,19 +20,19 @@ type Erasure struct {
 // IsZero reports whether there is nothing to erase.
 func (e Erasure) IsZero() bool { return len(e.Parts)+len(e.Variables) == 0 }
 
-func (c *comparer) refuseReturn(store *Change, what, avoid string) {
-	restore, dropsTable := "streamrun restore", false
+func (c *comparer) refuseReturn(store *Change, what string, avoid remedy.Remedy) {
+	flags, dropsTable := "", false
 	for _, name := range c.stored.Names() {
 		if t := c.stored.Topics[name]; t.Role == Changelog && t.Unused != nil { // a restore cannot keep it
-			restore += " --drop " + t.Store
+			flags += " --drop " + t.Store
 			dropsTable = dropsTable || c.nodes[name] != nil && !c.nodes[name].IsHistory()
 		}
 	}
-	choices := []string{avoid}
+	choices := []remedy.Remedy{avoid}
 	if !dropsTable { // one that returns with this release would be refused without its rows
-		choices = append(choices, `to erase the old values, first run "streamrun savepoint take" and "`+restore+`" with the deployed version`)
+		choices = append(choices, remedy.Erase.With(flags))
 	}
-	store.refuse("%s: %s, so some keys would have its old value and others none%s", store.subject(), what, remedy.OneOf(choices))
+	store.refuse("%s: %s, so some keys would have its old value and others none", store.subject(), what).Advise(choices...)
 }
 
 func readsDropped(reader, stored shape.Shape) bool {
@@ -44,7 +44,7 @@ func (c *comparer) compareVariables(change *Change, t, stored Topic) {
 	for _, name := range t.variables() {
 		isLeftOut := c.facts.Savepoint && slices.Contains(c.facts.Drop, dropEntry(change.Name, name))
 		if stored.Pieces[name].Dropped && !isLeftOut {
-			c.refuseReturn(change, stored.Pieces[name].Kind+" "+name+" was dropped and is back", "give it another name")
+			c.refuseReturn(change, stored.Pieces[name].Kind+" "+name+" was dropped and is back", remedy.NewName.With())
 		}
 	}
 }

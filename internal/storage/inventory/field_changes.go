@@ -2,7 +2,6 @@ package inventory
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -26,10 +25,10 @@ func (c *Change) compareKeys(t, stored Topic) {
 	for _, part := range slices.Sorted(maps.Keys(t.KeyShapes)) {
 		for _, d := range shape.Compare(stored.KeyShapes[part], t.KeyShapes[part]) {
 			if d.Path = shape.Join(part, d.Path); d.Loses() || d.ChangesBytes() && t.Role != DatabaseLog {
-				c.refuse("%s: the key type has changed (%v), so stored keys would no longer match"+remedy.List(
-					"to keep the state, revert the change or keep the encoded names with struct tags",
-					emptyRemedy,
-				), c.subject(), d)
+				c.refuse("%s: the key type has changed (%v), so stored keys would no longer match", c.subject(), d).Advise(
+					remedy.Otherf("to keep the state, revert the change or keep the encoded names with struct tags, as in `%s:\"OldName\"`",
+						tagOf(t.KeyShapes[part])),
+					emptyRemedy)
 			}
 		}
 	}
@@ -46,51 +45,57 @@ func (c *comparer) compareValues(change *Change, t, stored Topic) {
 				change.note("drops state variable %s", part)
 				break
 			}
-			change.refuse("%s: state variable %s was removed or renamed, so its data would be abandoned"+remedy.List(
-				"to keep it, declare it under that name",
-				"to give it up, %s",
-			), change.subject(), part, dropRemedy(change.Name, part))
+			change.refuse("%s: state variable %s was removed or renamed, so its data would be abandoned", change.subject(), part).
+				Advise(remedy.Otherf("to keep it, declare it under that name"), dropRemedy(change.Name, part).For("to give it up"))
 		case !declared:
 		case was.Encoding != is.Encoding:
-			change.refuse("%s: the encoding of %s is now %q but was %q; %s", change.subject(), part, is.Encoding, was.Encoding, migrateRemedy)
+			change.refuse("%s: the encoding of %s is now %q but was %q", change.subject(), part, is.Encoding, was.Encoding).Advise(migrateRemedy)
 		default:
 			for _, d := range shape.Compare(was, is) {
 				d.Path = shape.Join(part, d.Path)
 				// A version of Weir without stamps had to drop fields of Weir's own types, which return with the next upgrade.
 				if d.Change != shape.Returned || stored.Stamp != nil {
-					c.judgeField(change, d)
+					c.judgeField(change, d, tagOf(is))
 				}
 			}
 		}
 	}
 }
 
-func (c *comparer) judgeField(change *Change, d shape.Difference) {
-	keep := []string{migrateRemedy}
+// tagOf returns the key of the struct tags that name the fields of a stored type.
+func tagOf(s shape.Shape) string {
+	if strings.HasPrefix(s.Encoding, "json") {
+		return "json"
+	}
+	return "msgpack"
+}
+
+func (c *comparer) judgeField(change *Change, d shape.Difference, tag string) {
+	keep := []remedy.Remedy{migrateRemedy}
 	if change.Role == Repartition {
-		keep = append(keep, "stop all instances of the previous version once it has drained the topic")
+		keep = append(keep, stopDrainedRemedy)
 	}
 	switch {
 	case d.Change == shape.Added:
 		change.note("adds field %s", d.Path)
 		change.newFields = append(change.newFields, d.Path)
 	case d.Change == shape.Returned && change.Role == Changelog: // other records are not updated, so an old value is still right
-		c.refuseReturn(change, d.String(), "give it another encoded name")
+		c.refuseReturn(change, d.String(), remedy.NewEncodedName.With())
 	case d.Change == shape.Aliased:
 		change.note("renames field %s", d.Path)
 	case !d.Loses():
 	case d.Change == shape.Retyped && change.Role != DatabaseLog:
-		others := append(keep[1:], "to give up the field's values, rename it and declare Topology.Dropped for the old name")
-		change.refuse("%s: %v, so stored values would be misread%s", change.subject(), d, remedy.List(keep[0], others...))
+		change.refuse("%s: %v, so stored values would be misread", change.subject(), d).
+			Advise(append(keep, remedy.ReplaceField.With().For("to give up the field's values"))...)
 	case c.dropped(change, d.Path):
 		change.note("drops field %s", d.Path)
 	case change.Role == DatabaseLog:
-		change.refuse("%s: %v, so unapplied records would be misread; let the previous version write all records to the database "+
-			"first, then %s", change.subject(), d, dropRemedy(change.Name, d.Path))
+		change.refuse("%s: %v, so unapplied records would be misread", change.subject(), d).
+			Advise(dropRemedy(change.Name, d.Path).For("once the previous version has written all records to the database"))
 	default:
-		others := append(keep, "to give it up, "+dropRemedy(change.Name, d.Path))
-		change.refuse("%s: %v, so its stored values would be lost%s", change.subject(), d,
-			remedy.List("if it was renamed, keep its encoded name with a struct tag", others...))
+		p := change.refuse("%s: %v, so its stored values would be lost", change.subject(), d)
+		p.Advise(remedy.KeepEncodedName.With(tag, d.Path[strings.LastIndex(d.Path, ".")+1:]).For("if it was renamed"))
+		p.Advise(append(keep, dropRemedy(change.Name, d.Path).For("to give it up"))...)
 	}
 }
 
@@ -131,10 +136,18 @@ func (c *comparer) dropped(change *Change, field string) bool {
 
 func dropEntry(name, field string) string { return strings.TrimSuffix(name+":"+field, ":") }
 
-func dropRemedy(name, field string) string {
-	call := fmt.Sprintf("%q", name)
+func dropRemedy(name, field string) remedy.Remedy {
+	call := remedy.DroppedCall.With(name)
 	if field != "" {
-		call += fmt.Sprintf(", %q", field)
+		call = remedy.DroppedFieldCall.With(name, field)
 	}
-	return fmt.Sprintf("declare top.Dropped(%s) or, to go back to an older binary, set drop-state to %s", call, dropEntry(name, field))
+	return remedy.Drop.With(call, dropEntry(name, field))
+}
+
+func renameRemedy(from, to string) remedy.Remedy {
+	return remedy.Declare.With(remedy.RenamedCall.With(from, to)).For("if it was renamed")
+}
+
+func fromNowRemedy(store *Change, field string) remedy.Remedy {
+	return remedy.Declare.With(remedy.FromNowCall.With(store.Name, field)).For("to accept that")
 }

@@ -1,7 +1,6 @@
 package inventory
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -42,8 +41,8 @@ func (c *comparer) checkFormerSources(store *Change) {
 	for _, topic := range slices.Sorted(maps.Keys(included)) {
 		isReadAgain := included[topic] && slices.ContainsFunc(present, func(n *graph.Node) bool { return n.Topic == topic })
 		if !isReadAgain && !c.facts.Empty[store.Stored] && !c.dropped(store, topic) {
-			c.refuseBackfill("%s would lose the records that it has from topic %s, which was removed or replaced%s", store.subject(), topic,
-				remedy.List(NoBackfillRemedy, fmt.Sprintf("to give them up, declare top.Dropped(%q, %q)", store.Name, topic)))
+			c.refuseBackfill("%s would lose the records that it has from topic %s, which was removed or replaced", store.subject(), topic).
+				Advise(NoBackfillRemedy, remedy.Declare.With(remedy.DroppedFieldCall.With(store.Name, topic)).For("to give them up"))
 		}
 	}
 }

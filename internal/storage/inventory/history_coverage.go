@@ -2,7 +2,6 @@ package inventory
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -61,10 +60,10 @@ func (c *comparer) compareHistories() {
 		c.compareNewSources(change)
 		c.compareExpiredSources(change)
 		if c.hasGap(change) && !c.mayBeAbsent(change.Node) && c.holdsData(change, change) && !c.dropped(change, "") {
-			change.refuseIncomplete("%s was dropped, and its old rows lack the records processed since %s%s", change.subject(),
-				c.storedEntry(change).Unused.Format(unusedLayout),
-				remedy.List("to start with empty state, give it another name"+c.restartViews(change.Node),
-					"to continue with the old rows, set drop-state to "+change.Name))
+			change.refuseIncomplete("%s was dropped, and its old rows lack the records processed since %s", change.subject(),
+				c.storedEntry(change).Unused.Format(unusedLayout)).Advise(
+				remedy.NewName.With().For("to start with empty state").Also(c.restartViews(change.Node)...),
+				remedy.SetDropState.With(change.Name).For("to continue with the old rows"))
 			c.offerBackfill(change, c.storedEntry(change))
 		}
 	}
@@ -166,35 +165,34 @@ func (c *comparer) position(store *graph.Node) Coverage {
 // says which event times the deleted records had.
 func (c *comparer) compareExpiredSources(store *Change) {
 	n := store.Node
-	if !n.ClosesRows() || store.Action == Backfilled || len(store.Problems) > 0 || !c.isNew(store) {
+	if !n.ClosesRows() || store.Action == Backfilled || len(store.Refusals) > 0 || !c.isNew(store) {
 		return
 	}
 	for _, source := range c.plan.RecordSources(n) {
 		if c.facts.Losses[source.Topic] != LostStart || !source.Reader.From.IsZero() || slices.Contains(n.FromNow, source.Topic) {
 			continue
 		}
-		skip := "to skip them, " + c.backfillRemedy(n)
-		advice := "; " + skip + ", which prints a start time to add"
-		if !remedy.IsSQL(n.Where) {
-			advice = remedy.List(skip, fmt.Sprintf("to accept that, declare top.FromNow(%q, %q)", store.Name, source.Topic))
+		skip := c.backfillRemedy(n).For("to skip them")
+		remedies := []remedy.Remedy{skip, fromNowRemedy(store, source.Topic)}
+		if remedy.IsSQL(n.Where) {
+			remedies = []remedy.Remedy{skip.Also(remedy.Otherf("add the start time that it prints"))}
 		}
 		store.lacksDeletedRecords = true
-		store.refuseIncomplete("%s reads the new source %s, which has deleted old records, so its first windows may be partial%s",
-			store.subject(), source.Topic, advice)
+		store.refuseIncomplete("%s reads the new source %s, which has deleted old records, so its first windows may be partial",
+			store.subject(), source.Topic).Advise(remedies...)
 	}
 }
 
 // compareNewSources refuses to give open windows the rest of a topic that the application has been reading without them.
 func (c *comparer) compareNewSources(store *Change) {
 	n, included := store.Node, c.storedEntry(store).Sources
-	if !n.ClosesRows() || included == nil || store.Action == Backfilled || len(store.Problems) > 0 || c.isNew(store) {
+	if !n.ClosesRows() || included == nil || store.Action == Backfilled || len(store.Refusals) > 0 || c.isNew(store) {
 		return
 	}
 	for _, source := range c.plan.RecordSources(n) {
 		if _, had := included[source.Topic]; !had && !source.Matched && c.hasRead(source.Topic) && !slices.Contains(n.FromNow, source.Topic) {
-			store.refuseIncomplete("%s gains topic %s as an input, but its open windows would lack the records already read from it%s",
-				store.subject(), source.Topic,
-				remedy.List(emptyRemedy, fmt.Sprintf("to accept that, declare top.FromNow(%q, %q)", store.Name, source.Topic)))
+			store.refuseIncomplete("%s gains topic %s as an input, but its open windows would lack the records already read from it",
+				store.subject(), source.Topic).Advise(emptyRemedy, fromNowRemedy(store, source.Topic))
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package inventory
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -61,31 +60,29 @@ func (c *comparer) hasClosed(store *Change, end int64) bool {
 	return slices.Max(open) == 0
 }
 
-// historyLoss names the stores whose history a side run would discard, and the declarations that allow it. Both may be empty.
-func (c *comparer) historyLoss(s *graph.Selection) (stores, consent string) {
-	var subjects, calls, fills []string
+// historyLoss names the stores whose history a side run would discard, and the declarations that allow it. stores may be empty.
+func (c *comparer) historyLoss(s *graph.Selection) (stores string, consent remedy.Remedy) {
+	var subjects []string
+	var calls, fills remedy.All
 	for _, n := range s.Nodes(s.Runs) {
 		before, lost := c.lostHistory(s, n)
 		if !lost {
 			continue
 		}
-		subjects = appendOnce(subjects, c.statements.reword(subjectOf(n)))
-		calls = append(calls, fmt.Sprintf("top.DroppedBefore(%q, time.UnixMilli(%d))", n.Declared(), before))
+		subjects = appendOnce(subjects, c.SubjectOf(n))
+		calls = append(calls, remedy.DroppedBeforeCall.With(n.Declared(), before))
 		if !s.Filled[n.ID] {
-			fills = append(fills, backfillCall(n, c.entryOf(n).Revision+1, s.Since))
+			fills = append(fills, backfillCall(n.Declared(), c.entryOf(n).Revision+1, s.Since))
 		}
 	}
-	if len(subjects) == 0 {
-		return "", ""
-	}
-	return strings.Join(subjects, " and "), "declare " + strings.Join(append(calls, fills...), " and ")
+	return strings.Join(subjects, " and "), remedy.DropHistory.With(append(calls, fills...))
 }
 
 // checkLostHistory refuses a backfill that begins later than a deployed store on its way, or lacks one of its sources.
 func (c *comparer) checkLostHistory() {
 	if stores, consent := c.historyLoss(c.Backfill); stores != "" {
-		c.refuseBackfill("it begins after records that are part of %s, so results would lose them%s", stores, remedy.List(
-			NoBackfillRemedy, "if the sources still have those records, begin earlier", "to give them up, "+consent))
+		c.refuseBackfill("it begins after records that are part of %s, so results would lose them", stores).
+			Advise(NoBackfillRemedy, remedy.BeginEarlier.With(), consent.For("to give them up"))
 	}
 	for _, n := range c.Backfill.Nodes(c.Backfill.Filled) {
 		if n.IsHistory() && c.Backfill.Existing[n.ID] {
@@ -95,21 +92,23 @@ func (c *comparer) checkLostHistory() {
 }
 
 // NoBackfillRemedy is the alternative to a backfill that cannot run.
-const NoBackfillRemedy = "remove the Backfill call, so that deployed stores keep their rows and new ones start empty"
+var NoBackfillRemedy = remedy.RemoveBackfill.With()
+
+const giveUpHistory = "to give up the earlier records that are part of "
 
 // SinceRemedy says how to make the backfill begin at t, and what that gives up.
-func (c *Comparison) SinceRemedy(t time.Time) string {
-	text := fmt.Sprintf("pass stream.Since to Backfill, with time.UnixMilli(%d), which is %s", t.UnixMilli(), formatTime(t.UnixMilli()))
+func (c *Comparison) SinceRemedy(t time.Time) remedy.Remedy {
+	since := remedy.Since.With(t.UnixMilli(), formatTime(t.UnixMilli()))
 	if stores, consent := c.historyLossOf(c.Backfill.WithSince(t)); stores != "" {
-		return fmt.Sprintf("to give up the earlier records that are part of %s, %s, and %s", stores, text, consent)
+		return remedy.Sequence.With(since, consent).For(giveUpHistory + stores)
 	}
-	return text
+	return since
 }
 
 // HistoryRemedy says how to give up the records before the start of the backfill. It is empty if no store would lose any.
-func (c *Comparison) HistoryRemedy() []string {
+func (c *Comparison) HistoryRemedy() []remedy.Remedy {
 	if stores, consent := c.historyLossOf(c.Backfill); stores != "" {
-		return []string{fmt.Sprintf("to give up the earlier records that are part of %s, %s", stores, consent)}
+		return []remedy.Remedy{consent.For(giveUpHistory + stores)}
 	}
 	return nil
 }

@@ -44,17 +44,16 @@ func (c *comparer) pendingMigrations(change *Change, t, stored Topic) (pending [
 		}
 		switch {
 		case len(candidates) > 1:
-			change.refuse("%s: cannot tell whether the stored values need the migration at %s or the one at %s; remove the one that "+
-				"does not apply", change.subject(), candidates[0].Where, candidates[1].Where)
+			change.refuse("%s: cannot tell whether the stored values need the migration at %s or the one at %s",
+				change.subject(), candidates[0].Where, candidates[1].Where).Advise(remedy.Otherf("remove the one that does not apply"))
 		case len(candidates) == 1 && best == ambiguous:
-			change.refuse("%s: cannot tell whether the migration at %s has run, because its old type has other fields than the stored values"+
-				remedy.List(
-					"if it has run, remove the call",
-					"otherwise, give the old type exactly the fields of the deployed version, in nested structs too",
-				), change.subject(), candidates[0].Where)
+			change.refuse("%s: cannot tell whether the migration at %s has run, because its old type has other fields than the stored values",
+				change.subject(), candidates[0].Where).Advise(
+				remedy.Otherf("if it has run, remove the call"),
+				remedy.Otherf("otherwise, give the old type exactly the fields of the deployed version, in nested structs too"))
 		case len(candidates) == 1 && change.Role == Changelog && readsDropped(candidates[0].From, stored.Shapes[part]):
 			c.refuseReturn(change, "the old type of the migration at "+candidates[0].Where+" has a field that was dropped",
-				"remove it from that type")
+				remedy.Otherf("remove it from that type"))
 		default:
 			pending = append(pending, candidates...)
 		}

@@ -36,7 +36,7 @@ func (c *comparer) comparePartials() {
 		}
 		written := slices.Clone(t.Partials.Written)
 		if len(written) > 0 && !slices.Contains(stored.Merged, written[0]) {
-			c.excludeDeployed("%s now has partial aggregates, which the deployed version could not merge", topic.subject())
+			c.excludeDeployed(topic, "%s now has partial aggregates, which the deployed version could not merge", topic.subject())
 		}
 		for _, definition := range stored.Written {
 			name, _, _ := strings.Cut(definition, " ")
@@ -74,15 +74,16 @@ func (c *comparer) continuesRows(name string) bool {
 
 // requireDrained refuses to leave partial aggregates for a store in a topic. A deployment or a backfill drains the topic itself.
 func (c *comparer) requireDrained(topic *Change, store string) {
-	c.excludeDeployed("%s has partial aggregates of %s, which this version cannot merge", topic.subject(), store)
+	c.excludeDeployed(topic, "%s has partial aggregates of %s, which this version cannot merge", topic.subject(), store)
 	topic.MustDrain = true
-	const problem = "%s has unprocessed records, and this version cannot merge the partial aggregates of store %s among them"
+	const problem = "%s has unprocessed records, and this version cannot merge the partial aggregates of %s among them"
+	owner := &Change{Name: store, statement: c.statements.byPart[store]}
 	switch {
 	case !c.facts.Unprocessed[topic.Stored] || c.Backfill != nil:
 		topic.note("must be drained")
 	case c.facts.Savepoint:
-		topic.refuse(problem+"; use a drained savepoint", topic.subject(), store)
+		topic.refuse(problem, topic.subject(), owner.subject()).Advise(drainedSavepointRemedy)
 	default:
-		topic.refuse(problem+`; start the previous version, and run "streamrun deploy", which drains the topic`, topic.subject(), store)
+		topic.refuse(problem, topic.subject(), owner.subject()).Advise(drainRemedy)
 	}
 }

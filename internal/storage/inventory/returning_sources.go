@@ -1,9 +1,9 @@
 package inventory
 
 import (
-	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
@@ -32,14 +32,14 @@ func (c *comparer) compareReturningSources() {
 		})
 		switch {
 		case len(stale) > 0:
-			if store := c.changeOf(stale[0]); len(store.Problems) == 0 {
+			if store := c.changeOf(stale[0]); len(store.Refusals) == 0 {
 				store.lacksDeletedRecords = true
-				store.refuseIncomplete("%s would miss changes that topic %s has lost since the application last read it; %s",
-					store.subject(), source.Topic, c.fillRemedy(store))
+				store.refuseIncomplete("%s would miss changes that topic %s has lost since the application last read it",
+					store.subject(), source.Topic).Advise(c.fillRemedy(store))
 			}
 		case loss == LostUnread:
-			c.Problems = append(c.Problems, fmt.Sprintf(`topic %s has deleted records since the application last read it; to skip them, run `+
-				`"streamrun savepoint take" with the previous version, then "streamrun restore --accept-gap" with this one`, source.Topic))
+			c.refuse("topic %s has deleted records since the application last read it", source.Topic).Advise(remedy.Otherf(
+				`to skip them, run "streamrun savepoint take" with the previous version, then "streamrun restore --accept-gap" with this one`))
 		}
 	}
 }

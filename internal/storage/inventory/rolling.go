@@ -14,13 +14,13 @@ import (
 // compareWriters requires a stop if the deployed release would refuse the entry t. It ignores what that release has not recorded.
 func (c *comparer) compareWriters(change *Change, t, stored Topic) {
 	const reason = "%s: %v, so the deployed version could not use its data"
-	differs := func(what any) { c.excludeDeployed(reason, change.subject(), what) }
+	differs := func(what any) { c.excludeDeployed(change, reason, change.subject(), what) }
 	for _, part := range slices.Sorted(maps.Keys(t.Shapes)) {
 		for _, d := range shape.Compare(stored.Shapes[part], t.Shapes[part]) {
 			d.Path = shape.Join(part, d.Path)
 			switch {
 			case d.Change == shape.Aliased: // the group compares aliases
-				c.stopFirst(reason, change.subject(), d)
+				c.stopFor(change, reason, change.subject(), d)
 			case d.Loses(), d.Change == shape.Added, d.Change == shape.Returned:
 				differs(d)
 			}
@@ -42,12 +42,38 @@ func (c *comparer) compareWriters(change *Change, t, stored Topic) {
 	}
 }
 
-// excludeDeployed is stopFirst for a difference that the consumer group would accept. A version of Weir without outlines has other
+// A stop is a reason for StopFirst.
+type stop struct {
+	reason      string
+	statement   *statement // whose topic differs; may be nil
+	isExclusive bool       // see Comparison.Exclusive
+}
+
+func (c *comparer) stopFirst(format string, args ...any) {
+	c.stops = append(c.stops, stop{reason: fmt.Sprintf(format, args...)})
+}
+
+// stopFor is stopFirst for a difference in an internal topic.
+func (c *comparer) stopFor(topic *Change, format string, args ...any) {
+	c.stops = append(c.stops, stop{reason: fmt.Sprintf(format, args...), statement: topic.statement})
+}
+
+// excludeDeployed is stopFor for a difference that the consumer group would accept. A version of Weir without outlines has other
 // fields in Weir's own types, which must not keep an unchanged job from rolling.
-func (c *comparer) excludeDeployed(format string, args ...any) {
-	c.stopFirst(format, args...)
-	if c.stored.Outline != nil && !c.facts.Savepoint {
-		c.Exclusive = append(c.Exclusive, fmt.Sprintf(format, args...))
+func (c *comparer) excludeDeployed(topic *Change, format string, args ...any) {
+	c.stops = append(c.stops, stop{fmt.Sprintf(format, args...), topic.statement, c.stored.Outline != nil})
+}
+
+// reportStops sets Reasons and Exclusive. A restore stops the application in any case.
+func (c *comparer) reportStops() {
+	if c.facts.Savepoint {
+		return
+	}
+	for _, s := range c.stops {
+		c.Reasons = appendOnce(c.Reasons, s.reason)
+		if s.isExclusive {
+			c.Exclusive = appendOnce(c.Exclusive, s.reason)
+		}
 	}
 }
 

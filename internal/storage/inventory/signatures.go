@@ -28,13 +28,13 @@ func (t Topic) isRedefined(n *graph.Node) bool {
 }
 
 // redefinition describes the difference that isRedefined has found, to follow the subject of a message.
-func (t Topic) redefinition(n *graph.Node) string {
-	return fmt.Sprintf("at %s is now defined as `%s` but was as `%s`", n.Where, cmp.Or(signatureOf(n), "(no signature)"), t.Signature)
+func (t Topic) redefinition(c *Change) string {
+	return fmt.Sprintf("%sis now defined as `%s` but was as `%s`", c.location(), cmp.Or(signatureOf(c.Node), "(no signature)"), t.Signature)
 }
 
 // compareSignature refuses data that was computed under another signature, and reports whether it has. compareViews judges empty views.
 func (c *comparer) compareSignature(change *Change, stored Topic) (refused bool) {
-	const problem = "%s %s, so its %s would mean something else%s"
+	const problem = "%s %s, so its %s would mean something else"
 	switch n := change.Node; {
 	case !stored.isRedefined(n):
 		return false
@@ -44,17 +44,12 @@ func (c *comparer) compareSignature(change *Change, stored Topic) (refused bool)
 	case c.facts.Empty[change.Stored]:
 		return false
 	case change.Role == Repartition:
-		change.refuse(problem, change.subject(), stored.redefinition(n), "unprocessed records", remedy.List(
-			"revert the change",
-			"stop all instances of the previous version once it has drained the topic",
-			"declare Backfill for the stores that it feeds",
-		))
+		change.refuse(problem, change.subject(), stored.redefinition(change), "unprocessed records").
+			Advise(remedy.Revert.With(), stopDrainedRemedy, remedy.BackfillToo.With("the stores that it feeds"))
 	case n.Derived: // it could not start empty under another name
-		change.refuse(problem, change.subject(), stored.redefinition(n), "stored rows",
-			remedy.List("to keep the state, revert the change", "to read all input again, give the application another name"))
+		change.refuse(problem, change.subject(), stored.redefinition(change), "stored rows").Advise(revertRemedy, remedy.NewApplication.With())
 	default:
-		change.refuse(problem, change.subject(), stored.redefinition(n), "stored rows",
-			remedy.List("to keep the state, revert the change", emptyRemedy))
+		change.refuse(problem, change.subject(), stored.redefinition(change), "stored rows").Advise(revertRemedy, emptyRemedy)
 	}
 	return true
 }

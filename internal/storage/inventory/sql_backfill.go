@@ -1,10 +1,10 @@
 package inventory
 
 import (
-	"fmt"
 	"slices"
-	"strings"
+	"time"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
@@ -47,47 +47,48 @@ func (b *sqlBackfill) isPossible() bool {
 	for _, n := range b.selection.Nodes(b.selection.Runs) {
 		trial.checkReplayable(n)
 	}
-	return len(trial.Problems) == 0
+	return len(trial.Refusals) == 0
 }
 
 // calls returns the calls that the release lacks.
-func (b *sqlBackfill) calls() (calls []string) {
-	since := ""
-	if t := b.selection.Since; b.Backfill != nil && !t.IsZero() { // the calls of one release must agree
-		since = ", '" + t.UTC().Format("2006-01-02 15:04:05.999999Z") + "'"
+func (b *sqlBackfill) calls() (calls remedy.All) {
+	var since time.Time
+	if b.Backfill != nil { // the calls of one release must agree
+		since = b.selection.Since
 	}
 	for _, n := range b.declared {
 		s, revision := b.statements.of(n), b.entryOf(n).Revision+1
 		switch {
 		case n.Backfill.Revision >= revision:
 		case s == nil:
-			calls = append(calls, backfillCall(n, revision, b.selection.Since))
+			// a store that Go code has added to the SQL file
+			calls = append(calls, remedy.Other.With(backfillCall(n.Declared(), revision, b.selection.Since).In(remedy.Go)))
 		default:
 			for _, store := range s.stores {
 				revision = max(revision, b.entryOf(store).Revision+1, store.Backfill.Revision)
 			}
-			calls = appendOnce(calls, fmt.Sprintf("CALL backfill('%s', %d%s);", s.Name, revision, since))
+			calls = append(calls, backfillCall(s.Name, revision, since))
 		}
 	}
-	return calls
+	return distinct(calls)
 }
 
 // advice says how to run the backfill together with some other calls.
-func (b *sqlBackfill) advice(others []string) string {
-	text := "add " + strings.Join(append(b.calls(), others...), " ") + ` and run "streamrun deploy"`
-	var steps []string
+func (b *sqlBackfill) advice(purpose string, others remedy.All) remedy.Remedy {
+	fill := remedy.Backfill.With(append(b.calls(), others...))
+	var steps []remedy.Remedy
 	for _, store := range slices.DeleteFunc(b.selection.Nodes(b.selection.Filled), (*graph.Node).IsSink) {
 		for _, sink := range b.sinksOfOtherWindows(b.selection, store) {
 			if sink.Topic != "" {
-				steps = appendOnce(steps, NewSinkRemedy(sink))
+				steps = append(steps, remedy.EmptyTopic.With(sink.Topic))
 			}
 		}
 	}
 	switch {
 	case b.facts.Savepoint:
-		text = "restore the savepoint with the file that wrote it, then " + text
+		fill = remedy.Then.With(remedy.Otherf("restore the savepoint with the file that wrote it"), fill)
 	case b.stored.Outline == nil:
-		steps = append(steps, AdoptRemedy)
+		steps = append(steps, remedy.Otherf(AdoptRemedy))
 	}
-	return text + also(steps)
+	return fill.For(purpose).Also(distinct(steps)...)
 }

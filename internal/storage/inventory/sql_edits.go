@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
@@ -15,21 +16,25 @@ type sqlEdits struct {
 	parts map[*statement][]*Change
 }
 
-// reportByStatement rewrites the messages of a job with SQL. It returns the problems of its tables and views.
-func (c *comparer) reportByStatement() (problems []string) {
+// reportByStatement returns the problems of the tables and views of a job with SQL, and adds their warnings.
+func (c *comparer) reportByStatement() (problems []remedy.Problem) {
 	if len(c.statements.list) == 0 {
 		return nil
 	}
 	e := sqlEdits{c, map[*statement][]*Change{}}
 	for i, change := range c.Changes {
-		if s := c.statements.byPart[change.Name]; s != nil {
+		if s := change.statement; s != nil {
 			c.Changes[i].Statement = s.Name
 			e.parts[s] = append(e.parts[s], &c.Changes[i])
 		}
 	}
 	problems = e.refusal()
-	rewriteOnce(c.statements.reword, &problems, &c.Problems, &c.Restores, &c.Backfills, &c.Warnings)
-	rewriteOnce(e.stopReason, &c.Reasons, &c.Exclusive)
+	c.Restores, c.Backfills, c.Warnings = distinct(c.Restores), distinct(c.Backfills), distinct(c.Warnings)
+	for i, stop := range c.stops {
+		if s := stop.statement; s != nil {
+			c.stops[i].reason = s.subject() + " " + e.difference(s)
+		}
+	}
 	if len(problems) == 0 {
 		for _, s := range c.statements.list {
 			e.warnOfMixedRows(s)
@@ -37,24 +42,6 @@ func (c *comparer) reportByStatement() (problems []string) {
 		}
 	}
 	return problems
-}
-
-// rewriteOnce rewrites the messages of some lists, and removes those that become equal to an earlier one.
-func rewriteOnce(rewrite func(string) string, lists ...*[]string) {
-	for _, list := range lists {
-		var texts []string
-		for _, text := range *list {
-			texts = appendOnce(texts, rewrite(text))
-		}
-		*list = texts
-	}
-}
-
-func (e sqlEdits) stopReason(reason string) string {
-	if s := e.statements.firstIn(reason); s != nil {
-		return s.subject() + " " + e.difference(s)
-	}
-	return reason
 }
 
 // wasInUse reports whether the deployed release has a topic.
@@ -153,7 +140,7 @@ func (e sqlEdits) warnOfMixedRows(s *statement) {
 	}
 	advice := "to keep them apart, give the view a new topic"
 	if fill := e.planSQLBackfill(s.stores); hasTable && fill.isPossible() {
-		advice = "to compute all rows again, " + fill.advice(nil)
+		advice = fill.advice("to compute all rows again", nil).In(remedy.SQL)
 	}
 	e.Warnings = append(e.Warnings, fmt.Sprintf("the columns of %s have other %s, and a row keeps its old columns until it changes, so "+
 		"old and new rows will mix; %s", s.subject(), enumerate(changed), advice))

@@ -15,34 +15,35 @@ type sqlRefusal struct {
 	sqlEdits
 	refused   []*statement
 	stale     []*graph.Node // the stores to fill
-	dropCalls []string
+	dropCalls remedy.All
 }
 
 // refusal returns one problem for each refused statement, and then one with the calls for all of them.
-func (e sqlEdits) refusal() (problems []string) {
+func (e sqlEdits) refusal() (problems []remedy.Problem) {
 	r := &sqlRefusal{sqlEdits: e}
 	for _, s := range e.statements.list {
 		if cause := r.add(s); cause != "" {
-			problems, r.refused = append(problems, cause), append(r.refused, s)
+			problems, r.refused = append(problems, remedy.Problem{Subject: s.Name, Cause: cause}), append(r.refused, s)
 		}
 	}
 	fill := e.planSQLBackfill(r.stale)
 	for _, s := range e.statements.list {
 		for _, part := range e.parts[s] {
-			if len(part.Problems) > 0 && !r.needsCall(part) {
+			if len(part.Refusals) > 0 && !r.needsCall(part) {
 				problems = append(problems, r.otherProblems(s, part, fill)...)
 			}
 		}
 	}
 	if len(r.refused) > 0 {
-		problems = append(problems, "the stored state does not fit this file"+remedy.OneOf(r.remedies(fill)))
+		const cause = "the stored state does not fit this file"
+		problems = append(problems, remedy.Problem{Cause: cause, Remedies: r.remedies(fill), Language: remedy.SQL})
 	}
 	return problems
 }
 
 // needsCall reports whether a store is refused for a reason that CALL backfill or CALL dropped removes.
 func (r *sqlRefusal) needsCall(part *Change) bool {
-	if len(part.Problems) == 0 || part.Role != Changelog {
+	if len(part.Refusals) == 0 || part.Role != Changelog {
 		return false
 	}
 	stored := r.stored.Topics[part.Stored]
@@ -57,7 +58,7 @@ func (r *sqlRefusal) add(s *statement) (cause string) {
 	}
 	r.stale = append(r.stale, s.stores...)
 	if slices.ContainsFunc(parts, func(part *Change) bool { return part.Node == nil }) {
-		r.dropCalls = append(r.dropCalls, fmt.Sprintf("CALL dropped('%s');", s.Name))
+		r.dropCalls = append(r.dropCalls, remedy.DroppedCall.With(s.Name))
 	}
 	effect := "so its stored rows no longer fit"
 	switch {
@@ -66,7 +67,7 @@ func (r *sqlRefusal) add(s *statement) (cause string) {
 	case s.isRemoved():
 		effect = "but it has stored rows"
 	case parts[0].lacksDeletedRecords:
-		return remedy.Cause(parts[0].Problems[0])
+		return parts[0].Refusals[0].Cause
 	case !slices.ContainsFunc(r.parts[s], r.wasInUse):
 		effect = "so it would lack the rows that the application has already read from " + enumerate(r.topicsOf(s))
 	}
@@ -83,12 +84,12 @@ func (r *sqlRefusal) topicsOf(s *statement) (topics []string) {
 }
 
 // otherProblems returns the problems of a topic that remain after the calls.
-func (r *sqlRefusal) otherProblems(s *statement, part *Change, fill *sqlBackfill) []string {
+func (r *sqlRefusal) otherProblems(s *statement, part *Change, fill *sqlBackfill) []remedy.Problem {
 	if part.Role != Repartition || !r.isAltered(part) {
 		if slices.Contains(r.refused, s) && part.MustDrain {
 			return nil
 		}
-		return part.Problems
+		return part.Refusals
 	}
 	drain := "run the previous version until it has processed them, and stop it"
 	switch {
@@ -101,29 +102,29 @@ func (r *sqlRefusal) otherProblems(s *statement, part *Change, fill *sqlBackfill
 	case part.MustDrain:
 		drain = `start the previous version, and run "streamrun deploy", which waits for them`
 	}
-	return []string{fmt.Sprintf("%s %s, but it has unprocessed rows%s", s.subject(), r.difference(s), remedy.List(drain, "revert the edit"))}
+	cause := fmt.Sprintf("%s %s, but it has unprocessed rows", s.subject(), r.difference(s))
+	return []remedy.Problem{{Subject: s.Name, Cause: cause, Remedies: []remedy.Remedy{remedy.Other.With(drain), remedy.RevertEdit.With()}}}
 }
 
-func (r *sqlRefusal) remedies(fill *sqlBackfill) (choices []string) {
+func (r *sqlRefusal) remedies(fill *sqlBackfill) (choices []remedy.Remedy) {
 	if calls := r.renames(); len(calls) > 0 {
-		choices = append(choices, "to keep it under a new name, add "+strings.Join(calls, " "))
+		choices = append(choices, remedy.Declare.With(calls).For("to keep it under a new name"))
 	}
 	if len(r.stale) == 0 {
-		return append(choices, "to give it up, add "+strings.Join(r.dropCalls, " "), "to keep it, revert the edit")
+		return append(choices, remedy.Declare.With(r.dropCalls).For("to give it up"), remedy.RevertEdit.With().For("to keep it"))
 	}
 	switch views := r.needNewNames(); {
 	case !fill.isPossible():
 	case len(views) > 0:
-		choices = append(choices, fillAdvice+"first give another name and an empty topic to "+enumerate(views)+
-			`, whose rows wait for the watermark, and add CALL backfill for each new name; "streamrun plan" then prints the other calls`)
+		choices = append(choices, remedy.BackfillRenamed.With(enumerate(views)).For(fillAdvice))
 	default:
-		choices = append(choices, fillAdvice+fill.advice(r.dropCalls))
+		choices = append(choices, fill.advice(fillAdvice, r.dropCalls))
 	}
-	choices = append(choices, "to keep it, revert the edit")
+	choices = append(choices, remedy.RevertEdit.With().For("to keep it"))
 	if r.canStartEmpty() {
-		choices = append(choices, "to start empty, give these views new names, and pass each old name to CALL dropped")
+		choices = append(choices, remedy.StartViewsEmpty.With())
 	}
-	return append(choices, "to read all input again, give the application another name")
+	return append(choices, remedy.NewApplication.With())
 }
 
 // canStartEmpty reports whether the refused statements depend on no stored rows but their own.
@@ -135,7 +136,7 @@ func (r *sqlRefusal) canStartEmpty() bool {
 }
 
 // renames returns a call for each removed statement whose stores a new one could continue.
-func (r *sqlRefusal) renames() (calls []string) {
+func (r *sqlRefusal) renames() (calls remedy.All) {
 	taken := map[*statement]bool{}
 	for _, old := range r.refused {
 		successor := r.statements.find(func(s *statement) bool {
@@ -145,7 +146,7 @@ func (r *sqlRefusal) renames() (calls []string) {
 		})
 		if successor != nil {
 			taken[successor] = true
-			calls = append(calls, fmt.Sprintf("CALL renamed('%s', '%s');", old.Name, successor.Name))
+			calls = append(calls, remedy.RenamedCall.With(old.Name, successor.Name))
 		}
 	}
 	return calls

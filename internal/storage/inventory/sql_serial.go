@@ -16,7 +16,7 @@ func (all *statements) isSerial(n *graph.Node) bool {
 
 // drainSerialTable accepts other columns in the topic of a table once that is drained. The stores of its views have their own signatures.
 func (c *comparer) drainSerialTable(topic *Change) {
-	c.excludeDeployed("%s has other columns", topic.subject())
+	c.excludeDeployed(topic, "%s has other columns", topic.subject())
 	topic.MustDrain = true
 	if c.facts.Unprocessed[topic.Stored] && c.Backfill == nil {
 		topic.refuse("%s has unprocessed rows with other columns", topic.subject())

@@ -3,7 +3,6 @@ package inventory
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -88,6 +87,7 @@ func (all *statements) nameOf(n *graph.Node) string {
 
 // addOrphan finds the statement of a topic that the topology no longer has. Only generated topics have a signature.
 func (all *statements) addOrphan(orphan *Change, stored *Inventory) {
+	orphan.statement = all.byPart[orphan.Name]
 	name, suffix, _ := strings.Cut(orphan.Name, "-")
 	deployed, isRecorded := stored.Statements[name]
 	isGenerated := stored.Topics[orphan.Stored].Signature != "" || (isRecorded && orphan.Role == DatabaseLog)
@@ -103,6 +103,7 @@ func (all *statements) addOrphan(orphan *Change, stored *Inventory) {
 		}
 		all.list = append(all.list, s)
 	}
+	orphan.statement = s
 	put(&all.byPart, orphan.Name, s)
 }
 
@@ -123,26 +124,8 @@ func (c *comparer) droppedWithStatement(orphan *Change) bool {
 	return true
 }
 
-// partMention matches the result of Change.subject, with the location that may follow it.
-var partMention = regexp.MustCompile(`\b(?:store|repartition|database sink) ([\w-]+)(?: at \S+:\d+)?`)
-
-// firstIn returns the statement of the first store or internal topic that a message mentions, or nil.
-func (all *statements) firstIn(text string) *statement {
-	if m := partMention.FindStringSubmatch(text); m != nil {
-		return all.byPart[m[1]]
-	}
-	return nil
-}
-
-// reword replaces the stores and internal topics in a message by their statements.
-func (all *statements) reword(text string) string {
-	return partMention.ReplaceAllStringFunc(text, func(mention string) string {
-		if s := all.firstIn(mention); s != nil {
-			return s.subject()
-		}
-		return mention
-	})
-}
+// storedAs returns the note for a renamed store or statement.
+func storedAs(name string) string { return "stored as " + name }
 
 // ByStatement returns changes for display, in which the topics of each table or view of a SQL file are one entry without Topic and Node.
 func (c *Comparison) ByStatement(changes []Change) (merged []Change) {
@@ -168,7 +151,7 @@ func (s *statement) merge(parts []Change) Change {
 		merged.note("at %s", s.Where)
 	}
 	if s.StoredName != s.Name {
-		merged.note("stored as %s", s.StoredName)
+		merged.Notes = append(merged.Notes, storedAs(s.StoredName))
 	}
 	weight := func(part Change) int {
 		w := slices.Index(precedence, part.Action)
@@ -194,7 +177,7 @@ func (s *statement) merge(parts []Change) Change {
 			notes = []string{fmt.Sprintf("the state of an earlier query is %s", part.Action)}
 		}
 		for _, note := range notes {
-			if !strings.HasPrefix(note, "stored as ") {
+			if part.Node == nil || note != storedAs(part.Node.Name) {
 				merged.Notes = appendOnce(merged.Notes, note)
 			}
 		}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
@@ -59,10 +58,8 @@ func (c *Change) compareOperation(t, stored Topic) {
 	if stored.Stamp == nil || t.Stamp.Op == stored.Stamp.Op || c.Node.IsView() || c.migratesRows() {
 		return
 	}
-	c.refuse("%s: the operation is now %s but was %s, so the stored rows would mean something else"+remedy.List(
-		"to keep the state, revert the change",
-		emptyRemedy,
-	), c.subject(), t.Stamp.Op, stored.Stamp.Op)
+	c.refuse("%s: the operation is now %s but was %s, so the stored rows would mean something else",
+		c.subject(), t.Stamp.Op, stored.Stamp.Op).Advise(revertRemedy, emptyRemedy)
 }
 
 // migratesRows reports whether a migration converts the store's own values, as opposed to a state variable or a side of a join.
@@ -99,10 +96,7 @@ func (c *Change) compareSides(t, stored Topic) {
 		return
 	}
 	if exchange := t.Stamp.exchangedSides(stored.Stamp); exchange != "" {
-		c.refuse("%s: %s, so stored records would be joined with their own stream"+remedy.List(
-			"to keep the state, revert the change",
-			emptyRemedy,
-		), c.subject(), exchange)
+		c.refuse("%s: %s, so stored records would be joined with their own stream", c.subject(), exchange).Advise(revertRemedy, emptyRemedy)
 	}
 }
 
@@ -122,11 +116,11 @@ func (c *Change) compareAggregates(t, stored Topic) {
 		return
 	}
 	if change := t.Stamp.changedAggregate(stored.Stamp); change != "" {
-		advice := remedy.List("to keep the state, revert the change", emptyRemedy)
-		if c.Node.IsView() { // it cannot start empty
-			advice = "; to keep the state, revert the change"
+		p := c.refuse("%s: %s, so the stored rows would mean something else", c.subject(), change)
+		p.Advise(revertRemedy)
+		if !c.Node.IsView() { // which cannot start empty
+			p.Advise(emptyRemedy)
 		}
-		c.refuse("%s: %s, so the stored rows would mean something else%s", c.subject(), change, advice)
 	}
 	if len(t.Stamp.Aggregates) <= len(stored.Stamp.Aggregates) && t.Shapes[""].Fields == nil { // only a Go name may have changed
 		return
@@ -147,10 +141,8 @@ func (c *comparer) compareTimers(change *Change, t, stored Topic) {
 		case c.dropped(change, name):
 			change.note("drops timer %s", name)
 		default:
-			change.refuse("%s: timer %s was removed or renamed, so its pending deadlines would never fire"+remedy.List(
-				`if it was renamed, declare top.Renamed("%[3]s.%[2]s", "%[3]s.new-name")`,
-				"to give them up, %[4]s",
-			), change.subject(), name, change.Name, dropRemedy(change.Name, name))
+			change.refuse("%s: timer %s was removed or renamed, so its pending deadlines would never fire", change.subject(), name).
+				Advise(renameRemedy(change.Name+"."+name, change.Name+".new-name"), dropRemedy(change.Name, name).For("to give them up"))
 		}
 	}
 }

@@ -2,7 +2,6 @@ package inventory
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -35,11 +34,11 @@ func (c *comparer) checkCommonStart(sink, store *graph.Node) {
 	if _, hasStore := c.deployed(store); hasStore == hasSink {
 		return
 	}
-	const problem = "table %s has not received the rows of view %s so far, and would differ from it; %s"
+	p := c.refuse("table %s has not received the rows of view %s so far, and would differ from it", sink.Name, store.Declared())
+	p.Language = remedy.LanguageAt(sink.Where)
 	if hasSink {
-		c.Problems = append(c.Problems, fmt.Sprintf(problem, sink.Name, store.Declared(), c.backfillRemedy(store)))
-		return
+		p.Advise(c.backfillRemedy(store))
+	} else {
+		p.Advise(remedy.Backfill.With(remedy.BackfillCall.With(sink.Declared(), revision+1)))
 	}
-	advice := remedy.At(sink.Where, "declare "+backfillCall(sink, revision+1, time.Time{})+` and run "streamrun deploy"`)
-	c.Problems = append(c.Problems, fmt.Sprintf(problem, sink.Name, store.Declared(), advice))
 }

@@ -10,12 +10,20 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// Remedies that keep state.
-const (
-	// RestoreRemedy says how to rewrite the internal topics for a changed topology.
-	RestoreRemedy = `run "streamrun savepoint take" with the previous version, then "streamrun restore" with this one`
-	migrateRemedy = "to keep the data, declare Topology.Migrate for a changed value type, " + RestoreRemedy
-	emptyRemedy   = "to start with empty state, rename the operator and declare Topology.Dropped"
+// RestoreRemedy says how to rewrite the internal topics for a changed topology.
+const RestoreRemedy = `run "streamrun savepoint take" with the previous version, then "streamrun restore" with this one`
+
+// Remedies that several checks offer.
+var (
+	deployRemedy  = remedy.Otherf(`run "streamrun deploy", or start the job with the setting deploy`)
+	rewriteRemedy = deployRemedy.For("to keep the state")
+	revertRemedy  = remedy.Revert.With().For("to keep the state")
+	migrateRemedy = remedy.Migrate.With()
+	emptyRemedy   = remedy.StartEmpty.With().For("to start with empty state")
+
+	drainRemedy            = remedy.Otherf(`start the previous version, and run "streamrun deploy", which drains the topic`)
+	stopDrainedRemedy      = remedy.Otherf("stop all instances of the previous version once it has drained the topic")
+	drainedSavepointRemedy = remedy.Otherf("use a drained savepoint")
 )
 
 // LostOffsetsRemedies lists what to do about an application whose committed offsets are gone: how to keep its state, and the
@@ -28,44 +36,44 @@ func LostOffsetsRemedies(others ...string) string {
 }
 
 // encodingProblem returns why the topology's use of a topic conflicts with the stored entry, or "".
-func (t Topic) encodingProblem(name string, stored Topic) string {
-	switch {
+func (t Topic) encodingProblem(c *Change, stored Topic) (cause string, remedies []remedy.Remedy) {
+	switch name := c.Stored; {
 	case stored.Format > state.Format:
-		return fmt.Sprintf("topic %s was written by a newer version of Weir (format %d; this version supports up to %d)"+remedy.List(
-			"upgrade Weir",
-			`run "streamrun restore" with a savepoint that this version took`,
-		), name, stored.Format, state.Format)
+		cause = fmt.Sprintf("topic %s was written by a newer version of Weir (format %d; this version supports up to %d)",
+			name, stored.Format, state.Format)
+		remedies = append(remedies, remedy.Otherf("upgrade Weir"),
+			remedy.Otherf(`run "streamrun restore" with a savepoint that this version took`))
 	case t.Role != stored.Role:
-		return fmt.Sprintf("internal topic %s is now the %s of %s, but was previously a %s; rename the operator",
-			name, t.Role, t.Store, stored.Role)
+		cause = fmt.Sprintf("internal topic %s is now the %s of %s, but was previously a %s", name, t.Role, t.Store, stored.Role)
+		remedies = append(remedies, remedy.Otherf("rename the operator"))
 	case t.Role == DatabaseLog && (t.Key != stored.Key || t.Value != stored.Value):
-		return fmt.Sprintf("database sink %s: changelog topic %s has key and value encodings %q and %q, but the topology uses "+
-			"%q and %q, so unapplied records would be misread; let the previous version drain the topic and rename "+
-			"the operator", t.Store, name, stored.Key, stored.Value, t.Key, t.Value)
+		cause = fmt.Sprintf("%s: changelog topic %s has key and value encodings %q and %q, but the topology uses %q and %q, so unapplied "+
+			"records would be misread", c.subject(), name, stored.Key, stored.Value, t.Key, t.Value)
+		remedies = append(remedies, remedy.Otherf("let the previous version drain the topic and rename the operator"))
 	case t.Role == DatabaseLog:
 	case t.Role == Changelog:
 		if diff := t.descriptor().Mismatch(stored.descriptor()); diff != "" {
-			keep := "to keep the state, revert the change"
+			keep := revertRemedy
 			if t.Kind == stored.Kind && t.Window == stored.Window && t.Key == stored.Key {
 				keep = migrateRemedy
 			}
-			return fmt.Sprintf("store %s is incompatible with its changelog %s: %s%s", t.Store, name, diff, remedy.List(keep, emptyRemedy))
+			cause = fmt.Sprintf("%s is incompatible with its changelog %s: %s", c.subject(), name, diff)
+			remedies = append(remedies, keep, emptyRemedy)
 		}
 	case t.Key != stored.Key || t.Value != stored.Value:
-		return fmt.Sprintf("repartition topic %s has key and value encodings %q and %q, but the topology uses %q and %q, so "+
-			"unprocessed records would be misread; %s", name, stored.Key, stored.Value, t.Key, t.Value, migrateRemedy)
+		cause = fmt.Sprintf("repartition topic %s has key and value encodings %q and %q, but the topology uses %q and %q, so "+
+			"unprocessed records would be misread", name, stored.Key, stored.Value, t.Key, t.Value)
+		remedies = append(remedies, migrateRemedy)
 	case t.Placed != stored.Placed:
-		return fmt.Sprintf("the keys of repartition topic %s were partitioned by %s, but are now partitioned by %s, so records "+
-			"would not reach their state"+remedy.List(
-			"to keep the state, revert the change",
-			"to start with empty state, rename the operator and its downstream stores and declare Topology.Dropped",
-		), name, partitionerName(stored.Placed), partitionerName(t.Placed))
+		cause = fmt.Sprintf("the keys of repartition topic %s were partitioned by %s, but are now partitioned by %s, so records "+
+			"would not reach their state", name, partitionerName(stored.Placed), partitionerName(t.Placed))
+		remedies = append(remedies, revertRemedy, remedy.StartAllEmpty.With().For("to start with empty state"))
 	case t.Writers > 0 && t.Writers < stored.Writers:
-		return fmt.Sprintf("repartition topic %s was written by %d tasks reading %v, but is now written by %d tasks reading %v, "+
-			"so its watermark would wait for the removed tasks; to keep the state, %s",
-			name, stored.Writers, stored.From, t.Writers, t.From, RestoreRemedy)
+		cause = fmt.Sprintf("repartition topic %s was written by %d tasks reading %v, but is now written by %d tasks reading %v, "+
+			"so its watermark would wait for the removed tasks", name, stored.Writers, stored.From, t.Writers, t.From)
+		remedies = append(remedies, remedy.Otherf(RestoreRemedy).For("to keep the state"))
 	}
-	return ""
+	return cause, remedies
 }
 
 // partitionerName describes a partitioner for messages. own is the name of a custom partitioner, or empty.

@@ -1,7 +1,6 @@
 package inventory
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/weirstream/weir/internal/data/remedy"
@@ -12,7 +11,7 @@ import (
 type Variant struct {
 	Plan func() *graph.Plan
 
-	advice  string // part of the remedy
+	advice  remedy.Remedy
 	newName string // of the store that it takes to be renamed; empty for the variant without backfills
 }
 
@@ -26,35 +25,38 @@ func (c *comparer) noteRenames(orphan string, stored Topic) {
 		}
 		if t.Kind == stored.Kind && (stored.Stamp == nil || stored.Stamp.Op == t.Stamp.Op) {
 			plan := func() *graph.Plan { return c.plan.WithRename(orphan, n) }
-			c.Variants = append(c.Variants, Variant{Plan: plan, advice: fmt.Sprintf("top.Renamed(%q,", orphan), newName: n.Name})
+			c.Variants = append(c.Variants, Variant{Plan: plan, advice: remedy.Rename.With(orphan), newName: n.Name})
 		}
 	}
 }
 
 // Advises reports whether a problem has the remedy that leads to a variant.
 func (c *Comparison) Advises(v Variant) bool {
-	return slices.ContainsFunc(c.Problems, func(problem string) bool { return remedy.Has(problem, v.advice) })
+	return slices.ContainsFunc(c.Refusals, func(p remedy.Problem) bool { return slices.ContainsFunc(p.Remedies, v.advice.Matches) })
 }
 
 // Subtract removes the problems whose causes another comparison has too.
 func (c *Comparison) Subtract(other *Comparison) {
-	c.Problems = slices.DeleteFunc(c.Problems, func(problem string) bool {
-		return slices.ContainsFunc(other.Problems, func(known string) bool { return remedy.Cause(known) == remedy.Cause(problem) })
+	c.Refusals = slices.DeleteFunc(c.Refusals, func(p remedy.Problem) bool {
+		return slices.ContainsFunc(other.Refusals, func(known remedy.Problem) bool { return known.Cause == p.Cause })
 	})
+	c.render()
 }
 
 // Foresee lists the problems of a variant below its remedy.
 func (c *Comparison) Foresee(v Variant, after *Comparison) {
-	intro := "also resolve this: "
+	var condition string
 	switch {
 	case v.newName != "":
-		intro = "if it is now " + v.newName + ", " + intro
+		condition = "if it is now " + v.newName
 	case len(c.Backfills) > 1:
-		intro = "if you remove all such calls, " + intro
+		condition = "if you remove all such calls"
 	default: // it would advise the call that was just removed
-		after.withdraw(fillAdvice)
+		after.withdraw(func(r remedy.Remedy) bool { return r.Kind == remedy.Backfill || r.Kind == remedy.BackfillRenamed })
 	}
-	for _, further := range slices.Backward(after.Problems) {
-		c.rewriteProblems(func(problem string) string { return remedy.Then(problem, v.advice, intro+further) })
+	var further []remedy.Consequence
+	for _, p := range after.Refusals {
+		further = append(further, remedy.Consequence{Condition: condition, Problem: p})
 	}
+	c.editRemedy(v.advice, func(r *remedy.Remedy) { r.Further = slices.Concat(further, r.Further) })
 }

@@ -21,9 +21,11 @@ import (
 // Everything else is refused, so that no list of harmful changes is needed. What cannot be checked is that the user's functions are
 // the same.
 
-const fillAdvice = "to compute it from its input, "
+const fillAdvice = "to compute it from its input"
 
-func (c *comparer) fillRemedy(store *Change) string { return fillAdvice + c.backfillRemedy(store.Node) }
+func (c *comparer) fillRemedy(store *Change) remedy.Remedy {
+	return c.backfillRemedy(store.Node).For(fillAdvice)
+}
 
 // compareViews refuses views and tables of topics that would not match their input. It needs the changes of all topics in use.
 func (c *comparer) compareViews() {
@@ -46,8 +48,8 @@ func (c *comparer) compareNewFields(store *Change) {
 	effect, unless := effectOfNewField(store.Node)
 	for _, field := range store.newFields {
 		if effect != "" && !slices.Contains(store.Node.FromNow, field) && !c.isDiscarded(store) {
-			store.refuseIncomplete("%s: field %s is new, and %s%s", store.subject(), field, effect,
-				remedy.List(c.fillRemedy(store), fmt.Sprintf("if %s, declare top.FromNow(%q, %q)", unless, store.Name, field)))
+			store.refuseIncomplete("%s: field %s is new, and %s", store.subject(), field, effect).
+				Advise(c.fillRemedy(store), fromNowRemedy(store, field).For("if "+unless))
 		}
 	}
 }
@@ -71,35 +73,35 @@ func (c *comparer) compareView(view *Change) {
 		return
 	}
 	var missed []string
-	fromCopy := `to cover only rows that change from now on, derive it from a copy of the table: Updates().ToTable("copy")`
+	fromCopy := remedy.DeriveFromCopy.With()
 	holdsData := func(n *graph.Node) bool { return c.holdsData(view, c.changeOf(n)) }
 	for _, n := range view.Node.MissedInputs(holdsData) {
 		missed = append(missed, c.changeOf(n).subject())
 		if n.Kind == graph.RepartitionSink {
-			fromCopy += ", and rename " + c.changeOf(n).subject()
+			fromCopy = remedy.Sequence.With(fromCopy, remedy.NewRepartition.With(c.changeOf(n).subject()))
 		}
 	}
 	const mismatch = "%s %s, so its rows would not match its input"
 	switch {
 	case len(missed) > 0 && c.isNew(view) && view.Node.Derived:
-		view.refuseIncomplete("%s at %s %s, so it would lack what is already in %s%s", view.subject(), view.Node.Where, interruption,
-			strings.Join(missed, " and "), remedy.List(c.fillRemedy(view), "if it had another name, declare top.Renamed to keep its rows"))
+		view.refuseIncomplete("%s %s%s, so it would lack what is already in %s", view.subject(), view.location(), interruption,
+			strings.Join(missed, " and ")).Advise(c.fillRemedy(view), remedy.RenameUnknown.With().For("if it had another name"))
 	case len(missed) > 0 && c.isNew(view):
-		view.refuseIncomplete("%s %s, so it would lack what is already in %s%s", view.subject(), interruption, strings.Join(missed, " and "),
-			remedy.List(c.fillRemedy(view), fromCopy))
+		view.refuseIncomplete("%s %s, so it would lack what is already in %s", view.subject(), interruption, strings.Join(missed, " and ")).
+			Advise(c.fillRemedy(view), fromCopy)
 	case len(missed) > 0:
-		view.refuseIncomplete(mismatch+remedy.List(c.keepRemedy(view), c.fillRemedy(view)), view.subject(), interruption)
+		view.refuseIncomplete(mismatch, view.subject(), interruption).Advise(c.keepRemedy(view), c.fillRemedy(view))
 	case holdsData(view.Node):
-		view.refuseIncomplete(mismatch+remedy.List(c.keepRemedy(view), emptyRemedy), view.subject(), interruption)
+		view.refuseIncomplete(mismatch, view.subject(), interruption).Advise(c.keepRemedy(view), emptyRemedy)
 	}
 }
 
 // keepRemedy says how to keep the rows of a view. Its lineage includes names, so a rename that was not declared changes it too.
-func (c *comparer) keepRemedy(view *Change) string {
+func (c *comparer) keepRemedy(view *Change) remedy.Remedy {
 	if was := c.storedEntry(view).Stamp; was != nil && was.Lineage != view.Node.Lineage() {
-		return "revert the change or, if a store or GroupBy was only renamed, declare top.Renamed"
+		return remedy.RevertOrRename.With()
 	}
-	return "revert the change"
+	return remedy.Revert.With()
 }
 
 // interruption says why a view does not continue, or returns "".
@@ -109,7 +111,7 @@ func (c *comparer) interruption(view *Change) string {
 	}
 	stored := c.storedEntry(view)
 	if stored.isRedefined(view.Node) {
-		return stored.redefinition(view.Node)
+		return stored.redefinition(view)
 	}
 	switch is, was := stampOf(view.Node), stored.Stamp; {
 	case was == nil:
@@ -142,59 +144,57 @@ func (c *comparer) compareTopicTable(table *Change) {
 	}
 	source, _, _ := c.plan.KeySource(table.Node)
 	if c.hasMissed(table, source.Topic) && !c.isDiscarded(table) {
-		choices := []string{"if the table had another name, declare top.Renamed to keep its rows", c.fillRemedy(table)}
+		choices := []remedy.Remedy{remedy.RenameUnknown.With().For("if the table had another name"), c.fillRemedy(table)}
 		if c.facts.Losses[source.Topic] != LostUnread {
-			choices = append(choices,
-				"to keep only rows that arrive from now on, use Stream and ToTable instead of Table, with a new store name"+c.restartViews(table.Node))
+			choices = append(choices, remedy.UseToTable.With().Also(c.restartViews(table.Node)...))
 		}
-		table.refuseIncomplete("%s would lack the rows that the application has already read from topic %s%s",
-			table.subject(), source.Topic, remedy.OneOf(choices))
+		table.refuseIncomplete("%s would lack the rows that the application has already read from topic %s",
+			table.subject(), source.Topic).Advise(choices...)
 	}
 }
 
 // restartViews continues the advice to give a table another name, so that it starts empty. The views that are derived from it must then
 // start empty too, and so must their repartition topics.
-func (c *comparer) restartViews(table *graph.Node) string {
-	var steps []string
+func (c *comparer) restartViews(table *graph.Node) (steps []remedy.Remedy) {
 	restarted := map[*graph.Node]bool{table: true}
 	for _, n := range c.plan.Nodes { // a view follows its inputs
 		if !n.IsView() || n.Signature != "" || !slices.ContainsFunc(n.InputStores(), func(in *graph.Node) bool { return restarted[in] }) {
 			continue
 		}
 		if restarted[n] = true; c.resultOf(n) == n && c.entryOf(n).Role != "" {
-			steps = append(steps, "give new names to "+subjectOf(n)+" and its GroupBy, if it has one")
+			steps = append(steps, remedy.NewViewNames.With(c.SubjectOf(n)))
 		}
 		if _, ok := c.deployed(n); ok {
-			steps = append(steps, fmt.Sprintf("declare top.Dropped(%q)", n.Name))
+			steps = append(steps, remedy.Declare.With(remedy.DroppedCall.With(n.Name)))
 		}
 	}
-	return also(steps)
+	return steps
 }
 
 // compareDerivedTable is compareTopicTable for a table that may have several sources, and stateless operators in between.
 func (c *comparer) compareDerivedTable(table *Change) {
 	n, stored := table.Node, c.storedEntry(table)
-	cause, keep := "at "+n.Where, "if the table had another name, declare top.Renamed to keep its rows"
+	cause, keep := table.location(), remedy.RenameUnknown.With().For("if the table had another name")
 	switch {
 	case c.isDiscarded(table):
 		return
 	case stored.isRedefined(n):
-		cause, keep = stored.redefinition(n)+", so it", "revert the change"
+		cause, keep = stored.redefinition(table)+", so it ", remedy.Revert.With()
 	case !c.isNew(table) && stored.Unused == nil:
 		return
 	}
 	fill := c.fillRemedy(table)
 	if c.facts.Stateless { // it had no table to rename
-		keep = "to read all input again, give the application another name"
+		keep = remedy.NewApplication.With()
 		if c.stored.Outline == nil {
-			fill += "; " + AdoptRemedy
+			fill = fill.Also(remedy.Otherf(AdoptRemedy))
 		}
 	}
 	for _, source := range c.plan.Upstream(n) {
 		lacksRows := c.hasMissed(table, source.Topic) || (stored.isRedefined(n) && c.hasRead(source.Topic))
 		if source.Kind == graph.Source && !source.ServesEdits() && lacksRows {
-			table.refuseIncomplete("%s %s would lack the rows that the application has already read from topic %s%s",
-				table.subject(), cause, source.Topic, remedy.List(fill, keep))
+			table.refuseIncomplete("%s %swould lack the rows that the application has already read from topic %s",
+				table.subject(), cause, source.Topic).Advise(fill, keep)
 			return
 		}
 	}
@@ -235,9 +235,9 @@ func (c *comparer) storedEntry(change *Change) Topic {
 	return c.stored.Topics[c.storedName(change.Topic)]
 }
 
-func (c *Change) refuseIncomplete(format string, args ...any) {
+func (c *Change) refuseIncomplete(format string, args ...any) *remedy.Problem {
 	if c.Action != Incompatible {
 		c.Action = Incomplete
 	}
-	c.refuse(format, args...)
+	return c.refuse(format, args...)
 }

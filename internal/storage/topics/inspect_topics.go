@@ -154,8 +154,8 @@ func (k *Manager) inspectTopology(ctx context.Context, l *Layout) (problems []Pr
 	if err != nil {
 		return problems, err
 	}
-	for _, text := range c.Obstacles() {
-		problems = append(problems, Problem{Topic: k.Inventory.Topic, Kind: Inventory, Text: text})
+	for _, p := range c.Obstacles() {
+		problems = append(problems, Problem{Topic: k.Inventory.Topic, Kind: Inventory, Text: p.Error()})
 	}
 	return problems, nil
 }

@@ -62,11 +62,11 @@ func checkStateHasInput(ctx context.Context, cl *kgo.Client, plan *graph.Plan, c
 		}
 		if !slices.ContainsFunc(inputs, wasRead) {
 			return &inventory.RefusedError{Err: fmt.Errorf("cannot recover the watermark of the stateful operator that "+
-				"reads topic %s: all of its inputs are new, but changelog %s already holds state"+plan.Advice(remedy.List(
-				"to keep the state, declare Topology.Renamed for a renamed GroupBy or Repartition",
+				"reads topic %s: all of its inputs are new, but changelog %s already holds state"+remedy.List(
+				"to keep the state, "+remedy.RenameRepartition.In(plan.Language()),
 				"to keep it after another change, %s",
-				"to start with empty state, rename the stateful operator and declare Topology.Dropped",
-			)), inputs[0], changelog, inventory.RestoreRemedy)}
+				"to start with empty state, "+remedy.StartEmpty.In(plan.Language()),
+			), inputs[0], changelog, inventory.RestoreRemedy)}
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
@@ -129,8 +130,8 @@ func (k *Manager) warnUnused(ctx context.Context, inv *inventory.Inventory, unus
 		}
 	}
 	if len(changelogs) > 0 {
-		k.Log.Warn("changelog topics are no longer used; a renamed store starts empty unless Topology.Renamed declares it. Delete "+
-			"the topics if they are not needed", "topics", changelogs)
+		k.Log.Warn("changelog topics are no longer used; a renamed store starts empty unless "+remedy.RenamedName.In(k.Plan.Language())+
+			" declares it. Delete the topics if they are not needed", "topics", changelogs)
 	}
 }
 

@@ -119,7 +119,7 @@ func (s *session) watch(ctx context.Context, url string) (end func()) {
 		Brokers: strings.Join(s.brokers, ","), IsEmbedded: len(s.o.brokers) == 0, Console: s.consoleURL,
 	}
 	if user, ok := s.job.(*userJob); ok {
-		job.SQLLocation = user.top.SQLLocation()
+		job.Language = user.top.Language()
 	}
 	return live.Watch(ctx, url, job, s.o.plain, s.out, s.errOut)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -66,8 +67,8 @@ type Finding struct {
 	Remedy   string `json:"remedy"`
 }
 
-func finding(c Cause, remedy, format string, args ...any) Finding {
-	return Finding{Cause: c, Severity: c.severity(), Text: fmt.Sprintf(format, args...), Remedy: remedy}
+func finding(c Cause, advice, format string, args ...any) Finding {
+	return Finding{Cause: c, Severity: c.severity(), Text: fmt.Sprintf(format, args...), Remedy: advice}
 }
 
 // timeText formats an event time for a sentence.
@@ -156,12 +157,12 @@ func (s *Snapshot) unreachableInstances() (notes []string) {
 func (s *Snapshot) undelivered(in input) (f Finding, found bool) {
 	switch {
 	case in.isBehind():
-		remedy := "Wait. If the lag grows, run streamrun top to find a hot key or a busy task. Raise --workers if cores are spare, " +
+		advice := "Wait. If the lag grows, run streamrun top to find a hot key or a busy task. Raise --workers if cores are spare, " +
 			"or add instances."
 		if s.Activity == nil && len(s.Group.Members) > 0 {
-			remedy += " The task may also be restoring: /readyz tells, and so does why if the instances have --queries."
+			advice += " The task may also be restoring: /readyz tells, and so does why if the instances have --queries."
 		}
-		return finding(Lagging, remedy, "The job lags on %v by %d offsets.", in, in.lag()), true
+		return finding(Lagging, advice, "The job lags on %v by %d offsets.", in, in.lag()), true
 	case in.isBlocked():
 		return openTransaction(in), true
 	}
@@ -178,35 +179,35 @@ func (s *Snapshot) explainSource(in input, need int64) Finding {
 	if need != watermark.None {
 		send = fmt.Sprintf("Send it a record with event time %s or later", timeText(flow.Shift(need, in.timing.Bound)))
 	}
-	setIdle := fmt.Sprintf("stream.Watermarks(watermark.Bounded(%s).Idle(30*time.Second)", goDuration(in.timing.Bound))
-	remedy := fmt.Sprintf("%s, or give the source an idle timeout: %s).", send, setIdle)
+	language, bound := s.Topology.Language(), goDuration(in.timing.Bound)
+	advice := fmt.Sprintf("%s, or give the source an idle timeout: %s.", send, remedy.Idle.In(language, bound))
 	timeout := "it has no idle timeout"
 	switch {
 	case in.timing.Idle > 0:
 		timeout = fmt.Sprintf("it becomes idle only after %v without records", durationText(in.timing.Idle))
-		remedy = send + ", or wait for the idle timeout."
+		advice = send + ", or wait for the idle timeout."
 	case !s.isAnotherAhead(in, need):
-		remedy = fmt.Sprintf("%s. No other partition is far enough ahead, so an idle timeout alone would not help. To let event time "+
-			"follow the clock when input stops, use %s.AdvanceWhenIdle()).", send, setIdle)
+		advice = fmt.Sprintf("%s. No other partition is far enough ahead, so an idle timeout alone would not help. %s",
+			send, remedy.IdleAndAdvance.In(language, bound))
 	}
 	newest := flow.Shift(in.Meta.Partition, in.timing.Bound)
 	switch {
 	case newest == watermark.None && in.High > in.Earlier.High:
 		return finding(Advancing, "Wait for the next commit.", "Held by %v, which has just received its first records.", in)
 	case newest == watermark.None && in.High > 0:
-		return finding(PartitionEmpty, remedy, "Held by %v: the job has read no valid record from it, and %s.", in, timeout)
+		return finding(PartitionEmpty, advice, "Held by %v: the job has read no valid record from it, and %s.", in, timeout)
 	case newest == watermark.None:
-		return finding(PartitionEmpty, remedy, "Held by %v: it is empty, and %s.", in, timeout)
+		return finding(PartitionEmpty, advice, "Held by %v: it is empty, and %s.", in, timeout)
 	case in.High <= in.Earlier.High && newest != watermark.Infinite && newest > s.Now.UnixMilli()+recent:
-		return finding(PartitionQuiet, "If that event time is wrong, set MaxAhead on the source's watermark strategy, and lower the "+
-			"watermark: streamrun savepoint take --drain, and streamrun restore --watermark TIME. Otherwise: "+remedy,
+		return finding(PartitionQuiet, "If that event time is wrong, set "+remedy.MaxAheadOfSource.In(language)+", and lower the "+
+			"watermark: streamrun savepoint take --drain, and streamrun restore --watermark TIME. Otherwise: "+advice,
 			"Held by %v: it is read to its end, and %s. Its newest event time, %s, is ahead of the clock, so records with the "+
 				"current time may be late.", in, timeout, timeText(newest))
 	case in.High > in.Earlier.High || newest > s.Now.UnixMilli()-recent && need == watermark.None:
 		return finding(Advancing, "Nothing to do: windows close as newer records arrive.",
 			"The slowest input is %v, which is receiving records. Its newest event time is %s.", in, timeText(newest))
 	}
-	return finding(PartitionQuiet, remedy, "Held by %v: it is read to its end, its newest event time is %s, and %s.",
+	return finding(PartitionQuiet, advice, "Held by %v: it is read to its end, its newest event time is %s, and %s.",
 		in, timeText(newest), timeout)
 }
 
@@ -235,9 +236,9 @@ func goDuration(ms int64) string {
 	return fmt.Sprintf("%d*time.Millisecond", ms)
 }
 
-func allIdle(topics []string) Finding {
-	return finding(AllIdle, "Event time resumes with the next record. To let it follow the clock meanwhile, add AdvanceWhenIdle() "+
-		"to the watermark strategy of every source.", "All partitions of %s that feed it are idle, so nothing moves the watermark.",
+func (s *Snapshot) allIdle(topics []string) Finding {
+	return finding(AllIdle, "Event time resumes with the next record. "+remedy.Advance.In(s.Topology.Language()),
+		"All partitions of %s that feed it are idle, so nothing moves the watermark.",
 		strings.Join(topics, ", "))
 }
 
@@ -247,7 +248,7 @@ func (s *Snapshot) aheadOfClock(in input) (f Finding, found bool) {
 	if in.isInternal() || in.timing.LookupOnly || w == watermark.Infinite || w <= s.Now.UnixMilli()+max(flow.FarAhead, in.timing.MaxAhead) {
 		return f, false
 	}
-	return finding(AheadOfClock, "Set MaxAhead on the source's watermark strategy. Then lower the watermark and keep the state: "+
+	return finding(AheadOfClock, "Set "+remedy.MaxAheadOfSource.In(s.Topology.Language())+". Then lower the watermark and keep the state: "+
 		"streamrun savepoint take --drain, and streamrun restore --watermark TIME.",
 		"The watermark of %v is %s, more than a day ahead of the clock, so its new records are dropped as late.", in, timeText(w)), true
 }

@@ -115,7 +115,7 @@ func (tr *trace) explainIdle(t task, stage int) {
 		}
 		return true
 	})
-	tr.add(allIdle(topics), true)
+	tr.add(tr.allIdle(topics), true)
 }
 
 // followRecords finds the nearest input, at t or upstream, whose records are not being processed.

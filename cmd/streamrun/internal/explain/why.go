@@ -175,9 +175,6 @@ func (tr *trace) finish(a Answer) Answer {
 	if len(tr.findings) == 0 {
 		tr.add(missingTopic, true)
 	}
-	for i, f := range tr.findings {
-		tr.findings[i].Remedy = remedy.At(tr.Topology.SQLLocation(), f.Remedy)
-	}
 	a.Findings, a.Path = tr.findings, append([]Step{}, tr.path...)
 	a.Cause, a.Severity = a.Findings[0].Cause, a.Findings[0].Severity
 	if a.Severity != OK {

@@ -70,13 +70,13 @@ type Subject struct {
 	Metrics     string // URL
 	Console     string // URL
 	HasWindows  bool
-	SQLLocation string // see describe.Topology.SQLLocation
+	Language    remedy.Language
 }
 
 // problems returns the job's current problems, most severe first.
 func (h health) problems(s Subject, now time.Time) (list []problem) {
 	add := func(advice, format string, args ...any) {
-		list = append(list, problem{fmt.Sprintf(format, args...), remedy.At(s.SQLLocation, advice)})
+		list = append(list, problem{fmt.Sprintf(format, args...), advice})
 	}
 	v := h.now
 	if !h.hasSample {
@@ -101,12 +101,12 @@ func (h health) problems(s Subject, now time.Time) (list []problem) {
 			"%s could not be processed and went to topic %s.", records(l.n), l.name)
 	}
 	for _, d := range v.drops {
-		if r, ok := dropReasons[d.reason]; ok && r.remedy != "" && len(v.deadLetters) == 0 {
+		if r, ok := dropReasons(s.Language)[d.reason]; ok && r.remedy != "" && len(v.deadLetters) == 0 {
 			add(r.remedy, "%s dropped at %s: %s.", records(d.n), d.name, r.symptom)
 		}
 	}
 	if s.HasWindows && now.Sub(h.lastWatermarked) > problemThreshold {
-		add("Produce records to it, or set an idle timeout: watermark.Bounded(...).Idle(30*time.Second).",
+		add("Produce records to it, or set an idle timeout: "+remedy.IdleBrief.In(s.Language)+".",
 			"Windows cannot close: no records received yet from %s.", strings.Join(v.emptyInputs(), "; "))
 	}
 	return list
@@ -128,22 +128,26 @@ func (v sample) emptyInputs() (list []string) {
 	return list
 }
 
+type dropReason struct{ symptom, remedy string }
+
 // dropReasons explains each reason for dropping records. Reasons that are part of normal operation have no remedy.
-var dropReasons = map[string]struct{ symptom, remedy string }{
-	"late":           {"arrived after the window closed", ""},
-	"duplicate":      {"duplicate record", ""},
-	"older":          {"older than the stored value", ""},
-	"partial_window": {"partial window", "Their windows began before the store was added. Backfill it to get those results."},
-	"null_key":       {"null key", "Assign a key with SelectKey, or filter these records out."},
-	"null_value":     {"null value", "If null values are expected, filter them out."},
-	"undecodable":    {"deserialization failed", "Check that the topic's serde matches the producer's format."},
-	"failed":         {"a user function failed", "Use stream.DeadLetter to capture the failed records and their errors."},
-	"too_large":      {"record exceeds the topic's size limit", "Raise the topic's max.message.bytes."},
-	"future":         {"timestamp is too far in the future", "Check the producers' clocks."},
-	"past":           {"timestamp is older than the topic accepts", "Raise the topic's message.timestamp.before.max.ms."},
-	"edit_conflict":  {"an edit conflicts with the stored row", "List them with streamrun state conflicts JOB STORE."},
-	"no_time":        {"no event time could be extracted", "Check the function passed to Timestamps."},
-	"unmatched":      {"refers to nothing in the processor's state", "Check the log, and that the input topics are co-partitioned."},
+func dropReasons(l remedy.Language) map[string]dropReason {
+	return map[string]dropReason{
+		"late":           {"arrived after the window closed", ""},
+		"duplicate":      {"duplicate record", ""},
+		"older":          {"older than the stored value", ""},
+		"partial_window": {"partial window", "Their windows began before the store was added. Backfill it to get those results."},
+		"null_key":       {"null key", "Assign a key with SelectKey, or filter these records out."},
+		"null_value":     {"null value", "If null values are expected, filter them out."},
+		"undecodable":    {"deserialization failed", "Check that the topic's serde matches the producer's format."},
+		"failed":         {"a user function failed", "Use " + remedy.DeadLetter.In(l) + " to capture the failed records and their errors."},
+		"too_large":      {"record exceeds the topic's size limit", "Raise the topic's max.message.bytes."},
+		"future":         {"timestamp is too far in the future", "Check the producers' clocks."},
+		"past":           {"timestamp is older than the topic accepts", "Raise the topic's message.timestamp.before.max.ms."},
+		"edit_conflict":  {"an edit conflicts with the stored row", "List them with streamrun state conflicts JOB STORE."},
+		"no_time":        {"no event time could be extracted", "Check " + remedy.TimestampSource.In(l) + "."},
+		"unmatched":      {"refers to nothing in the processor's state", "Check the log, and that the input topics are co-partitioned."},
+	}
 }
 
 // state returns a one-word status and a short explanation.

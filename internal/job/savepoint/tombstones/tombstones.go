@@ -45,12 +45,12 @@ type Finding struct {
 }
 
 // Refusal returns the gap with its remedies.
-func (f Finding) Refusal() string {
-	return f.Gap + remedy.List(
-		"restore a later savepoint",
-		`to rebuild all state from what the sources still hold, run "streamrun reset" instead`,
-		"restore with --accept-gap, and write the tombstones of the deleted keys again",
-	)
+func (f Finding) Refusal() remedy.Problem {
+	return remedy.Problem{Cause: f.Gap, Remedies: []remedy.Remedy{
+		remedy.Otherf("restore a later savepoint"),
+		remedy.Otherf(`to rebuild all state from what the sources still hold, run "streamrun reset" instead`),
+		remedy.Otherf("restore with --accept-gap, and write the tombstones of the deleted keys again"),
+	}}
 }
 
 // Check determines whether the restored state may keep rows that were deleted in a source.

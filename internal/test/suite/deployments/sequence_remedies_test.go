@@ -101,7 +101,8 @@ var (
 )
 
 func causeOf(problem string) string {
-	return listedStores.ReplaceAllString(remedy.Cause(problem), "")
+	cause, _, _ := strings.Cut(problem, "; ")
+	return listedStores.ReplaceAllString(cause, "")
 }
 
 func causesOf(refusal string) (causes []string) {
