@@ -122,6 +122,9 @@ func (c *Change) compareAggregates(t, stored Topic) {
 			p.Advise(emptyRemedy)
 		}
 	}
+	if c.Node.Rows.Keys == graph.SlidingKeys { // it stores its input, from which it computes every aggregate
+		return
+	}
 	if len(t.Stamp.Aggregates) <= len(stored.Stamp.Aggregates) && t.Shapes[""].Fields == nil { // only a Go name may have changed
 		return
 	}

@@ -27,7 +27,7 @@ func (c *comparer) fillRemedy(store *Change) remedy.Remedy {
 	return c.backfillRemedy(store.Node).For(fillAdvice)
 }
 
-// compareViews refuses views and tables of topics that would not match their input. It needs the changes of all topics in use.
+// compareViews refuses views, tables of topics and windows that would not match their input. It needs the changes of all topics in use.
 func (c *comparer) compareViews() {
 	for i := range c.Changes {
 		switch change := &c.Changes[i]; {
@@ -38,8 +38,17 @@ func (c *comparer) compareViews() {
 		case change.Node.IsTopicTable():
 			c.compareTopicTable(change)
 			c.compareNewFields(change)
+		case c.hasUserWindows(change):
+			c.compareNewFields(change)
 		}
 	}
+}
+
+// hasUserWindows reports whether a store aggregates windows whose new fields are certainly the user's. Weir's own types can gain fields in
+// an upgrade from a version without outlines, and so can those of generated code, whose signature tells what has changed.
+func (c *comparer) hasUserWindows(store *Change) bool {
+	n := store.Node
+	return n.ClosesRows() && n.Properties().State == graph.Aggregate && n.Signature == "" && c.stored.Outline != nil
 }
 
 // compareNewFields refuses a field that is zero in existing rows although their input may give it another value. Weir cannot see how a
@@ -63,6 +72,8 @@ func effectOfNewField(n *graph.Node) (effect, unless string) {
 		return "would lack the rows that are already in its group, but subtract them when they change", "they contribute nothing to it"
 	case n.Rows.ForeignJoin != nil && n.Rows.ForeignJoin.Result == n.ID, n.Rows.Ranking != nil && n.Rows.Ranking.Result == n.ID:
 		return "would stay zero in each existing row until one of its inputs changes", "zero is right for those rows"
+	case n.ClosesRows() && !n.IsView():
+		return "would lack the records that are already in the open windows", "they contribute nothing to it"
 	}
 	return "", ""
 }
