@@ -36,6 +36,22 @@ func (n *Node) carriesRows() bool {
 	return n.Kind == Stateless && oneEach && len(n.Parents) == 1 && n.Parents[0].carriesRows()
 }
 
+// RowFilter returns an operator that decides which rows of a table reach a sink or a copy of that table, or nil. Such an operator has no
+// state: it takes a row that fails it now to have always failed, and sends no tombstone for it.
+func (n *Node) RowFilter() *Node {
+	if !n.IsSink() && !n.keepsLatest() {
+		return nil
+	}
+	for _, updates := range filter(n.upstreamToStores(), func(up *Node) bool { return up.FromUpdates && up.carriesRows() }) {
+		for _, up := range updates.upstreamToStores() {
+			if up.Op == OpFilterTable || up.Op == OpJoinTables {
+				return up
+			}
+		}
+	}
+	return nil
+}
+
 // Corrects reports whether n is an existing sink that receives the differences between its topic and the results of the side run.
 func (s *Selection) Corrects(n *Node) bool {
 	return s.Existing[n.ID] && s.Filled[n.ID] && s.mayCorrect(n)

@@ -46,6 +46,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 		c.checkRestoreMark()
 		c.compareStructure(p)
 		c.compareFilledSinks()
+		c.cautionOfRowFilters()
 		c.compareOffsets(p, tasks)
 	}
 	return c.finish()

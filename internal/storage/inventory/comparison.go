@@ -146,9 +146,12 @@ type Comparison struct {
 	Reasons   []string `json:"reasons,omitempty"`   // all reasons for StopFirst
 	Backfills []string `json:"backfills,omitempty"` // all reasons for NeedsBackfill
 	Warnings  []string `json:"warnings,omitempty"`
+	Notes     []string `json:"notes,omitempty"` // the texts of Cautions
 
 	// Refusals lists all reasons for Refused.
 	Refusals []remedy.Problem `json:"-"`
+	// Cautions lists the problems that the release has if it has changed something that cannot be compared.
+	Cautions []remedy.Problem `json:"-"`
 	// Exclusive lists those Reasons that the consumer group cannot detect. A start must then wait until the group is empty.
 	Exclusive []string `json:"-"`
 

@@ -35,6 +35,9 @@ func (c *Comparison) WriteText(w io.Writer) {
 	if len(c.Warnings) > 0 {
 		list("Warnings:", c.Warnings)
 	}
+	if len(c.Notes) > 0 {
+		list("Notes:", c.Notes)
+	}
 	switch c.Verdict {
 	case Refused:
 		list("Verdict: refused. This version cannot use the state.", c.Problems)

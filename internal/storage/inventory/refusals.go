@@ -64,7 +64,7 @@ func (c *Comparison) withdraw(matches func(remedy.Remedy) bool) {
 
 // render sets the texts of the problems.
 func (c *Comparison) render() {
-	c.Problems = textsOf(c.Refusals)
+	c.Problems, c.Notes = textsOf(c.Refusals), textsOf(c.Cautions)
 	for i, change := range c.Changes {
 		c.Changes[i].Problems = textsOf(change.Refusals)
 	}
