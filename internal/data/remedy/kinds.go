@@ -98,6 +98,8 @@ var (
 		"derive the new results from a table of that topic, with GroupBy, Join or JoinForeign",
 		"derive the new results from a table of that topic with a PRIMARY KEY",
 	}
+	RestoreSavepoint = both(`remove the new %s, stop the job, and run "streamrun restore JOB %s --replay-outputs" with this release, ` +
+		"which keeps the earlier history and computes all later results again") // BackfillCalls, location
 	EmptyTopic   = both("write to an empty topic instead of %s")
 	NewSink      = both("write %s") // what and where
 	ClearSink    = both("delete its records")
@@ -123,6 +125,7 @@ var (
 	DroppedSubject  = &Kind{"Dropped(%q)", "CALL dropped('%s')"}
 
 	BackfillName     = &Kind{"Backfill", "CALL backfill"}
+	BackfillCalls    = &Kind{"Backfill call", "CALL backfill"}
 	RenamedName      = &Kind{"Topology.Renamed", "CALL renamed"}
 	SinceTimes       = &Kind{"Since times", "start times"}
 	Skip             = &Kind{"stream.OnError(stream.Skip())", "the option on_error = 'skip'"}

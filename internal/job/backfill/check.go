@@ -59,6 +59,15 @@ func CompleteRefusal(ctx context.Context, k *topics.Manager, c *inventory.Compar
 	_ = Check(ctx, k, c)
 }
 
+// CanReplay reports whether the restore of a savepoint could take the place of a backfill. It gives no past to a new store or sink, and
+// compaction may have removed records that follow it.
+func CanReplay(k *topics.Manager, s *graph.Selection) bool {
+	return !slices.ContainsFunc(s.Nodes(s.Runs), func(n *graph.Node) bool {
+		isNew := s.Filled[n.ID] && !s.Existing[n.ID]
+		return isNew || (n.Kind == graph.Source && isCompacted(k, n.Topic) && !s.NeedsOnlyLatest(n))
+	})
+}
+
 func newChecker(k *topics.Manager, c *inventory.Comparison) *checker {
 	return &checker{Manager: k, comparison: c, selection: c.Backfill}
 }

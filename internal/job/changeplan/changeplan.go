@@ -101,6 +101,7 @@ func Compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 			return r, err
 		}
 		CheckVariants(ctx, k, r.Comparison)
+		OfferSavepoints(ctx, k, r.Comparison, "")
 		if err := CheckInFlight(ctx, job, k, r.Comparison); err != nil {
 			return r, err
 		}

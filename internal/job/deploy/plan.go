@@ -89,6 +89,7 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 		return false, fmt.Errorf("%w\nOr, %s", d.comparison.Err(), remedy.ReplayOutputs.In(remedy.Go, ""))
 	case refused:
 		changeplan.CheckVariants(ctx, d.topics, d.comparison)
+		changeplan.OfferSavepoints(ctx, d.topics, d.comparison, d.opts.Dest)
 		return false, d.comparison.Err()
 	}
 	return true, errors.Join(d.checkStoppable(ctx), d.checkTopics(ctx))

@@ -53,6 +53,15 @@ func (c *Comparison) editRemedy(which remedy.Remedy, edit func(*remedy.Remedy)) 
 	})
 }
 
+// Prefer puts remedies before the others of some problems.
+func (c *Comparison) Prefer(matches func(remedy.Problem) bool, remedies []remedy.Remedy) {
+	c.editProblems(func(p *remedy.Problem) {
+		if matches(*p) {
+			p.Remedies = slices.Concat(remedies, p.Remedies)
+		}
+	})
+}
+
 // withdraw removes some remedies from the problems that have others.
 func (c *Comparison) withdraw(matches func(remedy.Remedy) bool) {
 	c.editProblems(func(p *remedy.Problem) {

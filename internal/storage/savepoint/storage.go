@@ -72,3 +72,11 @@ func Absolute(location string) string {
 	}
 	return location
 }
+
+// DestOf returns the directory or URL under which a savepoint is.
+func DestOf(location string) string {
+	if u, err := url.Parse(location); err == nil && IsURL(location) {
+		return u.JoinPath("..").String()
+	}
+	return filepath.Dir(Absolute(location))
+}

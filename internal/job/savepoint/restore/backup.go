@@ -3,8 +3,6 @@ package restore
 import (
 	"context"
 	"fmt"
-	"net/url"
-	"path/filepath"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
@@ -29,7 +27,7 @@ func (r *restore) backupPlan() (dest, existing, text string) {
 		return "", "", "none (--no-backup); the present state will be lost"
 	}
 	if dest = r.opts.Backup; dest == "" {
-		dest = parentOf(r.saved.Location)
+		dest = savepoint.DestOf(r.saved.Location)
 	}
 	return dest, "", "will be written to " + dest
 }
@@ -58,11 +56,4 @@ func (r *restore) backUp(ctx context.Context) error {
 		fmt.Fprintf(r.job.Progress, "safety savepoint: %s\n", r.mark.Backup)
 	}
 	return r.reach(AfterBackup)
-}
-
-func parentOf(location string) string {
-	if u, err := url.Parse(location); err == nil && savepoint.IsURL(location) {
-		return u.JoinPath("..").String()
-	}
-	return filepath.Dir(savepoint.Absolute(location))
 }

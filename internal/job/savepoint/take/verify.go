@@ -38,7 +38,7 @@ func verify(ctx context.Context, job *command.Job, r Request) error {
 		return fmt.Errorf("cannot create a Kafka client: %w", err)
 	}
 	defer cl.Close()
-	problems, err := checkSources(ctx, cl, sp.Manifest)
+	problems, err := CheckSources(ctx, cl, sp.Manifest)
 	if err != nil {
 		return err
 	}
@@ -63,8 +63,8 @@ func verifyFiles(ctx context.Context, job *command.Job, location string) (*savep
 	return sp, sp.Verify(ctx, func(f savepoint.File) { done.Add(f.Bytes) })
 }
 
-// checkSources lists the reasons why the sources cannot be read from the saved offsets.
-func checkSources(ctx context.Context, cl *kgo.Client, m *savepoint.Manifest) (problems []string, err error) {
+// CheckSources lists the reasons why the sources cannot be read from the saved offsets.
+func CheckSources(ctx context.Context, cl *kgo.Client, m *savepoint.Manifest) (problems []string, err error) {
 	for _, t := range m.Topics {
 		// Retention soon passes the offsets of a topic that is no longer read, and a restore deletes the edits topics.
 		if !t.Source || t.Former || m.Inventory != nil && slices.Contains(m.Inventory.Edits, t.Name) {
