@@ -264,11 +264,16 @@ and in denied_topics with --json. To detect them for a stopped application, spec
 
 // printDeployment returns what it has printed, or zero.
 func printDeployment(w io.Writer, a *cli.Connection) inspect.Deployment {
-	switch d, err := inspect.LastDeployment(context.Background(), a.Client, a.App); {
+	inv, err := inspect.Inventory(context.Background(), a.Client, a.App)
+	switch d := inspect.DeploymentOf(inv); {
 	case err != nil:
 		fmt.Fprintf(w, "deployment unknown: %v\n", err)
 	case d != nil:
 		fmt.Fprintf(w, "deployment %s (%s)\n", d.ID, d.Status)
+		// Idle instances are outside the group, and stopped ones stay in it until their sessions end, so its members prove nothing.
+		if rollback := inspect.RollbackOf(inv); rollback != "" {
+			fmt.Fprintf(w, "rollback   a replaced release stays idle; to return to it, %s\n", rollback)
+		}
 		return *d
 	}
 	return inspect.Deployment{}

@@ -44,7 +44,7 @@ func TestStatusExplainsReleaseThatNeverStarted(t *testing.T) {
 	require.NoError(t, kadm.NewClient(kafkatest.NewClient(t, addrs)).CommitAllOffsets(t.Context(), "shop", offsets))
 	_, _, err := log.Update(t.Context(), func(inv *inventory.Inventory) (*inventory.Inventory, error) {
 		next := inv.Match(nil)
-		next.Replaced, next.Deployed = []string{"old"}, &inventory.Deployment{ID: "first", Release: "new"}
+		next.Replaced, next.Deployed = []string{"old"}, &inventory.Deployment{ID: "first", Release: "new", Undoes: "other", Backup: "s3://b/p/id"}
 		return next, nil
 	})
 	require.NoError(t, err)
@@ -52,4 +52,5 @@ func TestStatusExplainsReleaseThatNeverStarted(t *testing.T) {
 	require.Equal(t, 1, run(t.Context(), []string{"status", "shop", "--brokers", addrs[0]}, &out, &out))
 	require.Contains(t, out.String(), "its release new has not started")
 	require.Contains(t, out.String(), "rollback=first")
+	require.Regexp(t, `(?m)^rollback .*"streamrun deploy JOB s3://b/p --rollback first"`, out.String())
 }

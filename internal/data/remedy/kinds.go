@@ -109,7 +109,10 @@ var (
 // Remedies for a rollback.
 var (
 	ReplayOutputs = both("to return to the state from before the deployment, add --replay-outputs%s") // further flags
-	DeployAsNew   = both(`deploy the older code as a new release, with the changes that "streamrun plan" prints for it`)
+	// RollBack takes the ID of the deployment, and the destination of savepoints.
+	RollBack = both(`deploy it with the setting rollback=%[1]s: start it with WEIR_DEPLOY=%[2]s WEIR_ROLLBACK=%[1]s, or run ` +
+		`"streamrun deploy JOB %[2]s --rollback %[1]s" with it`)
+	DeployAsNew = both(`deploy the older code as a new release, with the changes that "streamrun plan" prints for it`)
 )
 
 // Remedies that consist of two.

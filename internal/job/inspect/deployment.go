@@ -9,7 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/savepoint"
 )
 
 // A Deployment is the unfinished deployment of an application, or else its last one.
@@ -39,6 +41,14 @@ func LastDeployment(ctx context.Context, cl *kgo.Client, app string) (*Deploymen
 	return DeploymentOf(inv), err
 }
 
+// RollbackOf says how to let a replaced release run again. It is empty if there is none, or while a deployment has stopped all instances.
+func RollbackOf(inv *inventory.Inventory) string {
+	if inv == nil || inv.Deployed == nil || len(inv.Replaced) == 0 || (inv.Deploying != nil && inv.Deploying.Stop) {
+		return ""
+	}
+	return savepoint.RollbackRemedy(inv.Deployed).In(remedy.Go)
+}
+
 // DeploymentOf returns nil if inv is nil or records no deployment.
 func DeploymentOf(inv *inventory.Inventory) (d *Deployment) {
 	switch {
@@ -59,10 +69,7 @@ func DeploymentOf(inv *inventory.Inventory) (d *Deployment) {
 	case last != nil && len(inv.Replaced) > 0:
 		d.Outage = fmt.Sprintf("Deployment %s is complete, but its release %s has not started or has stopped. Instances of the releases "+
 			"that were replaced stay idle.", last.ID, last.Release)
-		d.Remedy = "Start the deployed release, or read its log if it fails."
-		if last.Undoes == "" {
-			d.Remedy += fmt.Sprintf(" To go back, deploy the previous release with the setting rollback=%s.", last.ID)
-		}
+		d.Remedy = "Start the deployed release, or read its log if it fails. To go back to the previous release, " + RollbackOf(inv) + "."
 	}
 	return d
 }

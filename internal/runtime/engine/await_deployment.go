@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
@@ -100,7 +101,7 @@ func (w *deploymentWait) revoke(ctx context.Context, expired inventory.Lease) er
 // its release was replaced is ready only while others do the work: the operator may have gone back to it without a rollback.
 func (w *deploymentWait) stayIdle(ctx context.Context, last *inventory.Deployment) error {
 	e := w.engine
-	advice := fmt.Sprintf("a deployment has replaced this release; to return to it, deploy it with the setting rollback=%s", last.ID)
+	advice := "a deployment has replaced this release; to return to it, " + savepoint.RollbackRemedy(last).In(e.cfg.Plan.Language())
 	if e.bounded {
 		return &inventory.RefusedError{Err: errors.New(advice)}
 	}
