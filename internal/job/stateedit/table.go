@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
@@ -35,21 +36,38 @@ type table struct {
 // findTable returns the editable table with the given name.
 func findTable(p *graph.Plan, name string) (table, error) {
 	var editable []string
-	exists := false
+	var found *graph.Node
 	for _, s := range p.Subs {
 		for _, n := range s.Stores {
 			if n.Editor != nil && n.HasName(name) {
 				return table{n, describe.ShapeOf(n.Editor.Value, "json")}, nil
 			}
-			if exists = exists || n.HasName(name); n.Editor != nil {
+			if n.HasName(name) {
+				found = n
+			}
+			if n.Editor != nil {
 				editable = append(editable, n.Declared())
 			}
 		}
 	}
-	if exists {
-		return table{}, fmt.Errorf("store %s is not editable; call Editable on its table and deploy that version", name)
+	if found != nil {
+		return table{}, remedy.Problem{
+			Subject: name, Cause: "store " + name + " is not editable", Remedies: editRemedies(found), Language: remedy.LanguageAt(found.Where),
+		}
 	}
 	return table{}, fmt.Errorf("the job has no store %q; editable tables: %s", name, cmp.Or(strings.Join(editable, ", "), "none"))
+}
+
+// editRemedies says how else to change the rows of a store.
+func editRemedies(store *graph.Node) []remedy.Remedy {
+	switch {
+	case remedy.IsSQL(store.Where):
+	case store.CanBeEdited():
+		return []remedy.Remedy{remedy.Otherf("call Editable on its table and deploy that version")}
+	case store.IsProcessor():
+		return []remedy.Remedy{remedy.Otherf("only its processor changes its state, so send that a record which makes the correction")}
+	}
+	return []remedy.Remedy{remedy.Otherf("write a correction to its input"), remedy.BackfillToo.With("it").For("to compute it again")}
 }
 
 // Format prints the JSON shape of a table's values, by which streamrun converts the columns of a file.

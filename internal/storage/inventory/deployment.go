@@ -111,7 +111,17 @@ func (inv *Inventory) MustWait(release string) bool {
 }
 
 // RecordStart notes that an instance of a release has started.
-func (r *Releases) RecordStart(release string) { r.Started = withNames(r.Started, release) }
+func (r *Releases) RecordStart(release string) {
+	r.Started = withNames(without(r.Started, release), release)
+}
+
+// LastStarted returns the release that has started or was deployed last, or "".
+func (r Releases) LastStarted() string {
+	if len(r.Started) == 0 {
+		return ""
+	}
+	return r.Started[len(r.Started)-1]
+}
 
 // OutdateOthers adds the releases with another topology to Outdated.
 func (r *Releases) OutdateOthers(release string) {

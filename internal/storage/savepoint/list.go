@@ -24,6 +24,7 @@ type Entry struct {
 
 	AnyRelease bool   `json:"any_release,omitempty"` // taken with --any-release, or by a restore
 	ReplacedBy string `json:"replaced_by,omitempty"` // see Manifest
+	Release    string `json:"release,omitempty"`
 	Deployment string `json:"deployment,omitempty"`
 }
 
@@ -57,6 +58,7 @@ func List(ctx context.Context, dest string) ([]Entry, error) {
 		case err == nil:
 			e.Created, e.App, e.Drained = s.Manifest.Created, s.Manifest.App, s.Manifest.Drained
 			e.AnyRelease, e.ReplacedBy, e.Deployment = s.Manifest.Topology == nil, s.Manifest.ReplacedBy, s.Manifest.Deployment
+			e.Release = s.Manifest.Release
 			e.Records, e.Bytes = s.Manifest.Size()
 		case errors.Is(err, ErrIncomplete):
 			e.Status, e.Problem = Incomplete, err.Error()

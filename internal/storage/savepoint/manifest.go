@@ -33,6 +33,8 @@ type Manifest struct {
 	Unfiltered bool `json:"unfiltered,omitempty"`
 	// ReplacedBy is set in a safety savepoint: the ID of the savepoint that a restore was about to put in place of this state.
 	ReplacedBy string `json:"replaced_by,omitempty"`
+	// Release is the one that had started last at the cut. It is only for display, and empty if it is unknown.
+	Release string `json:"release,omitempty"`
 	// Deployment is the ID of the deployment that took the savepoint, if one did.
 	Deployment string    `json:"deployment,omitempty"`
 	Handover   *Handover `json:"handover,omitempty"`

@@ -1,6 +1,7 @@
 package take
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -30,7 +31,7 @@ func list(ctx context.Context, w io.Writer, r Request) error {
 
 func writeEntries(w io.Writer, entries []savepoint.Entry) error {
 	table := newTable(w)
-	fmt.Fprintln(table, "ID\tAPPLICATION\tCREATED\tRECORDS\tSIZE\tSTATUS")
+	fmt.Fprintln(table, "ID\tAPPLICATION\tCREATED\tRECORDS\tSIZE\tSTATUS\tRELEASE\tBEFORE DEPLOYMENT")
 	for _, e := range entries {
 		created, status := e.Created.Format(time.RFC3339), e.Status
 		if e.Drained {
@@ -40,12 +41,19 @@ func writeEntries(w io.Writer, entries []savepoint.Entry) error {
 			status += ", safety"
 		}
 		if e.Status == savepoint.Complete {
-			fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%s\n", e.ID, e.App, created, e.Records, FormatBytes(e.Bytes), status)
+			fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%s\t%s\t%s\n", e.ID, e.App, created, e.Records, FormatBytes(e.Bytes), status,
+				printable(e.Release), printable(e.Deployment))
 		} else {
-			fmt.Fprintf(table, "%s\t-\t%s\t-\t-\t%s\n", e.ID, created, status)
+			fmt.Fprintf(table, "%s\t-\t%s\t-\t-\t%s\t-\t-\n", e.ID, created, status)
 		}
 	}
 	return table.Flush()
+}
+
+// printable escapes the control characters in a field that the manifest does not restrict.
+func printable(field string) string {
+	quoted := strconv.Quote(cmp.Or(field, "-"))
+	return quoted[1 : len(quoted)-1]
 }
 
 func show(ctx context.Context, w io.Writer, r Request) error {
@@ -68,8 +76,7 @@ func show(ctx context.Context, w io.Writer, r Request) error {
 	for _, t := range m.Topics {
 		if t.Role != "" {
 			records, bytes := (&savepoint.Manifest{Files: m.FilesOf(t.Name)}).Size()
-			role := strconv.Quote(t.Role)
-			fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%s\n", t.Name, role[1:len(role)-1], t.Partitions(), records, FormatBytes(bytes))
+			fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%s\n", t.Name, printable(t.Role), t.Partitions(), records, FormatBytes(bytes))
 		}
 	}
 	fmt.Fprintln(table, "\nINPUT\tPARTITION\tOFFSET\tEND\tWATERMARK")

@@ -33,6 +33,7 @@ func (t *taker) write(ctx context.Context, sp *savepoint.Savepoint, id string, s
 		ID: id, App: t.app, Created: c.at.UTC().Truncate(time.Millisecond), Weir: version.Weir(), Cluster: s.cluster,
 		Drained: c.drained, Unfiltered: t.opts.AnyRelease || t.opts.NoOffsets, PausedMs: c.paused.Milliseconds(),
 		Inventory: withoutRequests(s.inventory), Topics: c.topics(s), ReplacedBy: t.opts.ReplacedBy, Deployment: t.opts.Deployment,
+		Release: s.inventory.LastStarted(),
 	}
 	if !t.opts.AnyRelease {
 		if m.Topology, err = json.Marshal(describe.Of(s.plan, t.guarantee())); err != nil {
