@@ -155,7 +155,7 @@ func CompareWithKafka(ctx context.Context, k *topics.Manager) (r Report, err err
 		return r, err
 	}
 	r.FixedSources = layout.FixedSources(k.Plan)
-	if err := checkOffsets(ctx, k, layout, r.Comparison); err != nil {
+	if err := k.CheckInputs(ctx, layout, r.Comparison); err != nil {
 		return r, err
 	}
 	return r, backfill.Check(ctx, k, r.Comparison)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
@@ -23,6 +24,7 @@ func TestFailedMetadataRefreshDoesNotStopWorker(t *testing.T) {
 
 func TestEachClassOfFetchError(t *testing.T) {
 	w := &Worker{cfg: &Config{Log: slog.New(slog.DiscardHandler)}, tasks: &taskManager{}}
+	w.session = &session{ctx: t.Context(), client: &client.Client{}}
 	w.tasks.byInput = map[input]*task.Task{{"t", 0}: {}}
 	for class, fetches := range kafkatest.FetchErrors("t") {
 		switch err := w.fetchErrors(fetches); class {

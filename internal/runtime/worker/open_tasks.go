@@ -107,7 +107,7 @@ func (m *taskManager) open(ctx context.Context, g assignor.Grant) openResult {
 		o.leases[n.ID] = part
 		stores = append(stores, changelog.StoreOf(m.cfg.Plan, m.cfg.Catalog, n, part))
 	}
-	if o.err = m.offsets.resolve(ctx, id, &o, stores); o.err != nil {
+	if o.err = m.offsets.resolve(ctx, id, &o); o.err != nil {
 		return o
 	}
 	if o.err = m.cfg.Restorer.Restore(ctx, stores); o.err != nil {

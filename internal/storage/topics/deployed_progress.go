@@ -61,7 +61,7 @@ func (k *Manager) groupOffsets(ctx context.Context) (list []checkpoint.Offset, _
 	}
 	for _, o := range offsets.Sorted() {
 		meta, _ := checkpoint.DecodeMeta(o.Metadata) // the task reports metadata that it cannot read
-		list = append(list, checkpoint.Offset{Topic: o.Topic, Partition: o.Partition, Offset: o.At, Meta: meta})
+		list = append(list, checkpoint.Offset{Topic: o.Topic, Partition: o.Partition, Offset: o.At, Epoch: o.LeaderEpoch, Meta: meta})
 	}
 	return list, nil
 }

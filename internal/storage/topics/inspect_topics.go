@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // Inspect returns all problems that Prepare would find with the topics of the plan, whose patterns must be expanded. It changes
@@ -151,6 +152,9 @@ func (k *Manager) inspectTopology(ctx context.Context, l *Layout) (problems []Pr
 		}
 	}
 	c, _, err := k.decide(ctx, l, has, false)
+	if err == nil && c.Verdict != inventory.Refused {
+		err = k.CheckInputs(ctx, l, c)
+	}
 	if err != nil {
 		return problems, err
 	}

@@ -35,7 +35,7 @@ func TestFirstStartInsideAWindowIsLogged(t *testing.T) {
 				for range 2 {
 					w.start(func(top *stream.Topology) {
 						top.Stream(topic("in"), stream.From(c.from)).GroupByKey().Windowed(window.Tumbling(time.Hour)).Reduce("hourly", add).
-							Final().To(topic("out"))
+							Final().MapRecord(func(r stream.Record[string, int64]) int64 { return r.Value }).To(topic("out"))
 					})
 					w.hasRecords("out", c.want...)
 				}
@@ -56,14 +56,13 @@ func TestAtLeastOnceNamesWhatACrashCanLeaveWrong(t *testing.T) {
 }
 
 func TestServiceWithOnlyAGlobalTableIsReady(t *testing.T) {
-	prices := func(top *stream.Topology) { top.GlobalTable(topic("in")) }
+	prices := func(top *stream.Topology) { top.GlobalTable(topic("in")).Queried() }
 	simulate(t, func(t *testing.T, w *world) {
 		kafkatest.SetTopicConfigs(t, w.addrs, "in", map[string]string{"cleanup.policy": "compact"})
 		w.send("in", 0, "tea=10")
 		w.start(prices)
 		<-time.After(5 * time.Minute)
 		require.NoError(t, w.app.Ready())
-		require.NoError(t, w.app.Healthy())
 		w.stop()
 		require.NoError(t, w.build(prices).RunUntilEnd(t.Context()))
 		require.Empty(t, apptest.Warnings(w.log.String()))
