@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/sys/errclass"
 )
@@ -27,7 +28,7 @@ func (p *Plan) Groupings(sub *Sub, history flow.History, revisions map[string]in
 		if table := n.onlyTable(); table != nil && len(stores) > 0 {
 			list = append(list, &flow.Grouping{
 				Table: table.ID, Node: n.ID, ID: history.GroupingID(stableNames(stores)),
-				Refuse: func(cause string) error { return refuseRegrouping(n, cause, stores, revisions) },
+				Refuse: func(cause string) error { return p.refuseRegrouping(n, cause, stores, revisions) },
 			})
 		}
 	}
@@ -46,11 +47,36 @@ func (n *Node) onlyTable() *Node {
 	return n
 }
 
-func refuseRegrouping(n *Node, cause string, stores []*Node, revisions map[string]int) error {
-	var calls []string
-	for _, store := range stores {
-		calls = append(calls, fmt.Sprintf("top.Backfill(%q, %d)", store.Declared(), max(store.Backfill.Revision, revisions[store.Name])+1))
+func (p *Plan) refuseRegrouping(n *Node, cause string, stores []*Node, revisions map[string]int) error {
+	backfill := func(call *remedy.Kind) remedy.Remedy {
+		var calls remedy.All
+		for _, store := range stores {
+			calls = append(calls, call.With(store.Declared(), max(store.Backfill.Revision, revisions[store.Name])+1))
+		}
+		return remedy.Backfill.With(calls)
 	}
-	return errclass.Refused(fmt.Errorf("%s: a function between the table and this GroupBy has changed, so its aggregates would be wrong: "+
-		`%s; declare %s and run "streamrun deploy"`, n.Where, cause, strings.Join(calls, " and ")))
+	problem := remedy.Problem{
+		Subject: stores[0].Declared(),
+		Cause:   fmt.Sprintf("%s: this GroupBy or a function before it has changed, so its results would be wrong: %s", n.Where, cause),
+	}
+	if topics := p.correctableTopics(stores); len(topics) > 0 {
+		problem.Advise(
+			backfill(remedy.CorrectSinksCall).For("if no other application writes to "+strings.Join(topics, " or ")),
+			backfill(remedy.BackfillCall).For("to leave each row there as it is until its next update"),
+		)
+	} else {
+		problem.Advise(backfill(remedy.BackfillCall))
+	}
+	return errclass.Refused(problem)
+}
+
+// correctableTopics returns the sinks of the stores that a backfill can correct.
+func (p *Plan) correctableTopics(stores []*Node) (topics []string) {
+	isFilled := func(n *Node) bool { return slices.Contains(stores, n) }
+	for _, n := range p.Nodes {
+		if p.CanCorrect(n) && p.OtherWriter(n.Topic) == nil && slices.ContainsFunc(p.Upstream(n), isFilled) {
+			topics = append(topics, n.Topic)
+		}
+	}
+	return topics
 }

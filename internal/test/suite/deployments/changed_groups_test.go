@@ -17,12 +17,14 @@ func groupedFrom(threshold int64, group func(int64) string) release {
 	}
 }
 
+func balanceUpdates(top *stream.Topology) { top.Table(topic("in")).Updates().To(topic("new")) }
+
 func (w *world) stopsForBackfill(revision int) {
 	w.t.Helper()
 	err := w.run.Wait()
 	w.run = nil
 	require.ErrorIs(w.t, err, stream.ErrRefused)
-	require.ErrorContains(w.t, err, fmt.Sprintf(`top.Backfill("total", %d)`, revision))
+	require.ErrorContains(w.t, err, fmt.Sprintf(`top.Backfill("total", %d, stream.CorrectSinks())`, revision))
 	require.Regexp(w.t, `changed_groups_test.go:\d+: .* key "?bob"? of table in .* offset \d`, err.Error())
 }
 
@@ -52,7 +54,7 @@ func TestChangedGroupingStopsUntilItsBackfill(t *testing.T) {
 				w.stopsForBackfill(1)
 				require.Equal(t, before, w.rows("out"))
 
-				w.deploy(c.after.backfill("total", 1))
+				w.deploy(c.after.backfill("total", 1, stream.CorrectSinks()))
 				w.hasRows("out", c.want...)
 			})
 		})
@@ -65,23 +67,22 @@ func TestGroupMarksFromBeforeABackfillAreIgnored(t *testing.T) {
 		w.send("in", 0, "ann=1000", "bob=50")
 		w.settle()
 		w.deploy(groupedFrom(10, all).backfill("total", 1))
-		w.start(groupedFrom(10, all))
+		w.start(groupedFrom(10, all).and(balanceUpdates)) // without the Backfill call
 		w.send("in", 1, "bob=60")
 		w.hasRows("out", "all=1060")
 
-		w.start(groupedFrom(100, all))
+		w.start(groupedFrom(100, all).and(balanceUpdates))
 		w.send("in", 2, "bob=70")
 		w.stopsForBackfill(2)
 	})
 }
 
 func TestChangeThatMovesNoStoredRowRolls(t *testing.T) {
-	updates := func(top *stream.Topology) { top.Table(topic("in")).Updates().To(topic("new")) }
 	simulate(t, func(t *testing.T, w *world) {
-		w.start(groupedFrom(100, all).and(updates))
+		w.start(groupedFrom(100, all).and(balanceUpdates))
 		w.send("in", 0, "ann=1000", "bob=50")
 		w.settle()
-		w.start(groupedFrom(55, all).and(updates))
+		w.start(groupedFrom(55, all).and(balanceUpdates))
 		w.send("in", 1, "ann=2000", "bob=60")
 		w.hasRows("out", "all=2060")
 		for _, r := range append(w.read("out"), w.read("new")...) {
