@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
-	"github.com/weirstream/weir/internal/test/suite/upgrade/balances"
+	"github.com/weirstream/weir/internal/test/suite/upgrade/deposits"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -29,7 +29,7 @@ func TestGroupedTableMovesBetweenVersions(t *testing.T) {
 	set := func(account, cents string) {
 		kafkatest.Produce(t, addrs, &kgo.Record{Topic: "accounts", Key: []byte(account), Value: []byte(cents)})
 	}
-	binary := build(t, cmp.Or(*release, "4587dafa"), "balances/instance")
+	binary := build(t, cmp.Or(*release, "4587dafa"), "deposits/instance")
 	runOld := func(totals string) {
 		old := streamruntest.Launch(t, exec.Command(binary, "-brokers", addrs[0], "-state-dir", dir, "-workers", "1"))
 		awaitValues(t, addrs, "totals", totals)
@@ -38,7 +38,7 @@ func TestGroupedTableMovesBetweenVersions(t *testing.T) {
 	runNew := func(totals string) {
 		log := &apptest.Log{}
 		log.ShowOnFailure(t)
-		app, err := balances.Topology().Build(stream.Config{Brokers: addrs, StateDir: dir, Workers: 1, Logger: log.Logger()})
+		app, err := deposits.Topology().Build(stream.Config{Brokers: addrs, StateDir: dir, Workers: 1, Logger: log.Logger()})
 		require.NoError(t, err)
 		defer apptest.Start(t, app.Run).Stop()
 		awaitValues(t, addrs, "totals", totals)

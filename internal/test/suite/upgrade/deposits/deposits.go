@@ -1,5 +1,5 @@
-// Package balances is a job that sums some rows of a table. It uses only the public API of the first release.
-package balances
+// Package deposits is a job that sums some rows of a table. It uses only the public API of the first release.
+package deposits
 
 import (
 	"github.com/weirstream/weir/serde"
@@ -7,7 +7,7 @@ import (
 )
 
 // App is the application ID.
-const App = "balances"
+const App = "deposits"
 
 // Topology copies the topic accounts to copies, and writes the sum of its rows from 100 on to totals.
 func Topology() *stream.Topology {

@@ -1,0 +1,9 @@
+// Command instance runs the deposits job.
+package main
+
+import (
+	"github.com/weirstream/weir/internal/test/suite/upgrade/deposits"
+	"github.com/weirstream/weir/stream"
+)
+
+func main() { stream.Main(func() *stream.Topology { return deposits.Topology() }) }
