@@ -6,4 +6,4 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-func main() { stream.Main(func() *stream.Topology { return deposits.Topology() }) }
+func main() { stream.Main(deposits.Topology) }
