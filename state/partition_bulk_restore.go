@@ -159,8 +159,12 @@ func (b *Bulk) ingest() error {
 	if err != nil {
 		return err
 	}
-	if len(entries) > 0 {
-		path, err := db.writeTable(func(w tableWriter) error { return b.writeIndex(w, entries) })
+	replaced, err := b.replacedEntries()
+	if err != nil {
+		return err
+	}
+	if len(entries)+len(replaced) > 0 {
+		path, err := db.writeTable(func(w tableWriter) error { return b.writeIndex(w, entries, replaced) })
 		if err != nil {
 			return err
 		}
@@ -241,13 +245,43 @@ func (b *Bulk) indexEntries() ([]string, error) {
 	return entries, nil
 }
 
-func (b *Bulk) writeIndex(w tableWriter, entries []string) error {
-	for _, h := range entries {
-		if err := w.Set(b.dbKey(indexKind, []byte(h)), nil); err != nil {
-			return err
+// replacedEntries returns the sorted time index keys of the stored rows that the buffered changes replace or delete.
+func (b *Bulk) replacedEntries() (entries []string, err error) {
+	if !b.p.hasMovingEntries(b.sessions) || engineOf(b.p.db).scansOnly { // lookups are slow in a temporary copy, which has no use for them
+		return nil, nil
+	}
+	err = b.p.readIndex(b.sessions, func(r *indexReader) error {
+		for _, e := range b.entries {
+			key, _ := b.change(e)
+			entry, err := r.entryOf(string(key))
+			if err != nil {
+				return err
+			}
+			if entry != "" {
+				entries = append(entries, entry)
+			}
+		}
+		return nil
+	})
+	slices.Sort(entries)
+	return entries, err
+}
+
+// writeIndex merges two sorted lists of index entries. An entry that is in both stays.
+func (b *Bulk) writeIndex(w tableWriter, added, replaced []string) (err error) {
+	for err == nil && len(added)+len(replaced) > 0 {
+		switch {
+		case len(replaced) == 0 || (len(added) > 0 && added[0] < replaced[0]):
+			err = w.Set(b.dbKey(indexKind, []byte(added[0])), nil)
+			added = added[1:]
+		case len(added) > 0 && added[0] == replaced[0]:
+			replaced = replaced[1:]
+		default:
+			err = w.Delete(b.dbKey(indexKind, []byte(replaced[0])))
+			replaced = replaced[1:]
 		}
 	}
-	return nil
+	return err
 }
 
 // ingest ingests sstables if the lease is still held. They are durable when it returns.

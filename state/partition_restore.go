@@ -3,6 +3,8 @@ package state
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/state/internal/keys"
 	"github.com/weirstream/weir/state/internal/rowcodec"
@@ -20,9 +22,6 @@ type Change struct {
 // Restore writes changelog records to the store partition in order and saves pos, the changelog position after the last
 // record. Applying the same records twice is safe. sessions must be true if the partition belongs to a session window
 // store.
-//
-// When a record replaces a row, the old row's entry in the index by timestamp is not deleted here; the store removes it
-// later.
 func (p *Partition) Restore(changes []Change, pos Position, sessions bool) error {
 	var replayed timedRanges
 	for _, c := range changes {
@@ -34,6 +33,12 @@ func (p *Partition) Restore(changes []Change, pos Position, sessions bool) error
 		return p.restoreJoin(len(changes), func(i int) (string, []byte) { return changes[i].Key, changes[i].Value }, pos, replayed)
 	}
 	b := p.newBatch()
+	if len(changes) > 0 && p.hasMovingEntries(sessions) {
+		changes = lastPerKey(changes)
+		if err := b.deleteReplacedEntries(changes, sessions); err != nil {
+			return b.discard(err)
+		}
+	}
 	for _, c := range changes {
 		if c.Value == nil {
 			if err := b.delete(rowKind, c.Key); err != nil {
@@ -55,6 +60,30 @@ func (p *Partition) Restore(changes []Change, pos Position, sessions bool) error
 		}
 	}
 	return b.commitReplayed(pos, sessions, replayed)
+}
+
+// lastPerKey returns the last change of each key. The result is in key order, in which lookups are cheapest.
+func lastPerKey(changes []Change) []Change {
+	changes = slices.Clone(changes)
+	slices.Reverse(changes)
+	slices.SortStableFunc(changes, func(a, b Change) int { return strings.Compare(a.Key, b.Key) })
+	return slices.CompactFunc(changes, func(a, b Change) bool { return a.Key == b.Key })
+}
+
+// deleteReplacedEntries deletes the time index entries of the stored rows that changes replace or delete.
+func (b *batch) deleteReplacedEntries(changes []Change, sessions bool) error {
+	return b.p.readIndex(sessions, func(r *indexReader) error {
+		for _, c := range changes {
+			entry, err := r.entryOf(c.Key)
+			if entry != "" {
+				err = b.delete(indexKind, entry)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // indexKeyOf returns the time index key of an encoded row, or false if it needs none.

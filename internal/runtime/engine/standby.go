@@ -4,6 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/changelog"
 	"github.com/weirstream/weir/internal/storage/standby"
 	"github.com/weirstream/weir/internal/sys/sleep"
@@ -22,9 +26,29 @@ func (e *Engine) newStandbys() *standby.Manager {
 	}
 	k := standby.New(standby.Config{
 		Plan: e.cfg.Plan, DB: e.local.db, Topics: e.catalog, Restorer: restorer, Admin: e.admin, Log: e.cfg.Log,
-		Standbys: e.cfg.Standbys, Zone: e.cfg.Zone,
+		Standbys: e.cfg.Standbys, Zone: e.cfg.Zone, Committed: e.committedOffsets,
 		Runs: e.workers.isAssigned, Busy: func() bool { return e.health.restoring.Remaining.Load() > 0 }, Rejoin: e.workers.rejoin,
 	})
 	e.standbys.Store(k)
 	return k
+}
+
+// committedOffsets implements standby.Config.Committed, with one request.
+func (e *Engine) committedOffsets(ctx context.Context, tasks []assignor.Task) (map[assignor.Task][]checkpoint.Offset, error) {
+	inputs, readers := map[string][]int32{}, map[client.TopicPartition]assignor.Task{}
+	for _, t := range tasks {
+		for _, in := range task.Inputs(e.cfg.Plan, task.ID(t), e.layout.Partitions) {
+			inputs[in.Topic] = append(inputs[in.Topic], in.Partition)
+			readers[client.Partition(in.Topic, in.Partition)] = t
+		}
+	}
+	committed, err := client.CommittedSoFar(ctx, e.client, e.catalog, e.cfg.Plan.App, inputs)
+	if err != nil {
+		return nil, err
+	}
+	offsets := map[assignor.Task][]checkpoint.Offset{}
+	for p, t := range readers {
+		offsets[t] = append(offsets[t], committed[p.Topic][p.Partition])
+	}
+	return offsets, nil
 }

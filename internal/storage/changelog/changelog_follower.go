@@ -113,6 +113,12 @@ func (f *Follower) Apply(fetches kgo.Fetches) (bytes int64, failed map[client.To
 	return bytes, failed
 }
 
+// HasReached reports whether a store has all changes before an offset of its changelog.
+func (f *Follower) HasReached(p client.TopicPartition, offset int64) bool {
+	j := f.jobs[p]
+	return j != nil && j.next >= offset
+}
+
 // Lag returns how many offsets a store is behind end, the changelog's end offset at time asOf. If the lag is 0, it
 // records that the store was current at that time.
 func (f *Follower) Lag(p client.TopicPartition, end int64, asOf time.Time) (int64, error) {

@@ -27,6 +27,7 @@ type Store struct {
 	Log             [16]byte      // ID of the changelog topic
 	DeleteRetention time.Duration // its delete.retention.ms
 	Part            *state.Partition
+	Purged          bool    // whether the active task deletes the records of closed rows from the changelog
 	Sessions        bool    // whether it is a session store
 	Outer           [2]bool // which sides of a stream-stream join emit unmatched records
 }
@@ -60,8 +61,8 @@ func (r *Restorer) logs() *client.SharedOffsets {
 	return r.offsets
 }
 
-// LogStarts returns the log start offset of each store's changelog.
-func (r *Restorer) LogStarts(ctx context.Context, stores []Store) ([]int64, error) {
+// logStarts returns the log start offset of each store's changelog.
+func (r *Restorer) logStarts(ctx context.Context, stores []Store) ([]int64, error) {
 	starts, err := r.logs().LogStarts(ctx, Partitions(stores)...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list changelog start offsets: %w", err)
@@ -103,7 +104,19 @@ const (
 // Restore replays the changelogs of one task's stores to their end. It must be called after reading the committed
 // offsets with RequireStable, so that the changelogs include all changes committed with those offsets.
 func (r *Restorer) Restore(ctx context.Context, stores []Store) error {
-	starts, err := r.LogStarts(ctx, stores)
+	if err := r.replayToEnd(ctx, stores); err != nil || r.Scratch {
+		return err
+	}
+	for _, s := range stores { // here it delays only this task, and no transaction is open
+		if err := storehooks.DropStaleDeadlines(s.Part, func() bool { return ctx.Err() == nil }); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+func (r *Restorer) replayToEnd(ctx context.Context, stores []Store) error {
+	starts, err := r.logStarts(ctx, stores)
 	if err != nil {
 		return err
 	}
@@ -182,6 +195,9 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 	now := r.Now()
 	j := &job{Store: s, next: start, end: end, wall: now.UnixMilli(), endWall: now.UnixMilli()}
 	age := now.Sub(time.UnixMilli(pos.Wall))
+	// State becomes outdated whenever its task runs elsewhere for long enough. A mismatch means that the changelog has lost records.
+	isOutdated := pos.Offset < start || (pos.Offset < end && client.TombstonesAtRisk(age, s.DeleteRetention))
+	isMismatched := pos.Log != s.Log || (pos.Offset < start && !s.Purged) || pos.Offset > end+1 // the last marker may not be written yet
 	switch {
 	case !ok:
 		err = s.Part.Clear() // rows without a position cannot be trusted
@@ -189,11 +205,13 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 		r.Log.Info("rebuilding local state after the restore of a savepoint", "store", s.Part.Name(), "partition", s.Part.Number())
 		r.Progress.Rebuilt.Add(1)
 		err = s.Part.Clear()
-	case pos.Log != s.Log, pos.Offset < start, pos.Offset > end+1, // the last marker may not be written yet
-		pos.Offset < end && client.TombstonesAtRisk(age, s.DeleteRetention):
+	case isMismatched, isOutdated:
+		level, message := slog.LevelInfo, "rebuilding local state, which is older than the records that its changelog retains"
+		if isMismatched {
+			level, message = slog.LevelWarn, "local state is stale or does not match its changelog; rebuilding it from the changelog"
+		}
 		if !r.Scratch {
-			r.Log.Warn("local state is stale or does not match its changelog; rebuilding it from the changelog",
-				"store", s.Part.Name(), "partition", s.Part.Number(),
+			r.Log.Log(context.Background(), level, message, "store", s.Part.Name(), "partition", s.Part.Number(),
 				"position", pos.Offset, "log_start", start, "log_end", end, "age", age.Round(time.Second),
 				"of_this_log", pos.Log == s.Log)
 		}

@@ -21,5 +21,5 @@ type Catalog interface {
 func StoreOf(p *graph.Plan, topics Catalog, n *graph.Node, part *state.Partition) Store {
 	topic := p.ChangelogTopic(n)
 	return Store{Topic: topic, Log: topics.ID(topic), DeleteRetention: topics.DeleteRetention(topic), Part: part,
-		Sessions: n.Store.Kind == "session", Outer: n.Rows.Outer}
+		Purged: n.Store.Window != "", Sessions: n.Store.Kind == "session", Outer: n.Rows.Outer}
 }

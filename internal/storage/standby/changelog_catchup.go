@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/kafka/assignor"
-	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/changelog"
 	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/state"
@@ -87,7 +86,7 @@ func (k *Manager) catchUpAll(ctx context.Context, round []assignor.Task) bool {
 // catchUp restores a task's replica and hands it to the follower.
 func (k *Manager) catchUp(ctx context.Context, t assignor.Task) error {
 	ctx, cancel := context.WithCancel(ctx)
-	c := &replica{cancel: cancel, catchUpDone: make(chan struct{}), startOffsets: map[client.TopicPartition]int64{}}
+	c := &replica{cancel: cancel, catchUpDone: make(chan struct{})}
 	k.mu.Lock()
 	if !k.wanted(t) || k.replicas[t] != nil { // two workers can list it during a rebalance
 		k.mu.Unlock()
@@ -129,13 +128,6 @@ func (k *Manager) read(ctx context.Context, t assignor.Task, c *replica) error {
 		if sleep.For(ctx, minBackoff) != nil {
 			return ctx.Err()
 		}
-	}
-	starts, err := k.cfg.Restorer.LogStarts(ctx, c.stores)
-	if err != nil {
-		return err
-	}
-	for i, s := range c.stores {
-		c.startOffsets[s.TopicPartition()] = starts[i]
 	}
 	return k.cfg.Restorer.Restore(ctx, c.stores)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -36,6 +37,9 @@ type Config struct {
 	Runs   func(assignor.Task) bool // reports whether a task is active on this instance
 	Busy   func() bool              // reports whether active tasks are restoring; they have priority
 	Rejoin func()                   // triggers a rebalance
+
+	// Committed returns the committed offsets of the inputs of tasks, without waiting for open transactions.
+	Committed func(context.Context, []assignor.Task) (map[assignor.Task][]checkpoint.Offset, error)
 }
 
 // Manager maintains an instance's standby and warm-up replicas. It is safe for concurrent use; mu guards the fields
@@ -59,13 +63,13 @@ type assignment struct{ replicas, awaited []assignor.Task }
 
 // replica is the local replica of one task's state.
 type replica struct {
-	stores       []changelog.Store
-	cancel       context.CancelFunc // cancels the catch-up
-	catchUpDone  chan struct{}      // closed when catchUp returns
-	following    bool
-	ready        bool
-	announced    bool                            // a rebalance was triggered since it became ready
-	startOffsets map[client.TopicPartition]int64 // log start offsets when the catch-up began
+	stores      []changelog.Store  // in the order of graph.Sub.Stores
+	cancel      context.CancelFunc // cancels the catch-up
+	catchUpDone chan struct{}      // closed when catchUp returns
+	following   bool
+	ready       bool
+	announced   bool          // a rebalance was triggered since it became ready
+	commit      *activeCommit // the commit whose closed rows are deleted next; nil if none is known
 }
 
 // New returns a manager. Run starts it.
@@ -88,6 +92,7 @@ func (k *Manager) Run(ctx context.Context) (err error) {
 	g.Go(func() error { return k.catchUpLoop(ctx) })
 	g.Go(func() error { return k.followAll(ctx) })
 	g.Go(func() error { return k.watch(ctx) })
+	g.Go(func() error { return k.cleanUpLoop(ctx) })
 	return g.Wait()
 }
 

@@ -49,31 +49,22 @@ func (k *Manager) hasLagging() bool {
 	return false
 }
 
-// logBounds holds the log start offsets and last stable offsets of changelogs.
-type logBounds struct {
-	starts, ends kadm.ListedOffsets
-	asOf         time.Time
-}
-
 // checkLag updates the readiness of all followed replicas.
 func (k *Manager) checkLag(ctx context.Context) {
 	topics := k.topics()
 	if len(topics) == 0 {
 		return
 	}
-	s := logBounds{asOf: time.Now()}
-	var err error
-	if s.ends, err = k.cfg.Admin.ListCommittedOffsets(ctx, topics...); err != nil {
+	asOf := time.Now()
+	ends, err := k.cfg.Admin.ListCommittedOffsets(ctx, topics...)
+	if err != nil {
 		return // retried at the next check
-	}
-	if s.starts, err = k.cfg.Admin.ListStartOffsets(ctx, topics...); err != nil {
-		return
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for t, c := range k.replicas {
 		if c.following {
-			k.compare(t, c, s)
+			k.compare(t, c, ends, asOf)
 		}
 	}
 	k.report()
@@ -93,18 +84,15 @@ func (k *Manager) topics() (names []string) {
 	return slices.Compact(names)
 }
 
-// compare marks a replica ready if its lag is acceptable. It rebuilds the replica once more of the changelog has been
-// purged than remains: closed windows and sessions have no tombstones and would otherwise accumulate. The caller must
-// hold k.mu.
-func (k *Manager) compare(t assignor.Task, c *replica, s logBounds) {
-	behind, gone, kept := int64(0), int64(0), int64(0)
+// compare marks a replica ready if its lag is acceptable. ends are the last stable offsets at time asOf. The caller must hold k.mu.
+func (k *Manager) compare(t assignor.Task, c *replica, ends kadm.ListedOffsets, asOf time.Time) {
+	behind := int64(0)
 	for _, store := range c.stores {
-		start, ok1 := s.starts.Lookup(store.Topic, store.Part.Number())
-		end, ok2 := s.ends.Lookup(store.Topic, store.Part.Number())
-		if !ok1 || !ok2 || start.Err != nil || end.Err != nil {
+		end, ok := ends.Lookup(store.Topic, store.Part.Number())
+		if !ok || end.Err != nil {
 			return
 		}
-		n, err := k.follower.Lag(store.TopicPartition(), end.Offset, s.asOf)
+		n, err := k.follower.Lag(store.TopicPartition(), end.Offset, asOf)
 		if err != nil {
 			k.fail(store.TopicPartition(), err)
 			return
@@ -112,27 +100,12 @@ func (k *Manager) compare(t assignor.Task, c *replica, s logBounds) {
 		if n == math.MaxInt64 {
 			return
 		}
-		behind, gone, kept = behind+n, gone+start.Offset-c.startOffsets[store.TopicPartition()], kept+end.Offset-start.Offset
+		behind += n
 	}
 	if !c.ready && behind <= acceptableLag {
 		c.ready = true
 		k.cfg.Log.Info("standby replica is ready", "task", t)
 	}
-	if gone > max(kept, acceptableLag) {
-		k.rebuild(t, c)
-	}
-}
-
-// rebuild clears a replica so that it is restored from scratch. The caller must hold k.mu.
-func (k *Manager) rebuild(t assignor.Task, c *replica) {
-	for _, s := range c.stores {
-		k.follower.Remove(s.TopicPartition())
-		if err := s.Part.Clear(); err != nil {
-			break // the disk monitor logs storage errors
-		}
-	}
-	k.drop(t)
-	k.wake()
 }
 
 // maybeRejoin triggers a rebalance when all warm-up replicas are ready, or every rejoinInterval while some are. The
