@@ -120,10 +120,15 @@ func (s *joinStore) WriteBehind(due int64, limit int) (n int, err error) {
 }
 
 // write appends up to limit open, unwritten rows of a side before end to the files, and returns their number.
+//
+// It omits a row that a committed copy has replaced. The position may then pass the row, but not the copy until that is written, so a
+// restore gets the copy from the changelog. An uncommitted copy could be aborted.
 func (s *joinStore) write(side int, end joinlog.ID, limit int) (n int, err error) {
 	d := &s.sides[side]
+	copiesAreCommitted := d.rows.CountFrom(s.lastCommit().ends[side]) == 0
 	for r, ok := d.rows.From(d.written); ok && r.ID() < end && n < limit; r, ok = d.rows.From(d.written) {
-		if !s.isClosed(r.Key()) {
+		isReplaced := copiesAreCommitted && r.Has(joinlog.Superseded)
+		if !isReplaced && !s.isClosed(r.Key()) {
 			if err := s.files.append(r.Key(), r.Value()); err != nil {
 				return n, err
 			}

@@ -172,6 +172,30 @@ func (f *joinFiles) restore(rowKey string, row []byte) error {
 	return f.append(rowKey, row)
 }
 
+// restoreChunkRows limits the memory of restoreLatest to about 3 MiB.
+const restoreChunkRows = 50_000
+
+// restoreLatest restores the changelog records in [from, to), except those that a matched copy among them replaces.
+func (f *joinFiles) restoreLatest(from, to int, change func(i int) (key string, row []byte)) error {
+	matchedAt := map[string]int{}
+	for i := from; i < to; i++ {
+		key, row := change(i)
+		if _, value, err := f.splitRow(row); err == nil && f.isMatched(value) {
+			matchedAt[key] = i
+		}
+	}
+	for i := from; i < to; i++ {
+		key, row := change(i)
+		if i < matchedAt[key] {
+			continue
+		}
+		if err := f.restore(key, row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // expire drops the files of a side that have only earlier timestamps. The closing of those rows must be committed.
 func (f *joinFiles) expire(b *batch, side int, before int64) error {
 	log, from := f.logs[side], f.trimmed[side]
@@ -277,8 +301,8 @@ func (p *Partition) restoreJoin(n int, change func(i int) (key string, row []byt
 	if err != nil {
 		return err
 	}
-	for i := range n {
-		if err := f.restore(change(i)); err != nil {
+	for from := 0; from < n; from += restoreChunkRows {
+		if err := f.restoreLatest(from, min(from+restoreChunkRows, n), change); err != nil {
 			return err
 		}
 	}

@@ -107,7 +107,9 @@ func (l *Log) CanExpire(before int64) bool {
 // Expire drops the files that hold only earlier timestamps. Other rows with such timestamps may or may not be found afterwards.
 func (l *Log) Expire(before int64) {
 	l.floor, l.cursor = before, Cursor{}
-	l.rows.list = slices.DeleteFunc(l.rows.list, func(s segment) bool { return s.times.hi < before })
+	if l.rows.expire(before) && len(l.rows.list) > 0 {
+		l.tail.dropBefore(l.rows.list[0].start)
+	}
 	l.index.expire(before)
 	if l.clusters.file == nil || l.clusters.latest < before {
 		l.clusters = clusters{}

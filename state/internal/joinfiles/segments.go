@@ -2,6 +2,7 @@ package joinfiles
 
 import (
 	"encoding/binary"
+	"slices"
 	"sort"
 	"sync"
 
@@ -26,6 +27,7 @@ const (
 	keySuffixBytes = 8 + 4
 
 	maxSegmentBytes = 256 << 20
+	diskBlockBytes  = 4 << 10 // a smaller file would save no space
 	bufferBytes     = 256 << 10
 	readAheadBytes  = 8 << 10
 )
@@ -84,6 +86,22 @@ func (s *segments) needsSegment() bool {
 	}
 	last := &s.list[len(s.list)-1]
 	return last.end != s.end || last.end-last.start >= s.fullAt
+}
+
+// expire drops the segments that hold only earlier timestamps, and reports whether there were any.
+//
+// A segment cannot expire while it receives rows, and a slow input may need years to fill one. So once rows expire, the last segment also
+// ends at a quarter of the log. Its own time range cannot decide that: with old rows among the new ones, every call would start a file.
+func (s *segments) expire(before int64) (dropped bool) {
+	if !slices.ContainsFunc(s.list, func(g segment) bool { return g.times.lo < before }) {
+		return false
+	}
+	count, last := len(s.list), s.list[len(s.list)-1]
+	s.list = slices.DeleteFunc(s.list, func(g segment) bool { return g.times.hi < before })
+	if size := last.end - last.start; size >= max(s.bytes()/4, diskBlockBytes) {
+		s.fullAt = size
+	}
+	return len(s.list) < count
 }
 
 func (s *segments) bytes() (n int64) {

@@ -35,6 +35,16 @@ func (t *tail) load(rows *segments) error {
 	return nil
 }
 
+// dropBefore forgets the loaded entries below an address, whose segments have expired.
+func (t *tail) dropBefore(address int64) {
+	if address <= t.from {
+		return
+	}
+	loaded := len(t.entries)
+	t.entries = slices.DeleteFunc(t.entries, func(e entry) bool { return e.address < address })
+	t.from, t.rows = address, t.rows-(loaded-len(t.entries))
+}
+
 func (t *tail) unload() { t.entries, t.loadedTo = nil, 0 }
 
 // mergeInto merges two sorted lists. It moves the entries of the first in blocks, because the second is usually much shorter.
