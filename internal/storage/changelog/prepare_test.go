@@ -3,6 +3,7 @@ package changelog
 import (
 	"errors"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,6 +52,28 @@ func TestPrepareKeepsOnlyUsableLocalState(t *testing.T) {
 			require.Equal(t, this, pos.Log)
 			require.Equal(t, c.next == 10, r.Progress.Rebuilt.Load() == 1)
 		})
+	}
+}
+
+func TestPrepareWarnsOnlyIfTheChangelogHasLostRecords(t *testing.T) {
+	for name, c := range map[string]struct {
+		position int64
+		store    Store
+		level    string
+	}{
+		"closed rows were purged":     {5, Store{Purged: true}, "INFO"},
+		"tombstones may have expired": {50, Store{DeleteRetention: time.Hour}, "INFO"},
+		"a table has lost records":    {5, Store{}, "WARN"},
+		"truncated log":               {102, Store{Purged: true}, "WARN"},
+		"recreated topic":             {5, Store{Purged: true, Log: [16]byte{1}}, "WARN"},
+	} {
+		var log strings.Builder
+		r := &Restorer{Log: slog.New(slog.NewTextHandler(&log, nil)), Now: time.Now, Progress: &Progress{}}
+		c.store.Part = partition(t)
+		require.NoError(t, c.store.Part.Restore(nil, state.Position{Offset: c.position}, false))
+		_, err := r.prepare(c.store, 10, 100)
+		require.NoError(t, err)
+		require.Contains(t, log.String(), "level="+c.level, name)
 	}
 }
 

@@ -1,8 +1,11 @@
 package standby
 
 import (
+	"context"
+	"encoding/binary"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -13,13 +16,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/changelog"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/window"
 )
 
 const changelogTopic = "app-counts-changelog"
@@ -35,9 +42,13 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T) *fixture {
+	return fixtureOf(t, &graph.Node{Name: "counts", Store: &state.Descriptor{Name: "counts", Kind: "key-value"}}, checkpoint.NoMeta)
+}
+
+// fixtureOf replicates a store whose active task has committed the given metadata.
+func fixtureOf(t *testing.T, store *graph.Node, committed checkpoint.Meta) *fixture {
 	s := &fixture{t: t, addrs: kafkatest.Fake(t).ListenAddrs()}
 	kafkatest.CreateTopic(t, s.addrs, changelogTopic, 1, nil)
-	store := &graph.Node{Name: "counts", Store: &state.Descriptor{Name: "counts", Kind: "key-value"}}
 	plan := &graph.Plan{App: "app", Subs: []*graph.Sub{{Stores: []*graph.Node{store}}}}
 	cl := kafkatest.NewClient(t, s.addrs)
 	admin := kadm.NewClient(cl)
@@ -53,6 +64,9 @@ func newFixture(t *testing.T) *fixture {
 			Progress: &changelog.Progress{}, BulkBytes: 1 << 20,
 		},
 		Runs: func(assignor.Task) bool { return false }, Busy: func() bool { return false }, Rejoin: func() { s.rejoins.Add(1) },
+		Committed: func(context.Context, []assignor.Task) (map[assignor.Task][]checkpoint.Offset, error) {
+			return map[assignor.Task][]checkpoint.Offset{first: {{Meta: committed}}}, nil
+		},
 	})
 	t.Cleanup(func() { require.NoError(t, db.Close()) })
 	apptest.Start(t, s.Run)
@@ -119,20 +133,85 @@ func TestReplicaAppliesOnlyCommittedRecords(t *testing.T) {
 	require.Equal(t, 150, s.rows())
 }
 
-// Purged rows have no tombstones, so only a rebuild removes them from the replica.
-func TestReplicaIsRebuiltAfterChangelogPurge(t *testing.T) {
-	s := newFixture(t)
-	s.write(0, acceptableLag+100)
+// windowFixture returns a ready replica of ten windows of 10 ms.
+func windowFixture(t *testing.T, grace time.Duration, committed checkpoint.Meta) *fixture {
+	s := fixtureOf(t, &graph.Node{
+		Name: "counts", Op: graph.OpCount, Store: &state.Descriptor{Name: "counts", Kind: "window", Window: "10ms"}, Grace: grace.Milliseconds(),
+		Rows: graph.RowAccess{Keys: graph.WindowKeys, Fixed: window.Tumbling(10 * time.Millisecond).Grace(grace)},
+	}, committed)
+	var rows []*kgo.Record
+	for i := range uint64(10) {
+		rows = append(rows, &kgo.Record{Topic: changelogTopic, Key: binary.BigEndian.AppendUint64(nil, 1<<63+10*i), Value: []byte("row")})
+	}
+	kafkatest.Produce(t, s.addrs, rows...)
 	s.Follow("w", []assignor.Task{first}, nil)
 	s.awaitReady(first)
-	before := kadm.Offsets{}
-	before.AddOffset(changelogTopic, 0, acceptableLag+50, -1)
-	_, err := s.cfg.Admin.DeleteRecords(t.Context(), before)
-	require.NoError(t, err)
-	s.checkLag(t.Context())
+	return s
+}
+
+// The active task has a grace period of 20 ms, and has closed three windows at watermark 59.
+func TestReplicaDropsOnlyWhatTheActiveTaskHasClosed(t *testing.T) {
+	frontiers := []checkpoint.Frontier{{Store: flow.StoreHash("counts"), Closed: 39, Target: 45}}
+	for name, c := range map[string]struct {
+		grace     time.Duration
+		frontiers []checkpoint.Frontier
+		rows      int
+	}{
+		"same grace period":    {20 * time.Millisecond, frontiers, 7},
+		"shorter grace period": {0, frontiers, 7},
+		"longer grace period":  {time.Hour, frontiers, 7},
+		"no frontier":          {0, nil, 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := windowFixture(t, c.grace, checkpoint.Meta{Task: 65, Fired: 59, Frontiers: c.frontiers})
+			s.cleanUpAll(t.Context())
+			require.Contains(t, s.Report().Ready, first)
+			require.Equal(t, c.rows, s.rows())
+			require.Zero(t, s.rejoins.Load(), "a standby replica triggers no rebalance")
+		})
+	}
+}
+
+func TestLaggingReplicaUsesTheCommitThatItHasReached(t *testing.T) {
+	s := newFixture(t)
+	s.Follow("w", []assignor.Task{first}, nil)
 	s.awaitReady(first)
-	require.Equal(t, 50, s.rows())
-	require.Zero(t, s.rejoins.Load(), "a standby replica triggers no rebalance")
+	reached := func(end int64) *activeCommit {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.reachedCommit(s.replicas[first], &activeCommit{ends: kadm.ListedOffsets{changelogTopic: {0: {Offset: end}}}})
+	}
+	require.Nil(t, reached(10))
+	s.write(0, 10)
+	kafkatest.Eventually(t, time.Minute, func() error {
+		if c := reached(20); c == nil || c.ends[changelogTopic][0].Offset != 10 {
+			return fmt.Errorf("reached %v", c)
+		}
+		return nil
+	})
+	require.Nil(t, reached(30))
+}
+
+func TestTakeoverFindsNoStaleDeadline(t *testing.T) {
+	s := newFixture(t)
+	lease := func(ttl int64) changelog.Store {
+		n := &graph.Node{Name: "counts", Store: &state.Descriptor{Name: "counts", Kind: "key-value", TTL: ttl}}
+		part, err := s.cfg.DB.Lease(*n.Store, 0)
+		require.NoError(t, err)
+		return changelog.StoreOf(s.cfg.Plan, s.cfg.Topics, n, part)
+	}
+	replay := func(store changelog.Store, row []byte) (deadline int64) {
+		defer store.Part.Release()
+		kafkatest.Produce(t, s.addrs, &kgo.Record{Topic: changelogTopic, Key: []byte("id"), Value: row})
+		require.NoError(t, s.cfg.Restorer.Restore(t.Context(), []changelog.Store{store}))
+		rows, err := state.OpenKeyValue(store.Part, nil, serde.String)
+		require.NoError(t, err)
+		return rows.NextDue(state.Expiry)
+	}
+	require.EqualValues(t, 10, replay(lease(10), []byte{1, 0, 0}))
+	// Under a longer TTL, the tombstone does not find the row's index entry.
+	require.EqualValues(t, math.MaxInt64, replay(lease(100), nil))
 }
 
 func TestFailingReplicaDoesNotBlockOthers(t *testing.T) {
