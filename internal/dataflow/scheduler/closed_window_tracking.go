@@ -1,8 +1,6 @@
 package scheduler
 
 import (
-	"slices"
-
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -105,16 +103,6 @@ func CommittedProgress(committed []checkpoint.Offset, sub *graph.Sub, n *graph.N
 		}
 	}
 	return resumeFrontier(committed, n, flow.Behind(committedFired(committed, sub, stage, fired), sub.Delays[n.ID])).Progress
-}
-
-// ClosedInAnyRelease is the watermark of CommittedProgress, or watermark.None if that only assumes that the grace periods are those of the
-// release that has committed. It makes an exception for the stores beyond checkpoint.MaxFrontiers, whose grace periods must not change.
-func ClosedInAnyRelease(committed []checkpoint.Offset, sub *graph.Sub, n *graph.Node) int64 {
-	isFull := func(o checkpoint.Offset) bool { return len(o.Meta.Frontiers) == checkpoint.MaxFrontiers }
-	if _, ok := committedFrontier(committed, n); !ok && !slices.ContainsFunc(committed, isFull) {
-		return watermark.None
-	}
-	return CommittedProgress(committed, sub, n).Closed
 }
 
 // trackFrontiers selects the stores whose frontiers are committed. If one is missing, the task commits even without input:
