@@ -4,6 +4,9 @@
 //
 //	go run ./benchmarks/downtime -state 1g -standbys 0,1
 //
+// A last run adds Deduplicate to the job, and kills an instance after the standby replicas have followed a month of event time. -old
+// selects only that run.
+//
 // With -steady 1h it runs a soak test instead: a fourth instance repeatedly joins and leaves, and the report shows the
 // growth of the other instances' memory, goroutines, open files and disk usage.
 //

@@ -26,6 +26,7 @@ type harness struct {
 	cluster     *kafkatest.Cluster
 	admin       *kadm.Client
 	instances   childapp.Instances
+	source      *source
 	input       *load.Loader
 	watch       *outputWatcher
 	report      *reporter
@@ -50,7 +51,11 @@ func newHarness(o options, standbys int, cluster *kafkatest.Cluster, r *reporter
 			return nil, fmt.Errorf("create topic %s: %w", topic, err)
 		}
 	}
-	g.input, err = load.New(cluster.Addrs(), newSource(o.tasks, g.keys()))
+	g.source = newSource(o.tasks, g.keys())
+	if o.old {
+		g.source.age = standbyAgeDays * day
+	}
+	g.input, err = load.New(cluster.Addrs(), g.source)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +76,11 @@ func (g *harness) close() {
 }
 
 func (g *harness) start(s *childapp.Instance) error {
-	return s.Start(g.dir, childapp.Config{Job: appName, Brokers: strings.Join(g.cluster.Addrs(), ","), Standbys: g.standbys},
+	job := appName
+	if g.old {
+		job = deduplicatingJob
+	}
+	return s.Start(g.dir, childapp.Config{Job: job, Brokers: strings.Join(g.cluster.Addrs(), ","), Standbys: g.standbys},
 		func(time.Time, childapp.EventKind, string, string) {})
 }
 
@@ -94,6 +103,9 @@ func (g *harness) run(ctx context.Context) error {
 	g.report.logf("%d tasks have %d MB of state each, after %v", g.tasks, g.state/1e6, time.Since(began).Round(time.Second))
 	if err := g.settle(ctx); err != nil {
 		return err
+	}
+	if g.old {
+		return g.measureOldStandby(ctx)
 	}
 	if g.steady > 0 {
 		return g.soak(ctx)

@@ -52,8 +52,11 @@ func prepare(c childapp.Config, _ *stream.Config) (*stream.Topology, error) {
 		return nil, err
 	}
 	top := stream.New(appName)
-	top.Stream(input).Peek(func(stream.Record[int64, int64]) { processed.Add(1) }).
-		GroupByKey().Aggregate("counts", func() row { return row{} }, row.count).Updates().Map(row.n).To(counts)
+	in := top.Stream(input).Peek(func(stream.Record[int64, int64]) { processed.Add(1) })
+	if c.Job == deduplicatingJob {
+		in = deduplicated(in)
+	}
+	in.GroupByKey().Aggregate("counts", func() row { return row{} }, row.count).Updates().Map(row.n).To(counts)
 	return top, nil
 }
 
@@ -81,6 +84,7 @@ type source struct {
 	home       kgo.TopicPartitioner
 	keys, next int64
 	rng        *rand.Rand
+	age        time.Duration // of the timestamps
 }
 
 func newSource(partitions int, keys int64) *source {
@@ -95,7 +99,7 @@ func (s *source) Next() (*kgo.Record, error) {
 		key = s.rng.Int64N(s.keys)
 	}
 	number, err := serde.Int64.Append(nil, key)
-	r := &kgo.Record{Topic: input.Name, Key: number, Value: number, Timestamp: time.Now()}
+	r := &kgo.Record{Topic: input.Name, Key: number, Value: number, Timestamp: time.Now().Add(-s.age)}
 	r.Partition = int32(s.home.Partition(r, s.partitions))
 	return r, err
 }

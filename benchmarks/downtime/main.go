@@ -27,6 +27,8 @@ type options struct {
 	warmUp   time.Duration // before the first event
 	steady   time.Duration // duration of the soak test; 0 measures events instead
 	nodes    int           // brokers
+	expired  int64         // IDs per task that an old standby replica has seen expire
+	old      bool          // measure the old standby replica instead of the events
 	json     bool
 	keep     bool // keep logs and state after the run
 }
@@ -50,6 +52,8 @@ func main() {
 	f.DurationVar(&o.quiet, "quiet", 10*time.Second, "measurement period before each event and after recovery")
 	f.DurationVar(&o.warmUp, "warmup", 3*time.Minute, "input and restarts before the first event, while the JVMs compile the brokers")
 	f.DurationVar(&o.steady, "steady", 0, "run a soak test of this duration that reports resource growth while an instance joins and leaves")
+	f.Int64Var(&o.expired, "expired", 300_000, "IDs per task that expire before an old standby replica takes over; 0 omits that run")
+	f.BoolVar(&o.old, "old", false, "measure only the takeover by an old standby replica")
 	f.IntVar(&o.nodes, "nodes", 3, "number of brokers")
 	f.BoolVar(&o.json, "json", false, "write a line of JSON for each event to standard output, and the table to standard error")
 	f.BoolVar(&o.keep, "keep", false, "keep the directory with logs and state")
@@ -95,19 +99,26 @@ func parseStandbys(s string) (list []int, err error) {
 	return list, nil
 }
 
-// runAll measures each number of standby replicas on a fresh cluster.
+// runAll measures each number of standby replicas, and then an old one, each on a fresh cluster.
 func runAll(ctx context.Context, o options, stdout, stderr io.Writer) error {
 	if why := kafkatest.Missing(); why != "" {
 		return errors.New(why)
 	}
 	r := newReporter(o, stdout, stderr)
 	defer r.table() // also print partial results
+	if o.old {
+		return run(ctx, o, 1, r)
+	}
 	for _, n := range o.standbys {
 		if err := run(ctx, o, n, r); err != nil {
 			return err
 		}
 	}
-	return nil
+	if o.expired == 0 || o.steady > 0 {
+		return nil
+	}
+	o.old = true
+	return run(ctx, o, 1, r)
 }
 
 func run(ctx context.Context, o options, standbys int, r *reporter) (err error) {

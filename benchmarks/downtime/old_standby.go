@@ -1,0 +1,36 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/stream"
+)
+
+// deduplicatingJob names the variant of the job whose state expires. It remembers each record for half a day.
+const deduplicatingJob = "deduplicating"
+
+const (
+	day            = 24 * time.Hour
+	standbyAgeDays = 30
+)
+
+func deduplicated(in stream.Stream[int64, int64]) stream.Stream[int64, int64] {
+	return in.DeduplicateRecord("unique", func(r stream.Record[int64, int64]) (int64, error) { return r.Origin.Offset, nil }, day/2)
+}
+
+// measureOldStandby lets the standby replicas follow a month of event time, and then measures their takeover. Each day is committed before
+// the next one, because an ID that expires within its own commit never reaches a replica.
+func (g *harness) measureOldStandby(ctx context.Context) error {
+	if err := g.awaitStandbys(ctx); err != nil {
+		return err
+	}
+	for ; g.source.age > 0; g.source.age -= day {
+		if err := errors.Join(g.input.Write(ctx, g.expired*int64(g.tasks)/standbyAgeDays), g.drain(ctx)); err != nil {
+			return err
+		}
+	}
+	return g.measure(ctx, event{fmt.Sprintf("kill -9, not restarted, after %d expired IDs per task", g.expired), (*harness).killPermanently})
+}
