@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -107,7 +108,11 @@ func (w *deploymentWait) stayIdle(ctx context.Context, last *inventory.Deploymen
 	}
 	if !w.replaced {
 		w.replaced = true
-		e.cfg.Log.Warn("this instance stays idle: " + advice)
+		level := slog.LevelWarn
+		if w.hasRun() { // every successful deployment replaces the instances that it has stopped
+			level = slog.LevelInfo
+		}
+		e.cfg.Log.Log(ctx, level, "this instance stays idle: "+advice)
 	}
 	if w.hasRun() || hasOtherInstances(ctx, e.cfg, e.admin) {
 		e.health.setPhase(phaseIdle)

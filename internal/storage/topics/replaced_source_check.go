@@ -61,7 +61,7 @@ func checkStateHasInput(ctx context.Context, cl *kgo.Client, plan *graph.Plan, c
 			return ok && o.At >= 0 || len(offsets[topic]) > 0 && p.Partition >= l.Partitions(topic) // or there is no such partition
 		}
 		if !slices.ContainsFunc(inputs, wasRead) {
-			return &inventory.RefusedError{Err: fmt.Errorf("cannot recover the watermark of the stateful operator that "+
+			return &inventory.RefusedError{Err: fmt.Errorf("only a restore can keep the watermark of the stateful operator that "+
 				"reads topic %s: all of its inputs are new, but changelog %s already holds state"+remedy.List(
 				"to keep the state, "+remedy.RenameRepartition.In(plan.Language()),
 				"to keep it after another change, %s",
