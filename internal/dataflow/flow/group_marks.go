@@ -89,6 +89,7 @@ func groupEntries(headers []kgo.RecordHeader) []byte {
 // GroupMarks checks and writes the group hashes of one table's rows.
 type GroupMarks struct {
 	groupings []*Grouping
+	shared    map[string][]kgo.RecordHeader
 	scratch   []byte
 }
 
@@ -98,7 +99,7 @@ func (t *Env) GroupMarks(table int) *GroupMarks {
 	if len(own) == 0 {
 		return nil
 	}
-	return &GroupMarks{groupings: own}
+	return &GroupMarks{groupings: own, shared: map[string][]kgo.RecordHeader{}}
 }
 
 // Begin precedes each change of the table.
@@ -126,10 +127,22 @@ func (m *GroupMarks) End(c *Context, key []byte, old, headers []kgo.RecordHeader
 		m.scratch = g.appendEntry(m.scratch, g.Joined)
 	}
 	m.scratch = append(m.scratch, groupsEnd...)
-	if len(headers) == 0 && HasMarks(old) && bytes.Equal(old[len(old)-1].Value, m.scratch) {
-		return old[len(old)-1:]
+	if len(headers) == 0 {
+		return m.share(m.scratch)
 	}
-	return append(slices.Clip(headers), kgo.RecordHeader{Key: headerMarks, Value: bytes.Clone(m.scratch)})
+	return slices.Concat(headers, m.share(m.scratch))
+}
+
+// share returns headers that consist of one mark. The rows of a group share them, because a copy in each cached row would slow down the
+// garbage collector and every commit.
+func (m *GroupMarks) share(value []byte) []kgo.RecordHeader {
+	headers, ok := m.shared[string(value)]
+	if !ok {
+		if headers = []kgo.RecordHeader{{Key: headerMarks, Value: bytes.Clone(value)}}; len(m.shared) < maxCachedMarks {
+			m.shared[string(value)] = headers
+		}
+	}
+	return headers
 }
 
 func (m *GroupMarks) check(c *Context, key, entries []byte) {

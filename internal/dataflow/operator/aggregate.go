@@ -149,7 +149,9 @@ func (op *aggregate[K, V, A]) EmitUpdate(c *flow.Context, key string, _, waterma
 }
 
 func (op *base[K, V, A]) update[_ onDemand](c *flow.Context, r *state.Row[A], watermark int64) error {
-	r.Headers = op.intern(r.Headers)
+	if op.groupMarks == nil || len(flow.WithoutMarks(r.Headers)) > 0 { // marks do not point into a fetch response
+		r.Headers = op.intern(r.Headers)
+	}
 	if op.Updates == nil {
 		return nil
 	}
