@@ -208,6 +208,13 @@ func (s *joinStore) yield(rowKey string, encoded []byte) (*storehooks.JoinRow, e
 
 // yieldCached is yield for a row in memory.
 func (s *joinStore) yieldCached(cached joinlog.Row) (*storehooks.JoinRow, error) {
+	if cached.Has(joinlog.Reference) { // like a row in a file, it keeps no decoded value
+		encoded, err := s.encodingOf(cached)
+		if err != nil {
+			return nil, err
+		}
+		return s.yield(cached.Key(), encoded)
+	}
 	r, err := s.yield(cached.Key(), cached.Value())
 	if err == nil {
 		r.Decoded, r.Used = cached.Decoded(), cached.Has(joinlog.Used)
@@ -236,12 +243,26 @@ func (s *joinStore) Keep(decoded any) bool {
 	return true
 }
 
+// maxCopiedBytes is how much of the files one lookup copies to memory.
+const maxCopiedBytes = 64 << 10
+
 // MarkMatched implements storehooks.JoinStore.
+//
+// A changed row stays in memory until it is committed, and no commit can interrupt a lookup. A record with many matches in the files
+// therefore leaves only references to them, at the cost of reading each again for the changelog and for the files.
 func (s *joinStore) MarkMatched() {
 	r := &s.current
 	d := &s.sides[r.Side]
 	if r.Value[0]&storehooks.Matched != 0 {
 		return
+	}
+	if !r.isCached {
+		if s.cursor.copiedBytes >= maxCopiedBytes {
+			s.rowKey, s.value = append(s.rowKey[:0], r.rowKey...), s.cursor.files.AppendReference(s.value[:0])
+			d.rows.Append(s.hash, s.rowKey, s.value, r.Time, joinSequence(r.rowKey), joinlog.Copy|joinlog.Matched|joinlog.Reference)
+			return
+		}
+		s.cursor.copiedBytes += len(r.encoded)
 	}
 	if !r.isCached || r.cached.ID() < d.flushed { // the flushed version must stay as it is until it is written
 		s.rowKey = append(s.rowKey[:0], r.rowKey...)
@@ -255,6 +276,23 @@ func (s *joinStore) MarkMatched() {
 	}
 	r.cached.Set(joinlog.Matched)
 	r.cached.Value()[len(r.encoded)-len(r.Value)] |= storehooks.Matched
+}
+
+// encodingOf returns the encoding of an open row in memory, which for a reference is that of the stored row with the match flag.
+func (s *joinStore) encodingOf(r joinlog.Row) ([]byte, error) {
+	if !r.Has(joinlog.Reference) {
+		return r.Value(), nil
+	}
+	encoded, err := s.files.logs[sideOf(r.Key())].Resolve(r.Value())
+	if err != nil {
+		return nil, s.files.wrap(readJoinRows, err)
+	}
+	_, value, err := s.files.splitRow(encoded)
+	if err != nil {
+		return nil, s.files.wrap(readJoinRows, err)
+	}
+	value[0] |= storehooks.Matched
+	return encoded, nil
 }
 
 // Fail implements storehooks.JoinStore.

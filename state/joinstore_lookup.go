@@ -15,6 +15,8 @@ type joinCursor struct {
 	next   int               // index in cached
 	files  *joinfiles.Cursor // nil if the range has no evicted rows
 	stored storedRow         // read from files and not yet returned, unless its key is empty
+
+	copiedBytes int // see MarkMatched
 }
 
 // A storedRow is an encoded row with its key.
@@ -80,9 +82,14 @@ func (s *joinStore) All(f func(*storehooks.JoinRow) bool) error {
 	for side := range s.sides {
 		rows := &s.sides[side].rows
 		for r, ok := rows.From(0); ok; r, ok = rows.From(r.ID() + 1) {
-			if !r.Has(joinlog.Superseded) {
-				cached = append(cached, storedRow{r.Key(), r.Value()})
+			if r.Has(joinlog.Superseded) || s.isClosed(r.Key()) {
+				continue
 			}
+			encoded, err := s.encodingOf(r)
+			if err != nil {
+				return err
+			}
+			cached = append(cached, storedRow{r.Key(), encoded})
 		}
 	}
 	slices.SortFunc(cached, func(a, b storedRow) int { return strings.Compare(a.key, b.key) })

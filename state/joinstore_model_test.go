@@ -242,6 +242,9 @@ func (j *joinRun) record() {
 	lo := ms - j.r.Int64N(30)
 	hi := lo + j.r.Int64N(40)
 	j.s.Seek(1-side, lo, hi)
+	if hi%2 == 0 {
+		j.s.cursor.copiedBytes = maxCopiedBytes // as after many matches
+	}
 	for _, k := range j.rowKeys(prefix, 1-side, lo, hi) {
 		require.True(j, j.s.More())
 		r, err := j.s.Next()

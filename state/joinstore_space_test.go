@@ -114,3 +114,19 @@ func TestRowThatIsMatchedBeforeItIsWrittenIsStoredOnce(t *testing.T) {
 	require.Less(t, joinFileBytes(j.part), int64(orders*(200+50+2*40)))
 	require.Equal(t, joinFileBytes(j.part), joinFileBytes(restored))
 }
+
+func TestRecordWithManyMatchesDoesNotLoadThem(t *testing.T) {
+	const orders, size = 1000, 10_000
+	j := newLeftJoin(t, orders)
+	for ms := range int64(orders) {
+		j.order(1, ms, size)
+	}
+	for range 2 { // the second payment finds the flags in the files
+		j.commitAndWrite(0)
+		_, err := j.Evict(math.MaxInt64)
+		require.NoError(t, err)
+		require.Equal(t, orders, j.pay(1, orders))
+		require.Less(t, j.Bytes(), int64(orders*size/3))
+	}
+	require.Equal(t, 1, j.Dirty())
+}

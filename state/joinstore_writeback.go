@@ -65,7 +65,11 @@ func (s *joinStore) Flush(commit int64) error {
 		d := &s.sides[side]
 		for r, ok := d.rows.From(d.flushed); ok; r, ok = d.rows.From(r.ID() + 1) {
 			if key := r.Key(); !s.isClosed(key) {
-				s.log.Append(key, r.Value(), r.Time())
+				encoded, err := s.encodingOf(r)
+				if err != nil {
+					return err
+				}
+				s.log.Append(key, encoded, r.Time())
 				s.segments.flushed(s.waits.OverAt(side, r.Time()))
 			}
 		}
@@ -129,7 +133,11 @@ func (s *joinStore) write(side int, end joinlog.ID, limit int) (n int, err error
 	for r, ok := d.rows.From(d.written); ok && r.ID() < end && n < limit; r, ok = d.rows.From(d.written) {
 		isReplaced := copiesAreCommitted && r.Has(joinlog.Superseded)
 		if !isReplaced && !s.isClosed(r.Key()) {
-			if err := s.files.append(r.Key(), r.Value()); err != nil {
+			encoded, err := s.encodingOf(r)
+			if err != nil {
+				return n, err
+			}
+			if err := s.files.append(r.Key(), encoded); err != nil {
 				return n, err
 			}
 			n++

@@ -124,10 +124,19 @@ func (s *segments) flush() error {
 	return nil
 }
 
+// find returns the segment with an address, or nil if it has expired.
+func (s *segments) find(address int64) *segment {
+	i := sort.Search(len(s.list), func(i int) bool { return s.list[i].end > address })
+	if i == len(s.list) || s.list[i].start > address {
+		return nil
+	}
+	return &s.list[i]
+}
+
 // read returns a row, which is valid until the next call. key is nil if its segment has expired.
 func (s *segments) read(at location) (key, value []byte, err error) {
-	i := sort.Search(len(s.list), func(i int) bool { return s.list[i].end > at.address })
-	if i == len(s.list) || s.list[i].start > at.address {
+	g := s.find(at.address)
+	if g == nil {
 		return nil, nil, nil
 	}
 	ahead := 0
@@ -135,7 +144,7 @@ func (s *segments) read(at location) (key, value []byte, err error) {
 		ahead = readAheadBytes
 	}
 	s.lastRead = at.address + int64(at.length)
-	return s.recent.row(&s.list[i], at, ahead)
+	return s.recent.row(g, at, ahead)
 }
 
 func (s *segments) scan(from int64, f func(at location, key, value []byte) error) error {

@@ -30,6 +30,7 @@ const (
 	Matched    Flags = 1 << iota // the row needs no visit when it expires
 	Copy                         // the row replaces an earlier version, so its ID does not reflect its arrival
 	Superseded                   // a Copy has replaced the row
+	Reference                    // the row is a Copy whose value only locates the earlier version
 	Used                         // the row's value has been read before
 	sorted                       // the row is in a sortedRows
 )
