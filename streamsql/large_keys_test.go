@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/test/kit/tier"
+	"github.com/weirstream/weir/streamsql"
 	"github.com/weirstream/weir/streamtest"
 )
 
@@ -63,4 +64,25 @@ func TestTiesAreNotStoredInOneRecord(t *testing.T) {
 	require.Equal(t, map[string]string{"[]": `{"count":1}`}, j.latest())
 	j.put("items", "0", "")
 	require.Equal(t, map[string]string{"[]": `{"count":499}`}, j.latest())
+}
+
+// The join's condition counts the pairs that are made, and the aggregate's argument those that have left the join.
+func TestChangeWithManyPartnersIsEmittedInPieces(t *testing.T) {
+	const partners = 500
+	var made, ahead int
+	pairs := streamsql.Func("pairs", func(_, _ int64) bool { made++; return true })
+	leaves := streamsql.Func("leaves", func(n int64) int64 { ahead, made = max(ahead, made), 0; return n })
+	for _, kind := range []string{"INNER", "LEFT", "RIGHT", "FULL"} {
+		j := start(t, topology(t, view+`SELECT count(*), sum(leaves(coalesce(r.n, 0))) FROM items i `+kind+
+			` JOIN rates r ON r.k = i.k AND pairs(i.n, r.n)`, pairs, leaves))
+		for id := range partners {
+			j.put("items", strconv.Itoa(id), fmt.Sprintf(`{"id":%d,"k":"a","n":%d}`, id, max(id, 100))) // some are equal in the join
+		}
+		for n := 1; n <= 2; n++ {
+			j.put("rates", "a", fmt.Sprintf(`{"k":"a","n":%d,"ts":%d}`, n, n))
+			require.Equal(t, map[string]string{"[]": fmt.Sprintf(`{"count":%d,"sum":%d}`, partners, n*partners)}, j.latest(), kind)
+		}
+		require.Positive(t, ahead, kind)
+		require.Less(t, ahead, partners/5, kind)
+	}
 }

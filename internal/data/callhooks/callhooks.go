@@ -24,6 +24,11 @@ type Call interface {
 	// SkipsWindow reports whether a window that begins at the event time ms precedes the input of the processor's store. If so, it counts
 	// the record as dropped.
 	SkipsWindow(ms int64) bool
+
+	// InPieces runs rest as the last part of the call, after the processor's function has succeeded. It is for output that may not fit in
+	// memory: forward passes on what has been emitted so far, and returns an error if the task has failed. Such output cannot be taken
+	// back, so an error of rest fails the task under any policy. The processor must have state of its own, and no shared state.
+	InPieces(rest func(forward func() error) error)
 }
 
 // Key is the context key under which a stream.Context returns its Call.

@@ -48,6 +48,9 @@ type Call struct {
 	values    int // number of sent records that are for the main output
 	err       error
 
+	rest      func(forward func() error) error // see InPieces
+	forwarded int                              // number of outputs in earlier pieces
+
 	usedWatermark bool // see countWatermarkUse
 }
 
@@ -246,6 +249,9 @@ func (op *processor) endCall(c *flow.Context) bool {
 
 // finishCall ends a call, and forwards its output if ok is set.
 func (op *processor) finishCall(c *flow.Context, ok bool) {
+	if ok && op.user.Call.rest != nil {
+		ok = op.runInPieces(c)
+	}
 	if !op.endCall(c) {
 		return
 	}
@@ -296,7 +302,7 @@ func (op *processor) usageError() error {
 
 func (op *processor) rollBack() {
 	op.user.Call.reset()
-	op.user.Call.err = nil
+	op.user.Call.err, op.user.Call.rest = nil, nil
 	op.typed.discard()
 	if op.Pieces != nil {
 		op.Revoke()
@@ -310,7 +316,7 @@ func (op *processor) deliver(c *flow.Context) {
 	for i, s := range op.user.Call.sent {
 		c.Headers, c.Deleted, c.Time = s.headers, s.deleted, s.time
 		if !op.user.Guards {
-			c.Part = flow.PartOf(part, i)
+			c.Part = flow.PartOf(part, op.user.Call.forwarded+i)
 		}
 		if s.side != nil {
 			s.side(c)

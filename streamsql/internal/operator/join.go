@@ -3,6 +3,7 @@ package operator
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/callhooks"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 	"github.com/weirstream/weir/streamsql/internal/value"
@@ -111,9 +112,30 @@ func (j *Join) Process(ctx *context, r record) error {
 		emit(ctx, j.unmatched(side, c.Old), j.unmatched(side, c.New), nil)
 		return nil
 	}
-	out := pairing{ctx: ctx}
-	var oldMatches, newMatches int64
-	for other := range j.rows[1-side].all() {
+	partners := j.rows[1-side].head()
+	if partners.More > 0 || slices.ContainsFunc(partners.List, func(e entry) bool { return e.Count > pieceRows }) {
+		return j.applyInPieces(ctx, c, partners)
+	}
+	return j.apply(ctx, c, partners, nil)
+}
+
+// pieceRows is the number of results after which a change with many partners forwards them.
+const pieceRows = 32
+
+// applyInPieces is apply for a change whose results may not fit in memory.
+func (j *Join) applyInPieces(ctx *context, c Change, partners entries) error {
+	if c.Old != nil && !j.rows[c.Side].contains(c.Old) { // without transactions, its results would be visible before it fails
+		return errUnknownRow
+	}
+	callhooks.Of(ctx).InPieces(func(forward func() error) error { return j.apply(ctx, c, partners, forward) })
+	return nil
+}
+
+// apply emits the results of a change, and stores it. partners is the head of the other side's rows. forward may be nil.
+func (j *Join) apply(ctx *context, c Change, partners entries, forward func() error) error {
+	side, out := c.Side, pairing{ctx: ctx}
+	var oldMatches, newMatches, results int64
+	for other := range j.rows[1-side].allOf(partners) {
 		before, did, _ := j.match(side, c.Old, other.Row)
 		after, does, err := j.match(side, c.New, other.Row)
 		matches := other.Matches
@@ -135,6 +157,12 @@ func (j *Join) Process(ctx *context, r record) error {
 		}
 		for i := int64(0); i < other.Count && (did || does); i++ {
 			out.add(before, after, err)
+			results++
+			if forward != nil && results%pieceRows == 0 {
+				if err := forward(); err != nil {
+					return err
+				}
+			}
 		}
 	}
 	if oldMatches == 0 {

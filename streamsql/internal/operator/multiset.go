@@ -36,8 +36,17 @@ func (m *multiset) keyOf(row value.Row) []byte {
 
 // all yields a snapshot of the entries.
 func (m *multiset) all() iter.Seq[entry] {
+	return m.allOf(m.head())
+}
+
+func (m *multiset) head() entries {
+	head, _ := m.inline.Get()
+	return head
+}
+
+// allOf is all for a caller that has read the head.
+func (m *multiset) allOf(head entries) iter.Seq[entry] {
 	return func(yield func(entry) bool) {
-		head, _ := m.inline.Get()
 		for _, e := range head.List {
 			if !yield(e) {
 				return
@@ -54,15 +63,27 @@ func (m *multiset) all() iter.Seq[entry] {
 	}
 }
 
+func (m *multiset) contains(row value.Row) bool {
+	if head := m.head(); head.More == 0 {
+		return indexOf(head.List, row) >= 0
+	}
+	_, ok := m.spilled.Get(m.keyOf(row))
+	return ok
+}
+
+func indexOf(list []entry, row value.Row) int {
+	return slices.IndexFunc(list, func(e entry) bool { return slices.EqualFunc(e.Row, row, value.Identical) })
+}
+
 // add adds copies of a row, or removes them if count is negative, and sets its matches.
 func (m *multiset) add(row value.Row, count, matches int64) error {
-	head, _ := m.inline.Get()
+	head := m.head()
 	e := entry{row, count, matches}
 	if head.More > 0 {
 		return m.addSpilled(head, e)
 	}
 	list := append(make([]entry, 0, len(head.List)+1), head.List...)
-	i := slices.IndexFunc(list, func(stored entry) bool { return slices.EqualFunc(stored.Row, row, value.Identical) })
+	i := indexOf(list, row)
 	switch {
 	case i < 0 && count <= 0:
 		return errUnknownRow
