@@ -79,7 +79,7 @@ func TestChangeWithManyPartnersIsEmittedInPieces(t *testing.T) {
 			j.put("items", strconv.Itoa(id), fmt.Sprintf(`{"id":%d,"k":"a","n":%d}`, id, max(id, 100))) // some are equal in the join
 		}
 		for n := 1; n <= 2; n++ {
-			j.put("rates", "a", fmt.Sprintf(`{"k":"a","n":%d,"ts":%d}`, n, n))
+			j.put("rates", "a", fmt.Sprintf(`{"k":"a","n":%d,"ts":%d}`, n, noon.UnixMilli()))
 			require.Equal(t, map[string]string{"[]": fmt.Sprintf(`{"count":%d,"sum":%d}`, partners, n*partners)}, j.latest(), kind)
 		}
 		require.Positive(t, ahead, kind)
