@@ -174,7 +174,11 @@ func (d *DB) start() error {
 	if err := d.startPebble(); err != nil {
 		return err
 	}
-	if err := d.removeUnlistedJoinFiles(); err != nil {
+	err := d.discardIncompleteJoins()
+	if err == nil {
+		err = d.removeUnlistedJoinFiles()
+	}
+	if err != nil {
 		return errors.Join(err, d.stop())
 	}
 	return nil

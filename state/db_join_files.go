@@ -2,6 +2,7 @@ package state
 
 import (
 	"encoding/hex"
+	"errors"
 	"strconv"
 	"strings"
 
@@ -38,6 +39,45 @@ func (f joinSyncFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, erro
 	return f.FS.Create(name, c)
 }
 
+// discardIncompleteJoins deletes the partitions whose files are missing or too short. If their tasks found that out, each of them would
+// restart all workers.
+func (d *DB) discardIncompleteJoins() error {
+	for name, m := range d.stores {
+		if !m.Descriptor.usesJoinFiles() {
+			continue
+		}
+		ranges, err := d.rangesOf(name, m.ID)
+		if err != nil {
+			return err
+		}
+		for _, r := range ranges {
+			if err := d.discardIfIncomplete(r, rangePrefix(m.ID, r.Partition)); err != nil {
+				return err
+			}
+		}
+	}
+	if d.health.committed.Load() == 0 {
+		return nil
+	}
+	return d.Checkpoint() // their remaining files are deleted next
+}
+
+func (d *DB) discardIfIncomplete(r Range, prefix []byte) error {
+	p := &Partition{db: d, prefix: prefix, name: r.Store, number: r.Partition}
+	for side := range 2 {
+		manifest, err := p.metadataRow(joinManifestKey+strconv.Itoa(side), readJoinRows)
+		if err != nil {
+			return err
+		}
+		_, err = d.joins.Open(joinLogName(prefix, side), manifest, nil)
+		if corrupt, ok := errors.AsType[*joinfiles.CorruptError](err); ok {
+			d.logDiscarded(&Failure{Path: corrupt.Path, Err: err}, map[string]Range{string(prefix): r})
+			return d.write(func(b pebbleBatch) error { return b.DeleteRange(prefix, p.key(0xff, ""), nil) })
+		}
+	}
+	return nil
+}
+
 // removeUnlistedJoinFiles deletes the files that no manifest lists. A crash, a repair or an earlier version can leave them.
 func (d *DB) removeUnlistedJoinFiles() error {
 	for _, name := range d.joins.Logs("") {
@@ -54,7 +94,7 @@ func (d *DB) removeUnlistedJoinFiles() error {
 			log.Saved()
 		}
 	}
-	return d.joins.Checkpoint(func() error { return nil }) // nothing has been written yet
+	return d.joins.Checkpoint(func() error { return nil }) // all manifests are durable
 }
 
 // retireJoinFiles lets the next checkpoint delete the files of the partitions whose keys, which have the given prefix, were deleted.

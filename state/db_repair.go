@@ -14,8 +14,17 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 
+	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/state/internal/keys"
 )
+
+func init() {
+	storehooks.SharePartitions = func(a, b any) bool {
+		x, knowsX := a.(*Failure).keys.partitions()
+		y, knowsY := b.(*Failure).keys.partitions()
+		return !knowsX || !knowsY || (bytes.Compare(x.Start, y.End) < 0 && bytes.Compare(y.Start, x.End) < 0)
+	}
+}
 
 // A keySpan is an inclusive key range.
 type keySpan struct{ first, last []byte }
@@ -46,7 +55,12 @@ func (d *DB) Mend(everything bool) error {
 	}
 	d.logDiscarded(failure, used)
 	if ok {
-		return d.start()
+		err := d.start()
+		next := d.asCorruption(err)
+		if next == nil {
+			return err
+		}
+		d.logDiscarded(next, nil) // too corrupt to open
 	}
 	return d.replace()
 }
@@ -75,7 +89,7 @@ func (d *DB) excise(keys pebble.KeyRange) error {
 	return errors.Join(err, d.stop())
 }
 
-// logDiscarded logs which of the used partitions are discarded, one line per store.
+// logDiscarded logs which of the used partitions are discarded, one line per store. used is nil if the database cannot be opened.
 func (d *DB) logDiscarded(failure *Failure, used map[string]Range) {
 	const message = "discarding corrupt local state; it will be restored from the changelog"
 	lost := map[string][]int32{}
@@ -86,7 +100,11 @@ func (d *DB) logDiscarded(failure *Failure, used map[string]Range) {
 		}
 	}
 	if len(lost) == 0 {
-		d.log.Warn(message, "store", "all", "path", failure.Path, "cause", failure.Cause())
+		stores := "all"
+		if _, known := failure.keys.partitions(); known && used != nil {
+			stores = "none in use"
+		}
+		d.log.Warn(message, "store", stores, "path", failure.Path, "cause", failure.Cause())
 	}
 	for store, partitions := range lost {
 		slices.Sort(partitions)

@@ -2,6 +2,7 @@ package state
 
 import (
 	"io/fs"
+	"log/slog"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -54,7 +55,11 @@ func (j *joinRun) verifyIndex() {
 func (j joinRun) recoverCopy(disk vfs.FS) {
 	j.r = rand.New(rand.NewPCG(uint64(j.commit), 0)) // the number of calls depends on Pebble's background work
 	j.log = &fakeLog{r: j.r, records: slices.Clip(j.log.records), end: j.log.end}
-	j.openOn(disk)
+	var warnings strings.Builder
+	db, err := Open(Options{Dir: "state", FS: disk, MemoryLimit: 4 << 20, Logger: slog.New(slog.NewTextHandler(&warnings, nil))})
+	j.check(err)
+	require.Empty(j, warnings.String(), "a crash must not cost a partition")
+	j.db, db.joins.Limits = db, j.limits
 	if j.db.joins.Bytes() > 0 {
 		j.seen["recovered files"]++
 	}

@@ -4,7 +4,6 @@ package engine_test
 
 import (
 	"fmt"
-	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -34,6 +33,7 @@ type pairsApp struct {
 	t          *testing.T
 	addrs      []string
 	partitions int32
+	log        apptest.Log
 }
 
 func newPairsApp(t *testing.T, partitions int32) *pairsApp {
@@ -48,8 +48,8 @@ func (a *pairsApp) build(dir string, files vfs.FS) *stream.App {
 	top := stream.New("pairs")
 	top.Stream(topic("left")).Join("pairs", top.Stream(topic("right")), join.Within(time.Hour), func(l, r string) string { return l + r }).
 		To(topic("pairs"))
-	cfg := stream.Config{Brokers: a.addrs, StateDir: dir, Workers: 1, CheckpointAge: time.Second, Logger: slog.New(slog.DiscardHandler)}
-	hooks.Override(&cfg, hooks.Replacements{FS: files})
+	cfg := stream.Config{Brokers: a.addrs, StateDir: dir, Workers: 1, CheckpointAge: time.Second, Logger: a.log.Logger()}
+	hooks.Override(&cfg, hooks.Replacements{FS: files, Client: []kgo.Opt{kgo.Dialer(kafkatest.Dial)}})
 	app, err := top.Build(cfg)
 	require.NoError(a.t, err)
 	return app
@@ -76,6 +76,40 @@ func (a *pairsApp) runUntilPairs(dir string, n int) {
 		}
 		return nil
 	}))
+}
+
+func TestDamagedJoinFilesCostOnlyTheirPartitions(t *testing.T) {
+	flipBit := func(path string) error {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		data[len(data)-1] ^= 1
+		return os.WriteFile(path, data, 0o600)
+	}
+	for name, damage := range map[string]func(path string) error{"missing": os.Remove, "wrong checksum": flipBit} {
+		t.Run(name, kafkatest.Simulated(func(t *testing.T) {
+			const partitions, damaged = 5, 4
+			a, dir := newPairsApp(t, partitions), t.TempDir()
+			a.produce("left", "right")
+			a.runUntilPairs(dir, partitions)
+			left, err := filepath.Glob(filepath.Join(dir, "joins", "*-0-*.rows"))
+			require.NoError(t, err)
+			require.Len(t, left, partitions)
+			for _, path := range left[:damaged] {
+				require.NoError(t, damage(path))
+			}
+			a.produce("right")
+			a.runUntilPairs(dir, 2*partitions)
+			log := a.log.String()
+			require.Equal(t, damaged, strings.Count(log, "discarding corrupt local state"), log)
+			for p := range damaged {
+				require.Contains(t, log, fmt.Sprintf("store=pairs partition=[%d]", p))
+			}
+			require.NotRegexp(t, "exit|level=ERROR", log)
+			require.FileExists(t, left[damaged])
+		}))
+	}
 }
 
 func TestFrozenDiskUnderQuietJoinStopsApp(t *testing.T) {

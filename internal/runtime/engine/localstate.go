@@ -5,18 +5,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/state"
 )
 
 // localState manages the state directory and its Pebble database: opening, flushing, repair and retention.
 type localState struct {
 	cfg     *Config
-	dir     *directory  // set once at startup
-	db      *state.DB   // set once at startup and repaired in place; nil for a stateless topology
-	repairs []time.Time // recent corruption repairs; belongs to the goroutine of Engine.Run
+	dir     *directory   // set once at startup
+	db      *state.DB    // set once at startup and repaired in place; nil for a stateless topology
+	repairs []pastRepair // recent corruption repairs; belongs to the goroutine of Engine.Run
 
 	diskFailure atomic.Pointer[state.Failure] // a failure that repair cannot fix; read by health checks
 }
@@ -45,8 +49,14 @@ func (l *localState) openDB(memoryLimit int64) (err error) {
 
 var errRepaired = errors.New("corrupt state was discarded from the local disk and must be restored from the changelogs")
 
-// The first corruption within repairWindow discards the affected partitions. The second discards all local state,
-// because more may be corrupt. The third stops the app, because the disk is unreliable.
+type pastRepair struct {
+	at      time.Time
+	failure *state.Failure
+}
+
+// The first corruption of a partition within repairWindow discards that partition. Those of other partitions do not count, because one
+// event can damage many files. The second is in data that was just rewritten, and discards all local state. The third stops the app,
+// because the disk is unreliable.
 const (
 	maxRepairs   = 2
 	repairWindow = 24 * time.Hour
@@ -70,19 +80,30 @@ func (l *localState) repair(ctx context.Context, err error, beforeDiscard func()
 		return failure
 	}
 	now := time.Now()
-	for len(l.repairs) > 0 && now.Sub(l.repairs[0]) > repairWindow {
+	for len(l.repairs) > 0 && now.Sub(l.repairs[0].at) > repairWindow {
 		l.repairs = l.repairs[1:]
 	}
-	if len(l.repairs) >= maxRepairs {
+	earlier := slices.DeleteFunc(slices.Clone(l.repairs), func(r pastRepair) bool { return !storehooks.SharePartitions(r.failure, failure) })
+	if len(earlier) >= maxRepairs {
 		return fmt.Errorf("%w; this is the third corruption within %v, so the disk is unreliable: move the state directory to "+
-			"another disk and restart the app, which restores state from the changelogs", failure, now.Sub(l.repairs[0]).Round(time.Second))
+			"another disk and restart the app, which restores state from the changelogs", failure, now.Sub(earlier[0].at).Round(time.Second))
 	}
-	l.repairs = append(l.repairs, now)
+	everything := len(earlier) > 0
+	if everything {
+		failure = &state.Failure{} // without a place, it counts for all partitions
+	}
+	l.repairs = append(l.repairs, pastRepair{now, failure})
 	beforeDiscard()
-	if err := l.db.Mend(len(l.repairs) > 1); err != nil {
+	if err := l.db.Mend(everything); err != nil {
 		return err
 	}
 	return errRepaired
+}
+
+// freeBytes returns the space that the state directory's file system has left for this process.
+func (l *localState) freeBytes() (uint64, error) {
+	usage, err := cmp.Or(l.cfg.Replaced.FS, vfs.Default).GetDiskUsage(l.dir.path)
+	return usage.AvailBytes, err
 }
 
 // directoryCheckInterval is how often watchDB checks that the state directory still exists.

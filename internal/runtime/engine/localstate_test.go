@@ -160,6 +160,7 @@ func TestCorruptStateIsRestored(t *testing.T) {
 			h.requireCounts(2)
 			require.Contains(t, h.log.String(), "discarding corrupt local state; it will be restored from the changelog")
 			require.NotContains(t, h.log.String(), "panic")
+			require.NotContains(t, h.log.String(), "exit")
 
 			h.produceForAllGuests("visits", "again")
 			require.NoError(t, h.run())

@@ -49,6 +49,9 @@ func (w *Worker) drainAfterFailure(ctx context.Context, err error) error {
 		return err
 	}
 	original := failed.err
+	if w.hasStorageFailed() {
+		return original
+	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(w.cfg.DrainTimeout, defaultDrainTimeout))
 	defer cancel()
 	w.tasks.startDrain(cancel)
@@ -71,6 +74,9 @@ func (w *Worker) drainAfterFailure(ctx context.Context, err error) error {
 	}
 	return original
 }
+
+// hasStorageFailed reports whether the database that all tasks share is unusable. The engine then repairs it or exits, and logs which.
+func (w *Worker) hasStorageFailed() bool { return w.cfg.DB != nil && w.cfg.DB.Failure() != nil }
 
 // startDrain begins to track failed tasks. checkDrained calls drained once the other tasks have caught up.
 func (m *taskManager) startDrain(drained func()) { m.failed, m.drained = map[task.ID]bool{}, drained }
@@ -120,6 +126,9 @@ func isCaughtUp(t *task.Task) bool {
 // commitBeforeExit commits the running tasks and returns err. It is used when another task cannot start, which does not
 // invalidate their work.
 func (w *Worker) commitBeforeExit(err error) error {
+	if w.hasStorageFailed() {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(w.session.ctx, cleanupTimeout)
 	defer cancel()
 	if cerr := w.commit(ctx); cerr != nil {
