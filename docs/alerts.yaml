@@ -66,6 +66,23 @@ groups:
         annotations:
           summary: "{{ $value }} tasks of {{ $labels.app }} are not running"
           description: "State is being restored if weir_restore_remaining_records is falling. Otherwise see the instances' logs."
+      - alert: WeirStateDiskLow
+        # Compactions and restores need space in proportion to the state.
+        expr: >-
+          min by (app, instance_id) (weir_state_disk_free_bytes)
+          < clamp_min(max by (app, instance_id) (weir_state_disk_bytes) / 4, 256 * 1024 * 1024)
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "the state disk of {{ $labels.app }} on {{ $labels.instance_id }} has only {{ $value }} bytes free"
+          description: "The instance stops when the disk is full. Enlarge the volume, or add instances."
+      - alert: WeirStandbyNotReady
+        expr: max by (app, instance_id) (weir_state_copies_not_ready) > 0
+        for: 30m
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $value }} standby replicas of {{ $labels.app }} on {{ $labels.instance_id }} have not caught up"
+          description: "A failover would wait for a restore. Look for errors in the instance's log, and raise standby-rate if it is set."
       - alert: WeirAborts
         expr: sum by (app) (increase(weir_aborts_total[15m])) > 10
         labels: {severity: warn}
@@ -113,16 +130,16 @@ groups:
           summary: "the watermark of {{ $labels.topic }} in task {{ $labels.task }} of {{ $labels.app }} is more than a day ahead"
           description: "New records are late. The log names the record that caused it; set watermark.Strategy.MaxAhead, then use streamrun restore --watermark."
       - alert: WeirRecordsDropped
-        # The counter appears with the first drop. Sagas receive duplicate replies in normal operation, and have their own
-        # alert for unmatched records.
+        # The counter appears with the first drop. A healthy job drops duplicates, outdated versions, and the first windows of a new store.
+        # Late records and the unmatched records of sagas have their own alerts.
         expr: >-
-          sum by (app, operator, reason) ((increase(weir_records_dropped_total{reason!="late"}[15m]) > 0
-          or (weir_records_dropped_total{reason!="late"} unless weir_records_dropped_total{reason!="late"} offset 15m))
-          unless (weir_records_dropped_total{reason=~"duplicate|unmatched"} and on (app, operator) weir_processor_keys{variable="stuck-sagas"})) > 0
+          sum by (app, operator, reason) ((increase(weir_records_dropped_total{reason!~"late|duplicate|older|partial_window"}[15m]) > 0
+          or (weir_records_dropped_total{reason!~"late|duplicate|older|partial_window"} unless weir_records_dropped_total offset 15m))
+          unless (weir_records_dropped_total{reason="unmatched"} and on (app, operator) weir_processor_keys{variable="stuck-sagas"})) > 0
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.operator }} of {{ $labels.app }} dropped {{ $value }} records: {{ $labels.reason }}"
-          description: "Give the stream a dead-letter topic to keep them. A new store has partial windows only at first."
+          description: "Give the stream a dead-letter topic to keep them."
       - alert: WeirCallsPending
         expr: max by (app, operator) (weir_pending_call_oldest_seconds) > 3600
         labels: {severity: warn}

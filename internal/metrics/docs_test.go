@@ -34,7 +34,8 @@ func TestRegisteredMetricsMatchReference(t *testing.T) {
 	require.NoError(t, err)
 	for _, m := range All {
 		switch m.Name {
-		case "restores", "restore_remaining_records", "state_copies_ready", "state_disk_bytes", "refused_topics", "worker_stalled_seconds":
+		case "restores", "restore_remaining_records", "state_copies_ready", "state_copies_not_ready", "state_disk_bytes",
+			"state_disk_free_bytes", "refused_topics", "worker_stalled_seconds":
 			a.Func(m.Name, func() float64 { return 1 }) // normally registered by the engine
 		}
 	}

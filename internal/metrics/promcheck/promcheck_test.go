@@ -147,6 +147,23 @@ var scenarios = map[string]scenario{
 			weir_tasks{app="a", worker="w", state="running"} 4x30`,
 		labels: `{app="a"}`,
 	},
+	"WeirStateDiskLow": {
+		bad: `weir_state_disk_bytes{app="a", instance_id="i"} 90e9x30
+			weir_state_disk_free_bytes{app="a", instance_id="i"} 10e9x30`,
+		first: `weir_state_disk_bytes{app="a", instance_id="i"} 1e6x30
+			weir_state_disk_free_bytes{app="a", instance_id="i"} 100e6x30`,
+		good: `weir_state_disk_bytes{app="a", instance_id="i"} 50e9x30
+			weir_state_disk_free_bytes{app="a", instance_id="i"} 50e9x30
+			weir_state_disk_bytes{app="a", instance_id="small"} 1e6x30
+			weir_state_disk_free_bytes{app="a", instance_id="small"} 1e9x30
+			weir_state_disk_bytes{app="a", instance_id="earlier-weir"} 50e9x30`,
+		labels: `{app="a", instance_id="i"}`,
+	},
+	"WeirStandbyNotReady": {
+		bad:    `weir_state_copies_not_ready{app="a", instance_id="i"} 4x10 1x20`,
+		good:   `weir_state_copies_not_ready{app="a", instance_id="i"} 4x10 0x20`,
+		labels: `{app="a", instance_id="i"}`,
+	},
 	"WeirAborts": {
 		bad:    `weir_aborts_total{app="a", instance_id="i"} 0+1x30`,
 		good:   `weir_aborts_total{app="a", instance_id="i"} 0x20 1x10`,
@@ -191,6 +208,11 @@ var scenarios = map[string]scenario{
 		bad:   `weir_records_dropped_total{app="a", operator="parse", reason="failed"} 0x20 3x10`,
 		first: `weir_records_dropped_total{app="a", operator="parse", reason="failed"} _x20 1x10`,
 		good: `weir_records_dropped_total{app="a", operator="parse", reason="late"} 0+9x30
+			weir_records_dropped_total{app="a", operator="parse", reason="failed"} 3x30
+			weir_records_dropped_total{app="a", operator="unique", reason="duplicate"} 0+9x30
+			weir_records_dropped_total{app="a", operator="latest", reason="older"} _x20 1x10
+			weir_records_dropped_total{app="a", operator="added", reason="partial_window"} _x20 1+9x10
+			weir_records_dropped_total{app="a", operator="checkout", reason="unmatched"} 0+9x30
 			weir_records_dropped_total{app="a", operator="checkout", reason="duplicate"} 0+9x30
 			weir_processor_keys{app="a", operator="checkout", variable="stuck-sagas", task="0_0"} 0x30`,
 		labels: `{app="a", operator="parse", reason="failed"}`,

@@ -142,11 +142,23 @@ func (e *Engine) registerGauges() {
 		}
 		return 0
 	})
+	e.metrics.Func("state_copies_not_ready", func() float64 {
+		if k := e.standbys.Load(); k != nil {
+			return float64(k.NotReady())
+		}
+		return 0
+	})
 	if e.patterns.hasPatterns() {
 		e.metrics.Func("refused_topics", func() float64 { return float64(e.patterns.rejected.Load()) })
 	}
 	if e.local.db != nil {
 		e.metrics.Func("state_disk_bytes", func() float64 { return float64(e.local.db.DiskBytes()) })
+		if _, err := e.local.freeBytes(); err == nil {
+			e.metrics.Func("state_disk_free_bytes", func() float64 {
+				free, _ := e.local.freeBytes() // 0 if the directory has become unusable
+				return float64(free)
+			})
+		}
 	}
 }
 

@@ -204,6 +204,8 @@ func TestHostRetriesWithSameRegistry(t *testing.T) {
 	h.start()
 	h.awaitSeries(`weir_records_in_total\S+ 1\n`)
 	h.awaitSeries(`weir_state_disk_bytes\{`)
+	h.awaitSeries(`weir_state_disk_free_bytes\S+ [1-9]`)
+	h.awaitSeries(`weir_state_copies_not_ready\S+ 0\n`)
 	h.awaitState("retried")
 }
 
