@@ -3,7 +3,7 @@ export GOTOOLCHAIN := go1.27.3
 # The flags that streamrun build uses, so that tests, checks and packaged jobs share one build cache.
 AS_PACKAGED := CGO_ENABLED=0 GOFLAGS=-trimpath
 
-CHAOS_SECONDS ?= 360
+CHAOS_SECONDS ?= 420
 CHAOS_NODES ?= 3
 CHAOS_CASES ?= 20000
 MUTANTS ?= 200
@@ -124,8 +124,8 @@ fuzz: ## fuzz every decoder for FUZZ_TIME (10s) each (ARGS="state registry" sele
 mutate: ## mutation testing: check that the tests detect MUTANTS (200) small changes to windows, watermarks, joins and operators
 	@go run ./internal/test/cmd/mutate -n $(MUTANTS) $(ARGS)
 
-chaos-jobs: ## inject faults into six jobs on CHAOS_NODES (3) real brokers for CHAOS_SECONDS (360), and verify every result (ARGS="-kafka 3.9.2")
-	@$(AS_PACKAGED) go run ./internal/test/cmd/chaos -job views,smoke,relational,wallets,sensors,orders -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS) $(ARGS)
+chaos-jobs: ## inject faults into seven jobs on CHAOS_NODES (3) real brokers for CHAOS_SECONDS (420), and verify every result (ARGS="-kafka 3.9.2")
+	@$(AS_PACKAGED) go run ./internal/test/cmd/chaos -job views,smoke,relational,wallets,sensors,asof,orders -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS) $(ARGS)
 
 # Without a tier, go test would skip the tests that need a server.
 chaos fuzz: export WEIR_TESTS := integration

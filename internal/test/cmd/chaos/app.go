@@ -21,7 +21,7 @@ import (
 // jobs holds the available chaos jobs by name.
 var jobs = map[string]job.Job{
 	views.Job.Name: views.Job, smoke.Job.Name: smoke.Job, smoke.Slow.Name: smoke.Slow, relational.Job.Name: relational.Job,
-	wallets.Job.Name: wallets.Job, sensors.Job.Name: sensors.Job, orders.Job.Name: orders.Job,
+	wallets.Job.Name: wallets.Job, sensors.Job.Name: sensors.Job, sensors.AsOf.Name: sensors.AsOf, orders.Job.Name: orders.Job,
 }
 
 // workers is the number of workers per instance.

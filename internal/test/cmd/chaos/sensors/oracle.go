@@ -65,21 +65,7 @@ func (o *oracle) Checks(wrong job.Reporter) map[string]job.Check {
 	for sensor, at := range readAt {
 		timeouts.expect(sensor, at)
 	}
-	return map[string]job.Check{lookups.topic: lookups, timeouts.topic: timeouts, asOf.Name: o.asOfCheck(wrong)}
-}
-
-// asOfCheck goes by event time alone. The source delays no record by as much as the grace.
-func (o *oracle) asOfCheck(wrong job.Reporter) *check {
-	c, calibratedAt := &check{asOf.Name, wrong, map[int64][]int64{}}, map[int64]int64{}
-	byTime := func(a, b record) int { return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.input, b.input)) }
-	for _, r := range slices.SortedFunc(slices.Values(o.records), byTime) {
-		if r.input == calibration {
-			calibratedAt[r.sensor] = r.time
-		} else if at, ok := calibratedAt[r.sensor]; ok {
-			c.expect(r.sensor, at)
-		}
-	}
-	return c
+	return map[string]job.Check{lookups.topic: lookups, timeouts.topic: timeouts}
 }
 
 // A check requires an exact sequence of values for each sensor.

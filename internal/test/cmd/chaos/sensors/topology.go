@@ -1,5 +1,5 @@
 // Package sensors is a chaos job whose results depend on the order of records across repartition topics: a lookup with both sides
-// re-keyed, and a watchdog whose timer each record resets. It also makes the lookup with an as-of join.
+// re-keyed, and a watchdog whose timer each record resets.
 package sensors
 
 import (
@@ -16,8 +16,7 @@ const (
 	writers   = 3 // partitions of each input
 	readers   = 4 // partitions of the repartition topics
 	sensors   = 500
-	timeoutMs = 1000   // close to the mean time between the readings of a sensor, so that many timers fire and many are reset
-	graceMs   = 20_000 // of the as-of join; exceeds the checkpoint age, so that its rows reach the files
+	timeoutMs = 1000 // close to the mean time between the readings of a sensor, so that many timers fire and many are reset
 )
 
 // The value of an input record is its sensor. The results have the sensor as their key, and a time as their value.
@@ -25,18 +24,14 @@ var (
 	readings     = stream.NewTopic("sensor-readings", serde.Int64, serde.Int64)
 	calibrations = stream.NewTopic("sensor-calibrations", serde.Int64, serde.Int64)
 	calibrated   = stream.NewTopic("sensor-calibrated", serde.Int64, serde.Int64) // for each reading, the latest calibration
-	asOf         = stream.NewTopic("sensor-as-of", serde.Int64, serde.Int64)      // for each reading, the calibration at its time
 	alerts       = stream.NewTopic("sensor-alerts", serde.Int64, serde.Int64)     // the last reading before a timeout
 )
 
 // Job is the job.
 var Job = job.Job{
 	Name: "sensors", Topology: topology, Tasks: 2*writers + readers, Bounded: true,
-	Inputs: []job.Topic{{Name: readings.Name, Partitions: writers}, {Name: calibrations.Name, Partitions: writers}},
-	Outputs: []job.Topic{
-		{Name: calibrated.Name, Partitions: readers}, {Name: asOf.Name, Partitions: readers}, {Name: alerts.Name, Partitions: readers},
-	},
-	Closes:    map[string]func(int64) int64{"as-of": func(ms int64) int64 { return ms + graceMs + 1 }},
+	Inputs:    []job.Topic{{Name: readings.Name, Partitions: writers}, {Name: calibrations.Name, Partitions: writers}},
+	Outputs:   []job.Topic{{Name: calibrated.Name, Partitions: readers}, {Name: alerts.Name, Partitions: readers}},
 	OrderWait: 5 * time.Minute, // longer than any fault can delay the input
 	Records:   300_000, LiveRows: sensors,
 	Source: newSource, Oracle: func() job.Oracle { return &oracle{} },
@@ -45,18 +40,18 @@ var Job = job.Job{
 func topology() *stream.Topology {
 	top := stream.New("sensors")
 	top.Use(serde.Int64)
-	bySensor := func(name string, topic stream.Topic[int64, int64]) stream.Stream[int64, int64] {
-		modulo := stream.PartitionBy("modulo", func(sensor int64, partitions int) int { return int(sensor) % partitions })
-		return top.Stream(topic, stream.Watermarks(watermark.Bounded(0))).SelectKey(stream.Identity[int64]).
-			MapRecord(func(r stream.Record[int64, int64]) int64 { return r.Time.UnixMilli() }).
-			Repartition(name, stream.Partitions(readers), modulo)
-	}
-	times, changes := bySensor("readings", readings), bySensor("calibrations", calibrations)
-	second := func(_, calibration int64) int64 { return calibration }
-	times.JoinTable(changes.ToTable("latest"), second).To(calibrated)
-	times.JoinAsOf("as-of", changes.ToVersionedTable("versions", 2*graceMs*time.Millisecond), graceMs*time.Millisecond, second).To(asOf)
+	times, latest := bySensor(top, "readings", readings), bySensor(top, "calibrations", calibrations).ToTable("latest")
+	times.JoinTable(latest, func(_, calibration int64) int64 { return calibration }).To(calibrated)
 	times.Process("watchdog", newWatchdog).To(alerts)
 	return top
+}
+
+// bySensor returns the times of a topic's records, repartitioned by sensor.
+func bySensor(top *stream.Topology, name string, topic stream.Topic[int64, int64]) stream.Stream[int64, int64] {
+	modulo := stream.PartitionBy("modulo", func(sensor int64, partitions int) int { return int(sensor) % partitions })
+	return top.Stream(topic, stream.Watermarks(watermark.Bounded(0))).SelectKey(stream.Identity[int64]).
+		MapRecord(func(r stream.Record[int64, int64]) int64 { return r.Time.UnixMilli() }).
+		Repartition(name, stream.Partitions(readers), modulo)
 }
 
 type watchdog struct {
