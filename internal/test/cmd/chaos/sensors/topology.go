@@ -40,16 +40,18 @@ var Job = job.Job{
 func topology() *stream.Topology {
 	top := stream.New("sensors")
 	top.Use(serde.Int64)
-	bySensor := func(name string, topic stream.Topic[int64, int64]) stream.Stream[int64, int64] {
-		modulo := stream.PartitionBy("modulo", func(sensor int64, partitions int) int { return int(sensor) % partitions })
-		return top.Stream(topic, stream.Watermarks(watermark.Bounded(0))).SelectKey(stream.Identity[int64]).
-			MapRecord(func(r stream.Record[int64, int64]) int64 { return r.Time.UnixMilli() }).
-			Repartition(name, stream.Partitions(readers), modulo)
-	}
-	times, latest := bySensor("readings", readings), bySensor("calibrations", calibrations).ToTable("latest")
+	times, latest := bySensor(top, "readings", readings), bySensor(top, "calibrations", calibrations).ToTable("latest")
 	times.JoinTable(latest, func(_, calibration int64) int64 { return calibration }).To(calibrated)
 	times.Process("watchdog", newWatchdog).To(alerts)
 	return top
+}
+
+// bySensor returns the times of a topic's records, repartitioned by sensor.
+func bySensor(top *stream.Topology, name string, topic stream.Topic[int64, int64]) stream.Stream[int64, int64] {
+	modulo := stream.PartitionBy("modulo", func(sensor int64, partitions int) int { return int(sensor) % partitions })
+	return top.Stream(topic, stream.Watermarks(watermark.Bounded(0))).SelectKey(stream.Identity[int64]).
+		MapRecord(func(r stream.Record[int64, int64]) int64 { return r.Time.UnixMilli() }).
+		Repartition(name, stream.Partitions(readers), modulo)
 }
 
 type watchdog struct {
