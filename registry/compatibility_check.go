@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/weirstream/weir/internal/data/avrohooks"
 	"github.com/weirstream/weir/internal/data/remedy"
 )
 
@@ -117,8 +118,11 @@ func (s *registered[T]) incompatibilityError(ctx context.Context, subject string
 	if found == nil {
 		found = errors.New(shorten(strings.Join(messages, "; ")))
 	}
-	return fmt.Errorf("the schema is incompatible with earlier versions at level %v: %w; make the type compatible, for example "+
-		"by giving new fields a default", level, found)
+	cause := fmt.Errorf("the schema is incompatible with earlier versions at level %v: %w", level, found)
+	return &avrohooks.Error{
+		Err: fmt.Errorf("%w; %s", cause, remedy.CompatibleType.In(remedy.Go)),
+		SQL: fmt.Sprintf("%v; %s", cause, remedy.CompatibleType.In(remedy.SQL)),
+	}
 }
 
 // firstConflict compares a schema with the versions that the level covers, newest first.

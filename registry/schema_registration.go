@@ -30,7 +30,7 @@ func (s *registered[T]) Prepare(ctx context.Context, u serde.Use) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("registry: topic %s, subject %s, %v: %w", u.Topic, subject, reflect.TypeFor[T](), err)
+		return typeError(fmt.Sprintf("topic %s, subject %s", u.Topic, subject), ",", reflect.TypeFor[T](), err)
 	}
 	return nil
 }

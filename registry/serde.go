@@ -136,12 +136,12 @@ func (s *registered[T]) decode(src []byte) (v T, err error) {
 	}
 	defer func() {
 		if r := recover(); r != nil { // custom unmarshalers may panic on bad input
-			err = fmt.Errorf("registry: cannot decode %d bytes of schema %v as %v: panic: %v", len(src), id, reflect.TypeFor[T](), r)
+			err = decodeError(len(src), id, reflect.TypeFor[T](), fmt.Errorf("panic: %v", r))
 		}
 	}()
 	if v, err = read(payload); err != nil {
 		var none T
-		return none, fmt.Errorf("registry: cannot decode %d bytes of schema %v as %v: %w", len(src), id, reflect.TypeFor[T](), err)
+		return none, decodeError(len(src), id, reflect.TypeFor[T](), err)
 	}
 	return v, nil
 }

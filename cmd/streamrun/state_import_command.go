@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,7 +35,10 @@ func stateImportCommand() *cobra.Command {
 		}
 		defer os.Remove(spool.Name())
 		if err := errors.Join(spoolRows(c.Command, spec, shape, spool), spool.Close()); err != nil {
-			return cli.Failed(errors.New(strings.TrimPrefix(err.Error(), "--load "))) // the file is not given by that flag here
+			if inFile, ok := errors.AsType[*fileimport.FileError](err); ok { // the file is not given by --load here
+				err = inFile.Err
+			}
+			return cli.Failed(err)
 		}
 		im.Path, im.Ignore, c.options.Import = spool.Name(), append(im.Ignore, spec.Key, spec.Time), &im
 		return c.edit(job)

@@ -148,6 +148,10 @@ var (
 			".AdvanceWhenIdle()).",
 		"To let event time follow the clock without input, set advance_when_idle = 'true' beside idle.",
 	}
+	CompatibleType = &Kind{
+		"make the type compatible, for example by giving new fields a default",
+		"cast the column to its former type, rename it, or give the view a new topic",
+	}
 	Advance = &Kind{
 		"To let it follow the clock meanwhile, add AdvanceWhenIdle() to the watermark strategy of every source.",
 		"To let it follow the clock without input, set advance_when_idle = 'true' beside idle.",

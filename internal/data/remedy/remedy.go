@@ -138,7 +138,16 @@ func (p Problem) Error() string {
 	if len(p.Remedies) == 0 {
 		return p.Cause
 	}
-	return p.Cause + OneOf(texts(p.Remedies, p.Language))
+	return p.Cause + "; " + p.Advice()
+}
+
+// Advice returns the text of the remedies, or "" if there are none.
+func (p Problem) Advice() string {
+	list := texts(p.Remedies, p.Language)
+	if len(list) > 1 {
+		return Choice(list[0], list[1:]...)
+	}
+	return strings.Join(list, "")
 }
 
 func texts(remedies []Remedy, l Language) (list []string) {

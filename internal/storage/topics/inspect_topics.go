@@ -155,7 +155,7 @@ func (k *Manager) inspectTopology(ctx context.Context, l *Layout) (problems []Pr
 		return problems, err
 	}
 	for _, p := range c.Obstacles() {
-		problems = append(problems, Problem{Topic: k.Inventory.Topic, Kind: Inventory, Text: p.Error()})
+		problems = append(problems, Problem{Topic: k.Inventory.Topic, Kind: Inventory, Text: p.Cause, Fix: p.Advice()})
 	}
 	return problems, nil
 }

@@ -77,7 +77,7 @@ func (s *subject[T]) Prepare(ctx context.Context, u serde.Use) error {
 	if s.unconfigured != nil {
 		return fmt.Errorf("topic %s: %w", u.Topic, s.unconfigured)
 	}
-	return s.explain(s.registration.Prepare(ctx, u))
+	return explainRegistryError(s.registration.Prepare(ctx, u))
 }
 
 func (s *subject[T]) decode(src []byte) (v T, err error) {
@@ -85,5 +85,5 @@ func (s *subject[T]) decode(src []byte) (v T, err error) {
 		return v, serde.Temporary(s.unconfigured) // the record is not at fault
 	}
 	v, err = s.serde.Decode(src)
-	return v, s.explain(err)
+	return v, explainRegistryError(err)
 }

@@ -212,8 +212,7 @@ func (s *Snapshot) warnings() []string {
 		list = append(list, d.Outage+" "+d.Remedy)
 	}
 	if s.Activity == nil {
-		isNoted := slices.ContainsFunc(list, func(note string) bool { return strings.Contains(note, s.NoActivity) })
-		if s.NoActivity != "" && !isNoted {
+		if s.NoActivity != "" && !s.Coverage.Outline { // the note on an outline says why no instance responds
 			list = append(list, "Rates and keys are unknown: "+s.NoActivity+".")
 		}
 		return list

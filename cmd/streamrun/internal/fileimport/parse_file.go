@@ -151,17 +151,23 @@ func (f *file) each(ctx context.Context, use func(*kgo.Record) error) error {
 	}
 }
 
+// A FileError is a problem with a file of the flag --load. Err starts with the name of the file.
+type FileError struct{ Err error }
+
+func (e *FileError) Error() string { return "--load " + e.Err.Error() }
+func (e *FileError) Unwrap() error { return e.Err }
+
 // wrapError adds the file name to err, and the line number unless it is 0.
 func (f *file) wrapError(line int, err error) error {
 	switch {
 	case errors.Is(err, errRescan) || errors.Is(err, context.Canceled):
 		return err
 	case line == 0:
-		return fmt.Errorf("--load %s: %w", f.in.name, err)
+		return &FileError{fmt.Errorf("%s: %w", f.in.name, err)}
 	case f.isMsgpack:
-		return fmt.Errorf("--load %s: value %d: %w", f.in.name, line, err)
+		return &FileError{fmt.Errorf("%s: value %d: %w", f.in.name, line, err)}
 	}
-	return fmt.Errorf("--load %s: line %d: %w", f.in.name, line, err)
+	return &FileError{fmt.Errorf("%s: line %d: %w", f.in.name, line, err)}
 }
 
 // validate returns an error if the fully read file is ambiguous, empty or lacks the key column.
