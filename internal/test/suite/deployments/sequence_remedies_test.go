@@ -15,166 +15,174 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A printedRemedy is one alternative in the refusal of a generated release.
+// A printedRemedy is one alternative in the refusal of a generated release, or a part of it.
 type printedRemedy struct {
 	*sequence
-	kind        *remedyKind
-	text, cause string
-	further     string // the problems that are printed below it
-	p           *program
-	b           *branch // that the cause names, or nil
+	remedy.Remedy
+	problem remedy.Problem
+	p       *program
+	b       *branch // of the problem's subject, or nil
 }
 
-// A remedyKind says what a user does who reads a phrase.
-type remedyKind struct {
-	phrase string
-	apply  func(printedRemedy)
-	holds  func(printedRemedy) bool // the condition that the remedy states, or nil
-	plans  bool                     // it goes on with the remedies that "streamrun plan" prints
+// holds reports whether the condition that the remedy states is true.
+func (r printedRemedy) holds() bool {
+	switch r.Kind {
+	case remedy.Rename:
+		return r.b != nil && r.b.on && r.b.formerly == r.problem.Subject
+	case remedy.RenameUnknown: // the table is always named after its topic
+		return false
+	case remedy.RestoreSavepoint: // a backfill has a new factor, with which no earlier state was computed; see service.spoilTotal
+		return false
+	case remedy.KeepEncodedName:
+		return r.b.field != 0
+	case remedy.NewEncodedName:
+		return r.fields+1 < len(totalTypes)
+	case remedy.BeginEarlier:
+		return !r.expired
+	}
+	return true
 }
 
-// remedyKinds is searched in order.
-var remedyKinds = []*remedyKind{
-	{phrase: "add --replay-outputs", apply: func(r printedRemedy) { r.p.replays = true }},
-	{phrase: "deploy the older code as a new release", plans: true, apply: func(r printedRemedy) { *r.p = r.successor(*r.p) }},
-	{phrase: "revert the change", apply: func(r printedRemedy) { *r.p = r.successor(r.oracle.running) }},
-	{phrase: "remove the Backfill call", apply: func(r printedRemedy) { clear(r.p.revisions) }},
-	{phrase: "give it another name", apply: printedRemedy.replace},
-	{phrase: "rename the operator and declare Topology.Dropped", apply: func(r printedRemedy) {
-		drop := `top.Dropped("` + r.b.store + `") `
-		r.replace()
-		r.p.calls += drop
-	}},
-	{phrase: "derive it from a copy", apply: func(r printedRemedy) {
-		r.b.copy = r.newName()
-		if strings.Contains(r.text, "and rename repartition") {
-			r.b.groups = r.newName()
+// apply does what a user does who reads the remedy.
+func (r printedRemedy) apply() {
+	if r.Kind == remedy.Drop && r.rng.IntN(2) == 0 {
+		r.Remedy = remedy.SetDropState.With(r.Args[1])
+	}
+	for _, part := range partsOf(r.Remedy) {
+		r.Remedy = part
+		edit, isKnown := edits[r.Kind]
+		require.True(r.t, isKnown, "unknown remedy in: %v", r.problem)
+		if edit != nil {
+			edit(r)
 		}
-	}},
-	{phrase: "use Stream and ToTable", apply: func(r printedRemedy) { r.p.streamed = r.newName() }},
-	{
-		phrase: "if it was renamed, declare top.Renamed", apply: printedRemedy.declareRename,
-		holds: func(r printedRemedy) bool {
-			return r.b != nil && r.b.on && r.b.formerly == generatedName.FindString(r.cause)
-		},
+	}
+}
+
+// edits is nil for a kind that only consists of others.
+var edits = map[*remedy.Kind]func(printedRemedy){
+	remedy.Declare: nil, remedy.Backfill: nil, remedy.Drop: nil, remedy.DropHistory: nil, remedy.CurrentRows: nil, remedy.Sequence: nil,
+
+	remedy.ReplayOutputs:     func(r printedRemedy) { r.p.replays = true },
+	remedy.DeployAsNew:       func(r printedRemedy) { *r.p = r.successor(*r.p) },
+	remedy.Revert:            printedRemedy.revert,
+	remedy.RevertOrRename:    printedRemedy.revert,
+	remedy.RemoveBackfill:    func(r printedRemedy) { clear(r.p.revisions) },
+	remedy.NewName:           printedRemedy.replace,
+	remedy.NewViewNames:      func(r printedRemedy) { r.replaceStore(&r.p.branches[viewBranch]) },
+	remedy.DeriveFromCopy:    func(r printedRemedy) { r.b.copy = r.newName() },
+	remedy.NewRepartition:    func(r printedRemedy) { r.b.groups = r.newName() },
+	remedy.UseToTable:        func(r printedRemedy) { r.p.streamed = r.newName() },
+	remedy.Rename:            printedRemedy.declareRename,
+	remedy.KeepEncodedName:   func(r printedRemedy) { r.b.field, r.p.migrates = r.field(), 0 },
+	remedy.NewEncodedName:    func(r printedRemedy) { r.b.field = r.fields + 1 },
+	remedy.Migrate:           func(r printedRemedy) { r.p.migrates = r.field() },
+	remedy.Erase:             printedRemedy.erase,
+	remedy.NewSink:           func(r printedRemedy) { r.b.sink = r.newTopic() },
+	remedy.AddSinkLater:      func(r printedRemedy) { r.b.sink, r.b.laterSink = r.newTopic(), r.b.sink },
+	remedy.SetDropState:      func(r printedRemedy) { r.p.dropState = slices.Concat(r.p.dropState, strings.Split(r.name(), ",")) },
+	remedy.BeginEarlier:      func(r printedRemedy) { r.p.since = time.Time{} },
+	remedy.Since:             func(r printedRemedy) { r.p.since = time.UnixMilli(r.Args[0].(int64)) },
+	remedy.RepeatCalls:       func(r printedRemedy) { r.p.options = append(slices.Clip(r.p.options), stream.RepeatCalls()) },
+	remedy.BackfillCall:      func(r printedRemedy) { r.backfill(time.Time{}) },
+	remedy.BackfillSinceCall: func(r printedRemedy) { r.backfill(time.UnixMilli(r.Args[2].(int64))) },
+	remedy.DroppedCall:       printedRemedy.declare,
+	remedy.DroppedFieldCall:  printedRemedy.declare,
+	remedy.DroppedBeforeCall: printedRemedy.declare,
+
+	remedy.StartEmpty: func(r printedRemedy) {
+		r.Remedy = remedy.DroppedCall.With(r.b.store)
+		r.replace()
+		r.declare()
 	},
-	{phrase: "if the table had another name", holds: func(printedRemedy) bool { return false }}, // it is always named after its topic
-	{
-		phrase: "if it was renamed, keep its encoded name", apply: func(r printedRemedy) { r.b.field, r.p.migrates = r.field(), 0 },
-		holds: func(r printedRemedy) bool { return r.b.field != 0 },
-	},
-	{
-		phrase: "give it another encoded name", apply: func(r printedRemedy) { r.b.field = r.fields + 1 },
-		holds: func(r printedRemedy) bool { return r.fields+1 < len(totalTypes) },
-	},
-	{
-		phrase: "if the sources still have those records, begin earlier", apply: func(r printedRemedy) { r.p.since = time.Time{} },
-		holds: func(r printedRemedy) bool { return !r.expired },
-	},
-	{phrase: "declare Topology.Migrate", apply: func(r printedRemedy) { r.p.migrates = r.field() }},
-	{phrase: "to erase the old values", apply: printedRemedy.erase},
-	{phrase: "write to another topic", apply: func(r printedRemedy) { r.b.sink = r.newTopic() }},
-	{phrase: "write to a new topic", apply: func(r printedRemedy) { r.b.sink = r.newTopic() }},
-	{phrase: "write its results to a new sink", apply: func(r printedRemedy) { r.b.sink = r.newTopic() }},
-	{phrase: "add the sink in a later release", apply: func(r printedRemedy) { r.b.sink, r.b.laterSink = r.newTopic(), r.b.sink }},
-	{phrase: "delete its records", apply: func(r printedRemedy) {
+	remedy.ClearSink: func(r printedRemedy) {
 		r.deleteRecords(r.b.sink)
 		delete(r.oracle.rows, r.b.sink)
 		delete(r.oracle.records, r.b.sink)
-	}},
-	{phrase: "declare top.Dropped(", apply: func(r printedRemedy) { []func(){r.declare, r.setDropState}[r.rng.IntN(2)]() }},
-	{phrase: "to accept that, set drop-state", apply: printedRemedy.setDropState},
-	{phrase: "to continue with the old rows, set drop-state", apply: printedRemedy.setDropState},
-	{phrase: "declare top.Backfill(", apply: printedRemedy.declare},
-	{phrase: "pass stream.Since", apply: printedRemedy.declare},
-	{phrase: "declare top.DroppedBefore(", apply: printedRemedy.declare},
-	{phrase: "pass stream.RepeatCalls()", apply: printedRemedy.declare},
-	{phrase: "pass stream.CurrentRows(", apply: printedRemedy.declare},
+	},
+	remedy.EmptyTopic: func(r printedRemedy) {
+		if b := r.p.branchOf(r.name()); b != nil {
+			b.sink = r.newTopic()
+		}
+	},
+	remedy.CurrentRowsOption: func(r printedRemedy) {
+		if r.name() == r.p.table() {
+			r.p.currentRows = true
+		} else {
+			r.p.options = append(slices.Clip(r.p.options), stream.CurrentRows(r.name()))
+		}
+	},
 }
 
 var (
-	generatedName    = regexp.MustCompile(`\bn\d{3}(-groups)?\b`)
-	printedDropState = regexp.MustCompile(`set drop-state to (\S+)`)
-	printedField     = regexp.MustCompile(`Bonus(\d)`)
-	printedSink      = regexp.MustCompile(`write to an empty topic instead of (n\d{3})`)
-	listedStores     = regexp.MustCompile(`part of store .*`) // consent for one shortens the list
+	printedField = regexp.MustCompile(`Bonus(\d)`)
+	listedStores = regexp.MustCompile(`part of store .*`) // consent for one shortens the list
 )
 
-func causeOf(problem string) string {
-	cause, _, _ := strings.Cut(problem, "; ")
-	return listedStores.ReplaceAllString(cause, "")
-}
+func causeOf(p remedy.Problem) string { return listedStores.ReplaceAllString(p.Cause, "") }
 
-func causesOf(refusal string) (causes []string) {
-	for _, problem := range remedy.Lines(refusal) {
-		if problem != "" {
-			causes = append(causes, causeOf(problem))
+// foreseen returns the causes that are printed below a remedy.
+func foreseen(r remedy.Remedy) (causes []string) {
+	for _, c := range r.Further {
+		causes = append(causes, causeOf(c.Problem))
+		for _, next := range c.Problem.Remedies {
+			causes = append(causes, foreseen(next)...)
 		}
 	}
 	return causes
 }
 
 // follow applies one remedy of each refusal at random, until try accepts the release. No remedy may lead to a problem that was not printed.
-func (s *sequence) follow(p *program, try func(program) (refusal string)) {
+func (s *sequence) follow(p *program, try func(program) []remedy.Problem) {
 	refusal := try(*p)
-	for attempts := 0; refusal != ""; attempts++ {
+	for attempts := 0; len(refusal) > 0; attempts++ {
 		require.Less(s.t, attempts, 50, "the remedies lead in a circle")
-		known, chosen := causesOf(refusal), s.chooseRemedy(p, refusal)
-		fmt.Fprintf(&s.log, "remedy: %s\n", chosen.text)
-		chosen.kind.apply(chosen)
-		if strings.Contains(chosen.text, "give new names to store") {
-			s.replaceStore(&p.branches[viewBranch])
-			chosen.declare()
-		}
-		if chosen.kind.plans {
+		known, chosen := refusal, s.chooseRemedy(p, refusal)
+		text := chosen.In(remedy.Go)
+		fmt.Fprintf(&s.log, "remedy: %s\n", text)
+		chosen.apply()
+		if chosen.Kind == remedy.DeployAsNew {
 			s.follow(p, s.planRefusal)
 			known = nil
 		}
 		refusal = try(*p)
 		outcome := "alone: "
-		for _, cause := range causesOf(refusal) {
-			require.NotEqual(s.t, chosen.cause, cause, "the remedy has no effect: %s", chosen.text)
-			if !slices.Contains(known, cause) {
-				require.Contains(s.t, chosen.further, "also resolve this: "+cause, "the remedy %q has led to another refusal", chosen.text)
+		for _, problem := range refusal {
+			cause := causeOf(problem)
+			require.NotEqual(s.t, causeOf(chosen.problem), cause, "the remedy has no effect: %s", text)
+			if !slices.ContainsFunc(known, func(k remedy.Problem) bool { return causeOf(k) == cause }) {
+				require.Contains(s.t, foreseen(chosen.Remedy), cause, "the remedy %q has led to another refusal", text)
 				outcome = "with the steps below it: "
 			}
 		}
-		s.remedies[outcome+chosen.kind.phrase]++
+		s.remedies[outcome+chosen.Kind.String()]++
 	}
 }
 
-func (s *sequence) planRefusal(p program) string {
+func (s *sequence) planRefusal(p program) []remedy.Problem {
 	s.dropState = p.dropState
 	defer func() { s.dropState = nil }()
 	report, err := changeplan.Compare(s.t.Context(), s.job(p.release()), "")
 	require.NoError(s.t, err)
 	fmt.Fprintf(&s.log, "plan: %+v: %v\n", p, report.Err())
-	return strings.Join(report.Problems, "\n")
+	return report.Refusals
 }
 
 // chooseRemedy returns a remedy of any problem of a refusal. It fails if one is unknown, or if none of a problem applies.
-func (s *sequence) chooseRemedy(p *program, refusal string) printedRemedy {
+func (s *sequence) chooseRemedy(p *program, refusal []remedy.Problem) printedRemedy {
 	var all []printedRemedy
-	for _, problem := range remedy.Lines(refusal) {
-		_, advice, found := strings.Cut(problem, "; ")
-		if !found && p.rollback != "" { // its causes share one list
+	for _, problem := range refusal {
+		if len(problem.Remedies) == 0 && p.rollback != "" { // its causes share one list
 			continue
 		}
-		r := printedRemedy{sequence: s, cause: causeOf(problem), p: p, b: p.branchOf(generatedName.FindString(problem))}
 		before := len(all)
-		if first, other, ok := strings.Cut(advice, "; or, "); ok && !strings.Contains(first, "\n") {
-			advice = first + "\n  - " + other
-		}
-		for choice := range strings.SplitSeq(strings.TrimPrefix(advice, "do one of these:\n"), "\n  - ") {
-			r.text, r.further, _ = strings.Cut(choice, "\n")
-			i := slices.IndexFunc(remedyKinds, func(k *remedyKind) bool { return strings.Contains(r.text, k.phrase) })
-			require.GreaterOrEqual(s.t, i, 0, "unknown remedy %q in: %s", r.text, problem)
-			r.kind = remedyKinds[i]
-			if r.kind.holds == nil || r.kind.holds(r) {
+		for _, choice := range problem.Remedies {
+			if r := (printedRemedy{s, choice, problem, p, p.branchOf(problem.Subject)}); r.holds() {
+				_, isKnown := edits[r.Kind]
+				require.True(s.t, isKnown, "unknown remedy in: %v", problem)
 				all = append(all, r)
 			}
 		}
-		require.Greater(s.t, len(all), before, "no remedy applies: %s", problem)
+		require.Greater(s.t, len(all), before, "no remedy applies: %v", problem)
 	}
 	return all[s.rng.IntN(len(all))]
 }
@@ -188,15 +196,17 @@ func (p *program) branchOf(name string) *branch {
 	return nil
 }
 
-func (r printedRemedy) field() int { return int(number(printedField.FindStringSubmatch(r.cause)[1])) }
+func (r printedRemedy) field() int {
+	return int(number(printedField.FindStringSubmatch(r.problem.Cause)[1]))
+}
 
 // replace gives a store a new name, and removes the declarations that have the old one.
 func (r printedRemedy) replace() {
-	r.p.calls = regexp.MustCompile(`top\.\w+\("`+generatedName.FindString(r.cause)+`".*?\) `).ReplaceAllString(r.p.calls, "")
+	r.p.calls = regexp.MustCompile(`top\.\w+\("`+r.problem.Subject+`".*?\) `).ReplaceAllString(r.p.calls, "")
 	switch {
 	case r.b == nil:
 		r.p.streamed = r.newName()
-	case r.b.copy == generatedName.FindString(r.cause):
+	case r.b.copy == r.problem.Subject:
 		r.b.copy = r.newName()
 	default:
 		r.replaceStore(r.b)
@@ -210,45 +220,55 @@ func (r printedRemedy) declareRename() {
 
 func (r printedRemedy) erase() {
 	var o restore.Options
-	for _, flag := range printedDrop.FindAllStringSubmatch(r.text, -1) {
+	for _, flag := range printedDrop.FindAllStringSubmatch(r.Args[0].(string), -1) {
 		o.Drop = append(o.Drop, flag[1])
 	}
 	r.restoreAndStart(r.oracle.running.release(), o)
 	r.settle()
 }
 
-func (r printedRemedy) setDropState() {
-	r.p.dropState = slices.Concat(r.p.dropState, strings.Split(printedDropState.FindStringSubmatch(r.text)[1], ","))
+func (r printedRemedy) name() string { return r.Args[0].(string) }
+func (r printedRemedy) revert()      { *r.p = r.successor(r.oracle.running) }
+func (r printedRemedy) declare()     { r.p.calls += r.In(remedy.Go) + " " }
+
+func (r printedRemedy) backfill(since time.Time) {
+	p, store := r.p, r.name()
+	p.corrects = p.corrects && p.revisions[p.branches[totalBranch].store] > 0 // a new call has only the printed options
+	if b := p.branchOf(store); b != nil && b.alias == store {
+		store = b.store
+	}
+	p.revisions[store], p.since = r.Args[1].(int), since
 }
 
-// declare adds the declarations and options that the remedy prints.
-func (r printedRemedy) declare() {
-	p := r.p
-	p.corrects = p.corrects && p.revisions[p.branches[totalBranch].store] > 0 // a new call has only the printed options
-	if strings.Contains(r.text, "stream.RepeatCalls()") {
-		p.options = append(slices.Clip(p.options), stream.RepeatCalls())
-	}
-	if strings.Contains(r.text, `stream.CurrentRows("new")`) {
-		p.options = append(slices.Clip(p.options), stream.CurrentRows("new"))
-	}
-	p.currentRows = p.currentRows || strings.Contains(r.text, `stream.CurrentRows("`+p.table())
-	if strings.Contains(r.text, "stream.Since") || strings.Contains(r.text, "top.Backfill") {
-		p.since = sinceIn(r.text)
-	}
-	for _, sink := range printedSink.FindAllStringSubmatch(r.text, -1) {
-		if b := p.branchOf(sink[1]); b != nil {
-			b.sink = r.newTopic()
+// partsOf returns a remedy, followed by those in its arguments and its steps.
+func partsOf(r remedy.Remedy) []remedy.Remedy {
+	var inner []remedy.Remedy
+	for _, arg := range r.Args {
+		switch arg := arg.(type) {
+		case remedy.Remedy:
+			inner = append(inner, arg)
+		case remedy.All:
+			inner = append(inner, arg...)
 		}
 	}
-	for _, call := range printedCall.FindAllStringSubmatch(r.text, -1) {
-		store := call[2]
-		if b := p.branchOf(store); b != nil && b.alias == store {
-			store = b.store
-		}
-		if call[1] == "Backfill" {
-			p.revisions[store] = int(number(call[4]))
-		} else {
-			p.calls += call[0] + ") "
+	parts := []remedy.Remedy{r}
+	for _, part := range append(inner, r.Steps...) {
+		parts = append(parts, partsOf(part)...)
+	}
+	return parts
+}
+
+// problemsOf returns the problems that an error wraps or joins.
+func problemsOf(err error) (problems []remedy.Problem) {
+	switch err := err.(type) {
+	case remedy.Problem:
+		return []remedy.Problem{err}
+	case interface{ Unwrap() error }:
+		return problemsOf(err.Unwrap())
+	case interface{ Unwrap() []error }:
+		for _, one := range err.Unwrap() {
+			problems = append(problems, problemsOf(one)...)
 		}
 	}
+	return problems
 }

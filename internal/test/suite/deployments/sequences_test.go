@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -226,7 +227,7 @@ func (s *sequence) check() {
 var particulars = regexp.MustCompile(`(?s)[,;].*| (and store )?n\d{3}(-groups)?| since .*| (from|offset) .*| at \S+|\d`)
 
 // attempt deploys and starts a release. It returns the ID of the deployment, or the refusal.
-func (s *sequence) attempt(p program) (id, refusal string) {
+func (s *sequence) attempt(p program) (id string, refusal []remedy.Problem) {
 	before, options := s.inventory(), deploy.Options{Rollback: p.rollback, ReplayOutputs: p.replays}
 	first := options
 	if s.rng.IntN(5) == 0 {
@@ -244,19 +245,21 @@ func (s *sequence) attempt(p program) (id, refusal string) {
 		require.Equal(s.t, before, s.inventory(), "a refusal has changed the inventory")
 		require.NotContains(s.t, err.Error(), "cannot be restored", "the sources have all records since the savepoint")
 		s.outcomes["refused: "+particulars.ReplaceAllString(err.Error(), "")]++
-		return "", err.Error()
+		refusal = problemsOf(err)
+		require.NotEmpty(s.t, refusal, "the refusal is only a text: %v", err)
+		return "", refusal
 	}
 	s.outcomes["accepted"]++
 	s.oracle.erase(before)
 	s.oracle.deploy(s.t, p)
 	s.fields = max(s.fields, p.branches[totalBranch].field)
 	s.start(p.release())
-	return done.ID, ""
+	return done.ID, nil
 }
 
 // deployWithRemedies returns the ID of the deployment, unless that is a rollback.
 func (s *sequence) deployWithRemedies(p program) (id string) {
-	s.follow(&p, func(p program) (refusal string) {
+	s.follow(&p, func(p program) (refusal []remedy.Problem) {
 		id, refusal = s.attempt(p)
 		return refusal
 	})
