@@ -32,11 +32,11 @@ func (top *Topology) Dropped(name string, fields ...string) { top.graph.Drop(nam
 func (top *Topology) DroppedBefore(name string, t time.Time) { top.graph.DropBefore(name, t) }
 
 // FromNow declares that zero is the right value of a new field in the existing rows of the table called name, as when its input gains the
-// field at the same time. Without it, a new field of a [Topology.Table], of an aggregate or ranking of a table, or of a foreign-key join
-// needs a [Topology.Backfill]. The field is given as for [Topology.Dropped].
+// field at the same time. Without it, a new field of a [Topology.Table], of an aggregate or ranking of a table, of a foreign-key join,
+// or of a windowed aggregate needs a [Topology.Backfill]. The field is given as for [Topology.Dropped].
 //
-// For a window store, field is a topic that becomes its input, and whose earlier records the job has read without it, or retention has
-// deleted. The first windows lack those records.
+// For a window store, field can also be a topic that becomes its input, and whose earlier records the job has read without it, or
+// retention has deleted. The first windows lack those records.
 //
 // The call can be removed once the version that has it has run.
 func (top *Topology) FromNow(name, field string) { top.graph.FromNow(name, field) }

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
@@ -89,7 +90,7 @@ func TestOrdinaryReleasesInAnyOrder(t *testing.T) {
 				s.code = serviceCode{retention: time.Hour, factor: 1, summed: 100, calls: map[string]release{}}
 				s.start(s.nextRelease())
 				s.feed()
-				steps := []func(){s.addWindowField, s.raiseFilter, s.raiseFilter, s.spoilTotal, s.startOldImage}
+				steps := []func(){s.addWindowField, s.lengthenRetention, s.raiseFilter, s.raiseFilter, s.lowerThreshold, s.spoilTotal, s.startOldImage}
 				for _, i := range s.rng.Perm(len(steps)) {
 					steps[i]()
 					s.feed()
@@ -201,6 +202,34 @@ func (s *service) addWindowField() {
 	s.deploy(s.nextRelease())
 }
 
+// lengthenRetention sends a sale again after its ID has expired.
+func (s *service) lengthenRetention() {
+	minute, sale := s.minute, fmt.Sprint(clockKey(1), "=", s.sale)
+	for s.minute <= minute+120 {
+		s.feed()
+	}
+	s.code.retention *= 7
+	next, passed := s.nextRelease(), len(s.read("unique"))
+	require.Equal(s.t, inventory.Rolling, s.compare(next).Verdict)
+	s.deploy(next)
+	s.send("in", minute, sale)
+	s.settle()
+	require.Len(s.t, s.read("unique"), passed)
+}
+
+// lowerThreshold changes a row that the sum has never added, but would now subtract.
+func (s *service) lowerThreshold() {
+	s.setRow("bob", 50)
+	s.settle()
+	s.code.summed = 10
+	s.deploy(s.nextRelease())
+	s.setRow("ann", 2000)
+	s.setRow("bob", 60)
+	s.declare(s.remediesOf(s.run.Wait())[0])
+	s.run = nil
+	s.deploy(s.nextRelease())
+}
+
 // raiseFilter adds or changes the filter, and deletes a row that no longer passes it.
 func (s *service) raiseFilter() {
 	s.setRow("cat", s.code.listed+1)
@@ -251,7 +280,7 @@ func (s *service) spoilTotal() {
 // startOldImage goes back from a release with a new store, at first without a rollback.
 func (s *service) startOldImage() {
 	old := release(s.code.build)
-	s.deploy(old.and(func(top *stream.Topology) { top.Stream(topic("payments")).GroupByKey().Count("count") }))
+	s.deploy(old.and(func(top *stream.Topology) { top.Stream(topic("payments")).GroupByKey().Count("count").Updates().To(topic("new")) }))
 	s.feed()
 	s.launch(old)
 	s.settle()
