@@ -127,7 +127,7 @@ func TestSignedAndDerivedStoresDecideTheVerdict(t *testing.T) {
 			history := g.Stream(stock).ToVersionedTable("history", time.Hour)
 			g.Stream(stock).JoinAsOf("joined", history, 0, func(a, _ int64) int64 { return a }).To(stockSums)
 			g.Derived("history")
-		}), nil, refused, "CALL backfill('history', 1); and CALL backfill('joined', 1);"},
+		}), nil, refused, "CALL backfill('history', 1); CALL backfill('joined', 1);"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := c.is.compare(t, c.was, c.empty...)

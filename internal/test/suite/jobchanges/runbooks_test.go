@@ -56,7 +56,7 @@ func TestRenamedFieldKeepsItsValue(t *testing.T) {
 	require.Contains(t, b.streamrun(1, "field-renamed", "plan", b.job), "store balances: field Cents was removed or renamed")
 	require.Contains(t, b.refused("field-renamed"), "Topology.Migrate")
 	require.Regexp(t, `balances +changelog +migrated`, b.streamrun(4, "field-migrated", "plan", b.job))
-	require.Contains(t, b.refused("field-migrated"), "streamrun restore")
+	require.Contains(t, b.refused("field-migrated"), "streamrun deploy")
 
 	for i, version := range []string{"field-tagged", "field-dropped"} {
 		b.streamrun([]inventory.Verdict{inventory.Rolling, inventory.StopFirst}[i].ExitCode(), version, "plan", b.job)
