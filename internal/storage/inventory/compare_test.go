@@ -85,6 +85,11 @@ func migratesCents(_ *graph.Graph, n *graph.Node) {
 
 func dropsCents(g *graph.Graph, _ *graph.Node) { g.Drop("balances", []string{"Cents"}) }
 
+// fromNow accepts the new fields of these tests in open windows.
+func fromNow(_ *graph.Graph, n *graph.Node) {
+	n.FromNow = []string{"Note", "Total", "Rate", "Owner.Title"}
+}
+
 // rewrittenByEarlierWeir removes the fields that releases up to 535911c do not know.
 func rewrittenByEarlierWeir(inv *Inventory) *Inventory {
 	inv = inv.clone()
@@ -94,6 +99,15 @@ func rewrittenByEarlierWeir(inv *Inventory) *Inventory {
 		inv.Topics[name] = t
 	}
 	return inv
+}
+
+// In an upgrade from a version without outlines, a new field may belong to one of Weir's own types.
+func TestNewWindowFieldDoesNotHoldUpAnUpgrade(t *testing.T) {
+	stored := version{}.deploy(t)
+	stored.Outline = nil
+	c := storing[noted]().compare(t, stored, Facts{})
+	require.NoError(t, c.StartErr())
+	require.Empty(t, c.Exclusive)
 }
 
 func TestCompareVerdicts(t *testing.T) {
@@ -106,11 +120,13 @@ func TestCompareVerdicts(t *testing.T) {
 		text    string
 	}{
 		"unchanged":                 {version{}, Facts{}, Rolling, Kept, ""},
-		"added field":               {storing[noted](), Facts{}, StopFirst, Kept, "adds field Note"},
+		"added field":               {storing[noted](), Facts{}, Refused, Incomplete, "already in the open windows"},
+		"added field, from now":     {storing[noted](fromNow), Facts{}, StopFirst, Kept, "adds field Note"},
+		"added field, no rows":      {storing[noted](), empty, StopFirst, Kept, ""},
 		"renamed field":             {storing[total](), Facts{}, Refused, Incompatible, `top.Dropped("balances", "Cents")`},
 		"renamed field, no rows":    {storing[total](), empty, StopFirst, Kept, ""},
-		"dropped field":             {storing[total](dropsCents), Facts{}, StopFirst, Kept, "drops field Cents"},
-		"field dropped by operator": {storing[total](), Facts{Drop: []string{"balances:Cents"}}, StopFirst, Kept, "drops field Cents"},
+		"dropped field":             {storing[total](dropsCents, fromNow), Facts{}, StopFirst, Kept, "drops field Cents"},
+		"field dropped by operator": {storing[total](fromNow), Facts{Drop: []string{"balances:Cents"}}, StopFirst, Kept, "drops field Cents"},
 		"retyped field":             {storing[struct{ Cents string }](dropsCents), Facts{}, Refused, Incompatible, "now text but was integer"},
 		"migrated":                  {storing[total](migratesCents), Facts{}, NeedsRestore, Migrated, "job.go:1"},
 		"migrated to more fields":   {storing[noted](migratesCents), Facts{}, NeedsRestore, Migrated, "job.go:1"},

@@ -29,7 +29,7 @@ type (
 )
 
 func migrating[Old, New any]() version {
-	return storing[New](func(_ *graph.Graph, n *graph.Node) {
+	return storing[New](fromNow, func(_ *graph.Graph, n *graph.Node) {
 		n.Migrations = []graph.Migration{{From: shapeOf[Old](), Where: "job.go:1"}}
 	})
 }
@@ -68,6 +68,6 @@ func TestRemediesOfAnAmbiguousMigration(t *testing.T) {
 	stored := migrating[annotated[name], bare[name]]().deploy(t)
 	err := migrating[bare[titled], rated[titled]]().compare(t, stored, Facts{}).Err()
 	require.ErrorContains(t, err, "cannot tell whether the migration at job.go:1 has run")
-	require.Equal(t, StopFirst, storing[rated[titled]]().compare(t, stored, Facts{}).Verdict)
+	require.Equal(t, StopFirst, storing[rated[titled]](fromNow).compare(t, stored, Facts{}).Verdict)
 	require.Equal(t, NeedsRestore, migrating[bare[name], rated[titled]]().compare(t, stored, Facts{}).Verdict)
 }
