@@ -42,7 +42,8 @@ func recovering(f func() error) (failure, err error) {
 
 // rejectWindow applies the error policy to a window that has failed.
 func (b *base[K, V, A]) rejectWindow[_ onDemand](c *flow.Context, key string, w window.Span, failure error) error {
-	return rejectResult(c, b.Policy, b.Spec.Node, key, w.EndMs()-1, w, flow.Failed, windowError(c, b.Policy, key, w, failure), b.Policy.Retry+1)
+	err := windowError(c, b.Policy, key, w, failure)
+	return rejectResult(c, b.Policy, b.Spec.Node, key, w.EndMs()-1, w, flow.Failed, err, b.Policy.Retry+1)
 }
 
 func windowError(c *flow.Context, p *flow.Policy, key string, w window.Span, failure error) error {

@@ -306,7 +306,8 @@ func (c *comparer) compareUnprocessed(orphan *Change, stored Topic, addsTopic bo
 	case abandonedEarlier || stored.Role != Repartition || !c.stored.Outline.FeedsAnyOf(orphan.Stored, c.Next.Outline):
 		orphan.note("records that are still unprocessed are skipped")
 	case unprocessed && c.Backfill == nil:
-		orphan.refuse("%s is not in the topology, but its topic %s has unprocessed records, which would be lost", orphan.subject(), orphan.Stored).
+		orphan.refuse("%s is not in the topology, but its topic %s has unprocessed records, which would be lost",
+			orphan.subject(), orphan.Stored).
 			Advise(drainRemedy, renameRemedy(orphan.Name, "new-name"), dropRemedy(orphan.Name, "").For("to give them up"))
 	default:
 		orphan.note("must be drained")
