@@ -121,7 +121,8 @@ func TestSignedAndDerivedStoresDecideTheVerdict(t *testing.T) {
 		"filter, unsigned":  {base().with(beside), base().with(filtered), nil, refused, "is now derived from"},
 		"filter, signed":    {base().with(beside).with(signMore), base().with(filtered).with(signMore), nil, rolling, ""},
 		"recomputed input": {
-			base(), base().with(behind).with(func(g generated) { g.Backfill("more", 1) }), nil, refused, "to fill both, add CALL backfill('sums', 1);",
+			base(), base().with(behind).with(func(g generated) { g.Backfill("more", 1) }), nil, refused,
+			"to fill both, add CALL backfill('sums', 1);",
 		},
 		"new versions": {base(), base().with(func(g generated) {
 			history := g.Stream(stock).ToVersionedTable("history", time.Hour)
