@@ -33,6 +33,7 @@ func (in Input) IsRecreated() bool {
 
 // Logs supplies the facts that few inputs need, so that a worker can request them only then.
 type Logs interface {
+	// HighWatermarks returns one offset for each partition, in the same order.
 	HighWatermarks(ctx context.Context, partitions ...client.TopicPartition) ([]int64, error)
 	// HasRecords reports whether any partition of a repartition topic has been written to.
 	HasRecords(ctx context.Context, topic string) (bool, error)

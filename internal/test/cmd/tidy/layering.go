@@ -36,7 +36,7 @@ var layers = map[string][]string{
 var sharedInternals = map[string][]string{
 	"internal/data/avrohooks":   {"registry", "streamsql"},
 	"internal/data/callhooks":   {"event", "streamsql"},
-	"internal/data/connecttype": {"registry", "streamsql"},
+	"internal/data/connecttype": {"event", "registry", "streamsql"},
 	"internal/data/fields":      {"serde", "registry", "event"},
 	"internal/data/lenprefix":   {"serde"},
 	"internal/data/nullkeys":    {"bridge"},
