@@ -30,7 +30,7 @@ func (t *table) omissibleColumns() (names []string) {
 	return names
 }
 
-// toastRemedy says how to get all values of an updated row into the log.
+// toastRemedy says how to get all values of an updated row into the log. It ends with the semicolon of a statement.
 func (t *table) toastRemedy() string {
 	var statements, conditions []string
 	for _, name := range t.Obstacles.Ungenerated {

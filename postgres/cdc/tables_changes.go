@@ -270,7 +270,7 @@ func (f *tablesFeed) omittedValue(ctx context.Context, txn *transaction, oid uin
 	case !f.inspectedAfter(txn):
 		return f.inspectFirst(ctx, txn)
 	case len(t.omissibleColumns()) > 0:
-		return stop("%w; %s; the source then copies the table again", omitted, strings.TrimSuffix(t.toastRemedy(), ";"))
+		return stop("%w; %s the source then copies the table again", omitted, t.toastRemedy())
 	default:
 		f.log.Warn("the log has incomplete updates from before the table's definition was corrected; copying the table again in their place",
 			"table", t.SQLName, "topic", t.topic, "column", column, "lsn", txn.commit)
