@@ -44,7 +44,9 @@ func (n *Node) RowFilter() *Node {
 	}
 	for _, updates := range filter(n.upstreamToStores(), func(up *Node) bool { return up.FromUpdates && up.carriesRows() }) {
 		for _, up := range updates.upstreamToStores() {
-			if up.Op == OpFilterTable || up.Op == OpJoinTables {
+			p := up.Properties()
+			filters, joins := p.Input == OneTable && p.Output == AtMostOne, p.Input == BothTables
+			if filters || joins {
 				return up
 			}
 		}

@@ -114,7 +114,7 @@ var (
 	OpUpdates          = define("updates", OneTable, Computed, NoState, Untimed, Forwards, NoCalls, Keeps, Commutes)
 	OpChanges          = define("changes", OneTable, EachChange, NoState, Untimed, Forwards, NoCalls, Keeps, Depends)
 	OpFilterTable      = define("filter-table", OneTable, AtMostOne, NoState, Untimed, Forwards, NoCalls, Keeps, Relays)
-	OpMapTable         = define("map-table", OneTable, AtMostOne, NoState, Untimed, Forwards, NoCalls, Keeps, Relays)
+	OpMapTable         = define("map-table", OneTable, OneEach, NoState, Untimed, Forwards, NoCalls, Keeps, Relays)
 	OpJoinTables       = define("join-tables", BothTables, Computed, NoState, Untimed, Forwards, NoCalls, Keeps, Commutes)
 	OpLeftJoinTables   = define("left-join-tables", LeftTable, Computed, NoState, Untimed, Forwards, NoCalls, Keeps, Commutes)
 	OpOuterJoinTables  = define("outer-join-tables", AnyTable, Computed, NoState, Untimed, Forwards, NoCalls, Keeps, Commutes)
