@@ -68,10 +68,11 @@ type deduplicate[K, V, ID any] struct {
 
 // Open creates the operator instance for one task.
 func (d Deduplicate[K, V, ID]) Open(t *flow.Env) (flow.Push[K, V], error) {
-	op := &deduplicate[K, V, ID]{user: d, retry: retryCopier[V](d.Policy)}
+	op := &deduplicate[K, V, ID]{user: d}
 	if err := op.open(t, d.Spec); err != nil {
 		return nil, err
 	}
+	op.retry = retryCopier[V](d.Policy)
 	if t.AtLeastOnce {
 		op.history = newReplayHistory()
 		op.expired = op.history.noteExpired
