@@ -18,7 +18,7 @@ func TestNotReadyBeforeAssignmentIsApplied(t *testing.T) {
 	require.NoError(t, err)
 	app, err := metrics.New(prometheus.NewRegistry(), "app", "one")
 	require.NoError(t, err)
-	w := New(Config{Plan: &graph.Plan{}, Metrics: app.Worker("one.0", nil)})
+	w := New(Config{Plan: &graph.Plan{Subs: []*graph.Sub{{}}}, Metrics: app.Worker("one.0", nil)})
 	w.setSession(&session{balancer: b})
 
 	member := kmsg.JoinGroupResponseMember{MemberID: "m", ProtocolMetadata: b.JoinGroupMetadata(nil, nil, -1)}
