@@ -280,7 +280,9 @@ func (s *service) spoilTotal() {
 // startOldImage goes back from a release with a new store, at first without a rollback.
 func (s *service) startOldImage() {
 	old := release(s.code.build)
-	s.deploy(old.and(func(top *stream.Topology) { top.Stream(topic("payments")).GroupByKey().Count("count").Updates().To(topic("new")) }))
+	s.deploy(old.and(func(top *stream.Topology) {
+		top.Stream(topic("payments")).GroupByKey().Count("count").Updates().To(topic("new"))
+	}))
 	s.feed()
 	s.launch(old)
 	s.settle()
