@@ -15,7 +15,7 @@ import (
 //
 // Some records, such as timer output and table updates, have no stable identity. For those the app stops with an
 // explanatory error, regardless of the error policy. Add a Repartition upstream to give each record an offset, or use
-// MapDurable, which stores a random key for such records; that key does not survive a redrive.
+// MapDurable, which stores a random key for such records; a redrive keeps it, unless the redrive needs consent.
 //
 // # Derivation
 //

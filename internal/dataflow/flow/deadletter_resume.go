@@ -24,6 +24,8 @@ type SavedInput struct {
 	Carried int64              `json:"carried"`
 	Window  [2]int64           `json:"window,omitzero"`
 	Headers []kgo.RecordHeader `json:"headers,omitempty"`
+
+	IdempotencyKey string `json:"idempotency_key,omitempty"` // of a failed MapDurable call; it may be random
 }
 
 func (in *SavedInput) span() window.Span { return window.Millis(in.Window[0], in.Window[1]) }
@@ -42,6 +44,8 @@ type ResumePoint struct {
 	source *kgo.Record // of the record between Enter and Leave
 	time   int64       // of that record
 	held   []heldLetter
+
+	idempotencyKey string // see RejectInput
 }
 
 type heldLetter struct {
@@ -79,7 +83,7 @@ func (p *ResumePoint) Leave(c *Context, outer *ResumePoint) bool {
 func (p *ResumePoint) Save(c *Context, k, v any) {
 	in := SavedInput{
 		Port: p.port, Time: c.Time, Carried: c.Carried, Headers: c.Headers,
-		Window: [2]int64{c.Window.StartMs(), c.Window.EndMs()},
+		Window: [2]int64{c.Window.StartMs(), c.Window.EndMs()}, IdempotencyKey: p.idempotencyKey,
 	}
 	err := catchPanic(func() (err error) {
 		if !c.NullKey {
@@ -121,18 +125,27 @@ func (c *Context) sendFailure(l letter, f Failure) {
 }
 
 // RejectInput is Reject for an operator that has queued its input k and v, and so fails outside of its ResumePoint.
-func (c *Context) RejectInput(p *Policy, node int32, k, v any, err error, attempts int) {
+// idempotencyKey is empty unless the operator has stored one with the input.
+func (c *Context) RejectInput(p *Policy, node int32, k, v any, idempotencyKey string, err error, attempts int) {
 	registered := c.Env.resumePoints[portKey{int(node), 0}]
 	if registered == nil {
 		c.Reject(p, node, Failed, err, attempts)
 		return
 	}
-	point := &ResumePoint{push: registered.push, node: node} // a later record may have entered the other
+	point := &ResumePoint{push: registered.push, node: node, idempotencyKey: idempotencyKey} // a later record may have entered the other
 	outer := point.Enter(c)
 	c.Reject(p, node, Failed, err, attempts)
 	if point.Leave(c, outer) {
 		point.Save(c, k, v)
 	}
+}
+
+// SavedIdempotencyKey returns the key of the call that has failed at node, if the current record resumes there, or else "".
+func (c *Context) SavedIdempotencyKey(node int32) string {
+	if r := c.Route(); r != nil && r.Start == int(node) {
+		return r.Site.Input.IdempotencyKey
+	}
+	return ""
 }
 
 // holdLetter gives a dead letter to the last ResumePoint that the current record has entered.

@@ -29,7 +29,8 @@ func (n *Node) hasSeveralWays() bool {
 
 // unrepeatable names the operators upstream of a failure whose output cannot be computed again without changing their state. A guard or a
 // table can repeat its output. So can a join or a store with late records, if the dead letter tells which of its records is meant.
-func unrepeatable(upstream []*Node, failed ...*Node) (names []string) {
+// A MapDurable with random idempotency keys cannot, because only its saved input has the key of the first call.
+func (p *Plan) unrepeatable(upstream []*Node, failed ...*Node) (names []string) {
 	inputsFrom := func(n *Node) int {
 		return len(filter(n.Parents, func(up *Node) bool { return slices.Contains(upstream, up) }))
 	}
@@ -43,11 +44,16 @@ func unrepeatable(upstream []*Node, failed ...*Node) (names []string) {
 		}
 	}
 	for _, n := range upstream {
-		switch p := n.Properties(); {
-		case p.State == UserState, len(n.SharedStores) > 0:
+		switch properties := n.Properties(); {
+		case properties.State == UserState, len(n.SharedStores) > 0:
 			names = append(names, n.Declared())
-		case p.Input == LateRecords && rejoins:
+		case properties.Input == LateRecords && rejoins:
 			names = append(names, cmp.Or(n.LateOf, n.Parents[0]).Declared())
+		}
+	}
+	for _, n := range slices.Concat(upstream, failed) {
+		if len(names) == 0 && n.makesDurableCalls() && !p.identifiesInput(n) {
+			names = append(names, n.Declared())
 		}
 	}
 	return names
@@ -81,7 +87,7 @@ func (p *Plan) needsResumePoint(n *Node) bool {
 	if isCogroup(n) {
 		upstream = append(upstream, n)
 	}
-	return len(unrepeatable(upstream, n)) > 0 || n.receivesResults()
+	return len(p.unrepeatable(upstream, n)) > 0 || n.receivesResults()
 }
 
 // A CodecFunc returns the serde that a topology uses for a type in state stores.
@@ -136,7 +142,7 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite, from *flow.FailureSi
 	}
 	upstream := g.upstream(targets...)
 	r.Tables = g.rowTables(upstream, targets)
-	selectApplied(r, upstream, targets)
+	p.selectApplied(r, upstream, targets)
 	if r.Start < 0 {
 		g.selectPart(r, upstream, targets)
 	} else if slices.ContainsFunc(upstream, (*Node).emitsMany) {
@@ -204,7 +210,7 @@ func (p *Plan) openLateStreams(r *flow.Route) {
 }
 
 // selectApplied finds the stateful operators that processed the record before it failed. They repeat their output, and keep their state.
-func selectApplied(r *flow.Route, upstream, targets []*Node) {
+func (p *Plan) selectApplied(r *flow.Route, upstream, targets []*Node) {
 	guards := r.Site.Guards
 	if r.Site.Op == "" {
 		guards = guardNames(upstream)
@@ -213,7 +219,7 @@ func selectApplied(r *flow.Route, upstream, targets []*Node) {
 	failed := filter(targets, func(n *Node) bool {
 		return n.isStreamJoin() && n.Name == r.Site.Operator && (r.Site.Pair != 0 || r.Site.Op == "")
 	})
-	repeats, passed := unrepeatable(upstream, failed...), slices.Concat(upstream, failed)
+	repeats, passed := p.unrepeatable(upstream, failed...), slices.Concat(upstream, failed)
 	knowsPair := r.Site.Pair != 0 && len(filter(passed, (*Node).isStreamJoin)) == 1
 	r.Applied = map[int]bool{}
 	for _, n := range passed {

@@ -103,7 +103,7 @@ func (p *Plan) FailureSite(topic string, node int) flow.FailureSite {
 	g, n := p.flowFrom(topic), p.Nodes[node]
 	site, upstream := g.siteOf(p.App, n), g.upstream(n)
 	site.Others, site.Guards, site.Forks = g.others(n), guardNames(upstream), len(filter(upstream, (*Node).Forks))
-	site.Repeats, site.Signed = unrepeatable(upstream, n), g.signed()
+	site.Repeats, site.Signed = p.unrepeatable(upstream, n), g.signed()
 	return site
 }
 

@@ -242,7 +242,7 @@ func (op *async[K, V, U]) emitResult(c *flow.Context, w *pending[K, V, U]) {
 	case canceled != nil: // the task is stopping; its next owner repeats the call
 		c.Fail(canceled)
 	default:
-		c.RejectInput(op.user.Policy, op.user.Node, w.key, w.value, w.err, w.attempts)
+		c.RejectInput(op.user.Policy, op.user.Node, w.key, w.value, "", w.err, w.attempts)
 	}
 }
 

@@ -134,7 +134,7 @@ func (op *durable) settle(c *flow.Context, a *attempt) error {
 // reject applies the error policy to a failed call. It decodes the input again, because the call may have changed its copy.
 func (op *durable) reject(c *flow.Context, a *attempt) {
 	if k, v, err := op.inspect(c.RawKey, a.value, c.Deleted); err == nil {
-		c.RejectInput(op.policy, op.node, k, v, a.err, a.pending.retries.attempts)
+		c.RejectInput(op.policy, op.node, k, v, a.record.idempotencyKey, a.err, a.pending.retries.attempts)
 		return
 	}
 	c.Reject(op.policy, op.node, flow.Failed, a.err, a.pending.retries.attempts)

@@ -170,8 +170,11 @@ func (op *durable) add(c *flow.Context, key, value []byte) {
 const rowOverhead = 64
 
 // idempotencyKey prefers the derived key, which also survives a redrive. A record without a stable identity gets a random
-// one: no call sees it before it is committed.
+// one: no call sees it before it is committed. A saved input keeps the key of its failed call.
 func (op *durable) idempotencyKey(c *flow.Context) string {
+	if key := c.SavedIdempotencyKey(op.node); key != "" {
+		return key
+	}
 	if op.scheme.Unavailable == "" {
 		if key, err := c.IdempotencyKey(op.scheme); err == nil {
 			return key
