@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -222,6 +223,8 @@ func (c *Context) checkInput(r *Route) error {
 		return errors.New("the dead letter was edited")
 	case point == nil:
 		return errors.New("the failed operator was replaced, or no longer has a dead-letter policy")
+	case r.Site.Result != nil && r.Site.Result.Maker != "" && !slices.Contains(c.Env.Names, r.Site.Result.Maker):
+		return fmt.Errorf("store %s, from which its idempotency keys are derived, was removed", r.Site.Result.Maker)
 	}
 	if _, _, err := point.load(c, r.Site.Input); !IsTransient(err) {
 		return err

@@ -43,3 +43,30 @@ func TestRedrivenDurableCallKeepsItsIdempotencyKey(t *testing.T) {
 		}
 	}
 }
+
+func TestRedrivenResultReturnsIfItsStoreWasRemoved(t *testing.T) {
+	var s service
+	var keys []string
+	job := func(store, dropped string) *stream.Topology {
+		top, in := withDeadLetters()
+		if dropped != "" {
+			top.Dropped(dropped)
+		}
+		in.GroupByKey().Windowed(window.Tumbling(time.Second)).Reduce(store, inner).Final().MapRecord(recordValue).
+			MapAsync(1, func(ctx context.Context, v string) (string, error) {
+				keys = append(keys, stream.IdempotencyKey(ctx))
+				return s.call(v)
+			}).To(out)
+		return top
+	}
+	d := streamtest.New(t, job("sums", ""), streamtest.Partitions(1))
+	d.Send(left, "k", "a!", at(1))
+	d.Send(left, "k", "b", at(threeDays))
+	s.fixed = true
+	d.Restore(job("totals", "sums"))
+	redriveOne(t, d)
+	d.Restore(job("sums", "totals"))
+	require.Contains(t, redriveOne(t, d).Error, "store sums")
+	require.Equal(t, []string{"a!"}, d.Values(out))
+	require.Equal(t, []string{keys[0], keys[0]}, keys)
+}
