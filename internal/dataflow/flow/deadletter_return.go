@@ -33,7 +33,7 @@ var (
 	TooLate     = &Loss{cause: "is late, so the results lack it; backfill the store into a new sink, or redrive it to a late stream"}
 	PartlyLate  = &Loss{cause: "is in its open windows, but the closed ones lack it; backfill the store into a new sink", partly: true}
 	KeyMissing  = &Loss{cause: "has no key; edit the key and redrive it"}
-	RowMissing  = &Loss{cause: "no longer finds its row in the table; write that row and redrive it"}
+	RowMissing  = &Loss{cause: "finds no row in the table; write that row and redrive it"}
 	NotAccepted = &Loss{cause: "was dropped by the processor; redrive it once the processor can use it"}
 
 	MayBeDuplicate = &Loss{doubt: "Deduplicate has forgotten the IDs of its time, so a duplicate of it may have passed"}
@@ -61,12 +61,6 @@ func (c *Context) IsRepair() bool { return c.Route() != nil || c.returnTopic() !
 func (c *Context) IsForced() bool {
 	r := c.Route()
 	return r != nil && r.Site.Forced
-}
-
-// HasPassed reports whether the current record is redriven, and its original has passed node.
-func (c *Context) HasPassed(node int32) bool {
-	r := c.Route()
-	return r != nil && r.precedes(int(node))
 }
 
 // returnTopic returns the dead-letter topic for the current record if that is a repair, or else "".

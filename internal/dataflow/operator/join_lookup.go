@@ -43,9 +43,7 @@ func emitLookupResult[K, V, V2, R any](
 ) {
 	if !row.Present {
 		if c.Miss(node); unmatched == nil {
-			if c.HasPassed(node) {
-				c.Return(node, flow.Unmatched, flow.RowMissing)
-			}
+			c.Return(node, flow.Unmatched, flow.RowMissing) // the row may have been deleted, or have expired, since the failure
 			return
 		}
 	}

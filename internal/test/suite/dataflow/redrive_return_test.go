@@ -132,10 +132,15 @@ func TestPartlyLateRedriveCountsOnceInItsOpenWindow(t *testing.T) {
 }
 
 func TestRedriveReturnsUntilItsLookupFindsTheRowAgain(t *testing.T) {
-	got := new(buggyJob).run(t, func(j *buggyJob) records {
-		return j.left.JoinTable(j.right.ToTable("r"), inner).Map(j.check)
-	}, ">k=r k=X >k= fix redrive >k=s redrive")
-	require.Equal(t, []string{"X+s"}, got)
+	for failure, build := range map[string]func(*buggyJob) records{
+		"after the join":  func(j *buggyJob) records { return j.left.JoinTable(j.right.ToTable("r"), inner).Map(j.check) },
+		"in the join":     func(j *buggyJob) records { return j.left.JoinTable(j.right.ToTable("r"), j.pair) },
+		"before the join": func(j *buggyJob) records { return j.left.Map(j.check).JoinTable(j.right.ToTable("r"), inner) },
+	} {
+		t.Run(failure, func(t *testing.T) {
+			require.Equal(t, []string{"X+s"}, new(buggyJob).run(t, build, ">k=r k=X >k= fix redrive >k=s redrive"))
+		})
+	}
 }
 
 func TestRedriveFollowsItsKeyToAnotherPartition(t *testing.T) {
