@@ -202,7 +202,7 @@ func (op *processor) push(c *flow.Context, process func() error) {
 func (op *processor) encodedKey(c *flow.Context) (key []byte, ok bool) {
 	switch {
 	case c.NullKey && op.user.Keyed:
-		c.Drop(op.user.Node, flow.NullKey)
+		c.Discard(op.user.Node, flow.NullKey, flow.KeyMissing)
 		return nil, false
 	case c.NullKey:
 		return nil, true

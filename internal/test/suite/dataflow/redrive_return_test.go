@@ -143,6 +143,18 @@ func TestRedriveReturnsUntilItsLookupFindsTheRowAgain(t *testing.T) {
 	}
 }
 
+func TestRedriveWithoutAKeyReturnsFromAProcessor(t *testing.T) {
+	var s service
+	top, in := withDeadLetters()
+	numbered(in.TryMap(s.call), "numbers", same).To(out)
+	d := streamtest.New(t, top, streamtest.Partitions(1))
+	d.SendBytes(left.Name, 0, nil, []byte("a!"), at(1))
+	s.fixed = true
+	redriveOne(t, d)
+	require.Contains(t, redriveOne(t, d, func(l *dlq.Letter) { l.Key = []byte("k") }).Error, "has no key")
+	require.Equal(t, []string{"a!#1"}, d.Values(out))
+}
+
 func TestRedriveFollowsItsKeyToAnotherPartition(t *testing.T) {
 	for _, repartitions := range []bool{false, true} {
 		var s service
