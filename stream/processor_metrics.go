@@ -59,7 +59,7 @@ func dropper(n *graph.Node, reason flow.Reason, cause error) func(*flow.Context)
 			c.Discard(node, reason, cause)
 		case reason == flow.Duplicate, reason == flow.Older, n.Saga != nil: // a saga gives a cause for all that needs a person
 			c.Drop(node, reason)
-		case reason == flow.Late, reason == flow.Partial:
+		case reason == flow.Partial, reason == flow.Late && n.Signature != "": // a SQL window has changed nothing
 			c.Discard(node, reason, flow.TooLate)
 		default:
 			c.Discard(node, reason, flow.NotAccepted)

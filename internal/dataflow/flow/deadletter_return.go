@@ -30,14 +30,14 @@ func (l *Loss) Error() string {
 
 // The ways in which a repair can miss its effect, apart from an error.
 var (
-	TooLate     = &Loss{cause: "is late, so the results lack it; backfill the store into a new sink, or redrive it to a late stream"}
-	PartlyLate  = &Loss{cause: "is in its open windows, but the closed ones lack it; backfill the store into a new sink", partly: true}
-	KeyMissing  = &Loss{cause: "has no key; edit the key and redrive it"}
-	RowMissing  = &Loss{cause: "finds no row in the table; write that row and redrive it"}
-	NotAccepted = &Loss{cause: "was dropped by the processor; redrive it once the processor can use it"}
+	TooLate    = &Loss{cause: "is late, so the results lack it; backfill the store into a new sink, or redrive it to a late stream"}
+	PartlyLate = &Loss{cause: "is in its open windows, but the closed ones lack it; backfill the store into a new sink", partly: true}
+	KeyMissing = &Loss{cause: "has no key; edit the key and redrive it"}
+	RowMissing = &Loss{cause: "finds no row in the table; write that row and redrive it"}
 
 	MayBeDuplicate = &Loss{doubt: "Deduplicate has forgotten the IDs of its time, so a duplicate of it may have passed"}
 	MayBeOutdated  = &Loss{doubt: "it may replace a later record of its key"}
+	NotAccepted    = &Loss{doubt: "the processor has dropped it, and a redrive would repeat the state changes and output of that call"}
 )
 
 // Discard counts a record that has no effect at node, and returns it to the dead-letter topic if it is a repair.

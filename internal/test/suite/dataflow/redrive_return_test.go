@@ -155,6 +155,29 @@ func TestRedriveWithoutAKeyReturnsFromAProcessor(t *testing.T) {
 	require.Equal(t, []string{"a!#1"}, d.Values(out))
 }
 
+// A picker emits the first word of a value, and counts the rest as dropped.
+type picker struct{ reason stream.DropReason }
+
+func (p picker) Process(ctx *stream.Context[string], r record) error {
+	ctx.Emit(strings.Fields(r.Value)[0])
+	ctx.Drop(p.reason, nil)
+	return nil
+}
+
+func TestRedriveThatAProcessorHasDroppedNeedsConsent(t *testing.T) {
+	for _, reason := range []stream.DropReason{stream.DropUnmatched, stream.DropLate} {
+		var s service
+		top, in := withDeadLetters()
+		in.TryMap(s.call).Process("picker", func(*stream.Operator) picker { return picker{reason} }).To(out)
+		d := streamtest.New(t, top, streamtest.Partitions(1))
+		d.Send(left, "k", "a! b", at(1))
+		s.fixed = true
+		redriveOne(t, d)
+		require.Equal(t, []string{"a!"}, d.Values(out))
+		require.Contains(t, openLetters(d)[0].Doubt(), "would repeat")
+	}
+}
+
 func TestRedriveFollowsItsKeyToAnotherPartition(t *testing.T) {
 	for _, repartitions := range []bool{false, true} {
 		var s service
