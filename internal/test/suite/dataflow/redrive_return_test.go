@@ -132,10 +132,50 @@ func TestPartlyLateRedriveCountsOnceInItsOpenWindow(t *testing.T) {
 }
 
 func TestRedriveReturnsUntilItsLookupFindsTheRowAgain(t *testing.T) {
-	got := new(buggyJob).run(t, func(j *buggyJob) records {
-		return j.left.JoinTable(j.right.ToTable("r"), inner).Map(j.check)
-	}, ">k=r k=X >k= fix redrive >k=s redrive")
-	require.Equal(t, []string{"X+s"}, got)
+	for failure, build := range map[string]func(*buggyJob) records{
+		"after the join":  func(j *buggyJob) records { return j.left.JoinTable(j.right.ToTable("r"), inner).Map(j.check) },
+		"in the join":     func(j *buggyJob) records { return j.left.JoinTable(j.right.ToTable("r"), j.pair) },
+		"before the join": func(j *buggyJob) records { return j.left.Map(j.check).JoinTable(j.right.ToTable("r"), inner) },
+	} {
+		t.Run(failure, func(t *testing.T) {
+			require.Equal(t, []string{"X+s"}, new(buggyJob).run(t, build, ">k=r k=X >k= fix redrive >k=s redrive"))
+		})
+	}
+}
+
+func TestRedriveWithoutAKeyReturnsFromAProcessor(t *testing.T) {
+	var s service
+	top, in := withDeadLetters()
+	numbered(in.TryMap(s.call), "numbers", same).To(out)
+	d := streamtest.New(t, top, streamtest.Partitions(1))
+	d.SendBytes(left.Name, 0, nil, []byte("a!"), at(1))
+	s.fixed = true
+	redriveOne(t, d)
+	require.Contains(t, redriveOne(t, d, func(l *dlq.Letter) { l.Key = []byte("k") }).Error, "has no key")
+	require.Equal(t, []string{"a!#1"}, d.Values(out))
+}
+
+// A picker emits the first word of a value, and counts the rest as dropped.
+type picker struct{ reason stream.DropReason }
+
+func (p picker) Process(ctx *stream.Context[string], r record) error {
+	ctx.Emit(strings.Fields(r.Value)[0])
+	ctx.Drop(p.reason, nil)
+	return nil
+}
+
+func TestRedriveThatAProcessorHasDroppedNeedsConsent(t *testing.T) {
+	for _, reason := range []stream.DropReason{stream.DropUnmatched, stream.DropLate} {
+		var s service
+		top, in := withDeadLetters()
+		in.TryMap(s.call).Process("picker", func(*stream.Operator) picker { return picker{reason} }).To(out)
+		d := streamtest.New(t, top, streamtest.Partitions(1))
+		d.Send(left, "k", "a! b", at(1))
+		s.fixed = true
+		redriveOne(t, d)
+		require.Equal(t, []string{"a!"}, d.Values(out))
+		require.Contains(t, openLetters(d)[0].Doubt(), "would repeat")
+	}
 }
 
 func TestRedriveFollowsItsKeyToAnotherPartition(t *testing.T) {
