@@ -35,6 +35,12 @@ func (p *Plan) Groupings(sub *Sub, history flow.History, revisions map[string]in
 	return list
 }
 
+// groupHashesOf returns the entry of Plan.Dropped that turns off the marks for an aggregate. A backfill needs drained repartition topics,
+// and a job that the marks have stopped cannot drain them.
+func (p *Plan) groupHashesOf(store *Node) string {
+	return p.ResultOf(store).Declared() + ":group-hashes"
+}
+
 // onlyTable returns the table without windows from which n derives each row of its input, or nil if there is a join in between. A joined
 // row has no store, and a hash on one side would be outdated once an earlier version of Weir has changed the other.
 func (n *Node) onlyTable() *Node {
@@ -51,12 +57,13 @@ func (p *Plan) refuseRegrouping(n *Node, cause string, stores []*Node, revisions
 	backfill := func(call *remedy.Kind) remedy.Remedy {
 		var calls remedy.All
 		for _, store := range stores {
+			store = p.ResultOf(store)
 			calls = append(calls, call.With(store.Declared(), max(store.Backfill.Revision, revisions[store.Name])+1))
 		}
 		return remedy.Backfill.With(calls)
 	}
 	problem := remedy.Problem{
-		Subject: stores[0].Declared(),
+		Subject: p.ResultOf(stores[0]).Declared(),
 		Cause:   fmt.Sprintf("%s: this GroupBy or a function before it has changed, so its results would be wrong: %s", n.Where, cause),
 	}
 	if topics := p.correctableTopics(stores); len(topics) > 0 {

@@ -119,3 +119,13 @@ func (n *Node) MissedInputs(holdsData func(*Node) bool) []*Node {
 	}
 	return missed
 }
+
+// ResultOf returns the store that has the name of n's operator. A foreign-key join and a ranking have several.
+func (p *Plan) ResultOf(n *Node) *Node {
+	if join := n.Rows.ForeignJoin; join != nil {
+		return p.Nodes[join.Result]
+	} else if ranking := n.Rows.Ranking; ranking != nil {
+		return p.Nodes[ranking.Result]
+	}
+	return n
+}

@@ -11,19 +11,9 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// resultOf returns the store that has the name of n's operator. A foreign-key join and a ranking have several.
-func (c *comparer) resultOf(n *graph.Node) *graph.Node {
-	if join := n.Rows.ForeignJoin; join != nil {
-		return c.plan.Nodes[join.Result]
-	} else if ranking := n.Rows.Ranking; ranking != nil {
-		return c.plan.Nodes[ranking.Result]
-	}
-	return n
-}
-
 // backfillRemedy says how to give a store the rows that it lacks.
 func (c *comparer) backfillRemedy(n *graph.Node) remedy.Remedy {
-	n = c.resultOf(n)
+	n = c.plan.ResultOf(n)
 	stores := []*graph.Node{n}
 	if n.Derived || n.Signature != "" {
 		stores = c.plan.BackfillRoots(n, c.usableNodes())

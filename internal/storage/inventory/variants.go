@@ -20,7 +20,7 @@ func (c *comparer) noteRenames(orphan string, stored Topic) {
 	for _, change := range c.Changes {
 		n, t := change.Node, c.Next.Topics[change.Topic]
 		isNew := change.Role == Changelog && n != nil && c.isNew(&change) && n.Declared() == n.Name
-		if !isNew || n.Signature != "" || c.resultOf(n) != n { // one call renames all stores of a SQL view, a join or a ranking
+		if !isNew || n.Signature != "" || c.plan.ResultOf(n) != n { // one call renames all stores of a SQL view, a join or a ranking
 			continue
 		}
 		if t.Kind == stored.Kind && (stored.Stamp == nil || stored.Stamp.Op == t.Stamp.Op) {

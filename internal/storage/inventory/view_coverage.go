@@ -172,7 +172,7 @@ func (c *comparer) restartViews(table *graph.Node) (steps []remedy.Remedy) {
 		if !n.IsView() || n.Signature != "" || !slices.ContainsFunc(n.InputStores(), func(in *graph.Node) bool { return restarted[in] }) {
 			continue
 		}
-		if restarted[n] = true; c.resultOf(n) == n && c.entryOf(n).Role != "" {
+		if restarted[n] = true; c.plan.ResultOf(n) == n && c.entryOf(n).Role != "" {
 			steps = append(steps, remedy.NewViewNames.With(c.SubjectOf(n)))
 		}
 		if _, ok := c.deployed(n); ok {

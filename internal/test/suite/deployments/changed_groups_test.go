@@ -61,6 +61,27 @@ func TestChangedGroupingStopsUntilItsBackfill(t *testing.T) {
 	}
 }
 
+func TestChangedGroupingNamesARankingAsItWasDeclared(t *testing.T) {
+	from := func(threshold int64) release {
+		return func(top *stream.Topology) {
+			same := func(cents int64) int64 { return cents }
+			large := top.Table(topic("in")).Filter(func(cents int64) bool { return cents >= threshold })
+			stream.Top(large.GroupBy("all", all), "total", 2, same, same).
+				Map(func(best []int64) int64 { return int64(len(best)) }).Updates().To(topic("out"))
+		}
+	}
+	simulate(t, func(t *testing.T, w *world) {
+		w.start(from(10))
+		w.send("in", 0, "ann=1000", "bob=50")
+		w.settle()
+		w.start(from(100))
+		w.send("in", 1, "bob=60")
+		w.stopsForBackfill(1)
+		w.deploy(from(100).backfill("total", 1, stream.CorrectSinks()))
+		w.hasRows("out", "all=1")
+	})
+}
+
 func TestGroupMarksFromBeforeABackfillAreIgnored(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		w.start(groupedFrom(100, all))
