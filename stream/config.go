@@ -56,7 +56,8 @@ type Config struct {
 	ReplayInto []string
 
 	// DropState lists stores ("name") and fields ("name:Field") that the app may abandon, like [Topology.Dropped]. It is for going
-	// back to a version of the app that does not know them.
+	// back to a version of the app that does not know them. "name:group-hashes" lets an app run that has stopped because the grouping
+	// of the named aggregate has changed, so that it can be backfilled.
 	DropState []string
 	// ResumeWatermarks supplies the watermarks of tasks whose offsets were rewritten by another tool, which erases the committed
 	// ones. The keys are task IDs such as "0_1", or "*" for all other tasks. Windows that end at or before a task's watermark, less

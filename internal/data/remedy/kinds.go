@@ -100,6 +100,8 @@ var (
 	}
 	RestoreSavepoint = both(`remove the new %s, stop the job, and run "streamrun restore JOB %s --replay-outputs" with this release, ` +
 		"which keeps the earlier history and computes all later results again") // BackfillCalls, location
+	RunUntilBackfill = both("start this release with drop-state set to %s, which lets it publish wrong results, deploy the backfill while " +
+		"it runs, and remove the setting")
 	EmptyTopic   = both("write to an empty topic instead of %s")
 	NewSink      = both("write %s") // what and where
 	ClearSink    = both("delete its records")

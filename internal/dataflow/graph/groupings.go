@@ -25,7 +25,8 @@ func (p *Plan) Groupings(sub *Sub, history flow.History, revisions map[string]in
 		stores := filter(p.Nodes, func(store *Node) bool {
 			return store.Kind == Stateful && p.SQL.StatementOf(store) == nil && slices.Contains(store.upstreamToStores(), n)
 		})
-		if table := n.onlyTable(); table != nil && len(stores) > 0 {
+		dropsHashes := slices.ContainsFunc(stores, func(store *Node) bool { return slices.Contains(p.Dropped, p.groupHashesOf(store)) })
+		if table := n.onlyTable(); table != nil && len(stores) > 0 && !dropsHashes {
 			list = append(list, &flow.Grouping{
 				Table: table.ID, Node: n.ID, ID: history.GroupingID(stableNames(stores)),
 				Refuse: func(cause string) error { return p.refuseRegrouping(n, cause, stores, revisions) },
@@ -74,6 +75,7 @@ func (p *Plan) refuseRegrouping(n *Node, cause string, stores []*Node, revisions
 	} else {
 		problem.Advise(backfill(remedy.BackfillCall))
 	}
+	problem.Advise(remedy.RunUntilBackfill.With(p.groupHashesOf(stores[0])).For("if that deployment is refused for unprocessed records"))
 	return errclass.Refused(problem)
 }
 

@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -59,6 +61,42 @@ func TestChangedGroupingStopsUntilItsBackfill(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The record that stops the job is in a repartition topic, so a backfill needs a release that can process it.
+func TestChangedGroupingIsBackfilledWithRecordsInFlight(t *testing.T) {
+	from := func(threshold int64) release {
+		return func(top *stream.Topology) {
+			top.Stream(topic("in")).Repartition("accounts").GroupByKey().Reduce("balances", add).
+				Filter(func(cents int64) bool { return cents >= threshold }).
+				GroupBy("all", all).Reduce("total", add, subtract).Updates().To(topic("out"))
+		}
+	}
+	simulate(t, func(t *testing.T, w *world) {
+		w.start(from(100))
+		w.send("in", 0, "ann=1000", "bob=50")
+		w.settle()
+		w.start(from(10))
+		w.send("in", 1, "cy=20")
+		w.settle()
+		w.send("in", 2, "bob=10", "cy=1")
+		choices := w.remediesOf(w.run.Wait())
+		w.run = nil
+		require.ErrorIs(t, w.build(from(100)).Run(t.Context()), stream.ErrRefused, "cy has joined under the new threshold")
+		w.stopAndLeave()
+		filled := from(10).backfill("total", 1, stream.CorrectSinks())
+		w.refused(filled, deploy.Options{}, "unprocessed records")
+
+		last := choices[len(choices)-1]
+		require.Same(t, remedy.RunUntilBackfill, last.Kind)
+		w.dropState = []string{last.Args[0].(string)}
+		w.start(from(10))
+		w.dropState = nil
+		w.deploy(filled)
+		w.hasRows("out", "all=1081")
+		w.send("in", 3, "ann=1", "bob=1", "cy=1")
+		w.hasRows("out", "all=1084")
+	})
 }
 
 func TestChangedGroupingNamesARankingAsItWasDeclared(t *testing.T) {
