@@ -42,7 +42,7 @@ func (c *Comparison) WriteText(w io.Writer) {
 	case Refused:
 		list("Verdict: refused. This version cannot use the state.", c.Problems)
 	case NeedsRestore:
-		list(`Verdict: needs restore. "streamrun restore" must write the state from a savepoint before this version starts.`, c.Restores)
+		list(`Verdict: needs restore. "streamrun deploy" or "streamrun restore" must write the state for this version.`, c.Restores)
 	case NeedsBackfill:
 		list(`Verdict: needs backfill. "streamrun deploy" performs it while the deployed version runs.`, slices.Concat(c.Backfills, c.Restores))
 	case StopFirst:

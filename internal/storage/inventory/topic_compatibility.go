@@ -10,12 +10,15 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// RestoreRemedy says how to rewrite the internal topics for a changed topology.
+// DeployRemedy says how to carry out the verdicts NeedsRestore and NeedsBackfill.
+const DeployRemedy = `run "streamrun deploy", or start the job with the setting deploy`
+
+// RestoreRemedy says how to rewrite the internal topics for a change that a deployment refuses or does not find.
 const RestoreRemedy = `run "streamrun savepoint take" with the previous version, then "streamrun restore" with this one`
 
 // Remedies that several checks offer.
 var (
-	deployRemedy  = remedy.Otherf(`run "streamrun deploy", or start the job with the setting deploy`)
+	deployRemedy  = remedy.Otherf(DeployRemedy)
 	rewriteRemedy = deployRemedy.For("to keep the state")
 	revertRemedy  = remedy.Revert.With().For("to keep the state")
 	migrateRemedy = remedy.Migrate.With()

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // A GrowthError reports that the partition count of a topic no longer matches the layout.
@@ -18,8 +19,9 @@ type GrowthError struct {
 	Resumable bool // the application can continue with a new layout
 }
 
-// rescaleRemedy says how to move the state to another partition count.
-const rescaleRemedy = `run "streamrun savepoint take", then "streamrun restore", which moves the rows to their new partitions`
+// rescaleRemedy says how to move the state to another partition count. Only a restore can split a job that has records in flight.
+const rescaleRemedy = inventory.DeployRemedy + ", which moves the rows to their new partitions (if the job has stopped with " +
+	`unprocessed records in its repartition topics, run "streamrun savepoint take" and then "streamrun restore")`
 
 func (e *GrowthError) Error() string {
 	change := fmt.Sprintf("topic %s had %d partitions when the app started, and has %d now: ", e.Topic, e.From, e.To)
@@ -28,7 +30,7 @@ func (e *GrowthError) Error() string {
 	}
 	return change + "keys no longer map to the partitions that hold their state" + remedy.List(
 		"to keep the state, "+rescaleRemedy,
-		fmt.Sprintf("to keep the task count of a source too, add a Repartition with stream.Partitions(%d) before you restore", e.From),
+		fmt.Sprintf("to keep the task count of a source too, add a Repartition with stream.Partitions(%d) before you deploy", e.From),
 		"to discard the state, reset the application, then start it",
 	)
 }

@@ -66,7 +66,7 @@ func checkStateHasInput(ctx context.Context, cl *kgo.Client, plan *graph.Plan, c
 				"to keep the state, "+remedy.RenameRepartition.In(plan.Language()),
 				"to keep it after another change, %s",
 				"to start with empty state, "+remedy.StartEmpty.In(plan.Language()),
-			), inputs[0], changelog, inventory.RestoreRemedy)}
+			), inputs[0], changelog, inventory.DeployRemedy)}
 		}
 	}
 	return nil

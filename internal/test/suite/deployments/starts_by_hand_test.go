@@ -57,3 +57,24 @@ func TestOldInstanceDoesNotRejoinAfterANewField(t *testing.T) {
 		require.ErrorContains(t, w.run.Wait(), "stores other data")
 	})
 }
+
+func TestStartAdvisesADeploymentWhereThatSuffices(t *testing.T) {
+	grouped := func(name string, tasks int) release {
+		return func(top *stream.Topology) {
+			top.Stream(topic("in")).GroupBy(name, all, stream.Partitions(tasks)).Reduce("total", add).Updates().To(topic("out"))
+		}
+	}
+	simulate(t, func(t *testing.T, w *world) {
+		w.start(grouped("all", 2))
+		w.send("in", 0, "ann=1")
+		w.settle()
+		for _, next := range []release{grouped("all", 4), grouped("renamed", 4)} {
+			w.stop()
+			require.ErrorContains(t, w.build(next).Run(t.Context()), `run "streamrun deploy"`)
+			w.deploy(next)
+			w.send("in", 1, "ann=1")
+			w.settle()
+		}
+		w.hasRows("out", "all=3")
+	})
+}
