@@ -25,7 +25,8 @@ func (p *Plan) Groupings(sub *Sub, history flow.History, revisions map[string]in
 		stores := filter(p.Nodes, func(store *Node) bool {
 			return store.Kind == Stateful && p.SQL.StatementOf(store) == nil && slices.Contains(store.upstreamToStores(), n)
 		})
-		if table := n.onlyTable(); table != nil && len(stores) > 0 {
+		dropsHashes := slices.ContainsFunc(stores, func(store *Node) bool { return slices.Contains(p.Dropped, p.groupHashesOf(store)) })
+		if table := n.onlyTable(); table != nil && len(stores) > 0 && !dropsHashes {
 			list = append(list, &flow.Grouping{
 				Table: table.ID, Node: n.ID, ID: history.GroupingID(stableNames(stores)),
 				Refuse: func(cause string) error { return p.refuseRegrouping(n, cause, stores, revisions) },
@@ -33,6 +34,12 @@ func (p *Plan) Groupings(sub *Sub, history flow.History, revisions map[string]in
 		}
 	}
 	return list
+}
+
+// groupHashesOf returns the entry of Plan.Dropped that turns off the marks for an aggregate. A backfill needs drained repartition topics,
+// and a job that the marks have stopped cannot drain them.
+func (p *Plan) groupHashesOf(store *Node) string {
+	return p.ResultOf(store).Declared() + ":group-hashes"
 }
 
 // onlyTable returns the table without windows from which n derives each row of its input, or nil if there is a join in between. A joined
@@ -51,12 +58,13 @@ func (p *Plan) refuseRegrouping(n *Node, cause string, stores []*Node, revisions
 	backfill := func(call *remedy.Kind) remedy.Remedy {
 		var calls remedy.All
 		for _, store := range stores {
+			store = p.ResultOf(store)
 			calls = append(calls, call.With(store.Declared(), max(store.Backfill.Revision, revisions[store.Name])+1))
 		}
 		return remedy.Backfill.With(calls)
 	}
 	problem := remedy.Problem{
-		Subject: stores[0].Declared(),
+		Subject: p.ResultOf(stores[0]).Declared(),
 		Cause:   fmt.Sprintf("%s: this GroupBy or a function before it has changed, so its results would be wrong: %s", n.Where, cause),
 	}
 	if topics := p.correctableTopics(stores); len(topics) > 0 {
@@ -67,6 +75,7 @@ func (p *Plan) refuseRegrouping(n *Node, cause string, stores []*Node, revisions
 	} else {
 		problem.Advise(backfill(remedy.BackfillCall))
 	}
+	problem.Advise(remedy.RunUntilBackfill.With(p.groupHashesOf(stores[0])).For("if that deployment is refused for unprocessed records"))
 	return errclass.Refused(problem)
 }
 
