@@ -68,6 +68,8 @@ type replica struct {
 	catchUpDone chan struct{}      // closed when catchUp returns
 	following   bool
 	ready       bool
+	isBehind    bool          // it lagged at the last check; a ready replica stays ready, because it still shortens a restore
+	endSum      int64         // sum of the end offsets of its changelogs at the last check
 	announced   bool          // a rebalance was triggered since it became ready
 	commit      *activeCommit // the commit whose closed rows are deleted next; nil if none is known
 }

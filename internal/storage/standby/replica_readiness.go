@@ -86,7 +86,7 @@ func (k *Manager) topics() (names []string) {
 
 // compare marks a replica ready if its lag is acceptable. ends are the last stable offsets at time asOf. The caller must hold k.mu.
 func (k *Manager) compare(t assignor.Task, c *replica, ends kadm.ListedOffsets, asOf time.Time) {
-	behind := int64(0)
+	var behind, endSum int64
 	for _, store := range c.stores {
 		end, ok := ends.Lookup(store.Topic, store.Part.Number())
 		if !ok || end.Err != nil {
@@ -100,8 +100,10 @@ func (k *Manager) compare(t assignor.Task, c *replica, ends kadm.ListedOffsets, 
 		if n == math.MaxInt64 {
 			return
 		}
-		behind += n
+		behind, endSum = behind+n, endSum+end.Offset
 	}
+	// One commit of a busy task can exceed acceptableLag, so a replica must also lack what was written before the previous check.
+	c.isBehind, c.endSum = behind > max(acceptableLag, endSum-c.endSum), endSum
 	if !c.ready && behind <= acceptableLag {
 		c.ready = true
 		k.cfg.Log.Info("standby replica is ready", "task", t)
