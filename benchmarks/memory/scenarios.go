@@ -45,6 +45,7 @@ var scenarios = []scenario{
 	{
 		name: "combining", records: 4_000_000, outputs: 1_000_000, record: repeatedRecord, build: regroupedCounts, partitions: 256, limitMiB: 128,
 	},
+	{name: "partners", records: partners + 1, outputs: partners, record: partnerRecord, build: leftPairs},
 	{name: "fan-out", records: 1, outputs: 40_000, record: smallRecord, build: copies},
 	openSagas("sagas-40k", 40_000, 512),
 	openSagas("sagas-250k", 250_000, 128),
@@ -82,6 +83,18 @@ func joinRecord(keys int) func(string, int) *kgo.Record {
 			Topic: name + []string{".left", ".right"}[i%2], Key: fmt.Append(nil, i/2%keys), Value: value,
 			Timestamp: start.Add(time.Duration(i/2) * 10 * time.Millisecond),
 		}
+	}
+}
+
+const partners = 60_000
+
+// partnerRecord returns 240 MB of left records with one key, and then a right record that matches them all.
+func partnerRecord(name string, i int) *kgo.Record {
+	value := make([]byte, 4000)
+	_, _ = rand.NewChaCha8([32]byte{byte(i), byte(i >> 8)}).Read(value)
+	return &kgo.Record{
+		Topic: name + []string{".left", ".right"}[i/partners], Key: []byte("key"), Value: value,
+		Timestamp: start.Add(time.Duration(i) * time.Millisecond),
 	}
 }
 
@@ -155,6 +168,11 @@ func plainKey[V any](r stream.Record[string, V]) string { return r.Key }
 func pairs(left, right func() input) stream.Stream[string, int64] {
 	within := join.Within(time.Millisecond).Grace(time.Hour)
 	return left().Join("pairs", right(), within, func(l, r []byte) int64 { return length(l) + length(r) })
+}
+
+// leftPairs must also store that each left record has a match.
+func leftPairs(left, right func() input) stream.Stream[string, int64] {
+	return left().LeftJoin("pairs", right(), join.Within(time.Hour), func(l []byte, _ *[]byte) int64 { return length(l) })
 }
 
 // pairsAsOf buffers all its records to the end.

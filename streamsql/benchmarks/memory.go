@@ -104,6 +104,22 @@ var memoryCases = map[string]memoryCase{
 	"memory-over-hot":   overCase("", "id + 2"),
 	"memory-join":       joinCase("JOIN", false),
 	"memory-outer-join": joinCase("RIGHT JOIN", true),
+	// One row joins half of all items. Its results are filtered only after the join, because the condition also holds for a null.
+	"memory-partners": {
+		script: `CREATE TABLE items (id bigint PRIMARY KEY, payload text) WITH (topic = '%[1]s-items');
+			CREATE TABLE probes (id bigint PRIMARY KEY) WITH (topic = '%[1]s-probes');
+			CREATE MATERIALIZED VIEW result WITH (topic = '%[1]s-out', key = 'id') AS
+			SELECT i.id, payload FROM probes p LEFT JOIN items i ON i.id %% 2 = p.id
+			WHERE coalesce(i.id, 0) %% ` + strconv.Itoa(probeEvery) + ` = 0`,
+		inputs:  []string{"items", "probes"},
+		upserts: true,
+		change: func(id int) (e *event, inResult bool) {
+			if id == 0 {
+				e = itemEvent("probes", id, []byte(`{"id":0}`))
+			}
+			return e, id%probeEvery == 0
+		},
+	},
 	"memory-top": {
 		script: `CREATE TABLE items (id bigint PRIMARY KEY, shelf int, payload text) WITH (topic = '%[1]s-items');
 			CREATE MATERIALIZED VIEW result WITH (topic = '%[1]s-out') AS
