@@ -158,7 +158,7 @@ func (p *Program) describe(ctx context.Context, timeout time.Duration, args []st
 	cmd.WaitDelay = time.Second
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
-	err := cmd.Run()
+	err := process.Outcome(cmd.Run())
 	stderr, _, _ := strings.Cut(errOut.String(), "\nUsage of ") // drop the usage text that package flag prints after an error
 	stderr = strings.TrimSpace(stderr)
 	switch {

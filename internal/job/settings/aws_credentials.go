@@ -15,6 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
+
+	"github.com/weirstream/weir/internal/sys/process"
 )
 
 // awsCredentials is the output of an AWS credential_process command.
@@ -113,7 +115,7 @@ func awsFromCommand(ctx context.Context, command []string) (awsCredentials, erro
 	var out limitedBuffer
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Stdout, cmd.WaitDelay = &out, time.Second
-	if err := cmd.Run(); err != nil {
+	if err := process.Outcome(cmd.Run()); err != nil {
 		return awsCredentials{}, fmt.Errorf("%w; run the command yourself to see its messages", cmp.Or(ctx.Err(), err))
 	}
 	return awsFromJSON(out.text)

@@ -122,7 +122,7 @@ func (s *Supervisor) runProcess(ctx context.Context, i *Instance) (cause exitCau
 	ended := make(chan struct{})
 	stopped := make(chan bool, 1)
 	go func() { stopped <- s.stop(ctx, cmd.Process, ended) }()
-	err = cmd.Wait()
+	err = process.Outcome(cmd.Wait())
 	close(ended)
 	errOut.flush()
 	switch killed := <-stopped; {
