@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -73,7 +72,10 @@ func (a *avroResolver) leaf(w, r *avroType, t reflect.Type, path string) (avro.S
 	case from == timeOfDay && t == durationType, from == uniqueID && to == uniqueID && !sameType(w, r):
 		return a.adopt(w, r), nil
 	case from == to && timeUnits[w.logical] != 0:
-		return a.temporal(w, r, t), nil
+		if !isNumber(t) || w.logical == r.logical {
+			return a.adopt(w, r), nil
+		}
+		return a.convert(w, t, func(raw any) (any, error) { return rescale(reflect.ValueOf(raw).Int(), w.logical, r.logical) }), nil
 	case (w.kind == "int" || w.kind == "long") && (r.kind == "float" || w.kind == "long" && r.kind == "double"):
 		if t == nil {
 			t = floatTypes[r.kind]
@@ -85,27 +87,6 @@ func (a *avroResolver) leaf(w, r *avroType, t reflect.Type, path string) (avro.S
 		return a.convert(w, t, func(raw any) (any, error) { return raw, checkFloat32(raw.(float64)) }), nil
 	}
 	return a.copyType(r), nil
-}
-
-// temporal derives the schema for a time in the writer's unit. An infinity of Debezium is kept only as the writer's number.
-func (a *avroResolver) temporal(w, r *avroType, t reflect.Type) avro.SchemaNode {
-	declared, instantType := w.temporal(), reflect.TypeFor[time.Time]()
-	rescales := isNumber(t) && w.logical != r.logical
-	mayBeInfinite := declared.CountsFromEpoch() && declared.Unit == timeUnits[w.logical] && (t == nil || t == instantType)
-	if !rescales && !mayBeInfinite {
-		return a.adopt(w, r)
-	}
-	return a.convert(w, cmp.Or(t, instantType), func(raw any) (any, error) {
-		switch n := reflect.ValueOf(raw).Int(); {
-		case declared.Infinity(n) != 0:
-			return nil, fmt.Errorf("the %s value %d stands for an infinite time; read it into an int64 without a logical type", w.logical, n)
-		case rescales:
-			return rescale(n, w.logical, r.logical)
-		default:
-			at, _ := declared.Time(n) // Avro's date has 32 bits
-			return at, nil
-		}
-	})
 }
 
 // adopt returns the writer's type, for Go types such as time.Time and big.Rat that have no unit of their own.

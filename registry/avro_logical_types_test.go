@@ -61,20 +61,23 @@ var (
 	millis, micros = logical("timestamp-millis"), logical("timestamp-micros")
 )
 
-func TestInfiniteDebeziumTimeIsNoInstant(t *testing.T) {
-	for writer, values := range map[string][]int64{
-		`{"type":"int","connect.name":"io.debezium.time.Date"}`:            {2146033979, -2147472691},
-		`{"type":"long","connect.name":"io.debezium.time.Timestamp"}`:      {9223372036825200000, -9223372036832400000},
-		`{"type":"long","connect.name":"io.debezium.time.MicroTimestamp"}`: {9223372036825200000, math.MaxInt64, math.MinInt64},
-		`{"type":"long","connect.name":"io.debezium.time.NanoTimestamp"}`:  {math.MaxInt64},
+// A time.Time has no infinity, but a column such as valid_until must still compare as it does in the database.
+func TestInfiniteDebeziumTimeIsBeyondOtherTimes(t *testing.T) {
+	for _, c := range []struct {
+		writer string
+		n      int64
+		want   time.Time
+	}{
+		{`{"type":"long","connect.name":"io.debezium.time.Timestamp"}`, 9223372036825200000, time.UnixMilli(9223372036825200000)},
+		{`{"type":"long","connect.name":"io.debezium.time.Timestamp"}`, -9223372036832400000, time.UnixMilli(-9223372036832400000)},
+		{`{"type":"long","connect.name":"io.debezium.time.MicroTimestamp"}`, 9223372036825200000, time.UnixMicro(9223372036825200000)},
+		{`{"type":"long","connect.name":"io.debezium.time.MicroTimestamp"}`, math.MinInt64, time.UnixMicro(math.MinInt64)},
+		{`{"type":"long","connect.name":"io.debezium.time.NanoTimestamp"}`, math.MaxInt64, time.Unix(0, math.MaxInt64)},
 	} {
-		epoch := time.Unix(0, 0).UTC()
-		reads(t, `["null",`+writer+`]`, 0, `["null",`+millis+`]`, &epoch)
-		for _, n := range values {
-			rejects[time.Time](t, writer, n, millis, "infinite time; read it into an int64 without a logical type")
-			rejects[*time.Time](t, `["null",`+writer+`]`, n, `["null",`+millis+`]`, "infinite time")
-			reads(t, writer, n, `"long"`, n)
-		}
+		want := c.want.UTC()
+		reads(t, c.writer, c.n, millis, want)
+		reads(t, `["null",`+c.writer+`]`, c.n, `["null",`+millis+`]`, &want)
+		reads(t, c.writer, c.n, `"long"`, c.n)
 	}
 }
 
