@@ -5,6 +5,7 @@ package upgrade
 import (
 	"fmt"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/event/saga"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/sink/dlq"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
@@ -22,11 +24,12 @@ import (
 )
 
 // The instances are static members, whose restarts cause no rebalance by themselves.
-func TestCallsKeepTheirKeysInARollingUpgrade(t *testing.T) {
+func TestCallsAndSagasKeepTheirKeysInARollingUpgrade(t *testing.T) {
 	const partitions = 4
 	addrs, binary := kafkatest.Shared(t).Addrs(), build(t, "4587dafa", "charges/instance")
 	kafkatest.CreateTopic(t, addrs, charges.In, partitions, nil)
 	kafkatest.CreateTopic(t, addrs, charges.Failed, 1, nil)
+	orders := newOpenOrders(t, addrs, partitions)
 	startCurrent := func(instance string) {
 		log := &apptest.Log{}
 		log.ShowOnFailure(t)
@@ -70,7 +73,9 @@ func TestCallsKeepTheirKeysInARollingUpgrade(t *testing.T) {
 	released := streamruntest.Launch(t, exec.Command(binary, "-brokers", addrs[0], "-instance", "a", "-workers", "1",
 		"-state-dir", t.TempDir()))
 	call(copiesOf("released")...)
+	orders.start("released")
 	startCurrent("b")
+	orders.start("mixed")
 	for _, l := range call(copiesOf("mixed")...) {
 		require.False(t, flow.HasIdentity(l.Headers), "the two versions would derive different keys")
 	}
@@ -82,6 +87,8 @@ func TestCallsKeepTheirKeysInARollingUpgrade(t *testing.T) {
 		}
 		return nil
 	})
+	orders.start("upgraded")
+	orders.continueUnderTheirIDs()
 
 	var redriven []*kgo.Record
 	for _, l := range letters {
@@ -89,4 +96,61 @@ func TestCallsKeepTheirKeysInARollingUpgrade(t *testing.T) {
 	}
 	want := keysOf(letters)
 	require.Equal(t, want, keysOf(call(redriven...)))
+}
+
+// openOrders starts sagas of the charges job, and leaves them at their first step.
+type openOrders struct {
+	t          *testing.T
+	addrs      []string
+	partitions int32
+	starts     []*kgo.Record
+}
+
+func newOpenOrders(t *testing.T, addrs []string, partitions int32) *openOrders {
+	kafkatest.CreateTopic(t, addrs, charges.Orders, partitions, nil)
+	kafkatest.CreateTopic(t, addrs, charges.Replies, partitions, nil)
+	kafkatest.CreateTopic(t, addrs, charges.Commands, 1, nil)
+	return &openOrders{t: t, addrs: addrs, partitions: partitions}
+}
+
+func (o *openOrders) start(name string) {
+	for p := range o.partitions {
+		o.starts = append(o.starts, &kgo.Record{Topic: charges.Orders, Partition: p, Key: fmt.Append(nil, name, p), Value: []byte("1")})
+	}
+	kafkatest.Produce(o.t, o.addrs, o.starts[len(o.starts)-int(o.partitions):]...)
+	o.commands(len(o.starts))
+}
+
+// commands waits until exactly n have been sent.
+func (o *openOrders) commands(n int) (commands []saga.Command) {
+	kafkatest.Eventually(o.t, time.Minute, func() error {
+		commands = nil
+		for _, r := range kafkatest.ReadAll(o.t, o.addrs, charges.Commands, kgo.ReadCommitted())[0] {
+			c, err := saga.CommandOf(r.Headers)
+			require.NoError(o.t, err)
+			commands = append(commands, c)
+		}
+		if len(commands) != n {
+			return fmt.Errorf("%d of %d commands were sent", len(commands), n)
+		}
+		return nil
+	})
+	return commands
+}
+
+// continueUnderTheirIDs answers the first command of each saga, and requires that the second one has the same saga ID.
+func (o *openOrders) continueUnderTheirIDs() {
+	var want, got []string
+	var replies []*kgo.Record
+	murmur2 := kgo.StickyKeyPartitioner(nil).ForTopic(charges.Replies)
+	for _, c := range o.commands(len(o.starts)) {
+		reply := &kgo.Record{Topic: charges.Replies, Key: []byte(c.Key), Value: c.Reply(nil, nil)}
+		reply.Partition = int32(murmur2.Partition(reply, int(o.partitions)))
+		replies, want = append(replies, reply), append(want, c.Key+" "+strings.Replace(c.ID, "reserve", "capture", 1))
+	}
+	kafkatest.Produce(o.t, o.addrs, replies...)
+	for _, c := range o.commands(2 * len(o.starts))[len(o.starts):] {
+		got = append(got, c.Key+" "+c.ID)
+	}
+	require.ElementsMatch(o.t, want, got)
 }

@@ -1,10 +1,13 @@
 // Package charges is a job whose calls, downstream of a repartition topic, all fail with their idempotency key as the error.
+// It also has a saga downstream of one, whose starts need no event ID.
 package charges
 
 import (
 	"context"
 	"errors"
+	"time"
 
+	"github.com/weirstream/weir/event/saga"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -13,6 +16,9 @@ import (
 const (
 	In       = "charges-in"
 	Failed   = "charges-failed"
+	Orders   = "charges-orders"
+	Commands = "charges-commands"
+	Replies  = "charges-replies"
 	IDHeader = "event-id"
 )
 
@@ -24,5 +30,10 @@ func Topology() *stream.Topology {
 		MapDurable("charge", 4, func(ctx context.Context, _ stream.Record[string, string]) (string, error) {
 			return "", errors.New(stream.IdempotencyKey(ctx))
 		})
+	send := saga.Send(stream.NewTopic(Commands, serde.String, serde.String), stream.Identity[string])
+	saga.Saga[string]{Name: "order", Replies: Replies, Steps: []saga.Step[string]{
+		{Name: "reserve", Do: send, Timeout: time.Hour},
+		{Name: "capture", Do: send, Timeout: time.Hour},
+	}}.Run(top, top.Stream(stream.NewTopic(Orders, serde.String, serde.String)).Repartition("customers"))
 	return top
 }
