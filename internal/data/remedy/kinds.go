@@ -150,6 +150,10 @@ var (
 			".AdvanceWhenIdle()).",
 		"To let event time follow the clock without input, set advance_when_idle = 'true' beside idle.",
 	}
+	WholeWindows = &Kind{
+		"to get only whole windows, start a new application with stream.From at the beginning of one",
+		"disregard the windows that begin before input_begins",
+	}
 	CompatibleType = &Kind{
 		"make the type compatible, for example by giving new fields a default",
 		"cast the column to its former type, rename it, or give the view a new topic",

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 )
@@ -32,8 +33,8 @@ func (s *startOffsets) warnOfPartialWindows(ctx context.Context, in *task.Input,
 			continue
 		}
 		if until := store.PartialUntil(begins); until > begins && s.cfg.LogOnce.first(warnPartialWindow, store.Name, "") {
-			s.cfg.Log.Warn("the input begins inside a window, so the first results are partial; to get only whole windows, start a new "+
-				"application with stream.From at the beginning of one", "store", store.Declared(), "topic", in.Topic, "partition", in.Partition,
+			s.cfg.Log.Warn("the input begins inside a window, so the first results are partial; "+remedy.WholeWindows.In(plan.Language()),
+				"store", store.Declared(), "topic", in.Topic, "partition", in.Partition,
 				"offset", offset, "input_begins", time.UnixMilli(begins).UTC(), "partial_until", time.UnixMilli(until).UTC())
 		}
 	}
