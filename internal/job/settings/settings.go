@@ -76,7 +76,8 @@ var general = []Setting{
 		Help: "maximum `duration` before a committed state change is written to disk; bounds changelog replay after a crash"},
 	{Name: "state-retention", Kind: Duration, Default: "1h", Help: "`duration` to keep local state after its task moves to another instance"},
 	{Name: "drop-state", Kind: List,
-		Help: "stores and fields that the job may abandon, as `store,store:Field,...`; for going back to an older binary"},
+		Help: "stores and fields that the job may abandon, as `store,store:Field,...`; for going back to an older binary, " +
+			"or as a refusal advises"},
 	{Name: "resume-watermark", Kind: List,
 		Help: "watermarks for tasks whose offsets were rewritten by another tool, as RFC 3339 `time` or task=time,..."},
 	{Name: "standbys", Kind: Number, Help: "`number` of standby replicas of each task's state"},

@@ -25,8 +25,7 @@ func addFilter(cmd *cobra.Command) *selection {
 	f.StringSliceVar(&d.ids, "letter", nil, "filter by dead letter `ids` (partition:offset)")
 	f.StringVar(&d.filter.Topic, "from", "", "filter by source `topic`")
 	f.StringVar(&d.filter.Operator, "operator", "", "filter by the `operator` that failed")
-	f.StringVar(&d.filter.Reason, "reason", "",
-		"filter by `reason`: undecodable, failed, too_large, future, past, no_time, duplicate or unmatched")
+	f.StringVar(&d.filter.Reason, "reason", "", "filter by the `reason` that dlq list shows, such as undecodable, failed, too_large or late")
 	f.StringVar(&d.filter.Error, "error", "", "filter by `text` in the error message (case-insensitive)")
 	f.StringVar(&d.filter.Correlation, "correlation-id", "", "filter by correlation `id`")
 	f.StringVar(&d.since, "since", "", "select dead letters first seen at or after this `time` (2026-03-02T09:00:00Z) or age (2h)")
