@@ -124,6 +124,7 @@ func TestCompareVerdicts(t *testing.T) {
 		"added field, from now":     {storing[noted](fromNow), Facts{}, StopFirst, Kept, "adds field Note"},
 		"added field, no rows":      {storing[noted](), empty, StopFirst, Kept, ""},
 		"renamed field":             {storing[total](), Facts{}, Refused, Incompatible, `top.Dropped("balances", "Cents")`},
+		"renamed field, its tag":    {storing[total](), Facts{}, Refused, Incompatible, "`msgpack:\"Cents\"`"},
 		"renamed field, no rows":    {storing[total](), empty, StopFirst, Kept, ""},
 		"dropped field":             {storing[total](dropsCents, fromNow), Facts{}, StopFirst, Kept, "drops field Cents"},
 		"field dropped by operator": {storing[total](fromNow), Facts{Drop: []string{"balances:Cents"}}, StopFirst, Kept, "drops field Cents"},
