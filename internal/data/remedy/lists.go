@@ -25,15 +25,3 @@ func OneOf(choices []string) string {
 	}
 	return List(choices[0], choices[1:]...)
 }
-
-// Lines splits a text into lines, but keeps the alternatives of a Choice with the line that introduces them.
-func Lines(text string) (lines []string) {
-	for line := range strings.SplitSeq(text, "\n") {
-		if next := "\n" + line; len(lines) > 0 && (strings.HasPrefix(next, item) || strings.HasPrefix(next, nested)) {
-			lines[len(lines)-1] += next
-		} else {
-			lines = append(lines, line)
-		}
-	}
-	return lines
-}

@@ -130,6 +130,25 @@ type Problem struct {
 	Language Language
 }
 
+// NewProblem returns a problem whose remedies no code inspects.
+func NewProblem(cause string, remedies ...string) Problem {
+	p := Problem{Cause: cause}
+	for _, text := range remedies {
+		p.Advise(Other.With(text))
+	}
+	return p
+}
+
+// ProblemOf returns the Problem that err is or embeds. Any other error becomes the cause as a whole, with whatever advice it gives.
+func ProblemOf(err error) Problem {
+	if e, ok := err.(interface{ problem() Problem }); ok {
+		return e.problem()
+	}
+	return Problem{Cause: err.Error()}
+}
+
+func (p Problem) problem() Problem { return p }
+
 // Advise adds alternatives.
 func (p *Problem) Advise(remedies ...Remedy) { p.Remedies = slices.Concat(p.Remedies, remedies) }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // A Layout computes the partition and task counts of a plan.
@@ -97,6 +99,6 @@ func (l *Layout) Copartitioned(s *Sub) error {
 		return nil
 	}
 	slices.Sort(list)
-	return fmt.Errorf("the input topics of store %s are not co-partitioned; they need the same partitioner and partition "+
-		"count: %s; add Repartition to one of the inputs", s.Stores[0].Name, strings.Join(list, ", "))
+	return remedy.NewProblem(fmt.Sprintf("the input topics of store %s are not co-partitioned; they need the same partitioner and partition "+
+		"count: %s", s.Stores[0].Name, strings.Join(list, ", ")), "add Repartition to one of the inputs")
 }

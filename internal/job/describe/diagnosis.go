@@ -1,10 +1,11 @@
 package describe
 
 import (
+	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/sys/errclass"
 )
 
 // Diagnose is the environment variable that, together with Request, makes a job binary check its cluster and report the result
@@ -95,11 +96,11 @@ func (d *Diagnosis) Begin(name string) *Check {
 	return c
 }
 
-// RejectSettings adds each line of err, with its list of remedies, to the settings check.
+// RejectSettings adds each of the errors that err joins to the settings check.
 func (d *Diagnosis) RejectSettings(err error) {
 	c := d.Begin(CheckSettings)
-	for _, line := range remedy.Lines(err.Error()) {
-		c.Add(FindingOf(Error, line, "correct the setting"))
+	for _, one := range errclass.Split(err) {
+		c.Add(FindingOf(Error, one, "correct the setting"))
 	}
 }
 
@@ -124,10 +125,8 @@ func (c *Check) Add(f Finding) {
 	c.Findings, c.Status = append(c.Findings, f), worst(c.Status, f.Severity)
 }
 
-// FindingOf converts a startup message of the form "problem; remedy" to a Finding. defaultFix applies if it has no remedy.
-func FindingOf(severity Status, message, defaultFix string) Finding {
-	if i := strings.LastIndex(message, "; "); i >= 0 {
-		return Finding{Severity: severity, Problem: message[:i], Fix: message[i+2:]}
-	}
-	return Finding{Severity: severity, Problem: message, Fix: defaultFix}
+// FindingOf converts an error of the startup to a Finding. defaultFix applies unless it is a remedy.Problem with remedies.
+func FindingOf(severity Status, err error, defaultFix string) Finding {
+	p := remedy.ProblemOf(err)
+	return Finding{Severity: severity, Problem: p.Cause, Fix: cmp.Or(p.Advice(), defaultFix)}
 }

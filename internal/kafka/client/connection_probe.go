@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"time"
@@ -53,14 +52,12 @@ func Reach(ctx context.Context, client *kgo.Client) error {
 // MismatchError reports that a broker expects TLS and the client uses plaintext, or vice versa, or that the
 // client lacks SASL credentials.
 type MismatchError struct {
-	TLS  bool // false if it is about SASL
-	text string
+	remedy.Problem
+	TLS bool // false if it is about SASL
 }
 
-func (e *MismatchError) Error() string { return e.text }
-
-func tlsMismatch(format string, args ...any) error {
-	return &MismatchError{TLS: true, text: fmt.Sprintf(format, args...)}
+func tlsMismatch(address, disagreement string, remedies ...string) error {
+	return &MismatchError{Problem: remedy.NewProblem("the broker at "+address+" "+disagreement, remedies...), TLS: true}
 }
 
 // Mismatch probes the seed brokers and returns a *MismatchError if one disagrees with the client on the use of TLS. A
@@ -87,15 +84,15 @@ func Mismatch(ctx context.Context, client *kgo.Client) error {
 		switch {
 		case !speaks(ctx, dial, address, other):
 		case secured:
-			return tlsMismatch("the broker at %s expects plaintext, but the client uses TLS"+remedy.List(
+			return tlsMismatch(address, "expects plaintext, but the client uses TLS",
 				"disable TLS (the tls setting, as in WEIR_TLS=false, or kgo.DialTLSConfig in code)",
 				"use the broker's TLS port",
-			), address)
+			)
 		default:
-			return tlsMismatch("the broker at %s expects TLS, but the client uses plaintext"+remedy.List(
+			return tlsMismatch(address, "expects TLS, but the client uses plaintext",
 				"enable TLS (the tls setting, as in WEIR_TLS=true, or kgo.DialTLSConfig in code)",
 				"use the broker's plaintext port",
-			), address)
+			)
 		}
 	}
 	return nil

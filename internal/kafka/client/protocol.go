@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -119,13 +120,13 @@ func (c *Capabilities) ValidatesEpochs() bool { return c.Supports(kmsg.OffsetFor
 
 // Check returns an error that lists the requests that the processing guarantee needs and that cannot be sent.
 func (c *Capabilities) Check(exactlyOnce bool) error {
-	if err := c.require(requiredAlways, "Weir", ""); err != nil || !exactlyOnce {
+	if err := c.require(requiredAlways, "Weir"); err != nil || !exactlyOnce {
 		return err
 	}
 	return c.require(requiredForTransactions, "exactly-once", "set guarantee to at_least_once (Config.Guarantee)")
 }
 
-func (c *Capabilities) require(requests []requestVersion, subject, alternative string) error {
+func (c *Capabilities) require(requests []requestVersion, subject string, alternatives ...string) error {
 	var unsupported, forbidden []string
 	for _, r := range requests {
 		name := fmt.Sprintf("%s v%d", r.key.Name(), r.version)
@@ -135,19 +136,13 @@ func (c *Capabilities) require(requests []requestVersion, subject, alternative s
 			forbidden = append(forbidden, name)
 		}
 	}
-	advice := func(likely string) string {
-		if alternative == "" {
-			return "; " + likely
-		}
-		return remedy.List(likely, alternative)
-	}
 	switch {
 	case unsupported != nil:
-		return fmt.Errorf("the brokers do not support requests that %s needs (%s)%s",
-			subject, strings.Join(unsupported, ", "), advice("use Kafka 3.7 or newer"))
+		cause := fmt.Sprintf("the brokers do not support requests that %s needs (%s)", subject, strings.Join(unsupported, ", "))
+		return remedy.NewProblem(cause, slices.Insert(alternatives, 0, "use Kafka 3.7 or newer")...)
 	case forbidden != nil:
-		return fmt.Errorf("kgo.MaxVersions in Config.Client excludes requests that %s needs (%s)%s",
-			subject, strings.Join(forbidden, ", "), advice("raise or remove it"))
+		cause := fmt.Sprintf("kgo.MaxVersions in Config.Client excludes requests that %s needs (%s)", subject, strings.Join(forbidden, ", "))
+		return remedy.NewProblem(cause, slices.Insert(alternatives, 0, "raise or remove it")...)
 	}
 	return nil
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // MissingSASL returns a *MismatchError if the client has no SASL mechanism and a seed broker requires one. Such a
@@ -36,9 +38,11 @@ func MissingSASL(ctx context.Context, client *kgo.Client) error {
 			offered = requiredMechanisms(c)
 			return len(offered) > 0
 		}) {
-			return &MismatchError{text: fmt.Sprintf("the broker at %s requires SASL authentication and offers %s, but the client has no "+
-				"credentials; set sasl and its credentials (as in WEIR_SASL, WEIR_SASL_USER and WEIR_SASL_PASSWORD, or kgo.SASL in code)",
-				address, strings.Join(offered, ", "))}
+			return &MismatchError{Problem: remedy.NewProblem(
+				fmt.Sprintf("the broker at %s requires SASL authentication and offers %s, but the client has no credentials",
+					address, strings.Join(offered, ", ")),
+				"set sasl and its credentials (as in WEIR_SASL, WEIR_SASL_USER and WEIR_SASL_PASSWORD, or kgo.SASL in code)",
+			)}
 		}
 	}
 	return nil

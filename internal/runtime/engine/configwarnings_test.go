@@ -34,13 +34,16 @@ func deduplicationPlan(t *testing.T) *graph.Plan {
 func TestShortDeduplicationWindowWarning(t *testing.T) {
 	warnings := func(retention map[string]int64) string {
 		var text bytes.Buffer
-		warnOfReplays(deduplicationPlan(t), func(name string) *flow.Topic {
+		found := replayWarnings(deduplicationPlan(t), func(name string) *flow.Topic {
 			ms, ok := retention[name]
 			if !ok {
 				return nil
 			}
 			return &flow.Topic{Name: name, RetentionMs: ms}
-		}, slog.New(slog.NewTextHandler(&text, nil)))
+		})
+		for _, w := range found {
+			w.log(slog.New(slog.NewTextHandler(&text, nil)))
+		}
 		return text.String()
 	}
 	hour := time.Hour.Milliseconds()

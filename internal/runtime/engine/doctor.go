@@ -1,13 +1,12 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -69,7 +68,7 @@ func (d *doctor) checkQueryCredentials() {
 	warning, err := d.queries.LoadCredentials()
 	if err != nil {
 		d.report.RejectSettings(err)
-	} else if warning != "" {
+	} else if warning != nil {
 		d.report.Begin(describe.CheckSettings).Add(describe.FindingOf(describe.Warning, warning, "correct the setting"))
 	}
 }
@@ -84,7 +83,7 @@ func (d *doctor) checkProtocol(ctx context.Context) {
 	d.brokers = client.NewCapabilities(d.client, versions)
 	switch err := d.brokers.Check(d.cfg.ExactlyOnce); {
 	case err != nil:
-		c.Add(describe.FindingOf(describe.Error, err.Error(), "use newer brokers"))
+		c.Add(describe.FindingOf(describe.Error, err, "use newer brokers"))
 	case !d.cfg.ExactlyOnce:
 		c.Summary = "at-least-once"
 	default:
@@ -134,10 +133,7 @@ func (d *doctor) checkTopics(ctx context.Context) {
 		problems, err = d.newTopicManager().Inspect(ctx)
 	}
 	for _, p := range problems {
-		f := describe.Finding{Problem: p.Text, Fix: p.Fix}
-		if p.Fix == "" {
-			f = describe.FindingOf(describe.Error, p.Text, remedy.Choice("deploy the previous topology", `see "streamrun plan"`))
-		}
+		f := describe.Finding{Problem: p.Text, Fix: cmp.Or(p.Fix, remedy.Choice("deploy the previous topology", `see "streamrun plan"`))}
 		if f.Topic, f.Severity = p.Topic, describe.Error; p.Warning {
 			f.Severity = describe.Warning
 		}
@@ -163,10 +159,9 @@ func (d *doctor) checkTopics(ctx context.Context) {
 		configs.Add(unfinished(err))
 		partitioning.Add(unfinished(err))
 	}
-	cfg := *d.cfg
-	cfg.Log = slog.New(warningCollector{configs})
-	warnOfLogAppendTime(&cfg, d.catalog)
-	warnOfReplays(cfg.Plan, d.catalog.Known, cfg.Log)
+	for _, w := range topicWarnings(d.cfg.Plan, d.catalog) {
+		configs.Add(w.finding())
+	}
 	configs.Summary = d.compressionAdvice()
 }
 
@@ -218,25 +213,5 @@ func (d *doctor) expandPatternsOnce(ctx context.Context, partitioning *describe.
 	}
 	d.cfg.Plan = d.cfg.Plan.Expand(m.Topics)
 	d.cfg.Plan.KeepPartitionCounts(m.Partitions)
-	return nil
-}
-
-// A warningCollector is a slog.Handler that adds the warnings that startup would log to a check.
-type warningCollector struct{ check *describe.Check }
-
-func (w warningCollector) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelWarn }
-func (w warningCollector) WithAttrs([]slog.Attr) slog.Handler           { return w }
-func (w warningCollector) WithGroup(string) slog.Handler                { return w }
-
-func (w warningCollector) Handle(_ context.Context, r slog.Record) error {
-	f := describe.FindingOf(describe.Warning, r.Message, "change the topic's config or the topology, unless this is intended")
-	var attrs []string
-	for a := range r.Attrs {
-		if attrs = append(attrs, a.String()); a.Key == "topic" {
-			f.Topic = a.Value.String()
-		}
-	}
-	f.Problem += " (" + strings.Join(attrs, ", ") + ")"
-	w.check.Add(f)
 	return nil
 }

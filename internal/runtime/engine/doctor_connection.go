@@ -56,7 +56,7 @@ func (d *doctor) explainConnectError(err error, dialErr *error) {
 	check, f := describe.CheckAuthentication, describe.Finding{}
 	switch {
 	case errors.As(err, &mismatch):
-		if f = describe.FindingOf(describe.Error, err.Error(), ""); mismatch.TLS {
+		if f = describe.FindingOf(describe.Error, mismatch, ""); mismatch.TLS {
 			check = describe.CheckTLS
 		}
 	case errors.As(err, &tokenRequest):

@@ -69,8 +69,9 @@ func (e *Engine) prepareFirstRound(ctx context.Context) error {
 		return err
 	}
 	warnOfAtLeastOnce(e.cfg)
-	warnOfLogAppendTime(e.cfg, e.catalog)
-	warnOfReplays(e.cfg.Plan, e.catalog.Known, e.cfg.Log)
+	for _, w := range topicWarnings(e.cfg.Plan, e.catalog) {
+		w.log(e.cfg.Log)
+	}
 	tombstones.WarnAtRestart(ctx, e.topicManager, e.clientOptions())
 	e.metrics.OrderWait.WithLabelValues().Set(e.cfg.OrderWait.Seconds())
 	e.registerGauges()

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/runtime/queryservice/access"
 	"github.com/weirstream/weir/internal/runtime/queryservice/route"
@@ -40,29 +41,29 @@ func (s *Service) Handler() http.Handler {
 // Address returns the address to advertise to other instances, or "" if there is no query server. Call it after Start.
 func (s *Service) Address() string { return s.address }
 
-// LoadCredentials reads the certificates and tokens of the query port, if there is one. The warning, if not empty, describes
+// LoadCredentials reads the certificates and tokens of the query port, if there is one. The warning, if not nil, describes
 // a problem that does not prevent startup.
-func (s *Service) LoadCredentials() (warning string, err error) {
+func (s *Service) LoadCredentials() (warning, err error) {
 	if s.cfg.Address == nil {
-		return "", nil
+		return nil, nil
 	}
 	if err := s.credentials.Load(); err != nil {
-		return "", fmt.Errorf("cannot secure the query port: %w", err)
+		return nil, fmt.Errorf("cannot secure the query port: %w", err)
 	}
 	if s.credentials.CannotAuthenticateToPeers() {
-		warning = "queries-tls-cert does not allow client authentication, so queries forwarded to other instances fail where " +
-			"queries-client-ca is enforced; use a certificate with the extended key usages serverAuth and clientAuth, or set queries-token"
+		warning = remedy.NewProblem("queries-tls-cert does not allow client authentication, so queries forwarded to other instances fail "+
+			"where queries-client-ca is enforced", "use a certificate with the extended key usages serverAuth and clientAuth, or set queries-token")
 	}
 	return warning, nil
 }
 
 // listen opens the query port. The warning is that of LoadCredentials.
-func (s *Service) listen() (listener net.Listener, warning string, err error) {
+func (s *Service) listen() (listener net.Listener, warning, err error) {
 	if warning, err = s.LoadCredentials(); err != nil {
-		return nil, "", err
+		return nil, nil, err
 	}
 	if listener, err = net.Listen("tcp", s.cfg.Address.Listen); err != nil {
-		return nil, "", fmt.Errorf("cannot listen for queries on %s; choose another address (Config.Queries, -queries or WEIR_QUERIES): %w",
+		return nil, nil, fmt.Errorf("cannot listen for queries on %s; choose another address (Config.Queries, -queries or WEIR_QUERIES): %w",
 			s.cfg.Address.Listen, err)
 	}
 	return listener, warning, nil
@@ -92,8 +93,8 @@ func (s *Service) Start(res Resources) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	if warning != "" {
-		s.cfg.Log.Warn(warning)
+	if warning != nil {
+		s.cfg.Log.Warn(warning.Error())
 	}
 	s.address = s.cfg.Address.Advertised(listener.Addr())
 	warn := &warnings{to: s.cfg.Log, last: map[string]time.Time{}}

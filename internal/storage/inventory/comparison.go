@@ -179,9 +179,9 @@ type Comparison struct {
 }
 
 // RequireRestore adds a reason for NeedsRestore that Compare cannot see, with its remedies. A refusal or a backfill takes precedence.
-func (c *Comparison) RequireRestore(reason string) {
-	c.rewrites = append(c.rewrites, remedy.Problem{Cause: reason})
-	if c.Restores = append(c.Restores, reason); c.Verdict != Refused && c.Verdict != NeedsBackfill {
+func (c *Comparison) RequireRestore(reason remedy.Problem) {
+	c.rewrites = append(c.rewrites, reason)
+	if c.Restores = append(c.Restores, reason.Error()); c.Verdict != Refused && c.Verdict != NeedsBackfill {
 		c.Verdict = NeedsRestore
 	}
 }

@@ -31,11 +31,10 @@ var (
 
 // LostOffsetsRemedies lists what to do about an application whose committed offsets are gone: how to keep its state, and the
 // given alternatives.
-func LostOffsetsRemedies(others ...string) string {
+func LostOffsetsRemedies(others ...string) []string {
 	const withoutSavepoint = `to keep the state without a savepoint, run "streamrun savepoint take --no-offsets" and then ` +
 		`"streamrun restore --sources FILE", with --watermark TIME if the job has windows, timers or expiring rows`
-	others = append([]string{withoutSavepoint}, others...)
-	return remedy.List(`to keep the state, run "streamrun restore" with an earlier savepoint`, others...)
+	return append([]string{`to keep the state, run "streamrun restore" with an earlier savepoint`, withoutSavepoint}, others...)
 }
 
 // encodingProblem returns why the topology's use of a topic conflicts with the stored entry, or "".

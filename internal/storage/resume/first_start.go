@@ -29,10 +29,11 @@ func (c Checker) checkFirstStart(ctx context.Context, in Input) error {
 			return c.checkNewInput(ctx, in)
 		}
 	}
-	return refuse(LostOffset, "consumer group %s has no committed offset for topic %s, partition %d, but %s: either its offsets were "+
-		"lost (brokers expire the offsets of an empty group after offsets.retention.minutes), or another "+
-		"application uses the same internal topic name%s", c.Plan.App, in.Topic, in.Partition, evidence,
-		inventory.LostOffsetsRemedies("to reprocess all input, reset the application", "if the name is another application's, rename this one"))
+	remedies := inventory.LostOffsetsRemedies("to reprocess all input, reset the application",
+		"if the name is another application's, rename this one")
+	return refuse(LostOffset, remedies, "consumer group %s has no committed offset for topic %s, partition %d, but %s: either its offsets "+
+		"were lost (brokers expire the offsets of an empty group after offsets.retention.minutes), or another "+
+		"application uses the same internal topic name", c.Plan.App, in.Topic, in.Partition, evidence)
 }
 
 const noTask = math.MaxInt32
@@ -72,12 +73,13 @@ func (c Checker) checkNewInput(ctx context.Context, in Input) error {
 			return err
 		}
 	}
-	return refuse(LostWatermark, "cannot recover the watermark of the task that reads topic %s, partition %d: all of its inputs are new, "+
-		"but changelog %s already holds state"+remedy.List(
-		"to keep it, "+remedy.RenameRepartition.In(c.Plan.Language()),
-		"to keep it after another change, "+inventory.RestoreRemedy,
+	remedies := []string{
+		"to keep it, " + remedy.RenameRepartition.In(c.Plan.Language()),
+		"to keep it after another change, " + inventory.RestoreRemedy,
 		"to start with empty state, rename the operator or reset the application",
-	), in.Topic, in.Partition, changelog)
+	}
+	return refuse(LostWatermark, remedies, "cannot recover the watermark of the task that reads topic %s, partition %d: all of its inputs "+
+		"are new, but changelog %s already holds state", in.Topic, in.Partition, changelog)
 }
 
 // nonEmptyChangelog returns the topic of the first changelog partition that has been written to, or "".

@@ -55,14 +55,12 @@ const (
 
 // An Error reports a Fault with its remedies.
 type Error struct {
+	remedy.Problem
 	Fault Fault
-	text  string
 }
 
-func (e *Error) Error() string { return e.text }
-
-func refuse(f Fault, format string, args ...any) error {
-	return &Error{f, fmt.Sprintf(format, args...)}
+func refuse(f Fault, remedies []string, format string, args ...any) error {
+	return &Error{remedy.NewProblem(fmt.Sprintf(format, args...), remedies...), f}
 }
 
 // A Checker checks the inputs of one topology.
@@ -80,16 +78,16 @@ func (c Checker) Check(ctx context.Context, in Input) error {
 	switch {
 	case in.IsRecreated() && c.isPatternSource(in.Topic): // it is read from its start, like any new match
 	case in.IsRecreated():
-		return refuse(Recreated, "%s: the topic was deleted and recreated after offset %d was committed, so offsets and state refer to "+
-			"records that no longer exist; %s", where, at, c.restoreOrReset(in, "--sources start"))
+		return refuse(Recreated, c.restoreOrReset(in, "--sources start"), "%s: the topic was deleted and recreated after offset %d was "+
+			"committed, so offsets and state refer to records that no longer exist", where, at)
 	case at < 0:
 		return c.checkFirstStart(ctx, in)
 	case at > in.End && c.isBeyondEnd(ctx, in):
-		return refuse(BeyondEnd, "%s: committed offset %d is beyond the end of the log: the topic was recreated or lost records; %s",
-			where, at, c.restoreOrReset(in, "--accept-gap"))
+		return refuse(BeyondEnd, c.restoreOrReset(in, "--accept-gap"),
+			"%s: committed offset %d is beyond the end of the log: the topic was recreated or lost records", where, at)
 	case at < in.Start:
-		return refuse(BelowStart, "%s: committed offset %d is below the log start offset %d: records were deleted before they were "+
-			"processed; %s", where, at, in.Start, c.restoreOrReset(in, "--accept-gap"))
+		return refuse(BelowStart, c.restoreOrReset(in, "--accept-gap"),
+			"%s: committed offset %d is below the log start offset %d: records were deleted before they were processed", where, at, in.Start)
 	}
 	return nil
 }
@@ -101,15 +99,15 @@ func (c Checker) isBeyondEnd(ctx context.Context, in Input) bool {
 }
 
 // restoreOrReset returns the remedies for an offset that no longer fits its topic. flag is what the restore needs for a source.
-func (c Checker) restoreOrReset(in Input, flag string) string {
+func (c Checker) restoreOrReset(in Input, flag string) []string {
 	if c.Plan.Slice != nil {
-		return remedy.RestartBackfill.In(c.Plan.Language())
+		return []string{remedy.RestartBackfill.In(c.Plan.Language())}
 	}
 	keep := `run "streamrun savepoint take", then "streamrun restore ` + flag + `"`
 	if in.IsInternal {
 		keep = `run "streamrun restore" with an earlier savepoint`
 	}
-	return remedy.Choice("to keep the state, "+keep, "to discard it, reset the application")
+	return []string{"to keep the state, " + keep, "to discard it, reset the application"}
 }
 
 // isPatternSource reports whether a topic is subscribed through a pattern.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
@@ -59,7 +60,7 @@ func (k *Manager) decide(
 	l.Added = k.added(has)
 	err = CheckReplacedInputs(ctx, k.Client, k.Plan, l, false)
 	if refused, ok := errors.AsType[*inventory.RefusedError](err); ok {
-		c.RequireRestore(refused.Error()) // a restore commits the watermarks with the offsets of the new inputs
+		c.RequireRestore(remedy.ProblemOf(refused.Err)) // a restore commits the watermarks with the offsets of the new inputs
 		err = nil
 	}
 	return c, facts, err

@@ -8,9 +8,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/sys/errclass"
 )
 
 // Inspect returns all problems that Prepare would find with the topics of the plan, whose patterns must be expanded. It changes
@@ -164,14 +166,11 @@ func (k *Manager) inspectTopology(ctx context.Context, l *Layout) (problems []Pr
 	return problems, nil
 }
 
-// problemsOf converts joined errors, which include their remedies, to one problem each.
+// problemsOf converts joined errors to one problem each.
 func problemsOf(kind Kind, topic string, err error) (problems []Problem) {
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		for _, e := range joined.Unwrap() {
-			problems = append(problems, problemsOf(kind, topic, e)...)
-		}
-	} else if err != nil {
-		problems = append(problems, Problem{Topic: topic, Kind: kind, Text: err.Error()})
+	for _, one := range errclass.Split(err) {
+		p := remedy.ProblemOf(one)
+		problems = append(problems, Problem{Topic: topic, Kind: kind, Text: p.Cause, Fix: p.Advice()})
 	}
 	return problems
 }

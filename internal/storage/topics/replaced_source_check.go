@@ -61,12 +61,12 @@ func checkStateHasInput(ctx context.Context, cl *kgo.Client, plan *graph.Plan, c
 			return ok && o.At >= 0 || len(offsets[topic]) > 0 && p.Partition >= l.Partitions(topic) // or there is no such partition
 		}
 		if !slices.ContainsFunc(inputs, wasRead) {
-			return &inventory.RefusedError{Err: fmt.Errorf("only a restore can keep the watermark of the stateful operator that "+
-				"reads topic %s: all of its inputs are new, but changelog %s already holds state"+remedy.List(
+			return &inventory.RefusedError{Err: remedy.NewProblem(fmt.Sprintf("only a restore can keep the watermark of the stateful "+
+				"operator that reads topic %s: all of its inputs are new, but changelog %s already holds state", inputs[0], changelog),
 				"to keep the state, "+remedy.RenameRepartition.In(plan.Language()),
-				"to keep it after another change, %s",
+				"to keep it after another change, "+inventory.DeployRemedy,
 				"to start with empty state, "+remedy.StartEmpty.In(plan.Language()),
-			), inputs[0], changelog, inventory.DeployRemedy)}
+			)}
 		}
 	}
 	return nil

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
@@ -37,10 +36,11 @@ func (k *Manager) CheckInputs(ctx context.Context, l *Layout, c *inventory.Compa
 		switch fault, ok := errors.AsType[*resume.Error](checker.Check(ctx, in)); { // logs makes no requests, so there is no other error
 		case !ok:
 		case fault.Fault == resume.LostOffset:
-			c.RequireRestore(fault.Error())
+			c.RequireRestore(fault.Problem)
 			return nil
 		case !restores: // a restore makes these checks itself, and can be given consent
-			c.Refuse(remedy.Problem{Subject: in.Topic, Cause: fault.Error()})
+			fault.Subject = in.Topic
+			c.Refuse(fault.Problem)
 			return nil
 		}
 	}

@@ -2,7 +2,10 @@
 // tell: a network error can come from a broker, or from a user function.
 package errclass
 
-import "errors"
+import (
+	"errors"
+	"reflect"
+)
 
 // The classes. Package stream exports and documents them.
 var (
@@ -26,6 +29,25 @@ func Mark(err, class error) error {
 	}
 	return &marked{err, class}
 }
+
+// Split returns the errors that errors.Join has combined into err, at any depth, or else err itself. It returns nothing for nil.
+func Split(err error) (errs []error) {
+	if err == nil {
+		return nil
+	}
+	if m, ok := err.(*markedList); ok {
+		return Split(m.cause)
+	}
+	if reflect.TypeOf(err) != joinType { // fmt.Errorf with several %w has a list too, but adds text of its own
+		return []error{err}
+	}
+	for _, one := range err.(interface{ Unwrap() []error }).Unwrap() {
+		errs = append(errs, Split(one)...)
+	}
+	return errs
+}
+
+var joinType = reflect.TypeOf(errors.Join(ErrRefused, ErrTryAgain))
 
 type marked struct{ cause, class error }
 

@@ -106,7 +106,8 @@ func (s *Snapshot) cannotStart() (f Finding, found bool) {
 			"arguments.", "The restore of savepoint %s from %s is in progress or was interrupted, so the job cannot start.",
 			r.Savepoint, r.Location), true
 	case s.WrittenWithoutOffsets != "":
-		return finding(OffsetsLost, "The job cannot tell where to resume"+inventory.LostOffsetsRemedies("to discard it, reset the application"),
+		remedies := inventory.LostOffsetsRemedies("to discard it, reset the application")
+		return finding(OffsetsLost, "The job cannot tell where to resume"+remedy.OneOf(remedies),
 			"The consumer group has no committed offsets, but %s was written to, so the job cannot start. Brokers expire the offsets "+
 				"of an empty group after offsets.retention.minutes.", s.WrittenWithoutOffsets), true
 	}
