@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -77,6 +79,17 @@ func HasBegun(p *graph.Plan, c *inventory.Comparison) bool {
 	return c.Backfill != nil && c.Next.SideRun != nil && c.Next.SideRun.Key == keyOf(p, c)
 }
 
+// newSideRunID returns an application ID that is new each time, because the offsets of a side run may outlive its topics.
+func newSideRunID(app string) string { return app + "-fill-" + uuid.NewString()[:8] }
+
+// sideRunSuffix matches what follows the application's ID in a transactional ID of a side run.
+var sideRunSuffix = regexp.MustCompile(`^-fill-[0-9a-f]{8}\.`)
+
+func isOfSideRun(app, transactionalID string) bool {
+	suffix, hasPrefix := strings.CutPrefix(transactionalID, app)
+	return hasPrefix && sideRunSuffix.MatchString(suffix)
+}
+
 // New plans the side run for a comparison that k has made.
 func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.Comparison) (*Run, error) {
 	whole, err := k.SourceLayout(ctx)
@@ -84,8 +97,7 @@ func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.
 		return nil, err
 	}
 	r := &Run{job: job, topics: k, comparison: c, selection: c.Backfill}
-	// The ID is new each time, because the offsets of a side run may outlive its topics.
-	r.record = inventory.SideRun{App: k.Plan.App + "-fill-" + uuid.NewString()[:8], Key: keyOf(k.Plan, c), Read: time.Now().UTC()}
+	r.record = inventory.SideRun{App: newSideRunID(k.Plan.App), Key: keyOf(k.Plan, c), Read: time.Now().UTC()}
 	if HasBegun(k.Plan, c) {
 		r.record = *c.Next.SideRun
 	}

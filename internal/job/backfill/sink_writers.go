@@ -39,6 +39,8 @@ func writersOf(app string, listed kadm.ListedTransactions) map[int64]writer {
 	writers := map[int64]writer{}
 	for id, t := range listed {
 		switch member, hasPrefix := strings.CutPrefix(id, txn.ID(app, "")); {
+		case isOfSideRun(app, id): // it has filled the sink when that was new
+			writers[t.ProducerID] = thisApplication
 		case !hasPrefix:
 			writers[t.ProducerID] = otherApplication
 		case member == "restore": // it writes the corrections

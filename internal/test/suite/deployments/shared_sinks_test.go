@@ -91,6 +91,22 @@ func TestSharedSinkLosesTheKeysOfARolledBackRelease(t *testing.T) {
 	})
 }
 
+func TestSharedSinkLosesTheKeysOfAnEarlierSideRun(t *testing.T) {
+	simulateForm(t, byCommand, func(t *testing.T, w *world) {
+		w.send("in", 0, "ann=10", "bob=2")
+		counts := release(func(top *stream.Topology) {
+			top.Stream(topic("in")).GroupByKey().Count("payments").Updates().To(topic("failed"))
+		})
+		w.start(counts)
+		w.settle()
+		w.deploy(counts.and(paymentsFrom(0)).backfillLikeSQL("balances", 1))
+		w.hasRows("out", "ann=10", "bob=2")
+		w.sendToSinkAs(app+"-fill-rates.a.0", "zoe")
+		w.deploy(counts.and(paymentsFrom(10)).backfillLikeSQL("balances", 2))
+		w.hasRows("out", "ann=10", "zoe=7")
+	})
+}
+
 func TestSharedSinkIsCorrectedWithoutRead(t *testing.T) {
 	simulateForm(t, byCommand, func(t *testing.T, w *world) {
 		w.startPayments()
