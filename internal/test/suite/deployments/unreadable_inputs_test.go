@@ -58,7 +58,8 @@ func TestPlanDoctorAndStartAgreeOnInputs(t *testing.T) {
 				require.ErrorAs(t, w.build(sums).Run(t.Context()), &fault)
 				require.Equal(t, c.fault, fault.Fault)
 				require.ErrorContains(t, plan.StartErr(), fault.Error())
-				require.Equal(t, fault.Error(), found[len(found)-1].Text)
+				require.Equal(t, fault.Cause, found[len(found)-1].Text)
+				require.Equal(t, fault.Advice(), found[len(found)-1].Fix)
 				if c.fault != resume.LostOffset {
 					w.restoreAndStart(sums, restore.Options{AcceptGap: true})
 					w.send("in", 2, "ann=100")
