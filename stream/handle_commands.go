@@ -82,6 +82,7 @@ func (a answer) configure(cfg *Config) (*Topology, error) {
 // refuse prints err for streamrun to show, unless it is nil.
 func (a answer) refuse(err error) error {
 	if err != nil {
+		command.FailureOf(err).Report(a.stderr)
 		fmt.Fprintln(a.stderr, err)
 	}
 	return errclass.Refused(err)

@@ -62,6 +62,7 @@ func runJobCommand(ctx context.Context, request string, top *Topology, cfg Confi
 	if _, printed := errors.AsType[command.Exit](err); err == nil || printed {
 		return err
 	}
+	command.FailureOf(err).Report(stderr)
 	fmt.Fprintf(stderr, "\nerror: %v\n", err)
 	return command.Exit(1)
 }

@@ -96,6 +96,7 @@ func runMain(
 		err = m.run(ctx, topology, v, log)
 	}
 	if err != nil {
+		command.FailureOf(err).Report(stderr)
 		log.Error("stopped", "error", err)
 	}
 	return err

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/sys/process"
 )
@@ -154,23 +155,19 @@ func (p *Program) describe(ctx context.Context, timeout time.Duration, args []st
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	name, cmd := p.Name, exec.CommandContext(ctx, p.Path, args...)
-	cmd.Env = append(p.Environ(describe.Request+"="+strconv.Itoa(describe.Format)), env...)
+	cmd.Env = append(p.Environ(describe.Request+"="+strconv.Itoa(describe.Format), command.ReportFailure+"=1"), env...)
 	cmd.WaitDelay = time.Second
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
 	err := process.Outcome(cmd.Run())
-	stderr, _, _ := strings.Cut(errOut.String(), "\nUsage of ") // drop the usage text that package flag prints after an error
-	stderr = strings.TrimSpace(stderr)
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return nil, ctx.Err()
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("%s did not print its job description within %v; its main function must call stream.Main or "+
 			"stream.HandleCommands before any slow work", name, timeout)
-	case err != nil && p.sql != nil && strings.HasPrefix(stderr, p.sql.Name+":"):
-		return nil, p.sourceError(stderr)
 	case err != nil:
-		return nil, fmt.Errorf("cannot get the job description from %s:\n%s", name, cmp.Or(stderr, err.Error()))
+		return nil, p.describeError(errOut.String(), err)
 	}
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	var job describe.Job
@@ -179,6 +176,19 @@ func (p *Program) describe(ctx context.Context, timeout time.Duration, args []st
 			"stream.HandleCommands", name)
 	}
 	return &job, checkFormat(name, job.Format)
+}
+
+// describeError explains why the binary has printed no description.
+func (p *Program) describeError(stderr string, exit error) error {
+	output, failure, isReported := command.CutFailure(stderr)
+	if p.sql != nil && failure.Line > 0 {
+		return SourceError(fmt.Sprintf("%s:%d:%d: %s", p.sourceName(), failure.Line, failure.Column, failure.Message))
+	}
+	if err := p.olderSourceError(output); !isReported && err != nil {
+		return err
+	}
+	output, _, _ = strings.Cut(output, "\nUsage of ") // drop the usage text that package flag prints after an error
+	return fmt.Errorf("cannot get the job description from %s:\n%s", p.Name, cmp.Or(strings.TrimSpace(output+failure.Message), exit.Error()))
 }
 
 var errNewer = errors.New("the job was built with a newer Weir than this streamrun; upgrade streamrun, for example with " +

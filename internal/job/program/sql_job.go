@@ -35,7 +35,7 @@ type SQL struct {
 	Text string `json:"text"`
 }
 
-// A SourceError lists mistakes in a SQL file. It starts with file:line.
+// A SourceError is a mistake in a SQL file. It starts with file:line.
 type SourceError string
 
 func (e SourceError) Error() string { return string(e) }
@@ -119,12 +119,24 @@ func (p *Program) useSQL(source *SQL) error {
 	return errors.Join(os.Mkdir(filepath.Dir(p.sqlPath()), 0o700), os.WriteFile(p.sqlPath(), []byte(source.Text), 0o600))
 }
 
-// sourceError returns what weir-sql has printed about the copy, with the path that the user has given.
-func (p *Program) sourceError(stderr string) error {
+// sourceName returns the path of the SQL file that the user has given, or its name in a job package.
+func (p *Program) sourceName() string {
 	if IsSQL(p.Name) {
-		stderr = strings.ReplaceAll("\n"+stderr, "\n"+p.sql.Name+":", "\n"+p.Name+":")[1:]
+		return p.Name
 	}
-	return SourceError(stderr)
+	return p.sql.Name
+}
+
+// olderSourceError recognizes a mistake in the output of an older weir-sql, which reports no command.Failure. It returns nil for other
+// output.
+func (p *Program) olderSourceError(stderr string) error {
+	if p.sql == nil {
+		return nil
+	}
+	if mistake, ok := strings.CutPrefix(strings.TrimSpace(stderr), p.sql.Name+":"); ok {
+		return SourceError(p.sourceName() + ":" + mistake)
+	}
+	return nil
 }
 
 // findSQLCommand looks for the weir-sql of a platform next to this executable, and then on PATH.

@@ -13,8 +13,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql"
+	"github.com/weirstream/weir/streamsql/internal/plan"
 )
 
 const (
@@ -26,11 +28,19 @@ func main() {
 	stream.Main(func() *stream.Topology {
 		top, err := compile(os.Getenv("WEIR_SQL"))
 		if err != nil {
+			failureOf(err).Report(os.Stderr)
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(exitConfig)
 		}
 		return top
 	})
+}
+
+func failureOf(err error) command.Failure {
+	if mistake, ok := errors.AsType[*plan.Error](err); ok {
+		return command.Failure{Message: mistake.Message, Line: mistake.Line, Column: mistake.Column}
+	}
+	return command.FailureOf(err)
 }
 
 func compile(path string) (*stream.Topology, error) {

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/cmd/streamrun/internal/explain"
 	"github.com/weirstream/weir/cmd/streamrun/internal/get"
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/locate"
 	"github.com/weirstream/weir/internal/job/program"
@@ -43,15 +44,24 @@ func RunIn(p *program.Program, v settings.Values, flags []string) Runner {
 	}
 	return func(ctx context.Context, name string, args, result any) error {
 		var out, errOut bytes.Buffer
-		err := p.Run(ctx, program.Invocation{Name: name, Args: args, Env: own.Environ(), Flags: flags, Out: &out, Err: &errOut})
+		env := append(own.Environ(), command.ReportFailure+"=1")
+		err := p.Run(ctx, program.Invocation{Name: name, Args: args, Env: env, Flags: flags, Out: &out, Err: &errOut})
 		if err != nil { // not wrapped: streamrun would take a command.Exit as already printed
-			return errors.New(cmp.Or(strings.TrimPrefix(strings.TrimSpace(errOut.String()), "error: "), err.Error()))
+			return errors.New(cmp.Or(failureIn(errOut.String()), err.Error()))
 		}
 		if err := json.Unmarshal(out.Bytes(), result); err != nil {
 			return fmt.Errorf("invalid output of %s from job %s; its topology function must not print to standard output: %w", name, p.Name, err)
 		}
 		return nil
 	}
+}
+
+// failureIn returns the error in the output of a command that has failed.
+func failureIn(stderr string) string {
+	if _, failure, ok := command.CutFailure(stderr); ok {
+		return failure.Message
+	}
+	return strings.TrimPrefix(strings.TrimSpace(stderr), "error: ") // an older binary only prints its error
 }
 
 // Monitor observes one application. It is safe for concurrent use.

@@ -1,10 +1,12 @@
 package supervise
 
 import (
+	"cmp"
 	"regexp"
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
@@ -17,19 +19,41 @@ var runtimeFault = regexp.MustCompile(`^(panic: |fatal error: |SIG[A-Z]+: )`)
 
 // exitCause holds the lines of a process's output that explain why it exited.
 type exitCause struct {
-	last  string // last non-empty line
-	fault string // first line that matches runtimeFault, if any
+	last    string // last non-empty line
+	fault   string // first line that matches runtimeFault, if any
+	failure string // the error that has ended the job, if it has reported one
 }
 
-func (e *exitCause) observe(line string) {
-	text := strings.TrimSpace(line)
-	if text == "" {
-		return
+// A lineKind says what a line of a job's standard error is to the supervisor.
+type lineKind int
+
+const (
+	ordinaryLine lineKind = iota
+	reportLine            // holds a command.Failure
+	failureLine           // repeats the failure for the reader of the log
+)
+
+func (e *exitCause) observe(line string) lineKind {
+	if _, failure, ok := command.CutFailure(line); ok {
+		e.failure = failure.Message
+		return reportLine
 	}
-	e.last = text
+	if text := strings.TrimSpace(line); text != "" {
+		e.last = text
+	}
 	if e.fault == "" && runtimeFault.MatchString(line) {
-		e.fault = text
+		e.fault = e.last
 	}
+	switch {
+	case e.fault != "":
+		return ordinaryLine
+	case e.failure != "":
+		return failureLine
+	}
+	if _, ok := olderFailure(line); ok {
+		return failureLine
+	}
+	return ordinaryLine
 }
 
 // isConfigError reports whether the process exited because of invalid settings or an invalid topology, in which case a
@@ -38,20 +62,19 @@ func (e *exitCause) isConfigError(status int) bool {
 	return status == describe.ExitConfig || status == goExitStatus && e.fault == ""
 }
 
-// reason returns the runtime fault, the logged error or the last line of output, in that order of preference.
+// reason returns the runtime fault, the job's error or the last line of output, in that order of preference.
 func (e *exitCause) reason() string {
-	if e.fault != "" {
-		return e.fault
+	if text := cmp.Or(e.fault, e.failure); text != "" {
+		return text
 	}
-	if text, ok := parseStoppedLine(e.last); ok {
+	if text, ok := olderFailure(e.last); ok {
 		return text
 	}
 	return e.last
 }
 
-// parseStoppedLine extracts the error from the last line that a failing job logs. The format must stay compatible with
-// job binaries built with older versions of Weir.
-func parseStoppedLine(line string) (text string, ok bool) {
+// olderFailure extracts the error from the last line that an older job binary logs, which reports no command.Failure.
+func olderFailure(line string) (text string, ok bool) {
 	_, text, ok = strings.Cut(strings.TrimSpace(line), " level=ERROR msg=stopped error=")
 	if plain, err := strconv.Unquote(text); err == nil {
 		text = plain

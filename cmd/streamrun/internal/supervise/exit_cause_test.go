@@ -20,7 +20,8 @@ func TestExitCause(t *testing.T) {
 		isWrong      bool
 		why          string
 	}{
-		{"settings", "time=x level=ERROR msg=stopped error=\"no brokers: give -brokers\"\n", 78, true, "no brokers: give -brokers"},
+		{"settings", "weir-failure {\"message\": \"no brokers\"}\nany other wording\n", 78, true, "no brokers"},
+		{"settings, no report", "time=x level=ERROR msg=stopped error=\"no brokers: give -brokers\"\n", 78, true, "no brokers: give -brokers"},
 		{"settings, older binary", "time=x level=ERROR msg=stopped error=\"no brokers\"\n", 2, true, "no brokers"},
 		{"invalid flag", "flag provided but not defined: -x\nUsage of job:\n", 2, true, "Usage of job:"},
 		{"a panic", "level=INFO msg=running\npanic: boom [recovered, repanicked]\n\ngoroutine 7 [running]:\nmain.f()\n\t/x.go:7\n",
@@ -42,7 +43,7 @@ func TestExitCause(t *testing.T) {
 	}
 }
 
-// The job logs an error of several lines as one, so that it stays the last line of output.
+// An older job logs an error of several lines as one, so that it stays the last line of output.
 func TestExitCauseRestoresOneLinePerRemedy(t *testing.T) {
 	var log strings.Builder
 	slog.New(slog.NewTextHandler(&log, nil)).Error("stopped", "error", errors.New("it failed"+remedy.List(`run "this"`, "run that")))

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/sys/process"
 )
@@ -110,9 +111,9 @@ func (s *Supervisor) runProcess(ctx context.Context, i *Instance) (cause exitCau
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	cmd := exec.Command(s.Program.Path, i.Args...)
-	cmd.Env = s.Program.Environ(i.Env...)
+	cmd.Env = append(s.Program.Environ(i.Env...), command.ReportFailure+"=1")
 	process.Supervise(cmd)
-	errOut := &lineWriter{w: s.ErrOut, prefix: s.label(i), hideStopped: s.Interactive}
+	errOut := &lineWriter{w: s.ErrOut, prefix: s.label(i), hideFailure: s.Interactive}
 	cmd.Stdout, cmd.Stderr = &lineWriter{w: s.Out, prefix: s.label(i)}, errOut
 	cmd.WaitDelay = time.Second
 	if err := cmd.Start(); err != nil {
@@ -158,7 +159,7 @@ func (s *Supervisor) stop(ctx context.Context, p *os.Process, ended <-chan struc
 type lineWriter struct {
 	w           io.Writer
 	prefix      string
-	hideStopped bool // omit the job's final error line, which the supervisor reports itself
+	hideFailure bool // omit the job's final error, which the supervisor reports itself
 	partial     []byte
 	exitCause
 }
@@ -177,9 +178,8 @@ func (l *lineWriter) Write(b []byte) (int, error) {
 			end = len(l.partial) - 1
 		}
 		line := string(l.partial[:end+1])
-		l.observe(line)
 		l.partial = l.partial[end+1:]
-		if _, ok := parseStoppedLine(line); ok && l.hideStopped {
+		if kind := l.observe(line); kind == reportLine || kind == failureLine && l.hideFailure {
 			continue
 		}
 		if _, err := io.WriteString(l.w, l.prefix+line); err != nil {

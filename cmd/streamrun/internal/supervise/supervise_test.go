@@ -2,6 +2,7 @@ package supervise
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -15,12 +16,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 )
+
+const failure = `lines, partition 0, offset 3: cannot decode "x"`
 
 // TestMain acts as the job when JOB_DIR is set. The first process started with that directory exits as JOB_ENDS
 // specifies; later processes run until SIGTERM.
@@ -38,6 +42,10 @@ func TestMain(m *testing.M) {
 			slog.Error("stopped", "error", "no brokers")
 			os.Exit(describe.ExitConfig)
 		case "by failure":
+			command.FailureOf(errors.New(failure)).Report(os.Stderr)
+			slog.New(slog.NewJSONHandler(os.Stderr, nil)).Error("stopped", "error", failure)
+			os.Exit(1)
+		case "by failure, as an older binary":
 			fmt.Fprintln(os.Stderr, `time=x level=ERROR msg=stopped error="lines, partition 0, offset 3: cannot decode \"x\""`)
 			os.Exit(1)
 		}
@@ -91,9 +99,19 @@ func TestInvalidSettingsStopAllInstances(t *testing.T) {
 
 // The error is reported immediately and only once.
 func TestInteractiveModeDoesNotRestartFailedJob(t *testing.T) {
-	s, out, errOut := newSupervisor(t, "by failure")
-	s.Interactive, s.Instances = true, s.Instances[:1]
-	require.EqualError(t, s.Run(t.Context()), "the job stopped:\n  lines, partition 0, offset 3: cannot decode \"x\"")
-	require.Equal(t, 1, strings.Count(out.String(), "started"))
-	require.NotContains(t, errOut.String(), "cannot decode")
+	for _, exitMode := range []string{"by failure", "by failure, as an older binary"} {
+		s, out, errOut := newSupervisor(t, exitMode)
+		s.Interactive, s.Instances = true, s.Instances[:1]
+		require.EqualError(t, s.Run(t.Context()), "the job stopped:\n  "+failure)
+		require.Equal(t, 1, strings.Count(out.String(), "started"))
+		require.NotContains(t, errOut.String(), "cannot decode")
+	}
+}
+
+func TestLogOfFailedJobIsForwardedWithoutTheReport(t *testing.T) {
+	s, _, errOut := newSupervisor(t, "by failure")
+	s.MaxCrashes, s.Instances = 0, s.Instances[:1]
+	require.EqualError(t, s.Run(t.Context()), "instance 1 crashed 1 times within 1m0s; last error:\n  "+failure)
+	require.Contains(t, errOut.String(), `"msg":"stopped"`)
+	require.Equal(t, 1, strings.Count(errOut.String(), "cannot decode"), errOut.String())
 }
