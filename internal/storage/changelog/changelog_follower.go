@@ -1,12 +1,16 @@
 package changelog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
+	"runtime"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/state"
@@ -90,27 +94,49 @@ func (f *Follower) Fetch(ctx context.Context) kgo.Fetches { return f.client.Poll
 
 // Apply writes fetched records to their stores and returns the byte count. The caller must remove and restore the
 // failed partitions.
+//
+// It writes the stores concurrently. A change to a row with a deadline needs a lookup, which makes it about as expensive as in the
+// active task, so one goroutine could not keep up with the workers of another instance.
 func (f *Follower) Apply(fetches kgo.Fetches) (bytes int64, failed map[client.TopicPartition]error) {
-	failed = map[client.TopicPartition]error{}
+	fetched := map[*job][]kgo.FetchPartition{}
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		tp := client.Partition(p.Topic, p.Partition)
-		j := f.jobs[tp]
-		if j == nil {
-			return // it was removed meanwhile
-		}
-		_, n, err := f.restorer.apply(j, p.Records)
-		bytes += n
-		if err == nil && len(j.changes) > 0 {
-			err = f.restorer.write(j)
-		}
-		if err == nil {
-			err = partitionError(p.Topic, p.Partition, p.Err)
-		}
-		if err != nil {
-			failed[tp] = err
+		if j := f.jobs[client.Partition(p.Topic, p.Partition)]; j != nil { // otherwise it was removed meanwhile
+			fetched[j] = append(fetched[j], p.FetchPartition)
 		}
 	})
+	var (
+		writers errgroup.Group
+		mu      sync.Mutex
+	)
+	failed = map[client.TopicPartition]error{}
+	writers.SetLimit(runtime.GOMAXPROCS(0))
+	for j, parts := range fetched {
+		writers.Go(func() error {
+			n, err := f.applyTo(j, parts)
+			mu.Lock()
+			defer mu.Unlock()
+			if bytes += n; err != nil {
+				failed[j.TopicPartition()] = err
+			}
+			return nil
+		})
+	}
+	_ = writers.Wait() // the errors are in failed
 	return bytes, failed
+}
+
+// applyTo writes what was fetched for one store. The client reports some errors separately from the records, so there may be several parts.
+func (f *Follower) applyTo(j *job, parts []kgo.FetchPartition) (bytes int64, _ error) {
+	for _, p := range parts {
+		_, n, err := f.restorer.apply(j, p.Records)
+		if bytes += n; err == nil && len(j.changes) > 0 {
+			err = f.restorer.write(j)
+		}
+		if err = cmp.Or(err, partitionError(j.Topic, p.Partition, p.Err)); err != nil {
+			return bytes, err
+		}
+	}
+	return bytes, nil
 }
 
 // HasReached reports whether a store has all changes before an offset of its changelog.
