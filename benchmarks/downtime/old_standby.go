@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/test/kit/childapp"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -32,5 +34,23 @@ func (g *harness) measureOldStandby(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := g.awaitCurrentStandbys(ctx); err != nil {
+		return err
+	}
 	return g.measure(ctx, event{fmt.Sprintf("kill -9, not restarted, after %d expired IDs per task", g.expired), (*harness).killPermanently})
+}
+
+// lagChecks covers two of the checks in which an instance compares its replicas with their changelogs. The first still allows for the input.
+const lagChecks = 25 * time.Second
+
+// awaitCurrentStandbys waits until no standby replica lags. The month has passed as fast as the machine allows, so they may be far behind,
+// and a takeover would measure that lag instead of their age.
+func (g *harness) awaitCurrentStandbys(ctx context.Context) error {
+	lagged := time.Now()
+	return g.await(ctx, "no standby lags", func() bool {
+		if slices.ContainsFunc(g.instances.Living(), func(s *childapp.Instance) bool { return s.Now().Lagging > 0 }) {
+			lagged = time.Now()
+		}
+		return time.Since(lagged) > lagChecks
+	})
 }

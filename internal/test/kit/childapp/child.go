@@ -138,7 +138,8 @@ type Status struct {
 	Rebuilds  float64  `json:"rebuilds"`
 	Unwritten float64  `json:"unwritten"`
 	LostTails float64  `json:"lost_tails"`
-	Copies    float64  `json:"copies"` // standby replicas that are ready
+	Copies    float64  `json:"copies"`  // standby replicas that are ready
+	Lagging   float64  `json:"lagging"` // standby replicas that are not ready, or have fallen behind since
 
 	Goroutines float64 `json:"goroutines"`
 	Heap       float64 `json:"heap"` // bytes in use
@@ -163,7 +164,7 @@ func report(ctx context.Context, from prometheus.Gatherer, ready func() error) {
 				Ready: ready() == nil, Replayed: v["weir_restored_records"], Remaining: v["weir_restore_remaining_records"],
 				In: v["weir_records_in_total"], Commits: commits, Aborts: v["weir_aborts_total"],
 				Rebuilds: v["weir_client_rebuilds_total"], Unwritten: v["weir_unwritten_rows"], LostTails: v["weir_lost_tails_total"],
-				Copies: v["weir_state_copies_ready"], Goroutines: goroutines, Heap: heap,
+				Copies: v["weir_state_copies_ready"], Lagging: v["weir_state_copies_not_ready"], Goroutines: goroutines, Heap: heap,
 			}})
 		}
 	}
