@@ -28,6 +28,8 @@ type Operator struct {
 	hasSchedules bool
 	keyed        bool // the processor has per-key state or timers
 	computed     bool // see ComputedOutput
+
+	strictTimeouts bool
 }
 
 type declaredTimer struct {
@@ -77,8 +79,8 @@ func (op *Operator) Map[MK, MV any](name string, opts ...state.Option) *state.Ma
 // the watermark just before the timer's time, and has the correlation-id, traceparent and tracestate headers (at most the
 // last 18) of the call that last set the timer. The output of a schedule has no headers.
 //
-// Behind a repartition topic, a timer also fires before a record that would cancel or postpone it, if the watermark of that
-// record's own partition has reached it. The first call of Process for that record is then discarded.
+// Behind a repartition topic or MapDurable, a timer also fires before a record that would cancel or postpone it, if the watermark
+// of that record's own partition has reached it. The first call of Process for that record is then discarded.
 func (op *Operator) Timer[K, V any](name string, callback func(ctx *Context[V], key K, at time.Time) error) *Timer {
 	return op.timer(name, state.EventTime, callback)
 }
@@ -92,10 +94,16 @@ func (op *Operator) Timer[K, V any](name string, callback func(ctx *Context[V], 
 // also wait for upstream tasks that lag or have stopped. A wait of more than a minute is logged.
 //
 // A timer that flushes a batch does not wait for a whole backlog: it fires once 32 further records of its key have been processed,
-// or before the next one if records keep setting it to the same time.
+// or before the next one if records keep setting it to the same time. For timeouts, see [Operator.StrictTimeouts].
 func (op *Operator) WallTimer[K, V any](name string, callback func(ctx *Context[V], key K, at time.Time) error) *Timer {
 	return op.timer(name, state.WallTime, callback)
 }
+
+// StrictTimeouts declares that the processor's wall-clock timers are timeouts, like those of a saga. Such a timer never fires before
+// a record that reached a source topic before its time, unless that record is pending in [Stream.MapDurable]. It waits for any backlog,
+// so it is not suited to flushing a batch. Downstream of a repartition topic, it waits for a report from every upstream task, which
+// takes about a second for each such topic.
+func (op *Operator) StrictTimeouts() { op.strictTimeouts = true }
 
 // TaskMap declares a map shared by all keys of a task, like a Kafka Streams key-value store. Any record can read any
 // entry, and [Operator.Schedule] callbacks can iterate over it. A task reads one partition of each source, so the map

@@ -59,6 +59,7 @@ func (d *definition[S]) newCoordinator(op *stream.Operator) *coordinator[S] {
 	c := &coordinator[S]{definition: d, data: op.Value[S](dataVariable), secondaryData: op.Map[string, S](tenantDataVariable)}
 	c.signals = op.Map[string, []byte](signalsVariable)
 	c.store.declare(op)
+	op.StrictTimeouts()
 	c.store.timer, c.store.sharedTimer = op.WallTimer(timerVariable, c.onTimer), op.WallTimer(tenantTimerVariable, c.onSharedTimer)
 	c.early = earlyBuffer{op.Value[earlyMessages](earlyVariable), op.WallTimer(earlyTimerVariable, c.onEarlyTimer)}
 	return c

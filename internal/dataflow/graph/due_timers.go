@@ -3,13 +3,31 @@ package graph
 import "slices"
 
 // ProtectsDueTimers reports whether a record that would erase a timer of the processor n may make that fire ahead of the task's watermark.
-// It must not if the timers close windows, or if an operator of the task may still hold an earlier record for n.
+// It must not if an operator of the task may still hold an earlier record for the same key.
 func (n *Node) ProtectsDueTimers() bool {
-	upstream := closure(n.recordParents(), (*Node).recordParents)
-	hasSlowerBranch := slices.ContainsFunc(upstream, (*Node).joinsBranches) && slices.ContainsFunc(upstream, (*Node).EmitsAtDeadlines)
-	mayBeOvertaken := hasSlowerBranch || slices.ContainsFunc(upstream, (*Node).makesDurableCalls)
-	return n.hasVariable("timer") && n.dependsOnOrder() && !n.Derived && !mayBeOvertaken
+	upstream := n.upstreamInTask()
+	has := func(matches func(*Node) bool) bool { return slices.ContainsFunc(upstream, matches) }
+	hasSlowerBranch := has((*Node).joinsBranches) && has((*Node).EmitsAtDeadlines)
+	changesKey := has(func(up *Node) bool { return up.KeyChanged })
+	passesCalls := func(up *Node) bool { // MapDurable keeps only the order of its own records, and only for each key
+		return (changesKey || up.joinsBranches()) && slices.ContainsFunc(up.upstreamInTask(), (*Node).makesDurableCalls)
+	}
+	return n.hasOrderedTimers() && !hasSlowerBranch && !has(passesCalls)
 }
+
+// RecordsPassTimers reports whether the processor n can receive records while its watermark is held back, and its timers depend on their
+// order.
+func (n *Node) RecordsPassTimers() bool {
+	holdsBack := func(up *Node) bool { return up.Kind == RepartitionSource && up.Ordered || up.makesDurableCalls() }
+	return n.hasOrderedTimers() && slices.ContainsFunc(n.upstreamInTask(), holdsBack)
+}
+
+// hasOrderedTimers is false if the timers close windows.
+func (n *Node) hasOrderedTimers() bool {
+	return n.hasVariable("timer") && n.dependsOnOrder() && !n.Derived
+}
+
+func (n *Node) upstreamInTask() []*Node { return closure(n.recordParents(), (*Node).recordParents) }
 
 // HasOnePath reports whether all records of n come from one source topic, by one path that keeps their order.
 func (n *Node) HasOnePath() bool {

@@ -147,7 +147,7 @@ func (op *durable) corrupt(rowKey string, err error) error {
 
 // add stores the current record.
 func (op *durable) add(c *flow.Context, key, value []byte) {
-	stored := captureRecord(c, op.node)
+	stored := captureRecord(c, op.node, op.lag)
 	stored.since, stored.idempotencyKey = op.task.Now(), op.idempotencyKey(c)
 	p := newPendingRecord(key, op.sequence, c.Deleted)
 	headers := stored.encode()
@@ -201,7 +201,7 @@ func (op *durable) put(p *pendingRecord, ms int64, headers []kgo.RecordHeader, v
 func (op *durable) describe(p *pendingRecord, stored *storedRecord) {
 	p.since, p.retries = stored.since, stored.retries
 	p.carried.value = flow.Shift(stored.carried, op.lag)
-	p.limit.value = max(p.carried.value, stored.fired)
+	p.limit.value = max(p.carried.value, stored.others)
 }
 
 func (op *durable) index(p *pendingRecord) {

@@ -71,7 +71,7 @@ type storedRecord struct {
 	retries         retryState
 	since           int64 // wall-clock time of arrival
 	carried         int64
-	fired           int64 // the task watermark up to which the operator's input had fired on arrival
+	others          int64 // flow.Context.Others of the result; see captureRecord
 	window          window.Span
 	part, via, pair uint64
 	idempotencyKey  string
@@ -87,9 +87,14 @@ const (
 )
 
 // captureRecord returns the metadata of the current record. The result is valid only as long as that record.
-func captureRecord(c *flow.Context, node int32) storedRecord {
+//
+// The result follows all earlier results of its key. So a timer downstream that would have fired before the record is due for the result,
+// however long the calls of other keys hold back the watermark. lag is that of the operator's input behind the task's watermark. Others is
+// cut off at the carried watermark, beyond which it makes no timer due, so that it can limit the watermark too.
+func captureRecord(c *flow.Context, node int32, lag int64) storedRecord {
+	others := max(c.FiredAt(node), min(c.Others, flow.Shift(c.Carried, lag)))
 	return storedRecord{
-		carried: c.Carried, fired: c.FiredAt(node), window: c.Window, part: c.Part, via: c.Via, pair: c.Pair,
+		carried: c.Carried, others: others, window: c.Window, part: c.Part, via: c.Via, pair: c.Pair,
 		headers: c.Headers, source: c.Source,
 	}
 }
@@ -97,8 +102,8 @@ func captureRecord(c *flow.Context, node int32) storedRecord {
 // context is the inverse of captureRecord.
 func (s *storedRecord) context(t *flow.Env, p *pendingRecord, ms int64) flow.Context {
 	return flow.Context{
-		Time: ms, Carried: s.carried, Window: s.window, Headers: s.headers, Deleted: p.deleted, RawKey: flow.Bytes([]byte(p.key)),
-		Source: s.source, Part: s.part, Via: s.via, Pair: s.pair, Env: t,
+		Time: ms, Carried: s.carried, Others: s.others, Window: s.window, Headers: s.headers, Deleted: p.deleted,
+		RawKey: flow.Bytes([]byte(p.key)), Source: s.source, Part: s.part, Via: s.via, Pair: s.pair, Env: t,
 	}
 }
 
@@ -112,7 +117,7 @@ func (s *storedRecord) encode() []kgo.RecordHeader {
 	}
 	b := make([]byte, 1, size)
 	for _, n := range [...]int64{
-		int64(s.retries.attempts), int64(s.retries.failures), s.retries.due, s.since, s.carried, s.fired,
+		int64(s.retries.attempts), int64(s.retries.failures), s.retries.due, s.since, s.carried, s.others,
 		s.window.StartMs(), s.window.EndMs(), int64(s.part), int64(s.via), int64(s.pair),
 	} {
 		b = binary.AppendVarint(b, n)
@@ -145,7 +150,7 @@ func decodeStoredRecord(row *state.Row[[]byte]) (s storedRecord, err error) {
 	d := &flow.Reader{Rest: row.Headers[0].Value}
 	flags := d.Byte()
 	s.retries = retryState{attempts: int(d.Varint()), failures: int(d.Varint()), due: d.Varint()}
-	s.since, s.carried, s.fired = d.Varint(), d.Varint(), d.Varint()
+	s.since, s.carried, s.others = d.Varint(), d.Varint(), d.Varint()
 	s.window = window.Millis(d.Varint(), d.Varint())
 	s.part, s.via, s.pair = uint64(d.Varint()), uint64(d.Varint()), uint64(d.Varint())
 	s.idempotencyKey, s.headers = string(d.Bytes()), readStoredHeaders(d)

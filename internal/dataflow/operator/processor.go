@@ -32,6 +32,7 @@ type Processor struct {
 	Guards    bool // its output is its input record, which keeps its identity
 
 	ProtectsDueTimers bool // see graph.Node.ProtectsDueTimers
+	RecordsPassTimers bool // see graph.Node.RecordsPassTimers
 	MayBatch          bool // see batchTimers
 }
 
@@ -117,6 +118,7 @@ type processor struct {
 	interrupted      bool   // the last FireStep reached its limit
 	armed            bool   // the schedules have been started
 	lastAtEnd        int64  // with Closes: the latest timer that the end of a bounded run has fired
+	hasWarned        bool   // see warnOfErased
 
 	eventTimers timerFinder
 	schedules   wallSchedules
@@ -188,14 +190,15 @@ func (op *processor) push(c *flow.Context, process func() error) {
 			return
 		}
 	}
-	if op.user.ProtectsDueTimers && op.eventTimers != nil {
-		if due := op.dueTimers(c, key); len(due) > 0 && op.tryBeforeTimers(c, key, due, process) {
-			return
-		}
+	due, held := op.passedTimers(c, key)
+	if len(due) == 0 || !op.tryBeforeTimers(c, key, due, process) {
+		op.Begin(key, c.Time, expiry, op.needsRollback())
+		op.user.Shared.begin(c.Time, expiry, op.needsRollback())
+		op.call(c, fired, process)
 	}
-	op.Begin(key, c.Time, expiry, op.needsRollback())
-	op.user.Shared.begin(c.Time, expiry, op.needsRollback())
-	op.call(c, fired, process)
+	if len(held) > 0 && c.Err == nil {
+		op.warnOfErased(c, key, held)
+	}
 }
 
 // encodedKey is base.requireKey, except that a processor without per-key state accepts a null key.

@@ -3,6 +3,7 @@ package operator
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -11,7 +12,8 @@ import (
 
 // Behind a repartition topic, a quiet partition holds back the watermark, but not the records of the others. A device that reports at 0 s
 // and 10 s would then reset its timer for 3 s, which would never fire. So a timer counts as due for a record once the record's carried
-// watermark has reached it, like the expiry of a row, and a record must not erase a due timer.
+// watermark has reached it, like the expiry of a row, and a record must not erase a due timer. The same holds behind MapDurable, where
+// the slow call of one key holds back the watermark, but not the results of the others.
 //
 // Firing every due timer would be simpler. But a processor may rely on the watermark to know that it has all records of a period, and the
 // quiet partition can still send one. So only a timer that would otherwise be lost fires early. Whether it would is known after the call,
@@ -20,14 +22,45 @@ import (
 // maxEarlyFirings limits the firings before one record, because a wrong time can make a periodic timer due for decades.
 const maxEarlyFirings = 10_000
 
-// dueTimers returns the timers of a key that are due for the current record, but not by the watermark. A record from before a timer's
-// time may always erase it, even if a wrong clock has moved its carried watermark.
-func (op *processor) dueTimers(c *flow.Context, key []byte) []state.Alarm {
-	fired, until := op.fired(c), min(c.Carried, c.Time, flow.Behind(c.Others, op.user.Delay))
-	if until <= fired || until < op.NextResult() {
-		return nil
+// passedTimers returns the timers of a key that the current record has reached, although the watermark has not. The due ones may fire
+// early. The held ones must wait, because another source or branch may have an earlier record. A record from before a timer's time has not
+// reached it, even if a wrong clock has moved its carried watermark.
+func (op *processor) passedTimers(c *flow.Context, key []byte) (due, held []state.Alarm) {
+	if !op.user.RecordsPassTimers || op.eventTimers == nil {
+		return nil, nil
 	}
-	return op.findTimers(c, op.eventTimers, key, fired, until)
+	fired, reached := op.fired(c), min(c.Carried, c.Time)
+	dueUntil := fired
+	if op.user.ProtectsDueTimers {
+		dueUntil = min(reached, flow.Behind(c.Others, op.user.Delay))
+	}
+	if op.hasWarned {
+		reached = dueUntil
+	}
+	if reached <= fired || reached < op.NextResult() {
+		return nil, nil
+	}
+	for _, a := range op.findTimers(c, op.eventTimers, key, fired, reached) {
+		if a.At <= dueUntil {
+			due = append(due, a)
+		} else {
+			held = append(held, a)
+		}
+	}
+	return due, held
+}
+
+// warnOfErased logs the first time that a record has canceled or postponed a held timer.
+func (op *processor) warnOfErased(c *flow.Context, key []byte, held []state.Alarm) {
+	kept := op.findTimers(c, op.eventTimers, key, math.MinInt64, held[len(held)-1].At)
+	i := slices.IndexFunc(held, func(a state.Alarm) bool { return !isKept(a, kept) })
+	if i < 0 || c.Err != nil {
+		return
+	}
+	op.hasWarned = true
+	c.Env.Log.Warn("a record has canceled or postponed a timer whose time had passed; the timer had not fired because another source "+
+		"or branch may have had an earlier record", "operator", c.Env.Names[op.user.Node], "record", c.Where(),
+		"timer_time", time.UnixMilli(held[i].At).UTC(), "hint", "put SortByTime before the processor, so that records wait for the watermark too")
 }
 
 // A timerFinder is a result of storehooks.TimersOf.
@@ -79,7 +112,7 @@ func (op *processor) fireEarly(c *flow.Context, key []byte, erased []state.Alarm
 		return slices.ContainsFunc(erased, func(e state.Alarm) bool { return e.Timer == a.Timer })
 	}
 	for range maxEarlyFirings {
-		due := op.dueTimers(c, key)
+		due, _ := op.passedTimers(c, key)
 		if c.Err != nil || !slices.ContainsFunc(due, isErased) {
 			return
 		}

@@ -23,8 +23,9 @@
 // are on time for the next. Where it can change a result (graph.Sub.OrderedDeadlines), the operators fire in steps, as if the watermark
 // had stopped at each deadline; see deadlineSteps.
 //
-// A timer can also fire earlier. If a record of an ordered topic would erase it, although both its time and its carried watermark have
-// reached the timer, the processor fires that first; see graph.Node.ProtectsDueTimers.
+// A timer can also fire earlier. If a record from an ordered topic or from MapDurable would erase it, although both its time and its
+// carried watermark have reached the timer, the processor fires that first; see graph.Node.ProtectsDueTimers. Where another source or
+// branch may still have an earlier record, it logs a warning instead.
 //
 // # When a wall-clock timer fires
 //
@@ -33,10 +34,10 @@
 //   - The task has restored timers when it opened, and it or a task upstream has yet to process the backlog of that moment. This holds back
 //     all timers from the time of the first restored one on.
 //   - It belongs to a key, so that a record may cancel it, and the task has yet to process all that had reached its inputs by the timer's
-//     time. A saga also waits until each task upstream has reported the same. Another timer waits only for one that has reported lag, has
-//     stopped cleanly, or has not reported for 10 s. The task learns what had arrived from a listing of end offsets, so this takes one
-//     request even without lag. Records go on meanwhile, and may erase the timer unless their event time is after it. Schedules do not
-//     wait in this way, and the processor ends the wait of a timer that flushes a batch; see batchTimers in package operator.
+//     time. The task learns what had arrived from a listing of end offsets, so this takes one request even without lag. A strict
+//     timeout, such as a saga's, also waits until each task upstream has reported the same. Any other timer waits only for one that has
+//     reported lag, has stopped cleanly, or has not reported for 10 s. Its processor also ends the wait if it seems to flush a batch, or
+//     before a record whose event time is after it; see batchTimers in package operator. Schedules do not wait in this way.
 //   - MapDurable has reached its limit of pending records.
 //   - Timers have run for 100 ms without a record in between, and a record is ready. The input then gets as much time.
 //

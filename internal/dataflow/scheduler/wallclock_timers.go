@@ -13,8 +13,8 @@ import (
 //
 // A timer must not overtake a record that cancels it and has reached Kafka in time. So it waits until each input that feeds its operator
 // has been processed up to the timer's time; see Input.ProcessedUntil. For a repartition topic, that takes a later report from every
-// writer. A saga waits for those, and its writers report more often. An ordinary timer is to be punctual, so it waits only for a writer
-// that has reported lag or has stopped, or whose report is overdue.
+// writer. A processor with strict timeouts, such as a saga, waits for those, and its writers report more often. Any other timer is to be
+// punctual, so it waits only for a writer that has reported lag or has stopped, or whose report is overdue.
 //
 // Restored timers and schedules also wait until the task has caught up: it has processed each input up to the end offset that it saw when
 // it opened, and so have the writers of its inputs.
@@ -75,7 +75,7 @@ func (w *wallTimers) beginCatchUp() {
 func (s *Scheduler) AwaitsArrivals(i int) (due int64, isAwaited bool) {
 	in, due := s.inputs[i], int64(math.MaxInt64)
 	for _, o := range in.cancels {
-		if in.isSource() || !o.hasStrictTimers() { // otherwise the reports of the writers tell
+		if in.isSource() || !o.node.StrictTimeouts { // otherwise the reports of the writers tell
 			due = min(due, o.nextWallTimer())
 		}
 	}
@@ -84,8 +84,6 @@ func (s *Scheduler) AwaitsArrivals(i int) (due int64, isAwaited bool) {
 	}
 	return due, true
 }
-
-func (o *Operator) hasStrictTimers() bool { return o.node.Saga != nil }
 
 // until returns the time up to which timers may fire.
 func (w *wallTimers) until(now int64) int64 {
@@ -108,7 +106,7 @@ func (w *wallTimers) processedUntil(o *Operator) (until int64, by *input) {
 		return until, nil
 	}
 	for _, in := range w.cancelers[o] {
-		if at := in.ProcessedUntil(o.hasStrictTimers()); at < until {
+		if at := in.ProcessedUntil(o.node.StrictTimeouts); at < until {
 			until, by = at, in
 		}
 	}

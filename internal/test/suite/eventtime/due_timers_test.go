@@ -1,12 +1,15 @@
 package eventtime
 
 import (
+	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -49,6 +52,8 @@ func (w *world) writeDevices() {
 	}
 }
 
+const erasedTimer = "a record has canceled or postponed a timer whose time had passed"
+
 func TestRecordDoesNotEraseDueTimer(t *testing.T) {
 	for hops := 1; hops <= 2; hops++ {
 		simulate(t, 2, func(t *testing.T, w *world) {
@@ -62,6 +67,7 @@ func TestRecordDoesNotEraseDueTimer(t *testing.T) {
 			w.start(top)
 			require.Equal(t, []string{"0", "10"}, w.output(5*time.Second))
 			require.Equal(t, []string{"20"}, w.output(20*time.Second), "once the empty partition is idle")
+			require.NotContains(t, w.log.String(), erasedTimer)
 		})
 	}
 }
@@ -104,6 +110,7 @@ func TestDueTimerWaitsForAnotherSource(t *testing.T) {
 				watch(merge(top.Stream(left), top.Stream(right)), true)
 				w.start(top)
 				require.Equal(t, []string{"0"}, w.output(5*time.Second))
+				require.Equal(t, 1, strings.Count(w.log.String(), erasedTimer))
 			})
 		})
 	}
@@ -129,15 +136,98 @@ func TestDueTimerDoesNotDependOnTheSpeedOfAnotherSource(t *testing.T) {
 	}
 }
 
-func TestSortByTimeProtectsTimersOfMergedTopics(t *testing.T) {
-	simulate(t, 2, func(t *testing.T, w *world) {
-		w.writeDevices()
-		top, idle := stream.New("job"), stream.Watermarks(watermark.Bounded(0).Idle(time.Second))
-		sorted, _ := top.Stream(left, idle).Repartition("a").Merge(top.Stream(right, idle)).Repartition("b").SortByTime("sorted", 0)
-		watch(sorted, true)
-		w.start(top)
-		require.Equal(t, []string{"0", "10", "20"}, w.output(10*time.Second))
+// The last task cannot tell whether the quiet partition belongs to the other source.
+func TestErasedTimerIsReportedAndSortByTimeProtectsIt(t *testing.T) {
+	for _, sorts := range []bool{false, true} {
+		simulate(t, 2, func(t *testing.T, w *world) {
+			w.writeDevices()
+			top, idle := stream.New("job"), stream.Watermarks(watermark.Bounded(0).Idle(3*time.Second))
+			s := top.Stream(left, idle).Repartition("a").Merge(top.Stream(right, idle)).Repartition("b")
+			if sorts {
+				s, _ = s.SortByTime("sorted", 0)
+			}
+			watch(s, true)
+			w.start(top)
+			if alarms := w.output(15 * time.Second); sorts {
+				require.Equal(t, []string{"0", "10", "20"}, alarms)
+				require.NotContains(t, w.log.String(), erasedTimer)
+			} else {
+				require.Regexp(t, erasedTimer+".*operator=watchdog.*key .*rare.*put SortByTime before", w.log.String())
+			}
+		})
+	}
+}
+
+// call is a MapDurable whose call takes d for one value.
+func call(s texts, value string, d time.Duration) texts {
+	return s.MapDurable("call", 4, func(ctx context.Context, r textRecord) (string, error) {
+		if r.Value == value {
+			return r.Value, sleep.For(ctx, d)
+		}
+		return r.Value, nil
 	})
+}
+
+func TestSlowCallOfAnotherKeyErasesNoTimer(t *testing.T) {
+	for name, before := range map[string]func(*stream.Topology) texts{
+		"source":      func(top *stream.Topology) texts { return top.Stream(left) },
+		"repartition": func(top *stream.Topology) texts { return top.Stream(left).Repartition("devices") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, func(t *testing.T, w *world) {
+				w.write(record(left, "other", "hangs", second(0)))
+				w.writeDevices()
+				top := stream.New("job")
+				watch(call(before(top), "hangs", time.Minute), true)
+				w.start(top)
+				require.Equal(t, []string{"0", "10"}, w.output(10*time.Second))
+				require.Equal(t, []string{"hangs", "20"}, w.output(time.Minute))
+				require.NotContains(t, w.log.String(), erasedTimer)
+			})
+		})
+	}
+}
+
+// The second partition is empty.
+func TestRestoredCallErasesNoTimer(t *testing.T) {
+	simulate(t, 2, func(t *testing.T, w *world) {
+		job := func(callTime time.Duration) *stream.Topology {
+			top := stream.New("job")
+			watch(call(top.Stream(left).Repartition("devices"), "10", callTime), true)
+			return top
+		}
+		w.writeDevices()
+		run := w.startInstance("a", w.disk, job(time.Hour))
+		require.Empty(t, w.output(10*time.Second))
+		run.Stop()
+		w.startInstance("a", w.disk, job(0))
+		require.Equal(t, []string{"0", "10"}, w.output(10*time.Second))
+	})
+}
+
+func TestDueTimerWaitsForCallThatRecordsCanPass(t *testing.T) {
+	for name, calls := range map[string]func(texts) texts{
+		"in a branch": func(s texts) texts {
+			isSlow := func(v string) bool { return v == "slow" }
+			return call(s.Filter(isSlow), "slow", time.Minute).Merge(s.Filter(func(v string) bool { return !isSlow(v) }))
+		},
+		"under another key": func(s texts) texts {
+			byValue := s.SelectKey(stream.Identity[string]).Repartition("one", stream.Partitions(1))
+			return call(byValue, "slow", time.Minute).SelectKey(func(string) string { return "device" })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, func(t *testing.T, w *world) {
+				for at, value := range []string{"first", "slow", "ignored", "last"} {
+					w.write(record(left, "device", value, second(2*at)))
+				}
+				top := stream.New("job")
+				watch(calls(top.Stream(left).Filter(func(v string) bool { return v != "ignored" })), true)
+				w.start(top)
+				require.Empty(t, w.output(10*time.Second), "the slow record postpones the alarm of the first")
+			})
+		})
+	}
 }
 
 func TestWrongClockMakesNoTimerDue(t *testing.T) {

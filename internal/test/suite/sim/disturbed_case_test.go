@@ -53,6 +53,7 @@ const (
 	blockedFor = 9 * time.Second // by an import or an open transaction
 	laggingBy  = 6 * time.Second
 	downFor    = 6 * time.Second
+	slowCall   = 6 * time.Second
 	recordCost = 50 * time.Millisecond // of a record that causes lag
 	year       = 365 * 24 * time.Hour
 )
@@ -102,6 +103,9 @@ func generateDisturbed(seed uint64) *disturbedCase {
 	c.routedJob = routedJob{
 		Kind: jobKinds[seed%uint64(len(jobKinds))], Hops: pick(rng, 0, 1, 1, 2), Rekeys: !c.oneIn(3),
 		Bound: pick(rng, 0, 0, time.Second), Idle: c.oneIn(2), Timestamps: c.oneIn(2) || c.has(constantStamps, simulatedStamps),
+	}
+	if seed/uint64(len(jobKinds))%3 == 2 {
+		c.Durable, c.Strict = c.Kind == watchdogJob, c.Kind == timeoutJob
 	}
 	if c.Kind == sagaJob { // which adds a repartition topic
 		c.Hops /= 2
@@ -197,6 +201,9 @@ func (c *disturbedCase) generateInput() []event {
 		}
 	}
 	g.addDisturbances()
+	if c.Durable {
+		g.add(1, event{payload{Key: g.strayKeyIn(0), CallTime: slowCall}, partition{routedTopic, 0}, sendEvery, 0})
+	}
 	slices.SortStableFunc(g.events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
 	return g.events
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/event/saga"
+	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -47,6 +48,8 @@ type routedJob struct {
 	Rekeys           bool // before each of them
 	AsyncAt, MergeAt int  // the number of hops before that operator, or -1
 	HopAfter         bool // the results pass through a repartition topic too
+	Durable          bool // MapDurable precedes the watchdog
+	Strict           bool // the wall-clock timeout is declared as one
 
 	Bound                               time.Duration
 	Idle, Advance, MaxAhead, Timestamps bool
@@ -58,6 +61,7 @@ type payload struct {
 	Key       string // empty in a heartbeat, which only moves the watermark
 	Time      int64
 	Cost      time.Duration // how long the source's task takes for it
+	CallTime  time.Duration // how long MapDurable takes for it
 	IsRequest bool
 }
 
@@ -149,13 +153,18 @@ func (j routedJob) results(top *stream.Topology, routed payloads) textStream {
 	case routedTable:
 		return lookUp(j.source(top, directTopic), routed.ToTable("rows"))
 	case watchdogJob:
+		if j.Durable {
+			routed = routed.MapDurable("call", 8, func(ctx context.Context, r stream.Record[string, payload]) (payload, error) {
+				return r.Value, sleep.For(ctx, r.Value.CallTime+millis(int64(r.Value.ID%4)))
+			})
+		}
 		return routed.Process("watchdog", newWatchdog).SelectKey(stream.Identity[string]).Map(func(string) string { return "alarm" })
 	case finalsJob:
 		return routed.GroupByKey().Windowed(window.Tumbling(windowSize)).Count("counts").Final().
 			SelectKeyRecord(func(r stream.Record[string, int64]) string { return resultName(r.Key, int(r.Window.End().Unix())) }).
 			Map(func(n int64) string { return fmt.Sprint(n) })
 	case timeoutJob:
-		return j.source(top, directTopic).Merge(routed).Process("timeout", newReplyWaiter)
+		return j.source(top, directTopic).Merge(routed).Process("timeout", j.newReplyWaiter)
 	}
 	reply := saga.Await(routed, func(request, _ payload) (payload, error) { return request, nil })
 	s := saga.Saga[payload]{Name: "saga", Replies: "replies", Steps: []saga.Step[payload]{{Name: "pay", Do: reply, Timeout: replyTimeout}}}
@@ -206,7 +215,10 @@ type replyWaiter struct {
 	timeout *stream.Timer
 }
 
-func newReplyWaiter(op *stream.Operator) *replyWaiter {
+func (j routedJob) newReplyWaiter(op *stream.Operator) *replyWaiter {
+	if j.Strict {
+		op.StrictTimeouts()
+	}
 	w := &replyWaiter{decided: op.Value[bool]("decided")}
 	w.timeout = op.WallTimer("timeout", func(ctx *stream.Context[string], _ string, _ time.Time) error {
 		w.decided.Set(true)

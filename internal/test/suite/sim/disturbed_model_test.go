@@ -119,7 +119,7 @@ func (p promise) verdict(request event, replies []event) expectation {
 		return expectation{[]string{"timed out"}, timedOutBy}
 	}
 	reply := replies[0]
-	if p.Kind == timeoutJob && p.Hops > 0 && reply.sent()+noticeTime+p.transit() > deadline {
+	if p.Kind == timeoutJob && !p.Strict && p.Hops > 0 && reply.sent()+noticeTime+p.transit() > deadline {
 		return expectation{[]string{"answered", "timed out"}, timedOutBy}
 	}
 	return expectation{[]string{"answered"}, p.limit(reply.sent(), p.isBlocked(request) || p.isBlocked(reply))}
@@ -242,6 +242,12 @@ func (p promise) limit(due time.Duration, needsBlocked bool) time.Duration {
 		due = max(due, disturbedAt+blockedFor)
 	}
 	limit := max(due, p.Start) + 2*p.OrderWait + tasks*(p.commitTime()+reportInterval) + time.Second
+	if p.Durable { // the slow call holds back the watermark, and is repeated if its task moves
+		limit += slowCall + p.commitTime()
+		if p.has(ofGroup...) || p.Instances > 1 && !p.isLive() {
+			limit += slowCall
+		}
+	}
 	if !p.isLive() && p.Instances > 1 { // the first instance to join still hands tasks over after all are ready
 		limit += p.rebalanceTime()
 	}
