@@ -280,6 +280,8 @@ func (p promise) keepsOrder() bool {
 		return false
 	case p.Kind.usesWatermark() && p.has(rarePartition) && !p.Advance: // a record may pass a deadline that the silent partition holds back
 		return false
+	case p.Durable && p.HopAfter: // the alarms that the slow call has held back follow later ones
+		return false
 	}
 	hasLiveResults := p.Idle && p.HopAfter // an idle timeout releases them after the backlog
 	return p.OrderWait > 0 || (!p.isLive() && !hasLiveResults)
