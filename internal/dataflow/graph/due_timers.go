@@ -3,22 +3,26 @@ package graph
 import "slices"
 
 // ProtectsDueTimers reports whether a record that would erase a timer of the processor n may make that fire ahead of the task's watermark.
-// It must not if an operator of the task may still hold an earlier record for the same key.
+// It must not if an operator of the task may still hold an earlier record for the same key. A processor upstream counts as one, unless it
+// tells of the timers that a record has passed, by lowering flow.Context.Others.
 func (n *Node) ProtectsDueTimers() bool {
 	upstream := n.upstreamInTask()
 	has := func(matches func(*Node) bool) bool { return slices.ContainsFunc(upstream, matches) }
 	hasSlowerBranch := has((*Node).joinsBranches) && has((*Node).EmitsAtDeadlines)
+	hasSilentTimers := has(func(up *Node) bool { return up.IsProcessor() && up.EmitsAtDeadlines() && !up.hasOrderedTimers() })
 	changesKey := has(func(up *Node) bool { return up.KeyChanged })
 	passesCalls := func(up *Node) bool { // MapDurable keeps only the order of its own records, and only for each key
 		return (changesKey || up.joinsBranches()) && slices.ContainsFunc(up.upstreamInTask(), (*Node).makesDurableCalls)
 	}
-	return n.hasOrderedTimers() && !hasSlowerBranch && !has(passesCalls)
+	return n.hasOrderedTimers() && !hasSlowerBranch && !hasSilentTimers && !has(passesCalls)
 }
 
 // RecordsPassTimers reports whether the processor n can receive records while its watermark is held back, and its timers depend on their
 // order.
 func (n *Node) RecordsPassTimers() bool {
-	holdsBack := func(up *Node) bool { return up.Kind == RepartitionSource && up.Ordered || up.makesDurableCalls() }
+	holdsBack := func(up *Node) bool {
+		return up.Kind == RepartitionSource && up.Ordered || up.makesDurableCalls() || up.joinsBranches()
+	}
 	return n.hasOrderedTimers() && slices.ContainsFunc(n.upstreamInTask(), holdsBack)
 }
 

@@ -147,7 +147,7 @@ func (op *durable) corrupt(rowKey string, err error) error {
 
 // add stores the current record.
 func (op *durable) add(c *flow.Context, key, value []byte) {
-	stored := captureRecord(c, op.node, op.lag)
+	stored := captureRecord(c, op.othersOfResult(c))
 	stored.since, stored.idempotencyKey = op.task.Now(), op.idempotencyKey(c)
 	p := newPendingRecord(key, op.sequence, c.Deleted)
 	headers := stored.encode()
@@ -164,6 +164,13 @@ func (op *durable) add(c *flow.Context, key, value []byte) {
 	op.describe(p, &stored)
 	op.index(p)
 	op.added.items = append(op.added.items, p)
+}
+
+// othersOfResult returns flow.Context.Others for the result of the current record, which follows all earlier results of its key. A timer
+// downstream that would have fired before the record is therefore due for the result, however long the calls of other keys hold back the
+// watermark. The value is cut off at the carried watermark, beyond which it makes no timer due, so that it can limit the watermark too.
+func (op *durable) othersOfResult(c *flow.Context) int64 {
+	return max(c.FiredAt(op.node), min(c.Others, flow.Shift(c.Carried, op.lag)))
 }
 
 // rowOverhead covers the encoding of a row, and the growth of its retryState.

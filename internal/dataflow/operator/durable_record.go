@@ -71,7 +71,7 @@ type storedRecord struct {
 	retries         retryState
 	since           int64 // wall-clock time of arrival
 	carried         int64
-	others          int64 // flow.Context.Others of the result; see captureRecord
+	others          int64 // flow.Context.Others of the result; see durable.othersOfResult
 	window          window.Span
 	part, via, pair uint64
 	idempotencyKey  string
@@ -87,12 +87,7 @@ const (
 )
 
 // captureRecord returns the metadata of the current record. The result is valid only as long as that record.
-//
-// The result follows all earlier results of its key. So a timer downstream that would have fired before the record is due for the result,
-// however long the calls of other keys hold back the watermark. lag is that of the operator's input behind the task's watermark. Others is
-// cut off at the carried watermark, beyond which it makes no timer due, so that it can limit the watermark too.
-func captureRecord(c *flow.Context, node int32, lag int64) storedRecord {
-	others := max(c.FiredAt(node), min(c.Others, flow.Shift(c.Carried, lag)))
+func captureRecord(c *flow.Context, others int64) storedRecord {
 	return storedRecord{
 		carried: c.Carried, others: others, window: c.Window, part: c.Part, via: c.Via, pair: c.Pair,
 		headers: c.Headers, source: c.Source,

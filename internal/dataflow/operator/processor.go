@@ -165,10 +165,9 @@ func (op *processor) fired(c *flow.Context) int64 { return firedAt(c, op.user.No
 
 // push handles a record with the current key. process calls the user's function.
 func (op *processor) push(c *flow.Context, process func() error) {
-	fired := op.fired(c)
-	expiry := max(c.Carried, fired)
 	if op.Pieces == nil {
-		op.user.Shared.begin(c.Time, expiry, op.needsRollback())
+		fired := op.fired(c)
+		op.user.Shared.begin(c.Time, max(c.Carried, fired), op.needsRollback())
 		if ok := op.run(c, fired, process); op.user.Shared.end(c) && ok {
 			op.deliver(c)
 		}
@@ -190,15 +189,19 @@ func (op *processor) push(c *flow.Context, process func() error) {
 			return
 		}
 	}
-	due, held := op.passedTimers(c, key)
-	if len(due) == 0 || !op.tryBeforeTimers(c, key, due, process) {
-		op.Begin(key, c.Time, expiry, op.needsRollback())
-		op.user.Shared.begin(c.Time, expiry, op.needsRollback())
-		op.call(c, fired, process)
+	if due, held := op.passedTimers(c, key); len(due)+len(held) > 0 {
+		op.passTimers(c, key, due, held, process)
+		return
 	}
-	if len(held) > 0 && c.Err == nil {
-		op.warnOfErased(c, key, held)
-	}
+	op.callForRecord(c, key, process)
+}
+
+func (op *processor) callForRecord(c *flow.Context, key []byte, process func() error) {
+	fired := op.fired(c)
+	expiry := max(c.Carried, fired)
+	op.Begin(key, c.Time, expiry, op.needsRollback())
+	op.user.Shared.begin(c.Time, expiry, op.needsRollback())
+	op.call(c, fired, process)
 }
 
 // encodedKey is base.requireKey, except that a processor without per-key state accepts a null key.

@@ -23,8 +23,8 @@ import (
 const maxEarlyFirings = 10_000
 
 // passedTimers returns the timers of a key that the current record has reached, although the watermark has not. The due ones may fire
-// early. The held ones must wait, because another source or branch may have an earlier record. A record from before a timer's time has not
-// reached it, even if a wrong clock has moved its carried watermark.
+// early. The held ones must wait, because another source, branch or timer may have an earlier record. A record from before a timer's time
+// has not reached it, even if a wrong clock has moved its carried watermark.
 func (op *processor) passedTimers(c *flow.Context, key []byte) (due, held []state.Alarm) {
 	if !op.user.RecordsPassTimers || op.eventTimers == nil {
 		return nil, nil
@@ -50,6 +50,28 @@ func (op *processor) passedTimers(c *flow.Context, key []byte) (due, held []stat
 	return due, held
 }
 
+// passTimers processes a record for which passedTimers has returned some.
+func (op *processor) passTimers(c *flow.Context, key []byte, due, held []state.Alarm, process func() error) {
+	others := c.Others
+	defer func() { c.Others = others }()
+	if len(due) == 0 || !op.tryBeforeTimers(c, key, due, process) {
+		due, _ = op.passedTimers(c, key)
+		op.holdBackDownstream(c, due)
+		op.callForRecord(c, key, process)
+	}
+	if len(held) > 0 && c.Err == nil {
+		op.warnOfErased(c, key, held)
+	}
+}
+
+// holdBackDownstream keeps the output of the current record from firing a timer downstream that comes after the due ones, which the
+// record has passed without erasing them. Their output is still to come, and could cancel it.
+func (op *processor) holdBackDownstream(c *flow.Context, due []state.Alarm) {
+	if len(due) > 0 {
+		c.Others = min(c.Others, flow.Shift(due[0].At, op.user.Delay-1))
+	}
+}
+
 // warnOfErased logs the first time that a record has canceled or postponed a held timer.
 func (op *processor) warnOfErased(c *flow.Context, key []byte, held []state.Alarm) {
 	kept := op.findTimers(c, op.eventTimers, key, math.MinInt64, held[len(held)-1].At)
@@ -58,8 +80,8 @@ func (op *processor) warnOfErased(c *flow.Context, key []byte, held []state.Alar
 		return
 	}
 	op.hasWarned = true
-	c.Env.Log.Warn("a record has canceled or postponed a timer whose time had passed; the timer had not fired because another source "+
-		"or branch may have had an earlier record", "operator", c.Env.Names[op.user.Node], "record", c.Where(),
+	c.Env.Log.Warn("a record has canceled or postponed a timer whose time had passed; the timer had not fired because another source, "+
+		"branch or timer may have had an earlier record", "operator", c.Env.Names[op.user.Node], "record", c.Where(),
 		"timer_time", time.UnixMilli(held[i].At).UTC(), "hint", "put SortByTime before the processor, so that records wait for the watermark too")
 }
 
@@ -95,8 +117,9 @@ func (op *processor) tryBeforeTimers(c *flow.Context, key []byte, due []state.Al
 	op.user.Call.IsTrial = false
 
 	kept := op.eventTimers(math.MinInt64, due[len(due)-1].At)
-	erased := slices.DeleteFunc(due, func(a state.Alarm) bool { return isKept(a, kept) })
+	erased := slices.DeleteFunc(slices.Clone(due), func(a state.Alarm) bool { return isKept(a, kept) })
 	if !ok || len(erased) == 0 {
+		op.holdBackDownstream(c, due)
 		op.finishCall(c, ok)
 		return true
 	}

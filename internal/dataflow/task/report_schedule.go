@@ -176,7 +176,7 @@ const timerReportFactor = 5
 
 // reportInterval returns the longest time in ms between two watermark records of a repartition sink.
 func reportInterval(p *graph.Plan, sink *graph.Node, minInterval int64) int64 {
-	if p.Feeds(sink, func(n *graph.Node) bool { return n.StrictTimeouts }) {
+	if p.Feeds(sink, func(n *graph.Node) bool { return n.StrictTimeouts && n.HasTimeouts() }) {
 		return max(timerReportFactor*minInterval, 1)
 	}
 	return MaxWatermarkInterval

@@ -98,6 +98,7 @@ func TestDueTimerWaitsForAnotherSource(t *testing.T) {
 	for name, merge := range map[string]func(a, b texts) texts{
 		"upstream":    func(a, b texts) texts { return a.Merge(b).Repartition("devices") },
 		"in its task": func(a, b texts) texts { return a.Repartition("devices").Merge(b) },
+		"directly":    func(a, b texts) texts { return a.Merge(b) },
 		"in parallel": func(a, b texts) texts { return a.Repartition("devices").Merge(b.Repartition("others")) },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -80,9 +80,9 @@ func TestSlowGeocodingDoesNotChangeParcelAlarms(t *testing.T) {
 			},
 			map[int]string{0: "hub", 10: "hub"}, []string{"box@3", "letter@3"},
 		},
-		"a scan from an upstream timer": {
+		"a late scan behind a processor with timers": {
 			func(s texts) texts { return s.Process("handover", newHandover) },
-			map[int]string{0: "loaded", 4: "hub"}, []string{"box@7", "letter@3"},
+			map[int]string{0: "hub", 10: "hub"}, []string{"box@3", "letter@3"},
 		},
 	} {
 		for speed, lookUp := range map[string]func(texts) texts{"without calls": direct, "with a slow call": geocode} {
@@ -96,6 +96,28 @@ func TestSlowGeocodingDoesNotChangeParcelAlarms(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// The scan of 4 s passes the handover's timer of 2 s, whose output postpones the alarm of 3 s.
+func TestTimerDoesNotFireAheadOfHeldTimerUpstream(t *testing.T) {
+	for _, sorts := range []bool{false, true} {
+		simulate(t, 1, func(t *testing.T, w *world) {
+			top := stream.New("job")
+			scans := geocode(top.Stream(left)).Process("handover", newHandover)
+			if sorts {
+				scans, _ = scans.SortByTime("sorted", 0)
+			}
+			scans.Process("monitor", newParcelMonitor).To(out)
+			w.start(top)
+			if alarms := w.scanParcels(map[int]string{0: "loaded", 4: "hub"}); sorts {
+				require.ElementsMatch(t, []string{"box@7", "letter@3"}, alarms)
+				require.NotContains(t, w.log.String(), erasedTimer)
+			} else {
+				require.NotContains(t, alarms, "box@3")
+				require.Contains(t, w.log.String(), erasedTimer)
+			}
+		})
 	}
 }
 
