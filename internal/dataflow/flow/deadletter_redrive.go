@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -79,7 +78,8 @@ func (c *Context) follow(source Source, route *Route) (ms int64, accepted bool) 
 func (c *Context) returnLetter(node int32, route *Route) {
 	failure := route.Site
 	failure.ForcedMs = c.Env.History.latestStartMs()
-	if !strings.HasPrefix(failure.Doubt, route.Doubt) { // otherwise it also says why no input was saved
+	saysWhyNoInput := failure.Doubt != "" && failure.Input == nil && route.Doubt == RepeatDoubt(failure.Repeats) // see withoutInput
+	if !saysWhyNoInput {
 		failure.Doubt = route.Doubt
 	}
 	c.logRedrive("returning redriven records to the dead-letter topic, because they could take effect twice", route.Doubt)

@@ -26,6 +26,7 @@ func (l *Letter) failureID() hash {
 //
 // The copies need consent, because the sinks have had the first redrive, and the times come from different clocks.
 func (t *Topic) Reopen(ctx context.Context, app string, saved time.Time) (reopened int, _ error) {
+	// The text is part of the stored format, because it identifies the copies.
 	const doubt = "it was redriven before, but a restore has since returned to a state from before that redrive"
 	openCopies := map[hash]int{} // the results of one key and millisecond can share an ID
 	err := t.Each(ctx, func(l *Letter) error {
