@@ -40,7 +40,8 @@ func (g *harness) measureOldStandby(ctx context.Context) error {
 	return g.measure(ctx, event{fmt.Sprintf("kill -9, not restarted, after %d expired IDs per task", g.expired), (*harness).killPermanently})
 }
 
-// lagChecks covers two of the checks in which an instance compares its replicas with their changelogs. The first still allows for the input.
+// lagChecks covers two of the checks in which an instance compares its replicas with their changelogs. The first allows for
+// the input since the one before.
 const lagChecks = 25 * time.Second
 
 // awaitCurrentStandbys waits until no standby replica lags. The month has passed as fast as the machine allows, so they may be far behind,
