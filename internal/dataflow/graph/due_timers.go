@@ -9,7 +9,7 @@ func (n *Node) ProtectsDueTimers() bool {
 	upstream := n.upstreamInTask()
 	has := func(matches func(*Node) bool) bool { return slices.ContainsFunc(upstream, matches) }
 	hasSlowerBranch := has((*Node).joinsBranches) && has((*Node).EmitsAtDeadlines)
-	hasSilentTimers := has(func(up *Node) bool { return up.IsProcessor() && up.EmitsAtDeadlines() && !up.hasOrderedTimers() })
+	hasSilentTimers := has(func(up *Node) bool { return up.emitsFromTimers() && !up.hasOrderedTimers() })
 	changesKey := has(func(up *Node) bool { return up.KeyChanged })
 	passesCalls := func(up *Node) bool { // MapDurable keeps only the order of its own records, and only for each key
 		return (changesKey || up.joinsBranches()) && slices.ContainsFunc(up.upstreamInTask(), (*Node).makesDurableCalls)
@@ -33,13 +33,14 @@ func (n *Node) hasOrderedTimers() bool {
 
 func (n *Node) upstreamInTask() []*Node { return closure(n.recordParents(), (*Node).recordParents) }
 
-// HasOnePath reports whether all records of n come from one source topic, by one path that keeps their order.
+// HasOnePath reports whether all records of n come from one source topic, by one path that keeps their order. A record can pass a
+// slow call, or a timer whose output is earlier.
 func (n *Node) HasOnePath() bool {
 	switch parents := n.recordParents(); {
 	case n.Kind == RepartitionSource:
 		return n.Ordered && n.Twin.HasOnePath()
 	case len(parents) > 0 && !n.joinsBranches():
-		return !n.makesDurableCalls() && parents[0].HasOnePath()
+		return !n.makesDurableCalls() && !n.emitsFromTimers() && parents[0].HasOnePath()
 	}
 	return n.Kind == Source
 }
@@ -66,3 +67,5 @@ func (n *Node) joinsBranches() bool {
 }
 
 func (n *Node) makesDurableCalls() bool { return n.MakesCalls() && !n.Buffers() }
+
+func (n *Node) emitsFromTimers() bool { return n.IsProcessor() && n.EmitsAtDeadlines() }

@@ -121,6 +121,17 @@ func TestTimerDoesNotFireAheadOfHeldTimerUpstream(t *testing.T) {
 	}
 }
 
+// The same, where a quiet partition holds back the handover's timer, and a repartition topic hides that timer from the monitor.
+func TestTimerDoesNotFireAheadOfHeldTimerInAnotherTask(t *testing.T) {
+	simulate(t, 2, func(t *testing.T, w *world) {
+		top := stream.New("job")
+		top.Stream(left).Repartition("a").Process("handover", newHandover).Repartition("b").Process("monitor", newParcelMonitor).To(out)
+		w.start(top)
+		require.NotContains(t, w.scanParcels(map[int]string{0: "loaded", 4: "hub"}), "box@3")
+		require.Contains(t, w.log.String(), erasedTimer)
+	})
+}
+
 // Cash on delivery: the payment reaches Kafka in time, but the task that reads it is blocked until after the timeout.
 func TestStrictTimeoutWaitsForBlockedTaskBehindUnorderedTopic(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, w *world) {
