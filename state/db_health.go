@@ -29,14 +29,19 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
-	text := fmt.Sprintf("store %s, partition %d: cannot %s: %v", e.Store, e.Partition, e.Doing, e.Err)
-	if _, transient := errors.AsType[*serde.TemporaryError](e.Err); !transient && strings.HasPrefix(e.Doing, "decode the row") {
-		text += "; error policies do not apply to stored rows, so if the error is from a serde, deploy a version that decodes the value"
-	}
-	return text
+	return fmt.Sprintf("store %s, partition %d: cannot %s: %v", e.Store, e.Partition, e.Doing, e.Err)
 }
 
 func (e *Error) Unwrap() error { return e.Err }
+
+// undecodable returns the error for a stored row that cannot be decoded.
+func (p *Partition) undecodable(key string, err error) error {
+	if _, transient := errors.AsType[*serde.TemporaryError](err); !transient {
+		err = fmt.Errorf("%w; error policies do not apply to stored rows, so if the error is from a serde, deploy a version that decodes "+
+			"the value", err)
+	}
+	return p.fail(fmt.Sprintf("decode the row of key %q", key), err)
+}
 
 // storageError wraps a Pebble or disk error and reports it to the health monitor. Serde errors must use fail instead,
 // even if they wrap an OS error.

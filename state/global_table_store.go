@@ -2,7 +2,6 @@ package state
 
 import (
 	"errors"
-	"fmt"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -138,7 +137,7 @@ func (g *Global) read(kind byte, key []byte, f func([]byte) error) (bool, error)
 	}
 	defer closer.Close()
 	if err := f(v); err != nil {
-		return true, p.fail(fmt.Sprintf("decode the row of key %q", key), err)
+		return true, p.undecodable(string(key), err)
 	}
 	return true, nil
 }

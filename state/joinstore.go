@@ -3,7 +3,6 @@ package state
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/maphash"
 	"math"
 	"unsafe"
@@ -198,7 +197,7 @@ func (d *joinSide) mayKeepDecoded() bool {
 func (s *joinStore) yield(rowKey string, encoded []byte) (*storehooks.JoinRow, error) {
 	headers, value, err := s.files.splitRow(encoded)
 	if err != nil {
-		return nil, s.part.fail(fmt.Sprintf("decode the row of key %q", rowKey), err)
+		return nil, s.part.undecodable(rowKey, err)
 	}
 	r := &s.current
 	*r = joinRow{rowKey: rowKey, encoded: encoded, headers: headers}
@@ -297,3 +296,6 @@ func (s *joinStore) encodingOf(r joinlog.Row) ([]byte, error) {
 
 // Fail implements storehooks.JoinStore.
 func (s *joinStore) Fail(doing string, err error) error { return s.part.fail(doing, err) }
+
+// Undecodable implements storehooks.JoinStore.
+func (s *joinStore) Undecodable(key string, err error) error { return s.part.undecodable(key, err) }

@@ -2,7 +2,6 @@ package state
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -66,7 +65,7 @@ func (r *indexReader) entryOf(rowKey string) (string, error) {
 	}
 	entry, _, err := r.part.indexKeyOf(r.sessions, rowKey, row)
 	if err != nil {
-		return "", r.part.fail(fmt.Sprintf("decode the row of key %q", rowKey), err)
+		return "", r.part.undecodable(rowKey, err)
 	}
 	return entry, nil
 }

@@ -349,7 +349,7 @@ func (s *Pieces) decodeLoaded(base *rowBase) error {
 		return nil
 	}
 	if r.Value, err = d.decode(suffix, []byte(r.Value.(rawCell))); err != nil {
-		return s.wb.part.fail(fmt.Sprintf("decode the row of key %q", r.key), err)
+		return s.wb.part.undecodable(r.key, err)
 	}
 	return nil
 }

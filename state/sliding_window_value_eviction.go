@@ -101,7 +101,7 @@ func (s *Sliding[V]) loadRow(g *Times[V], key string, encoded []byte) (*Row[V], 
 	}
 	r := &Row[V]{key: key, Start: s.wb.hooks.start(key), status: written, size: s.wb.sizes.estimate(key, encoded)}
 	if err := decodeRow(encoded, baseOf(r), nil, &s.wb.headers); err != nil {
-		return nil, s.wb.part.fail(fmt.Sprintf("decode the row of key %q", key), err)
+		return nil, s.wb.part.undecodable(key, err)
 	}
 	g.rowSize, r.size = r.size, s.withoutValue(r)
 	return r, nil

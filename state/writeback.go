@@ -388,7 +388,7 @@ func (w *writeback) decode(r *rowBase, value []byte) error {
 		err = errLayout
 	}
 	if err != nil {
-		return w.part.fail(fmt.Sprintf("decode the row of key %q", r.key), err)
+		return w.part.undecodable(r.key, err)
 	}
 	if w.emitOnChange {
 		r.Shown = w.valueHash(value)

@@ -74,4 +74,6 @@ type JoinStore interface {
 	All(f func(*JoinRow) bool) error
 	// Fail wraps err in a *state.Error for this store.
 	Fail(doing string, err error) error
+	// Undecodable is Fail for the row of a key that cannot be decoded.
+	Undecodable(key string, err error) error
 }

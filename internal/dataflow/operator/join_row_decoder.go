@@ -2,7 +2,6 @@ package operator
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/serde"
@@ -21,7 +20,7 @@ func (d *joinRowDecoder[S]) decode(r *storehooks.JoinRow) (_ *state.Row[S], err 
 	if kept, ok := r.Decoded.(*S); ok {
 		d.row.Value = *kept
 	} else if d.row.Value, err = d.serde.Decode(r.Value); err != nil {
-		return nil, joinDecodeError(d.store, r, err)
+		return nil, d.store.Undecodable(r.Key, err)
 	}
 	d.row.Start, d.row.Time, d.row.Headers = r.Time, r.Time, d.store.Headers()
 	return &d.row, nil
@@ -36,8 +35,4 @@ func (d *joinRowDecoder[S]) all(f func(key string, r *state.Row[S]) bool) error 
 		return failed == nil && f(row.Key, r)
 	})
 	return errors.Join(err, failed)
-}
-
-func joinDecodeError(store storehooks.JoinStore, r *storehooks.JoinRow, err error) error {
-	return store.Fail(fmt.Sprintf("decode the row of key %q", r.Key), err)
 }

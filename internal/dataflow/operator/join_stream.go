@@ -252,7 +252,7 @@ func (op *Join[K, L, R, O]) nextRow(c *flow.Context) (r *storehooks.JoinRow, lag
 	r, err := op.store.Next()
 	if r != nil {
 		if lag, value, err = splitJoinRecord(r.Value); err != nil {
-			err = joinDecodeError(op.store, r, err)
+			err = op.store.Undecodable(r.Key, err)
 		}
 	}
 	if err != nil {
@@ -272,7 +272,7 @@ func (op *Join[K, L, R, O]) emitPair(c *flow.Context, k K, side join.Side, r *st
 		left, err = op.left.read(op.store, r, value, owned)
 	}
 	if err != nil {
-		c.Fail(joinDecodeError(op.store, r, err))
+		c.Fail(op.store.Undecodable(r.Key, err))
 		return false
 	}
 	evaluated := true
