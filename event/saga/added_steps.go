@@ -76,6 +76,8 @@ func (t *transition) admitStep() bool {
 	return false
 }
 
+// describeLateStep is for a saga that an earlier version has taken past its pivot. The saga stores no other mark of it, so the text must
+// not change.
 func (t *transition) describeLateStep() string {
 	return fmt.Sprintf("step %s has not run, but precedes the pivot, which the saga has passed; retry to run it, or skip it",
 		t.plan.label(t.Step))

@@ -54,7 +54,7 @@ type message struct {
 	EventID  string `json:"event_id"` // see signalID
 	Also     string `json:"also"`     // other steps that have received the same Binary, separated by commas
 	Redriven bool   `json:"redriven"` // the signal was reported, and an operator has sent it again
-	Distinct bool   `json:"distinct"` // it was redriven although its only fault was that it may be a consumed signal
+	Distinct bool   `json:"distinct"` // its only fault is that it may be a consumed signal, so a redrive makes it count
 
 	Action string `json:"action"`
 	Reason string `json:"reason"`

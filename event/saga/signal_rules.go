@@ -89,7 +89,9 @@ func (t *transition) rejectIfInDoubt(e inboxEntry) bool {
 		return false
 	}
 	reason := mayBeSameEvent + other + ", which another Await has consumed; redrive it only if it is not, and give each signal an event ID"
-	t.unmatched = append(t.unmatched, t.inbox.reject(e, reason))
+	report := t.inbox.reject(e, reason)
+	report.Distinct = true // which is what an operator says by redriving it
+	t.unmatched = append(t.unmatched, report)
 	return true
 }
 

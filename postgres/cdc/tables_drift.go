@@ -21,7 +21,8 @@ type drift struct {
 	Truncate bool   `json:"truncate,omitempty"` // the only cause is a TRUNCATE, so it ends if the publication omits that operation
 }
 
-// The causes of proven drifts end in one of these texts. Positions store no other mark, so they must not change.
+// The causes of proven drifts end in one of these texts. Positions store no other mark, so they must not change. Neither may tableLeft,
+// routeChanged and wasUnlogged, by which a later inspection recognizes a cause.
 const (
 	keysCollided = "rows of several tables or partitions have had the same key"
 	rowsReturned = "has returned, and a copy would repeat its rows"
