@@ -3,6 +3,9 @@ export GOTOOLCHAIN := go1.27.3
 # The flags that streamrun build uses, so that tests, checks and packaged jobs share one build cache.
 AS_PACKAGED := CGO_ENABLED=0 GOFLAGS=-trimpath
 
+# The property tests of package rapid have the same cases in every run. 0 makes them random.
+export RAPID_SEED ?= 1
+
 CHAOS_SECONDS ?= 420
 CHAOS_NODES ?= 3
 CHAOS_CASES ?= 20000
@@ -129,6 +132,7 @@ chaos-jobs: ## inject faults into seven jobs on CHAOS_NODES (3) real brokers for
 
 # Without a tier, go test would skip the tests that need a server.
 chaos fuzz: export WEIR_TESTS := integration
+chaos: export RAPID_SEED := 0
 
 chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the exhaustive tests: CHAOS_CASES (20000) random cases and the full fault matrix (takes hours)
 	$(MAKE) chaos-jobs ARGS='-kafka 3.9.2'
