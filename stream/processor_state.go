@@ -101,8 +101,10 @@ func (op *Operator) WallTimer[K, V any](name string, callback func(ctx *Context[
 
 // StrictTimeouts declares that the processor's wall-clock timers are timeouts, like those of a saga. Such a timer never fires before
 // a record that reached a source topic before its time, unless an operator holds that record, as MapDurable, SortByTime and windows do.
-// It waits for any backlog, so it is not suited to flushing a batch. Downstream of a repartition topic, it waits for a report from every
-// upstream task, which takes about a second for each such topic.
+// Downstream of a repartition topic, it waits for a report from every upstream task, which takes about a second for each such topic.
+//
+// It waits for any backlog, and meanwhile even a record from after its time can cancel or postpone it. So it suits neither the flush of
+// a batch nor a watchdog.
 func (op *Operator) StrictTimeouts() { op.strictTimeouts = true }
 
 // TaskMap declares a map shared by all keys of a task, like a Kafka Streams key-value store. Any record can read any
