@@ -68,7 +68,10 @@ var converterBuilders = map[sr.SchemaType]func(w resolvedSchema) (converter, err
 // asJSONFormat is a format without a schema of its own.
 type asJSONFormat struct {
 	schemaType sr.SchemaType
-	learn      func(prefix string, fields []avrohooks.Field) // optional
+
+	// Both are optional.
+	learn       func(prefix string, fields []avrohooks.Field)
+	learnLatest func(resolvedSchema)
 }
 
 func (asJSONFormat) own() (resolvedSchema, string, error) { return resolvedSchema{}, "", nil }
@@ -80,7 +83,7 @@ func (asJSONFormat) append(dst []byte, _ json.RawMessage) ([]byte, error) {
 	return dst, fmt.Errorf("registry: %w", errReadOnly)
 }
 
-func (f asJSONFormat) reader(w resolvedSchema, _ typeCheck) (_ decoder[json.RawMessage], err error) {
+func (f asJSONFormat) reader(w resolvedSchema, check typeCheck) (_ decoder[json.RawMessage], err error) {
 	if w.Type != f.schemaType {
 		return nil, wrongTypef("schema type is %v, not %v; declare the format in which the topic is written", w.Type, f.schemaType)
 	}
@@ -95,6 +98,9 @@ func (f asJSONFormat) reader(w resolvedSchema, _ typeCheck) (_ decoder[json.RawM
 	}
 	if f.learn != nil {
 		f.learn(w.id.prefix(), avroFields(w))
+	}
+	if f.learnLatest != nil && check.latest {
+		f.learnLatest(w)
 	}
 	return convert.decode, nil
 }

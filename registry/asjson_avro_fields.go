@@ -8,7 +8,9 @@ import (
 
 // OnRecord implements avrohooks.Source.
 func (s *asJSON) OnRecord(learn func(prefix string, fields []avrohooks.Field)) {
-	s.reader.format = asJSONFormat{s.schemaType, learn}
+	f := s.reader.format.(asJSONFormat)
+	f.learn = learn
+	s.reader.format = f
 }
 
 // avroFields returns nil unless w is an Avro record that converts to an object.

@@ -29,4 +29,7 @@ type Source interface {
 	// OnRecord sets a function that learns of each loaded schema of an Avro record, with the prefix of its values. It must be set before
 	// the serde is used, and is called concurrently.
 	OnRecord(func(prefix string, fields []Field))
+	// OnLatest sets a function that Prepare calls with the field names of the subject's latest schema, in any format, if that lists
+	// them. Unless inside is empty, they are those of the record in that field.
+	OnLatest(inside string, learn func(names []string))
 }

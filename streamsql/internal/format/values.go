@@ -32,13 +32,33 @@ type Values struct {
 	shortcuts avroShortcuts
 }
 
+// An Observer learns of records and schemas that suggest a mistake in the declaration of a table.
+type Observer interface {
+	value.Observer
+	// NotInSchema reports a column for which the topic's latest schema has none of its fields.
+	NotInSchema(column int, fields []string)
+}
+
 // NewValues returns the decoder of a table.
-func NewValues(t *plan.Table, observer value.Observer) *Values {
+func NewValues(t *plan.Table, observer Observer) *Values {
 	v := &Values{table: t, subject: jsonSubject(t.Format), rows: value.NewDecoder(t.Columns)}
 	v.rows.Observer = observer
-	if t.Format == plan.Avro && t.Envelope == "" {
-		v.shortcuts.follow(v.subject.serde.(avrohooks.Source), v.rows)
+	if v.subject == nil {
+		return v
 	}
+	source, inside := v.subject.serde.(avrohooks.Source), ""
+	if t.Envelope != "" {
+		inside = "after"
+	} else if t.Format == plan.Avro {
+		v.shortcuts.follow(source, v.rows)
+	}
+	source.OnLatest(inside, func(fields []string) {
+		for i, c := range t.Columns {
+			if !c.Generated && !slices.ContainsFunc(fields, c.Matches) {
+				observer.NotInSchema(i, fields)
+			}
+		}
+	})
 	return v
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -12,16 +13,16 @@ import (
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
-// TableWarnings logs valid records that suggest a mistake in the declaration of their table, once for each mistake.
+// TableWarnings logs valid records and schemas that suggest a mistake in the declaration of their table, once for each mistake.
 type TableWarnings struct {
 	table           *plan.Table
 	log             atomic.Pointer[slog.Logger]
 	unmatched, keys sync.Once
-	times           []sync.Once // by column
+	times, absent   []sync.Once // by column
 }
 
 func newTableWarnings(t *plan.Table) *TableWarnings {
-	return &TableWarnings{table: t, times: make([]sync.Once, len(t.Columns))}
+	return &TableWarnings{table: t, times: make([]sync.Once, len(t.Columns)), absent: make([]sync.Once, len(t.Columns))}
 }
 
 // SetLog replaces the default logger by that of the app.
@@ -37,6 +38,14 @@ func (w *TableWarnings) NoFieldMatches() {
 	w.unmatched.Do(func() {
 		w.warn("no field of a record matches a column, so all are NULL; check their names, add envelope = 'debezium' for change events, " +
 			"or if the row is nested in a field, declare that as jsonb and the columns with GENERATED ALWAYS AS (field->>'name')")
+	})
+}
+
+// NotInSchema implements format.Observer.
+func (w *TableWarnings) NotInSchema(column int, fields []string) {
+	w.absent[column].Do(func() {
+		w.warn("the topic's latest schema has no field for a column, so it is NULL in such records; give the column the name of its "+
+			"field, and rename it in a view", "column", w.table.Columns[column].Name, "fields", fmt.Sprintf("%.500s", strings.Join(fields, ", ")))
 	})
 }
 

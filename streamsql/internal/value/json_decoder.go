@@ -15,6 +15,11 @@ type Column struct {
 	Generated       bool // a Decoder leaves it NULL
 }
 
+// Matches reports whether a Decoder can read a field as the column.
+func (c Column) Matches(field string) bool {
+	return field == c.Name || !c.Quoted && Lower(field) == Lower(c.Name)
+}
+
 // An Observer learns of valid input that is probably not what its columns were declared for.
 type Observer interface {
 	// NoFieldMatches reports an object without a field for any column.
