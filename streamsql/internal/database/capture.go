@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -89,7 +90,7 @@ func (c capture) check(ctx context.Context, app string) error {
 		return stream.Permanent(errors.New("the server is older than PostgreSQL 15; upgrade it"))
 	}
 	var problems []error
-	var unpublished []string
+	var unpublished, partitions []string
 	for _, t := range c.tables {
 		actual, err := readSourceTable(ctx, conn, t.Captured, slot)
 		if err != nil {
@@ -98,9 +99,10 @@ func (c capture) check(ctx context.Context, app string) error {
 		problems = append(problems, actual.compare(t), actual.checkExclusions(t, !hasSlot || !actual.published))
 		if !actual.published {
 			unpublished = append(unpublished, sqlName(t.Captured.Schema)+"."+sqlName(t.Captured.Name))
+			partitions = append(partitions, actual.partitions...)
 		}
 	}
-	if err := errors.Join(append(problems, checkPublication(slot, complete, unpublished))...); err != nil {
+	if err := errors.Join(append(problems, checkPublication(slot, complete, unpublished, partitions))...); err != nil {
 		return stream.Permanent(err)
 	}
 	return nil
@@ -108,10 +110,11 @@ func (c capture) check(ctx context.Context, app string) error {
 
 func sqlName(name string) string { return pgx.Identifier{name}.Sanitize() }
 
-// checkPublication returns the statements that a publication needs. complete is nil if it does not exist.
-func checkPublication(name string, complete *bool, unpublished []string) error {
+// checkPublication returns the statements that a publication needs. complete is nil if it does not exist. The partitions of the
+// unpublished tables join the publication with them, but do not inherit their replica identity.
+func checkPublication(name string, complete *bool, unpublished, partitions []string) error {
 	var identities strings.Builder
-	for _, table := range unpublished {
+	for _, table := range slices.Concat(unpublished, partitions) {
 		identities.WriteString("ALTER TABLE " + table + " REPLICA IDENTITY FULL; ")
 	}
 	switch tables := strings.Join(unpublished, ", "); {

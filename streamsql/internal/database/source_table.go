@@ -17,6 +17,7 @@ type sourceTable struct {
 	exists, published bool
 	columns           []sourceColumn
 	key               []string
+	partitions        []string // quoted
 }
 
 type sourceColumn struct {
@@ -42,10 +43,13 @@ SELECT EXISTS (TABLE t), EXISTS (TABLE published),
     FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype <> 'd'),
   (SELECT ARRAY(SELECT attname::text FROM unnest(indkey::int2[]) WITH ORDINALITY k(attnum, place)
       JOIN pg_attribute a ON attrelid = indrelid AND a.attnum = k.attnum WHERE place <= indnkeyatts ORDER BY place)
-    FROM pg_index JOIN t ON indrelid = t.oid WHERE indisprimary OR indisreplident ORDER BY indisreplident DESC LIMIT 1)`
+    FROM pg_index JOIN t ON indrelid = t.oid WHERE indisprimary OR indisreplident ORDER BY indisreplident DESC LIMIT 1),
+  ARRAY(SELECT format('%I.%I', nspname, relname) FROM t, pg_partition_tree(t.oid) JOIN pg_class c ON c.oid = relid
+    JOIN pg_namespace n ON n.oid = relnamespace WHERE level > 0 AND relkind = 'r' ORDER BY 1)`
 
 func readSourceTable(ctx context.Context, conn *pgx.Conn, name plan.DatabaseTable, publication string) (t sourceTable, err error) {
-	err = conn.QueryRow(ctx, sourceTableQuery, name.Schema, name.Name, publication).Scan(&t.exists, &t.published, &t.columns, &t.key)
+	row := conn.QueryRow(ctx, sourceTableQuery, name.Schema, name.Name, publication)
+	err = row.Scan(&t.exists, &t.published, &t.columns, &t.key, &t.partitions)
 	return t, err
 }
 
@@ -107,7 +111,7 @@ func (s sourceTable) column(c value.Column) (found sourceColumn) {
 	for _, actual := range s.columns {
 		if actual.Name == c.Name {
 			return actual
-		} else if !c.Quoted && value.Lower(actual.Name) == c.Name {
+		} else if c.Matches(actual.Name) {
 			found = actual
 		}
 	}

@@ -219,3 +219,19 @@ func TestTablesOfStreamsAndWindows(t *testing.T) {
 	require.Contains(t, output, "table shop.public.visits keeps its old rows")
 	db.await(job, "TABLE sums", "VALUES (2, 3), (3, 3)") // the constraint rejects (3, 4)
 }
+
+func TestPrintedStatementsSufficeForAPartitionedTable(t *testing.T) {
+	db := newDatabase(t, `CREATE TABLE payment (id int PRIMARY KEY, note text) PARTITION BY RANGE (id);
+		CREATE TABLE "Early" PARTITION OF payment FOR VALUES FROM (0) TO (5);
+		CREATE TABLE late PARTITION OF payment DEFAULT PARTITION BY HASH (id);
+		CREATE TABLE latest PARTITION OF late FOR VALUES WITH (MODULUS 1, REMAINDER 0);
+		INSERT INTO payment SELECT n, n FROM generate_series(1, 9) n`)
+	file := write(t, "parts.sql", `SET application_name = 'parts';
+		CREATE TABLE payment (id int PRIMARY KEY, note text) WITH (topic = 'parts-payment', database = 'shop', table = 'payment');
+		CREATE MATERIALIZED VIEW notes WITH (database = 'shop', table = 'notes') AS SELECT * FROM payment`)
+	db.exec(regexp.MustCompile(`ALTER TABLE .*"payment";`).FindString(db.refusal(file)))
+	job := db.start(file)
+	db.await(job, "TABLE notes", "TABLE payment")
+	db.exec("UPDATE payment SET id = id + 10 WHERE id % 2 = 0")
+	db.await(job, "TABLE notes", "TABLE payment")
+}
