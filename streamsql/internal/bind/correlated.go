@@ -16,12 +16,14 @@ import (
 type correlation struct {
 	inner []*expr.Expr // over the relation of the subquery's scope
 	outer []*expr.Expr // over that of the outer scope
+
+	isValue bool // the subquery is not that of IN
 }
 
-const correlationRule = "only EXISTS and a scalar aggregate can refer to the query directly around them, by conditions of WHERE such as " +
-	"inner.k = outer.k; otherwise use a join"
+const correlationRule = "only EXISTS, IN and a scalar aggregate can refer to the query directly around them, by conditions of WHERE " +
+	"such as inner.k = outer.k; otherwise use a join"
 
-// A sublink is a bound scalar subquery or EXISTS.
+// A sublink is a bound subquery in an expression.
 type sublink struct {
 	*result
 	link        *ast.SubLink
@@ -31,7 +33,11 @@ type sublink struct {
 
 func (s *scope) sublink(link *ast.SubLink) (sub sublink, err error) {
 	q, inner := link.Subselect.GetSelectStmt(), s.nested()
-	inner.correlation = &correlation{}
+	isExists := link.SubLinkType == ast.SubLinkType_EXISTS_SUBLINK
+	inner.correlation = &correlation{isValue: isExists || link.SubLinkType == ast.SubLinkType_EXPR_SUBLINK}
+	if isExists && keepsAnyFirstRow(q) {
+		q.LimitCount = nil
+	}
 	if sub.result, err = inner.query(q); err == nil {
 		sub.relation.Columns, err = typedAll(sub.relation.Columns)
 	}
@@ -41,6 +47,11 @@ func (s *scope) sublink(link *ast.SubLink) (sub sublink, err error) {
 	sub.link, sub.keys, sub.outer = link, inner.relation.Select(inner.correlation.inner).Columns, inner.correlation.outer
 	sub.isOneGroup = inner.grouped != nil && len(q.GroupClause) == 0
 	return sub, nil
+}
+
+// keepsAnyFirstRow reports whether q has a LIMIT that leaves it a row if it has one. With ORDER BY, it is a top N in deployed plans.
+func keepsAnyFirstRow(q *ast.SelectStmt) bool {
+	return q.LimitCount.GetAConst().GetIval().GetIval() > 0 && q.LimitOffset == nil && len(q.SortClause) == 0
 }
 
 func (s *scope) isInnerColumn(n *ast.Node) bool {
@@ -186,12 +197,8 @@ func (s *scope) attachByKeys(sub sublink, kind plan.JoinKind, r plan.Relation) (
 	if err != nil {
 		return nil, err
 	}
-	for i, key := range columns[len(columns)-len(sub.keys):] {
-		equal, err := expr.Call("=", sub.outer[i], key)
-		if err != nil {
-			return nil, err
-		}
-		j.On(equal)
+	if err := equate(j, sub.outer, columns[len(columns)-len(sub.keys):]); err != nil {
+		return nil, err
 	}
 	return columns, s.relation.Seal()
 }

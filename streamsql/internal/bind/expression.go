@@ -45,6 +45,9 @@ func (s *scope) bind(n *ast.Node) (e *expr.Expr, err error) {
 }
 
 func (s *scope) bindNode(node *ast.Node) (*expr.Expr, error) {
+	if s.isNow(node) {
+		return nil, errNow
+	}
 	switch n := node.Node.(type) {
 	case *ast.Node_ColumnRef:
 		return s.resolve(words(n.ColumnRef.Fields))
@@ -75,10 +78,11 @@ func (s *scope) bindNode(node *ast.Node) (*expr.Expr, error) {
 		}
 		return s.call("least", n.MinMaxExpr.Args...)
 	case *ast.Node_FuncCall:
-		if s.isNow(node) {
-			return nil, errNow
-		}
 		return s.function(n.FuncCall)
+	case *ast.Node_SqlvalueFunction:
+		return nil, errors.New("this would differ when a row is processed again; use a column, or compare one with now() in WHERE")
+	case *ast.Node_AArrayExpr:
+		return nil, errArrays
 	case *ast.Node_AIndirection:
 		call, path := n.AIndirection.Arg.GetFuncCall(), n.AIndirection.Indirection
 		if builtinName(call.GetFuncname()) != "regexp_match" || !isPlain(call) || len(path) != 1 || path[0].GetAIndices() == nil {
@@ -158,7 +162,7 @@ func (s *scope) operator(n *ast.A_Expr) (*expr.Expr, error) {
 	case ast.A_Expr_Kind_AEXPR_SIMILAR:
 		return nil, errors.New("SIMILAR TO is not supported; use LIKE or regexp_match")
 	}
-	return nil, errors.New(noArrays)
+	return s.quantified(n)
 }
 
 func (s *scope) between(operand *ast.Node, bounds []*ast.Node) (*expr.Expr, error) {
@@ -229,6 +233,8 @@ func (s *scope) function(n *ast.FuncCall) (*expr.Expr, error) {
 		return s.metadata(name, n.Args)
 	case expr.IsSetFunction(name) && s.env.Functions[name] == nil:
 		return nil, misplacedSetFunction(name)
+	case name == "date" && len(n.Args) == 1 && s.env.Functions[name] == nil:
+		return s.castTo(value.Type{Kind: value.Date}, n.Args[0])
 	case name == "lag" && s.env.Functions[name] == nil:
 		return nil, errors.New("lag needs a window; add OVER (PARTITION BY ... ORDER BY ...)")
 	case windowFunctions[name] != "":

@@ -50,7 +50,18 @@ func (s *scope) fromItem(node *ast.Node) (item source, err error) {
 	if err == nil {
 		item, err = aliased(r, name, alias)
 	}
+	if err == nil && s.isCurrentTable(node.GetRangeVar(), r) {
+		for _, i := range r.table.PrimaryKey {
+			item.columns[i].inKey = true
+		}
+	}
 	return item, s.locate(node, err)
+}
+
+// isCurrentTable reports whether a FROM item, which may be nil, names a table without FOR SYSTEM_TIME.
+func (s *scope) isCurrentTable(name *ast.RangeVar, r *result) bool {
+	_, hasVersions := s.asOf[name.GetLocation()]
+	return name != nil && r.table != nil && !hasVersions
 }
 
 var joinKinds = map[ast.JoinType]plan.JoinKind{

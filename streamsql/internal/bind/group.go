@@ -15,6 +15,8 @@ type grouping struct {
 	input *scope
 	keys  []*expr.Expr          // over input; they are the first columns
 	calls map[*ast.FuncCall]int // the column of each aggregate call
+
+	dependents map[int]*expr.Expr // by column of input; see addDependents
 }
 
 // namesAggregate reports whether a name is that of an aggregate function which no function of the program hides.
@@ -59,9 +61,12 @@ func (s *scope) groupBy(q *ast.SelectStmt, targets []target) error {
 		}
 		calls, g.calls[n.GetFuncCall()] = append(calls, call), len(keys)+i
 	}
+	if calls, err = s.addDependents(g, len(keys), calls); err != nil {
+		return err
+	}
 	at := s.positionOf(slices.Concat(q.GroupClause, nodes, []*ast.Node{q.HavingClause})[0])
 	s.grouped = g
-	if s.correlation != nil && len(q.GroupClause) == 0 {
+	if s.correlation != nil && s.correlation.isValue && len(q.GroupClause) == 0 {
 		return s.aggregateAsValue(at, keys, calls)
 	}
 	s.relation, err = s.add(plan.NewAggregate(at, s.owner, s.relation, keys, calls, s.emitOnClose))
@@ -131,6 +136,9 @@ func (g *grouping) translate(e *expr.Expr) (_ *expr.Expr, err error) {
 	e = e.Rewrite(func(part *expr.Expr) *expr.Expr {
 		if i := plan.IndexOf(g.keys, part); i >= 0 && part.Op != expr.OpConst {
 			return expr.Column(i, part.Type)
+		}
+		if dependent := g.dependents[part.Index]; part.Op == expr.OpColumn && dependent != nil {
+			return dependent
 		}
 		if part.Op == expr.OpColumn && err == nil {
 			c := g.input.columns[slices.IndexFunc(g.input.columns, func(c column) bool { return c.index == part.Index })]

@@ -18,8 +18,11 @@ var errNow = errors.New("now() must be in a whole condition of WHERE, such as ts
 // maxYearsFromNow keeps the arithmetic of a plan.ClockFilter within the range of timestamps.
 const maxYearsFromNow = 1000
 
-// isNow reports whether n is now(), unless the program has a function of that name.
+// isNow reports whether n is current_timestamp, or now() unless the program has a function of that name.
 func (b *binder) isNow(n *ast.Node) bool {
+	if n.GetSqlvalueFunction().GetOp() == ast.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP {
+		return true
+	}
 	call := n.GetFuncCall()
 	return builtinName(call.GetFuncname()) == "now" && len(call.Args) == 0 && isPlain(call) && b.env.Functions["now"] == nil
 }

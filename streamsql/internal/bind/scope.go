@@ -41,6 +41,7 @@ type column struct {
 	table, name string
 	index       int  // in the relation
 	merged      bool // USING has replaced it, so it needs its table's name
+	inKey       bool // part of the primary key of a table, of which the query sees one version
 	isWhole     bool // the only column of a function, for which the table's name can stand
 }
 

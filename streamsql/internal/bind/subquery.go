@@ -63,10 +63,12 @@ func (s *scope) filterBySubquery(n *ast.Node) error {
 	if negated {
 		link = n.GetBoolExpr().Args[0].GetSubLink()
 	}
-	if op := builtinName(link.GetOperName()); link.GetSubLinkType() == ast.SubLinkType_ANY_SUBLINK && (op == "" || op == "=") {
+	switch kind, op := link.GetSubLinkType(), builtinName(link.GetOperName()); {
+	case kind == ast.SubLinkType_ANY_SUBLINK && (op == "" || op == "="):
 		return s.in(link, negated)
-	}
-	if link.GetSubLinkType() == ast.SubLinkType_EXISTS_SUBLINK && !negated {
+	case kind == ast.SubLinkType_ALL_SUBLINK && op == "<>":
+		return s.in(link, !negated)
+	case kind == ast.SubLinkType_EXISTS_SUBLINK && !negated:
 		return s.where(s.scalarSubquery(link, asCondition))
 	}
 	comparison := n.GetAExpr()
@@ -108,15 +110,19 @@ func oneColumn(r *result, err error) (plan.Relation, error) {
 	return r.relation, err
 }
 
-// in filters by IN or NOT IN, through a join with the subquery's distinct values.
+// in filters by IN or NOT IN, through a join with the subquery's distinct values, and with the keys of its correlation.
 func (s *scope) in(link *ast.SubLink, negated bool) error {
 	operand, err := s.bindIn(s.clause, link.Testexpr)
 	if err != nil {
 		return err
 	}
-	values, err := oneColumn(s.subquery(link.Subselect))
+	sub, err := s.sublink(link)
+	values, err := oneColumn(sub.result, err)
 	if err != nil {
 		return err
+	}
+	if sub.isOneGroup && len(sub.keys) > 0 { // it has a value even for the keys without a group
+		return errors.New("this subquery has one row for each outer row; compare with = or <> instead of IN")
 	}
 	// The values are converted before DISTINCT, since different ones can become equal.
 	pair, err := expr.Unify(operand, values.Columns[0])
@@ -128,7 +134,7 @@ func (s *scope) in(link *ast.SubLink, negated bool) error {
 	if err != nil {
 		return err
 	}
-	values.Columns = pair[1:]
+	values.Columns = slices.Concat(pair[1:], sub.keys)
 	if values, err = s.distinct(s.positionOf(link), values); err != nil {
 		return err
 	}
@@ -136,12 +142,20 @@ func (s *scope) in(link *ast.SubLink, negated bool) error {
 	if err != nil {
 		return err
 	}
-	equal, err := expr.Call("=", pair[0], found[0])
-	if err != nil {
+	if err := equate(j, slices.Concat(pair[:1], sub.outer), found); err != nil || !negated {
 		return err
 	}
-	if j.On(equal); negated {
-		return s.where(expr.Call("is null", found[0]))
+	return s.where(expr.Call("is null", found[0]))
+}
+
+// equate adds the equalities of two lists to the condition of a join.
+func equate(j *plan.Join, left, right []*expr.Expr) error {
+	for i := range left {
+		equal, err := expr.Call("=", left[i], right[i])
+		if err != nil {
+			return err
+		}
+		j.On(equal)
 	}
 	return nil
 }
@@ -173,8 +187,8 @@ func (s *scope) scalarSubquery(link *ast.SubLink, use subqueryUse) (_ *expr.Expr
 	case !s.clause.subqueries:
 		return nil, fmt.Errorf("%s cannot contain a subquery; join it in FROM", s.clause.name)
 	case !isExists && link.SubLinkType != ast.SubLinkType_EXPR_SUBLINK:
-		return nil, errors.New("IN with a subquery must be a whole condition of WHERE or HAVING, and ANY, ALL and ARRAY are not supported; " +
-			"use a LEFT JOIN, or compare with min or max")
+		return nil, errors.New("a subquery with IN, = ANY or <> ALL must be a whole condition of WHERE or HAVING, and other forms of ANY, " +
+			"ALL and ARRAY cannot have one; use EXISTS or a LEFT JOIN, or compare with min or max")
 	}
 	sub, err := s.sublink(link)
 	r := plan.Relation{}

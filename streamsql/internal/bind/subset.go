@@ -37,6 +37,7 @@ var understood = map[protoreflect.Name]string{
 	"ColumnRef":       "fields",
 	"A_Const":         "ival fval boolval sval isnull",
 	"A_Expr":          "kind name lexpr rexpr rexpr_list_start rexpr_list_end",
+	"A_ArrayExpr":     "elements list_start list_end",
 	"A_Indirection":   "arg indirection",
 	"A_Indices":       "uidx",
 	"A_Star":          "",
@@ -50,16 +51,17 @@ var understood = map[protoreflect.Name]string{
 	"FuncCall":        "funcname args agg_order agg_filter over agg_star agg_distinct funcformat",
 	"SubLink":         "sub_link_type testexpr oper_name subselect",
 	"TypeCast":        "arg type_name",
-	"TypeName":        "names typmods typemod",
+	"TypeName":        "names typmods typemod array_bounds",
 	"List":            "items",
 	"String":          "sval",
 	"Integer":         "ival",
 	"Float":           "fval",
 	"Boolean":         "boolval",
+
+	"SQLValueFunction": "op typmod",
 }
 
 const (
-	noArrays      = "arrays are not supported; use jsonb with -> and ->>, or IN with a list"
 	noCollations  = "COLLATE is not supported; text has the C collation, so compare lower(x) to ignore case"
 	noConditional = "a file describes the whole job; remove IF NOT EXISTS or OR REPLACE"
 	noLateral     = "LATERAL subqueries are not supported; join a subquery that groups or ranks by the join columns"
@@ -68,8 +70,6 @@ const (
 
 // rejections has the messages for nodes and fields that are not understood.
 var rejections = map[string]string{
-	"A_ArrayExpr":                     noArrays,
-	"TypeName.array_bounds":           noArrays,
 	"CollateClause":                   noCollations,
 	"ColumnDef.coll_clause":           noCollations,
 	"CreateStmt.if_not_exists":        noConditional,
@@ -80,7 +80,6 @@ var rejections = map[string]string{
 	"DropStmt":                        "DROP is not supported; remove the definition, and give up its state with CALL dropped('view')",
 	"GroupingSet":                     "grouping sets are not supported; combine one GROUP BY for each with UNION ALL",
 	"RowExpr":                         "row values are not supported; list or compare the columns one by one",
-	"SQLValueFunction":                "this would differ when a row is processed again; use a column, or compare one with now() in WHERE",
 	"SelectStmt.values_lists":         "VALUES is not supported; read the rows from a topic, or use CASE",
 	"WithClause.recursive":            "recursive queries are not supported; join once for each level",
 	"JoinExpr.is_natural":             "NATURAL JOIN is not supported; list the columns with USING",

@@ -48,7 +48,7 @@ func (b *binder) columnType(n *ast.TypeName) (value.Type, error) {
 	alias, ok := columnAliases[name]
 	t := value.Type{Kind: alias.kind}
 	switch {
-	case !ok:
+	case !ok || len(n.ArrayBounds) > 0:
 		return b.typeOf(n)
 	case len(n.Typmods) == 0:
 		return t, nil
@@ -62,6 +62,14 @@ func (b *binder) columnType(n *ast.TypeName) (value.Type, error) {
 }
 
 func (b *binder) typeOf(n *ast.TypeName) (value.Type, error) {
+	if len(n.ArrayBounds) > 0 {
+		return value.Type{}, b.locate(n, errArrays)
+	}
+	return b.elementType(n)
+}
+
+// elementType is typeOf without the brackets of an array.
+func (b *binder) elementType(n *ast.TypeName) (value.Type, error) {
 	name := builtinName(n.Names)
 	kind, ok := kinds[name]
 	t := value.Type{Kind: kind}
@@ -94,7 +102,7 @@ var intervalUnits = map[int32]string{
 var wholeNumber = regexp.MustCompile(`^[+-]?\d+$`)
 
 func (s *scope) cast(n *ast.TypeCast) (*expr.Expr, error) {
-	if mods := n.TypeName.Typmods; builtinName(n.TypeName.Names) == "interval" && len(mods) > 0 {
+	if mods := n.TypeName.Typmods; builtinName(n.TypeName.Names) == "interval" && len(mods) > 0 && len(n.TypeName.ArrayBounds) == 0 {
 		number, unit := n.Arg.GetAConst().GetSval().GetSval(), intervalUnits[mods[0].GetAConst().GetIval().GetIval()]
 		if len(mods) > 1 || unit == "" || !wholeNumber.MatchString(number) {
 			return nil, s.fail(n, "a unit after an interval needs a whole number; put the units into the text, as in INTERVAL '1.5 hours'")
@@ -105,7 +113,11 @@ func (s *scope) cast(n *ast.TypeCast) (*expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	e, err := s.bind(n.Arg)
+	return s.castTo(t, n.Arg)
+}
+
+func (s *scope) castTo(t value.Type, n *ast.Node) (*expr.Expr, error) {
+	e, err := s.bind(n)
 	if err != nil {
 		return nil, err
 	}

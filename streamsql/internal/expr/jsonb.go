@@ -3,7 +3,6 @@ package expr
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -65,27 +64,15 @@ func preparePath(convert func(value.Value) value.Value) preparer {
 	})
 }
 
-// pathStep is the syntax of an element of an array literal, without the backslashes that PostgreSQL also accepts outside quotes.
-const pathStep = `"(?:[^"\\]|\\.)*"|[^"\\{},[:space:]]+(?: +[^"\\{},[:space:]]+)*`
-
-var (
-	pathStepSyntax = regexp.MustCompile(pathStep)
-	pathSyntax     = regexp.MustCompile(`^\s*\{\s*(?:(?:` + pathStep + `)\s*(?:,\s*(?:` + pathStep + `)\s*)*)?\}\s*$`)
-	pathQuoting    = regexp.MustCompile(`\\(.)|"`)
-)
-
-func parsePath(literal string) ([]string, error) {
-	if !pathSyntax.MatchString(literal) {
-		return nil, fmt.Errorf(`path %.64q is invalid; write it as '{items,0,"other, text"}'`, literal)
-	}
-	steps := pathStepSyntax.FindAllString(literal, -1)
-	for i, step := range steps {
-		if value.Lower(step) == "null" {
+func parsePath(literal string) (steps []string, _ error) {
+	elements, err := ArrayLiteral(literal)
+	for _, e := range elements {
+		if e.isNull() {
 			return nil, errors.New("a path with NULL finds nothing; put a field of that name in double quotes")
 		}
-		steps[i] = pathQuoting.ReplaceAllString(step, "$1")
+		steps = append(steps, e.Value.Text())
 	}
-	return steps, nil
+	return steps, err
 }
 
 func follow(json value.Value, path []string) value.Value {

@@ -12,6 +12,9 @@ func (v *View) arrange() error {
 	if keys := r.keys(); v.Key == nil && len(keys) > 0 {
 		v.Key = keys[0]
 	}
+	if keys := r.equalKeys(); v.Key == nil && len(keys) > 0 && v.HasSink() && !r.AppendOnly() {
+		v.Key = keys[0]
+	}
 	key := r.pick(v.Key)
 	v.Output = r.input(key, r.Columns)
 	// The columns are computed after the last store that retracts rows, so they can change.

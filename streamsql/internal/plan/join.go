@@ -54,6 +54,7 @@ type Join struct {
 	conditions []*expr.Expr    // over the logical columns
 	key        [2][]*expr.Expr // over the columns of each side
 	asOf       *expr.Expr      // over the columns of the left side
+	equal      equalColumns
 	sealed     bool
 }
 
@@ -134,6 +135,7 @@ func (j *Join) seal() error {
 			return err
 		}
 	}
+	defer j.classify() // it needs the key
 	left, right := j.sides[Left].From.Info(), j.sides[Right].From.Info()
 	if j.isTemporal() {
 		return j.sealTemporal()
@@ -220,6 +222,7 @@ func (j *Join) arrange() {
 		}
 	}
 	j.keys = j.keys[:min(len(j.keys), maxKeys)]
+	j.deriveEqualKeys()
 	method := string(j.Method)
 	if j.Method == Interval {
 		method += fmt.Sprintf("(%dms, %dms)", j.MinMs, j.MaxMs)

@@ -7,6 +7,7 @@ const (
 	zones     = "'{UTC;Europe/Berlin;America/St_Johns}'"
 	rowZone   = "(CASE WHEN $b THEN 'Asia/Kolkata' WHEN $b THEN 'America/New_York' END)"
 	paths     = `E'\x7b{;a;a,a;2,0;-1}\x7d'` // the escapes are braces
+	arrays    = `E'\x7b{;1;0, "2";1,NULL}\x7d'`
 
 	dispersions = "{var_pop;var_samp;variance;stddev_pop;stddev_samp;stddev}"
 )
@@ -22,6 +23,8 @@ var forms = map[kind][]string{
 		"$x {;NOT }IN ($x, $x{;, NULL})", "$s {;NOT }{LIKE;ILIKE} {'a%';'%b';'_';'%!%' ESCAPE '!'}", "starts_with($s, $s)",
 		`$s {~;~*;!~;!~*} '{^a;b$;[A-C]\s\w+}'`, "{$i;$b::text}::boolean", "$z > '2024-02-29'",
 		"$j ? $s", "$j {@>;<@} {$j;'[1.5]'}",
+		"$x {=;<>;<} {ANY;SOME;ALL} (ARRAY[$x, $x{;, NULL}])", "{$i;$n;$s} {=;<>;>=} {ANY;ALL} (" + arrays + ")",
+		"$l {=;<>} {ANY;ALL} ({ARRAY[];ARRAY['1', 2];NULL}::int[])", "$s {;NOT }{LIKE;ILIKE} {ANY;ALL} (ARRAY['a%', '%b'])",
 	},
 	integer: {
 		"$i {+;-} $i", "($i % 100) * ($i % 100)", "$i {/;%} nullif($i, 0)", "{-;+} $i", "abs($i)", "mod($i, 3)", "$d - $d",
@@ -54,7 +57,10 @@ var forms = map[kind][]string{
 		"{$b;$i;$l;($f + 0);round($n, 2);$d;$t;$z;$j}::text", "$j ->> {'a';'ab';$s;$i}", "$j #>> " + paths, "jsonb_typeof($j)",
 		`regexp_replace($s, '{a;b*;^(.)(.)}', {$s;'\2\&'}{;, 'g';, 'gi'})`,
 	},
-	date: {"$d {+;-} $i % 100", "{$t;$z;$d::text}::date", "make_date(2024, 2, 1 + abs($i % 29))", "DATE '2024-02-28' + $i % 3"},
+	date: {
+		"$d {+;-} $i % 100", "{$t;$z;$d::text}::date", "date({$d;$t;$z;$d::text})", "make_date(2024, 2, 1 + abs($i % 29))",
+		"DATE '2024-02-28' + $i % 3",
+	},
 	timestamp: {
 		"{$t;$d} {+;-} {$v;INTERVAL '1' MONTH}", "date_trunc('{" + timeUnits + ";" + dayUnits + "}', $t)", "$z AT TIME ZONE " + zones,
 		"date_bin('15 minutes', $t, $t)", "{$d;$z;$t::text}::timestamp", "$z AT TIME ZONE " + rowZone,

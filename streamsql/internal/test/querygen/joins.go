@@ -62,6 +62,14 @@ func (g *generator) joinUsing(depth int) relation {
 	form, using := g.choose("USING", joinTypes...), " USING ("+l.columns[0].sql+")"
 	columns := append(l.columns, r.columns[0])
 	from := fmt.Sprintf("(%s) a %s (%s) b (%s, %s)%s", l.sql, form, r.sql, r.columns[0].sql, l.columns[0].sql, using)
+	if g.joins < maxJoins && g.sometimes("second USING", 2) {
+		g.joins++
+		third, shared := g.scan(g.relation(0)), pick(g, columns...)
+		c := g.project(third, []column{third.scope.column(g), {g.expression(shared.kind, third.scope, 0), shared.kind}})
+		from += fmt.Sprintf(" %s (%s) c (%s, %s) USING (%[4]s)", g.choose("USING", joinTypes...), c.sql, c.columns[0].sql, shared.sql)
+		others := slices.DeleteFunc(slices.Clone(columns), func(c column) bool { return c == shared })
+		columns = slices.Concat([]column{shared}, others, c.columns[:1])
+	}
 	return relation{sql: "SELECT *" + g.filtered(input{from: from, scope: columns}).String(), columns: columns}
 }
 
@@ -84,7 +92,7 @@ func (g *generator) subquery(x column, depth int) string {
 		in.where = append(in.where, y+" IS NOT NULL")
 		return fmt.Sprintf("coalesce(%s, %s) NOT IN (SELECT %s%s)", x.sql, g.literal(x.kind), y, in)
 	case strings.HasSuffix(form, "EXISTS"):
-		return fmt.Sprintf("%s (SELECT %s%s)", form, pick(g, "1", "*"), in)
+		return fmt.Sprintf("%s (SELECT %s%s%s)", form, pick(g, "1", "*"), in, pick(g, "", " LIMIT 1"))
 	case form == "count":
 		return fmt.Sprintf("(%s IS NULL OR (SELECT count(*)%s) < 3)", x.sql, in)
 	case form == "aggregate" && x.kind != boolean:

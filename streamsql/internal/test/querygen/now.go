@@ -23,7 +23,7 @@ func (g *generator) now() string {
 		}
 		g.tables = append(g.tables, t)
 	}
-	return dialects("now()", "(SELECT "+clockStart+" + count(*) * INTERVAL '100 ms' FROM ticks t)")
+	return dialects(g.choose("clock", "now()", "current_timestamp"), "(SELECT "+clockStart+" + count(*) * INTERVAL '100 ms' FROM ticks t)")
 }
 
 // clockCondition returns a comparison with now(). No result changes in the hours after the last tick, since retries advance the clock too.

@@ -18,7 +18,8 @@ func (g *generator) relation(depth int) relation {
 	}
 	var r relation
 	switch depth--; g.choose("query", "select", "select", "group", "group", "group", "distinct", "union", "rank", "limit", "distinct on",
-		"using", "primary key", "window", "window", "closed windows", "closed windows", "interval join", "temporal join", "over", "over") {
+		"using", "primary key", "window", "window", "closed windows", "closed windows", "interval join", "temporal join", "over", "over",
+		"group by primary key") {
 	case "select":
 		r = g.selection(depth)
 	case "group":
@@ -40,6 +41,8 @@ func (g *generator) relation(depth int) relation {
 		r = g.joinUsing(depth)
 	case "primary key":
 		r = g.primaryKey()
+	case "group by primary key":
+		r = g.groupedByPrimaryKey(depth)
 	case "window":
 		r = g.windowed(depth)
 	case "over":
@@ -89,6 +92,9 @@ func (g *generator) input(depth int) input {
 	in := g.filtered(g.sometimesUnnested(g.joined(g.scan(g.relation(depth)), depth)))
 	if g.joins < maxJoins && g.sometimes("correlated subquery in WHERE", 8) {
 		in.where, in.appendOnly = append(in.where, g.correlatedCondition(in.scope, depth-1)), false
+	}
+	if g.joins < maxJoins && g.sometimes("correlated IN", 16) {
+		in.where, in.appendOnly = append(in.where, g.correlatedIn(in.scope, depth-1)), false
 	}
 	if g.sometimes("comparison with now()", 7) {
 		in.where, in.appendOnly = append(in.where, g.clockCondition(in.scope)), false
@@ -142,8 +148,32 @@ func (g *generator) primaryKey() relation {
 	if g.sometimes("key with an ordinality", 3) {
 		return g.keyedByOrdinality(in)
 	}
-	r := g.project(in, append(g.expressions(in.scope, 3), in.scope.named("id"), in.scope.named("s")))
+	id := in.scope.named("id")
+	if g.sometimes("key through an equal column", 2) {
+		other := g.scan(g.table("accounts"))
+		in.from += fmt.Sprintf(" JOIN %s ON %s = %s", other.from, id.sql, other.scope.named("id").sql)
+		id = other.scope.named("id")
+	}
+	r := g.project(in, append(g.expressions(in.scope, 3), id, in.scope.named("s")))
 	r.keyed, r.unique = true, r.columns[3:]
+	return r
+}
+
+// groupedByPrimaryKey selects columns that GROUP BY does not list.
+func (g *generator) groupedByPrimaryKey(depth int) relation {
+	name := pick(g, "accounts", "holdings")
+	in := g.scan(g.table(name))
+	own, keys := in.scope, []column{in.scope.named("id")}
+	if name == "holdings" {
+		keys = append(keys, own.named("s"))
+	}
+	in = g.filtered(g.joined(in, depth))
+	r := g.project(in, slices.Concat(keys, g.expressions(own, 3), []column{g.aggregate(in)}))
+	r.sql += " GROUP BY " + list(keys)
+	if g.sometimes("HAVING on a column that the key determines", 4) {
+		r.sql += " HAVING " + g.predicate(own)
+	}
+	r.keyed, r.unique = true, r.columns[:len(keys)]
 	return r
 }
 

@@ -65,6 +65,7 @@ func (g *generator) table(name string) relation {
 	if t.keyed {
 		clauses = ", PRIMARY KEY (" + g.key(name) + ")"
 	}
+	primaryKey := clauses
 	if form.watermark {
 		clauses += ", WATERMARK FOR ts AS ts - INTERVAL '5 seconds'"
 	}
@@ -72,7 +73,7 @@ func (g *generator) table(name string) relation {
 	for i := range t.input {
 		l.encode(&t.input[i].Record)
 	}
-	load := "); " + l.load(name, final)
+	load := primaryKey + "); " + l.load(name, final)
 	if name == "rates" {
 		options += ", history = '1 hour'"
 		load += "; CREATE TABLE versions (LIKE rates, deleted boolean); " + l.load("versions", versions)
