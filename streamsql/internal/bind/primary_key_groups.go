@@ -44,6 +44,7 @@ func (s *scope) addDependents(g *grouping, first int, calls []plan.Call) (_ []pl
 // follows an update to an equal value, as from 1.0 to 1.00.
 func onlyValue(e *expr.Expr, column int) (call plan.Call, result *expr.Expr, err error) {
 	text := value.Type{Kind: value.Text}
+	call.IsOnlyValue = true
 	if call.Arg, err = expr.Cast(e, text); err != nil {
 		return call, nil, err
 	}

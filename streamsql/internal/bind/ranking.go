@@ -39,7 +39,7 @@ func (s *scope) ranking(n *ast.FuncCall) (*expr.Expr, error) {
 // rankedColumn replaces an expression by the column of a ranking that has its value, if there is one.
 func (s *scope) rankedColumn(e *expr.Expr) *expr.Expr {
 	if i := plan.IndexOf(s.ranked, e); i >= 0 {
-		return s.reference(i)
+		return s.reference(i).CastIf(e.IsCast)
 	}
 	return e
 }
@@ -91,12 +91,14 @@ func (s *scope) distinctAndLimit(q *ast.SelectStmt, targets []target) (r plan.Re
 		if err != nil {
 			return nil, s.locate(n, err)
 		}
-		if plan.IndexOf(columns, e) < 0 {
-			if columns = append(columns, e); distinct {
-				return nil, s.fail(n, "with DISTINCT, rows can be sorted only by selected columns; select this one")
-			}
+		i := plan.IndexOf(columns, e)
+		switch {
+		case i < 0 && distinct:
+			return nil, s.fail(n, "with DISTINCT, rows can be sorted only by selected columns; select this one")
+		case i < 0, columns[i].IsCast != e.IsCast && !distinct:
+			i, columns = len(columns), append(columns, e)
 		}
-		return expr.Column(plan.IndexOf(columns, e), e.Type), nil
+		return expr.Column(i, e.Type), nil
 	})
 	switch r = s.relation.Select(columns); {
 	case err != nil:

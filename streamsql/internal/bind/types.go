@@ -121,7 +121,7 @@ func (s *scope) castTo(t value.Type, n *ast.Node) (*expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return expr.Cast(e, t)
+	return expr.Cast(e.CastIf(e.Type == t && t.Kind == value.Text), t)
 }
 
 // typed gives NULL and string literals the type text, where nothing else determines one.

@@ -24,11 +24,12 @@ const (
 type capture struct {
 	database string
 	tables   []*plan.Table
+	warn     func(t *plan.Table, message string)
 }
 
-// NewCapture returns the capture of the tables of one database.
-func NewCapture(database string, tables []*plan.Table) tablehooks.Capture {
-	c := capture{database, tables}
+// NewCapture returns the capture of the tables of one database. warn learns of results that may differ from the database's, at each check.
+func NewCapture(database string, tables []*plan.Table, warn func(t *plan.Table, message string)) tablehooks.Capture {
+	c := capture{database, tables, warn}
 	hook := tablehooks.Capture{Database: database, Check: c.check, Source: c.source}
 	for _, t := range tables {
 		hook.Topics = append(hook.Topics, t.Topic)
@@ -59,7 +60,11 @@ func (c capture) source(app string) any {
 		ExcludeColumns: excluded,
 	})
 	check := func(ctx context.Context) error { return c.check(ctx, app) }
-	return &checkedSource{Source: source, LagReporter: source.(stream.LagReporter), tables: c.tables, check: check}
+	checked := &checkedSource{Source: source, LagReporter: source.(stream.LagReporter), tables: c.tables, check: check, warn: c.warn}
+	for _, t := range c.tables {
+		checked.roundings = append(checked.roundings, newRoundingCheck(t))
+	}
+	return checked
 }
 
 // check compares the file with the database. Package cdc checks its own requirements.
@@ -91,17 +96,24 @@ func (c capture) check(ctx context.Context, app string) error {
 	}
 	var problems []error
 	var unpublished, partitions []string
+	tables := map[*plan.Table]sourceTable{}
 	for _, t := range c.tables {
 		actual, err := readSourceTable(ctx, conn, t.Captured, slot)
 		if err != nil {
 			return err
 		}
+		tables[t] = actual
 		problems = append(problems, actual.compare(t), actual.checkExclusions(t, !hasSlot || !actual.published))
 		if !actual.published {
-			unpublished = append(unpublished, sqlName(t.Captured.Schema)+"."+sqlName(t.Captured.Name))
+			unpublished = append(unpublished, qualifiedName(t.Captured))
 			partitions = append(partitions, actual.partitions...)
 		}
 	}
+	differences, err := c.checkColumns(ctx, conn, tables, hasSlot)
+	if err != nil {
+		return err
+	}
+	problems = append(problems, differences...)
 	if err := errors.Join(append(problems, checkPublication(slot, complete, unpublished, partitions))...); err != nil {
 		return stream.Permanent(err)
 	}
@@ -109,6 +121,8 @@ func (c capture) check(ctx context.Context, app string) error {
 }
 
 func sqlName(name string) string { return pgx.Identifier{name}.Sanitize() }
+
+func qualifiedName(t plan.DatabaseTable) string { return pgx.Identifier{t.Schema, t.Name}.Sanitize() }
 
 // checkPublication returns the statements that a publication needs. complete is nil if it does not exist. The partitions of the
 // unpublished tables join the publication with them, but do not inherit their replica identity.

@@ -27,18 +27,19 @@ type sink struct {
 	open     func() (textSink, error)
 	traits   tablehooks.Traits
 	decoder  *value.Decoder
-	width    int
+	columns  []value.Column
+	binary   binaryColumns
 	key      []int // nil if rows are only inserted
 	keyTypes []value.Type
 }
 
 // NewSink returns the sink of a view that has a Target.
 func NewSink(pool *Pool, v *plan.View, serial bool) stream.Database[string, operator.JSON] {
-	s := &sink{decoder: value.NewDecoder(v.Columns), width: len(v.Columns)}
+	s := &sink{decoder: value.NewDecoder(v.Columns), columns: v.Columns, binary: binaryColumns{view: v}}
 	s.traits = tablehooks.Traits{HoldsTable: v.HasTable(), WholeCommits: serial, CheckRows: s.checkRows}
 	table := tablehooks.Table{Schema: v.Target.Schema, Name: v.Target.Name}
 	for _, c := range v.Columns {
-		table.Columns = append(table.Columns, tablehooks.Column{Name: c.Name, Type: c.Type.String(), Fits: writableTo[c.Type.Kind]})
+		table.Columns = append(table.Columns, tablehooks.Column{Name: c.Name, Type: c.Type.String(), Fits: writableTo(c.Type.Kind)})
 	}
 	if v.Delivery != plan.Appended {
 		s.key = v.Key
@@ -85,7 +86,7 @@ func (s *sink) opened() textSink {
 }
 
 func (s *sink) Apply(ctx context.Context, claim stream.Claim, records []jsonRecord, position int64) error {
-	texts, err := s.asText(records)
+	texts, err := s.asText(ctx, records)
 	if err != nil {
 		return err
 	}
@@ -93,10 +94,15 @@ func (s *sink) Apply(ctx context.Context, claim stream.Claim, records []jsonReco
 }
 
 func (s *sink) Replace(ctx context.Context, claim stream.Claim, r tablehooks.Replacement[jsonRecord]) error {
-	return s.opened().Replace(ctx, claim, tablehooks.Convert(r, s.asText))
+	asText := func(records []jsonRecord) ([]textRecord, error) { return s.asText(ctx, records) }
+	return s.opened().Replace(ctx, claim, tablehooks.Convert(r, asText))
 }
 
-func (s *sink) asText(records []jsonRecord) ([]textRecord, error) {
+func (s *sink) asText(ctx context.Context, records []jsonRecord) ([]textRecord, error) {
+	isBinary, err := s.binary.get(ctx)
+	if err != nil {
+		return nil, err
+	}
 	texts := make([]textRecord, len(records))
 	for i, r := range records {
 		row, err := s.rowOf(r)
@@ -105,7 +111,13 @@ func (s *sink) asText(records []jsonRecord) ([]textRecord, error) {
 		}
 		texts[i] = textRecord{Value: make(tablehooks.Row, len(row)), Deleted: r.Deleted}
 		for column, v := range row {
-			if !v.IsNull() {
+			switch {
+			case v.IsNull():
+			case isBinary[column]:
+				if texts[i].Value[column], err = byteaLiteral(s.columns[column].Name, v.Text()); err != nil {
+					return nil, stream.Permanent(err)
+				}
+			default:
 				texts[i].Value[column] = v.String()
 			}
 		}
@@ -116,7 +128,7 @@ func (s *sink) asText(records []jsonRecord) ([]textRecord, error) {
 // rowOf takes the key columns that the value lacks from the record key. A tombstone lacks all, and an older row one that was renamed.
 func (s *sink) rowOf(r jsonRecord) (row value.Row, err error) {
 	if r.Deleted {
-		row = make(value.Row, s.width)
+		row = make(value.Row, len(s.columns))
 	} else if row, err = s.decoder.Decode([]byte(r.Value)); err != nil {
 		return nil, err
 	}

@@ -22,7 +22,26 @@ type sourceTable struct {
 
 type sourceColumn struct {
 	Name, Type string // a domain has the name of its base type
+	SQLType    string // for casts, which would take a bare "character" for character(1)
+	Modifier   int    // or -1
 	Captured   bool
+
+	IsEnum, IsArray bool
+	Collation       string // quoted; empty if the type has none
+	IsDeterministic bool
+}
+
+// modifierOffset is added to the length or the precision and scale in a type modifier.
+const modifierOffset = 4
+
+// scale returns the number of digits after the point, if the type of a number limits it.
+func (c sourceColumn) scale() (int, bool) {
+	if c.Type != "numeric" {
+		return 0, slices.Contains(c.postgresType().readAs, value.BigInt)
+	}
+	const signBit = 1 << 10 // the scale has 11 bits
+	bits := (c.Modifier - modifierOffset) & (2*signBit - 1)
+	return (bits ^ signBit) - signBit, c.Modifier >= modifierOffset
 }
 
 const sourceTableQuery = `
@@ -34,13 +53,17 @@ published AS (
   JOIN pg_class c ON relnamespace = n.oid AND relname = tablename JOIN t ON t.oid = coalesce(pg_partition_root(c.oid), c.oid)
   WHERE pubname = $3),
 typed AS (
-  SELECT attnum, attname, attgenerated, atttypid FROM pg_attribute JOIN t ON attrelid = t.oid WHERE attnum > 0 AND NOT attisdropped
-  UNION ALL SELECT attnum, attname, attgenerated, typbasetype FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype = 'd')
+  SELECT attnum, attname, attgenerated, attcollation, atttypid, atttypmod
+  FROM pg_attribute JOIN t ON attrelid = t.oid WHERE attnum > 0 AND NOT attisdropped
+  UNION ALL SELECT attnum, attname, attgenerated, attcollation, typbasetype, typtypmod
+  FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype = 'd')
 SELECT EXISTS (TABLE t), EXISTS (TABLE published),
-  (SELECT json_agg(json_build_object('Name', attname, 'Type', format_type(atttypid, NULL), 'Captured',
+  (SELECT json_agg(json_build_object('Name', attname, 'Type', format_type(atttypid, NULL), 'SQLType', format_type(atttypid, -1),
+      'Modifier', atttypmod, 'IsEnum', typtype = 'e', 'IsArray', typcategory = 'A', 'Collation', l.oid::regcollation::text,
+      'IsDeterministic', collisdeterministic, 'Captured',
       (attgenerated = '' OR current_setting('server_version_num')::int >= 180000)
       AND NOT EXISTS (SELECT FROM published WHERE attname <> ALL (attnames))) ORDER BY attnum)
-    FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype <> 'd'),
+    FROM typed JOIN pg_type y ON y.oid = atttypid LEFT JOIN pg_collation l ON l.oid = attcollation WHERE typtype <> 'd'),
   (SELECT ARRAY(SELECT attname::text FROM unnest(indkey::int2[]) WITH ORDINALITY k(attnum, place)
       JOIN pg_attribute a ON attrelid = indrelid AND a.attnum = k.attnum WHERE place <= indnkeyatts ORDER BY place)
     FROM pg_index JOIN t ON indrelid = t.oid WHERE indisprimary OR indisreplident ORDER BY indisreplident DESC LIMIT 1),
@@ -61,7 +84,7 @@ func (s sourceTable) compare(t *plan.Table) error {
 	}
 	var problems []error
 	for _, c := range t.Columns {
-		switch actual, types := s.column(c), readableFrom[c.Type.Kind]; {
+		switch actual := s.column(c); {
 		case c.Generated:
 		case actual.Name == "":
 			problems = append(problems, t.At.Errorf("%s has no column %s; add it there, or remove it here", t.Captured, c.Name))
@@ -70,7 +93,7 @@ func (s sourceTable) compare(t *plan.Table) error {
 		case !actual.Captured:
 			problems = append(problems, t.At.Errorf("column %s of %s is generated or not published, so it would be NULL; publish it, or "+
 				"compute it here with GENERATED ALWAYS AS", c.Name, t.Captured))
-		case types != nil && !slices.Contains(types, actual.Type):
+		case !actual.isReadableAs(c.Type.Kind):
 			problems = append(problems, t.At.Errorf("column %s of %s has type %s, not %s; declare it with that type or as text",
 				c.Name, t.Captured, actual.Type, c.Type))
 		}

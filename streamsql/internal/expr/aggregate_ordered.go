@@ -35,13 +35,18 @@ type Ordering struct {
 	Descending, NullsFirst bool
 }
 
+const opItem = "$item"
+
+// SortsBy reports whether e is the result of Item, and an argument is one of its sort keys.
+func (e *Expr) SortsBy(arg int) bool { return strings.HasPrefix(e.Op, opItem) && arg >= 2 }
+
 // Item combines the arguments and the order of a call into one expression, which is NULL for a row that the aggregate ignores.
 func Item(name string, args []*Expr, order []Ordering) (*Expr, error) {
 	args, err := valueAndDelimiter(name, args)
 	if err != nil {
 		return nil, err
 	}
-	op := "$item"
+	op := opItem
 	for _, by := range order {
 		args = append(args, by.Expr)
 		op += map[bool]string{false: " asc", true: " desc"}[by.Descending] + map[bool]string{false: "-last", true: "-first"}[by.NullsFirst]

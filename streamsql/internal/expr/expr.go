@@ -28,6 +28,9 @@ type Expr struct {
 	Index int         // of a column
 	Value value.Value // of a constant; a text for an untyped literal
 
+	// IsCast says that the query has cast this text to text. That changes neither its value nor its Format.
+	IsCast bool
+
 	code        code
 	strict      bool // the result is NULL if any argument is
 	external    bool // calls a Function
@@ -97,7 +100,7 @@ func (e *Expr) folded() *Expr {
 // Rewrite replaces nodes from the top down, without folding. f returns a replacement of the same type, or nil to descend.
 func (e *Expr) Rewrite(f func(*Expr) *Expr) *Expr {
 	if replacement := f(e); replacement != nil {
-		return replacement
+		return replacement.CastIf(e.IsCast)
 	}
 	args := make([]*Expr, len(e.Args))
 	for i, arg := range e.Args {
@@ -107,6 +110,16 @@ func (e *Expr) Rewrite(f func(*Expr) *Expr) *Expr {
 		return e
 	}
 	return e.withArgs(args...)
+}
+
+// CastIf returns e, with IsCast set if isCast is true.
+func (e *Expr) CastIf(isCast bool) *Expr {
+	if !isCast || e.IsCast {
+		return e
+	}
+	marked := *e
+	marked.IsCast = true
+	return &marked
 }
 
 // Compile returns the function that computes e.

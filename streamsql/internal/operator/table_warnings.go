@@ -19,6 +19,7 @@ type TableWarnings struct {
 	log             atomic.Pointer[slog.Logger]
 	unmatched, keys sync.Once
 	times, absent   []sync.Once // by column
+	differences     sync.Map    // has the messages of MayDiffer as keys
 }
 
 func newTableWarnings(t *plan.Table) *TableWarnings {
@@ -56,6 +57,13 @@ func (w *TableWarnings) UnlikelyTime(column int, v value.Value) {
 			"declare the field as bigint and the time with GENERATED ALWAYS AS (to_timestamp(seconds))",
 			"column", w.table.Columns[column].Name, "value", v.String())
 	})
+}
+
+// MayDiffer warns that a result can differ from that of the table's database.
+func (w *TableWarnings) MayDiffer(message string) {
+	if _, isRepeated := w.differences.LoadOrStore(message, true); !isRepeated {
+		w.warn("a result can differ from that of the source database", "cause", message)
+	}
 }
 
 // CheckUpdate warns if the two rows of one Kafka key differ in their primary key.

@@ -17,6 +17,8 @@ type Call struct {
 	Arg      *expr.Expr
 	Slot     int // of Arg in the input row
 
+	IsOnlyValue bool // the query has no such call, but selects a column that has one value per group
+
 	// Distinct counts that differ only in their FILTER share one set of values. Set is the index in Aggregate.Calls of the first call
 	// with this call's set, and Member is this call's position among them.
 	Set, Member int

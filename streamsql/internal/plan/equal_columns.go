@@ -67,9 +67,7 @@ func (j *Join) classify() {
 // deriveEqualKeys applies the rule for Common.keys to classes: a side keeps its keys if the join compares a whole key of the other.
 func (j *Join) deriveEqualKeys() {
 	comparesKeyOf := func(side int) bool {
-		compared := each(j.key[side], func(e *expr.Expr) int {
-			return classOf(j, mapColumns(e, func(c *expr.Expr) *expr.Expr { return expr.Column(j.first(side)+c.Index, c.Type) }))
-		})
+		compared := each(j.key[side], func(e *expr.Expr) int { return classOf(j, j.absolute(side, e)) })
 		isLeftOut := func(column int) bool { return !slices.Contains(compared, j.equal.class[j.first(side)+column]) }
 		return slices.ContainsFunc(j.sides[side].equalKeys(), func(key []int) bool { return !slices.ContainsFunc(key, isLeftOut) })
 	}

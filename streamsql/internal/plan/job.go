@@ -76,6 +76,7 @@ type View struct {
 	Output    Input
 	Delivery  Delivery
 	Signature string
+	Origins   [][]Origin // by column; nil if the job captures nothing
 }
 
 // Delivery is the way in which the changes of a materialized view become records.

@@ -112,6 +112,11 @@ func (j *Join) relativeTo(side int, e *expr.Expr) *expr.Expr {
 	return mapColumns(e, func(c *expr.Expr) *expr.Expr { return expr.Column(c.Index-j.first(side), c.Type) })
 }
 
+// absolute is the inverse of relativeTo.
+func (j *Join) absolute(side int, e *expr.Expr) *expr.Expr {
+	return mapColumns(e, func(c *expr.Expr) *expr.Expr { return expr.Column(c.Index+j.first(side), c.Type) })
+}
+
 // equality splits a condition of the form left = right into expressions over the columns of each side.
 func (j *Join) equality(c *expr.Expr) (operands [2]*expr.Expr, ok bool) {
 	if c.Op != "=" {

@@ -70,6 +70,7 @@ func (j *Job) Finish() error {
 				"give the input more partitions if you need more tasks", v.Name)
 		}
 	}
+	j.findUses()
 	j.planEmptyRows()
 	return j.checkBackfills()
 }

@@ -34,6 +34,7 @@ type Common struct {
 	clocks      map[int]clock // by logical column; only append-only nodes have any
 	readers     []reader
 	slots       map[int]int // the physical index of each logical column that is read
+	origins     [][]Origin  // by logical column; see columnOrigins
 	keys        [][]int     // sets of logical columns that identify a row, best first
 }
 

@@ -27,6 +27,8 @@ type Table struct {
 	AdvanceWhenIdle       bool
 	Late                  string // the topic for rows behind the watermark, if any
 
+	Uses map[int][]Use // of the columns of a captured table; set by Job.Finish
+
 	columnTexts []string // for signatures
 }
 

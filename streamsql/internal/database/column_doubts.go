@@ -1,0 +1,229 @@
+package database
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/weirstream/weir/streamsql/internal/expr"
+	"github.com/weirstream/weir/streamsql/internal/plan"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+// A doubt says why a use of a column can have another result than in the database.
+type doubt struct {
+	cause, remedy string
+	// applies is a query for whether the doubt holds at all, if the catalog does not tell. evidence is one for whether it changes a result
+	// for the values c of the table "sample". Either may be empty, and each may read constants as $1.
+	applies, evidence string
+	constants         []string
+	onlyWarns         bool // the manual declares the difference
+}
+
+type operation uint8
+
+const (
+	function  operation = iota
+	passingOn           // or only a test for NULL
+	equality
+	order
+)
+
+var operations = map[string]operation{
+	plan.Selected: passingOn, "is null": passingOn, "count": passingOn, "case": passingOn, "coalesce": passingOn,
+	plan.Grouped: equality, "=": equality, "<>": equality, "in": equality, "is distinct from": equality, "nullif": equality,
+	plan.Sorted: order, "<": order, "<=": order, ">": order, ">=": order, "min": order, "max": order, "greatest": order, "least": order,
+}
+
+// A columnUse is a use together with the catalog's entries.
+type columnUse struct {
+	plan.Use
+	column sourceColumn
+	kind   value.Kind     // as declared
+	peers  []sourceColumn // those in the same database
+}
+
+// doubt returns nil if the result is certainly that of the database.
+func (u columnUse) doubt() *doubt {
+	op, form := operations[u.Op], u.column.postgresType().form
+	switch {
+	case u.kind != value.Text:
+		return cmp.Or(u.timeZoneDoubt(), u.realDoubt())
+	case form == declared:
+		return nil
+	case form == encoded:
+		return u.encodingDoubt(op)
+	case form == padded:
+		return cmp.Or(u.paddingDoubt(op), u.localeDoubt(op))
+	case form == plain:
+		return u.localeDoubt(op)
+	case u.IsCast, op == passingOn, op == function && (form != loose || !isPattern(u.Op)):
+		return nil // the database has few functions for such a type, and would need the same cast to text for the others
+	}
+	d := &doubt{remedy: "write " + u.column.Name + "::text if you mean its text", evidence: u.evidence(op), constants: u.Constants}
+	switch {
+	case op == order && form != ordered:
+		d.cause, d.remedy = "its texts have another order than its values", "rank the values with CASE, or "+d.remedy
+	case form == loose:
+		d.cause = "equal values can have different texts"
+	case len(u.Constants) > 0:
+		d.cause, d.remedy = "a constant is not in the form in which the database prints it", "write it in that form"
+		d.applies = "SELECT bool_or(concat(k::" + u.column.SQLType + ") <> k) FROM unnest($1::text[]) k"
+	default:
+		return nil
+	}
+	return d
+}
+
+// isPattern reports whether op is a form of LIKE or ~.
+func isPattern(op string) bool { return strings.Contains(op, "~") }
+
+// evidence returns the query that compares a type's operators with those of text.
+func (u columnUse) evidence(op operation) string {
+	const text = `concat(c) COLLATE "C"`
+	differ := func(operator string) string {
+		return fmt.Sprintf("(c %s k::%s) <> (%s %[1]s k)", operator, u.column.SQLType, text)
+	}
+	const pairs = "SELECT true FROM (SELECT DISTINCT c FROM sample) s, unnest($1::text[]) k WHERE "
+	switch {
+	case op == equality && len(u.Constants) > 0:
+		return pairs + differ("=") + " LIMIT 1"
+	case op == order && len(u.Constants) > 0:
+		return pairs + differ("=") + " OR " + differ("<") + " LIMIT 1"
+	case op == equality && u.Op == plan.Grouped:
+		return "SELECT count(DISTINCT c) <> count(DISTINCT " + text + ") FROM sample"
+	case op == order:
+		return "SELECT bool_or(a <> b) FROM (SELECT rank() OVER (ORDER BY c) a, rank() OVER (ORDER BY " + text + ") b FROM sample) s"
+	}
+	return ""
+}
+
+func (u columnUse) encodingDoubt(op operation) *doubt {
+	amongColumns := op == equality && len(u.Constants) == 0 && !u.HasOthers && u.hasPeersOfItsType()
+	isParsed := u.column.IsArray && u.Op == expr.OpCast && u.Result == value.JSONB
+	if isParsed || !u.IsCast && (op == passingOn || amongColumns) {
+		return nil
+	}
+	if u.column.IsArray {
+		return &doubt{cause: "its text is a JSON array", remedy: "write " + u.column.Name + "::jsonb, and use the operators of jsonb"}
+	}
+	remedy := "if you mean that, declare the column as jsonb, and write " + u.column.Name + " #>> '{}'"
+	return &doubt{cause: "its text is Base64", remedy: remedy}
+}
+
+func (u columnUse) hasPeersOfItsType() bool {
+	differs := func(c sourceColumn) bool { return c.Type != u.column.Type || c.Modifier != u.column.Modifier }
+	return !slices.ContainsFunc(u.peers, differs)
+}
+
+// seePadding lists the functions for which the database keeps the trailing spaces too, unless there is a cast to text.
+var seePadding = []string{"concat", "concat_ws", "octet_length", "to_jsonb", "jsonb_build_array", "jsonb_build_object"}
+
+func (u columnUse) paddingDoubt(op operation) *doubt {
+	width := u.column.Modifier - modifierOffset
+	isShort := func(constant string) bool { return utf8.RuneCountInString(constant) < width }
+	var isSame bool
+	switch {
+	case op == equality, op == order:
+		isSame = width > 0 && !u.HasOthers && u.hasPeersOfItsType() && !slices.ContainsFunc(u.Constants, isShort)
+	case u.Op == "rtrim", u.Op == "btrim":
+		isSame = !u.HasOthers && len(u.Constants)+len(u.Peers) == 0
+	case u.Op == expr.OpCast, u.Op == "is null", u.Op == "count":
+		isSame = true
+	default:
+		isSame = !u.IsCast && (op == passingOn || isPattern(u.Op) || slices.Contains(seePadding, u.Op))
+	}
+	if isSame {
+		return nil
+	}
+	return &doubt{
+		cause: "its text has trailing spaces that the database ignores", remedy: "write rtrim(" + u.column.Name + ")",
+		evidence: u.evidence(op), constants: u.Constants,
+	}
+}
+
+var caseFunctions = []string{"lower", "upper", "initcap", "~~*", "!~~*", "~*", "!~*"}
+
+func (u columnUse) localeDoubt(op operation) *doubt {
+	collated := func(text string) string { return "('" + text + "'::text COLLATE " + u.column.Collation + ")" }
+	d := &doubt{onlyWarns: true, remedy: "expect that, or compute it in the database"}
+	switch {
+	case u.column.Collation == "":
+		return nil
+	case op == equality && !u.column.IsDeterministic:
+		d.cause = "its collation takes different texts for equal, and the job does not"
+	case op == order:
+		d.cause, d.applies = "the job sorts by bytes, and its collation does not", "SELECT "+collated("a")+" < 'B'"
+	case slices.Contains(caseFunctions, u.Op):
+		d.cause, d.applies = "only ASCII letters have a case in the job", "SELECT upper("+collated("é")+") <> 'é'"
+	default:
+		return nil
+	}
+	return d
+}
+
+var (
+	zonedFunctions = []string{expr.OpCast, "date_trunc", "date_part", "extract", "to_char"}
+	zonelessFields = []string{"epoch", "second", "millisecond", "microsecond"}
+)
+
+func (u columnUse) timeZoneDoubt() *doubt {
+	isZoneless := func(field string) bool {
+		return slices.Contains(zonelessFields, strings.TrimSuffix(strings.ToLower(field), "s"))
+	}
+	losesZone := u.kind == value.TimestampTZ && slices.Contains(zonedFunctions, u.Op) && !slices.ContainsFunc(u.Constants, isZoneless)
+	gainsZone := (u.kind == value.Date || u.kind == value.Timestamp) && u.Op == expr.OpCast && u.Result == value.TimestampTZ
+	if !losesZone && !gainsZone {
+		return nil
+	}
+	return &doubt{
+		onlyWarns: true, cause: "the job computes in UTC, and the database has another time zone", remedy: "name the zone with AT TIME ZONE",
+		applies: "SELECT extract(timezone FROM now()) <> 0 OR extract(timezone FROM now() + INTERVAL '6 months') <> 0",
+	}
+}
+
+func (u columnUse) realDoubt() *doubt {
+	op := operations[u.Op]
+	if u.column.Type != "real" || u.kind != value.Double || op == passingOn {
+		return nil
+	}
+	d := &doubt{
+		onlyWarns: true, cause: "the job reads its decimal form, so 0.1 is not 0.10000000149 as in the database",
+		remedy: "expect differences from the seventh digit on, or give the column the type double precision there",
+	}
+	if op != function {
+		d.applies, d.constants = "SELECT bool_or(k::real <> k::float8) FROM unnest($1::text[]) k", u.Constants
+	}
+	return d
+}
+
+// roundingDoubt returns nil unless the declaration of a numeric column can round its values.
+func roundingDoubt(declaration value.Type, c sourceColumn) *doubt {
+	scale, hasScale := c.scale()
+	if declaration.Precision == 0 || hasScale && scale <= declaration.Scale {
+		return nil
+	}
+	d := &doubt{cause: declaration.String() + " rounds its values", remedy: "declare it as numeric, and round it in a view if you want that"}
+	if hasScale { // otherwise the declaration may be meant to round
+		d.evidence = fmt.Sprintf("SELECT bool_or(c <> round(c, %d)) FROM sample", declaration.Scale)
+	}
+	return d
+}
+
+// describe names the operation of a use, as the start of a sentence about its column.
+func (u columnUse) describe() string {
+	verb := "computes with"
+	switch op := operations[u.Op]; {
+	case u.Op == plan.Grouped:
+		verb = "groups by"
+	case u.Op == plan.Sorted:
+		verb = "sorts by"
+	case op == equality, op == order:
+		verb = "compares"
+	case op == passingOn:
+		verb = "casts"
+	}
+	return u.Owner + " " + verb
+}

@@ -1,0 +1,168 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/streamsql/internal/expr"
+	"github.com/weirstream/weir/streamsql/internal/value"
+)
+
+// A file is planned without its database, and text stands for every type that the dialect lacks. Whether a query then has the database's
+// result depends on what it does with such a column. So the plan lists that, and the start compares the list with the catalog.
+
+// A Use is an operation on the values of a captured column.
+type Use struct {
+	At     Position
+	Owner  string
+	Op     string     // that of an expression, the name of an aggregate or of a function in FROM, or one of the constants below
+	Result value.Kind // of an expression
+	IsCast bool       // see Origin
+
+	// The other operands.
+	Constants []string
+	Peers     []Origin
+	HasOthers bool // one is neither a constant nor a captured column
+}
+
+// The operations that are not expressions.
+const (
+	Selected = "$selected" // by a materialized view
+	Grouped  = "$grouped"
+	Sorted   = "$sorted"
+)
+
+// A useFinder records the uses of one node or view.
+type useFinder struct {
+	at    Position
+	owner *Owner
+}
+
+// findUses sets Table.Uses and View.Origins in a finished plan.
+func (j *Job) findUses() {
+	if len(j.Captured) == 0 {
+		return
+	}
+	for _, n := range j.Nodes {
+		n.Info().origins = columnOrigins(n)
+		useFinder{n.Info().At, n.Info().Owner}.node(n)
+	}
+	for _, v := range j.Views {
+		if f := (useFinder{v.At, &v.Owner}); v.Materialized {
+			v.Origins = v.Relation.origins(v.Relation.Columns)
+			f.input(&v.Relation)
+			f.apply(Selected, v.Relation.From, v.Relation.Columns...)
+		}
+	}
+}
+
+func (f useFinder) node(node Node) {
+	if a, ok := node.(*Aggregate); ok {
+		f.aggregate(a)
+		return
+	}
+	for _, in := range inputsOf(node) {
+		f.input(in)
+	}
+	order := func(in Relation, partition []*expr.Expr, keys []SortKey) {
+		f.apply(Grouped, in.From, partition...)
+		f.apply(Sorted, in.From, each(keys, func(k SortKey) *expr.Expr { return k.Expr })...)
+	}
+	switch n := node.(type) {
+	case *Table:
+		f.expressions(n, each(n.Generated, func(g Generated) *expr.Expr { return g.Expr }))
+	case *Top:
+		order(n.in, n.partition, n.Order)
+	case *Over:
+		order(n.in, n.partition, n.Order)
+		for _, c := range n.Calls {
+			if c.Aggregate != nil {
+				f.apply(c.Aggregate.Name, n.in.From, c.Args...)
+			}
+		}
+	case *Unnest:
+		f.apply(n.Function.Name, n.in.From, n.args...)
+	case *Join:
+		f.expressions(n, n.conditions)
+		for k, left := range n.key[Left] {
+			f.operation(&expr.Expr{Op: "=", Args: []*expr.Expr{left, n.absolute(Right, n.key[Right][k])}}, n)
+		}
+	}
+}
+
+func (f useFinder) aggregate(a *Aggregate) {
+	f.expressions(a.in.From, slices.Concat(a.in.Filters, a.group))
+	f.apply(Grouped, a.in.From, a.group...)
+	for _, c := range a.Calls {
+		if c.IsOnlyValue {
+			continue
+		}
+		f.expressions(a.in.From, []*expr.Expr{c.Arg})
+		f.apply(c.Name, a.in.From, c.Arg)
+		if c.Distinct {
+			f.apply(Grouped, a.in.From, c.Arg)
+		}
+	}
+}
+
+// input records what is evaluated on the rows of a relation.
+func (f useFinder) input(in *Relation) {
+	f.expressions(in.From, in.Filters)
+	for _, r := range in.From.Info().readers {
+		if r.relation == in {
+			f.expressions(in.From, r.exprs)
+		}
+	}
+}
+
+func (f useFinder) expressions(from Node, exprs []*expr.Expr) {
+	for _, e := range exprs {
+		f.operation(e, from)
+		f.expressions(from, e.Args)
+	}
+}
+
+// operation records the uses of the direct operands of e.
+func (f useFinder) operation(e *expr.Expr, from Node) {
+	origins := Relation{From: from}.origins(e.Args)
+	for i := range e.Args {
+		if len(origins[i]) == 0 {
+			continue
+		}
+		use := Use{Op: e.Op, Result: e.Type.Kind}
+		if e.SortsBy(i) {
+			use.Op = Sorted
+		}
+		for k, other := range e.Args {
+			switch {
+			case k == i, other.Op == expr.OpConst && other.Value.IsNull():
+			case other.Op == expr.OpConst:
+				use.Constants = append(use.Constants, other.Value.String())
+			default:
+				use.Peers, use.HasOthers = merged(use.Peers, origins[k]), use.HasOthers || len(origins[k]) == 0
+			}
+		}
+		f.record(use, origins[i])
+	}
+}
+
+func (f useFinder) apply(op string, from Node, operands ...*expr.Expr) {
+	for _, e := range operands {
+		f.record(Use{Op: op}, originsOf(from, e))
+	}
+}
+
+func (f useFinder) record(use Use, origins []Origin) {
+	for _, o := range origins {
+		if o.Table.Uses == nil {
+			o.Table.Uses = map[int][]Use{}
+		}
+		use.At, use.Owner, use.IsCast = f.at, f.owner.Name, o.IsCast
+		o.Table.Uses[o.Column] = append(o.Table.Uses[o.Column], use)
+	}
+}
+
+// IsRead reports whether a view or a generated column depends on a column.
+func (t *Table) IsRead(column int) bool {
+	generated := each(t.Generated, func(g Generated) *expr.Expr { return g.Expr })
+	return len(t.readers) > 0 && len(t.needed(column, column+1, generated...)) > 0
+}
