@@ -203,3 +203,15 @@ func TestLikelyMistakesAreLoggedOnce(t *testing.T) {
 		require.Equal(t, 1, strings.Count(logged.String(), "WARN"))
 	}
 }
+
+func TestCapturedRecordFromBeforeANotNullColumnIsRead(t *testing.T) {
+	for options, rejected := range map[string]int{"": 2, ", database = 'shop', table = 't'": 1} {
+		j := start(t, topology(t, `CREATE TABLE t (id int PRIMARY KEY, added int NOT NULL) WITH (topic = 't', dead_letters = 'bad'`+options+`);`+
+			view+`SELECT count(*), sum(added) FROM t`))
+		j.put("t", "1", `{"id":1,"other":{"added":null}}`)
+		j.put("t", "1", `{"id":1,"added":5}`)
+		j.put("t", "2", `{"id":2, "ADDED":null}`)
+		require.Equal(t, map[string]string{"[]": `{"count":1,"sum":5}`}, j.latest())
+		require.Len(t, j.appendedTo("bad"), rejected, options)
+	}
+}

@@ -86,6 +86,9 @@ func (b *binder) addCapture(t *plan.Table, options []*ast.Node) error {
 		return t.At.Errorf("table %s needs the PRIMARY KEY of %s, because its rows can change; capture a table without one with weir-relay",
 			t.Owner.Name, t.Captured)
 	}
+	for i := range t.Columns { // the records from before a column was added lack it, until the capture has copied their rows again
+		t.Columns[i].MayBeMissing = i != t.TimeColumn && !slices.Contains(t.PrimaryKey, i)
+	}
 	b.job.Captured = append(b.job.Captured, t)
 	return nil
 }

@@ -13,6 +13,7 @@ type Column struct {
 	Type            Type
 	Quoted, NotNull bool
 	Generated       bool // a Decoder leaves it NULL
+	MayBeMissing    bool // NotNull rejects only a field that is null
 }
 
 // Matches reports whether a Decoder can read a field as the column.
@@ -116,11 +117,24 @@ func (d *Decoder) DecodeWith(json []byte, read FieldReader) (Row, error) {
 		d.Observer.NoFieldMatches()
 	}
 	for _, i := range d.required {
-		if row[i].IsNull() {
+		if row[i].IsNull() && (!d.columns[i].MayBeMissing || d.hasField(s.src, i)) {
 			return nil, fmt.Errorf("column %s must not be null, but its field is null or missing", d.columns[i].Name)
 		}
 	}
 	return row, nil
+}
+
+// hasField reports whether a valid object has a field for a column.
+func (d *Decoder) hasField(json string, column int) bool {
+	s := scanner{src: json}
+	s.peek()
+	for more := s.open('}', 0); more; more = s.next('}') {
+		if i, ok := d.column(&s, 0); ok && i == column {
+			return true
+		}
+		s.skip(1)
+	}
+	return false
 }
 
 func (v Value) isUnlikelyTime() bool {
