@@ -54,26 +54,35 @@ func (b *binaryColumns) get(ctx context.Context) ([]bool, error) {
 	return columns, nil
 }
 
-// describeTable reads a table's definition on a connection of its own, which may pass through a pooler.
-func describeTable(ctx context.Context, name plan.DatabaseTable) (sourceTable, error) {
+// columnTypesQuery takes no lock on the table, and also works on the older servers that a sink may have.
+const columnTypesQuery = `
+WITH RECURSIVE typed AS (
+  SELECT attname, atttypid, atttypmod FROM pg_attribute JOIN pg_class c ON c.oid = attrelid JOIN pg_namespace n ON n.oid = relnamespace
+  WHERE nspname = $1 AND relname = $2 AND attnum > 0 AND NOT attisdropped
+  UNION ALL SELECT attname, typbasetype, typtypmod FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype = 'd')
+SELECT json_agg(json_build_object('Name', attname, 'Type', format_type(atttypid, NULL), 'Modifier', atttypmod))
+FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype <> 'd'`
+
+// describeTable reads only the types of a table's columns. It has a connection of its own, which may pass through a pooler.
+func describeTable(ctx context.Context, name plan.DatabaseTable) (t sourceTable, _ error) {
 	config, err := configOf(name.Database)
 	if err != nil {
-		return sourceTable{}, err
+		return t, err
 	}
-	config.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeExec
 	conn, err := pgx.ConnectConfig(ctx, config.ConnConfig)
 	if err != nil {
-		return sourceTable{}, err
+		return t, err
 	}
 	defer conn.Close(ctx)
-	return readSourceTable(ctx, conn, name, "")
+	err = conn.QueryRow(ctx, columnTypesQuery, pgx.QueryExecModeExec, name.Schema, name.Name).Scan(&t.columns)
+	return t, err
 }
 
-// byteaLiteral converts a captured value to the database's text form.
-func byteaLiteral(column, text string) (string, error) {
+// byteaLiteral converts a captured value to the database's text form. Any other text is a constant of the query, and has that form.
+func byteaLiteral(text string) string {
 	data, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
-		return "", fmt.Errorf("column %s has captured bytea, so its other values must be Base64 too: %w", column, err)
+		return text
 	}
-	return fmt.Sprintf(`\x%x`, data), nil
+	return fmt.Sprintf(`\x%x`, data)
 }

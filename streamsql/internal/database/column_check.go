@@ -14,13 +14,10 @@ import (
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
-// sampleRows limits the search for evidence, which every start repeats.
-const sampleRows = 10_000
-
 // A columnCheck decides on the doubts about the columns of one database.
 //
-// A table that is not captured yet is refused for any doubt, because nothing depends on its job. Otherwise the job may have been right
-// with its data so far, and is refused only if the database shows a value for which it is wrong.
+// A table is refused only before it is first captured, when nothing depends on its job. Later, a doubt is a warning. Not even values that
+// the database compares differently prove a wrong result, because a filter may exclude them, or another key decide.
 type columnCheck struct {
 	conn    *pgx.Conn
 	tables  map[*plan.Table]sourceTable
@@ -36,14 +33,15 @@ func (c *columnCheck) table(ctx context.Context, t *plan.Table, isNew bool) (pro
 			continue
 		}
 		for _, f := range c.findings(t, i, column) {
-			verdict, err := c.examine(ctx, t, column, f.doubt, isNew)
+			applies, err := c.ask(ctx, f.doubt)
 			isRepeated := slices.ContainsFunc(problems, func(p error) bool { return p.Error() == f.err.Error() })
 			switch {
 			case err != nil:
 				return nil, err
-			case verdict == suspected:
+			case !applies, isRepeated:
+			case f.onlyWarns || !isNew:
 				c.warn(t, f.err.Error())
-			case verdict == refused && !isRepeated:
+			default:
 				problems = append(problems, f.err)
 			}
 		}
@@ -83,37 +81,13 @@ func (d *doubt) errorAt(at plan.Position, subject string, t *plan.Table, column 
 		subject, column.Name, t.Captured, column.Type, d.cause, d.remedy)
 }
 
-type verdict uint8
-
-const (
-	agrees verdict = iota
-	suspected
-	refused
-)
-
-func (c *columnCheck) examine(ctx context.Context, t *plan.Table, column sourceColumn, d *doubt, isNew bool) (verdict, error) {
-	if d.applies != "" {
-		if applies, err := c.ask(ctx, d.applies, d.constants); !applies {
-			return agrees, err
-		}
+// ask reports whether a doubt holds. If the database rejects its query, as for a constant that the type lacks, it has no result to differ
+// from.
+func (c *columnCheck) ask(ctx context.Context, d *doubt) (bool, error) {
+	query, constants := d.applies, d.constants
+	if query == "" {
+		return true, nil
 	}
-	switch {
-	case isNew && !d.onlyWarns:
-		return refused, nil
-	case d.evidence == "":
-		return suspected, nil
-	}
-	sample := fmt.Sprintf("WITH sample AS (SELECT c FROM (SELECT %s AS c FROM %s LIMIT %d) s WHERE c IS NOT NULL) ",
-		sqlName(column.Name), qualifiedName(t.Captured), sampleRows)
-	if isProven, err := c.ask(ctx, sample+d.evidence, d.constants); !isProven {
-		return suspected, err
-	}
-	return refused, nil
-}
-
-// ask returns the result of a query. If the database rejects that, as for a constant that its type lacks, there is no result to differ from.
-// A lock or a missing privilege only withholds the evidence.
-func (c *columnCheck) ask(ctx context.Context, query string, constants []string) (bool, error) {
 	key := fmt.Sprintf("%s %q", query, constants)
 	if answer, ok := c.answers[key]; ok {
 		return answer, nil
@@ -124,7 +98,7 @@ func (c *columnCheck) ask(ctx context.Context, query string, constants []string)
 	}
 	var answer *bool
 	err := c.conn.QueryRow(ctx, query, args...).Scan(&answer)
-	if _, isRejected := errors.AsType[*pgconn.PgError](err); isRejected || errors.Is(err, pgx.ErrNoRows) {
+	if _, isRejected := errors.AsType[*pgconn.PgError](err); isRejected {
 		err = nil
 	}
 	c.answers[key] = answer != nil && *answer
@@ -133,9 +107,6 @@ func (c *columnCheck) ask(ctx context.Context, query string, constants []string)
 
 // checkColumns runs a columnCheck.
 func (c capture) checkColumns(ctx context.Context, conn *pgx.Conn, tables map[*plan.Table]sourceTable, hasSlot bool) ([]error, error) {
-	if _, err := conn.Exec(ctx, "SET lock_timeout = '200ms'; SET statement_timeout = '2s'"); err != nil {
-		return nil, err
-	}
 	var all []error
 	check := columnCheck{conn: conn, tables: tables, warn: c.warn, answers: map[string]bool{}}
 	for _, t := range c.tables {

@@ -2,7 +2,6 @@ package database
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -15,11 +14,9 @@ import (
 // A doubt says why a use of a column can have another result than in the database.
 type doubt struct {
 	cause, remedy string
-	// applies is a query for whether the doubt holds at all, if the catalog does not tell. evidence is one for whether it changes a result
-	// for the values c of the table "sample". Either may be empty, and each may read constants as $1.
-	applies, evidence string
-	constants         []string
-	onlyWarns         bool // the manual declares the difference
+	applies       string // a query for whether the doubt holds, if the catalog does not tell; it may read the constants as $1
+	constants     []string
+	onlyWarns     bool // the manual declares the difference
 }
 
 type operation uint8
@@ -32,7 +29,7 @@ const (
 )
 
 var operations = map[string]operation{
-	plan.Selected: passingOn, "is null": passingOn, "count": passingOn, "case": passingOn, "coalesce": passingOn,
+	plan.Selected: passingOn, "is null": passingOn, "count": passingOn, "case": passingOn, "coalesce": passingOn, "not in": passingOn,
 	plan.Grouped: equality, "=": equality, "<>": equality, "in": equality, "is distinct from": equality, "nullif": equality,
 	plan.Sorted: order, "<": order, "<=": order, ">": order, ">=": order, "min": order, "max": order, "greatest": order, "least": order,
 }
@@ -59,11 +56,13 @@ func (u columnUse) doubt() *doubt {
 		return cmp.Or(u.paddingDoubt(op), u.localeDoubt(op))
 	case form == plain:
 		return u.localeDoubt(op)
-	case u.IsCast, op == passingOn, op == function && (form != loose || !isPattern(u.Op)):
-		return nil // the database has few functions for such a type, and would need the same cast to text for the others
+	case u.IsCast, op == passingOn, op == function && !u.mayBeOverloaded():
+		return nil
 	}
-	d := &doubt{remedy: "write " + u.column.Name + "::text if you mean its text", evidence: u.evidence(op), constants: u.Constants}
+	d := &doubt{remedy: "write " + u.column.Name + "::text if you mean its text", constants: u.Constants}
 	switch {
+	case op == function:
+		d.cause = "the database may have its own version of that function for the type"
 	case op == order && form != ordered:
 		d.cause, d.remedy = "its texts have another order than its values", "rank the values with CASE, or "+d.remedy
 	case form == loose:
@@ -77,33 +76,27 @@ func (u columnUse) doubt() *doubt {
 	return d
 }
 
+// citextFunctions ignore case, as the patterns do.
+var citextFunctions = []string{"strpos", "replace", "split_part", "regexp_replace", "regexp_match[]"}
+
+// mayBeOverloaded reports whether the database may do something else than apply a function to the text, as lower does for a range.
+func (u columnUse) mayBeOverloaded() bool {
+	switch name := u.column.Type; {
+	case strings.HasSuffix(name, "citext"):
+		return isPattern(u.Op) || slices.Contains(citextFunctions, u.Op)
+	case name == "bit":
+		return u.Op == expr.OpCast
+	}
+	return u.column.postgresType().form == loose && u.Op != "concat" && u.Op != "concat_ws"
+}
+
 // isPattern reports whether op is a form of LIKE or ~.
 func isPattern(op string) bool { return strings.Contains(op, "~") }
 
-// evidence returns the query that compares a type's operators with those of text.
-func (u columnUse) evidence(op operation) string {
-	const text = `concat(c) COLLATE "C"`
-	differ := func(operator string) string {
-		return fmt.Sprintf("(c %s k::%s) <> (%s %[1]s k)", operator, u.column.SQLType, text)
-	}
-	const pairs = "SELECT true FROM (SELECT DISTINCT c FROM sample) s, unnest($1::text[]) k WHERE "
-	switch {
-	case op == equality && len(u.Constants) > 0:
-		return pairs + differ("=") + " LIMIT 1"
-	case op == order && len(u.Constants) > 0:
-		return pairs + differ("=") + " OR " + differ("<") + " LIMIT 1"
-	case op == equality && u.Op == plan.Grouped:
-		return "SELECT count(DISTINCT c) <> count(DISTINCT " + text + ") FROM sample"
-	case op == order:
-		return "SELECT bool_or(a <> b) FROM (SELECT rank() OVER (ORDER BY c) a, rank() OVER (ORDER BY " + text + ") b FROM sample) s"
-	}
-	return ""
-}
-
 func (u columnUse) encodingDoubt(op operation) *doubt {
-	amongColumns := op == equality && len(u.Constants) == 0 && !u.HasOthers && u.hasPeersOfItsType()
+	amongColumns := (op == equality || op == passingOn) && len(u.Constants) == 0 && u.meetsOnlyItsType()
 	isParsed := u.column.IsArray && u.Op == expr.OpCast && u.Result == value.JSONB
-	if isParsed || !u.IsCast && (op == passingOn || amongColumns) {
+	if isParsed || !u.IsCast && amongColumns {
 		return nil
 	}
 	if u.column.IsArray {
@@ -113,9 +106,10 @@ func (u columnUse) encodingDoubt(op operation) *doubt {
 	return &doubt{cause: "its text is Base64", remedy: remedy}
 }
 
-func (u columnUse) hasPeersOfItsType() bool {
+// meetsOnlyItsType reports whether the other operands are constants, or columns of the same type.
+func (u columnUse) meetsOnlyItsType() bool {
 	differs := func(c sourceColumn) bool { return c.Type != u.column.Type || c.Modifier != u.column.Modifier }
-	return !slices.ContainsFunc(u.peers, differs)
+	return !u.HasOthers && !slices.ContainsFunc(u.peers, differs)
 }
 
 // seePadding lists the functions for which the database keeps the trailing spaces too, unless there is a cast to text.
@@ -127,21 +121,19 @@ func (u columnUse) paddingDoubt(op operation) *doubt {
 	var isSame bool
 	switch {
 	case op == equality, op == order:
-		isSame = width > 0 && !u.HasOthers && u.hasPeersOfItsType() && !slices.ContainsFunc(u.Constants, isShort)
+		isSame = width > 0 && u.meetsOnlyItsType() && !slices.ContainsFunc(u.Constants, isShort)
 	case u.Op == "rtrim", u.Op == "btrim":
 		isSame = !u.HasOthers && len(u.Constants)+len(u.Peers) == 0
 	case u.Op == expr.OpCast, u.Op == "is null", u.Op == "count":
 		isSame = true
 	default:
-		isSame = !u.IsCast && (op == passingOn || isPattern(u.Op) || slices.Contains(seePadding, u.Op))
+		isPassedOn := op == passingOn && u.meetsOnlyItsType()
+		isSame = !u.IsCast && (isPassedOn || isPattern(u.Op) || slices.Contains(seePadding, u.Op))
 	}
 	if isSame {
 		return nil
 	}
-	return &doubt{
-		cause: "its text has trailing spaces that the database ignores", remedy: "write rtrim(" + u.column.Name + ")",
-		evidence: u.evidence(op), constants: u.Constants,
-	}
+	return &doubt{cause: "its text has trailing spaces that the database ignores", remedy: "write rtrim(" + u.column.Name + ")"}
 }
 
 var caseFunctions = []string{"lower", "upper", "initcap", "~~*", "!~~*", "~*", "!~*"}
@@ -205,11 +197,7 @@ func roundingDoubt(declaration value.Type, c sourceColumn) *doubt {
 	if declaration.Precision == 0 || hasScale && scale <= declaration.Scale {
 		return nil
 	}
-	d := &doubt{cause: declaration.String() + " rounds its values", remedy: "declare it as numeric, and round it in a view if you want that"}
-	if hasScale { // otherwise the declaration may be meant to round
-		d.evidence = fmt.Sprintf("SELECT bool_or(c <> round(c, %d)) FROM sample", declaration.Scale)
-	}
-	return d
+	return &doubt{cause: declaration.String() + " rounds its values", remedy: "declare it as numeric, and round it in a view if you want that"}
 }
 
 // describe names the operation of a use, as the start of a sentence about its column.
@@ -223,7 +211,7 @@ func (u columnUse) describe() string {
 	case op == equality, op == order:
 		verb = "compares"
 	case op == passingOn:
-		verb = "casts"
+		verb = "converts"
 	}
 	return u.Owner + " " + verb
 }

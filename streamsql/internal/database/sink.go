@@ -27,7 +27,7 @@ type sink struct {
 	open     func() (textSink, error)
 	traits   tablehooks.Traits
 	decoder  *value.Decoder
-	columns  []value.Column
+	width    int
 	binary   binaryColumns
 	key      []int // nil if rows are only inserted
 	keyTypes []value.Type
@@ -35,7 +35,7 @@ type sink struct {
 
 // NewSink returns the sink of a view that has a Target.
 func NewSink(pool *Pool, v *plan.View, serial bool) stream.Database[string, operator.JSON] {
-	s := &sink{decoder: value.NewDecoder(v.Columns), columns: v.Columns, binary: binaryColumns{view: v}}
+	s := &sink{decoder: value.NewDecoder(v.Columns), width: len(v.Columns), binary: binaryColumns{view: v}}
 	s.traits = tablehooks.Traits{HoldsTable: v.HasTable(), WholeCommits: serial, CheckRows: s.checkRows}
 	table := tablehooks.Table{Schema: v.Target.Schema, Name: v.Target.Name}
 	for _, c := range v.Columns {
@@ -114,9 +114,7 @@ func (s *sink) asText(ctx context.Context, records []jsonRecord) ([]textRecord, 
 			switch {
 			case v.IsNull():
 			case isBinary[column]:
-				if texts[i].Value[column], err = byteaLiteral(s.columns[column].Name, v.Text()); err != nil {
-					return nil, stream.Permanent(err)
-				}
+				texts[i].Value[column] = byteaLiteral(v.Text())
 			default:
 				texts[i].Value[column] = v.String()
 			}
@@ -128,7 +126,7 @@ func (s *sink) asText(ctx context.Context, records []jsonRecord) ([]textRecord, 
 // rowOf takes the key columns that the value lacks from the record key. A tombstone lacks all, and an older row one that was renamed.
 func (s *sink) rowOf(r jsonRecord) (row value.Row, err error) {
 	if r.Deleted {
-		row = make(value.Row, len(s.columns))
+		row = make(value.Row, s.width)
 	} else if row, err = s.decoder.Decode([]byte(r.Value)); err != nil {
 		return nil, err
 	}

@@ -33,7 +33,7 @@ func originsOf(from Node, e *expr.Expr) (found []Origin) {
 // passesOn reports whether the result of e can be one of its arguments. A moved timestamp counts too, because it still has a time zone.
 func passesOn(e *expr.Expr, arg int) bool {
 	switch e.Op {
-	case "coalesce", "greatest", "least":
+	case "coalesce", "greatest", "least", "not in": // the last only rejects NULL
 		return true
 	case "nullif":
 		return arg == 0

@@ -64,8 +64,13 @@ func (f useFinder) node(node Node) {
 		f.input(in)
 	}
 	order := func(in Relation, partition []*expr.Expr, keys []SortKey) {
-		f.apply(Grouped, in.From, partition...)
-		f.apply(Sorted, in.From, each(keys, func(k SortKey) *expr.Expr { return k.Expr })...)
+		f.group(in, partition)
+		before := in.origins(partition)
+		for _, key := range keys {
+			origins := originsOf(in.From, key.Expr)
+			f.record(Use{Op: Sorted}, undetermined(origins, before))
+			before = append(before, origins)
+		}
 	}
 	switch n := node.(type) {
 	case *Table:
@@ -81,6 +86,8 @@ func (f useFinder) node(node Node) {
 		}
 	case *Unnest:
 		f.apply(n.Function.Name, n.in.From, n.args...)
+	case *Union:
+		f.union(n)
 	case *Join:
 		f.expressions(n, n.conditions)
 		for k, left := range n.key[Left] {
@@ -91,8 +98,9 @@ func (f useFinder) node(node Node) {
 
 func (f useFinder) aggregate(a *Aggregate) {
 	f.expressions(a.in.From, slices.Concat(a.in.Filters, a.group))
-	f.apply(Grouped, a.in.From, a.group...)
-	for _, c := range a.Calls {
+	f.group(a.in, a.group)
+	for _, i := range a.needed(a.width, len(a.types)) {
+		c := a.calls[i]
 		if c.IsOnlyValue {
 			continue
 		}
@@ -101,6 +109,33 @@ func (f useFinder) aggregate(a *Aggregate) {
 		if c.Distinct {
 			f.apply(Grouped, a.in.From, c.Arg)
 		}
+	}
+}
+
+func (f useFinder) group(in Relation, keys []*expr.Expr) {
+	all := in.origins(keys)
+	for i, origins := range all {
+		f.record(Use{Op: Grouped}, undetermined(origins, slices.Concat(all[:i], all[i+1:])))
+	}
+}
+
+// undetermined omits the origins whose table has its whole primary key among other keys, so that they decide nothing.
+func undetermined(origins []Origin, keys [][]Origin) []Origin {
+	return slices.DeleteFunc(slices.Clone(origins), func(o Origin) bool {
+		isMissing := func(column int) bool {
+			isColumn := func(key []Origin) bool { return slices.Equal(key, []Origin{{Table: o.Table, Column: column}}) }
+			return column == o.Column || !slices.ContainsFunc(keys, isColumn)
+		}
+		return !slices.ContainsFunc(o.Table.PrimaryKey, isMissing)
+	})
+}
+
+// union records each column like a coalesce of its branches.
+func (f useFinder) union(u *Union) {
+	for _, column := range u.needed(0, len(u.types)) {
+		operands := each(u.branches, func(b Relation) *expr.Expr { return b.Columns[column] })
+		origins := each(u.branches, func(b Relation) []Origin { return originsOf(b.From, b.Columns[column]) })
+		f.operands(&expr.Expr{Op: "coalesce", Args: operands}, origins)
 	}
 }
 
@@ -123,7 +158,10 @@ func (f useFinder) expressions(from Node, exprs []*expr.Expr) {
 
 // operation records the uses of the direct operands of e.
 func (f useFinder) operation(e *expr.Expr, from Node) {
-	origins := Relation{From: from}.origins(e.Args)
+	f.operands(e, Relation{From: from}.origins(e.Args))
+}
+
+func (f useFinder) operands(e *expr.Expr, origins [][]Origin) {
 	for i := range e.Args {
 		if len(origins[i]) == 0 {
 			continue
@@ -135,6 +173,7 @@ func (f useFinder) operation(e *expr.Expr, from Node) {
 		for k, other := range e.Args {
 			switch {
 			case k == i, other.Op == expr.OpConst && other.Value.IsNull():
+			case use.Op == Sorted, e.Op == "case" && !passesOn(e, k): // it never meets the operand
 			case other.Op == expr.OpConst:
 				use.Constants = append(use.Constants, other.Value.String())
 			default:

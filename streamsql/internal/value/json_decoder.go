@@ -117,8 +117,12 @@ func (d *Decoder) DecodeWith(json []byte, read FieldReader) (Row, error) {
 		d.Observer.NoFieldMatches()
 	}
 	for _, i := range d.required {
-		if row[i].IsNull() && (!d.columns[i].MayBeMissing || d.hasField(s.src, i)) {
-			return nil, fmt.Errorf("column %s must not be null, but its field is null or missing", d.columns[i].Name)
+		switch c := &d.columns[i]; {
+		case !row[i].IsNull():
+		case !c.MayBeMissing:
+			return nil, fmt.Errorf("column %s must not be null, but its field is null or missing", c.Name)
+		case d.hasField(s.src, i):
+			return nil, fmt.Errorf("column %s must not be null, but its field is null; if it once could be, declare it without NOT NULL", c.Name)
 		}
 	}
 	return row, nil

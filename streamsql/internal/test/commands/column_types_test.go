@@ -133,7 +133,7 @@ func TestArrayColumnOfASinkIsRefused(t *testing.T) {
 		CREATE MATERIALIZED VIEW copied WITH (database = 'shop', table = 'copied') AS SELECT * FROM source`)), "column tags has type text[]")
 }
 
-func TestRunningJobIsRefusedOnlyOnEvidence(t *testing.T) {
+func TestRunningJobIsWarnedOfDifferencesAndWaitsAtARoundedValue(t *testing.T) {
 	db := newDatabase(t, ownTypes+`CREATE TABLE film (id int PRIMARY KEY, rating rating, language char(9), rate numeric(12,2), at timestamptz);
 		INSERT INTO film VALUES (1, 'G', 'Icelandic', 1, now()), (2, 'PG', 'Icelandic', 2, now());
 		ALTER TABLE film REPLICA IDENTITY FULL; CREATE PUBLICATION films_shop FOR TABLE film`)
@@ -158,12 +158,11 @@ func TestRunningJobIsRefusedOnlyOnEvidence(t *testing.T) {
 	db.awaitReadiness(job, "^ready")
 	require.NoError(t, job.Stop(t, syscall.SIGTERM))
 
-	db.exec("INSERT INTO film VALUES (3, 'NC-17', 'Thai', 3, now())")
-	refusal := db.refusal(file(tests))
-	require.Contains(t, refusal, "write rating::text")
-	require.Contains(t, refusal, "write rtrim(language)")
-	job = db.start(file(strings.NewReplacer("rating <=", "rating::text <=", "language <> 'Thai'", "rtrim(language) <> ''").Replace(tests)))
+	remedies := strings.NewReplacer("rating <=", "rating::text <=", "language <>", "rtrim(language) <>", "(at)", "(at AT TIME ZONE 'UTC')")
+	job = db.start(file(remedies.Replace(tests)))
+	db.exec("INSERT INTO film VALUES (3, 'NC-17', 'Tamil', 3, now())")
 	db.await(job, "TABLE v", query)
+	require.NotContains(t, job.Err.String(), "can differ")
 
 	db.exec("ALTER TABLE film ALTER rate TYPE numeric(12,4); ALTER TABLE v ALTER rate TYPE numeric(12,4); UPDATE film SET rate = 0.0049")
 	db.awaitReadiness(job, `numeric\(12,2\) rounds its values; declare it as numeric`)
