@@ -60,6 +60,41 @@ func Example_timer() {
 	// Output: boiler 72 at second 90
 }
 
+// A paymentTimeout emits each order that is not paid within eight seconds. A value is the amount that is still due.
+type paymentTimeout struct{ timer *stream.Timer }
+
+func newPaymentTimeout(op *stream.Operator) *paymentTimeout {
+	op.StrictTimeouts()
+	return &paymentTimeout{timer: op.WallTimer("unpaid", onUnpaid)}
+}
+
+func (p *paymentTimeout) Process(ctx *stream.Context[int64], r stream.Record[string, int64]) error {
+	if r.Value == 0 {
+		p.timer.Cancel()
+	} else {
+		p.timer.Set(ctx.Now().Add(8 * time.Second))
+	}
+	return nil
+}
+
+func onUnpaid(ctx *stream.Context[int64], _ string, _ time.Time) error {
+	ctx.Emit(1)
+	return nil
+}
+
+func Example_strictTimeouts() {
+	top, due, unpaid := stream.New("orders"), amountTopic("due"), amountTopic("unpaid")
+	top.Stream(due).Process("timeout", newPaymentTimeout).To(unpaid)
+
+	d := streamtest.New(&testing.T{}, top)
+	d.Send(due, "ann", 70, time.Unix(0, 0))
+	d.Send(due, "bob", 30, time.Unix(0, 0))
+	d.Send(due, "ann", 0, time.Unix(5, 0))
+	d.Sleep(10 * time.Second)
+	fmt.Println(d.Latest(unpaid))
+	// Output: map[bob:1]
+}
+
 func Example_cogroup() {
 	top := stream.New("bank")
 	deposits, withdrawals, balances := amountTopic("deposits"), amountTopic("withdrawals"), amountTopic("balances")
