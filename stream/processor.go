@@ -177,7 +177,7 @@ func (top *Topology) startProcessor(
 		Node: int32(n.ID), Policy: n.Policy, Descriptor: *n.Store, Delay: t.Delays[n.ID], Call: &p.call.Call,
 		Keyed: op.keyed, Scheduled: op.hasSchedules, Closes: n.Derived || op.computed, Guards: n.Guards,
 		ProtectsDueTimers: n.ProtectsDueTimers(), RecordsPassTimers: n.RecordsPassTimers() && !op.computed,
-		MayBatch: n.HasTimeouts() && !n.StrictTimeouts,
+		HidesTimers: n.HidesTimers(), MayBatch: n.HasTimeouts() && !n.StrictTimeouts,
 	}
 	if n.Kind != graph.Stateless {
 		p.config.Variables = op.variables

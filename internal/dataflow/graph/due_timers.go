@@ -9,7 +9,7 @@ func (n *Node) ProtectsDueTimers() bool {
 	upstream := n.upstreamInTask()
 	has := func(matches func(*Node) bool) bool { return slices.ContainsFunc(upstream, matches) }
 	hasSlowerBranch := has((*Node).joinsBranches) && has((*Node).EmitsAtDeadlines)
-	hasSilentTimers := has(func(up *Node) bool { return up.emitsFromTimers() && !up.hasOrderedTimers() })
+	hasSilentTimers := has(func(up *Node) bool { return up.IsProcessor() && up.EmitsAtDeadlines() && !up.hasOrderedTimers() })
 	changesKey := has(func(up *Node) bool { return up.KeyChanged })
 	passesCalls := func(up *Node) bool { // MapDurable keeps only the order of its own records, and only for each key
 		return (changesKey || up.joinsBranches()) && slices.ContainsFunc(up.upstreamInTask(), (*Node).makesDurableCalls)
@@ -26,6 +26,14 @@ func (n *Node) RecordsPassTimers() bool {
 	return n.hasOrderedTimers() && slices.ContainsFunc(n.upstreamInTask(), holdsBack)
 }
 
+// HidesTimers reports whether the processor n has timers, and feeds those of another task, which takes its records to be in order. A
+// repartition topic cannot tell that task of a timer that a record has passed.
+func (n *Node) HidesTimers() bool { return n.feedsOtherTimers && n.HasOnePath() }
+
+func (p *Plan) feedsOtherTimers(n *Node) bool {
+	return n.hasOrderedTimers() && p.Feeds(n, func(to *Node) bool { return to.hasOrderedTimers() && p.SubOf(to) != p.SubOf(n) })
+}
+
 // hasOrderedTimers is false if the timers close windows.
 func (n *Node) hasOrderedTimers() bool {
 	return n.hasVariable("timer") && n.dependsOnOrder() && !n.Derived
@@ -33,14 +41,13 @@ func (n *Node) hasOrderedTimers() bool {
 
 func (n *Node) upstreamInTask() []*Node { return closure(n.recordParents(), (*Node).recordParents) }
 
-// HasOnePath reports whether all records of n come from one source topic, by one path that keeps their order. A record can pass a
-// slow call, or a timer whose output is earlier.
+// HasOnePath reports whether all records of n come from one source topic, by one path that keeps their order.
 func (n *Node) HasOnePath() bool {
 	switch parents := n.recordParents(); {
 	case n.Kind == RepartitionSource:
 		return n.Ordered && n.Twin.HasOnePath()
 	case len(parents) > 0 && !n.joinsBranches():
-		return !n.makesDurableCalls() && !n.emitsFromTimers() && parents[0].HasOnePath()
+		return !n.makesDurableCalls() && parents[0].HasOnePath()
 	}
 	return n.Kind == Source
 }
@@ -67,5 +74,3 @@ func (n *Node) joinsBranches() bool {
 }
 
 func (n *Node) makesDurableCalls() bool { return n.MakesCalls() && !n.Buffers() }
-
-func (n *Node) emitsFromTimers() bool { return n.IsProcessor() && n.EmitsAtDeadlines() }

@@ -144,7 +144,8 @@ type Node struct {
 	Initial *InitialRecord // nil for most stores
 	Timers  []string       // the declared names of a processor's timers; see Graph.StoredTimerName
 
-	StrictTimeouts bool // see stream.Operator.StrictTimeouts
+	StrictTimeouts   bool // see stream.Operator.StrictTimeouts
+	feedsOtherTimers bool // see HidesTimers
 
 	// Global table: the constructor, which takes the cache size in bytes.
 	NewGlobal func(rows *state.Global, bytes int64) flow.Global

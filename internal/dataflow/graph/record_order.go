@@ -36,6 +36,9 @@ func (p *Plan) markOrderOf(s *Sub, marked map[*Sub]bool) {
 	s.Ordered = len(p.OrderDependents(s)) > 0
 	s.OrderedDeadlines = slices.ContainsFunc(s.Stores, s.hasOrderedDeadlines)
 	s.findOvertaking(filter(p.Nodes, func(n *Node) bool { return p.SubOf(n) == s && n.Buffers() }))
+	for _, n := range s.Stores {
+		n.feedsOtherTimers = p.feedsOtherTimers(n)
+	}
 	for _, source := range s.Sources {
 		source.FeedsTable = p.feedsTable(source)
 		source.FollowsDeadlines = source.Kind == RepartitionSource && p.followsDeadlines(source)

@@ -33,6 +33,7 @@ type Processor struct {
 
 	ProtectsDueTimers bool // see graph.Node.ProtectsDueTimers
 	RecordsPassTimers bool // see graph.Node.RecordsPassTimers
+	HidesTimers       bool // see graph.Node.HidesTimers
 	MayBatch          bool // see batchTimers
 }
 

@@ -119,6 +119,9 @@ func (op *processor) tryBeforeTimers(c *flow.Context, key []byte, due []state.Al
 
 	kept := op.eventTimers(math.MinInt64, due[len(due)-1].At)
 	erased := slices.DeleteFunc(slices.Clone(due), func(a state.Alarm) bool { return isKept(a, kept) })
+	if op.user.HidesTimers && len(op.user.Call.sent) > 0 { // its output could fire a timer that the output of these would postpone
+		erased = due
+	}
 	if !ok || len(erased) == 0 {
 		op.holdBackDownstream(c, due)
 		op.finishCall(c, ok)

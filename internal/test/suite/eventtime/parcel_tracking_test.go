@@ -121,14 +121,15 @@ func TestTimerDoesNotFireAheadOfHeldTimerUpstream(t *testing.T) {
 	}
 }
 
-// The same, where a quiet partition holds back the handover's timer, and a repartition topic hides that timer from the monitor.
+// The same, where a quiet partition holds back the handover's timer. A repartition topic hides it from the monitor, so it fires first.
 func TestTimerDoesNotFireAheadOfHeldTimerInAnotherTask(t *testing.T) {
 	simulate(t, 2, func(t *testing.T, w *world) {
 		top := stream.New("job")
 		top.Stream(left).Repartition("a").Process("handover", newHandover).Repartition("b").Process("monitor", newParcelMonitor).To(out)
 		w.start(top)
-		require.NotContains(t, w.scanParcels(map[int]string{0: "loaded", 4: "hub"}), "box@3")
-		require.Contains(t, w.log.String(), erasedTimer)
+		// The next scan of the box shows that the alarm of 7 s is due.
+		require.Equal(t, []string{"box@7"}, w.scanParcels(map[int]string{0: "loaded", 4: "hub", 10: "hub"}))
+		require.NotContains(t, w.log.String(), erasedTimer)
 	})
 }
 
