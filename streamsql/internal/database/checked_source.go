@@ -26,9 +26,18 @@ type checkedSource struct {
 	mismatch error // the result of the last check
 
 	roundings []*roundingCheck
+	hasOpened bool
 }
 
 func (s *checkedSource) Open(ctx context.Context, position []byte) error {
+	if !s.hasOpened {
+		for _, r := range s.roundings {
+			if err := r.acceptPresentRounding(ctx); err != nil {
+				return err
+			}
+		}
+		s.hasOpened = true
+	}
 	if err := s.Source.Open(ctx, position); err != nil || s.mismatch == nil {
 		return err
 	}

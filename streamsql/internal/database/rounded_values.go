@@ -1,6 +1,7 @@
 package database
 
 import (
+	"context"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -47,6 +48,25 @@ func (r *roundingCheck) find(records []*kgo.Record) (found []int) {
 		}
 	}
 	return found
+}
+
+// acceptPresentRounding ends the check of the columns that already have more digits in the database. Their job may be meant to round them,
+// and its start has warned of that.
+func (r *roundingCheck) acceptPresentRounding(ctx context.Context) error {
+	if len(r.columns) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
+	defer cancel()
+	actual, err := describeTable(ctx, r.table.Captured)
+	if err != nil {
+		return err
+	}
+	r.columns = slices.DeleteFunc(r.columns, func(i int) bool {
+		declaration := r.table.Columns[i]
+		return roundingDoubt(declaration.Type, actual.column(declaration)) != nil
+	})
+	return nil
 }
 
 // accept ends the check of a column.
