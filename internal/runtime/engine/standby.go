@@ -26,7 +26,7 @@ func (e *Engine) newStandbys() *standby.Manager {
 	}
 	k := standby.New(standby.Config{
 		Plan: e.cfg.Plan, DB: e.local.db, Topics: e.catalog, Restorer: restorer, Admin: e.admin, Log: e.cfg.Log,
-		Standbys: e.cfg.Standbys, Zone: e.cfg.Zone, Committed: e.committedOffsets,
+		Standbys: e.cfg.Standbys, Zone: e.cfg.Zone, WriteDelay: e.cfg.CheckpointAge / 2, Committed: e.committedOffsets,
 		Runs: e.workers.isAssigned, Busy: func() bool { return e.health.restoring.Remaining.Load() > 0 }, Rejoin: e.workers.rejoin,
 	})
 	e.standbys.Store(k)

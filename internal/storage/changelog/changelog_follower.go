@@ -19,9 +19,14 @@ import (
 // Follower applies committed changelog records to restored partitions as they arrive. One goroutine calls Fetch, which
 // blocks. The caller must serialize all other methods with a lock.
 type Follower struct {
+	// JoinDelay, if set before Add, is how long the records of outer joins wait before they are written; see delayQueue. Apply must then
+	// be called regularly, even without records.
+	JoinDelay time.Duration
+
 	restorer *Restorer
 	client   *kgo.Client
 	jobs     map[client.TopicPartition]*job
+	delayed  map[*job]*delayQueue
 	removed  map[client.TopicPartition]bool // partitions that the client has yet to stop consuming
 	added    map[client.TopicPartition]bool // partitions that the client has yet to start consuming
 }
@@ -35,7 +40,7 @@ func (s Store) TopicPartition() client.TopicPartition {
 func (r *Restorer) NewFollower() (*Follower, error) {
 	cl, err := r.reader()
 	return &Follower{restorer: r, client: cl, jobs: map[client.TopicPartition]*job{}, removed: map[client.TopicPartition]bool{},
-		added: map[client.TopicPartition]bool{}}, err
+		added: map[client.TopicPartition]bool{}, delayed: map[*job]*delayQueue{}}, err
 }
 
 // Close closes the Kafka client and unblocks Fetch.
@@ -50,17 +55,25 @@ func (f *Follower) Add(s Store) error {
 	if !ok {
 		return fmt.Errorf("store %s, partition %d: cannot follow the changelog before the store is restored", s.Part.Name(), s.Part.Number())
 	}
-	f.jobs[s.TopicPartition()] = &job{Store: s, next: pos.Offset, end: math.MaxInt64, wall: pos.Wall}
-	f.added[s.TopicPartition()] = true
+	j := &job{Store: s, next: pos.Offset, end: math.MaxInt64, wall: pos.Wall}
+	f.jobs[s.TopicPartition()], f.added[s.TopicPartition()] = j, true
+	if f.JoinDelay > 0 && (s.Outer[0] || s.Outer[1]) {
+		f.delayed[j] = newDelayQueue(j.next)
+	}
 	return nil
 }
 
-// Remove stops following a changelog partition. No further writes reach its store.
+// Remove stops following a changelog partition, and writes its delayed records. No further writes reach its store.
 func (f *Follower) Remove(p client.TopicPartition) {
-	if f.jobs[p] == nil {
+	j := f.jobs[p]
+	if j == nil {
 		return
 	}
+	if q := f.delayed[j]; q != nil {
+		_ = f.write(j, q.take(time.Time{}, 0)) // after a failure, the next restore fetches them again
+	}
 	delete(f.jobs, p)
+	delete(f.delayed, j)
 	if f.added[p] {
 		delete(f.added, p)
 	} else {
@@ -99,6 +112,11 @@ func (f *Follower) Fetch(ctx context.Context) kgo.Fetches { return f.client.Poll
 // active task, so one goroutine could not keep up with the workers of another instance.
 func (f *Follower) Apply(fetches kgo.Fetches) (bytes int64, failed map[client.TopicPartition]error) {
 	fetched := map[*job][]kgo.FetchPartition{}
+	for j, q := range f.delayed {
+		if len(q.records) > 0 {
+			fetched[j] = nil
+		}
+	}
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if j := f.jobs[client.Partition(p.Topic, p.Partition)]; j != nil { // otherwise it was removed meanwhile
 			fetched[j] = append(fetched[j], p.FetchPartition)
@@ -127,22 +145,53 @@ func (f *Follower) Apply(fetches kgo.Fetches) (bytes int64, failed map[client.To
 
 // applyTo writes what was fetched for one store. The client reports some errors separately from the records, so there may be several parts.
 func (f *Follower) applyTo(j *job, parts []kgo.FetchPartition) (bytes int64, _ error) {
+	var recs []*kgo.Record
+	var fetchErr error
 	for _, p := range parts {
-		_, n, err := f.restorer.apply(j, p.Records)
-		if bytes += n; err == nil && len(j.changes) > 0 {
-			err = f.restorer.write(j)
-		}
-		if err = cmp.Or(err, partitionError(j.Topic, p.Partition, p.Err)); err != nil {
-			return bytes, err
+		recs = append(recs, p.Records...)
+		if fetchErr = partitionError(j.Topic, p.Partition, p.Err); fetchErr != nil {
+			break
 		}
 	}
-	return bytes, nil
+	for _, rec := range recs {
+		bytes += int64(len(rec.Key) + len(rec.Value))
+	}
+	if f.delayed[j] != nil {
+		recs = f.delay(j, recs)
+	}
+	return bytes, cmp.Or(f.write(j, recs), fetchErr)
 }
 
-// HasReached reports whether a store has all changes before an offset of its changelog.
+// delay queues the fetched records of a store, and returns those that are due. All queues together take as much memory as one fetch.
+func (f *Follower) delay(j *job, fetched []*kgo.Record) (due []*kgo.Record) {
+	q, now := f.delayed[j], f.restorer.Now()
+	for _, rec := range fetched {
+		j.seen(rec.Offset, rec.ProducerID, rec.ProducerEpoch) // the store may lack an earlier record because of this one
+		q.add(rec, now)
+		rec.Recycle()
+	}
+	return q.take(now.Add(-f.JoinDelay), f.restorer.readerBytes()/4/int64(len(f.delayed)))
+}
+
+func (f *Follower) write(j *job, recs []*kgo.Record) error {
+	if _, _, err := f.restorer.apply(j, recs); err != nil || len(j.changes) == 0 {
+		return err
+	}
+	return f.restorer.write(j)
+}
+
+// received returns the offset after the last record that was written or is delayed.
+func (f *Follower) received(j *job) int64 {
+	if q := f.delayed[j]; q != nil {
+		return q.next
+	}
+	return j.next
+}
+
+// HasReached reports whether a store has received all changes before an offset of its changelog.
 func (f *Follower) HasReached(p client.TopicPartition, offset int64) bool {
 	j := f.jobs[p]
-	return j != nil && j.next >= offset
+	return j != nil && f.received(j) >= offset
 }
 
 // Lag returns how many offsets a store is behind end, the changelog's end offset at time asOf. If the lag is 0, it
@@ -152,8 +201,10 @@ func (f *Follower) Lag(p client.TopicPartition, end int64, asOf time.Time) (int6
 	switch {
 	case j == nil:
 		return math.MaxInt64, nil
+	case f.received(j) < end:
+		return end - f.received(j), nil
 	case j.next < end:
-		return end - j.next, nil
+		asOf = asOf.Add(-f.JoinDelay)
 	}
 	j.wall = asOf.UnixMilli()
 	return 0, j.Part.Restore(nil, state.Position{Offset: j.next, Wall: j.wall}, j.Sessions)

@@ -230,10 +230,14 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 // The range of Restorer.ReaderBytes. Larger fetches gain nothing.
 const minReaderBytes, maxReaderBytes = 1 << 20, 32 << 20
 
+func (r *Restorer) readerBytes() int64 {
+	return min(max(cmp.Or(r.ReaderBytes, maxReaderBytes), minReaderBytes), maxReaderBytes)
+}
+
 // reader returns a read_committed consumer for changelogs. It holds two responses at a time, and small records take several times their
 // size once they are decoded. Its pool is its own, so that the memory is free for the caches after a restore.
 func (r *Restorer) reader() (*kgo.Client, error) {
-	bytes := min(max(cmp.Or(r.ReaderBytes, maxReaderBytes), minReaderBytes), maxReaderBytes)
+	bytes := r.readerBytes()
 	opts := append([]kgo.Opt{kgo.FetchMaxPartitionBytes(int32(bytes / 8)), client.Pools(bytes / 2)}, r.Options...)
 	opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
 	return client.NewConsumer(min(bytes/4, client.ReaderBytes), opts...)

@@ -31,8 +31,9 @@ type Config struct {
 	Admin    *kadm.Client
 	Log      *slog.Logger
 
-	Standbys int
-	Zone     string
+	Standbys   int
+	Zone       string
+	WriteDelay time.Duration // the longest that an active task keeps a committed row unwritten
 
 	Runs   func(assignor.Task) bool // reports whether a task is active on this instance
 	Busy   func() bool              // reports whether active tasks are restoring; they have priority
@@ -88,6 +89,7 @@ func (k *Manager) Run(ctx context.Context) (err error) {
 	if k.follower, err = k.cfg.Restorer.NewFollower(); err != nil {
 		return err
 	}
+	k.follower.JoinDelay = k.cfg.WriteDelay
 	defer k.follower.Close()
 	defer k.dropAll()
 	g, ctx := errgroup.WithContext(ctx)

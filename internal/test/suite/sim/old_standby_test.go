@@ -113,9 +113,10 @@ func heapStats() (m runtime.MemStats) {
 	return m
 }
 
-// A replicatedJob runs instances of everyStore with one standby replica.
+// A replicatedJob runs instances of a job, by default everyStore, with one standby replica.
 type replicatedJob struct {
 	*scenario
+	build   func() *stream.Topology
 	rng     *rand.Rand // for network delays
 	disks   map[string]*vfs.MemFS
 	running map[string]*instance
@@ -126,14 +127,15 @@ func newReplicatedJob(s *scenario, seed uint64) *replicatedJob {
 	s.plan.standbys = 1
 	s.log.ShowOnFailure(s.t)
 	disks := map[string]*vfs.MemFS{"a": vfs.NewCrashableMem(), "b": vfs.NewCrashableMem()}
-	return &replicatedJob{scenario: s, rng: rand.New(rand.NewPCG(seed, *delay)), disks: disks, running: map[string]*instance{}}
+	return &replicatedJob{scenario: s, build: everyStore, rng: rand.New(rand.NewPCG(seed, *delay)), disks: disks,
+		running: map[string]*instance{}}
 }
 
 func (g *replicatedJob) start(name string) {
 	i := &instance{disk: g.disks[name], link: newLink(&g.net, rand.New(rand.NewPCG(g.rng.Uint64(), 0))), ended: make(chan struct{})}
 	cfg := g.config(name, runSpec{workers: 1, commits: 200 * time.Millisecond, checkpoint: 4 * time.Second})
 	cfg.MemoryLimit = 128 << 20
-	require.NoError(g.t, i.start(everyStore(), cfg, hooks.Replacements{PurgeEvery: 2 * time.Second}, (*stream.App).Run))
+	require.NoError(g.t, i.start(g.build(), cfg, hooks.Replacements{PurgeEvery: 2 * time.Second}, (*stream.App).Run))
 	g.running[name] = i
 	wait(10 * time.Second)
 	require.NoError(g.t, i.app.Ready())
