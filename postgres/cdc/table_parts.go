@@ -113,7 +113,7 @@ func (f *tablesFeed) compareFile(ctx context.Context, t *table, state *tableStat
 	}
 	switch {
 	case !t.canBeUnlogged():
-	case f.pos.Drifts[t.topic].Cause == fmt.Sprintf(wasUnlogged, p.SQLName): // checkLogged has seen the reason
+	case f.pos.Drifts[t.topic].isGapOf(p): // checkLogged has seen the reason
 	case cause == rowsTruncated && t.Partitioned && f.debezium == nil && !t.isKeyless(): // the log has only that of a whole table
 		f.addDrift(t.topic, drift{At: f.published.readAt, Cause: "partition " + p.SQLName + " was truncated", Truncate: true})
 	case cause == rowsReloaded && t.isKeyless(), (cause == rowsReloaded || cause == unknownRewrite) && f.removesRows(state):
@@ -133,14 +133,12 @@ func (f *tablesFeed) bringsRows(ctx context.Context, t *table, p part) bool {
 	return err != nil || predates != ""
 }
 
-const wasUnlogged = "the log lacks the changes of %s from while it was unlogged"
-
 func (p part) bypassesLog() bool { return p.Unlogged || p.Foreign }
 
 // stillCauses reports whether a drift is due to a part that is still unlogged. It would return after its own remedies, so only the
 // advice of checkLogged applies for now.
 func (t *table) stillCauses(d drift) bool {
-	return slices.ContainsFunc(t.Parts, func(p part) bool { return p.Unlogged && d.Cause == fmt.Sprintf(wasUnlogged, p.SQLName) })
+	return slices.ContainsFunc(t.Parts, func(p part) bool { return p.Unlogged && d.isGapOf(p) })
 }
 
 // checkLogged warns if the changes of a partition do not reach the log.
@@ -194,9 +192,6 @@ func (f *tablesFeed) isInTopic(t *table) bool {
 }
 
 // The inspections miss what is undone between two of them. The following functions find it in the log.
-
-const routeChanged = "the changes of the table or partition with OID %d were published under another name, as after a change of " +
-	"publish_via_partition_root"
 
 // checkRelatives handles a change of a relation that is not captured itself, but may be a partition or an ancestor of captured tables.
 func (f *tablesFeed) checkRelatives(txn *transaction, oid uint32, c *change) {

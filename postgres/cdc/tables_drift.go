@@ -21,23 +21,6 @@ type drift struct {
 	Truncate bool   `json:"truncate,omitempty"` // the only cause is a TRUNCATE, so it ends if the publication omits that operation
 }
 
-// The causes of proven drifts end in one of these texts. Positions store no other mark, so they must not change. Neither may tableLeft,
-// routeChanged and wasUnlogged, by which a later inspection recognizes a cause.
-const (
-	keysCollided = "rows of several tables or partitions have had the same key"
-	rowsReturned = "has returned, and a copy would repeat its rows"
-	rowsAttached = "was attached with rows, and its table has no key"
-	rowsInserted = "the rest of it would repeat new rows"
-)
-
-// isProven reports whether the source has seen the rows that make the topic wrong. The catalog alone proves nothing: a partition that
-// is gone may have been empty, and a rewritten key may have kept its values.
-func (d drift) isProven() bool {
-	return slices.ContainsFunc([]string{keysCollided, rowsReturned, rowsAttached, rowsInserted}, func(end string) bool {
-		return strings.HasSuffix(d.Cause, end)
-	})
-}
-
 // maxVacatedTopics is the number of drifts that the position keeps for topics without a table.
 const maxVacatedTopics = 1000
 
@@ -202,7 +185,7 @@ const returnedRowsQuery = `SELECT true FROM %[1]s WHERE age(xmin) < 0 OR age(xmi
 func (f *tablesFeed) noteReturn(ctx context.Context, t *table) {
 	if row, err := f.probe(ctx, fmt.Sprintf(returnedRowsQuery, t.ownRows(), t.OID, f.pos.Checked)); err != nil || row != "" {
 		f.noteDrift(t.topic, "table %s, which has no key, "+rowsReturned, t.SQLName)
-	} else if d := f.pos.Drifts[t.topic]; d.Cause == fmt.Sprintf(tableLeft, t.OID) {
+	} else if d := f.pos.Drifts[t.topic]; d.isDeparture(t.OID) {
 		// The next inspection could not date the return, so hasReturned must not report it again.
 		f.addDrift(t.topic, drift{At: d.At, Cause: fmt.Sprintf(tableWasAway, t.SQLName)})
 	}
@@ -214,12 +197,8 @@ func (f *tablesFeed) hasReturned(t *table) bool {
 	if !exists || f.options.acceptsDrift(t.topic, d.At) {
 		return false
 	}
-	return slices.ContainsFunc(slices.Concat(t.Lineage, t.Tree), func(oid uint32) bool {
-		return d.Cause == fmt.Sprintf(tableLeft, oid) || d.Cause == fmt.Sprintf(routeChanged, oid)
-	})
+	return slices.ContainsFunc(slices.Concat(t.Lineage, t.Tree), func(oid uint32) bool { return d.isDeparture(oid) || d.isRerouting(oid) })
 }
-
-const tableLeft = "it keeps any rows of the table or partition with OID %d, which was dropped, detached, unpublished or given another topic"
 
 const tableWasAway = "table %s was detached or outside of the publication for a while"
 

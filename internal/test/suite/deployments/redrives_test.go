@@ -150,6 +150,8 @@ func TestRestoreReopensTheLettersWhoseRedriveItUndoes(t *testing.T) {
 		goBack()
 		goBack()
 		require.Len(t, b.openLetters(), 1)
+		require.Equal(t, "it was redriven before, but a restore has since returned to a state from before that redrive",
+			b.openLetters()[0].Failure().Doubt, "every release recognizes the copies by this text")
 		b.hasRows("out", "ann=609")
 		_, err := dlq.RedriveAll(t.Context(), kafkatest.NewClient(t, w.addrs), "failed", dlq.RedriveOptions{AllowRepeats: true})
 		require.NoError(t, err)
