@@ -1,10 +1,18 @@
 package stream
 
 import (
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 )
+
+func init() {
+	planhooks.KeepUnchanged = func(top any) {
+		nodes := top.(*Topology).graph.Nodes
+		nodes[len(nodes)-1].AllUpdates = true
+	}
+}
 
 // Change is one change of a table row. Old is nil if the row was inserted, and New is nil if it was deleted or has expired.
 type Change[V any] struct {
@@ -28,6 +36,9 @@ func Changes[K, V any](t Table[K, V]) Stream[K, Change[V]] {
 	attach(t.out.subscribe(), n, func(task *flow.Env) (flow.Push[K, operator.Change[V]], error) {
 		next, err := out.build(task)
 		value, _ := valueSerdeOf[V](top) // without a serde, every update counts as a change
+		if n.AllUpdates {
+			value = nil
+		}
 		return operator.ChangeStream(int32(n.ID), value, func(c *flow.Context, k K, before, after *V) {
 			next(c, k, Change[V]{before, after})
 		}), err

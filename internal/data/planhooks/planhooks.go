@@ -28,6 +28,9 @@ var (
 	// Kafka key gives the same rows as all of them. A backfill may then read a compacted topic through them, although they change keys.
 	Upserts func(topology any, add func())
 
+	// KeepUnchanged makes the stream.Changes that was added last emit the updates that leave a value as it was, too.
+	KeepUnchanged func(topology any)
+
 	// Untimed declares that no operator downstream of a repartition topic judges its records by event time. The watermark of its reader
 	// then ignores it, unless that has no other input.
 	Untimed func(topology any, repartition string)

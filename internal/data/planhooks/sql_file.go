@@ -22,6 +22,8 @@ type Statement struct {
 	Where      string // file:line:column
 	Reads      []string
 	Definition
+
+	CapturedTopic string // the topic of a table that the job captures from a database
 }
 
 // A Definition is what the inventory records of a statement. It only selects the words of messages; signatures decide the verdict.

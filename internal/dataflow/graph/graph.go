@@ -97,6 +97,7 @@ type Node struct {
 	Guards      bool  // a processor that only decides whether a record passes; see Graph.DeclareGuard
 	upserts     bool  // see Graph.DeclareUpserts
 	FromUpdates bool  // an Output that emits changed rows at each commit
+	AllUpdates  bool  // see planhooks.KeepUnchanged
 	Combines    bool  // it folds records until the next commit; see Graph.AddCombine
 	catchesUp   bool  // see planhooks.FollowsClock
 	Regroups    bool  // it computes the groups of a table's rows

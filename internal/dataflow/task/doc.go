@@ -46,6 +46,7 @@
 //     deadline instead; see deadlineOrder. Before a processor with timers, the watermarks of other repartition inputs count too.
 //  5. The windows and timers that are due, and the records in MapAsync that it could overtake.
 //  6. The Limit of its input, the backoff after a transient error, a MapDurable operator that is full, and the end of a suspension.
+//  7. The other changes of its database transaction, in the task of serial SQL views; see sourceTransactions.
 //
 // For example, a record of 12:05 waits while another writer has a backlog at 12:03, but not if that writer has caught up at 12:03. Lanes
 // that cannot read on wait for no writer; see repartition.Lanes. A record that arrives after its place has passed is processed at once,

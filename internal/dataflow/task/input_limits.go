@@ -21,6 +21,9 @@ type Limit struct {
 	// and further records are discarded. Any other limit closes no window, and leaves the records queued until it moves.
 	IsFinal bool
 
+	// IsDraining means that the writers of a repartition topic are stopping, and that its records must not wait for further ones.
+	IsDraining bool
+
 	// Only a Pacer sets the remaining fields.
 
 	Floor, Ceiling int64 // of the watermark that the task takes from the input; records still carry their own

@@ -19,7 +19,7 @@ func (t *opener) openOrder() error {
 	if o.matters {
 		o.wait = o.cfg.Wait
 	}
-	o.stamps = t.sub.WritesOrdered()
+	o.stamps, o.transactions = t.sub.WritesOrdered(), newSourceTransactions(t.Task)
 	o.ctx, o.openedAt, o.interruptedAt = &t.ctx, t.clock, watermark.None
 	o.tick(t.clock)
 	t.ctx.Order, t.ctx.Others = watermark.None, watermark.None

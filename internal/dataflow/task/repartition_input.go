@@ -27,6 +27,9 @@ type repartitionInput struct {
 	fromLanes int64              // the number of records that were processed from lanes
 	isCapped  bool               // the task has a lower watermark than the input; see followLanes
 
+	// staysInQueue means that the input never gets lanes, even for the records of an earlier release. Its only writer keeps their order.
+	staysInQueue bool
+
 	hasOnePath       bool  // see graph.Node.HasOnePath
 	followsDeadlines bool  // see graph.Node.FollowsDeadlines
 	writerBound      int64 // see graph.Plan.WriterBound
@@ -156,7 +159,7 @@ func (in *repartitionInput) resumeOrder(at repartition.Position) {
 	case in.waitsForWriters():
 		in.openLanes(at)
 		in.writers.AwaitAll()
-	case at.Read > 0:
+	case at.Read > 0 && !in.staysInQueue:
 		in.openLanes(at)
 	}
 }
@@ -194,7 +197,7 @@ func (in *repartitionInput) process(t *Task, h *head) error {
 
 // processQueued processes the first queued record.
 func (in *repartitionInput) processQueued(t *Task, h *head) error {
-	if in.lanes == nil && in.needsLanes(in.peek()) {
+	if in.lanes == nil && !in.staysInQueue && in.needsLanes(in.peek()) {
 		in.openLanes(repartition.Start)
 		return nil
 	}

@@ -20,6 +20,7 @@ func (m *taskManager) limitInputs(t *task.Task, pause *inventory.Pause) {
 			limit = task.FinalLimit(in, m.cfg.Bounded)
 		}
 		if in.Internal {
+			limit.IsDraining = pause != nil && pause.Drain
 			return limit
 		}
 		limit.OrderTime = pause.SourcesEnd()
