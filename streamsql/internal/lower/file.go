@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 
 	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/streamsql/internal/plan"
@@ -14,7 +15,11 @@ func (j *Job) declareFile(p *plan.Job) {
 	file := &planhooks.SQLFile{Warnings: p.Warnings(), SetLog: j.setLog}
 	for _, s := range p.Statements {
 		file.Name = filepath.Base(s.At.File)
-		file.Statements = append(file.Statements, j.statement(s))
+		declared := j.statement(s)
+		if i := slices.IndexFunc(p.Captured, func(t *plan.Table) bool { return t.Owner.Name == s.Name }); i >= 0 {
+			declared.CapturedTopic = p.Captured[i].Topic
+		}
+		file.Statements = append(file.Statements, declared)
 	}
 	for _, d := range j.declarations {
 		if d.Procedure == plan.Dropped {
