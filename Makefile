@@ -127,8 +127,10 @@ fuzz: ## fuzz every decoder for FUZZ_TIME (10s) each (ARGS="state registry" sele
 mutate: ## mutation testing: check that the tests detect MUTANTS (200) small changes to windows, watermarks, joins and operators
 	@go run ./internal/test/cmd/mutate -n $(MUTANTS) $(ARGS)
 
-chaos-jobs: ## inject faults into seven jobs on CHAOS_NODES (3) real brokers for CHAOS_SECONDS (420), and verify every result (ARGS="-kafka 3.9.2")
+chaos-jobs: ## inject faults into seven Go jobs and, without ARGS, a SQL job, on CHAOS_NODES (3) real brokers for CHAOS_SECONDS (420), and verify every result (ARGS="-kafka 3.9.2")
 	@$(AS_PACKAGED) go run ./internal/test/cmd/chaos -job views,smoke,relational,wallets,sensors,asof,orders -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS) $(ARGS)
+	@$(if $(ARGS),,WEIR_TESTS=thorough $(AS_PACKAGED) go test -vet=off $(TEST_GCFLAGS) -count=1 -v -timeout 30m -run '^TestBankSurvivesFaults$$' \
+	  ./streamsql/internal/test/commands)
 
 # Without a tier, go test would skip the tests that need a server.
 chaos fuzz: export WEIR_TESTS := integration
