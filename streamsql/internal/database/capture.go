@@ -24,12 +24,13 @@ const (
 type capture struct {
 	database string
 	tables   []*plan.Table
+	calls    []plan.Declaration // of the whole file
 	warn     func(t *plan.Table, message string)
 }
 
 // NewCapture returns the capture of the tables of one database. warn learns of results that may differ from the database's, at each check.
-func NewCapture(database string, tables []*plan.Table, warn func(t *plan.Table, message string)) tablehooks.Capture {
-	c := capture{database, tables, warn}
+func NewCapture(database string, tables []*plan.Table, calls []plan.Declaration, warn func(t *plan.Table, message string)) tablehooks.Capture {
+	c := capture{database, tables, calls, warn}
 	hook := tablehooks.Capture{Database: database, Check: c.check, Source: c.source}
 	for _, t := range tables {
 		hook.Topics = append(hook.Topics, t.Topic)

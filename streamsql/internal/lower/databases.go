@@ -43,6 +43,6 @@ func (j *Job) connectDatabases(p *plan.Job) {
 		tables[t.Captured.Database] = append(tables[t.Captured.Database], t)
 	}
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
-		tablehooks.AddCapture(j.top, database.NewCapture(name, tables[name], warn))
+		tablehooks.AddCapture(j.top, database.NewCapture(name, tables[name], p.Declarations, warn))
 	}
 }
