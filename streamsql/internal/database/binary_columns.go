@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/weirstream/weir/streamsql/internal/plan"
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
@@ -52,30 +50,6 @@ func (b *binaryColumns) get(ctx context.Context) ([]bool, error) {
 	}
 	b.columns = columns
 	return columns, nil
-}
-
-// columnTypesQuery takes no lock on the table, and also works on the older servers that a sink may have.
-const columnTypesQuery = `
-WITH RECURSIVE typed AS (
-  SELECT attname, atttypid, atttypmod FROM pg_attribute JOIN pg_class c ON c.oid = attrelid JOIN pg_namespace n ON n.oid = relnamespace
-  WHERE nspname = $1 AND relname = $2 AND attnum > 0 AND NOT attisdropped
-  UNION ALL SELECT attname, typbasetype, typtypmod FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype = 'd')
-SELECT json_agg(json_build_object('Name', attname, 'Type', format_type(atttypid, NULL), 'Modifier', atttypmod))
-FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype <> 'd'`
-
-// describeTable reads only the types of a table's columns. It has a connection of its own, which may pass through a pooler.
-func describeTable(ctx context.Context, name plan.DatabaseTable) (t sourceTable, _ error) {
-	config, err := configOf(name.Database)
-	if err != nil {
-		return t, err
-	}
-	conn, err := pgx.ConnectConfig(ctx, config.ConnConfig)
-	if err != nil {
-		return t, err
-	}
-	defer conn.Close(ctx)
-	err = conn.QueryRow(ctx, columnTypesQuery, pgx.QueryExecModeExec, name.Schema, name.Name).Scan(&t.columns)
-	return t, err
 }
 
 // byteaLiteral converts a captured value to the database's text form. Any other text is a constant of the query, and has that form.

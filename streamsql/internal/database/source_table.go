@@ -1,12 +1,9 @@
 package database
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"strings"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/weirstream/weir/streamsql/internal/plan"
 	"github.com/weirstream/weir/streamsql/internal/value"
@@ -42,38 +39,6 @@ func (c sourceColumn) scale() (int, bool) {
 	const signBit = 1 << 10 // the scale has 11 bits
 	bits := (c.Modifier - modifierOffset) & (2*signBit - 1)
 	return (bits ^ signBit) - signBit, c.Modifier >= modifierOffset
-}
-
-const sourceTableQuery = `
-WITH RECURSIVE t AS (
-  SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-  WHERE nspname = $1 AND relname = $2 AND relkind IN ('r', 'p') AND NOT relispartition),
-published AS (
-  SELECT attnames FROM pg_publication_tables JOIN pg_namespace n ON nspname = schemaname
-  JOIN pg_class c ON relnamespace = n.oid AND relname = tablename JOIN t ON t.oid = coalesce(pg_partition_root(c.oid), c.oid)
-  WHERE pubname = $3),
-typed AS (
-  SELECT attnum, attname, attgenerated, attcollation, atttypid, atttypmod
-  FROM pg_attribute JOIN t ON attrelid = t.oid WHERE attnum > 0 AND NOT attisdropped
-  UNION ALL SELECT attnum, attname, attgenerated, attcollation, typbasetype, typtypmod
-  FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype = 'd')
-SELECT EXISTS (TABLE t), EXISTS (TABLE published),
-  (SELECT json_agg(json_build_object('Name', attname, 'Type', format_type(atttypid, NULL), 'SQLType', format_type(atttypid, -1),
-      'Modifier', atttypmod, 'IsEnum', typtype = 'e', 'IsArray', typcategory = 'A', 'Collation', l.oid::regcollation::text,
-      'IsDeterministic', collisdeterministic, 'Captured',
-      (attgenerated = '' OR current_setting('server_version_num')::int >= 180000)
-      AND NOT EXISTS (SELECT FROM published WHERE attname <> ALL (attnames))) ORDER BY attnum)
-    FROM typed JOIN pg_type y ON y.oid = atttypid LEFT JOIN pg_collation l ON l.oid = attcollation WHERE typtype <> 'd'),
-  (SELECT ARRAY(SELECT attname::text FROM unnest(indkey::int2[]) WITH ORDINALITY k(attnum, place)
-      JOIN pg_attribute a ON attrelid = indrelid AND a.attnum = k.attnum WHERE place <= indnkeyatts ORDER BY place)
-    FROM pg_index JOIN t ON indrelid = t.oid WHERE indisprimary OR indisreplident ORDER BY indisreplident DESC LIMIT 1),
-  ARRAY(SELECT format('%I.%I', nspname, relname) FROM t, pg_partition_tree(t.oid) JOIN pg_class c ON c.oid = relid
-    JOIN pg_namespace n ON n.oid = relnamespace WHERE level > 0 AND relkind = 'r' ORDER BY 1)`
-
-func readSourceTable(ctx context.Context, conn *pgx.Conn, name plan.DatabaseTable, publication string) (t sourceTable, err error) {
-	row := conn.QueryRow(ctx, sourceTableQuery, name.Schema, name.Name, publication)
-	err = row.Scan(&t.exists, &t.published, &t.columns, &t.key, &t.partitions)
-	return t, err
 }
 
 // compare returns the differences from the declaration that would give wrong rows.
