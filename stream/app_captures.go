@@ -12,8 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/runtime/ingest"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/sys/errclass"
@@ -39,17 +41,18 @@ const (
 // A captureRunner runs the Ingesters that feed the source topics of an App.
 type captureRunner struct {
 	app      string
+	plan     *graph.Plan
 	cfg      Config
 	captures []tablehooks.Capture
 	status   atomic.Value // holds the func() error that ready calls
 }
 
 // newCaptureRunner returns nil if there is nothing to run.
-func newCaptureRunner(app string, cfg Config, captures []tablehooks.Capture) *captureRunner {
+func newCaptureRunner(app string, plan *graph.Plan, cfg Config, captures []tablehooks.Capture) *captureRunner {
 	if len(captures) == 0 || os.Getenv(tablehooks.NoCapture) != "" {
 		return nil
 	}
-	return &captureRunner{app: app, cfg: cfg, captures: captures}
+	return &captureRunner{app: app, plan: plan, cfg: cfg, captures: captures}
 }
 
 // runBeside runs the captures and the job, until one of them ends.
@@ -126,7 +129,11 @@ func (r *captureRunner) newIngester(c tablehooks.Capture) (*Ingester, error) {
 	cfg, source := r.cfg, c.Source(r.app)
 	cfg.ID, cfg.OnError = r.app+"-"+c.Database, Fail() // a skipped change would leave a wrong row
 	in, err := NewIngester(cfg, retriedSource{source.(Source), source.(LagReporter)})
-	return in, errclass.Refused(err)
+	if err != nil {
+		return nil, errclass.Refused(err)
+	}
+	in.cfg.SizeRemedy = func(row *kgo.Record) string { return remedy.OneOf(c.SizeRemedies(r.app, row.Topic, row.Value)) }
+	return in, nil
 }
 
 func (r *captureRunner) prepareAll(ctx context.Context) error {
@@ -140,20 +147,26 @@ func (r *captureRunner) prepareAll(ctx context.Context) error {
 
 // prepare checks a capture and creates its topics, without which the job cannot start.
 func (r *captureRunner) prepare(ctx context.Context, c tablehooks.Capture) error {
-	if err := r.awaitCheck(ctx, c); err != nil {
-		return err
-	}
 	in, err := r.newIngester(c)
 	if err != nil {
 		return err
 	}
-	return ingest.CreateTopics(ctx, in.cfg, c.Topics, ingest.NewTopic{Partitions: 1, Replication: int16(r.cfg.Replication)})
+	kafka, err := ingest.AwaitCluster(ctx, in.cfg)
+	if err != nil {
+		return err
+	}
+	defer kafka.Close()
+	inputs := slices.DeleteFunc(slices.Clone(c.Topics), func(topic string) bool { return r.plan.Named(topic) == nil })
+	if err := r.awaitCheck(ctx, c, ingest.Progress{Kafka: kafka, Topics: c.Topics, Group: r.app, Inputs: inputs}); err != nil {
+		return err
+	}
+	return kafka.CreateTopics(ctx, c.Topics, ingest.NewTopic{Partitions: 1, Replication: int16(r.cfg.Replication)})
 }
 
-func (r *captureRunner) awaitCheck(ctx context.Context, c tablehooks.Capture) error {
+func (r *captureRunner) awaitCheck(ctx context.Context, c tablehooks.Capture, progress tablehooks.Progress) error {
 	for first := true; ; first = false {
 		bounded, cancel := context.WithTimeout(ctx, captureCheckTimeout)
-		err := c.Check(bounded, r.app)
+		err := c.Check(bounded, r.app, progress)
 		cancel()
 		switch {
 		case err == nil:

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // logReader is the state of a session while it reads the log.
@@ -36,7 +38,7 @@ func (s *session) startReader(ctx context.Context) error {
 		quoteIdentifier(s.slot), from.LSN, quoteLiteral(quoteIdentifier(s.publication)))
 	stream, err := startStream(ctx, conn, command, s.server.senderTimeout)
 	if hasCode(err, objectInUse) {
-		return fmt.Errorf("%w; each Config.ID needs its own slot, so stop the other client", err)
+		return fmt.Errorf("%w; %s, so stop the other client", err, remedy.OwnSlot.In(s.language()))
 	} else if err != nil {
 		return fmt.Errorf("start replication: %w", err)
 	}

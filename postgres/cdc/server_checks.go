@@ -147,11 +147,3 @@ func (s *session) connectReplication(ctx context.Context) (*pgconn.PgConn, error
 	}
 	return conn, nil
 }
-
-// startOver returns the remedy for a position from which the source cannot continue.
-func (s *session) startOver() string {
-	if s.pos.Outbox != nil {
-		return "drop the slot if it exists, and start with a new Config.ID, which publishes the events that are in weir_outbox"
-	}
-	return "drop the slot if it exists, and start with a new Config.ID and empty topics, which takes a new snapshot"
-}

@@ -71,7 +71,8 @@ func (s *session) open(ctx context.Context, stored []byte) (err error) {
 	if s.conn, err = pgx.ConnectConfig(ctx, s.config); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context) error{s.checkServer, s.checkHistory, s.evictZombies, s.feed.open, s.inspectNow} {
+	steps := []func(context.Context) error{s.checkServer, s.discardLostPosition, s.checkHistory, s.evictZombies, s.feed.open, s.inspectNow}
+	for _, step := range steps {
 		if err := withTimeout(ctx, step); err != nil {
 			return err
 		}

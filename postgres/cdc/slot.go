@@ -17,6 +17,8 @@ type slotStatus struct {
 	holder    int // process ID; 0 if the slot is inactive
 }
 
+var errSlotLost = errors.New("the slot is lost")
+
 // readSlot returns nil if the slot does not exist, and an error if it is unusable.
 func (s *session) readSlot(ctx context.Context) (*slotStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
@@ -35,10 +37,10 @@ func (s *session) readSlot(ctx context.Context) (*slotStatus, error) {
 		return nil, fmt.Errorf("read pg_replication_slots: %w", err)
 	case !suitable:
 		return nil, stop("the slot exists, but is not a permanent pgoutput slot of this database without two-phase decoding%s",
-			remedy.List("check the connection string", "choose another slot name"))
+			remedy.List("check the connection string", s.avoidSlot()))
 	case invalidated != "":
-		return nil, stop("the slot is lost: PostgreSQL has invalidated it (%s), as it does when the source falls behind by more than "+
-			"max_slot_wal_keep_size, or is stopped for longer than idle_replication_slot_timeout; %s", invalidated, s.startOver())
+		return nil, stop("%w: PostgreSQL has invalidated it (%s), as it does when the source falls behind by more than "+
+			"max_slot_wal_keep_size, or is stopped for longer than idle_replication_slot_timeout; %s", errSlotLost, invalidated, s.replaceSlot())
 	}
 	slot.confirmed, err = parseLSN(confirmed)
 	return &slot, err
@@ -52,8 +54,7 @@ func (s *session) openSlot(ctx context.Context) error {
 	case err != nil:
 		return err
 	case slot == nil && s.committed != 0:
-		return stop("the slot is lost: it no longer exists, so the changes after %s cannot be read (a slot survives a failover only "+
-			"with slot synchronization, in PostgreSQL 17 or later); %s", s.pos.LSN, s.startOver())
+		return s.missingSlotError()
 	case slot == nil && s.options.NoSnapshot:
 		return stop("the slot does not exist, and a start without a snapshot continues an existing one"+remedy.List(
 			"correct its name",
@@ -64,10 +65,15 @@ func (s *session) openSlot(ctx context.Context) error {
 	case s.committed != 0:
 		return nil
 	case slot.holder != 0 || slot.confirmed == 0:
-		return fmt.Errorf("the slot is in use by process %d; each Config.ID needs its own slot", slot.holder)
+		return fmt.Errorf("the slot is in use by process %d; %s", slot.holder, remedy.OwnSlot.In(s.language()))
 	}
 	s.pos.LSN = slot.confirmed
 	return nil
+}
+
+func (s *session) missingSlotError() error {
+	return stop("%w: it no longer exists, so the changes after %s cannot be read (a slot survives a failover only "+
+		"with slot synchronization, in PostgreSQL 17 or later); %s", errSlotLost, s.pos.LSN, s.replaceSlot())
 }
 
 func (s *session) createSlot(ctx context.Context) error {
@@ -98,7 +104,12 @@ func (s *session) checkGap(ctx context.Context) error {
 		return err
 	case slot == nil:
 		return errors.New("the connection string leads to different servers")
-	case slot.confirmed > s.pos.retained():
+	}
+	return s.checkGapTo(slot)
+}
+
+func (s *session) checkGapTo(slot *slotStatus) error {
+	if slot.confirmed > s.pos.retained() {
 		return stop("gap in the log: Kafka has the changes up to %s, but the slot has moved on to %s; another client has read, advanced "+
 			"or recreated the slot, or Kafka has lost committed records; %s", s.pos.retained(), slot.confirmed, s.startOver())
 	}

@@ -29,6 +29,7 @@ type source struct {
 	snapshotAge            time.Duration
 	copyStall              time.Duration // see tableReader.send
 	tablesBytes            int
+	host                   *host // nil unless a SQL job runs the source
 
 	session *session // from Open to Close; belongs to Ingest's goroutine
 }

@@ -117,6 +117,12 @@ var (
 	DeployAsNew = both(`deploy the older code as a new release, with the changes that "streamrun plan" prints for it`)
 )
 
+// Remedies for the table of a view, and for a capture.
+var (
+	NewTable = both("give the view a new table, and deploy with CALL backfill('database.schema.table', 1); for that one")
+	OwnSlot  = &Kind{"each Config.ID needs its own slot", "each job needs its own slot, and so its own application_name"}
+)
+
 // Remedies that consist of two.
 var (
 	Sequence = both("%s, and %s")

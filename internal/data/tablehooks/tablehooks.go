@@ -18,14 +18,6 @@ var (
 	PostgresSink func(db any, t Table) any
 )
 
-// A Capture copies a database into source topics of an application. Its functions take the application ID.
-type Capture struct {
-	Database string
-	Topics   []string
-	Check    func(ctx context.Context, app string) error // is repeated until it succeeds, or fails permanently
-	Source   func(app string) any                        // returns a stream.Source that is a stream.LagReporter, after Check
-}
-
 // A Table describes the rows of a sink at run time.
 type Table struct {
 	Schema, Name string

@@ -42,6 +42,10 @@ type Config struct {
 	// reopened after every error, and detects a lost position itself. Its position topic holds nothing but keys and values.
 	SourceKeepsBatch bool
 
+	// SizeRemedy, if set, returns the advice for a record that is too large, to be appended to the error. Such a record is then no reason
+	// to stop: the source is reopened until its topic accepts the record, or until it returns a smaller one.
+	SizeRemedy func(*kgo.Record) string
+
 	uncompressed bool // the brokers have rejected a codec; belongs to the Loop's goroutine
 }
 

@@ -16,21 +16,24 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// createTimeout is how long CreateTopics waits for the brokers. A job waits as long at its start.
+// createTimeout is how long AwaitCluster and CreateTopics wait for the brokers. A job waits as long at its start.
 const createTimeout = time.Minute
 
-// CreateTopics creates those of some compacted topics that do not exist, ahead of the first session.
-func CreateTopics(ctx context.Context, cfg *Config, names []string, settings NewTopic) error {
+// AwaitCluster is Connect for the steps ahead of the first session.
+func AwaitCluster(ctx context.Context, cfg *Config) (*Cluster, error) {
 	ctx, cancel := context.WithTimeout(ctx, createTimeout)
 	defer cancel()
 	c, err := Connect(ctx, cfg, cfg.Log.Warn)
 	for err != nil && sleep.For(ctx, time.Second) == nil {
 		c, err = Connect(ctx, cfg, cfg.Log.Warn)
 	}
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+	return c, err
+}
+
+// CreateTopics creates those of some compacted topics that do not exist.
+func (c *Cluster) CreateTopics(ctx context.Context, names []string, settings NewTopic) error {
+	ctx, cancel := context.WithTimeout(ctx, createTimeout)
+	defer cancel()
 	var topics []Destination
 	for _, name := range names {
 		topics = append(topics, Destination{Name: name, Create: &settings})

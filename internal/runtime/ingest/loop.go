@@ -107,6 +107,8 @@ func (l *Loop) Run(ctx context.Context) error {
 		case !fromSource && isCodecRejected(err) && !l.Config.uncompressed:
 			l.Config.uncompressed = true
 			l.Config.Log.Warn("the brokers reject the compression codec; continuing without compression, unless one is configured", "error", err)
+		case l.Config.awaitsSizeRemedy(err):
+			l.closeSource()
 		case flow.IsPermanent(err) || !fromSource && client.Permanent(err):
 			return err
 		case errors.Is(err, errIsolated):

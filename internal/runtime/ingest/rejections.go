@@ -66,7 +66,15 @@ func brokerReason(err error) string {
 
 // writeError names a record that cannot be written.
 func (c *Config) writeError(r *kgo.Record, cause error) error {
-	return fmt.Errorf("%s cannot be written to topic %.249s: %w%s", c.Terms.Record(r), r.Topic, cause, c.remedy(cause))
+	advice := c.remedy(cause)
+	if c.awaitsSizeRemedy(cause) {
+		advice = c.SizeRemedy(r)
+	}
+	return fmt.Errorf("%s cannot be written to topic %.249s: %w%s", c.Terms.Record(r), r.Topic, cause, advice)
+}
+
+func (c *Config) awaitsSizeRemedy(err error) bool {
+	return c.SizeRemedy != nil && brokerReason(err) == flow.TooLarge.String()
 }
 
 func (c *Config) remedy(err error) string {

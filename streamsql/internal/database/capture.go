@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -29,9 +30,11 @@ type capture struct {
 }
 
 // NewCapture returns the capture of the tables of one database. warn learns of results that may differ from the database's, at each check.
-func NewCapture(database string, tables []*plan.Table, calls []plan.Declaration, warn func(t *plan.Table, message string)) tablehooks.Capture {
+func NewCapture(
+	database string, tables []*plan.Table, calls []plan.Declaration, warn func(t *plan.Table, message string),
+) tablehooks.Capture {
 	c := capture{database, tables, calls, warn}
-	hook := tablehooks.Capture{Database: database, Check: c.check, Source: c.source}
+	hook := tablehooks.Capture{Database: database, Check: c.checkStart, Source: c.source, SizeRemedies: c.sizeRemedies}
 	for _, t := range tables {
 		hook.Topics = append(hook.Topics, t.Topic)
 	}
@@ -43,8 +46,8 @@ func (c capture) slot(app string) string {
 	return strings.NewReplacer("-", "_", ".", "_").Replace(strings.ToLower(app)) + "_" + c.database
 }
 
-// source reads the two variables that the errors of package cdc name.
-func (c capture) source(app string) any {
+// cdcSource reads the two variables that the errors of package cdc name.
+func (c capture) cdcSource(app string) stream.Source {
 	topics := map[string]string{}
 	var excluded []string
 	for _, t := range c.tables {
@@ -60,7 +63,13 @@ func (c capture) source(app string) any {
 		Topic: func(table string) string { return topics[table] }, AcceptDrift: list("CDC_ACCEPT_DRIFT"), DistinctKeys: list("CDC_DISTINCT_KEYS"),
 		ExcludeColumns: excluded,
 	})
-	check := func(ctx context.Context) error { return c.check(ctx, app) }
+	source.(tablehooks.HostedSource).Host(slices.Collect(maps.Values(topics)), c.startOver())
+	return source
+}
+
+func (c capture) source(app string) any {
+	source := c.cdcSource(app)
+	check := func(ctx context.Context) error { return c.check(ctx, app, isRunning) }
 	checked := &checkedSource{Source: source, LagReporter: source.(stream.LagReporter), tables: c.tables, check: check, warn: c.warn}
 	for _, t := range c.tables {
 		checked.roundings = append(checked.roundings, newRoundingCheck(t))
@@ -68,8 +77,26 @@ func (c capture) source(app string) any {
 	return checked
 }
 
+// checkStart is the check before the job starts or is deployed.
+func (c capture) checkStart(ctx context.Context, app string, p tablehooks.Progress) error {
+	if err := c.check(ctx, app, p.HasStarted); err != nil {
+		return err
+	}
+	// A job that only continues may start although its capture cannot, because the backfill that starts over has to drain it.
+	hasNewInput, err := p.HasNewInput(ctx)
+	if err != nil || !hasNewInput {
+		return err
+	}
+	if err := c.cdcSource(app).(tablehooks.HostedSource).CheckProgress(ctx, p); err != nil {
+		return fmt.Errorf("the views would be computed from topics that no longer follow the database: %w", err)
+	}
+	return nil
+}
+
+func isRunning(context.Context) (bool, error) { return true, nil }
+
 // check compares the file with the database. Package cdc checks its own requirements.
-func (c capture) check(ctx context.Context, app string) error {
+func (c capture) check(ctx context.Context, app string, hasStarted func(context.Context) (bool, error)) error {
 	slot := c.slot(app)
 	if len(slot) > maxSlotBytes {
 		return stream.Permanent(fmt.Errorf("the slot name %s has more than %d bytes; shorten application_name or the option database",
@@ -95,6 +122,17 @@ func (c capture) check(ctx context.Context, app string) error {
 	} else if version < postgres15 {
 		return stream.Permanent(errors.New("the server is older than PostgreSQL 15; upgrade it"))
 	}
+	isKnown, err := hasStarted(ctx) // after the slot was read, because another instance may start meanwhile
+	if err != nil {
+		return err
+	} else if hasSlot && !isKnown {
+		return stream.Permanent(foreignSlotError(slot))
+	}
+	return c.checkTables(ctx, conn, slot, complete, !isKnown)
+}
+
+// checkTables takes complete as checkPublication does.
+func (c capture) checkTables(ctx context.Context, conn *pgx.Conn, slot string, complete *bool, isFirstStart bool) error {
 	var problems []error
 	var unpublished, partitions []string
 	tables := map[*plan.Table]sourceTable{}
@@ -104,13 +142,13 @@ func (c capture) check(ctx context.Context, app string) error {
 			return err
 		}
 		tables[t] = actual
-		problems = append(problems, actual.compare(t), actual.checkExclusions(t, !hasSlot || !actual.published))
+		problems = append(problems, actual.compare(t), actual.checkExclusions(t, isFirstStart || !actual.published))
 		if !actual.published {
 			unpublished = append(unpublished, qualifiedName(t.Captured))
 			partitions = append(partitions, actual.partitions...)
 		}
 	}
-	differences, err := c.checkColumns(ctx, conn, tables, hasSlot)
+	differences, err := c.checkColumns(ctx, conn, tables, isFirstStart)
 	if err != nil {
 		return err
 	}
