@@ -80,8 +80,15 @@ func (t *tableSink[K, V, R]) Claim(ctx context.Context, log stream.Log) (stream.
 }
 
 func (t *tableSink[K, V, R]) Apply(ctx context.Context, c stream.Claim, records []stream.Record[K, V], position int64) error {
+	return t.applyWith(ctx, c, records, position, func(s statement) statement { return s })
+}
+
+// applyWith lets extend add to the transaction.
+func (t *tableSink[K, V, R]) applyWith(
+	ctx context.Context, c stream.Claim, records []stream.Record[K, V], position int64, extend func(statement) statement,
+) error {
 	err := t.db.withSession(ctx, &t.locks, c.Log, func(ctx context.Context, conn *session) error {
-		return t.write(ctx, conn, records, func(s statement) error { return t.db.write(ctx, conn, c, position, s) })
+		return t.write(ctx, conn, records, func(s statement) error { return t.db.write(ctx, conn, c, position, extend(s)) })
 	})
 	if err != nil {
 		return fmt.Errorf("table %s: %w", t.name, err)

@@ -38,7 +38,7 @@ func (s *viewSink) Replace(ctx context.Context, c stream.Claim, r tablehooks.Rep
 			if !r.OnlyDelete {
 				sql += "; " + l.upsertWanted()
 			}
-			return tx.Conn().PgConn().Exec(ctx, sql).Close()
+			return tx.Conn().PgConn().Exec(ctx, sql+"; "+s.observation(c.Log.Topic).renew()).Close()
 		})
 	})
 }

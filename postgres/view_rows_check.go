@@ -18,8 +18,11 @@ func (s *viewSink) CheckRows(ctx context.Context, w tablehooks.Writer) error {
 		readErr := withoutWaiting(ctx, conn, func() error {
 			return conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+s.name.quoted()+")", unprepared).Scan(&hasRows)
 		})
-		if (readErr == nil && !hasRows) || hasCode(readErr, insufficientPrivilege) { // inserts need no SELECT
+		if hasCode(readErr, insufficientPrivilege) { // inserts need no SELECT
 			return nil
+		}
+		if readErr == nil && !hasRows {
+			return s.acceptEmptyTable(ctx, conn, w)
 		}
 		err := s.checkWriter(ctx, conn, w)
 		if err != nil && readErr != nil { // a locked table delays the start only if it must be empty
@@ -27,6 +30,15 @@ func (s *viewSink) CheckRows(ctx context.Context, w tablehooks.Writer) error {
 		}
 		return err
 	})
+}
+
+// acceptEmptyTable keeps a sink that begins, as after a reset, from taking the rows of an earlier one for lost.
+func (s *viewSink) acceptEmptyTable(ctx context.Context, conn *pgx.Conn, w tablehooks.Writer) error {
+	if hasLog, err := w.HasLog(ctx); err != nil || hasLog {
+		return err
+	}
+	_, err := conn.Exec(ctx, s.observation(w.Log).renew(), unprepared)
+	return err
 }
 
 // checkWriter returns an error unless w may write to the table although it has rows.

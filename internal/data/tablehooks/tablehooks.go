@@ -13,8 +13,8 @@ var (
 	// AddCapture makes each App of a *stream.Topology run a capture. Package stream sets it.
 	AddCapture func(topology any, c Capture)
 
-	// PostgresSink returns a stream.Database[string, Row] with the methods Replace and CheckRows, for a *postgres.DB. It creates a missing
-	// table. The value of a tombstone must have the key's columns. Package postgres sets it.
+	// PostgresSink returns a stream.Database[string, Row] for a *postgres.DB, which has the method CheckRows, and is a Replacer and a
+	// LossFinder. It creates a missing table. The value of a tombstone must have the key's columns. Package postgres sets it.
 	PostgresSink func(db any, t Table) any
 )
 
@@ -23,6 +23,7 @@ type Table struct {
 	Schema, Name string
 	Columns      []Column
 	Key          []string // columns, which may be NULL; nil if rows are only inserted
+	HoldsTable   bool     // see Traits
 }
 
 // A Column is a column of a Table.
@@ -42,6 +43,8 @@ type Traits struct {
 	WholeCommits bool
 	// CheckRows fails permanently if the target has rows that w would destroy, repeat or never delete. It follows Check.
 	CheckRows func(ctx context.Context, w Writer) error
+	// Losses is nil if the target cannot tell whether it has lost rows.
+	Losses LossFinder
 }
 
 // IsView reports whether the target is the table of a SQL view.
@@ -54,6 +57,8 @@ type Writer struct {
 	// HasState reports whether the application continues from earlier state. Call it after reading the table, because another instance
 	// may start meanwhile.
 	HasState func(context.Context) (bool, error)
+	// HasLog reports whether the sink itself continues, and is called likewise.
+	HasLog func(context.Context) (bool, error)
 }
 
 // A Replacer is a stream.Database whose rows a backfill can replace. C is stream.Claim, and R a stream.Record.

@@ -26,6 +26,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/backfill"
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/command"
@@ -103,6 +104,9 @@ func (d *deployment) run(ctx context.Context) (_ *inventory.Deployment, err erro
 	if err := tables.Await(ctx); err != nil {
 		return nil, err
 	}
+	if err := tables.RefuseEmptied(ctx, d.staleTables()); err != nil {
+		return nil, err
+	}
 	if err := d.retry(ctx, func() error { return d.topics.CreateInventory(ctx) }); err != nil {
 		return nil, err
 	}
@@ -115,6 +119,10 @@ func (d *deployment) run(ctx context.Context) (_ *inventory.Deployment, err erro
 	}
 	done := d.lease.current()
 	fmt.Fprintf(d.job.Out, "Deployment %s is complete.\n", done.ID)
+	for _, t := range d.staleTables() {
+		fmt.Fprintf(d.job.Out, "It has not corrected table %s, which keeps its old rows. To get the past results, %s.\n",
+			t.Sink.Name, remedy.NewTable.In(remedy.SQL))
+	}
 	if done.Undoes == "" && done.Backup != "" {
 		fmt.Fprintf(d.job.Out, "To undo it, deploy the previous release with --rollback %s\n", done.ID)
 	}
@@ -125,6 +133,13 @@ func (d *deployment) run(ctx context.Context) (_ *inventory.Deployment, err erro
 			"binary. Start this binary in its place.")
 	}
 	return &done, nil
+}
+
+func (d *deployment) staleTables() []inventory.StaleTable {
+	if d.comparison == nil {
+		return nil
+	}
+	return d.comparison.StaleTables
 }
 
 // newRecord continues an interrupted deployment of the same release, so that its ID stays valid.

@@ -68,7 +68,7 @@ func (e *Engine) newDatabases() *database.Manager {
 	k := database.New(database.Config{
 		Plan: e.cfg.Plan, Catalog: e.catalog, Admin: e.admin, Ends: e.ends(), Options: e.clientOptions(), Fetch: e.databaseFetchBytes(),
 		Log: e.cfg.Log, Metrics: e.metrics, LogIDs: e.layout.LogIDs, MostWaiting: e.cfg.Replaced.MaxSinkLag,
-		QueueBytes: e.databaseQueueBytes(), History: e.layout.History,
+		QueueBytes: e.databaseQueueBytes(), History: e.layout.History, Outline: e.layout.Outline,
 	})
 	e.databases.Store(k)
 	return k

@@ -67,10 +67,15 @@ func (h *health) err() error {
 	return nil
 }
 
-// TransientError returns a current transient error of any database sink, or nil if all are healthy.
+// TransientError returns a current transient error or loss of any database sink, or nil if all are healthy.
 func (k *Manager) TransientError() error {
 	for _, h := range k.health {
 		if err := h.err(); err != nil {
+			return err
+		}
+	}
+	for _, w := range k.watches {
+		if err := w.err(); err != nil {
 			return err
 		}
 	}

@@ -36,6 +36,12 @@ func (f *follower) checkPosition(ctx context.Context, position int64) error {
 		return err
 	case start > position+1 && f.position != nil: // an unfenced previous owner has delivered and purged more; the next claim skips that
 		return &brokersError{fmt.Errorf("topic %s, partition %d: the log start offset advanced to %d", f.topic, f.partition, start)}
+	case start > position+1 && f.node.HoldsTable():
+		return &GapError{fmt.Sprintf("table %s is missing rows, as after its database was recreated or restored: it has applied topic %s, "+
+			"partition %d, up to offset %d, but the log starts at %d"+remedy.List(
+			"%s",
+			"reset the application and empty the database's tables",
+		), f.node.Name, f.topic, f.partition, position, start, f.manager.cfg.Outline.RefillRemedy(f.node).In(remedy.SQL))}
 	case start > position+1:
 		return &GapError{fmt.Sprintf("the database of %s is missing records: it has applied topic %s, partition %d, up "+
 			"to offset %d, but the log starts at %d because the database was further ahead before"+remedy.List(

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/metrics"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/sys/coalesce"
 )
 
@@ -36,6 +37,7 @@ type Config struct {
 	Metrics *metrics.App
 	LogIDs  map[string]string // replaces the IDs of some topics; see inventory.Inventory
 	History flow.History
+	Outline *inventory.Outline // may be nil
 
 	QueueBytes  int64 // memory for the queued records of each sink
 	MostWaiting int64 // overrides defaultMaxLag if not 0
@@ -55,6 +57,8 @@ type Manager struct {
 	epochs  client.SharedCommits
 	commits positionCommits
 
+	watches map[int]*lossWatch // by node; constant
+
 	running   sync.WaitGroup
 	mu        sync.Mutex
 	assigned  map[string][]task.ID // by worker; mu guards assigned, followers and readers
@@ -72,7 +76,7 @@ type sinkPartition struct {
 // New returns a manager without followers. The caller must call Close.
 func New(cfg Config) *Manager {
 	k := &Manager{cfg: cfg, assigned: map[string][]task.ID{}, followers: map[sinkPartition]*follower{}, health: map[int]*health{}}
-	k.readers = map[int]*logReader{}
+	k.readers, k.watches = map[int]*logReader{}, map[int]*lossWatch{}
 	k.logs.Client = cfg.Ends.Client
 	k.epochs = client.SharedCommits{Client: cfg.Ends.Client, Catalog: cfg.Catalog, Log: cfg.Log}
 	k.failed, k.fail = context.WithCancelCause(context.Background())
@@ -80,6 +84,11 @@ func New(cfg Config) *Manager {
 	for _, s := range cfg.Plan.Subs {
 		for _, n := range s.Databases {
 			k.health[n.ID] = &health{name: n.Name, log: cfg.Log, failing: map[int32]error{}}
+			if n.Database.Losses != nil && cfg.Plan.Slice == nil { // a side run has other logs than those that the tables know
+				w := &lossWatch{cfg: &k.cfg, sink: n, checked: make(chan struct{})}
+				k.watches[n.ID] = w
+				k.running.Go(func() { w.run(k.life) })
+			}
 		}
 	}
 	return k
@@ -152,6 +161,7 @@ func (k *Manager) startFollower(at sinkPartition) {
 	go func() {
 		defer k.running.Done()
 		defer f.end()
+		k.watches[n.ID].awaitFirstCheck()
 		if err := f.run(ctx); err != nil {
 			k.fail(err) // before f.end, so that Drain sees why the follower is gone
 		}

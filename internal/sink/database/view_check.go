@@ -51,16 +51,39 @@ func (c ViewCheck) Table(ctx context.Context, n *graph.Node) error {
 		return err
 	}
 	w := tablehooks.Writer{Log: c.Plan.ChangelogTopic(n), HoldsTable: n.HoldsTable()}
-	w.HasState = func(ctx context.Context) (bool, error) { return c.hasState(ctx, w.Log) }
+	// Either topic suffices: a restore deletes the log for a while, and an application may be denied an inventory.
+	w.HasState = func(ctx context.Context) (bool, error) { return c.hasAny(ctx, inventory.TopicOf(c.Plan.App), w.Log) }
+	w.HasLog = func(ctx context.Context) (bool, error) { return c.hasAny(ctx, w.Log) }
 	return n.Database.CheckRows(ctx, w)
 }
 
-// hasState accepts either topic: a restore deletes the log for a while, and an application may be denied an inventory.
-func (c ViewCheck) hasState(ctx context.Context, log string) (bool, error) {
+// RefuseEmptied refuses a backfill that is to refill an empty table, but cannot write to it. It follows Await.
+func (c ViewCheck) RefuseEmptied(ctx context.Context, tables []inventory.StaleTable) error {
+	for _, t := range tables {
+		if !t.IsRequested || t.Sink.Database.Losses == nil {
+			continue
+		}
+		var loss tablehooks.Loss
+		err := RetryOutages(ctx, c.Log, t.Sink, func() (err error) {
+			loss, err = findLoss(ctx, c.Plan, t.Sink)
+			return classify(err)
+		})
+		if err != nil {
+			return err
+		}
+		if loss != tablehooks.NoLoss {
+			return &inventory.RefusedError{Err: t.Refusal("lacks the results that were written to it")}
+		}
+	}
+	return nil
+}
+
+// hasAny reports whether one of some topics exists.
+func (c ViewCheck) hasAny(ctx context.Context, topics ...string) (bool, error) {
 	if c.Admin == nil {
 		return true, nil
 	}
-	for _, topic := range []string{inventory.TopicOf(c.Plan.App), log} {
+	for _, topic := range topics {
 		listed, err := c.Admin.ListTopics(ctx, topic)
 		if err == nil {
 			err = listed[topic].Err

@@ -165,6 +165,8 @@ type Comparison struct {
 	Added []string `json:"-"`
 	// Backfill describes the side run, if a declared backfill has yet to run.
 	Backfill *graph.Selection `json:"-"`
+	// StaleTables lists the database tables that it does not correct.
+	StaleTables []StaleTable `json:"-"`
 	// Offers lists the backfills that Problems proposes.
 	Offers []Offer `json:"-"`
 	// Variants lists the other topologies that Problems may propose.

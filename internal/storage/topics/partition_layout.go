@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // Layout holds the task and partition counts of an application.
@@ -20,8 +21,9 @@ type Layout struct {
 	Generation int64    // of the inventory at startup; see inventory.Control
 	Restored   []string // the IDs of the topics that the last restore wrote
 
-	History   flow.History   // see inventory.Control
-	Revisions map[string]int // see inventory.Inventory.Revisions
+	History   flow.History       // see inventory.Control
+	Revisions map[string]int     // see inventory.Inventory.Revisions
+	Outline   *inventory.Outline // has the revisions of the sinks; may be nil
 
 	LogIDs map[string]string // see inventory.Inventory
 	Starts map[string]int64  // see inventory.Inventory.Starts; valid once Manager.Admit has returned

@@ -28,6 +28,7 @@ func (k *Manager) checkTopology(ctx context.Context, l *Layout) (inventory.Verdi
 		k.Log.Warn(warning)
 	}
 	k.resume, l.Starts, l.Revisions = c.Resume, c.Next.Starts(), c.Next.Revisions()
+	l.Outline = c.Next.Outline
 	return c.Verdict, facts, k.checkLocalState()
 }
 

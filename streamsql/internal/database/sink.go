@@ -19,6 +19,7 @@ type (
 type textSink interface {
 	stream.Database[string, tablehooks.Row]
 	tablehooks.Replacer[stream.Claim, textRecord]
+	tablehooks.LossFinder
 	CheckRows(context.Context, tablehooks.Writer) error
 }
 
@@ -36,8 +37,8 @@ type sink struct {
 // NewSink returns the sink of a view that has a Target.
 func NewSink(pool *Pool, v *plan.View, serial bool) stream.Database[string, operator.JSON] {
 	s := &sink{decoder: value.NewDecoder(v.Columns), width: len(v.Columns), binary: binaryColumns{view: v}}
-	s.traits = tablehooks.Traits{HoldsTable: v.HasTable(), WholeCommits: serial, CheckRows: s.checkRows}
-	table := tablehooks.Table{Schema: v.Target.Schema, Name: v.Target.Name}
+	s.traits = tablehooks.Traits{HoldsTable: v.HasTable(), WholeCommits: serial, CheckRows: s.checkRows, Losses: s}
+	table := tablehooks.Table{Schema: v.Target.Schema, Name: v.Target.Name, HoldsTable: v.HasTable()}
 	for _, c := range v.Columns {
 		table.Columns = append(table.Columns, tablehooks.Column{Name: c.Name, Type: c.Type.String(), Fits: writableTo(c.Type.Kind)})
 	}
@@ -69,6 +70,14 @@ func (s *sink) Check(ctx context.Context) error {
 
 func (s *sink) checkRows(ctx context.Context, w tablehooks.Writer) error {
 	return s.opened().CheckRows(ctx, w)
+}
+
+func (s *sink) FindLoss(ctx context.Context, log string) (tablehooks.Loss, error) {
+	return s.opened().FindLoss(ctx, log)
+}
+
+func (s *sink) NoteRestore(ctx context.Context, log, savepoint string) (bool, error) {
+	return s.opened().NoteRestore(ctx, log, savepoint)
 }
 
 func (s *sink) Claim(ctx context.Context, log stream.Log) (stream.Claim, error) {
