@@ -84,7 +84,8 @@ func New(cfg Config) *Manager {
 	for _, s := range cfg.Plan.Subs {
 		for _, n := range s.Databases {
 			k.health[n.ID] = &health{name: n.Name, log: cfg.Log, failing: map[int32]error{}}
-			if n.Database.Losses != nil && cfg.Plan.Slice == nil { // a side run has other logs than those that the tables know
+			findsLosses := n.Database != nil && n.Database.Losses != nil
+			if findsLosses && cfg.Plan.Slice == nil { // a side run has other logs than those that the tables know
 				w := &lossWatch{cfg: &k.cfg, sink: n, checked: make(chan struct{})}
 				k.watches[n.ID] = w
 				k.running.Go(func() { w.run(k.life) })
