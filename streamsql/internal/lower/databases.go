@@ -43,7 +43,7 @@ func (j *Job) connectDatabases(p *plan.Job) {
 		tables[t.Captured.Database] = append(tables[t.Captured.Database], t)
 	}
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
-		capture := database.NewCapture(name, tables[name], warn)
+		capture := database.NewCapture(name, tables[name], p.Declarations, warn)
 		if p.Serial {
 			capture = database.WithTransactionMarks(capture)
 		}
