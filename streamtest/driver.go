@@ -101,6 +101,9 @@ func New(t testing.TB, top *stream.Topology, opts ...Option) *Driver {
 	if err := errors.Join(d.layout.copartitioned(), d.layout.sourcesExist()); err != nil {
 		t.Fatalf("streamtest: cannot start the app: %v", err)
 	}
+	if len(d.plan.SQL) > 0 {
+		inventory.New(d.plan, d.layout.taskCounts(), nil).EnableReductions(d.plan)
+	}
 	d.broker = newBroker(d.layout.topic, func() int64 { return d.now })
 	if err := d.openState(); err != nil {
 		t.Fatalf("streamtest: %v", err)

@@ -42,6 +42,7 @@ func (d *Driver) Restore(top *stream.Topology, opts ...Option) {
 	}
 	d.stop(nil)
 	r.plan.SQL.SetLog(d.log)
+	r.stored.EnableReductions(r.plan)
 	r.apply()
 	d.pending, d.bounded = 0, false
 	d.crash(true)

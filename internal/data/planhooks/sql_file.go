@@ -11,6 +11,7 @@ type SQLFile struct {
 	Statements []*Statement // each after those that it reads
 	Dropped    []string     // tables and views whose abandoned stores are given up
 	Warnings   []string     // about the text, each with its position
+	Reductions []*Reduction
 
 	SetLog func(*slog.Logger) // receives the app's logger before any record is read
 }

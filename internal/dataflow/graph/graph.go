@@ -172,6 +172,8 @@ type Node struct {
 	Aggregates map[string]string // the functions of Summarize, by the encoded path of their field
 	Functions  []string          // the names of the user's functions, except for function literals
 
+	Reductions []*planhooks.Reduction // that can apply to its rows
+
 	Rows RowAccess // how savepoints read, convert and move the node's rows
 
 	// Validation and startup.

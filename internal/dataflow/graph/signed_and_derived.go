@@ -26,11 +26,11 @@ func (g *Graph) Derive(name string) {
 	g.derived = append(g.derived, annotation{name: name, where: g.CallSite()})
 }
 
-// resolveAnnotations sets Node.Signature and Node.Derived.
+// resolveAnnotations sets Node.Signature, Node.Reductions and Node.Derived.
 func (g *Graph) resolveAnnotations() (errs []error) {
 	for _, a := range g.signatures {
 		if n := g.names[a.name]; n != nil && (n.Kind == Stateful || n.Kind == RepartitionSink) {
-			n.Signature = a.text
+			n.Signature, n.Reductions = a.text, g.SQL.reductionsOf(a.name)
 			continue
 		}
 		errs = append(errs, fmt.Errorf("%s: Signature(%q): the topology has no state store or repartition topic with this name", a.where, a.name))

@@ -53,6 +53,18 @@ func (files SQLFiles) Dropped() (all []string) {
 	return all
 }
 
+// reductionsOf returns the reductions that can apply to the rows of a store or repartition topic.
+func (files SQLFiles) reductionsOf(name string) (all []*planhooks.Reduction) {
+	for _, f := range files {
+		for _, r := range f.Reductions {
+			if slices.Contains(r.Holders, name) {
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
+
 // Warnings returns the compiler's warnings.
 func (files SQLFiles) Warnings() (all []string) {
 	for _, f := range files {

@@ -60,8 +60,12 @@ func keyOf(p *graph.Plan, c *inventory.Comparison) string {
 	identity, entries := []any{s.Since.UnixMilli()}, inventory.Of(p, make([]int32, len(p.Subs)))
 	for _, n := range s.Nodes(s.Runs) {
 		if n.Named {
+			entry := entries[p.ChangelogTopic(n)]
+			if len(n.Reductions) > 0 { // only the comparison knows which of them apply
+				entry.Signature = c.Next.Topics[p.ChangelogTopic(n)].Signature
+			}
 			identity = append(identity, n.Op.Name, n.Name, n.Backfill.Revision, s.Filled[n.ID], s.Copied[n.ID], s.Retimed[n.ID],
-				entries[p.ChangelogTopic(n)], n.Types, c.Next.Topics[p.ChangelogTopic(n)].Partitions)
+				entry, n.Types, c.Next.Topics[p.ChangelogTopic(n)].Partitions)
 		}
 		if s.UsesCurrentRows(n) || s.Corrects(n) {
 			identity = append(identity, "option")
@@ -161,6 +165,7 @@ func (r *Run) Start(ctx context.Context, dir string, report func(text string)) e
 		}
 	}
 	r.dir, r.progress.report, r.ended = dir, report, make(chan struct{})
+	r.comparison.Next.EnableReductions(r.topics.Plan)
 	r.instance = r.job.NewSideRun(r.slice, r.job.FS, filepath.Join(dir, r.slice.App), r.pacer)
 	var running context.Context
 	running, r.cancel = context.WithCancel(ctx)

@@ -23,6 +23,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 	c.Next.DeadLetters, c.language = p.DeadLetterTopics(), p.Language()
 	c.selectBackfill()
 	want := Of(p, tasks)
+	c.chooseReductions(want)
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		partitions := want[name].Partitions
 		if n := c.nodes[name]; n.Twin != nil && len(p.SubOf(n.Twin).Stores) > 0 {

@@ -103,7 +103,7 @@ type Topic struct {
 	Key   string `json:"key,omitempty"` // encodings
 	Value string `json:"value,omitempty"`
 
-	Signature string `json:"signature,omitempty"` // see signatureOf
+	Signature string `json:"signature,omitempty"` // see signatureOf and markReductions
 
 	// The fields of the stored types, by graph.StoredType.Part.
 	Shapes    map[string]shape.Shape `json:"shapes,omitempty"`

@@ -24,7 +24,7 @@ func signatureOf(n *graph.Node) string {
 
 // isRedefined reports whether the stored data of a node was computed under another signature.
 func (t Topic) isRedefined(n *graph.Node) bool {
-	return t.Signature != "" && t.Signature != signatureOf(n)
+	return t.Signature != "" && !t.hasSignatureOf(n)
 }
 
 // redefinition describes the difference that isRedefined has found, to follow the subject of a message.

@@ -141,7 +141,7 @@ func (r *sqlRefusal) renames() (calls remedy.All) {
 	for _, old := range r.refused {
 		successor := r.statements.find(func(s *statement) bool {
 			return old.isRemoved() && len(s.stores) > 0 && !taken[s] && !slices.ContainsFunc(s.stores, func(n *graph.Node) bool {
-				return !r.isNew(r.changeOf(n)) || !r.hadStore(old, strings.TrimPrefix(n.Declared(), s.Name), signatureOf(n))
+				return !r.isNew(r.changeOf(n)) || !r.hadStore(old, strings.TrimPrefix(n.Declared(), s.Name), n)
 			})
 		})
 		if successor != nil {
@@ -152,8 +152,8 @@ func (r *sqlRefusal) renames() (calls remedy.All) {
 	return calls
 }
 
-func (r *sqlRefusal) hadStore(s *statement, suffix, signature string) bool {
+func (r *sqlRefusal) hadStore(s *statement, suffix string, like *graph.Node) bool {
 	return slices.ContainsFunc(r.parts[s], func(part *Change) bool {
-		return part.Name == s.Name+suffix && r.stored.Topics[part.Stored].Signature == signature
+		return part.Name == s.Name+suffix && r.stored.Topics[part.Stored].hasSignatureOf(like)
 	})
 }

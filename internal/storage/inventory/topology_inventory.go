@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/data/shape"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/state"
@@ -46,7 +47,9 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 
 // New returns the inventory of a topology that has committed offsets for all its inputs. ids holds the topic IDs.
 func New(p *graph.Plan, tasks []int32, ids map[string]string) *Inventory {
-	return fromTopics(p, Of(p, tasks), ids)
+	topics := Of(p, tasks)
+	markReductions(p, topics, func(*planhooks.Reduction) bool { return true })
+	return fromTopics(p, topics, ids)
 }
 
 // fromTopics is like New for the given entries, which it modifies.

@@ -130,7 +130,7 @@ func (c *comparer) interruption(view *Change) string {
 		return fmt.Sprintf("is now computed by %s but was by %s", is.Op, was.Op)
 	case is.Order != was.Order:
 		return fmt.Sprintf("now keeps the %s but kept the %s", cmp.Or(is.Order, "aggregate"), cmp.Or(was.Order, "aggregate"))
-	case view.Node.Derived && (was.Lineage == "" || stored.Signature != signatureOf(view.Node)): // Derived or Signature is new
+	case view.Node.Derived && (was.Lineage == "" || !stored.hasSignatureOf(view.Node)): // Derived or Signature is new
 	case is.Lineage != was.Lineage:
 		return fmt.Sprintf("is now derived from %s but was from %s", is.Lineage, was.Lineage)
 	}

@@ -78,6 +78,9 @@ func (k *Manager) Admit(ctx context.Context) error {
 		}
 		recorded, _, err := k.Inventory.Update(ctx, k.recordTopology(a.layout, a.facts))
 		a.layout.Starts = recorded.Starts()
+		if err == nil {
+			k.enableReductions(recorded)
+		}
 		return err
 	}))
 	if err == nil {

@@ -112,7 +112,17 @@ func (k *Manager) updateAtStartup(ctx context.Context, l *Layout, change invento
 			}
 		}
 	}
+	if err == nil {
+		k.enableReductions(k.current)
+	}
 	return k.tolerateDenial(err)
+}
+
+// enableReductions applies the recorded inventory to the operators. A side run follows that of its application instead of its own.
+func (k *Manager) enableReductions(recorded *inventory.Inventory) {
+	if k.Plan.Slice == nil {
+		recorded.EnableReductions(k.Plan)
+	}
 }
 
 // tolerateDenial returns err, unless it shows that the application must run without an inventory.
