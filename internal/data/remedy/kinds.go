@@ -102,6 +102,13 @@ var (
 		"which keeps the earlier history and computes all later results again") // BackfillCalls, location
 	RunUntilBackfill = both("start this release with drop-state set to %s, which lets it publish wrong results, deploy the backfill while " +
 		"it runs, and remove the setting")
+	// RunToDrain gets rid of records in flight. Only the topology that wrote them can bring them to its sinks.
+	RunToDrain = &Kind{
+		"start the deployed topology, without any new Backfill call, and deploy this release while that runs; if a record " +
+			"stops it, first correct only the function that fails, or give that a dead-letter topic",
+		"start the deployed file, without any new CALL backfill, and deploy this release while that runs; if a row stops the " +
+			"deployed file, change nothing in it except to give the view that fails the option on_error = 'skip' or dead_letters = 'topic'",
+	}
 	EmptyTopic   = both("write to an empty topic instead of %s")
 	NewSink      = both("write %s") // what and where
 	ClearSink    = both("delete its records")

@@ -10,10 +10,6 @@ import (
 	"github.com/weirstream/weir/internal/storage/topics"
 )
 
-// DrainRemedy says how to get rid of records in flight. Only the topology that wrote them can bring them to its sinks.
-const DrainRemedy = "start the deployed topology, without any new Backfill call, and deploy this release while that runs; if a record " +
-	"stops it, first correct only the function that fails, or give that a dead-letter topic"
-
 // CheckInFlight refuses a backfill if the application is stopped with records in flight. The side run could never reach its position.
 func CheckInFlight(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.Comparison) error {
 	if c.Verdict != inventory.NeedsBackfill {
@@ -30,7 +26,7 @@ func RefuseInFlight(ctx context.Context, job *command.Job, c *inventory.Comparis
 	found, err := take.FindInFlight(ctx, job)
 	if found != "" {
 		cause := "cannot backfill: the application is stopped, and " + found
-		c.Refuse(remedy.Problem{Cause: cause, Remedies: []remedy.Remedy{remedy.Otherf(DrainRemedy)}})
+		c.Refuse(remedy.Problem{Cause: cause, Remedies: []remedy.Remedy{remedy.RunToDrain.With()}})
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -60,7 +61,7 @@ func (d *deployment) awaitLowLag(ctx context.Context) (running bool, _ error) {
 		}
 		if previous = lag; time.Since(began) > maxLagWait {
 			return true, fmt.Errorf("%v is still at least %v behind after %v, so the application cannot be drained; streamrun why shows the "+
-				"reason. If it keeps failing, %s", slowest, lag.Round(time.Second), maxLagWait, changeplan.DrainRemedy)
+				"reason. If it keeps failing, %s", slowest, lag.Round(time.Second), maxLagWait, remedy.RunToDrain.In(d.job.Plan.Language()))
 		}
 		d.report(ctx, "prepare", fmt.Sprintf("waiting for the deployed release to catch up with %v", slowest))
 	}

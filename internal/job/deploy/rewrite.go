@@ -9,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/backfill"
-	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -111,7 +110,7 @@ func (d *deployment) cut(ctx context.Context) (*savepoint.Savepoint, error) {
 	cut, err := take.Take(ctx, d.quietJob(), opts)
 	if errors.Is(err, take.ErrNotDrained) || err == nil && hasQueuedEdits(cut.Manifest) {
 		err = fmt.Errorf("application %s is %w: this release cannot take over its records in flight or queued edits; %s",
-			d.job.Plan.App, take.ErrNotDrained, changeplan.DrainRemedy)
+			d.job.Plan.App, take.ErrNotDrained, remedy.RunToDrain.In(d.job.Plan.Language()))
 		if d.undone != nil {
 			err = fmt.Errorf("%w\nOr, %s", err, remedy.ReplayOutputs.In(remedy.Go, ""))
 		}
