@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql"
 	"github.com/weirstream/weir/streamsql/internal/bind"
+	"github.com/weirstream/weir/streamsql/internal/plan"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the expected output in testdata")
@@ -64,10 +65,21 @@ func TestPlansAreStable(t *testing.T) {
 			if in := n.Info().Inputs; len(in) == 1 && in[0].HasKeyAlready(n.Info().Owner) {
 				lines = append(lines, "(without a repartition)")
 			}
+			lines = append(lines, marks(n.Info().Inputs...)...)
 		}
 		v := p.Views[len(p.Views)-1]
-		return append(lines, fmt.Sprintf("%s, delivery %d: %s", v.Name, v.Delivery, v.Signature))
+		lines = append(lines, fmt.Sprintf("%s, delivery %d: %s", v.Name, v.Delivery, v.Signature))
+		return append(lines, marks(v.Output)...)
 	})
+}
+
+func marks(inputs ...plan.Input) (lines []string) {
+	for _, in := range inputs {
+		for _, r := range in.Reductions {
+			lines = append(lines, fmt.Sprintf("(%s as %v%s)", r.Column, r.Parts, r.Mark))
+		}
+	}
+	return lines
 }
 
 func TestLimits(t *testing.T) {

@@ -34,6 +34,7 @@ type Expr struct {
 	code        code
 	strict      bool // the result is NULL if any argument is
 	external    bool // calls a Function
+	isPart      bool // see AsPart
 	descendants int
 }
 
@@ -130,6 +131,8 @@ func Compile(e *Expr) Eval {
 		return func(row value.Row) (value.Value, error) { return row[index], nil }
 	case e.Op == OpConst:
 		return constant(e.Value)
+	case e.isPart:
+		return remembering(e.OnlyColumn().Index, compilePart(e))
 	case e.strict && slices.ContainsFunc(e.Args, (*Expr).isNull):
 		return constant(null)
 	case e.isIntegerTest():

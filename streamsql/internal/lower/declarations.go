@@ -37,6 +37,9 @@ func (j *Job) renamesOf(name string) (chain []plan.Declaration) {
 
 func (j *Job) declareStore(n *plan.Common, name, signature string) {
 	j.declareName(n, name, j.withConsistency(n, signature))
+	if name == n.Name {
+		j.declareHolder(name, n.Inputs...)
+	}
 	j.declareBackfill(n.Owner, name)
 	j.locate(n.At)
 }

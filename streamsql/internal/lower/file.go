@@ -21,6 +21,7 @@ func (j *Job) declareFile(p *plan.Job) {
 			file.Dropped = append(file.Dropped, d.Name)
 		}
 	}
+	j.declareReductions(p, file)
 	planhooks.AddSQLFile(j.top, file)
 }
 

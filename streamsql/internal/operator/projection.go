@@ -13,6 +13,7 @@ import (
 type Projection struct {
 	filters      conditions
 	key, columns []column
+	reductions   reductions
 	room         int // the spare capacity of a projected row
 	keepsRows    bool
 	keepsOrder   bool // the columns are the first of the input row
@@ -23,7 +24,7 @@ type Projection struct {
 // NewProjection compiles in. If its Columns are nil, rows stay as they are.
 func NewProjection(in plan.Input, owner *plan.Owner) *Projection {
 	p := &Projection{
-		filters: compile(in.Filters), key: columnsOf(in.Key), columns: columnsOf(in.Columns),
+		filters: compile(in.Filters), key: columnsOf(in.Key), columns: columnsOf(in.Columns), reductions: reductionsOf(in),
 		keepsRows: in.Columns == nil, keepsOrder: true, skipsNullKey: in.SkipsNullKey, owner: owner,
 	}
 	for i, c := range p.columns {
@@ -109,19 +110,27 @@ func (p *Projection) apply(row value.Row) (value.Row, string, error) {
 	if ok, err := p.filters.hold(row); !ok {
 		return nil, "", failure(p.owner, row, err)
 	}
-	text := "[]"
-	if len(p.key) > 0 {
-		key, err := appendValues(make(value.Row, 0, 4), p.key, row)
-		if err != nil || p.skipsNullKey && slices.ContainsFunc(key, value.Value.IsNull) {
-			return nil, "", failure(p.owner, row, err)
+	key, err := appendValues(make(value.Row, 0, 4), p.key, row)
+	if err != nil || (p.skipsNullKey && slices.ContainsFunc(key, value.Value.IsNull)) {
+		return nil, "", failure(p.owner, row, err)
+	}
+	out := row
+	if isSame := p.keepsRows || (p.keepsOrder && len(row) == len(p.columns)); !isSame {
+		if out, err = appendValues(make(value.Row, 0, len(p.columns)+p.room), p.columns, row); err != nil {
+			return nil, keyText(key), failure(p.owner, row, err)
 		}
-		text = string(value.AppendKey(make([]byte, 0, 64), key))
 	}
-	if p.keepsRows || (p.keepsOrder && len(row) == len(p.columns)) {
-		return row, text, nil
+	if len(p.reductions) > 0 {
+		out = p.reductions.apply(out, key)
 	}
-	out, err := appendValues(make(value.Row, 0, len(p.columns)+p.room), p.columns, row)
-	return out, text, failure(p.owner, row, err)
+	return out, keyText(key), nil
+}
+
+func keyText(key value.Row) string {
+	if len(key) == 0 {
+		return "[]"
+	}
+	return string(value.AppendKey(make([]byte, 0, 64), key))
 }
 
 // Insertion projects a change of an append-only relation.

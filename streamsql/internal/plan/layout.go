@@ -16,6 +16,8 @@ type Input struct {
 	Columns      []*expr.Expr
 	SkipsNullKey bool // a row with a NULL in its key is left out
 
+	Reductions []*Reduction // of the projected row; in View.Output, of the whole rows that the view repartitions
+
 	readsTopic bool // From is a table whose store is not used
 }
 
@@ -72,6 +74,7 @@ func (j *Job) Finish() error {
 	}
 	j.findUses()
 	j.planEmptyRows()
+	j.planReductions()
 	return j.checkBackfills()
 }
 
