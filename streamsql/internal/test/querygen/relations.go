@@ -19,7 +19,7 @@ func (g *generator) relation(depth int) relation {
 	var r relation
 	switch depth--; g.choose("query", "select", "select", "group", "group", "group", "distinct", "union", "rank", "limit", "distinct on",
 		"using", "primary key", "window", "window", "closed windows", "closed windows", "interval join", "temporal join", "over", "over",
-		"group by primary key") {
+		"group by primary key", "expanded documents") {
 	case "select":
 		r = g.selection(depth)
 	case "group":
@@ -43,6 +43,8 @@ func (g *generator) relation(depth int) relation {
 		r = g.primaryKey()
 	case "group by primary key":
 		r = g.groupedByPrimaryKey(depth)
+	case "expanded documents":
+		r = g.expandedDocuments(depth)
 	case "window":
 		r = g.windowed(depth)
 	case "over":
