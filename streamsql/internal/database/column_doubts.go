@@ -167,11 +167,12 @@ func (u columnUse) timeZoneDoubt() *doubt {
 	}
 	losesZone := u.kind == value.TimestampTZ && slices.Contains(zonedFunctions, u.Op) && !slices.ContainsFunc(u.Constants, isZoneless)
 	gainsZone := (u.kind == value.Date || u.kind == value.Timestamp) && u.Op == expr.OpCast && u.Result == value.TimestampTZ
-	if !losesZone && !gainsZone {
+	if meetsLocalTime := u.kind == value.TimestampTZ && u.LacksZone; !losesZone && !gainsZone && !meetsLocalTime {
 		return nil
 	}
 	return &doubt{
-		onlyWarns: true, cause: "the job computes in UTC, and the database has another time zone", remedy: "name the zone with AT TIME ZONE",
+		onlyWarns: true, cause: "the job computes in UTC, and the database has another time zone",
+		remedy:  "name the zone with AT TIME ZONE, or in the constant",
 		applies: "SELECT extract(timezone FROM now()) <> 0 OR extract(timezone FROM now() + INTERVAL '6 months') <> 0",
 	}
 }
@@ -182,10 +183,10 @@ func (u columnUse) realDoubt() *doubt {
 		return nil
 	}
 	d := &doubt{
-		onlyWarns: true, cause: "the job reads its decimal form, so 0.1 is not 0.10000000149 as in the database",
-		remedy: "expect differences from the seventh digit on, or give the column the type double precision there",
+		cause:  "the job reads its decimal form, so 0.1 is not 0.10000000149 as in the database",
+		remedy: "declare it as numeric if you mean that form, or give the column the type double precision in the database",
 	}
-	if op != function {
+	if op != function && u.meetsOnlyItsType() {
 		d.applies, d.constants = "SELECT bool_or(k::real <> k::float8) FROM unnest($1::text[]) k", u.Constants
 	}
 	return d

@@ -11,12 +11,13 @@ import (
 )
 
 func TestDoubtsFollowAColumnThroughTheQuery(t *testing.T) {
-	const table = `CREATE TABLE t (id int PRIMARY KEY, title text, rating text, code text, email text, during text, data text)
+	const table = `CREATE TABLE t (id int PRIMARY KEY, title text, rating text, code text, email text, during text, data text,
+		at timestamptz, weight real)
 		WITH (topic = 't', database = 'shop', table = 't'); CREATE MATERIALIZED VIEW v AS `
 	catalog := sourceTable{columns: []sourceColumn{
 		{Name: "id", Type: "integer"}, {Name: "title", Type: "text"}, {Name: "rating", Type: "rating", IsEnum: true},
 		{Name: "code", Type: "character", Modifier: 3 + modifierOffset}, {Name: "email", Type: "citext"}, {Name: "during", Type: "tstzrange"},
-		{Name: "data", Type: bytea},
+		{Name: "data", Type: bytea}, {Name: "at", Type: "timestamp with time zone"}, {Name: "weight", Type: "real"},
 	}}
 	for query, want := range map[string]string{
 		"SELECT * FROM t":                                                                   "",
@@ -46,6 +47,12 @@ func TestDoubtsFollowAColumnThroughTheQuery(t *testing.T) {
 		"SELECT DISTINCT email FROM t":                                                      "email",
 		"SELECT id FROM t WHERE title NOT IN (SELECT email FROM t)":                         "email",
 		"SELECT strpos(email, 'a') FROM t":                                                  "email",
+		"SELECT sum(weight) FROM t":                                                         "weight",
+		"SELECT id FROM t WHERE at >= '2026-06-01'":                                         "at",
+		"SELECT id FROM t WHERE at >= DATE '2026-06-01'":                                    "at",
+		"SELECT id FROM t WHERE at >= TIMESTAMPTZ '2026-06-01 10:00' - INTERVAL '1 hour'":   "at",
+		"SELECT id FROM t WHERE at BETWEEN '2026-06-01 00:00:00.5 -02' AND 'infinity'":      "",
+		"SELECT id FROM t WHERE at >= TIMESTAMP '2026-06-01' AT TIME ZONE 'UTC'":            "",
 		"SELECT lower(during) FROM t":                                                       "during",
 	} {
 		job, err := bind.File("job.sql", table+query, bind.Environment{})

@@ -3,6 +3,7 @@ package expr
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 
 	"github.com/weirstream/weir/streamsql/internal/value"
@@ -38,6 +39,9 @@ func isImplicit(from, to value.Kind) bool {
 
 func isInteger(k value.Kind) bool { return k == value.Int || k == value.BigInt }
 
+// namesInstant matches the valid timestamps that have a zone after their time of day, or are a word such as infinity.
+var namesInstant = regexp.MustCompile(`(?i):[\d.]+\s*([+-]|z|utc|gmt)|^\D*$`)
+
 // Cast converts e explicitly. It returns e if that has the type already.
 func Cast(e *Expr, t value.Type) (*Expr, error) {
 	switch {
@@ -52,7 +56,9 @@ func Cast(e *Expr, t value.Type) (*Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		return Const(v, t), nil
+		c := Const(v, t)
+		c.AssumesUTC = t.Kind == value.TimestampTZ && !namesInstant.MatchString(e.Value.Text())
+		return c, nil
 	}
 	convert := conversion(e.Type.Kind, t)
 	if convert == nil {

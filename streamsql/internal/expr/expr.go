@@ -30,6 +30,8 @@ type Expr struct {
 
 	// IsCast says that the query has cast this text to text. That changes neither its value nor its Format.
 	IsCast bool
+	// AssumesUTC says that this constant is computed from a time without a zone, for which PostgreSQL would take that of its session.
+	AssumesUTC bool
 
 	code        code
 	strict      bool // the result is NULL if any argument is
@@ -95,7 +97,16 @@ func (e *Expr) folded() *Expr {
 	if err != nil || len(v.String()) > maxFoldedText {
 		return e
 	}
-	return Const(v, e.Type)
+	c := Const(v, e.Type)
+	c.AssumesUTC = e.Type.Kind == value.TimestampTZ && slices.ContainsFunc(e.Args, func(arg *Expr) bool {
+		return arg.AssumesUTC || e.Op == OpCast && arg.LacksZone()
+	})
+	return c
+}
+
+// LacksZone reports whether e is a time that has no zone of its own.
+func (e *Expr) LacksZone() bool {
+	return e.AssumesUTC || e.Type.Kind == value.Date || e.Type.Kind == value.Timestamp
 }
 
 // Rewrite replaces nodes from the top down, without folding. f returns a replacement of the same type, or nil to descend.

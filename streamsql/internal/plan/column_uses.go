@@ -22,6 +22,7 @@ type Use struct {
 	Constants []string
 	Peers     []Origin
 	HasOthers bool // one is neither a constant nor a captured column
+	LacksZone bool // one is a time without a zone
 }
 
 // The operations that are not expressions.
@@ -171,6 +172,7 @@ func (f useFinder) operands(e *expr.Expr, origins [][]Origin) {
 			use.Op = Sorted
 		}
 		for k, other := range e.Args {
+			use.LacksZone = use.LacksZone || k != i && other.LacksZone()
 			switch {
 			case k == i, other.Op == expr.OpConst && other.Value.IsNull():
 			case use.Op == Sorted, e.Op == "case" && !passesOn(e, k): // it never meets the operand
