@@ -57,7 +57,7 @@ func newCaptureRunner(app string, plan *graph.Plan, cfg Config, captures []table
 
 // runBeside runs the captures and the job, until one of them ends.
 func (r *captureRunner) runBeside(ctx context.Context, job func(context.Context) error, engine kafkaEngine) error {
-	err := r.prepareAll(ctx)
+	err := r.prepareAll(ctx, r.cfg.Rollback != "")
 	if ctx.Err() != nil {
 		return nil
 	} else if err != nil {
@@ -136,9 +136,9 @@ func (r *captureRunner) newIngester(c tablehooks.Capture) (*Ingester, error) {
 	return in, nil
 }
 
-func (r *captureRunner) prepareAll(ctx context.Context) error {
+func (r *captureRunner) prepareAll(ctx context.Context, isRollback bool) error {
 	for _, c := range r.captures {
-		if err := r.prepare(ctx, c); err != nil {
+		if err := r.prepare(ctx, c, isRollback); err != nil {
 			return fmt.Errorf("cannot capture database %s: %w", c.Database, err)
 		}
 	}
@@ -146,7 +146,7 @@ func (r *captureRunner) prepareAll(ctx context.Context) error {
 }
 
 // prepare checks a capture and creates its topics, without which the job cannot start.
-func (r *captureRunner) prepare(ctx context.Context, c tablehooks.Capture) error {
+func (r *captureRunner) prepare(ctx context.Context, c tablehooks.Capture, isRollback bool) error {
 	in, err := r.newIngester(c)
 	if err != nil {
 		return err
@@ -156,8 +156,7 @@ func (r *captureRunner) prepare(ctx context.Context, c tablehooks.Capture) error
 		return err
 	}
 	defer kafka.Close()
-	inputs := slices.DeleteFunc(slices.Clone(c.Topics), func(topic string) bool { return r.plan.Named(topic) == nil })
-	if err := r.awaitCheck(ctx, c, ingest.Progress{Kafka: kafka, Topics: c.Topics, Group: r.app, Inputs: inputs}); err != nil {
+	if err := r.awaitCheck(ctx, c, ingest.Progress{Kafka: kafka, Topics: c.Topics, Plan: r.plan, IsRollback: isRollback}); err != nil {
 		return err
 	}
 	return kafka.CreateTopics(ctx, c.Topics, ingest.NewTopic{Partitions: 1, Replication: int16(r.cfg.Replication)})

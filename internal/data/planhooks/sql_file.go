@@ -27,7 +27,8 @@ type Statement struct {
 	CapturedTopic string // the topic of a table that the job captures from a database
 }
 
-// A Definition is what the inventory records of a statement. It only selects the words of messages; signatures decide the verdict.
+// A Definition is what the inventory records of a statement. It selects the words of messages, and the views whose use of
+// captured columns must be exact. Signatures decide whether state can continue.
 type Definition struct {
 	Kind string `json:"kind"` // table or view
 	// Serial repeats the end of the signatures, which the inventory cuts off if they are long.

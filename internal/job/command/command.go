@@ -29,7 +29,7 @@ type Request struct {
 // Job is the environment of a command: the job's topology and settings, and the standard streams of streamrun.
 type Job struct {
 	// PrepareCaptures checks the databases that a SQL job captures, and creates their topics. It is nil for other jobs.
-	PrepareCaptures func(context.Context) error
+	PrepareCaptures func(ctx context.Context, isRollback bool) error
 	CapturedTopics  []string
 
 	Plan                *graph.Plan

@@ -76,7 +76,7 @@ func Run(ctx context.Context, job *command.Job, opts Options) (*inventory.Deploy
 func RunCommand(ctx context.Context, job *command.Job, opts Options) error {
 	var err error
 	if job.PrepareCaptures != nil {
-		err = job.PrepareCaptures(ctx)
+		err = job.PrepareCaptures(ctx, opts.Rollback != "")
 	}
 	if err == nil {
 		_, err = Run(ctx, job, opts)

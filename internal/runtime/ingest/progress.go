@@ -8,15 +8,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/topicio"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // Progress implements tablehooks.Progress. It starts no producer, which would fence the active instance.
 type Progress struct {
-	Kafka  *Cluster
-	Topics []string // that the source writes
-	Group  string   // of the application
-	Inputs []string // those of Topics that it reads
+	Kafka      *Cluster
+	Topics     []string // that the source writes
+	Plan       *graph.Plan
+	IsRollback bool
 }
 
 // HasStarted relies on markStart, which precedes the first call of the source.
@@ -43,14 +45,14 @@ func (p Progress) Position(ctx context.Context) ([]byte, error) {
 
 // HasNewInput looks for a topic without committed offsets.
 func (p Progress) HasNewInput(ctx context.Context) (bool, error) {
-	offsets, err := p.Kafka.admin.FetchOffsets(ctx, p.Group)
+	offsets, err := p.Kafka.admin.FetchOffsets(ctx, p.Plan.App)
 	if isDenied(err) {
 		return false, nil
 	}
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return false, fmt.Errorf("read the committed offsets of consumer group %s: %w", p.Group, err)
+		return false, fmt.Errorf("read the committed offsets of consumer group %s: %w", p.Plan.App, err)
 	}
-	return slices.ContainsFunc(p.Inputs, func(topic string) bool { return len(offsets[topic]) == 0 }), nil
+	return slices.ContainsFunc(p.Topics, func(topic string) bool { return p.Plan.Named(topic) != nil && len(offsets[topic]) == 0 }), nil
 }
 
 // IsEmpty counts a missing topic as empty.
@@ -60,6 +62,23 @@ func (p Progress) IsEmpty(ctx context.Context) (bool, error) {
 		return true, nil
 	}
 	return isEmpty, err
+}
+
+// EditedViews compares the plan with the inventory.
+func (p Progress) EditedViews(ctx context.Context) ([]string, error) {
+	if p.IsRollback {
+		return nil, nil
+	}
+	var deployed *inventory.Inventory
+	log := inventory.Log{Topic: inventory.TopicOf(p.Plan.App), Options: p.Kafka.cfg.clientOptions()}
+	isEmpty, err := p.Kafka.areEmpty(ctx, []string{log.Topic})
+	if err == nil && !isEmpty {
+		deployed, _, _, err = log.Read(ctx)
+	}
+	if isDenied(err) {
+		return nil, nil
+	}
+	return deployed.EditedViews(p.Plan), err
 }
 
 func isDenied(err error) bool {

@@ -45,6 +45,22 @@ func definitionsOf(p *graph.Plan) (definitions map[string]planhooks.Definition) 
 	return definitions
 }
 
+// EditedViews returns the views of p that are new or have another text than the recorded one, and those that read them. It returns none
+// if inv is nil or has no definitions.
+func (inv *Inventory) EditedViews(p *graph.Plan) (edited []string) {
+	if inv == nil || inv.Statements == nil {
+		return nil
+	}
+	isEdited := func(name string) bool { return slices.Contains(edited, name) }
+	for _, s := range p.SQL.Statements() {
+		deployed, isRecorded := inv.Statements[s.StoredName]
+		if s.Kind == "view" && (!isRecorded || len(differingKeys(deployed.Clauses, s.Clauses)) > 0 || slices.ContainsFunc(s.Reads, isEdited)) {
+			edited = append(edited, s.Name)
+		}
+	}
+	return edited
+}
+
 func statementsOf(p *graph.Plan, stored *Inventory) (all statements) {
 	declared := map[*planhooks.Statement]*statement{}
 	for _, s := range p.SQL.Statements() {

@@ -69,7 +69,7 @@ func (c capture) cdcSource(app string) stream.Source {
 
 func (c capture) source(app string) any {
 	source := c.cdcSource(app)
-	check := func(ctx context.Context) error { return c.check(ctx, app, isRunning) }
+	check := func(ctx context.Context) error { return c.check(ctx, app, isRunning, nil) }
 	checked := &checkedSource{Source: source, LagReporter: source.(stream.LagReporter), tables: c.tables, check: check, warn: c.warn}
 	for _, t := range c.tables {
 		checked.roundings = append(checked.roundings, newRoundingCheck(t))
@@ -79,7 +79,11 @@ func (c capture) source(app string) any {
 
 // checkStart is the check before the job starts or is deployed.
 func (c capture) checkStart(ctx context.Context, app string, p tablehooks.Progress) error {
-	if err := c.check(ctx, app, p.HasStarted); err != nil {
+	edited, err := p.EditedViews(ctx)
+	if err != nil {
+		return err
+	}
+	if err := c.check(ctx, app, p.HasStarted, edited); err != nil {
 		return err
 	}
 	// A job that only continues may start although its capture cannot, because the backfill that starts over has to drain it.
@@ -96,7 +100,7 @@ func (c capture) checkStart(ctx context.Context, app string, p tablehooks.Progre
 func isRunning(context.Context) (bool, error) { return true, nil }
 
 // check compares the file with the database. Package cdc checks its own requirements.
-func (c capture) check(ctx context.Context, app string, hasStarted func(context.Context) (bool, error)) error {
+func (c capture) check(ctx context.Context, app string, hasStarted func(context.Context) (bool, error), editedViews []string) error {
 	slot := c.slot(app)
 	if len(slot) > maxSlotBytes {
 		return stream.Permanent(fmt.Errorf("the slot name %s has more than %d bytes; shorten application_name or the option database",
@@ -128,11 +132,17 @@ func (c capture) check(ctx context.Context, app string, hasStarted func(context.
 	} else if hasSlot && !isKnown {
 		return stream.Permanent(foreignSlotError(slot))
 	}
-	return c.checkTables(ctx, conn, slot, complete, !isKnown)
+	return c.checkTables(ctx, conn, slot, complete, release{!isKnown, editedViews})
+}
+
+// A release says what is new in a file, and can thus be refused without stopping anything that has been right.
+type release struct {
+	isFirst     bool // the capture has never run
+	editedViews []string
 }
 
 // checkTables takes complete as checkPublication does.
-func (c capture) checkTables(ctx context.Context, conn *pgx.Conn, slot string, complete *bool, isFirstStart bool) error {
+func (c capture) checkTables(ctx context.Context, conn *pgx.Conn, slot string, complete *bool, r release) error {
 	var problems []error
 	var unpublished, partitions []string
 	tables := map[*plan.Table]sourceTable{}
@@ -142,13 +152,13 @@ func (c capture) checkTables(ctx context.Context, conn *pgx.Conn, slot string, c
 			return err
 		}
 		tables[t] = actual
-		problems = append(problems, actual.compare(t), actual.checkExclusions(t, isFirstStart || !actual.published))
+		problems = append(problems, actual.compare(t), actual.checkExclusions(t, r.isFirst || !actual.published))
 		if !actual.published {
 			unpublished = append(unpublished, qualifiedName(t.Captured))
 			partitions = append(partitions, actual.partitions...)
 		}
 	}
-	differences, err := c.checkColumns(ctx, conn, tables, isFirstStart)
+	differences, err := c.checkColumns(ctx, conn, tables, r)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package commands
 import (
 	"fmt"
 	"maps"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 )
 
 // columnTypes has a type of the database, its declaration in a job, and values. The first is also the constant of comparisons. Where a
@@ -19,7 +22,7 @@ var columnTypes = [][]string{
 	{"boolean", "boolean", "yes", "f"}, {"smallint", "int", "9", "10"}, {"integer", "int", "9", "10"}, {"bigint", "bigint", "9", "10"},
 	{"numeric", "numeric", "9.50", "10"}, {"numeric(12,4)", "numeric(12,4)", "0.0049", "10"},
 	{"numeric(12,4)", "numeric(12,2)", "0.0049", "10"},
-	{"real", "real", "9.5", "10"}, // for a constant such as 0.1, a job only warns
+	{"real", "real", "9.5", "10"}, {"real", "real", "0.1", "10"},
 	{"double precision", "float8", "0.1", "1e23"}, {"money", "text", "9.5", "10"},
 	{"text", "text", "a", "a ", "B"}, {"varchar(5)", "text", "a", "a ", "B"}, {"name", "text", "a", "B"}, {`"char"`, "text", "a", "B"},
 	{"char(9)", "text", "English", "English ", "Thai"}, {"char(3)", "text", "USD", "EUR"}, {"bpchar", "text", "a", "a ", "b"},
@@ -151,6 +154,11 @@ func TestRunningJobIsWarnedOfDifferencesAndWaitsAtARoundedValue(t *testing.T) {
 	require.NoError(t, job.Stop(t, syscall.SIGTERM))
 
 	const tests = "CASE WHEN rating <= 'PG' AND language <> 'Thai' AND date(at) > '2000-01-01' THEN rating END AS rating, language"
+	require.Regexp(t, "(?s)another order than its values.*trailing spaces", db.refusal(file(tests)), "an edit")
+	released := streamruntest.Launch(t, exec.Command("env", "WEIR_SQL="+file(tests), "WEIR_DATABASE_SHOP="+db.url, lastRelease(t),
+		"-brokers", db.brokers[0], "-session-timeout", "6s", "-state-dir", t.TempDir())) // it accepts the edit
+	released.AwaitOutput(t, &released.Err, `msg="task (runs|started)"`)
+	require.NoError(t, released.Stop(t, syscall.SIGTERM))
 	job = db.start(file(tests))
 	for _, cause := range []string{"another order than its values", "trailing spaces", "another time zone"} {
 		job.AwaitOutput(t, &job.Err, "can differ from that of the source database.*"+cause)

@@ -3,7 +3,6 @@ package commands
 import (
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -13,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/internal/test/kit/measure"
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 )
 
@@ -26,8 +24,7 @@ CREATE MATERIALIZED VIEW traffic WITH (topic = 'APP-traffic') AS SELECT (doc->>'
 
 // Each update retracts the rows that the step before has stored, and stops the job unless they are equal.
 func TestReleasedExpansionRollsAndIsReducedByABackfill(t *testing.T) {
-	released, err := measure.BuildRelease(t.Context(), "streamsql/cmd/weir-sql", filepath.Join(t.TempDir(), "build"), "4587dafa")
-	require.NoError(t, err)
+	released := lastRelease(t)
 	s := newShop(t)
 	const lines = 50
 	array := strings.Repeat(`{"customer":1},`, lines-1) + `{"customer":1}`

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/internal/test/kit/measure"
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 )
 
@@ -65,8 +64,7 @@ func (b *bank) replace(instance, binary string) {
 func TestSerialViewsKeepSourceTransactionsWhole(t *testing.T) {
 	b := &bank{database: newDatabase(t, bankSchema), file: write(t, "bank.sql", bankSQL), session: "1m",
 		running: map[string]*streamruntest.Process{}}
-	released, err := measure.BuildRelease(t.Context(), "streamsql/cmd/weir-sql", filepath.Join(t.TempDir(), "build"), "4587dafa")
-	require.NoError(t, err)
+	released := lastRelease(t)
 	current, err := streamruntest.BuildSQL()
 	require.NoError(t, err)
 	kafkatest.CreateTopic(t, b.brokers, "bank.audit", 1, nil)
