@@ -30,6 +30,9 @@ const (
 	// partTimeout is how long, in ms, a transaction waits for a table that delivers nothing. A part can be lost, as when its last record
 	// fails, and the table's next change may never come.
 	partTimeout = int64(time.Minute / time.Millisecond)
+	// waiverTime is how long, in ms, transactions pass an overdue table after the last one that has. A backlog thus flows, whereas a table
+	// that has only lost a part is awaited again.
+	waiverTime = 5000
 	// maxTransactionStep is the time in ms after which a Step ends within a transaction, long before the Kafka transaction times out.
 	maxTransactionStep = 5000
 )
@@ -40,12 +43,12 @@ type capturedInput struct {
 	source string // the topic of the table
 	digest uint32 // of source
 
-	part      queuedPart
-	openUntil int64  // the records below this offset belong to a transaction that has begun
-	begun     uint64 // the sequence of the last transaction that has begun with a record of this input
-	isAwaited bool
-	dueAt     int64 // when the wait ends
-	isOverdue bool  // nothing waits for it until it has delivered a whole part
+	part        queuedPart
+	openUntil   int64  // the records below this offset belong to a transaction that has begun
+	begun       uint64 // the sequence of the last transaction that has begun with a record of this input
+	isAwaited   bool
+	dueAt       int64 // when the wait ends
+	waivedUntil int64 // see waiverTime; a whole part ends the waiver
 }
 
 // A queuedPart is the result of searching a queue for the end of its first part.
@@ -87,13 +90,12 @@ func (s *sourceTransactions) isOpen() bool {
 	return s != nil && slices.ContainsFunc(s.tables, (*capturedInput).isOpen)
 }
 
-// find returns nil if the transactions of an input are not kept whole. A drain and a bounded run stop each source where it happens to be.
+// find returns nil unless an input is a captured one.
 func (s *sourceTransactions) find(in *Input) *capturedInput {
-	i := slices.IndexFunc(s.tables, func(c *capturedInput) bool { return c.Input == in })
-	if i < 0 || in.limit.IsFinal || in.limit.IsDraining {
-		return nil
+	if i := slices.IndexFunc(s.tables, func(c *capturedInput) bool { return c.Input == in }); i >= 0 {
+		return s.tables[i]
 	}
-	return s.tables[i]
+	return nil
 }
 
 // blocks reports whether the next record of an input must wait.
@@ -102,7 +104,7 @@ func (s *sourceTransactions) blocks(in *Input) bool {
 		return !slices.ContainsFunc(s.tables, func(c *capturedInput) bool { return c.Input == in && c.isOpen() })
 	}
 	own := s.find(in)
-	if own == nil {
+	if own == nil || own.limit.IsFinal || own.limit.IsDraining { // a drain and a bounded run stop each source where it happens to be
 		return false
 	}
 	mark, isReady := own.headMark(), true
@@ -120,14 +122,17 @@ func (s *sourceTransactions) hasPart(c *capturedInput, sequence uint64) bool {
 	switch {
 	case c.Queued() > 0 && (head == nil || head.Sequence() < sequence):
 		return false
-	case c.Queued() == 0 && c.begun >= sequence, head != nil && (head.Sequence() > sequence || c.findPart().isWhole), c.isOverdue:
+	case c.Queued() == 0 && c.begun >= sequence, head != nil && (head.Sequence() > sequence || c.findPart().isWhole):
+		return true
+	case now < c.waivedUntil:
+		c.waivedUntil = now + waiverTime
 		return true
 	case !c.isAwaited:
 		c.isAwaited, c.dueAt = true, now+partTimeout
 	case now >= c.dueAt:
 		s.log.Warn("the changes of a source transaction in one table have not reached the serial views for a minute; "+
-			"the views continue without them, and can show parts of transactions until that table catches up", "topic", c.source)
-		c.isOverdue = true
+			"the views continue without them, and can show parts of transactions while that table is behind", "topic", c.source)
+		c.isAwaited, c.waivedUntil = false, now+waiverTime
 		return true
 	}
 	c.awaitsEvidence = true // a part may be longer than the queue at which fetching pauses
@@ -146,10 +151,15 @@ func (s *sourceTransactions) beforeRecord(in *Input) {
 		return
 	}
 	for _, c := range s.tables {
-		if head := c.headMark(); head != nil && head.Sequence() == mark.Sequence() && (c == own || mark.HasPartIn(c.digest)) {
+		if c != own && !mark.HasPartIn(c.digest) {
+			continue
+		}
+		c.isAwaited = false
+		if head := c.headMark(); head != nil && head.Sequence() == mark.Sequence() {
 			part := c.findPart()
-			c.openUntil, c.begun, c.isAwaited = part.until, mark.Sequence(), false
-			c.isOverdue = c.isOverdue && !part.isWhole
+			if c.openUntil, c.begun = part.until, mark.Sequence(); part.isWhole {
+				c.waivedUntil = 0
+			}
 		}
 	}
 }
@@ -183,12 +193,16 @@ func (c *capturedInput) findPart() queuedPart {
 
 // isChange reports whether a record comes from the capture. The others can lie within a part.
 func isChange(r *kgo.Record) bool {
-	return !r.Attrs.IsControl() && !flow.IsWatermarkRecord(r.Headers) && !flow.IsRedriven(r)
+	return !r.Attrs.IsControl() && !flow.IsWatermarkRecord(r.Headers) && !flow.IsRedriven(r) && indexOfHeader(r, flow.HeaderRedriven) < 0
+}
+
+func indexOfHeader(r *kgo.Record, key string) int {
+	return slices.IndexFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == key })
 }
 
 func markOf(r *kgo.Record) tablehooks.Mark {
-	i := slices.IndexFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == tablehooks.TransactionHeader })
-	if i < 0 || flow.IsRedriven(r) {
+	i := indexOfHeader(r, tablehooks.TransactionHeader)
+	if i < 0 || !isChange(r) {
 		return nil
 	}
 	return tablehooks.ParseMark(r.Headers[i].Value)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -100,6 +101,17 @@ func (c *capturedTables) processed() []string {
 	return c.values("out")
 }
 
+func (c *capturedTables) wait(d time.Duration) {
+	c.now += d.Milliseconds()
+	c.views.Tick(c.now, false, func(string, int32) {})
+}
+
+func (c *capturedTables) setDraining(isDraining bool) {
+	limit := task.NoLimit
+	limit.IsDraining = isDraining
+	c.views.SetLimits(func(*task.Input) task.Limit { return limit })
+}
+
 func TestStepEndsOnlyBetweenSourceTransactions(t *testing.T) {
 	for seed := range uint64(30) {
 		c, rng, sizes := newCapturedTables(t), rand.New(rand.NewPCG(seed, 0)), map[string]int{}
@@ -136,16 +148,11 @@ func TestWaitForALostPartOfASourceTransactionEnds(t *testing.T) {
 			return []string{"2"}
 		},
 		"after a minute": func(c *capturedTables) []string {
-			c.now += 60_000
-			c.views.Tick(c.now, false, func(string, int32) {})
+			c.wait(time.Minute)
 			return nil
 		},
 		"in a drain": func(c *capturedTables) []string {
-			c.views.SetLimits(func(*task.Input) task.Limit {
-				limit := task.NoLimit
-				limit.IsDraining = true
-				return limit
-			})
+			c.setDraining(true)
 			return nil
 		},
 	} {
@@ -157,6 +164,14 @@ func TestWaitForALostPartOfASourceTransactionEnds(t *testing.T) {
 			require.Empty(t, c.processed())
 			more := end(c)
 			require.ElementsMatch(t, append(more, "1"), c.processed())
+
+			c.setDraining(false)
+			c.wait(time.Hour)
+			c.commit(3, "a", "b")
+			c.fetch("a", 1)
+			require.Empty(t, c.processed(), "a later transaction waits again")
+			c.fetch("b", 1)
+			require.Equal(t, []string{"3", "3"}, c.processed())
 		})
 	}
 }
@@ -168,8 +183,7 @@ func TestTableThatWasOverdueIsAwaitedAgainOnceItDelivers(t *testing.T) {
 	}
 	c.fetch("a", 2)
 	require.Empty(t, c.processed())
-	c.now += 60_000
-	c.views.Tick(c.now, false, func(string, int32) {})
+	c.wait(time.Minute)
 	require.Equal(t, "[1 2]", fmt.Sprint(c.processed()), "the second transaction does not wait for another minute")
 	c.fetch("b", 2)
 	require.Equal(t, "[1 2]", fmt.Sprint(c.processed()))
@@ -177,4 +191,15 @@ func TestTableThatWasOverdueIsAwaitedAgainOnceItDelivers(t *testing.T) {
 	require.Empty(t, c.processed())
 	c.fetch("b", 1)
 	require.Equal(t, "[3 3]", fmt.Sprint(c.processed()))
+}
+
+func TestRestOfATransactionThatADrainHasSplitDoesNotWait(t *testing.T) {
+	c := newCapturedTables(t)
+	c.commit(1, "a", "b")
+	c.fetch("a", 1)
+	c.setDraining(true)
+	require.Len(t, c.processed(), 1)
+	c.setDraining(false)
+	c.fetch("b", 1)
+	require.Len(t, c.processed(), 1)
 }
