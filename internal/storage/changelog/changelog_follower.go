@@ -140,6 +140,9 @@ func (f *Follower) Apply(fetches kgo.Fetches) (bytes int64, failed map[client.To
 		})
 	}
 	_ = writers.Wait() // the errors are in failed
+	for p := range failed {
+		delete(f.delayed, f.jobs[p]) // writing them would move the position past the records that have failed
+	}
 	return bytes, failed
 }
 
