@@ -262,3 +262,26 @@ func TestNewTopicIsNotReducedBeforeADeployedStore(t *testing.T) {
 }
 
 func isEnabled(r *planhooks.Reduction) bool { return r.Enabled.Load() }
+
+func TestTiesAmongElementsAreBrokenByTheWholeParent(t *testing.T) {
+	for _, query := range []string{
+		`SELECT doc->>'shop' AS shop FROM (SELECT doc, row_number() OVER (ORDER BY ts) AS place` + cartLines + `) r WHERE place = 1`,
+		`SELECT doc->>'shop' AS shop, sum(i) OVER (ORDER BY ts ROWS UNBOUNDED PRECEDING)` + cartLines,
+		`SELECT doc->>'shop' AS shop, lag(i) OVER (ORDER BY ts)` + cartLines,
+	} {
+		sql := documents + view + query
+		results := func(top *stream.Topology) (rows []string) {
+			j := start(t, top, streamtest.Clock(noon))
+			j.put("carts", "", order("aaaaaaaa", 5)) // it has the lesser text, but the greater length
+			j.put("carts", "", order("b", 5))
+			j.Finish()
+			for _, r := range j.ReceivedBytes("out") {
+				rows = append(rows, string(r.Value))
+			}
+			return rows
+		}
+		want := results(withoutReductions(t, sql))
+		require.NotEmpty(t, want)
+		require.Equal(t, want, results(topology(t, sql)), query)
+	}
+}

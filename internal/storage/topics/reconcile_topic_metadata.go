@@ -113,9 +113,7 @@ func (k *Manager) updateAtStartup(ctx context.Context, l *Layout, change invento
 			}
 		}
 	}
-	if err == nil {
-		k.enableReductions(k.current)
-	}
+	k.enableReductions(k.current) // also if it could be read, but not written
 	return k.tolerateDenial(err)
 }
 

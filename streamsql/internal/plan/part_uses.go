@@ -109,10 +109,12 @@ func readsItself(node Node, side, column int) bool {
 	case *Unnest:
 		return slices.Contains(n.ArgSlots, column)
 	case *Top:
-		return slices.ContainsFunc(n.Order, sortsBy)
+		return !n.Ties || slices.ContainsFunc(n.Order, sortsBy) // ties are broken by all values of the row
 	case *Over:
-		isArgument := slices.ContainsFunc(n.Calls, func(c OverCall) bool { return slices.Contains(c.Slots, column) })
-		return isArgument || slices.ContainsFunc(n.Order, sortsBy)
+		reads := func(c OverCall) bool { return !c.Frame.Range || slices.Contains(c.Slots, column) } // as are those of ROWS and lag
+		return slices.ContainsFunc(n.Calls, reads) || slices.ContainsFunc(n.Order, sortsBy)
+	case *ClockFilter: // it takes a row that it lacks for expired, so it could not notice a retraction in the other form
+		return !in.From.Info().AppendOnly
 	}
 	return false
 }
