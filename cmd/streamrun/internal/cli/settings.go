@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -66,10 +67,13 @@ func (s *Settings) addFlag(setting settings.Setting) *pflag.Flag {
 	if setting.Default != "" {
 		help += " (default " + setting.Default + ")"
 	}
-	if setting.Kind == settings.Switch {
+	switch {
+	case setting.Kind == settings.Switch:
 		s.flags.Var(new(switchFlag), setting.Name, help)
 		s.flags.Lookup(setting.Name).NoOptDefVal = "true"
-	} else {
+	case setting.Name == "replay-into": // a refusal prints it once for each name
+		s.flags.Var(new(repeatedFlag), setting.Name, help)
+	default:
 		s.flags.String(setting.Name, "", help)
 	}
 	return s.flags.Lookup(setting.Name)
@@ -91,6 +95,16 @@ func (s *switchFlag) String() string { return string(*s) }
 func (s *switchFlag) Type() string   { return "bool" }
 func (s *switchFlag) Set(text string) error {
 	*s = switchFlag(text)
+	return nil
+}
+
+// A repeatedFlag is a comma-separated list to which each use of the flag adds.
+type repeatedFlag []string
+
+func (r *repeatedFlag) String() string { return strings.Join(*r, ",") }
+func (r *repeatedFlag) Type() string   { return "string" }
+func (r *repeatedFlag) Set(text string) error {
+	*r = append(*r, text)
 	return nil
 }
 
