@@ -16,6 +16,8 @@ import (
 //
 // The positions table therefore has one more row for each view, its observation. The column position has the sum of the sink's positions,
 // and epoch has a tableState. A release that does not maintain it leaves it outdated, and it then proves nothing.
+//
+// After a restore that has undone a backfill, a further row has the state tableKeepsCorrection. It is separate, so that it hides no loss.
 
 // A tableState is a stored value. The last two stay until a backfill replaces the rows.
 type tableState int64
@@ -31,10 +33,12 @@ const (
 type observation struct {
 	positions, table string // quoted
 	log, key         string // literals: the column topic of the positions, and of the observation
+	correction       string // the same, of the row for tableKeepsCorrection
 }
 
 func (s *viewSink) observation(log string) observation {
-	return observation{s.db.positions.quoted(), s.name.quoted(), literal(log), literal(log + ":rows")} // no topic has a colon
+	key := func(suffix string) string { return literal(log + ":" + suffix) } // no topic has a colon
+	return observation{s.db.positions.quoted(), s.name.quoted(), literal(log), key("rows"), key("correction")}
 }
 
 func (o observation) hasRows() string { return "EXISTS (SELECT FROM " + o.table + ")" }
@@ -52,9 +56,12 @@ func (o observation) store(state, condition, replaces string) string {
 }
 
 // renew returns a statement that accepts the table as it is.
-func (o observation) renew() string { return o.store(o.hasRows()+"::int", "true", "true") }
+func (o observation) renew() string {
+	return fmt.Sprintf("WITH corrected AS (UPDATE %s SET epoch = 0 WHERE topic = %s) ", o.positions, o.correction) +
+		o.store(o.hasRows()+"::int", "true", "true")
+}
 
-// isUndecided is true for a row p that has neither of the lasting states.
+// isUndecided is true for a row p that records no loss.
 var isUndecided = fmt.Sprintf("p.epoch < %d", tableLostRows)
 
 // isReadCommitted keeps the writers of several partitions from sharing a row under a stricter isolation, which would abort them.
@@ -101,6 +108,19 @@ func (s *viewSink) FindLoss(ctx context.Context, log string) (loss tablehooks.Lo
 }
 
 func (s *viewSink) findLoss(ctx context.Context, conn *pgx.Conn, o observation) (tablehooks.Loss, error) {
+	loss, err := s.findLostRows(ctx, conn, o)
+	if err != nil || loss == tablehooks.LostRows {
+		return loss, err
+	}
+	var keepsCorrection bool
+	query := fmt.Sprintf("SELECT EXISTS (SELECT FROM %s WHERE topic = %s AND epoch = %d)", o.positions, o.correction, tableKeepsCorrection)
+	if err = conn.QueryRow(ctx, query, unprepared).Scan(&keepsCorrection); keepsCorrection {
+		loss = tablehooks.KeepsCorrection
+	}
+	return loss, err
+}
+
+func (s *viewSink) findLostRows(ctx context.Context, conn *pgx.Conn, o observation) (tablehooks.Loss, error) {
 	var state tableState
 	var isCurrent, hasRows, isUnwritten bool
 	err := conn.QueryRow(ctx, fmt.Sprintf(`SELECT coalesce(p.epoch, 0), coalesce(p.position = progress, false), %s,
@@ -112,8 +132,6 @@ func (s *viewSink) findLoss(ctx context.Context, conn *pgx.Conn, o observation) 
 		return tablehooks.NoLoss, err
 	case state == tableLostRows:
 		return tablehooks.LostRows, nil
-	case state == tableKeepsCorrection:
-		return tablehooks.KeepsCorrection, nil
 	case hasRows && !isCurrent && s.view.HoldsTable: // a concurrent write may store a later observation
 		_, err := conn.Exec(ctx, o.store(o.hasRows()+"::int", "true", isUndecided+" AND p.position < EXCLUDED.position"), unprepared)
 		return tablehooks.NoLoss, err
@@ -133,8 +151,9 @@ func (s *viewSink) NoteRestore(ctx context.Context, log, savepoint string) (keep
 	o := s.observation(log)
 	isReplaced := fmt.Sprintf(`EXISTS (SELECT FROM %s AS r WHERE r.topic = %s AND r.position >= 0
 		AND r.topic_id ~ '^[0-9]{8}T[0-9]{6}Z-' AND r.topic_id COLLATE "C" >= split_part(%s, '-', 1))`, o.positions, o.log, literal(savepoint))
+	o.key = o.correction
 	err := s.db.withConn(ctx, func(conn *pgx.Conn) error {
-		stored, err := conn.Exec(ctx, o.store(fmt.Sprint(tableKeepsCorrection), isReplaced, fmt.Sprint("p.epoch <> ", tableLostRows)), unprepared)
+		stored, err := conn.Exec(ctx, o.store(fmt.Sprint(tableKeepsCorrection), isReplaced, "true"), unprepared)
 		keepsCorrection = stored.RowsAffected() > 0
 		return err
 	})

@@ -182,6 +182,8 @@ func TestRestoreFromBeforeABackfillIsRecorded(t *testing.T) {
 		v.apply(upserted("a"))
 		v.expect(c.want)
 	}
+	execute(t, v.pool, "TRUNCATE v")
+	v.expect(tablehooks.LostRows)
 	v.backfill("20260311T120000Z-00000000", upserted("a"))
 	v.expect(tablehooks.NoLoss)
 }

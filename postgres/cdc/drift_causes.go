@@ -19,6 +19,7 @@ const (
 	rowsReturned = "has returned, and a copy would repeat its rows"
 	rowsAttached = "was attached with rows, and its table has no key"
 	rowsInserted = "the rest of it would repeat new rows"
+	slotWasLost  = "it lacks the changes from while the slot was lost"
 )
 
 func (d drift) isDeparture(oid uint32) bool { return d.Cause == fmt.Sprintf(tableLeft, oid) }
@@ -31,7 +32,7 @@ func (d drift) isGapOf(p part) bool { return d.Cause == fmt.Sprintf(wasUnlogged,
 // isProven reports whether the source has seen the rows that make the topic wrong. The catalog alone proves nothing: a partition that
 // is gone may have been empty, and a rewritten key may have kept its values.
 func (d drift) isProven() bool {
-	return slices.ContainsFunc([]string{keysCollided, rowsReturned, rowsAttached, rowsInserted}, func(end string) bool {
+	return slices.ContainsFunc([]string{keysCollided, rowsReturned, rowsAttached, rowsInserted, slotWasLost}, func(end string) bool {
 		return strings.HasSuffix(d.Cause, end)
 	})
 }

@@ -12,6 +12,7 @@ func TestDriftsInReleasedPositionsKeepTheirKinds(t *testing.T) {
 		"table t, which has no key, has returned, and a copy would repeat its rows",
 		"partition p was attached with rows, and its table has no key",
 		"the copy of table t, which has no key, was interrupted, and the rest of it would repeat new rows",
+		"it lacks the changes from while the slot was lost",
 	} {
 		assert.True(t, drift{Cause: cause}.isProven(), cause)
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -80,8 +82,22 @@ func (s *session) discardLostPosition(ctx context.Context) error {
 		}
 	}
 	s.log.Warn("starting over with a new slot and a new copy, because the slot is lost and all topics are empty")
-	s.pos, s.committed, s.retained = position{Slot: s.slot, Client: s.pos.Client}, 0, 0
+	s.pos = position{Slot: s.slot, Client: s.pos.Client, catalogState: catalogState{Drifts: s.abandonedTopics()}}
+	s.committed, s.retained = 0, 0
 	return nil
+}
+
+// abandonedTopics returns a drift for each earlier topic, so that a release that returns to one, as a rollback does, cannot continue it.
+func (s *session) abandonedTopics() map[string]drift {
+	drifts := map[string]drift{}
+	maps.Copy(drifts, s.pos.Drifts)
+	for _, table := range s.pos.Tables {
+		if table.Topic != "" {
+			drifts[table.Topic] = drift{At: s.pos.LSN, Cause: slotWasLost}
+		}
+	}
+	maps.DeleteFunc(drifts, func(topic string, _ drift) bool { return slices.Contains(s.host.topics, topic) }) // they are empty
+	return drifts
 }
 
 // CheckProgress implements tablehooks.HostedSource.
