@@ -27,7 +27,7 @@ type Statement struct {
 	CapturedTopic string // the topic of a table that the job captures from a database
 }
 
-// A Definition is what the inventory records of a statement. It selects the words of messages, and the views whose use of
+// A Definition is what the inventory records of a statement. It selects the words of messages, and the statements whose use of
 // captured columns must be exact. Signatures decide whether state can continue.
 type Definition struct {
 	Kind string `json:"kind"` // table or view
@@ -38,3 +38,6 @@ type Definition struct {
 	// Columns holds digests of the "names", "types" and "expressions" of the columns of an updating view.
 	Columns map[string]string `json:"columns,omitempty"`
 }
+
+// OptionClause begins the keys in Definition.Clauses that stand for an option. Its name follows.
+const OptionClause = "option "

@@ -25,8 +25,8 @@ type Progress interface {
 	HasNewInput(context.Context) (bool, error)
 	// IsEmpty reports whether none of the topics has ever had a record.
 	IsEmpty(context.Context) (bool, error)
-	// EditedViews returns the views that this release adds or changes. A rollback has none.
-	EditedViews(context.Context) ([]string, error)
+	// EditedStatements returns the tables and views that this release adds or changes. A rollback has none.
+	EditedStatements(context.Context) ([]string, error)
 }
 
 // A HostedSource is a source of package cdc, as a SQL job uses it.

@@ -64,8 +64,8 @@ func (p Progress) IsEmpty(ctx context.Context) (bool, error) {
 	return isEmpty, err
 }
 
-// EditedViews compares the plan with the inventory.
-func (p Progress) EditedViews(ctx context.Context) ([]string, error) {
+// EditedStatements compares the plan with the inventory.
+func (p Progress) EditedStatements(ctx context.Context) ([]string, error) {
 	if p.IsRollback {
 		return nil, nil
 	}
@@ -78,7 +78,7 @@ func (p Progress) EditedViews(ctx context.Context) ([]string, error) {
 	if isDenied(err) {
 		return nil, nil
 	}
-	return deployed.EditedViews(p.Plan), err
+	return deployed.EditedStatements(p.Plan), err
 }
 
 func isDenied(err error) bool {

@@ -45,17 +45,19 @@ func definitionsOf(p *graph.Plan) (definitions map[string]planhooks.Definition) 
 	return definitions
 }
 
-// EditedViews returns the views of p that are new or have another text than the recorded one, and those that read them. It returns none
-// if inv is nil or has no definitions.
-func (inv *Inventory) EditedViews(p *graph.Plan) (edited []string) {
+// EditedStatements returns the tables and views of p that are new or differ from the recorded ones in more than their options, and the
+// views that read such a view. It returns none if inv is nil or has no definitions.
+func (inv *Inventory) EditedStatements(p *graph.Plan) (edited []string) {
 	if inv == nil || inv.Statements == nil {
 		return nil
 	}
-	isEdited := func(name string) bool { return slices.Contains(edited, name) }
+	editedViews := map[string]bool{}
+	isComputed := func(clause string) bool { return !strings.HasPrefix(clause, planhooks.OptionClause) }
 	for _, s := range p.SQL.Statements() {
 		deployed, isRecorded := inv.Statements[s.StoredName]
-		if s.Kind == "view" && (!isRecorded || len(differingKeys(deployed.Clauses, s.Clauses)) > 0 || slices.ContainsFunc(s.Reads, isEdited)) {
-			edited = append(edited, s.Name)
+		readsEdited := slices.ContainsFunc(s.Reads, func(name string) bool { return editedViews[name] })
+		if !isRecorded || readsEdited || slices.ContainsFunc(differingKeys(deployed.Clauses, s.Clauses), isComputed) {
+			edited, editedViews[s.Name] = append(edited, s.Name), s.Kind == "view"
 		}
 	}
 	return edited

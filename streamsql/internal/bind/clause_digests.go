@@ -10,6 +10,7 @@ import (
 	"github.com/sqlc-dev/oliphant/ast"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 )
 
@@ -45,7 +46,7 @@ func (b *binder) recordStatement(n *ast.Node) {
 
 func (t clauseTexts) addMessage(clause string, m protoreflect.Message) {
 	if option, ok := m.Interface().(*ast.DefElem); ok {
-		clause = "option " + option.Defname
+		clause = planhooks.OptionClause + option.Defname
 	}
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {

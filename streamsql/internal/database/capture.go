@@ -79,7 +79,7 @@ func (c capture) source(app string) any {
 
 // checkStart is the check before the job starts or is deployed.
 func (c capture) checkStart(ctx context.Context, app string, p tablehooks.Progress) error {
-	edited, err := p.EditedViews(ctx)
+	edited, err := p.EditedStatements(ctx)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (c capture) checkStart(ctx context.Context, app string, p tablehooks.Progre
 func isRunning(context.Context) (bool, error) { return true, nil }
 
 // check compares the file with the database. Package cdc checks its own requirements.
-func (c capture) check(ctx context.Context, app string, hasStarted func(context.Context) (bool, error), editedViews []string) error {
+func (c capture) check(ctx context.Context, app string, hasStarted func(context.Context) (bool, error), edited []string) error {
 	slot := c.slot(app)
 	if len(slot) > maxSlotBytes {
 		return stream.Permanent(fmt.Errorf("the slot name %s has more than %d bytes; shorten application_name or the option database",
@@ -132,13 +132,13 @@ func (c capture) check(ctx context.Context, app string, hasStarted func(context.
 	} else if hasSlot && !isKnown {
 		return stream.Permanent(foreignSlotError(slot))
 	}
-	return c.checkTables(ctx, conn, slot, complete, release{!isKnown, editedViews})
+	return c.checkTables(ctx, conn, slot, complete, release{!isKnown, edited})
 }
 
 // A release says what is new in a file, and can thus be refused without stopping anything that has been right.
 type release struct {
-	isFirst     bool // the capture has never run
-	editedViews []string
+	isFirst bool     // the capture has never run
+	edited  []string // tables and views
 }
 
 // checkTables takes complete as checkPublication does.

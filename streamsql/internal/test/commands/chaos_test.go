@@ -33,7 +33,7 @@ const (
 		FROM accounts a JOIN branches b ON abs(a.id) % 3 = b.id GROUP BY b.id`
 )
 
-// A serial job reads and writes PostgreSQL while deposits continue. In make chaos-jobs, it has three brokers and three rounds of all faults.
+// A serial job reads and writes PostgreSQL while deposits continue. make chaos-jobs runs it on three brokers, with three rounds of faults.
 func TestBankSurvivesFaults(t *testing.T) {
 	text := strings.ReplaceAll(bankSQL, "'bank", "'faults") + `;
 		CREATE MATERIALIZED VIEW by_branch WITH (database = 'shop', table = 'by_branch') AS ` + branchQuery

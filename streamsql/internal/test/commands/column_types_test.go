@@ -140,7 +140,7 @@ func TestRunningJobIsWarnedOfDifferencesAndWaitsAtARoundedValue(t *testing.T) {
 	db := newDatabase(t, ownTypes+`CREATE TABLE film (id int PRIMARY KEY, rating rating, language char(9), rate numeric(12,2), at timestamptz);
 		INSERT INTO film VALUES (1, 'G', 'Icelandic', 1, now()), (2, 'PG', 'Icelandic', 2, now());
 		ALTER TABLE film REPLICA IDENTITY FULL; CREATE PUBLICATION films_shop FOR TABLE film`)
-	const query = "SELECT id, rating, language, rate, date(at AT TIME ZONE 'UTC') FROM film"
+	const query = "SELECT id, rating, language, rate, (at AT TIME ZONE 'UTC')::date AS day FROM film"
 	text := `SET application_name = 'films';
 		CREATE TABLE film (id int PRIMARY KEY, rating text, language text, rate numeric(12,2), at timestamptz)
 		WITH (topic = 'films-film', database = 'shop', table = 'film');
@@ -153,7 +153,7 @@ func TestRunningJobIsWarnedOfDifferencesAndWaitsAtARoundedValue(t *testing.T) {
 	require.NotContains(t, job.Err.String(), "can differ")
 	require.NoError(t, job.Stop(t, syscall.SIGTERM))
 
-	const tests = "CASE WHEN rating <= 'PG' AND language <> 'Thai' AND date(at) > '2000-01-01' THEN rating END AS rating, language"
+	const tests = "CASE WHEN rating <= 'PG' AND language <> 'Thai' AND (at)::date > '2000-01-01' THEN rating END AS rating, language"
 	require.Regexp(t, "(?s)another order than its values.*trailing spaces", db.refusal(file(tests)), "an edit")
 	released := streamruntest.Launch(t, exec.Command("env", "WEIR_SQL="+file(tests), "WEIR_DATABASE_SHOP="+db.url, lastRelease(t),
 		"-brokers", db.brokers[0], "-session-timeout", "6s", "-state-dir", t.TempDir())) // it accepts the edit
