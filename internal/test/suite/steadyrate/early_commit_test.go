@@ -98,7 +98,6 @@ func (p *probe) commits() []time.Time {
 }
 
 func TestSparseInputIsCommittedAtOnce(t *testing.T) {
-	type records = stream.Stream[string, string]
 	last := func(_, v string) string { return v }
 	for name, job := range map[string]func(records) records{
 		"one hop":    func(s records) records { return s },
