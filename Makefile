@@ -168,15 +168,14 @@ bench-realistic: ## compare Weir with Kafka Streams on JSON, Avro and Protobuf j
 bench-short: ## as bench-realistic, with the six JSON jobs and without the floor (about 60 minutes)
 	@$(AS_PACKAGED) go run ./benchmarks/realistic -only map,aggregate,enrich,join,summarize,join-evicted -sys weir,kstreams,kstreams-tuned $(ARGS)
 
-bench-latency: ## measure exactly-once latency beside Kafka Streams and a bare loop (about 25 minutes; ARGS="-only saga"); prints JSON lines
+bench-latency: ## measure exactly-once latency beside Kafka Streams and a bare loop (about 35 minutes; ARGS="-only saga"); prints JSON lines
 	@$(AS_PACKAGED) go run ./benchmarks/latency $(ARGS)
 
-bench: ## run all benchmarks, the realistic ones first (over an hour); prints JSON lines
+bench: ## run all benchmarks, the realistic ones first (several hours)
 	@$(AS_PACKAGED) go run ./benchmarks/realistic
 	@$(AS_PACKAGED) go run ./benchmarks/latency
-	@go run ./benchmarks
-	@$(AS_PACKAGED) go run ./benchmarks -limits
-	@$(AS_PACKAGED) go run ./benchmarks -nexmark -n 1000000 -only q3,q4,q8
+	@$(AS_PACKAGED) go run ./benchmarks/memory
+	@$(AS_PACKAGED) go run ./streamsql/benchmarks
 	@cd postgres && go run ./benchmarks && go run ./benchmarks/cdc
 	@go run -C postgres/benchmarks/saga .
 	@go run ./bridge/benchmarks
@@ -185,8 +184,8 @@ bench: ## run all benchmarks, the realistic ones first (over an hour); prints JS
 	@$(AS_PACKAGED) go run ./benchmarks/backlog
 	@$(AS_PACKAGED) go run ./benchmarks/partitions
 
-nexmark: ## run the Nexmark queries on Weir and Kafka Streams, and verify the results; prints JSON lines
-	@$(AS_PACKAGED) go run ./benchmarks -nexmark $(ARGS)
+nexmark: ## run the Nexmark queries in Weir's SQL, its DSL and Flink SQL, and verify the results (about 90 minutes); prints JSON lines
+	@$(AS_PACKAGED) go run ./streamsql/benchmarks $(ARGS)
 
 peers-diff: ## differential test against Kafka Streams; reports undocumented differences (ARGS="-n 200 -t 'table*'")
 	@$(AS_PACKAGED) go run ./internal/test/cmd/differential $(ARGS)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"log"
 	"os"
 	"os/signal"
@@ -16,7 +17,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/measure"
 )
 
@@ -29,9 +29,9 @@ type bench struct {
 
 	broker, dir string
 	client      *kgo.Client
-	weir, base  string // binaries
-	java        *java.Program
 	runs        int
+
+	weir, base, kafkaStreams measure.System
 }
 
 func main() {
@@ -77,7 +77,11 @@ func (b *bench) run() (err error) {
 	if err != nil {
 		return err
 	}
-	fmt.Print("| Job | System | Right results | CPU s | Elapsed s |\n|---|---|--:|--:|--:|\n")
+	run, err := measure.BeginRun(ctx, io.Discard)
+	if err != nil {
+		return err
+	}
+	fmt.Print(run, "\n\n| Job | System | Right results | CPU s | Elapsed s |\n|---|---|--:|--:|--:|\n")
 	for _, job := range b.jobs {
 		if err := b.measureJob(ctx, job, want[job]); err != nil {
 			return err

@@ -14,7 +14,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/measure"
 	"github.com/weirstream/weir/internal/test/kit/proc"
 )
@@ -36,41 +35,35 @@ var kstreamsSource embed.FS
 
 func (b *bench) build(ctx context.Context) (err error) {
 	const jobPackage = "benchmarks/backlog/job"
-	b.weir, err = measure.BuildJob(ctx, jobPackage, filepath.Join(b.dir, "weir"), "")
+	b.weir, err = measure.Weir(ctx, jobPackage, filepath.Join(b.dir, "weir"), "")
 	if err == nil && slices.Contains(b.systems, weirBase) {
-		b.base, err = measure.BuildJob(ctx, jobPackage, filepath.Join(b.dir, weirBase), b.baseCommit)
+		b.base, err = measure.Weir(ctx, jobPackage, filepath.Join(b.dir, weirBase), b.baseCommit)
 	}
 	if err != nil || !slices.ContainsFunc(b.systems, isJava) {
 		return err
 	}
 	source, err := fs.Sub(kstreamsSource, "kstreams")
 	if err == nil {
-		b.java, err = java.Build(ctx, source)
+		b.kafkaStreams, err = measure.KafkaStreams(ctx, source, "weir.Lookups")
 	}
 	return err
 }
 
+var settingsOf = map[string][]string{
+	weirOrdered: {"-repartition-format", "2"}, weirUnordered: {"-repartition-format", "1"}, kstreamsIdle: {"max.task.idle.ms=5000"},
+}
+
 // command returns the process of a run. Weir exits at the end of its input, and Kafka Streams does not.
-func (b *bench) command(system, job, id, stateDir string) (cmd *exec.Cmd) {
-	flags := []string{job, id, "-brokers", b.broker, "-state-dir", stateDir, "-workers", "2", "-once"}
-	settings := []string{
-		job, "application.id=" + id, "bootstrap.servers=" + b.broker, "state.dir=" + stateDir, "num.stream.threads=2",
-		"processing.guarantee=exactly_once_v2",
+func (b *bench) command(system, job, id, stateDir string) *exec.Cmd {
+	s, args := b.weir, []string{job, id, "-once"}
+	if isJava(system) {
+		s, args = b.kafkaStreams, []string{job}
+	} else if system == weirBase {
+		s = b.base
 	}
-	jvm := []string{"-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"}
-	switch system {
-	case weirOrdered:
-		cmd = exec.Command(b.weir, append(flags, "-repartition-format", "2")...)
-	case weirUnordered:
-		cmd = exec.Command(b.weir, append(flags, "-repartition-format", "1")...)
-	case weirBase:
-		cmd = exec.Command(b.base, flags...)
-	case kstreams:
-		cmd = b.java.Command(jvm, "weir.Lookups", settings...)
-	case kstreamsIdle:
-		cmd = b.java.Command(jvm, "weir.Lookups", append(settings, "max.task.idle.ms=5000")...)
-	}
-	cmd.Env = measure.JobEnv()
+	cmd := s.Command(measure.Launch{
+		Args: args, ID: id, Brokers: b.broker, StateDir: stateDir, Workers: 2, MemoryMiB: 512, Settings: settingsOf[system],
+	})
 	if b.profiles != "" {
 		cmd.Env = append(cmd.Env, "CPU_PROFILE="+filepath.Join(b.profiles, job+"-"+system+".pprof"))
 	}

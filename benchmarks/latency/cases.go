@@ -55,9 +55,13 @@ type benchCase struct {
 
 var defaultCases = slices.Concat(
 	casesOf(setup{mapJob, 100 * time.Millisecond, direct}, 5, 100, 1000, 5000),
+	casesOf(setup{mapJob, 50 * time.Millisecond, direct}, 1000),
+	casesOf(setup{mapJob, 25 * time.Millisecond, direct}, 1000),
 	casesOf(setup{mapJob, 10 * time.Millisecond, direct}, 100, 1000),
 	casesOf(setup{mapJob, 2 * time.Millisecond, direct}, 1000),
 	casesOf(setup{countJob, 100 * time.Millisecond, direct}, 2, 1000),
+	casesOf(setup{countJob, 50 * time.Millisecond, direct}, 1000),
+	casesOf(setup{countJob, 25 * time.Millisecond, direct}, 1000),
 	casesOf(setup{sagaJob, 10 * time.Millisecond, direct}, 10),
 	casesOf(setup{mapJob, 100 * time.Millisecond, 0}, backlog),
 	casesOf(setup{mapJob, 100 * time.Millisecond, 20 * time.Millisecond}, backlog),

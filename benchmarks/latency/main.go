@@ -23,7 +23,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/measure"
 )
@@ -43,7 +42,10 @@ func main() {
 }
 
 func benchmark(ctx context.Context, s settings) error {
-	b := &bench{settings: s, binaries: map[string]string{}, results: resultSet{}}
+	if _, err := measure.BeginRun(ctx, os.Stdout); err != nil {
+		return err
+	}
+	b := &bench{settings: s, built: map[string]measure.System{}, results: resultSet{}}
 	defer b.close()
 	if err := b.open(ctx); err != nil {
 		return err
@@ -56,9 +58,8 @@ func benchmark(ctx context.Context, s settings) error {
 // A bench holds what all runs share.
 type bench struct {
 	settings
-	dir        string            // temporary
-	binaries   map[string]string // of the Go jobs, by system
-	java       *java.Program
+	dir        string // temporary
+	built      map[string]measure.System
 	cluster    *kafkatest.Cluster
 	brokerPIDs []int
 	admin      *kadm.Client

@@ -7,33 +7,17 @@ import (
 	"math"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/internal/test/kit/measure"
-	"github.com/weirstream/weir/internal/test/kit/proc"
 )
 
-// A sample holds the counters of a job and of all brokers. JIT compilation is left out of the CPU times: it ends in a long-running
-// process, but not within a benchmark.
-type sample struct {
-	at          time.Time
-	job, broker time.Duration
-	producers   kadm.DescribedTransactions
-}
-
-func (r *run) sample(ctx context.Context) (s sample, err error) {
-	s.at = time.Now()
-	if s.job, _, err = proc.SplitCPU(r.child.Pid()); err != nil {
-		return s, err
-	}
-	if s.broker, err = measure.BrokerCPU(r.brokerPIDs); err != nil {
-		return s, err
-	}
+// producers describes the job's transactional producers.
+func (r *run) producers(ctx context.Context) (kadm.DescribedTransactions, error) {
 	listed, err := r.admin.ListTransactions(ctx, nil, nil)
 	if err != nil {
-		return s, err
+		return nil, err
 	}
 	var ids []string
 	for id := range listed {
@@ -42,15 +26,13 @@ func (r *run) sample(ctx context.Context) (s sample, err error) {
 		}
 	}
 	if len(ids) == 0 {
-		return s, fmt.Errorf("cannot count commits: no transactional ID contains %s", r.id)
+		return nil, fmt.Errorf("cannot count commits: no transactional ID contains %s", r.id)
 	}
-	if s.producers, err = r.admin.DescribeTransactions(ctx, ids...); err != nil {
-		return s, err
-	}
-	for _, p := range s.producers {
+	producers, err := r.admin.DescribeTransactions(ctx, ids...)
+	for _, p := range producers {
 		err = errors.Join(err, p.Err)
 	}
-	return s, err
+	return producers, err
 }
 
 // transactionsBetween counts transactions from outside, in the same way for all systems: with transaction.version 2, the end of each one
@@ -82,22 +64,17 @@ func (r *run) profiled(res *result, do func() error) error {
 
 // metered adds the cost of the time that do takes to a result.
 func (r *run) metered(ctx context.Context, res *result, do func() error) error {
-	before, err := r.sample(ctx)
+	before, err := r.producers(ctx)
 	if err != nil {
 		return err
 	}
-	peak := measure.WatchMemory(r.child.Pid())
-	err = r.profiled(res, do)
-	if res.PeakMiB = peak(); err != nil {
-		return err
-	}
-	after, err := r.sample(ctx)
+	used, err := measure.Meter{Job: r.child.Pid(), Brokers: r.brokerPIDs}.Measure(func() error { return r.profiled(res, do) })
 	if err != nil {
 		return err
 	}
-	res.Seconds = after.at.Sub(before.at).Seconds()
-	res.JobCPU = 100 * (after.job - before.job).Seconds() / res.Seconds
-	res.BrokerCPU = 100 * (after.broker - before.broker).Seconds() / res.Seconds
-	res.CommitsPerSecond = float64(transactionsBetween(before.producers, after.producers)) / res.Seconds
-	return nil
+	after, err := r.producers(ctx)
+	res.Seconds, res.PeakMiB = used.Elapsed.Seconds(), used.PeakMiB
+	res.JobCPU, res.BrokerCPU = 100*used.Job.Seconds()/res.Seconds, 100*used.Brokers.Seconds()/res.Seconds
+	res.CommitsPerSecond = float64(transactionsBetween(before, after)) / res.Seconds
+	return err
 }

@@ -10,10 +10,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -28,6 +28,7 @@ const (
 	defaultLimitMiB   = 128
 	tolerance         = 1.1
 	defaultPartitions = 4
+	jobTimeout        = 20 * time.Minute
 	// childVariable names the scenario whose job the process runs.
 	childVariable = "WEIR_MEMORY_SCENARIO"
 )
@@ -76,7 +77,7 @@ func (s scenario) measure(ctx context.Context, broker string) error {
 	if s.respond != nil {
 		return s.measureResponses(ctx, broker)
 	}
-	return s.readOutput(ctx, broker, s.outputs, nil)
+	return s.readOutput(ctx, broker, s.outputs, s.verify)
 }
 
 // runJob runs the job to the end of its input, and prints its resource usage after the label.
@@ -87,18 +88,30 @@ func (s scenario) runJob(ctx context.Context, broker, label string) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Minute)
-	defer cancel()
-	job := exec.CommandContext(ctx, os.Args[0], "-brokers", broker, "-state-dir", dir, "-workers", "1", "-once", "-log-level", "warn",
-		"-memory-limit", fmt.Sprint(limitMiB, "MiB"))
-	job.Env, job.Stderr = append(os.Environ(), childVariable+"="+s.name, "GOGC=", "GOMEMLIMIT="), os.Stderr
-	out, err := job.Output()
+	self, err := measure.ThisProgram()
 	if err != nil {
 		return err
 	}
-	peak, err := strconv.Atoi(string(out))
+	job := self.Command(measure.Launch{
+		Brokers: broker, StateDir: dir, Workers: 1, MemoryMiB: int64(limitMiB), Settings: []string{"-once", "-log-level", "warn"},
+	})
+	job.Env, job.Stderr = append(job.Env, childVariable+"="+s.name), os.Stderr
+	var out strings.Builder
+	job.Stdout = &out
+	child, err := proc.Start(job)
+	if err != nil {
+		return err
+	}
+	defer child.Kill()
+	if !child.ExitsWithin(ctx, jobTimeout) {
+		return fmt.Errorf("the job has not ended within %v", jobTimeout)
+	}
+	if err := child.Wait(); err != nil {
+		return err
+	}
+	peak, err := strconv.Atoi(out.String())
 	if err != nil || peak == 0 {
-		return fmt.Errorf("the job reported %q as its peak memory", out)
+		return fmt.Errorf("the job reported %q as its peak memory", &out)
 	}
 	cpu := job.ProcessState.UserTime() + job.ProcessState.SystemTime()
 	fmt.Printf("%-14s %4d MiB of %d  %5.1f CPU-seconds  %9.1f µs per input record\n",

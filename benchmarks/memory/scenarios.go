@@ -30,6 +30,7 @@ type scenario struct {
 	partitions int32                                  // replaces defaultPartitions
 	topology   func(name string) *stream.Topology     // replaces build
 	respond    func(*kgo.Record) (*kgo.Record, error) // see measureResponses
+	verify     func(*kgo.Record) error                // checks each output
 }
 
 type input = stream.Stream[string, []byte]
@@ -50,6 +51,11 @@ var scenarios = []scenario{
 	openSagas("sagas-40k", 40_000, 512),
 	openSagas("sagas-250k", 250_000, 128),
 	openSagas("open-sagas", 1_000_000, 512),
+	liveKeys("1m-keys-128", 1_000_000, 128),
+	liveKeys("1m-keys-512", 1_000_000, 512),
+	liveKeys("1m-keys-2048", 1_000_000, 2048),
+	liveKeys("10m-keys-512", 10_000_000, 512),
+	liveKeys("10m-keys-2048", 10_000_000, 2048),
 }
 
 func (s scenario) job() *stream.Topology {

@@ -16,7 +16,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/measure"
 )
 
@@ -29,9 +28,8 @@ type bench struct {
 	limit, steady time.Duration
 	verbose       bool
 
-	dir      string
-	binaries map[string]string // by system
-	java     *java.Program
+	dir   string
+	built map[string]measure.System
 }
 
 // A setup identifies a row of the table.

@@ -20,7 +20,6 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/sys/port"
-	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/measure"
 	"github.com/weirstream/weir/internal/test/kit/proc"
 	"github.com/weirstream/weir/internal/test/kit/wait"
@@ -45,15 +44,15 @@ func (b *bench) build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.binaries = map[string]string{}
+	b.built = map[string]measure.System{}
 	for _, system := range b.systems {
 		switch system {
 		case weir:
-			b.binaries[system], err = measure.BuildJob(ctx, jobPackage, filepath.Join(b.dir, system), "")
+			b.built[system], err = measure.Weir(ctx, jobPackage, filepath.Join(b.dir, system), "")
 		case weirBase:
-			b.binaries[system], err = measure.BuildJob(ctx, jobPackage, filepath.Join(b.dir, system), b.baseCommit)
+			b.built[system], err = measure.Weir(ctx, jobPackage, filepath.Join(b.dir, system), b.baseCommit)
 		case kstreams:
-			b.java, err = java.Build(ctx, source)
+			b.built[system], err = measure.KafkaStreams(ctx, source, "weir.Shop")
 		}
 		if err != nil {
 			return err
@@ -75,26 +74,26 @@ func (s setup) needsMemoryStores() bool {
 // proxyAddr is the broker's address for the job. The benchmark's own client connects directly, so its traffic is not counted.
 func (r *run) proxyAddr() string { return r.cluster.Delayed(0)[0] }
 
-func (r *run) weirCommand(env ...string) *exec.Cmd {
-	cmd := exec.Command(r.bench.binaries[r.system], r.job, idleTimeout.String())
-	cmd.Env = append(append(measure.JobEnv(), "WEIR_BROKERS="+r.proxyAddr(), "WEIR_LOG_LEVEL=warn", "TMPDIR="+r.dir), env...)
+func (r *run) weirCommand(l measure.Launch, env ...string) *exec.Cmd {
+	l.Args, l.Brokers = []string{r.job, idleTimeout.String()}, r.proxyAddr()
+	cmd := r.bench.built[r.system].Command(l)
+	cmd.Env = append(append(cmd.Env, "WEIR_LOG_LEVEL=warn", "TMPDIR="+r.dir), env...)
 	return cmd
 }
 
+// jobCommand gives the instance an ID, without which the next start would wait for the session timeout.
 func (r *run) jobCommand(httpAddr string) *exec.Cmd {
-	stateDir := filepath.Join(r.dir, "state")
+	l := measure.Launch{StateDir: filepath.Join(r.dir, "state"), Workers: 2}
 	if r.system != kstreams {
-		return r.weirCommand("WEIR_STATE_DIR="+stateDir, "WEIR_WORKERS=2", "WEIR_INSTANCE=a", "WEIR_HTTP="+httpAddr)
+		return r.weirCommand(l, "WEIR_INSTANCE=a", "WEIR_HTTP="+httpAddr)
 	}
-	jvm := []string{"-Xmx2g", "-Djava.io.tmpdir=" + r.dir, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"}
-	// Without an instance ID, the next start would wait for the session timeout.
-	cmd := r.bench.java.Command(jvm, "weir.Shop", httpAddr, "application.id=shop", "bootstrap.servers="+r.proxyAddr(),
-		"state.dir="+stateDir, "num.stream.threads=2", "processing.guarantee=exactly_once_v2", "group.instance.id=a")
+	l.Args, l.ID, l.Brokers, l.Settings = []string{httpAddr}, "shop", r.proxyAddr(), []string{"group.instance.id=a"}
+	l.JVMFlags = []string{"-Xmx2g", "-Djava.io.tmpdir=" + r.dir}
 	if r.needsMemoryStores() {
-		cmd.Args = append(cmd.Args, "dsl.store.suppliers.class=org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$InMemoryDslStoreSuppliers")
+		const inMemory = "org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$InMemoryDslStoreSuppliers"
+		l.Settings = append(l.Settings, "dsl.store.suppliers.class="+inMemory)
 	}
-	cmd.Env = measure.JobEnv()
-	return cmd
+	return r.bench.built[kstreams].Command(l)
 }
 
 // startJob returns once all tasks run.
@@ -178,7 +177,7 @@ func (r *run) takeSavepoint(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	child, err := proc.Start(r.weirCommand(command.Variable + "=" + string(request)))
+	child, err := proc.Start(r.weirCommand(measure.Launch{}, command.Variable+"="+string(request)))
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"syscall"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/sys/port"
 	"github.com/weirstream/weir/internal/sys/sleep"
+	"github.com/weirstream/weir/internal/test/kit/measure"
 	"github.com/weirstream/weir/internal/test/kit/proc"
 )
 
@@ -27,15 +27,19 @@ type usage struct {
 type child struct{ *proc.Child }
 
 func (b *bench) start(ctx context.Context, role string, env ...string) (*child, error) {
-	self, err := os.Executable()
+	self, err := measure.ThisProgram()
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.CommandContext(ctx, self)
-	cmd.Env = append(append(os.Environ(), roleEnv+"="+role, "WEIR_BROKERS="+b.brokers, "WEIR_LOG_LEVEL=warn", "TMPDIR="+b.dir), env...)
+	cmd := self.Command(measure.Launch{Brokers: b.brokers})
+	cmd.Env = append(append(cmd.Env, roleEnv+"="+role, "WEIR_LOG_LEVEL=warn", "TMPDIR="+b.dir), env...)
 	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
 	c, err := proc.Start(cmd)
-	return &child{c}, err
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, c.Kill)
+	return &child{c}, nil
 }
 
 func (c *child) wait() (usage, error) {

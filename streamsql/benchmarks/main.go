@@ -97,6 +97,9 @@ func parseFlags() (s settings, err error) {
 func (b *bench) runAll() (err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	if _, err := measure.BeginRun(ctx, os.Stdout); err != nil {
+		return err
+	}
 	if b.dir, err = os.MkdirTemp("", "weir-sql-benchmark-"); err != nil {
 		return err
 	}

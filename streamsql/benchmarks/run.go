@@ -134,16 +134,15 @@ func (r *run) finish(ctx context.Context, check func([]message) error) error {
 
 // A sample holds what a run has used so far.
 type sample struct {
-	job, compiler, broker time.Duration
-	internal, output      int64 // bytes
+	measure.Usage
+	internal, output int64 // bytes
 }
 
 func (r *run) sample(ctx context.Context) (s sample, err error) {
-	var jobErr, brokerErr error
-	s.job, s.compiler, jobErr = proc.SplitCPU(r.Pid())
-	s.broker, brokerErr = measure.BrokerCPU(r.brokerPids)
-	s.internal, s.output, err = r.storedBytes(ctx)
-	return s, errors.Join(jobErr, brokerErr, err)
+	if s.Usage, err = (measure.Meter{Job: r.Pid(), Brokers: r.brokerPids}).Total(); err == nil {
+		s.internal, s.output, err = r.storedBytes(ctx)
+	}
+	return s, err
 }
 
 func (r *run) storedBytes(ctx context.Context) (internal, output int64, err error) {
@@ -179,14 +178,15 @@ func (r *run) measure(ctx context.Context, backlog iter.Seq[event], v *verifier,
 	if err = errors.Join(err, r.finish(ctx, v.check)); err != nil {
 		return err
 	}
-	after.job = max(after.job, r.output.cpuAtLastRecord())
+	after.Job = max(after.Job, r.output.cpuAtLastRecord())
 	if !r.Alive() {
 		// Weir writes state some seconds after its commit, so its time includes the shutdown.
-		after.job = r.Cmd.ProcessState.UserTime() + r.Cmd.ProcessState.SystemTime()
+		after.Job = r.Cmd.ProcessState.UserTime() + r.Cmd.ProcessState.SystemTime()
 	}
 	after.internal, after.output, err = r.storedBytes(ctx)
-	res.CPUSeconds, res.CompilerSeconds = (after.job - before.job).Seconds(), (after.compiler - before.compiler).Seconds()
-	res.BrokerSeconds, res.PerCPUSecond = (after.broker - before.broker).Seconds(), float64(res.Records)/res.CPUSeconds
+	used := after.Since(before.Usage)
+	res.CPUSeconds, res.CompilerSeconds = used.Job.Seconds(), used.Compiler.Seconds()
+	res.BrokerSeconds, res.PerCPUSecond = used.Brokers.Seconds(), float64(res.Records)/res.CPUSeconds
 	res.InternalBytes, res.OutputBytes = after.internal-before.internal, after.output-before.output
 	return err
 }

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"fmt"
 	"log"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime/pprof"
 	"strings"
@@ -48,14 +46,15 @@ func runAsJob(text string) {
 }
 
 func (b *bench) startWeir(text, id string, limitMiB int, env ...string) (*job, error) {
-	self, err := os.Executable()
+	self, err := measure.ThisProgram()
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(self, "-brokers", b.addr, "-state-dir", filepath.Join(b.dir, id), "-workers", "1", "-log-level", "warn",
-		"-commit-interval", b.commitInterval.String(), "-compression", "none", "-memory-limit", fmt.Sprint(limitMiB, "MiB"))
-	cmd.Env = append(measure.JobEnv(), jobVariable+"="+text)
-	cmd.Env = append(cmd.Env, env...)
+	cmd := self.Command(measure.Launch{
+		Brokers: b.addr, StateDir: filepath.Join(b.dir, id), Workers: 1, CommitInterval: b.commitInterval, Compression: "none",
+		MemoryMiB: int64(limitMiB), Settings: []string{"-log-level", "warn"},
+	})
+	cmd.Env = append(append(cmd.Env, jobVariable+"="+text), env...)
 	if b.profiles != "" {
 		cmd.Env = append(cmd.Env, profileVariable+"="+filepath.Join(b.profiles, id+".pprof"))
 	}

@@ -1,5 +1,5 @@
 // Command benchjob is the Go side of the realistic benchmarks: it runs one workload on Weir, or in a bare franz-go loop, until
-// SIGTERM. The program in benchmarks/realistic builds and starts it. It is in this module because it needs the registry serdes.
+// SIGTERM. Package benchmarks/internal/realistic builds and starts it. It is in this module because it needs the registry serdes.
 //
 // It uses only Weir's public API, so that it also builds against earlier commits. Arguments after -- go to stream.Main. Each line
 // on standard input ends the current CPU profile and, unless it is empty, names the file of the next one.

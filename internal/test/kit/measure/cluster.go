@@ -13,14 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/internal/test/kit/proc"
 	"github.com/weirstream/weir/internal/test/kit/wait"
 )
 
 // topicTimeout bounds the creation and the deletion of topics.
 const topicTimeout = 90 * time.Second
 
-// Cluster starts real brokers, which the caller must close. It also returns their process IDs, for [BrokerCPU].
+// Cluster starts real brokers, which the caller must close. It also returns their process IDs, for a [Meter].
 func Cluster(nodes int, opts ...kafkatest.Option) (c *kafkatest.Cluster, pids []int, err error) {
 	// This replaces any inherited options; test environments disable the optimizing compiler.
 	if err := os.Setenv("KAFKA_JVM_OPTS", FixedCompilerThreads); err != nil {
@@ -44,18 +43,6 @@ func Cluster(nodes int, opts ...kafkatest.Option) (c *kafkatest.Cluster, pids []
 // FlushPageCache writes what earlier loads have left in the page cache to disk. The kernel would otherwise do so at some later time, and
 // a broker's appends to a log can block for over half a second meanwhile, which would count against an unrelated load.
 func FlushPageCache() { syscall.Sync() }
-
-// BrokerCPU returns the total CPU time of the brokers, without JIT compilation.
-func BrokerCPU(pids []int) (total time.Duration, err error) {
-	for _, pid := range pids {
-		used, _, err := proc.SplitCPU(pid)
-		if err != nil {
-			return 0, err
-		}
-		total += used
-	}
-	return total, nil
-}
 
 // WarmUp runs small transactions on an existing topic back to back, so that the first system does not measure the broker's interpreter.
 func WarmUp(ctx context.Context, addrs []string, topic string, duration time.Duration) error {

@@ -6,14 +6,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/weirstream/weir/internal/test/kit/proc"
 )
 
-// FixedCompilerThreads is the JVM flag that lets [proc.SplitCPU] account for all JIT compilation.
+// FixedCompilerThreads is the JVM flag that lets a [Meter] account for all JIT compilation.
 const FixedCompilerThreads = "-XX:-UseDynamicNumberOfCompilerThreads"
 
 // BuildJob builds a main package, given relative to the repository, as streamrun build would, in the new directory dir. With a commit, it
@@ -76,32 +74,17 @@ func output(ctx context.Context, dir, program string, args ...string) (string, e
 	return strings.TrimSpace(string(out)), nil
 }
 
+// connectionVariables are the prefixes of the variables that say how to reach secured brokers.
+var connectionVariables = regexp.MustCompile(`^WEIR_(TLS|SASL|AWS)`)
+
 // JobEnv returns the environment for a measured process. The caller's runtime tuning, such as GOGC for faster builds, must not change the
-// defaults under measurement.
+// defaults under measurement. Nor may the settings of the caller's own job: WEIR_ID would make the process an instance of it.
 func JobEnv() []string {
 	return slices.DeleteFunc(os.Environ(), func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")
-		return slices.Contains([]string{"GOGC", "GOMEMLIMIT", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"}, name)
+		return slices.Contains([]string{"GOGC", "GOMEMLIMIT", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"}, name) ||
+			strings.HasPrefix(name, "WEIR_") && !connectionVariables.MatchString(name)
 	})
-}
-
-// WatchMemory samples the RSS of a process until the returned function is called for the maximum, in MiB.
-func WatchMemory(pid int) (stop func() int64) {
-	peak := make(chan int64)
-	go func() {
-		tick := time.NewTicker(50 * time.Millisecond)
-		defer tick.Stop()
-		for most := int64(0); ; {
-			now, _ := proc.ResidentMiB(pid) // an early exit fails the run
-			most = max(most, now)
-			select {
-			case peak <- most:
-				return
-			case <-tick.C:
-			}
-		}
-	}()
-	return func() int64 { return <-peak }
 }
 
 // RunOrder returns the systems in the order of their runs. Every second repetition is reversed, because an earlier run tends to use more

@@ -1,5 +1,5 @@
-// Package measure holds what the benchmark programs share: the brokers, the builds of jobs and the statistics. Package proc reads the
-// CPU time and the memory use of a process.
+// Package measure holds what the benchmark programs share: the brokers, a [System] that launches a job, a [Meter] that measures it, the
+// file with the results of a [Run], and the statistics.
 package measure
 
 import (
