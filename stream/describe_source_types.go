@@ -3,7 +3,6 @@ package stream
 import (
 	"reflect"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
@@ -35,7 +34,7 @@ func (top *Topology) describeSourceTypes(t *describe.Topology) {
 		}
 		key, value := from.outlet.(typedSource).types()
 		topic.Takes = &describe.InputFormat{
-			Key: describe.ShapeOf(key, topic.Key), Value: describe.ShapeOf(value, topic.Value), Partitioner: "murmur2",
+			Key: describe.ShapeOf(key, topic.Key), Value: describe.ShapeOf(value, topic.Value),
 		}
 		first := top.tableDecls[from.node]
 		if all := top.streams[topic.Name]; len(all) > 0 {
@@ -47,11 +46,8 @@ func (top *Topology) describeSourceTypes(t *describe.Topology) {
 		if columns := topic.Takes.Columns; columns != nil {
 			topic.Value, topic.Takes.Value = "json", columns.Shape
 		}
-		switch {
-		case from.node.CustomPartitioner != nil:
+		if topic.Takes.Partitioner = from.node.Partitioner.Hash(); from.node.CustomPartitioner != nil {
 			topic.Takes.Partitioner = "own"
-		case from.node.Partitioner == flow.CRC32:
-			topic.Takes.Partitioner = "crc32"
 		}
 		if from.node.InnerKey {
 			topic.Takes.Window = from.window

@@ -23,6 +23,9 @@ const (
 	// InnerKey is the Kafka Streams partitioner for windowed keys. It applies Murmur2 to the key without its window, so
 	// all windows of a key share that key's partition.
 	InnerKey
+
+	// FNV1a is the default of Sarama, and so of goka.
+	FNV1a Partitioner = 4
 )
 
 func (p Partitioner) flow() flow.Partitioner { return flow.Partitioner(p) }

@@ -87,6 +87,6 @@ func TestInconsistentKey(t *testing.T) {
 // The expected partitions come from Sarama.
 func TestFNV1a(t *testing.T) {
 	for key, want := range map[string]int32{"a": 6, "customer": 3} {
-		require.Equal(t, want, fnv1a([]byte(key), 7), key)
+		require.Equal(t, want, FNV1a.place([]byte(key), 7), key)
 	}
 }

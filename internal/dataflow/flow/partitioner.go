@@ -1,22 +1,47 @@
 package flow
 
-import "hash/crc32"
+import (
+	"hash/crc32"
+	"hash/fnv"
+)
 
 // A Partitioner maps keys to the partitions of a topic.
 type Partitioner uint8
 
-// Built-in partitioners.
+// Built-in partitioners. Dead letters store their numbers.
 const (
-	Murmur2 Partitioner = iota // Java clients and franz-go
-	CRC32                      // librdkafka and the clients built on it
+	Murmur2 Partitioner = 0 // Java clients and franz-go
+	CRC32   Partitioner = 1 // librdkafka and the clients built on it
+	FNV1a   Partitioner = 4 // Sarama and goka
 
-	// InnerKey is a flag for Murmur2 or CRC32 that partitions windowed keys without their window. Callers strip the
+	// InnerKey is a flag for any of the others that partitions windowed keys without their window. Callers strip the
 	// window with Part.
-	InnerKey
+	InnerKey Partitioner = 2
 )
 
 // Base returns p without the InnerKey flag.
 func (p Partitioner) Base() Partitioner { return p &^ InnerKey }
+
+// Hash returns the name of the hash function, which inventories and job descriptions store.
+func (p Partitioner) Hash() string {
+	switch p.Base() {
+	case CRC32:
+		return "crc32"
+	case FNV1a:
+		return "fnv1a"
+	}
+	return "murmur2"
+}
+
+// PartitionerWithHash is the inverse of [Partitioner.Hash]. It returns Murmur2 for any other name.
+func PartitionerWithHash(name string) Partitioner {
+	for _, p := range []Partitioner{CRC32, FNV1a} {
+		if p.Hash() == name {
+			return p
+		}
+	}
+	return Murmur2
+}
 
 // IsInner reports whether p ignores the window of a windowed key.
 func (p Partitioner) IsInner() bool { return p&InnerKey != 0 }
@@ -31,8 +56,14 @@ func (p Partitioner) Part(key []byte, window int) []byte {
 
 // Place returns the partition of an encoded key in a topic with n partitions.
 func (p Partitioner) Place(key []byte, n int32) int32 {
-	if p.Base() == CRC32 {
+	switch p.Base() {
+	case CRC32:
 		return int32(crc32.ChecksumIEEE(key) % uint32(n))
+	case FNV1a: // Sarama takes the absolute value of the remainder, and not of the hash
+		h := fnv.New32a()
+		_, _ = h.Write(key) // cannot fail
+		remainder := int32(h.Sum32()) % n
+		return max(remainder, -remainder)
 	}
 	return int32(murmur2(key)&0x7fffffff) % n
 }

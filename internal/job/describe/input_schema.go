@@ -17,7 +17,7 @@ import (
 type InputFormat struct {
 	Key         *Shape `json:"key,omitempty"`
 	Value       *Shape `json:"value,omitempty"`
-	Partitioner string `json:"partitioner"`      // "murmur2", "crc32", or "own" for a custom partitioner
+	Partitioner string `json:"partitioner"`      // "murmur2", "crc32", "fnv1a", or "own" for a custom partitioner
 	Window      int    `json:"window,omitempty"` // number of trailing key bytes that the partitioner ignores
 
 	Columns *Columns `json:"columns,omitempty"` // set if the value serde declares them

@@ -84,7 +84,7 @@ func (d deployedStores) locate(store *query.Store) error {
 func (d deployedStores) placesKeysAlike(sub *graph.Sub, deployed inventory.SubOutline) bool {
 	for _, n := range sub.Sources {
 		topic := d.plan.TopicOf(n)
-		isKept := slices.Contains(deployed.Inputs, topic) && d.inv.Topics[topic].Placed == d.own[topic].Placed
+		isKept := slices.Contains(deployed.Inputs, topic) && d.inv.Topics[topic].IsPlacedAs(n)
 		if n.Kind == graph.RepartitionSource && !isKept {
 			return false
 		}

@@ -206,7 +206,7 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 	}
 	cause, _ := t.encodingProblem(change, stored)
 	mismatch := cause != ""
-	if empty && mismatch && c.facts.Savepoint && t.Role == stored.Role && t.Placed == stored.Placed {
+	if empty && mismatch && c.facts.Savepoint && t.Role == stored.Role && stored.placesLike(*t) {
 		change.Action, change.Stored = StartsEmpty, ""
 		return
 	}

@@ -116,6 +116,7 @@ type Topic struct {
 	From    []string `json:"from,omitempty"`
 	Writers int32    `json:"writers,omitempty"`
 	Placed  string   `json:"placed,omitempty"` // name of the custom partitioner, if any
+	Hash    string   `json:"hash,omitempty"`   // of the built-in partitioner otherwise; earlier versions do not record it
 	// Partials is nil if the entry was last written by a version that cannot read partial aggregates.
 	Partials *Partials `json:"partials,omitempty"`
 

@@ -66,9 +66,9 @@ func (t Topic) encodingProblem(c *Change, stored Topic) (cause string, remedies 
 		cause = fmt.Sprintf("repartition topic %s has key and value encodings %q and %q, but the topology uses %q and %q, so "+
 			"unprocessed records would be misread", name, stored.Key, stored.Value, t.Key, t.Value)
 		remedies = append(remedies, migrateRemedy)
-	case t.Placed != stored.Placed:
+	case !stored.placesLike(t):
 		cause = fmt.Sprintf("the keys of repartition topic %s were partitioned by %s, but are now partitioned by %s, so records "+
-			"would not reach their state", name, partitionerName(stored.Placed), partitionerName(t.Placed))
+			"would not reach their state", name, stored.partitionerName(), t.partitionerName())
 		remedies = append(remedies, revertRemedy, remedy.StartAllEmpty.With().For("to start with empty state"))
 	case t.Writers > 0 && t.Writers < stored.Writers:
 		cause = fmt.Sprintf("repartition topic %s was written by %d tasks reading %v, but is now written by %d tasks reading %v, "+
@@ -76,14 +76,6 @@ func (t Topic) encodingProblem(c *Change, stored Topic) (cause string, remedies 
 		remedies = append(remedies, remedy.Otherf(RestoreRemedy).For("to keep the state"))
 	}
 	return cause, remedies
-}
-
-// partitionerName describes a partitioner for messages. own is the name of a custom partitioner, or empty.
-func partitionerName(own string) string {
-	if own == "" {
-		return "their hash"
-	}
-	return fmt.Sprintf("the partitioner %q", own)
 }
 
 // migrated returns the stored entry as it will be once the migrations have converted its values for t.

@@ -36,9 +36,7 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 			if !p.ReadsPattern(s) {
 				t.Writers = tasks[i]
 			}
-			if n.CustomPartitioner != nil {
-				t.Placed = n.CustomPartitioner.Name
-			}
+			t.Placed, t.Hash = placementOf(n)
 			topics[p.RepartitionTopic(n)] = t.withTypes(n)
 		}
 	}

@@ -126,11 +126,8 @@ func (s *Set) validate(ctx context.Context, begin func(), use func(*kgo.Record) 
 // withPartitioning wraps use so that each record is first assigned a partition.
 func (s *Set) withPartitioning(use func(*kgo.Record) error) func(*kgo.Record) error {
 	partitioner, window, n := flow.Murmur2, 0, 0
-	if s.topic.Takes != nil && s.topic.Takes.Partitioner == "crc32" {
-		partitioner = flow.CRC32
-	}
-	if s.topic.Takes != nil {
-		window = s.topic.Takes.Window
+	if takes := s.topic.Takes; takes != nil {
+		partitioner, window = flow.PartitionerWithHash(takes.Partitioner), takes.Window
 	}
 	return func(r *kgo.Record) error {
 		r.Partition = int32(n % int(s.partitions))

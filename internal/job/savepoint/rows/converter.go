@@ -134,13 +134,10 @@ func (r *Restore) resized(store int) bool {
 	return ok && saved.Partitions != r.partitions(n)
 }
 
-// partitionerChanged reports whether a repartition topic has another custom partitioner than it had.
+// partitionerChanged reports whether a repartition topic has another partitioner than it had.
 func (r *Restore) partitionerChanged(source *graph.Node) bool {
 	saved, ok := r.Saved[r.Plan.TopicOf(source)]
-	if p := source.CustomPartitioner; p != nil {
-		return ok && saved.Topic.Placed != p.Name
-	}
-	return ok && saved.Topic.Placed != ""
+	return ok && !saved.Topic.IsPlacedAs(source)
 }
 
 // Convert passes to emit what a saved record becomes: nothing, one record, or one for each of several partitions. Their slices may

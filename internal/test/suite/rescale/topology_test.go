@@ -59,6 +59,7 @@ func byID(k account, partitions int) int { return (7*k.ID + len(k.Region)) / 2 %
 var keyings = []keying{
 	{name: "source"},
 	{name: "crc32", topic: func(t stream.Topic[account, payment]) stream.Topic[account, payment] { return t.PlacedBy(stream.CRC32) }},
+	{name: "fnv1a", topic: func(t stream.Topic[account, payment]) stream.Topic[account, payment] { return t.PlacedBy(stream.FNV1a) }},
 	{name: "custom", custom: true, topic: func(t stream.Topic[account, payment]) stream.Topic[account, payment] {
 		return t.PartitionBy("by-id", byID)
 	}},

@@ -1,0 +1,17 @@
+package inventory_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/storage/inventory"
+)
+
+func TestEntryWithoutAHashAcceptsThePartitionersThatItsWriterHad(t *testing.T) {
+	for p, accepted := range map[flow.Partitioner]bool{flow.Murmur2: true, flow.CRC32: true, flow.InnerKey: true, flow.FNV1a: false} {
+		assert.Equal(t, accepted, inventory.Topic{}.IsPlacedAs(&graph.Node{Partitioner: p}), p.Hash())
+	}
+}
