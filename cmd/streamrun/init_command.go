@@ -15,7 +15,7 @@ import (
 
 // starter is the job that init writes. It is an ordinary package, so that it is compiled, vetted and tested with Weir.
 //
-//go:embed starter/main.go starter/main_test.go starter/orders.jsonl
+//go:embed starter/main.go starter/main_test.go starter/orders.jsonl starter/Dockerfile
 var starter embed.FS
 
 const initNextSteps = `
@@ -23,6 +23,10 @@ In that directory, test the job and run it:
 
   go test .
   streamrun dev . --once --load 'orders=orders.jsonl?key=customer'
+
+To build an image, or on another machine, first copy Weir and its dependencies into the module:
+
+  GOWORK=off go mod vendor
 `
 
 func initCommand() *cobra.Command {
@@ -30,8 +34,8 @@ func initCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init DIR",
 		Short: "Create a Go module with a small job, its test and sample input",
-		Long: `init writes a job that sums orders per hour, with a test, sample input and a go.mod, and runs go mod tidy.
-DIR must be new or empty. The application and the module are named after it.
+		Long: `init writes a job that sums orders per hour, with a test, sample input, a Dockerfile and a go.mod, and runs
+go mod tidy. DIR must be new or empty. The application and the module are named after it.
 
 The module uses the first of these copies of Weir:
   the clone that --weir names
@@ -40,7 +44,9 @@ The module uses the first of these copies of Weir:
   the clone in which this streamrun was built, unless it was built with -trimpath
 
 For a clone, go.mod has a replace directive for each of Weir's modules. Inside a Go workspace, such as a clone,
-DIR also gets its own go.work, so that it builds without a change to that workspace.`,
+DIR also gets its own go.work, so that it builds without a change to that workspace.
+
+To build where the clone is not available, as Docker does, first run GOWORK=off go mod vendor in DIR.`,
 		Example: `  streamrun init ../shop
   streamrun init shop --weir ~/src/weir`,
 		Args: func(_ *cobra.Command, args []string) error {

@@ -46,6 +46,7 @@ func main() {
 // setUp defines the release. Commands and the running service must get the same one.
 func setUp(cfg *stream.Config) *sales {
 	cfg.OnError = stream.DeadLetter("failed-orders")
+	cfg.Workers = cmp.Or(cfg.Workers, 1) // raise WEIR_WORKERS if there is lag while cores are idle
 	return newSales(*withProducts)
 }
 
