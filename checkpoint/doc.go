@@ -1,5 +1,8 @@
 // Package checkpoint implements the commit protocol, which commits output records, state changelogs and input offsets
-// atomically in one Kafka transaction. It is used by the engine; applications do not need it.
+// atomically in one Kafka transaction.
+//
+// The author of a job needs nothing from this package. Its names are exported for the engine and its tests, and stay compatible
+// like the rest of Weir's API.
 //
 // A worker commits all of its tasks together, in this order:
 //

@@ -46,6 +46,8 @@ const foreverMs = 1 << 50
 
 // Forever returns a window that matches records however far apart they are, like a SQL join without a time condition. No record is
 // late and none expires, so the join's state grows with its input. Only an inner join can use it, without Grace or KeepTime.
+//
+// A long [Within] is no substitute: a time.Duration covers only 292 years, and the end of a bounded run would expire its rows.
 func Forever() Window { return Window{before: foreverMs, after: foreverMs} }
 
 // Grace sets the grace period: both sides are buffered for d longer, to match records that arrive behind the watermark.

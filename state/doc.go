@@ -1,5 +1,8 @@
 // Package state provides typed, keyed, fault-tolerant state stores.
 //
+// The author of a job needs only [Value], [List], [Map], [MapRange], [Series], [TTL] and its type, [Option]. All other names are
+// exported for the engine. They stay compatible, like the rest of Weir's API, but a job has no use for them.
+//
 // # Processor state
 //
 // A processor (Stream.Process) declares state variables with the methods of stream.Operator. Each variable is scoped to
@@ -9,9 +12,9 @@
 //   - [List]: an append-only list
 //   - [Map]: a map, with range scans through [MapRange]
 //   - [Series]: a time series
-//   - [Timer]: an event-time or wall-clock timer
 //
-// [TTL] expires entries that have not been written for a given time:
+// Timers are declared in the same way, and have the type stream.Timer. [TTL] expires entries that have not been written for a given
+// time:
 //
 //	type reminders struct {
 //		open *state.Map[string, Order]
@@ -24,8 +27,8 @@
 //		return r
 //	}
 //
-// Built-in stateful operators (Count, Aggregate, windows, joins, tables) manage their own stores. All state survives
-// crashes and moves between instances with its partition.
+// Built-in stateful operators (Count, Aggregate, windows, joins, tables) manage their own stores. Tables and aggregates without
+// windows accept a [TTL] too. All state survives crashes and moves between instances with its partition.
 //
 // # Engine internals
 //

@@ -23,6 +23,8 @@ type Wait struct {
 	// Apart caches and evicts rows individually instead of grouped by key. Rows are then added with Add, not with Of
 	// and Insert. With few keys and many rows per key, this avoids reloading a whole group for every record when memory
 	// is short.
+	//
+	// Deprecated: Only a [Buffer] reads this field. Leave it false.
 	Apart bool
 }
 
@@ -45,7 +47,7 @@ func (w Wait) closesAt(ms int64) int64 { return saturatingAdd(saturatingAdd(ms, 
 // Rows are sorted by record key, join input, timestamp and sequence number, so the records of one key are adjacent. A
 // secondary index, sorted by join input and timestamp, finds the rows that expire next.
 //
-// Applications do not need it.
+// Deprecated: The engine does not use a Buffer. Join streams with stream.Stream.Join, or buffer records in a [Series] of a processor.
 type Buffer[V any] struct {
 	Writeback[V]
 	waits Wait
@@ -70,7 +72,7 @@ type Buffer[V any] struct {
 // Buffered holds the records with one key that a stream-stream join retains while waiting for matches. [Buffer.Of]
 // returns it.
 //
-// Used by the engine; applications do not need it.
+// Deprecated: The engine does not use a [Buffer]. Join streams with stream.Stream.Join, or buffer records in a [Series] of a processor.
 type Buffered[V any] struct {
 	// Rows holds each side's rows, ordered by timestamp, then by arrival. Only the owning operator may modify them, and
 	// it must call Of again for every record.
@@ -88,6 +90,8 @@ const JoinKind = "join"
 // OpenBuffer opens a [Buffer] for the records of a join. p is the store partition, already restored from its
 // changelog. log receives the store's changes, and value serializes its values. w defines how long records are
 // buffered. at is the expiry progress saved by the last commit; records that had expired by then are deleted.
+//
+// Deprecated: The engine does not use a [Buffer]. Join streams with stream.Stream.Join, or buffer records in a [Series] of a processor.
 func OpenBuffer[V any](p *Partition, log Changelog, value serde.Serde[V], w Wait, at Progress) (*Buffer[V], error) {
 	s := &Buffer[V]{
 		waits: w, keys: map[string]*Buffered[V]{}, closedTo: at.Closed, resumed: at.After,

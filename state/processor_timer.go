@@ -15,6 +15,8 @@ import (
 
 // A Timer is a durable timer with one firing time per key. Like other state, it is set, moved and canceled in the
 // transaction of the current record, and it fires exactly once.
+//
+// Used by the engine; applications use stream.Timer.
 type Timer struct {
 	variable
 	clock Clock

@@ -1,5 +1,13 @@
-// Package watermark tracks the progress of event time. Applications need only [Strategy] and [Bounded]; the engine uses
-// the rest.
+// Package watermark tracks the progress of event time.
+//
+// The author of a job needs only a [Strategy], which says how a source derives its watermark. Create one with [Bounded], and refine it
+// with [Strategy.Idle], [Strategy.AdvanceWhenIdle] and [Strategy.MaxAhead]:
+//
+//	watermark.Bounded(10*time.Second).Idle(time.Minute)
+//
+// All other names are exported for the engine. They stay compatible, like the rest of Weir's API, but a job has no use for them.
+//
+// # Engine internals
 //
 // A watermark w means that no record older than w is expected. Each source [Partition] derives one from its highest
 // event time minus the out-of-order bound. Watermark records propagate it through repartition topics ([AppendControl],

@@ -34,6 +34,8 @@ func (p *Partition) Watermark() int64 {
 
 // TooFarAhead reports whether ts is further ahead of the wall-clock time nowMs than [Strategy.MaxAhead] allows. Such a
 // timestamp must not be passed to Observe.
+//
+// Deprecated: The engine does not call it. Set [Strategy.MaxAhead] on a source, which then passes such records to its error policy.
 func (p *Partition) TooFarAhead(ts, nowMs int64) bool {
 	return p.ahead > 0 && ts > satAdd(nowMs, p.ahead)
 }
