@@ -11,6 +11,10 @@ import (
 //
 // Invariant: the last record of every open row lies at or after the start of a segment whose deadline is not before the row's. Segments
 // are dropped from the front only, so that record is never purged.
+//
+// Closed windows and sessions get no tombstones. Instead the changelog is purged up to the first range that has an open row, and a
+// restore drops the closed rows that remain. The store notes the latest deadline of each range that it writes. A replaySummary supplies
+// the ranges that were restored, so purging continues after a task has moved or lost its disk.
 type segments struct {
 	list              []segment
 	from              int64 // first offset of the open transaction

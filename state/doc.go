@@ -32,8 +32,7 @@
 //
 // # Engine internals
 //
-// Applications do not need the rest of this package. Key-value, window, session, versioned and join stores share one
-// ordered key space.
+// The rest of this comment is for contributors. Key-value, window, session, versioned and join stores share one ordered key space.
 //
 // A store is a write-back cache over a key range of a Pebble database. The cache holds decoded values, so updating a
 // hot key costs one map lookup. At each commit, changed rows are encoded once and appended to the store's changelog.
@@ -58,6 +57,9 @@
 // Window, session and join stores close a row when the watermark passes its deadline: the operator sees the row a last
 // time, and it is removed. A time index in Pebble locates due rows that are not cached. In key layouts, ‖ means
 // concatenation.
+//
+// [Writeback] says when rows reach Pebble, [KeyValue] has the tiers of the cache, [DB] the handling of disk failures, and [View] the
+// reads of interactive queries. The unexported type joinStore describes the store of joins.
 //
 // A DB is safe for concurrent use. A store belongs to one task and must be used by one goroutine at a time. The
 // exception is Global, which holds a global table that all tasks read.

@@ -4,6 +4,17 @@ import "github.com/weirstream/weir/serde"
 
 // A KeyValue is a state store with one row per key and an optional TTL.
 //
+// As memory fills, the rows of a table or an aggregate move through four tiers:
+//
+//  1. A decoded row is a Go value, and is updated in place.
+//  2. A packed row is encoded, in a page of equal slots that the garbage collector does not scan. A count with its key takes about 45
+//     bytes instead of 170. Pages are written to Pebble in key order.
+//  3. A spilled page is in a file, and each of its rows keeps an index entry of 7 bytes in memory. A read costs a tenth of one from
+//     Pebble. The file is never synced, because Pebble has the same rows.
+//  4. Pebble is read only if the spill file is full or corrupt, or if an earlier process has written the row.
+//
+// Windows and processor state are neither packed nor spilled; see cacheReuse for the consequence.
+//
 // Used by the engine; applications do not need it.
 type KeyValue[V any] struct {
 	Writeback[V]

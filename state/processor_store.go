@@ -92,6 +92,9 @@ func (rawCell) deadline(int64) (Deadline, bool)     { return Deadline{}, false }
 // A row key consists of the variable name, a zero byte, the record key prefixed with its uvarint length, and a suffix
 // that identifies the list element or map entry.
 //
+// A timer is a row too, which is deleted in the transaction that has the output of its callback. Each invocation of the processor can
+// keep an undo log; see [Pieces.Revoke]. A scan of a map or a list steps over deleted entries until Pebble has compacted them.
+//
 // Used by the engine; applications do not need it.
 type Pieces struct {
 	*KeyValue[cell]

@@ -18,6 +18,10 @@ import (
 // keeps its own copies of those rows and reads all others from Pebble. The copies are made after the first query and
 // freed when queries stop.
 //
+// The copies are encoded rows in a copy-on-write tree, which each commit publishes. A query takes the tree and then a Pebble iterator,
+// and starts again if a commit came in between. It thus sees exactly one commit, without blocking the task. The frontier and the
+// watermark of that commit hide closed windows and expired rows.
+//
 // Used by the engine; applications do not need it.
 type View struct {
 	part      *Partition

@@ -18,6 +18,9 @@ import (
 // A secondary index, sorted by session end time, finds the sessions that close next. The index may contain stale
 // entries for sessions that have been extended or removed.
 //
+// A key with more than 64 open sessions keeps them all in memory, even beyond the cache budget. Evicting it would load them again for
+// its next record.
+//
 // Used by the engine; applications do not need it.
 type Session[V any] struct {
 	Writeback[V]

@@ -19,6 +19,16 @@ import (
 // A record can be too late for a window that a slower input partition still holds open. To exclude the record from that
 // window, the store gives it a separate row, tagged with the end time of the first window that it counts toward.
 //
+// A key with many rows keeps about 200 bytes per distinct timestamp in memory, and one partial aggregate per 256 rows, even beyond the
+// cache budget. Evicting it would load its rows again for its next record.
+//
+// Each row is read about three times in all, whatever the size of the window. These cases cost more:
+//
+//   - A late record makes the operator merge the rows after it again.
+//   - If the aggregate has no merge function, each result is computed from all records of its window.
+//   - The same holds for a window that excludes a record which was late only by the watermark of a faster input partition.
+//   - With Updates, each commit steps through the open windows of a changed key, without reading their values.
+//
 // Used by the engine; applications do not need it.
 type Sliding[V any] struct {
 	Writeback[V]

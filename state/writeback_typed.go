@@ -6,6 +6,12 @@ import "github.com/weirstream/weir/serde"
 // in Pebble, and the changelog position that Pebble covers. It is not safe for concurrent use. After an error, the
 // store must be discarded.
 //
+// A row is written to Pebble before, or together with, the changelog position that covers it. A crash preserves a prefix of Pebble's
+// batches, so the rows are never older than the position. Newer rows are harmless, because replaying the changelog is idempotent.
+//
+// A committed row is written when it is evicted, and otherwise as late as CheckpointAge allows. On a backlog, most rows of windows and
+// joins close before that, and are never written.
+//
 // Used by the engine; applications do not need it.
 type Writeback[V any] struct {
 	wb    writeback // not embedded, because promoted methods are compiled for each V too

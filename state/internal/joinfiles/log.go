@@ -1,11 +1,3 @@
-// Package joinfiles stores the rows of stream-stream joins in append-only files.
-//
-// A Log holds one input of one partition. Its rows are appended to segments, and a segment is deleted when all its rows have expired. The
-// newest rows are indexed in memory, and the others by sorted runs in index files. A manifest, which the caller stores, lists the valid
-// part of each file. Bytes that a manifest covers are never changed, so any manifest whose files were synced is a consistent state.
-//
-// A row key is a prefix, an 8-byte timestamp and a 4-byte sequence number. The last row with a key replaces the earlier ones, and an empty
-// value deletes them.
 package joinfiles
 
 import (
