@@ -16,4 +16,9 @@
 // Newest is a stream operator. Unlike a table option, it works with every kind of table and counts the records that it drops.
 //
 // A rejected edit goes to a second topic in the same transaction, so that the command that made it can report an exact outcome.
+//
+// A foreign-key join has a third task for its results. Kafka Streams sends the responses back to the task of the left table, but in
+// such a cycle a task would wait for its own watermark.
+//
+// A cumulative window stores one row per step. When a step closes, it is merged into the next one.
 package operator

@@ -25,6 +25,44 @@
 // greater of the two watermarks, so a violation is no crash: it is a record that is wrongly late, or a row that is missing.
 // The rules for firing and for repartition topics exist to keep the invariant.
 //
+// # Where a record is held
+//
+// A record can be held in five places while event time moves on. In each of them, some operators must wait for it to keep the
+// invariant: those downstream, and the tables with expiring rows that they look up.
+//
+//   - A window's grace period or a join holds it for a constant event time. The operators follow the watermark at that delay.
+//   - MapAsync holds it for the duration of a call. The operators receive their watermarks through the same queue.
+//   - Updates holds it until the next commit at most. The operators flush it before they fire.
+//   - MapDurable holds it for any time. The operators do not fire beyond the oldest pending record.
+//   - A repartition topic holds it for a commit, plus the reader's lag. The operators follow the watermark records behind it.
+//
+// A new operator that holds records must use one of these mechanisms. Add it to package topogen, which tries it before and after every
+// other operator.
+//
+// A table does not wait in two cases, because it would wait for itself:
+//
+//   - A table with a TTL or windows does not wait for a delayed stream that is derived from its own changes.
+//   - A stream can look a table up, pass a repartition topic, and look the table up again in the same task. The table normally expires
+//     its rows by the watermark of the returning records, and so do the repartition topics that carry its deletes. But if those deletes
+//     reach a window or a timer in the same task, they cannot wait that long. The second lookup may then miss a row that has just
+//     expired.
+//
+// # Idle writers
+//
+// The reader of a repartition topic ignores idle writers, so a task must not report itself as idle too early. It is not idle while a
+// window is due or a call is pending.
+//
+// Under AdvanceWhenIdle, whether of its own sources or of its writers, a task is also not idle while it has an open window, a timer or
+// a row whose expiry is emitted upstream of that topic. The clock will produce that result, which would otherwise be late. The price is
+// that a partition with old records holds back the others until its last such result, and for good if it has a periodic timer.
+//
+// State that expires without output holds nothing back, as in Deduplicate, an inner join or a versioned table. For other state, the
+// task errs towards waiting. It counts the deadline of a canceled timer or a deleted row, every record in an outer join, and a closed
+// session for two more gaps.
+//
+// Tasks that read only repartition topics all follow the same watermark records, so one of them can be behind only by lag. Their
+// readers therefore take the minimum over all of them, idle or not. See idle.Renewal for an input that wakes after all were idle.
+//
 // # When a record waits
 //
 // Each input offers a head: its next record, or the lowest time that this can still have. The task takes the earliest head, and waits if

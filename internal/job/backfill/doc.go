@@ -23,4 +23,27 @@
 // both derive in the same way, so a new or retimed input is not raised. Its task then stays behind, and the new release resumes there.
 //
 // The last round leads to the cut of the stopped and drained application. Run.Merge then adds the filled stores to its savepoint.
+//
+// # Why a side run
+//
+// Replaying the past inside the live tasks would need a second offset and a second watermark for each input: in repartition records, in
+// offset metadata and in every join. The replay would also share the transactions and failures of those tasks. A side run is an
+// ordinary application, and abandoning it means deleting its topics. The price is a short stop, and a second copy of the stores that it
+// reads.
+//
+// A view (see graph.Node.IsView) retracts the previous value of a row, so it must be computed from the very rows that the application
+// has. Its input is therefore either copied from the application's changelog or filled together with the view. It is never computed
+// again and then discarded.
+//
+// Before the merge, the offsets of all shared inputs and the frontiers of all shared stores are compared. A difference would lose or
+// repeat results, so the deployed release resumes instead.
+//
+// # Sinks
+//
+// A new sink topic must be empty. Only the inventory says which sinks the deployed release has, and it forgets those of earlier
+// releases and of abandoned backfills. An empty topic rules out all of these with one check. A database cannot be checked in that way,
+// so the inventory remembers which databases were filled.
+//
+// An existing sink is corrected instead; see sinkCorrection. The differences are part of the handover, so the restore writes them while
+// no instance can run, also after a crash.
 package backfill

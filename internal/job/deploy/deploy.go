@@ -1,17 +1,3 @@
-// Package deploy takes an application from its deployed release to that of the running binary, by whatever procedure the verdict of
-// the plan requires.
-//
-//  1. Plan. A refusal changes nothing.
-//  2. Prepare, while the deployed release runs: let a backfill catch up, take the savepoint for a rollback, and check the conversions.
-//  3. Stop. Drain if necessary, and make the instances leave the group. They wait for the outcome.
-//  4. Rewrite. Save the stores that change, merge the backfill, and restore that handover.
-//
-// A rolling release ends after step 2, and one that only must stop first after step 3. One conditional write to the inventory completes
-// a deployment. Until the restore has set its mark, a failure lets the deployed release resume, and the next attempt starts again.
-// Afterwards no instance can run, and the next attempt repeats the restore.
-//
-// A lease in the inventory elects one process. It saves duplicate work, and limits how long a crash stops the application. Safety does
-// not depend on its timing: the mark and the completion are written only if the lease is still held, and restores fence each other.
 package deploy
 
 import (

@@ -33,4 +33,14 @@
 // new group adopts its leader's. Members with a different topology get no tasks, and ParseSyncAssignment returns a
 // *TopologyError. A rolling upgrade that changes the topology thus fails in the new instances and leaves the old ones
 // running. A leader with the wrong topology lets the other members keep their tasks and rejects itself.
+//
+// # Rebalances in the worker
+//
+// A worker allows a rebalance only between transactions. It pauses new partitions in OnPartitionsAssigned, before any seek, so that
+// nothing is processed until their task is open.
+//
+// Members are static, with the ID instance.worker, and stay in the group when they shut down. A restarted instance therefore gets its
+// tasks back at once. A client that does want to leave must first stop group management, or its next heartbeat joins again.
+//
+// Package standby explains how a task moves with its state.
 package assignor

@@ -1,5 +1,3 @@
-// Package engine runs one instance of an app: it prepares the topics and local state, runs the workers, and shuts them
-// down.
 package engine
 
 import (

@@ -23,6 +23,9 @@ import (
 // new records does not respond, and no deadline tells it from a distant one. So they affect only latency. Results are protected by
 // toleratesDelay, for what depends on the clock, and by outdatedInputs, for the order across inputs.
 //
+// fetch.min.bytes and a long linger would save similar work. But they are fixed per client, add latency at low rates, and need a short
+// fetch.max.wait.ms, which costs CPU time when the job is idle.
+//
 // It belongs to the worker goroutine.
 type fetchBatcher struct {
 	allowed bool // the guarantee and the topology permit batching

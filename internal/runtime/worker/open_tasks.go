@@ -80,6 +80,10 @@ func (m *taskManager) openAsync(ctx context.Context, g assignor.Grant, delay tim
 //   - The steps of a task therefore keep their order. It holds its leases and has stable offsets before the ends of its changelogs are
 //     listed, so the restore covers every transaction that those offsets include.
 //   - Errors are per partition, so a task that must wait for a transaction or a leader retries alone.
+//
+// Kafka's metadata describes whole topics, so separate requests for each task would cost the square of the partition count. Errors are
+// not per partition in one case: at its first start, a task that writes a repartition topic or starts at a timestamp lists that whole
+// topic.
 func (m *taskManager) open(ctx context.Context, g assignor.Grant) openResult {
 	o := openResult{grant: g, leases: map[int]*state.Partition{}}
 	if o.err = m.restoreCheck.Do(ctx, m.cfg.Control.CheckRestore); o.err != nil {

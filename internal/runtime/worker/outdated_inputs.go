@@ -35,6 +35,10 @@ import (
 // gaps never end makes progress, and one listing admits a whole backlog. A task has one listing at a time. While an input has no leader,
 // its task waits; other tasks continue.
 //
+// Without a gap, a lookup can still pass a row that is on its way from a more distant broker. That counts as out of order, and
+// OrderWait prevents it. Restricting every record would prevent it too, and would need no list of gaps, but would cost most joins more
+// requests.
+//
 // It belongs to the worker goroutine. An abort discards it together with the tasks.
 type outdatedInputs struct {
 	tasks   map[*task.Task]*listing // the restricted tasks; nil while no listing is in progress

@@ -14,6 +14,9 @@ import (
 //
 // Passes and budgets follow the clock and not the commits, which may be slow, far more frequent than passes need to be, or absent.
 //
+// A pass runs only between commit intervals. A long interval therefore delays it, and so does a broker outage, during which the
+// interval cannot end. Nothing is committed during an outage, so the replay after a crash does not grow.
+//
 // It belongs to the worker goroutine.
 type writeSchedule struct {
 	age      time.Duration // CheckpointAge

@@ -1,8 +1,3 @@
-// Package dlq reads, edits, redrives and purges dead letters. Changes are transactional, so a repeated or interrupted
-// command never applies one twice.
-//
-// A dead-letter topic contains dead letters and marks. A mark is a record that closes earlier dead letters in its
-// partition as redriven, purged or replaced. A dead letter without a mark is open.
 package dlq
 
 import (

@@ -1,4 +1,3 @@
-// Package changelog restores state stores from their changelog topics.
 package changelog
 
 import (

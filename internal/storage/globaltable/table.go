@@ -1,5 +1,3 @@
-// Package globaltable maintains global tables. Each instance consumes all partitions of a table's topic into one local
-// store, which all of its tasks share for lookups.
 package globaltable
 
 import (

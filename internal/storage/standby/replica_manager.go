@@ -1,5 +1,3 @@
-// Package standby replicates the state of tasks that run on other instances: standby replicas for failover, and warm-up
-// replicas for tasks that are about to move here.
 package standby
 
 import (

@@ -1,5 +1,3 @@
-// Package route sends each interactive query to an instance that can serve it: the local instance, the owner of the
-// active task, or the host of a standby replica.
 package route
 
 import (
