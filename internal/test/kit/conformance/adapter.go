@@ -1,11 +1,3 @@
-// Package conformance tests a source of stream.Ingest or a target of Stream.Into against the guarantee that it declares.
-//
-// The bridge runs as a child process, so that the suite can kill and suspend it. The child is the test binary, running the same test
-// function. That function must therefore call [TestSource] or [TestSink] before it does anything else, and start servers only in
-// Setup. It must not be parallel with other tests of the same server, because the suite stops the server.
-//
-// By default the suite uses the embedded broker and a few hundred messages. With WEIR_TESTS=thorough it uses a real Kafka broker and
-// 100,000 messages; WEIR_CONFORMANCE_MESSAGES overrides the number.
 package conformance
 
 import (

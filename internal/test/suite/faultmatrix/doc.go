@@ -10,4 +10,7 @@
 //	WEIR_TESTS=thorough go test ./internal/test/suite/faultmatrix -run Kafka -timeout 4h  # all cells, on three real brokers of each version
 //	WEIR_TESTS=integration go test ./internal/test/suite/faultmatrix -run Embedded/commit-OffsetCommit-late  # cells by name
 //	go run ./internal/test/cmd/mistakes -matrix                                      # bugs that the matrix must find
+//
+// Sparse input matters because no later write can then hide a wrong offset. The matrix also runs through an overflow of the producer
+// epoch. The flag -commit-interval 2ms runs it at another commit interval.
 package faultmatrix

@@ -1,4 +1,3 @@
-// Package checkout builds postgres/examples/checkout, for its demo and for the chaos test in this package.
 package checkout
 
 import (

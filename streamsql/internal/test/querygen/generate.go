@@ -1,7 +1,3 @@
-// Package querygen generates streaming SQL jobs with their input, and equivalent queries for PostgreSQL.
-//
-// Every query has one correct result: row numbers have no ties, no row is late, and no expression fails, even on rows that are
-// retracted later. The tests compare the results, and separately compare expressions on edge values, where errors must agree too.
 package querygen
 
 import (
