@@ -18,7 +18,7 @@ var commandACLs = map[string]string{
 		"Write on its transactional IDs",
 	"streamrun status": "Describe on the app's group and its topics; optionally Read on its inventory and dead-letter topics",
 	"streamrun lag":    "Describe on the app's group and its topics",
-	"streamrun tasks":  "Describe on the app's group and its topics",
+	"streamrun tasks":  "Describe on the app's group and its topics; with its name instead of the JOB, Read on APP-weir-inventory",
 	"streamrun topics": "Describe on the app's group and its topics",
 	"streamrun reset": "Describe and Delete on the app's group, and on its changelogs and repartition topics; Describe, Read " +
 		"and Delete on APP-weir-inventory",

@@ -42,14 +42,20 @@ func rootCommand() *cobra.Command {
 		SilenceUsage:  true,
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.AddCommand(
-		initCommand(), dev.Command(), buildCommand(), runCommand(), describeCommand(), doctorCommand(),
-		statusCommand(), lagCommand(), tasksCommand(), topicsCommand(), get.Command(), deadletters.Command(), schema.Command(),
-		sagas.Command(),
-		monitor.WhyCommand(), monitor.TopCommand(), console.Command(),
-		planCommand(), deployCommand(), savepointCommand(), restoreCommand(), stateCommand(),
-		txnCommand(), resetCommand(), versionCommand(),
-	)
+	addGroup := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+		for _, c := range commands {
+			c.GroupID = title
+		}
+		root.AddCommand(commands...)
+	}
+	addGroup("Develop a job", initCommand(), dev.Command(), describeCommand(), buildCommand())
+	addGroup("Check and run it", doctorCommand(), schema.Command(), planCommand(), runCommand(), deployCommand())
+	addGroup("Watch it", statusCommand(), lagCommand(), tasksCommand(), topicsCommand(), monitor.TopCommand(), monitor.WhyCommand(),
+		console.Command(), get.Command())
+	addGroup("Back up and repair it", savepointCommand(), restoreCommand(), deadletters.Command(), stateCommand(), sagas.Command(),
+		txnCommand(), resetCommand())
+	root.AddCommand(versionCommand())
 	addCompletion(root)
 	cli.SeparateSettingsHelp(root)
 	return root

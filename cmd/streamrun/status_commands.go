@@ -45,15 +45,18 @@ func printTotalLag(w io.Writer, app *inspect.App) error {
 
 func tasksCommand() *cobra.Command {
 	return viewCommand(&cobra.Command{
-		Use:   "tasks JOB",
+		Use:   "tasks APP|JOB",
 		Short: "Show the owner, lag and watermark of each task",
 		Long: `tasks lists the tasks of an application, named SUBTOPOLOGY_PARTITION. For each task it shows the instance that
 runs it, its lag, its last committed watermark, and the input partition that holds the watermark back.
 Idle partitions and tables that only serve lookups hold nothing back. streamrun why follows the input to its source.
 
-` + cli.JobHelp,
-		Example: `  streamrun tasks clickstream.job --brokers localhost:9092`,
-	}, cli.OneJob, (*cli.Connection).OpenJob, tasksJSON, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
+With APP, the tasks come from the outline that the brokers have. It does not say which tables only serve lookups, so
+HELD BY can name one of those.
+
+` + cli.AppHelp,
+		Example: `  streamrun tasks clickstream --brokers localhost:9092`,
+	}, cli.OneApp, (*cli.Connection).OpenOutline, tasksJSON, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
 		t := cli.NewTable(w, "task", "instance", "host", "lag", "watermark", "held by")
 		for _, task := range app.List(a.Topology) {
 			instance, host := "NOBODY", ""

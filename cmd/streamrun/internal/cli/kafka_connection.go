@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/job/settings"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -120,6 +121,25 @@ func (c *Connection) OpenJob(ctx context.Context, target string, args ...string)
 		return err
 	}
 	return c.describe(ctx, v, target, args)
+}
+
+// OpenOutline is like Open, but for an application name it sets Topology to the outline that the brokers have.
+func (c *Connection) OpenOutline(ctx context.Context, target string, args ...string) error {
+	v, err := c.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	if IsJob(target) || program.IsSQL(target) || len(args) > 0 {
+		return c.describe(ctx, v, target, args)
+	}
+	c.App = cmp.Or(v.Text("id"), target)
+	if c.Topology, err = inspect.Outline(ctx, c.Client, c.App); err == nil {
+		return nil
+	}
+	if c.describe(ctx, v, target, nil) == nil { // an import path need not have a slash
+		return nil
+	}
+	return Failed(fmt.Errorf("app %s: %w; check the name, or specify the JOB instead", c.App, err))
 }
 
 // ExportID puts the id setting, if any, into the environment, so that the job process that reports the topology inherits it.
