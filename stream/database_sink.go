@@ -128,7 +128,7 @@ func (h databaseAdapter[K, V]) claim(ctx context.Context, topic, id string, part
 			r, hasKey, err := h.decode(rec)
 			if err != nil {
 				where := flow.Context{Source: rec}
-				return &flow.RecordError{Operator: h.node.Name, Where: where.Where(), Err: err}
+				return &flow.RecordError{CallSite: h.node.Where, Operator: h.node.Name, Where: where.Where(), Err: err}
 			}
 			if !hasKey {
 				keyless = append(keyless, i)

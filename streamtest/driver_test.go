@@ -1,7 +1,9 @@
 package streamtest_test
 
 import (
+	"errors"
 	"fmt"
+	"runtime"
 	"testing"
 	"time"
 
@@ -162,4 +164,20 @@ func TestFinishClosesEverything(t *testing.T) {
 		d.Finish()
 		require.Equal(t, []string{"a[60,90)=1 @89"}, rows(d.Received(windowed)), "the next run can open new windows")
 	})
+}
+
+func TestErrorSaysWhereAnOperatorWithoutANameIsDefined(t *testing.T) {
+	for name, fail := range map[string]func(int64) (int64, error){
+		"error": func(int64) (int64, error) { return 0, errors.New("no") },
+		"panic": func(int64) (int64, error) { panic("no") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			top := stream.New("app")
+			_, _, line, _ := runtime.Caller(0)
+			top.Stream(in).TryMap(fail).To(out)
+			d := streamtest.New(t, top)
+			err := d.Fails(func() { d.Send(in, "a", 1, at(0)) })
+			require.ErrorContains(t, err, fmt.Sprintf("no\noperator try-map-1 is defined at driver_test.go:%d", line+1))
+		})
+	}
 }

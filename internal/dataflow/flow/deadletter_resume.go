@@ -96,7 +96,7 @@ func (p *ResumePoint) Save(c *Context, k, v any) {
 		return err
 	})
 	if IsTransient(err) {
-		c.Fail(&RecordError{Operator: c.Env.Names[p.node], Where: c.Where(), Err: err})
+		c.Fail(c.ErrorAt(p.node, err))
 	}
 	for _, h := range p.held {
 		h.failure.Input = new(in)
@@ -236,7 +236,7 @@ func (c *Context) checkInput(r *Route) error {
 func (p *ResumePoint) resume(c *Context, in *SavedInput) {
 	k, v, err := p.load(c, in)
 	if err != nil {
-		c.Fail(&RecordError{Operator: c.Env.Names[p.node], Where: c.Where(), Err: err})
+		c.Fail(c.ErrorAt(p.node, err))
 		return
 	}
 	c.Time, c.Carried, c.Window, c.Headers = in.Time, in.Carried, in.span(), in.Headers

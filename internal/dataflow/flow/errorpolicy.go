@@ -35,13 +35,26 @@ func (e *PermanentError) Unwrap() error { return e.Err }
 
 // A RecordError identifies a failed record, the operator and the cause. It stops the app.
 type RecordError struct {
+	CallSite string // file:line of the operator's DSL call, if it is known; a generated name such as map-3 does not identify it
 	Operator string
 	Where    string
 	Err      error
 }
 
+// ErrorAt returns the error of the current record, which has failed at node.
+func (c *Context) ErrorAt(node int32, err error) *RecordError {
+	e := &RecordError{Operator: c.Env.Names[node], Where: c.Where(), Err: err}
+	if c.Env.CallSite != nil {
+		e.CallSite = c.Env.CallSite(node)
+	}
+	return e
+}
+
 func (e *RecordError) Error() string {
 	s := fmt.Sprintf("operator %s: %s: %v", e.Operator, e.Where, e.Err)
+	if e.CallSite != "" {
+		s += fmt.Sprintf("\noperator %s is defined at %s", e.Operator, e.CallSite)
+	}
 	var p *PanicError
 	if errors.As(e.Err, &p) {
 		s += "\n" + string(p.Stack)
@@ -71,7 +84,7 @@ func (c *Context) Reject(p *Policy, node int32, reason Reason, err error, attemp
 		c.Drop(node, reason)
 		c.deadLetter(p.Topic, node, reason, err, attempts)
 	default:
-		c.Fail(&RecordError{Operator: c.Env.Names[node], Where: c.Where(), Err: err})
+		c.Fail(c.ErrorAt(node, err))
 	}
 }
 

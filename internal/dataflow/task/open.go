@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
@@ -54,7 +55,9 @@ type opener struct {
 func (t *opener) openEnv() {
 	cfg, sub := &t.cfg, t.sub
 	env := flow.NewEnv(cfg.ID.Sub, cfg.ID.Partition, cfg.Out, cfg.Plan.Names, t.openStore)
-	env.Language = cfg.Plan.Language()
+	if env.Language = cfg.Plan.Language(); env.Language != remedy.SQL {
+		env.CallSite = func(node int32) string { return cfg.Plan.Nodes[node].Where }
+	}
 	env.Trace, env.Calls = cfg.Trace, cfg.Calls
 	env.App, env.Now, env.Sleep, env.Delays = cfg.Plan.App, cfg.Now, cfg.Sleep, sub.Delays
 	env.Synchronous, env.Router, env.History = sub.Synchronous, cfg.Plan, cfg.History
