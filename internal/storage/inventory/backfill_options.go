@@ -57,8 +57,8 @@ func (c *comparer) checkReplayable(n *graph.Node) {
 
 var pastToNewSink = remedy.NewSink.With("the past to a new sink")
 
-const correctable = "only a topic that receives all Updates of a table without windows, with the same keys and a built-in partitioner, " +
-	"can be corrected"
+const correctable = "it corrects only a sink that receives all Updates of a table without windows, with the table's keys and a built-in " +
+	"partitioner"
 
 // checkDeclaredSinks refuses a declaration that asks for the past of an existing sink, if that cannot be given.
 func (c *comparer) checkDeclaredSinks(declared *graph.Node) {
@@ -74,7 +74,7 @@ func (c *comparer) checkDeclaredSinks(declared *graph.Node) {
 		c.refuseBackfill("the deployed release already writes %s, which would receive its results twice",
 			c.SubjectOf(declared)).Advise(remedies...)
 	case call.CorrectSinks && declared.Signature == "" && len(s.Corrected()) == 0 && len(unfilled) > 0: // generated code always asks
-		c.refuseBackfill("%s, and %s is none", correctable, c.SubjectOf(unfilled[0])).
+		c.refuseBackfill("CorrectSinks cannot correct %s: %s", c.SubjectOf(unfilled[0]), correctable).
 			Advise(remedy.Sequence.With(remedy.Otherf("remove CorrectSinks at %s", call.Where), pastToNewSink))
 	}
 }

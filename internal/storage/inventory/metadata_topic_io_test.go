@@ -24,7 +24,8 @@ func counts(window string) map[string]inventory.Topic {
 	return map[string]inventory.Topic{
 		"app-counts-changelog": {Format: 1, Role: inventory.Changelog, Store: "counts", Kind: "window", Window: window,
 			Key: "string", Value: "int64"},
-		"app-by-repartition": {Format: 1, Role: inventory.Repartition, Key: "string", Value: "msgpack-map", From: []string{"in"}, Writers: 2},
+		"app-by-repartition": {Format: 1, Role: inventory.Repartition, Key: "string", Value: "msgpack-map", From: []string{"in"}, Writers: 2,
+			Hash: "murmur2"},
 	}
 }
 
