@@ -19,6 +19,4 @@
 //
 // A foreign-key join has a third task for its results. Kafka Streams sends the responses back to the task of the left table, but in
 // such a cycle a task would wait for its own watermark.
-//
-// A cumulative window stores one row per step. When a step closes, it is merged into the next one.
 package operator

@@ -98,6 +98,8 @@ func jobOf(uses []columnUse) (text string, queries map[string]string) {
 	return text, queries
 }
 
+// The test captures about 45 types of PostgreSQL, compares and groups each, and writes it to a column of its type. Every use that the
+// start accepts must have the result that the database computes.
 func TestEachColumnTypeEqualsTheDatabaseOrIsRefused(t *testing.T) {
 	db := newDatabase(t, ownTypes+`CREATE TABLE source (id int PRIMARY KEY); INSERT INTO source SELECT generate_series(1, 4);
 		ALTER TABLE source REPLICA IDENTITY FULL; CREATE PUBLICATION uses_shop FOR TABLE source`)
