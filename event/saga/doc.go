@@ -9,7 +9,7 @@
 //	the pivot                     undo the earlier steps   stuck; never compensated
 //	after the pivot, or any Undo  retry, then stuck        stuck
 //
-// A stuck saga waits for a late reply or for an operator; see "streamrun saga" and docs/integrations/sagas.md.
+// A stuck saga waits for a late reply or for an operator; see "streamrun saga" and docs/integrations/operating-sagas.md.
 //
 // # Failures
 //

@@ -1,4 +1,4 @@
-// Package hotkey sums payments per merchant and window when one merchant has most of them. docs/guides/hot-keys.md explains it.
+// Package hotkey sums payments per merchant and window when one merchant has most of them. See docs/operations/scaling.md.
 package hotkey
 
 import (
