@@ -21,6 +21,11 @@ type column struct {
 
 // writeTables writes the results as Markdown.
 func writeTables(w io.Writer, cases []benchCase, s resultSet) {
+	writeMainTables(w, cases, s)
+	writeTable(w, "Peak resident memory, in MiB.", cases, s.perSystem(s.memoryText))
+}
+
+func writeMainTables(w io.Writer, cases []benchCase, s resultSet) {
 	steady := slices.DeleteFunc(slices.Clone(cases), func(c benchCase) bool { return c.rate == backlog })
 	backlogs := slices.DeleteFunc(slices.Clone(cases), func(c benchCase) bool { return c.rate != backlog })
 	writeTable(w, "End-to-end latency in ms: p50 / p99. Ratios are of p50, with the floor multiplied by the job's hops.", steady,
@@ -32,7 +37,6 @@ func writeTables(w io.Writer, cases []benchCase, s resultSet) {
 		s.perSystem(s.backlogText))
 	writeTable(w, "CPU time of the job / CPU time of the brokers, in % of a core / commits per second.", cases,
 		s.perSystem(s.figures(jobCPU, brokerCPU, commitsPerSecond)))
-	writeTable(w, "Peak resident memory, in MiB.", cases, s.perSystem(s.memoryText))
 }
 
 // perSystem returns a column for each system. text is called only for cells whose runs all succeeded.

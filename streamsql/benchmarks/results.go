@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"math"
 	"os"
 	"slices"
 	"strings"
@@ -76,7 +75,7 @@ func writeTable(w io.Writer, caption string, results []result, text func([]resul
 	}
 	fmt.Fprint(w, "| geometric mean | | | | |")
 	for _, column := range ratios {
-		writeRatio(geometricMean(column))
+		writeRatio(measure.GeometricMean(column))
 	}
 	fmt.Fprint(w, "\n\n")
 }
@@ -96,14 +95,4 @@ func writeTables(w io.Writer, results []result) {
 			fmt.Fprintf(w, "%s: %d MiB of rows, a peak of %d MiB, a limit of %d MiB\n", r.Query, r.Records*payloadBytes>>20, r.PeakMiB, r.LimitMiB)
 		}
 	}
-}
-
-func geometricMean(ratios []float64) float64 {
-	var sum, count float64
-	for _, r := range ratios {
-		if !math.IsNaN(r) {
-			sum, count = sum+math.Log(r), count+1
-		}
-	}
-	return math.Exp(sum / count)
 }

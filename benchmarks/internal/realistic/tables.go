@@ -3,7 +3,6 @@ package realistic
 import (
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
 
@@ -24,17 +23,9 @@ type column struct {
 
 // writeTables writes the results as Markdown.
 func writeTables(w io.Writer, s resultSet) {
-	s.writeTable(w, "CPU time of the process, in µs per record (idle: ms per second). Ratios are the other system's time over Weir's.",
-		append(s.perSystem(func(c cell) string { return measure.Formatted(s.median(c, jobCPU)) }), s.ratioColumns(jobCPU)...))
-	s.writeTable(w, "CPU time of the process + that of the brokers, in the same units, and bytes written per record. Ratios are of the sums.",
-		append(s.perSystem(s.totalCostText), s.ratioColumns(totalCPU)...))
-	s.writeTable(w, "End-to-end latency in ms: p50 / p99.", s.perSystem(func(c cell) string {
-		p50, p99 := s.median(c, func(r result) float64 { return r.P50Ms }), s.median(c, func(r result) float64 { return r.P99Ms })
-		if p50 > 0 {
-			return fmt.Sprintf("%.0f / %.0f", p50, p99)
-		}
-		return ""
-	}))
+	s.writeJobCost(w)
+	s.writeTotalCost(w)
+	s.writeLatency(w)
 	s.writeTable(w, "Peak resident memory, in MiB.",
 		s.perSystem(func(c cell) string {
 			return measure.Formatted(s.median(c, func(r result) float64 { return r.PeakMiB }))
@@ -48,6 +39,26 @@ func writeTables(w io.Writer, s resultSet) {
 		return fmt.Sprintf("%.1f at %.1f/s", cpu, s.median(c, func(r result) float64 { return float64(r.Commits) / r.Seconds }))
 	}))
 	s.writeSummary(w)
+}
+
+func (s resultSet) writeJobCost(w io.Writer) {
+	s.writeTable(w, "CPU time of the process, in µs per record (idle: ms per second). Ratios are the other system's time over Weir's.",
+		append(s.perSystem(func(c cell) string { return measure.Formatted(s.median(c, jobCPU)) }), s.ratioColumns(jobCPU)...))
+}
+
+func (s resultSet) writeTotalCost(w io.Writer) {
+	s.writeTable(w, "CPU time of the process + that of the brokers, in µs per record (idle: ms per second), and bytes written per record.\n"+
+		"Ratios are of the sums.", append(s.perSystem(s.totalCostText), s.ratioColumns(totalCPU)...))
+}
+
+func (s resultSet) writeLatency(w io.Writer) {
+	s.writeTable(w, "End-to-end latency in ms: p50 / p99.", s.perSystem(func(c cell) string {
+		p50, p99 := s.median(c, func(r result) float64 { return r.P50Ms }), s.median(c, func(r result) float64 { return r.P99Ms })
+		if p50 > 0 {
+			return fmt.Sprintf("%.0f / %.0f", p50, p99)
+		}
+		return ""
+	}))
 }
 
 // ratioColumns returns a column for each measured system that Weir is compared with.
@@ -77,15 +88,12 @@ func (s resultSet) totalCostText(c cell) string {
 // writeSummary writes the geometric mean of each system's ratios, which varies far less between runs than any one of them.
 func (s resultSet) writeSummary(w io.Writer) {
 	for _, system := range s.systems() {
-		ratios, logs := s.ratios(system), 0.0
+		ratios := s.ratios(system)
 		if ratioTitles[system] == "" || len(ratios) == 0 {
 			continue
 		}
-		for _, ratio := range ratios {
-			logs += math.Log(ratio)
-		}
 		fmt.Fprintf(w, "\nRecords per CPU-second relative to %s: geometric mean %.2f over %d loads, from %.2f to %.2f.\n",
-			systemTitles[system], math.Exp(logs/float64(len(ratios))), len(ratios), ratios[0], ratios[len(ratios)-1])
+			systemTitles[system], measure.GeometricMean(ratios), len(ratios), ratios[0], ratios[len(ratios)-1])
 	}
 }
 

@@ -39,6 +39,17 @@ func Median[Run any](runs []Run, figure func(Run) float64) float64 {
 	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }
 
+// GeometricMean returns the mean of ratios, leaving out those that are NaN.
+func GeometricMean(ratios []float64) float64 {
+	var sum, count float64
+	for _, r := range ratios {
+		if !math.IsNaN(r) {
+			sum, count = sum+math.Log(r), count+1
+		}
+	}
+	return math.Exp(sum / count)
+}
+
 // Quantile returns the value at a share, from 0 to 1, of a sorted list, or zero if the list is empty.
 func Quantile[T cmp.Ordered](sorted []T, share float64) (value T) {
 	if len(sorted) == 0 {
