@@ -97,7 +97,8 @@ func deployAndSupervise(cmd *cobra.Command, s *supervise.Supervisor, job *cli.Jo
 	case err != nil:
 		return err
 	case o.Dir == "" && o.Dest != "":
-		return errors.New("--deploy needs --state-dir, through which it takes over from the running supervisor")
+		return errors.New("--deploy needs --state-dir, through which it finds and takes over from the streamrun run process that runs " +
+			"the deployed release; pass the directory that this process uses")
 	case o.Dir == "":
 		return cli.Failed(s.Run(cmd.Context()))
 	case o.Dest != "":

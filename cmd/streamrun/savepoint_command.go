@@ -151,7 +151,8 @@ func storageCommand(r *take.Request, argument string, cmd *cobra.Command) *cobra
 
 func runWithoutJob(cmd *cobra.Command, r take.Request, v settings.Values) (err error) {
 	if savepoint.IsURL(r.Location) {
-		return errors.New("a URL needs --job, with a job that imports github.com/weirstream/weir/s3")
+		return errors.New("a URL needs --job, because streamrun cannot access savepoints in S3 by itself; specify a job that imports " +
+			"github.com/weirstream/weir/s3")
 	}
 	job := &command.Job{Out: cmd.OutOrStdout(), Progress: cmd.ErrOrStderr(), Log: slog.New(slog.DiscardHandler)}
 	if len(v.List("brokers")) > 0 {
