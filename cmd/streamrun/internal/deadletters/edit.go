@@ -73,12 +73,14 @@ encoded. The job's own flags follow --. An ID such as 0:17/input selects the sav
 func (e *editFlags) changes(cmd *cobra.Command, l *dlq.Letter, value dlq.Part) (_ map[dlq.Part]dlq.Encoded, err error) {
 	isInput := value == dlq.InputValue || l.IsResult()
 	if in := l.Failure().Input; isInput && (in == nil || in.Value == nil) {
-		return nil, fmt.Errorf("dead letter %v has no saved input with a value; dlq show lists what it has", l.ID)
+		return nil, fmt.Errorf("dead letter %v has no saved input with a value, so there is no input record to edit; streamrun dlq show "+
+			"lists what the dead letter contains", l.ID)
 	}
 	edits, fromEditor := map[dlq.Part][]byte{}, false
 	if cmd.Flags().Changed("key") {
 		if isInput {
-			return nil, errors.New("the key of a saved input cannot be changed, because it has chosen the task; edit only the value")
+			return nil, errors.New("the key of a saved input cannot be changed, because that key has determined which task processes the " +
+				"record; edit only the value")
 		}
 		edits[dlq.Key] = []byte(e.key)
 	}

@@ -27,7 +27,8 @@ func (c *Contents) encode(job *describe.Topology, part dlq.Part, text []byte) (d
 	case !c.letter.IsInternal(part):
 		return verbatim, checkSourceRecord(job, c.letter, part, text)
 	case isBinary && letterjson.IsText(text):
-		return verbatim, fmt.Errorf("its encoding is binary, and only a release with operator %s can convert JSON to that; %s",
+		return verbatim, fmt.Errorf("its encoding is binary, and only a release with operator %s can convert JSON to that encoding, so "+
+			"your edit cannot be stored; %s",
 			c.letter.Operator, nameTheJob)
 	}
 	return verbatim, fileimport.CheckDecodable(stored.Shape.Encoding, nil, text)

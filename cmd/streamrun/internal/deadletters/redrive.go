@@ -67,11 +67,13 @@ func (d *selection) redrive(cmd *cobra.Command, name string, o dlq.RedriveOption
 		}
 	}
 	if result.Doubtful > 0 {
-		err = errors.Join(err, fmt.Errorf("%s skipped: pass --%s to accept repeated effects, or use purge",
+		err = errors.Join(err, fmt.Errorf("%s skipped: pass --%s to accept repeated effects of processing such records again, or discard "+
+			"them with streamrun dlq purge",
 			formatCountWithVerb(result.Doubtful), flow.ForceFlag))
 	}
 	if missing := result.Refused - result.Outdated; missing > 0 {
-		err = errors.Join(err, fmt.Errorf("%s left open: remove the cause that is given above, or use purge",
+		err = errors.Join(err, fmt.Errorf("%s left open (not sent back to the job): remove the cause that is given above, or discard "+
+			"such dead letters with streamrun dlq purge",
 			formatCountWithVerb(missing)))
 	}
 	return err
