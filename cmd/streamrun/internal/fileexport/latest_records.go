@@ -30,12 +30,13 @@ func latestOf(all records) (records, error) {
 	earlier := map[keyHash]position{} // of the keys that occur in several partitions: the best of those before the current one
 	err := all(func(r *kgo.Record) error {
 		if r.Key == nil {
-			return errors.New("the record has no key, so no record is its latest: remove ?latest")
+			return errors.New("the record has no key, but the option ?latest saves the last record of each key: remove ?latest")
 		}
 		hash := hashOf(r.Key)
 		previous, known := last[hash]
 		if !known && len(last) == maxKeys {
-			return fmt.Errorf("the topic has more than %d keys: remove ?latest, and add ?key= to select the last rows afterwards", maxKeys)
+			return fmt.Errorf("the topic has more than %d keys, which is too many for ?latest: remove ?latest, add ?key= to save the "+
+				"keys in a column, and select the last row of each key from the file yourself", maxKeys)
 		}
 		if best, ok := earlier[hash]; known && previous.partition != r.Partition && (!ok || best.ms <= previous.ms) {
 			earlier[hash] = previous
