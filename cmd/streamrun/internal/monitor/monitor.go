@@ -206,7 +206,7 @@ func (m *Monitor) rows(ctx context.Context, q Question) (list []explain.Row, err
 		return nil, err
 	}
 	if len(rows) == maxWindows && q.Time != nil && rows[len(rows)-1].Start <= activity.Time(*q.Time) {
-		return nil, fmt.Errorf("it has more than %d open windows before that time", maxWindows)
+		return nil, fmt.Errorf("the key has more than %d open windows before the given time, which is too many to list", maxWindows)
 	}
 	for _, r := range rows {
 		one := explain.Row{Value: cli.Brief(cmp.Or(r.Error, r.Value), maxValueLength)}
