@@ -136,7 +136,8 @@ func retryCommand() *cobra.Command {
 		case err != nil:
 			return err
 		case !s.isOpen():
-			return fmt.Errorf("an ended saga has no command to retry; correct its effects by hand, then use skip: %s", s.summary())
+			return fmt.Errorf("an ended saga has no command to retry; correct its effects in the other services by hand, then use "+
+				"streamrun saga skip: %s", s.summary())
 		}
 		return c.submit(s, stepRequest("retry", s, ""), movedFrom(s))
 	}, retryAll)
@@ -203,7 +204,8 @@ func cancelCommand() *cobra.Command {
 		case s.Phase != running:
 			return fmt.Errorf("cancel applies only to a running saga, but %s", s.summary())
 		case !s.Cancelable:
-			return fmt.Errorf("cannot cancel after the pivot's command has been sent: %s", s.summary())
+			return fmt.Errorf("cannot cancel after the pivot's command has been sent (the pivot is the step of a saga that cannot "+
+				"be undone): %s", s.summary())
 		}
 		if err := cli.Confirm(c.Command, o.yes, "The %s\nUndo its steps?", s.summary()); err != nil {
 			return err
