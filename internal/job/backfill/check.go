@@ -174,7 +174,8 @@ func (ch *checker) checkEdits(ctx context.Context, table *graph.Node) error {
 		return err
 	}
 	if !bounds.IsEmpty() || ch.comparison.Next.Generation > 0 {
-		ch.refuse(table, "table "+table.Declared()+" would be computed again from its input, without the edits that it may have",
+		ch.refuse(table, "table "+table.Declared()+" would be computed again from its input, without the edits that may have been made "+
+			"to its rows by hand",
 			remedy.Otherf("to accept that, remove its Editable call in this release"))
 	}
 	return nil

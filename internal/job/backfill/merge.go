@@ -127,7 +127,8 @@ func (g *merger) checkFrontiers() error {
 			got, ok := frontierOf(g.slice, g.reached, n, p)
 			want.Closed, got.Closed = max(want.Closed, initial), max(got.Closed, initial)
 			if isTracked && got.Closed != want.Closed && (ok || want.Closed > watermark.None) {
-				return fmt.Errorf("%w: partition %d of store %s has closed up to %d ms instead of %d; deploy again",
+				return fmt.Errorf("%w: partition %d of store %s has closed its windows up to event time %d ms in the backfill, but up to "+
+					"%d ms in the deployed release; deploy again",
 					ErrMismatch, p, n.Declared(), got.Closed, want.Closed)
 			}
 		}

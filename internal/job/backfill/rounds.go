@@ -176,7 +176,7 @@ func (r *Run) checkTombstones() error {
 	for topic := range r.slice.Slice.Compacted {
 		if retention := r.topics.Catalog.DeleteRetention(topic); time.Since(r.record.Read) > retention {
 			return fmt.Errorf("the backfill has been behind topic %s since %s, longer than its delete.retention.ms of %d, so it may have "+
-				"missed deletions; raise that setting, and the revision of %s to start again",
+				"missed deletions; raise that setting, and then raise the revision of %s to start the backfill again",
 				topic, r.record.Read.Format(time.RFC3339), retention.Milliseconds(), remedy.BackfillName.In(r.topics.Plan.Language()))
 		}
 	}

@@ -228,8 +228,8 @@ func (r *Run) warnOfFailures(ctx context.Context) error {
 		}
 	})
 	if count > 0 {
-		r.job.Log.Warn("records have failed in the backfill; only operators that feed nothing of the deployed release have written dead "+
-			"letters for them", "records", count, "first", first)
+		r.job.Log.Warn("records have failed in the backfill, so its results lack them; an operator has written dead letters for such "+
+			"records only if nothing that the deployed release has is downstream of that operator", "records", count, "first", first)
 	}
 	return err
 }
@@ -238,7 +238,8 @@ func (r *Run) warnOfFailures(ctx context.Context) error {
 func Discard(ctx context.Context, k *topics.Manager, side *inventory.SideRun) error {
 	details, err := k.Admin.ListTopics(ctx, side.Topics...)
 	if err != nil {
-		return fmt.Errorf("cannot list the topics of the side run %s: %w", side.App, err)
+		return fmt.Errorf("cannot list the topics of the side run %s (the temporary application that computes a backfill): %w",
+			side.App, err)
 	}
 	ids := map[string]kadm.TopicID{}
 	for name, d := range details {

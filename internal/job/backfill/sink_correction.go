@@ -140,12 +140,14 @@ func (c *sinkCorrection) followSink(ctx context.Context, admin *kgo.Client, opti
 // warnOfRemainingKeys logs that obsolete rows may have got no tombstone.
 func (c *sinkCorrection) warnOfRemainingKeys(log *slog.Logger) {
 	if c.unreadable {
-		log.Warn("the backfill cannot read a sink topic, so it writes all rows again, and deletes only keys of the deployed view; "+
-			"grant Read to write only the differences", "topic", c.topic.Name)
+		log.Warn("the backfill cannot read a sink topic, so it cannot tell which rows there are wrong; it writes all rows again, and "+
+			"deletes obsolete keys only if the deployed release has them in its state. Grant Read on the topic to write only "+
+			"the differences", "topic", c.topic.Name)
 	}
 	if c.doubtful > 0 {
-		log.Warn("the backfill keeps keys of a sink topic that the view does not have, because another application may have written them; "+
-			"if none has, write tombstones for them, or give the view a new topic", "topic", c.topic.Name, "keys", c.doubtful,
+		log.Warn("the backfill keeps keys of a sink topic that the view does not have (the view is the table that it has computed for "+
+			"that topic), because another application may have written them; if no other application has, write tombstones for them, or "+
+			"give the view a new topic", "topic", c.topic.Name, "keys", c.doubtful,
 			"first", c.firstDoubtful)
 	}
 }
