@@ -60,8 +60,9 @@ func (d *deployment) awaitLowLag(ctx context.Context) (running bool, _ error) {
 			return true, err
 		}
 		if previous = lag; time.Since(began) > maxLagWait {
-			return true, fmt.Errorf("%v is still at least %v behind after %v, so the application cannot be drained; streamrun why shows the "+
-				"reason. If it keeps failing, %s", slowest, lag.Round(time.Second), maxLagWait, remedy.RunToDrain.In(d.job.Plan.Language()))
+			return true, fmt.Errorf("%v is still at least %v behind after %v, so the application cannot be drained (finish the records "+
+				"in its repartition topics) for the deployment; streamrun why shows the reason. If the deployed release keeps failing, %s",
+				slowest, lag.Round(time.Second), maxLagWait, remedy.RunToDrain.In(d.job.Plan.Language()))
 		}
 		d.report(ctx, "prepare", fmt.Sprintf("waiting for the deployed release to catch up with %v", slowest))
 	}

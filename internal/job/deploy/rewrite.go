@@ -109,7 +109,8 @@ func (d *deployment) cut(ctx context.Context) (*savepoint.Savepoint, error) {
 	}
 	cut, err := take.Take(ctx, d.quietJob(), opts)
 	if errors.Is(err, take.ErrNotDrained) || err == nil && hasQueuedEdits(cut.Manifest) {
-		err = fmt.Errorf("application %s is %w: this release cannot take over its records in flight or queued edits; %s",
+		err = fmt.Errorf("application %s is %w: this release cannot take over its records in flight or queued edits (unprocessed records "+
+			"in repartition topics, or manual changes to tables that are not applied yet); %s",
 			d.job.Plan.App, take.ErrNotDrained, remedy.RunToDrain.In(d.job.Plan.Language()))
 		if d.undone != nil {
 			err = fmt.Errorf("%w\nOr, %s", err, remedy.ReplayOutputs.In(remedy.Go, ""))
