@@ -86,7 +86,8 @@ func (c *codec) fromJSON(stored, text []byte) ([]byte, error) {
 	if before := c.text(stored); before != nil {
 		shown, shownErr := c.parse(before)
 		if err != nil && shownErr != nil {
-			return nil, errors.Join(fmt.Errorf("type %v cannot be read from JSON; correct the job or its source instead", c.of), err)
+			return nil, errors.Join(fmt.Errorf("type %v cannot be read from JSON, so this dead letter cannot be edited as JSON; correct "+
+				"the job or its source data instead", c.of), err)
 		}
 		if v, _ := c.valueOf(stored); err == nil && shownErr == nil && reflect.TypeOf(v) == c.of {
 			keepUnchanged(reflect.ValueOf(v), shown, edited)
