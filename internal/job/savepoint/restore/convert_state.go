@@ -80,7 +80,8 @@ func (r *restore) planCopies(ctx context.Context) error {
 		}
 		copied := &topicCopy{name: c.Name, topic: c.Topic, files: r.manifest.FilesOf(t.Name), inPlace: r.manifest.IsInPlace(t.Name)}
 		if copied.inPlace && c.Action != inventory.Kept && c.Action != inventory.Renamed {
-			r.report.refuse("store %s would be %s, but the savepoint lacks its rows; use the release that was being deployed", c.Name, c.Action)
+			r.report.refuse("store %s would be %s, but the savepoint lacks its rows, because it holds only what a deployment was about "+
+				"to change; use the release that was being deployed", c.Name, c.Action)
 		}
 		if c.Role == inventory.Repartition {
 			offsets := r.savedOffsets(t)

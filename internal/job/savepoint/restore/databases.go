@@ -73,7 +73,8 @@ func (r *restore) planDatabases(ctx context.Context) error {
 	}
 	for _, name := range r.opts.ReplayInto {
 		if !known[name] {
-			r.report.refuse("--replay-into %s: the job has no database sink of that name, and no such call or saga", name)
+			r.report.refuse("--replay-into %s: the job has no database sink of that name, and no external call or saga of that name either",
+				name)
 		}
 	}
 	return nil

@@ -35,8 +35,8 @@ func (r *restore) verifyHandover(now *target) error {
 		moved = moved || now.internal[name].String() != t.ID || !slices.Equal(now.ends[name], t.Ends)
 	}
 	if moved {
-		return fmt.Errorf("savepoint %s holds only what a deployment was about to change, and application %s is no longer as that found "+
-			"it; deploy again, or restore %s", m.ID, r.plan.App, m.Handover.Backup)
+		return fmt.Errorf("savepoint %s holds only what a deployment was about to change, and application %s has changed since then; "+
+			"deploy again, or restore the full savepoint %s", m.ID, r.plan.App, m.Handover.Backup)
 	}
 	return nil
 }

@@ -129,8 +129,9 @@ func (r *restore) confirmInPlace(ctx context.Context) error {
 // verifyInPlace returns an error unless a changelog that was left in place is the saved one, and nothing has been written to it.
 func (r *restore) verifyInPlace(name string, ends []int64) error {
 	if t, _ := r.manifest.Topic(name); r.created[name].String() != t.ID || !slices.Equal(ends, t.Ends) {
-		return foreignWriteError{fmt.Errorf("topic %s was left in place, but has ID %v and end offsets %v instead of %s and %v; "+
-			"something else writes to the topic, or has deleted it", name, r.created[name], ends, t.ID, t.Ends)}
+		return foreignWriteError{fmt.Errorf("topic %s was left in place, but has ID %v and end offsets %v instead of %s and %v; the "+
+			"restore needs that topic unchanged, and something else writes to the topic, or has deleted it",
+			name, r.created[name], ends, t.ID, t.Ends)}
 	}
 	return nil
 }

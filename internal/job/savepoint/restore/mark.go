@@ -58,7 +58,8 @@ func (r *restore) setMark(ctx context.Context) error {
 		case inv.Generation != r.target.control.Generation: // the plan and the safety savepoint are outdated
 			return ErrSuperseded
 		case inv.Restoring == nil && r.target.control.Restoring != nil:
-			return errors.New("the restore that was unfinished has ended meanwhile; run restore again for a new plan")
+			return errors.New("an earlier restore was unfinished when this restore was planned, and has ended meanwhile; run restore " +
+				"again for a new plan")
 		}
 		mark := r.mark
 		inv.Restoring, inv.Generation = &mark, inv.Generation+1

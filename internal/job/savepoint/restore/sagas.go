@@ -80,8 +80,9 @@ func (r *restore) recordOpenCommands(ctx context.Context) error {
 		// The restore must not replace the only record of the commands while that is intact. A handover has the current sagas.
 		isIntact := client.IsTransient(err) || errors.Is(err, kerr.TopicAuthorizationFailed)
 		if isIntact && !r.opts.AcceptGap && r.manifest.Handover == nil {
-			return fmt.Errorf("cannot read the open commands of saga %s: %w; try again when the topic is available and the restore has "+
-				"Read on it, or if it is lost, run streamrun restore with %s", n.Declared(), err, acceptGap)
+			return fmt.Errorf("cannot read the open commands of saga %s (those that await a reply) from its changelog topic: %w; try "+
+				"again when the topic is available and the restore has Read on it, or if the topic is lost, run streamrun restore with %s",
+				n.Declared(), err, acceptGap)
 		}
 		if err != nil { // a corrupt changelog may be the reason for the restore
 			fmt.Fprintln(r.job.Out, unknownCommands(n, fmt.Sprintf("topic %s cannot be read (%v)", changelog, err)))
@@ -118,8 +119,9 @@ func (r *restore) produceReplies(ctx context.Context, records []*kgo.Record) err
 func (r *restore) checkUnrecordedCommands(n *graph.Node) error {
 	for _, sent := range r.openCommands[n] {
 		if _, step, _ := sagacheck.CommandOf(sent); !slices.Contains(n.Saga.Steps, step) {
-			return fmt.Errorf("the saga of key %s has sent step %s, which this release lacks, so nothing would undo it; "+
-				"grant Write on the topic: %w", flow.Text(sent.Key), step, kerr.TopicAuthorizationFailed)
+			return fmt.Errorf("the saga of key %s has sent step %s, which this release lacks, so nothing would undo it; grant Write on "+
+				"the saga's reply topic, where the restore must record that step: %w",
+				flow.Text(sent.Key), step, kerr.TopicAuthorizationFailed)
 		}
 	}
 	fmt.Fprintf(r.job.Out, "Warning: the open commands of saga %s are not recorded, because the restore lacks Write on topic %s. %s\n",

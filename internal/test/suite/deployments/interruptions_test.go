@@ -121,7 +121,7 @@ func TestRevokedLeaseRewritesNothing(t *testing.T) {
 		require.Len(t, handovers, 1)
 		w.stop()
 		err = restore.Run(t.Context(), w.job(counted), restore.Options{Savepoint: handovers[0], Execute: true})
-		require.ErrorContains(t, err, "is no longer as that found it; deploy again")
+		require.ErrorContains(t, err, "has changed since then; deploy again")
 		w.deploy(counted)
 		w.finishCounted()
 	})
