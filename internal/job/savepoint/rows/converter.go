@@ -185,8 +185,8 @@ func (c *Converter) convertRow(rec Record) (out Record, to targets, err error) {
 		return rec, to, err
 	}
 	if c.merged && servesClosedWindow(n, k, c.earliest, c.closed[rec.Partition]) {
-		return rec, to, fmt.Errorf("the row is part of a window that its task has emitted and another task has not, so "+
-			"merged tasks would emit it again"+remedy.List(
+		return rec, to, fmt.Errorf("the partition count is changing, but the row is part of a window that its task has emitted and "+
+			"another task has not, so merged tasks would emit it again"+remedy.List(
 			"keep %d partitions",
 			"choose a multiple of %[1]d with a built-in partitioner",
 			"take a drained savepoint while all tasks have the same watermark",

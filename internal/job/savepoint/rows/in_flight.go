@@ -47,7 +47,8 @@ func (c *Converter) convertInFlight(rec Record) (out Record, to targets, err err
 		reason = "the topic's partitioner has changed"
 	}
 	if reason != "" {
-		return rec, to, fmt.Errorf("the record was in flight at the savepoint, and %s; %w", reason, ErrNotDrained)
+		return rec, to, fmt.Errorf("the record was in flight at the savepoint (written to a repartition topic, but not yet "+
+			"processed), and %s; %w", reason, ErrNotDrained)
 	}
 	// A stamp also names a writer. After a split, that writer continues with the same watermark and order time, and the tasks that take
 	// some of its keys have higher numbers, so their records rank later.

@@ -15,7 +15,8 @@ func (c *Converter) migrateRow(k rowKey, value []byte) ([]byte, error) {
 		// These rows are keyed by the hash of a table row's encoding, and the hash of the converted row is unknown.
 		source, _, _ := c.restore.Plan.KeySource(c.node)
 		if len(c.restore.Saved[c.restore.Plan.TopicOf(source)].Migrate) > 0 {
-			return nil, fmt.Errorf("the group has a failed change, which cannot be converted with the values of %s"+remedy.List(
+			return nil, fmt.Errorf("an aggregation could not apply an update of a table row, so the row's group has a failed change, "+
+				"which cannot be converted with the values of %s"+remedy.List(
 				"redrive its dead letter, then take a new savepoint",
 				"update the table row, then take a new savepoint",
 			), source.Twin.Declared())

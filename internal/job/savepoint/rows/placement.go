@@ -21,7 +21,8 @@ func placerOf(p *graph.Plan, n *graph.Node) placer {
 	source, reader, suffix := p.KeySource(n)
 	if by := source.CustomPartitioner; by != nil && by.Scatters {
 		return func([]byte, int32) (int32, error) {
-			return 0, fmt.Errorf("topic %s uses PartitionByRecord, so a key has no partition; keep the partition count", p.TopicOf(source))
+			return 0, fmt.Errorf("topic %s uses PartitionByRecord, so a key has no partition of its own to which its state could be "+
+				"moved; keep the partition count", p.TopicOf(source))
 		}
 	}
 	return func(key []byte, partitions int32) (int32, error) {
