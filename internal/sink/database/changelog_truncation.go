@@ -67,8 +67,8 @@ func (f *follower) rewindIfTruncated(ctx context.Context, claim *flow.Claim) err
 		return f.wrapError("cannot rewind after log truncation", err)
 	}
 	f.manager.cfg.Metrics.Truncations.WithLabelValues(f.topic).Inc()
-	f.manager.cfg.Log.Error("the Kafka changelog of a database sink was truncated; resuming at the divergence offset, "+
-		"and rows from the lost records remain in the database",
+	f.manager.cfg.Log.Error("the Kafka changelog of a database sink was truncated; resuming at the divergence offset (the first offset "+
+		"whose record Kafka has lost), and rows from the lost records remain in the database",
 		"into", f.node.Name, "topic", f.topic, "partition", f.partition, "held", next, "going_on_at", from.At)
 	claim.Position, f.epochs = from.At-1, epochHistory{}
 	return nil

@@ -73,11 +73,14 @@ func LogLoss(log *slog.Logger, sink *graph.Node, loss tablehooks.Loss, outline *
 	log = log.With("table", sink.Name, "remedy", outline.RefillRemedy(sink).In(remedy.SQL))
 	switch loss {
 	case tablehooks.LostRows:
-		log.Error("the table of a view has lost its rows, as by DROP TABLE or TRUNCATE, and gets only those that change")
+		log.Error("the table of a view has lost its rows in the database, as by DROP TABLE or TRUNCATE; the job writes only rows that " +
+			"change, so the others stay missing until you apply the remedy in this log entry")
 	case tablehooks.MayHaveLostRows:
-		log.Warn("the table of a view is empty although the job has run before; if it should have rows, apply the remedy")
+		log.Warn("the table of a view is empty although the job has run before; if that database table should have rows, apply the " +
+			"remedy in this log entry")
 	case tablehooks.KeepsCorrection:
-		log.Warn("the table of a view keeps the rows that a backfill has written, although the job has returned to an earlier state; " +
-			"unless that backfill had the same query, apply the remedy")
+		log.Warn("the table of a view keeps the rows that a backfill has written, although the job has returned to an earlier state, so " +
+			"the database may differ from the job's results; unless that backfill had the same SQL query as the view has now, apply the " +
+			"remedy in this log entry")
 	}
 }

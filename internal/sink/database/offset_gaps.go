@@ -35,7 +35,8 @@ func (f *follower) checkPosition(ctx context.Context, position int64) error {
 	case err != nil:
 		return err
 	case start > position+1 && f.position != nil: // an unfenced previous owner has delivered and purged more; the next claim skips that
-		return &brokersError{fmt.Errorf("topic %s, partition %d: the log start offset advanced to %d", f.topic, f.partition, start)}
+		return &brokersError{fmt.Errorf("topic %s, partition %d: the log start offset advanced to %d, past the sink's position, probably "+
+			"because the task's previous instance has delivered and deleted more records", f.topic, f.partition, start)}
 	case start > position+1 && f.node.HoldsTable():
 		return &GapError{fmt.Sprintf("table %s is missing rows, as after its database was recreated or restored: it has applied topic %s, "+
 			"partition %d, up to offset %d, but the log starts at %d"+remedy.List(

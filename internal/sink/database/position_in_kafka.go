@@ -151,8 +151,9 @@ func (f *follower) keepPositionInKafka(ctx context.Context, claim *flow.Claim, i
 		return err
 	}
 	if stored >= 0 && max(stored, p.next) < start {
-		f.manager.cfg.Log.Warn("the position of an at-least-once sink is below the log start offset; resuming there. Weir purges only "+
-			"delivered records, so none is lost unless something else deleted records from the topic",
+		f.manager.cfg.Log.Warn("the position of an at-least-once sink is below the log start offset; resuming at the log start offset. "+
+			"Weir deletes records from the sink's changelog only after it has delivered them, so none is lost unless something else "+
+			"deleted records from the topic",
 			"into", f.node.Name, "topic", f.topic, "partition", f.partition, "position", stored, "log_start_offset", start)
 	}
 	p.next = max(p.next, stored, start)

@@ -64,7 +64,8 @@ func (s *SavedLogs) Claim(ctx context.Context, saved savepoint.File) (*SavedLog,
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("database sink %s: cannot claim partition %d of the saved log: %w", n.Name, partition, classify(err))
+		return nil, fmt.Errorf("database sink %s: cannot claim partition %d of the saved log (the sink's records in the savepoint) to "+
+			"write it to the database: %w", n.Name, partition, classify(err))
 	}
 	deadLetters := &deadLetterBuffer{catalog: s.Catalog}
 	task := flow.NewEnv(plan.SubOf(n).ID, partition, deadLetters, plan.Names, nil)
