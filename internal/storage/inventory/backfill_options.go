@@ -41,7 +41,8 @@ func (c *comparer) checkReplayable(n *graph.Node) {
 			remedies = append(remedies, remedy.Otherf("derive the new results from a deployed table downstream of it"))
 		}
 		remedies = append(remedies, NoBackfillRemedy)
-		c.refuseBackfill("%s %s, so it cannot process old records as it did", c.SubjectOf(n), obstacle).Advise(remedies...)
+		c.refuseBackfill("%s %s, so it cannot process old records as it did or would have done when they were new",
+			c.SubjectOf(n), obstacle).Advise(remedies...)
 	}
 	switch globals := slices.DeleteFunc(slices.Clone(n.Globals), s.UsesCurrentRows); {
 	case n.DependsOnPastClock():
@@ -82,7 +83,8 @@ func (c *comparer) checkDeclaredSinks(declared *graph.Node) {
 // checkOtherWriters refuses to correct a topic that may have keys which the side run does not compute.
 func (c *comparer) checkOtherWriters(sink *graph.Node) {
 	if writer := c.plan.OtherWriter(sink.Topic); writer != nil {
-		c.refuseBackfill("the %s at %s may also write records or dead letters to topic %s, and a correction would delete their keys",
+		c.refuseBackfill("the %s at %s may also write records or dead letters to topic %s, and a correction would delete their keys: "+
+			"CorrectSinks deletes the keys that the backfill does not compute",
 			writer.Op, writer.Where, sink.Topic).
 			Advise(pastToNewSink, remedy.Otherf("make that operator name its topics, with To or DeadLetter, and not this one"))
 	}

@@ -189,12 +189,14 @@ func (c *comparer) checkContinuity(change *Change) {
 	case !s.Existing[n.ID]:
 	case c.movesToNewTasks(n) && !n.ResumesFromWatermark(): // nothing of its old tasks is needed
 	case c.movesToNewTasks(n) && (s.Retimed[n.ID] || change.FromPartitions != change.ToPartitions):
-		c.refuseBackfill("%s moves to other tasks, which cannot tell what results it has emitted", change.subject()).
+		c.refuseBackfill("%s moves to other tasks in this release, which cannot tell what results it has emitted, so results could be "+
+			"lost or repeated", change.subject()).
 			Advise(remedy.Otherf("give it another name and a new sink"))
 	case change.FromPartitions != change.ToPartitions && min(change.FromPartitions, change.ToPartitions) > 0:
 		c.refuseBackfill("%s also changes its partition count", change.subject()).Advise(remedy.Otherf(separately))
 	case s.Copied[n.ID] && len(change.Migrate) > 0:
-		c.refuseBackfill("%s is an input of the backfill, and is also migrated", change.subject()).Advise(remedy.Otherf(separately))
+		c.refuseBackfill("%s is an input of the backfill, and is also migrated (converted with Migrate); one deployment cannot do both",
+			change.subject()).Advise(remedy.Otherf(separately))
 	case s.Retimed[n.ID] && n.FiresResults() && c.statements.isSerial(n): // a view that connects tables cannot be deployed in two steps
 		c.refuseBackfill("%s must be computed again, but its watermark now follows other tables or delays, so it would lose or repeat "+
 			"results", change.subject()).Advise(remedy.Otherf("give it another name and an empty topic, and pass the old name to CALL " +
@@ -230,7 +232,8 @@ func (c *comparer) movesToNewTasks(n *graph.Node) bool {
 // deployed ones.
 func (c *comparer) checkSuccession(store *graph.Node) {
 	if sinks := c.sinksOfOtherWindows(c.Backfill, store); len(sinks) > 0 {
-		p := c.refuseBackfill("%s takes the place of other windows, so %s would miss some records or get them twice",
+		p := c.refuseBackfill("%s takes the place of other windows of the deployed release, which have not closed over the same records, "+
+			"so %s would miss some records or get them twice",
 			c.SubjectOf(store), c.SubjectOf(sinks[0]))
 		p.Subject = store.Declared()
 		p.Advise(remedy.NewSink.With("its results to a new sink"))
@@ -277,7 +280,8 @@ func (c *comparer) checkViewInputs(view, of *graph.Node) {
 				c.SubjectOf(view), c.SubjectOf(in)).Advise(c.backfillRemedy(in).For("to fill both"))
 		case !s.Filled[in.ID] && !s.Copied[in.ID]:
 			c.refuseBackfill("%s must match the rows of %s, which the backfill has to compute again because they are windowed, looked up "+
-				"or read by Changes", c.SubjectOf(view), c.SubjectOf(in)).Advise(c.backfillRemedy(in).For("to fill both"))
+				"or read by Changes; it cannot use the stored rows of such a table",
+				c.SubjectOf(view), c.SubjectOf(in)).Advise(c.backfillRemedy(in).For("to fill both"))
 		case in.ForwardsChanges():
 			c.checkViewInputs(view, in)
 		}

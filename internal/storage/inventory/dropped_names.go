@@ -32,7 +32,8 @@ func (c *comparer) refuseReturn(store *Change, what string, avoid remedy.Remedy)
 	if !dropsTable { // one that returns with this release would be refused without its rows
 		choices = append(choices, remedy.Erase.With(flags))
 	}
-	store.refuse("%s: %s, so some keys would have its old value and others none", store.subject(), what).Advise(choices...)
+	store.refuse("%s: %s, so some keys would have its old value and others none, because dropped data stays in the store until it is "+
+		"overwritten or erased", store.subject(), what).Advise(choices...)
 }
 
 func readsDropped(reader, stored shape.Shape) bool {

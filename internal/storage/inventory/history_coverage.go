@@ -60,7 +60,8 @@ func (c *comparer) compareHistories() {
 		c.compareNewSources(change)
 		c.compareExpiredSources(change)
 		if c.hasGap(change) && !c.mayBeAbsent(change.Node) && c.holdsData(change, change) && !c.dropped(change, "") {
-			change.refuseIncomplete("%s was dropped, and its old rows lack the records processed since %s", change.subject(),
+			change.refuseIncomplete("%s was dropped earlier and is back in this release, but its old rows lack the records "+
+				"processed since %s", change.subject(),
 				c.storedEntry(change).Unused.Format(unusedLayout)).Advise(
 				remedy.NewName.With().For("to start with empty state").Also(c.restartViews(change.Node)...),
 				remedy.SetDropState.With(change.Name).For("to continue with the old rows"))

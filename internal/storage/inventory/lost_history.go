@@ -81,7 +81,8 @@ func (c *comparer) historyLoss(s *graph.Selection) (stores string, consent remed
 // checkLostHistory refuses a backfill that begins later than a deployed store on its way, or lacks one of its sources.
 func (c *comparer) checkLostHistory() {
 	if stores, consent := c.historyLoss(c.Backfill); stores != "" {
-		c.refuseBackfill("it begins after records that are part of %s, so results would lose them", stores).
+		c.refuseBackfill("it begins after records that are part of %s, so results would lose them: the backfill replaces that state "+
+			"without reading those older records", stores).
 			Advise(NoBackfillRemedy, remedy.BeginEarlier.With(), consent.For("to give them up"))
 	}
 	for _, n := range c.Backfill.Nodes(c.Backfill.Filled) {

@@ -96,7 +96,8 @@ func (c *Change) compareSides(t, stored Topic) {
 		return
 	}
 	if exchange := t.Stamp.exchangedSides(stored.Stamp); exchange != "" {
-		c.refuse("%s: %s, so stored records would be joined with their own stream", c.subject(), exchange).Advise(revertRemedy, emptyRemedy)
+		c.refuse("%s: %s, so stored records would be joined with their own stream instead of the join's other input",
+			c.subject(), exchange).Advise(revertRemedy, emptyRemedy)
 	}
 }
 
