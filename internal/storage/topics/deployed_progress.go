@@ -87,8 +87,9 @@ func (k *Manager) gatherUnrecorded(ctx context.Context, has *inventory.Inventory
 	})
 	f.Unrecorded = deploys || fillsNewStore || k.raisesRevision() || has != nil || k.mayCreateInventory(ctx)
 	if !f.Unrecorded {
-		k.Log.Warn("cannot tell without the inventory whether the declared backfills have run, and assuming that they have; to perform one, "+
-			"grant Create, Read and Write on the topic, and start once without Backfill calls", "topic", k.Inventory.Topic)
+		k.Log.Warn("cannot tell without the inventory whether the declared backfills have run, so Weir assumes that they have; to "+
+			"perform a backfill, first grant Create, Read and Write on the inventory topic, and start once without Backfill calls, so "+
+			"that Weir writes an inventory in which they have not run", "topic", k.Inventory.Topic)
 	}
 }
 

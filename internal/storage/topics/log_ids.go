@@ -70,8 +70,9 @@ func (k *Manager) updateLogID(ctx context.Context, w topicSpec, ids map[string]s
 			ids[w.name] = inventory.NewLogID()
 			break
 		}
-		k.Log.Warn("the inventory lacks the log of a database sink, and the brokers have no topic IDs; if the inventory was deleted, "+
-			"the sink may not find its position, and write records again", "topic", w.name)
+		k.Log.Warn("the inventory lacks the log of a database sink (its Kafka changelog), and the brokers have no topic IDs by which to "+
+			"recognize that topic; if the inventory was deleted, the sink may not find how far it has written, and may write records to "+
+			"the database again", "topic", w.name)
 	}
 	return nil
 }

@@ -17,7 +17,8 @@ import (
 func (k *Manager) commitWatermarks(ctx context.Context, l *Layout, resume []checkpoint.Offset) error {
 	if len(resume) == 0 {
 		if len(k.Plan.ResumeWatermarks) > 0 {
-			k.Log.Warn("resume-watermark is set, but no task needs it; remove it, so that it is not applied to a later rewrite of the offsets")
+			k.Log.Warn("resume-watermark is set, but no task needs it: it supplies the watermarks that are lost when a tool rewrites the " +
+				"committed offsets. Remove the setting, so that its old time is not applied after a later rewrite")
 		}
 		return nil
 	}
