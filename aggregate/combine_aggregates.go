@@ -111,7 +111,8 @@ func validateParts[V, S any](parts []Aggregate[V, S]) (err error) {
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("the field function passed to Into panicked on a zero %v: %v", reflect.TypeFor[S](), p)
+			err = fmt.Errorf("the field function passed to aggregate.Into panicked on a zero %v: %v; it must only return the address of a field "+
+				"of its argument, without following a pointer", reflect.TypeFor[S](), p)
 		}
 	}()
 	s, seen := new(S), map[uintptr]bool{}
