@@ -57,7 +57,8 @@ func (d *database[K, V]) Claim(_ context.Context, log stream.Log) (stream.Claim,
 func (d *database[K, V]) Apply(ctx context.Context, claim stream.Claim, records []stream.Record[K, V], position int64) error {
 	offsets := stream.LogOffsets(ctx)
 	if len(offsets) != len(records) {
-		return errors.New("the records have no log offsets; pass the bridge to Stream.Into, and do not add or remove records in a wrapper")
+		return errors.New("the records have no log offsets, which Stream.Into supplies; pass the bridge to Stream.Into, " +
+			"and if your own type wraps the bridge, do not add or remove records in it")
 	}
 	known := d.take(claim.Log)
 	defer d.put(claim.Log, known)
