@@ -32,8 +32,8 @@ func (c *Choice) Check(stored Scheme) error {
 	if stored == "" || stored == c.Scheme {
 		return nil
 	}
-	return stream.Permanent(fmt.Errorf("the copy has the partitioning %.20q, and changing it to %q would move keys to other partitions; "+
-		"%s, or copy to a new topic with a new Config.ID", stored, c.Scheme, c.Switch))
+	return stream.Permanent(fmt.Errorf("earlier records were copied with the partitioning %.20q, and changing it to %q would move keys to "+
+		"other partitions; %s, or copy to a new topic with a new Config.ID", stored, c.Scheme, c.Switch))
 }
 
 // WarnIfMixed logs a warning, once, if records from several partitions of the input topic can share a partition of the copy.
@@ -42,7 +42,7 @@ func (c *Choice) WarnIfMixed(ctx context.Context, topic string, partitions int) 
 		return
 	}
 	c.hasWarned = true
-	stream.IngestLogger(ctx).Warn("partitioning by key mixes the source's partitions, so a job with event time can drop much of a backlog "+
-		"as late", "topic", topic, "partitions", partitions,
+	stream.IngestLogger(ctx).Warn("partitioning by key mixes the source's partitions, which puts the copied records out of time order, "+
+		"so a job that reads the copy by event time can drop much of a backlog as late", "topic", topic, "partitions", partitions,
 		"remedy", "for such a job, "+c.Switch+", and copy to a new topic with as many partitions, with a new Config.ID")
 }
