@@ -148,7 +148,8 @@ func (s *source) refuseLoop(ctx context.Context, id kadm.TopicID) error {
 	}
 	own, err := ingest.DestinationID(ctx, s.topic)
 	if own == id {
-		return stream.Permanent(errors.New("it is also the destination, so its records would be copied without end; correct Cluster.Brokers"))
+		return stream.Permanent(errors.New("the source topic cannot be copied: it is also the destination, so its records would be copied " +
+			"without end; correct Cluster.Brokers"))
 	}
 	return err
 }

@@ -117,7 +117,8 @@ func (p *position) resume(l logs, skipGaps bool, log *slog.Logger) error {
 		return err
 	}
 	if len(l.starts) < len(p.Partitions) { // transient, because a broker may have outdated metadata
-		return fmt.Errorf("the topic has %d partitions, but the position has %d; if it was recreated, %s", len(l.starts), len(p.Partitions),
+		return fmt.Errorf("the topic has %d partitions, but the position has %d, so it had more when it was last copied; "+
+			"if the topic was recreated, %s", len(l.starts), len(p.Partitions),
 			startAgain)
 	}
 	isFirstStart := len(p.Partitions) == 0
