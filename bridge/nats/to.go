@@ -168,7 +168,8 @@ func (t *target[K, V]) checkSubjects() error {
 		return fmt.Errorf("invalid position prefix in ExactlyOnce: %w", err)
 	}
 	if covers(t.positionPrefix+".>", t.subject) {
-		return fmt.Errorf("the subject is under the position prefix %s of ExactlyOnce; choose another prefix", t.positionPrefix)
+		return fmt.Errorf("the subject is under the position prefix %s of ExactlyOnce, which is reserved for recording the bridge's progress; "+
+			"choose another prefix", t.positionPrefix)
 	}
 	return nil
 }
