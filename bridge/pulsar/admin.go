@@ -112,7 +112,8 @@ func (t adminTopic) partitions(ctx context.Context) (all []adminTopic, _ error) 
 	case errors.Is(err, errNotFound):
 		return nil, stream.Permanent(fmt.Errorf("%w; create the topic, or correct its name or Cluster.AdminURL", err))
 	case errors.Is(err, errDenied):
-		return nil, stream.Permanent(fmt.Errorf("%w; check the credentials; From needs the consume permission, and To produce", err))
+		return nil, stream.Permanent(fmt.Errorf("%w; check the credentials; pulsar.From needs the consume permission, "+
+			"and pulsar.To needs the produce permission", err))
 	case err != nil:
 		return nil, err
 	case metadata.Partitions <= 0:

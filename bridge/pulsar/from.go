@@ -84,7 +84,7 @@ type source struct {
 // Open implements stream.Source.
 func (s *source) Open(ctx context.Context, stored []byte) (err error) {
 	if s.topic == "" || !subscriptionName.MatchString(s.subscription) {
-		return s.describe(stream.Permanent(fmt.Errorf("the Kafka topic must have a name, and that of the subscription, %q, must consist of "+
+		return s.describe(stream.Permanent(fmt.Errorf("the Kafka topic must have a name, and the subscription name %q must consist of "+
 			"letters, digits, '_', '.' and '-'", s.subscription)))
 	}
 	if s.admin.client == nil {
@@ -111,7 +111,8 @@ func (s *source) openPartitions(ctx context.Context, known []progress) error {
 		return err
 	}
 	if len(topics) < len(known) {
-		return stream.Permanent(fmt.Errorf("the topic was recreated: it has %d partitions, but the position has %d; %s",
+		return stream.Permanent(fmt.Errorf("the topic was recreated: it has %d partitions, but the position has %d, "+
+			"so it had more when it was last copied; %s",
 			len(topics), len(known), startAgain))
 	}
 	s.partitioning.WarnIfMixed(ctx, s.admin.name, len(topics))
@@ -231,7 +232,8 @@ func (s *source) convert(ctx context.Context, p *partition, d delivery) (*kgo.Re
 	}
 	if d.reason == orphanedChunk && !s.isRewound {
 		s.mustRewind = true
-		return nil, errors.New("a chunked message begins before the position; the source will read the earlier entries again")
+		return nil, errors.New("a chunked message begins before the position at which reading resumed; " +
+			"the source will read the earlier entries again")
 	}
 	cause := fmt.Errorf("the Pulsar client cannot decode entry %v of %s: %s", d.id, p.admin.name, d.reason)
 	entry, err := p.admin.readEntry(ctx, d.id)

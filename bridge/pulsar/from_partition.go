@@ -57,7 +57,8 @@ func (p *partition) subscribe(ctx context.Context, isFirstStart bool) error {
 	}
 	if p.read = progressAt(l.normalize(messageID{}), false); isFirstStart {
 		if isBusy, err := p.admin.hasConsumers(ctx, p.subscription); isBusy || err != nil {
-			return cmp.Or(err, fmt.Errorf("subscription %s must have no other consumer; stop that, or use another name", p.subscription))
+			return cmp.Or(err, fmt.Errorf("subscription %s must have no other consumer; stop the other consumer, or use another subscription name",
+				p.subscription))
 		}
 		p.read = progressAt(l.cursor, false)
 	}

@@ -48,7 +48,8 @@ func messageOf(m mapping.Message) (*pulsargo.ProducerMessage, error) {
 	for _, h := range m.Headers {
 		switch {
 		case !utf8.ValidString(h.Key):
-			return nil, stream.Permanent(fmt.Errorf("header name %q is not UTF-8, as the name of a property must be", h.Key))
+			return nil, stream.Permanent(fmt.Errorf("header name %q is not UTF-8, so it cannot become a Pulsar message property; "+
+				"rename or remove the header", h.Key))
 		case h.Key == mapping.TombstoneHeader:
 			out.Payload = nil
 		case h.Key == mapping.TimestampHeader && m.Time.UnixMilli() > 0:
