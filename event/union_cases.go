@@ -32,7 +32,8 @@ func newUnion[E any](cases map[string]E, up []serde.Upcaster) (*union[E], error)
 		case t == nil || indirect(t).Kind() != reflect.Struct:
 			return nil, fmt.Errorf("case %q is %v; use a struct or a pointer to a struct", name, t)
 		case u.prefixes[t] != nil:
-			return nil, fmt.Errorf("%v has two names, one of them %q; to rename a type, add an upcaster", t, name)
+			return nil, fmt.Errorf("%v has two names, one of them %q; list the type once in Union, and to rename it, "+
+				"pass a serde.Upcaster that converts events with the old name", t, name)
 		}
 		if field := reservedField(indirect(t)); field != "" {
 			return nil, fmt.Errorf("field %s of %v collides with the JSON field %q or %q that Union adds; give it another name in a json tag",
