@@ -32,7 +32,8 @@ func (t *transition) adopt(m *message) {
 	switch {
 	case !t.mayHaveSucceeded(m), m.ID != do && m.ID != do+undoSuffix, !validStepName.MatchString(step):
 	case t.isUnknown(step) && max(len(t.Undoable), len(t.Settled), len(t.Conflicts)) >= len(t.plan.steps)+maxAdopted:
-		t.ignored, t.why = unknown, fmt.Errorf("step %s is not in the saga's definition, and the saga has replies to %d such steps",
+		t.ignored, t.why = unknown, fmt.Errorf("the reply is ignored: step %s is not in the saga's definition, "+
+			"and the saga has replies to %d such steps already, which is the limit",
 			step, maxAdopted)
 	case t.Phase == Running || t.Phase == Completed:
 		t.adoptWhileAdvancing(step, m.ID != do, m.Outcome == outcomeDone)

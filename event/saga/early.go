@@ -54,8 +54,8 @@ func (b *earlyBuffer) keep(early earlyMessage, until time.Time) error {
 		b.timer.Set(until)
 	}
 	if e.Full {
-		return fmt.Errorf("its saga has not started, and a key keeps at most %d such records, of %d bytes in all; "+
-			"send it again after the start", maxEarlyMessages, maxEarlyBytes)
+		return fmt.Errorf("the record cannot be kept: its saga has not started, and a key keeps at most %d such records, of %d bytes in all; "+
+			"send it again after the saga has started", maxEarlyMessages, maxEarlyBytes)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (c *coordinator[S]) wants(step int) (wanted bool, err error) {
 func (c *coordinator[S]) prepare(step int, undo bool) error {
 	switch a := c.action(step, undo); a.kind {
 	case noAction:
-		return errors.New("the step no longer has an Undo; retry to continue without it")
+		return errors.New("the step no longer has an Undo in this release; retry the saga to continue without undoing the step")
 	case sendAction:
 		data := c.getData()
 		return catchPanic(func() error { c.command = a.build(data); return nil })
