@@ -145,7 +145,8 @@ func (c *Context) addFailureEntry(key, text string, headers ...kgo.RecordHeader)
 	case err != nil:
 		c.Fail(err)
 	case failures.Add(key) > MaxFailures:
-		c.Fail(fmt.Errorf("more than %d records have failed in the backfill; fix the cause and raise the revision: %s", MaxFailures, text))
+		c.Fail(fmt.Errorf("more than %d records have failed in the backfill; fix the cause and raise the revision number of the "+
+			"backfill to run it again: %s", MaxFailures, text))
 	default:
 		c.Env.Out.Send(topic, 0, []byte(key), []byte(text), c.Env.Now(), headers)
 	}
@@ -192,14 +193,16 @@ func (c *Context) ReplacesItsOriginal() bool {
 func (c *Context) CheckCopiedMarks(table int, headers []kgo.RecordHeader) {
 	for _, m := range c.decodeMarks(headers) {
 		if node := c.markedNode(m); c.Env.Backfill.Runs[node] {
-			c.Fail(fmt.Errorf("operator %s once failed for key %s of table %s, so the backfill cannot start from that table's changelog; "+
-				"%s", c.Env.Names[node], Text(c.RawKey), c.Env.Names[table], remedy.BackfillToo.In(c.Env.Language, "the table too")))
+			c.Fail(fmt.Errorf("operator %s failed earlier for key %s of table %s, so the job leaves that row out, "+
+				"but a backfill from the table's changelog would include it; %s",
+				c.Env.Names[node], Text(c.RawKey), c.Env.Names[table], remedy.BackfillToo.In(c.Env.Language, "the table too")))
 		}
 	}
 }
 
 // failUnmarked fails the task because a row of a copied table would need a failure mark, which the application's row would lack.
 func (c *Context) failUnmarked(table, node int, key []byte) {
-	c.Fail(fmt.Errorf("operator %s failed for key %s of table %s, which the backfill only reads; make the function accept that row, or "+
-		"%s", c.Env.Names[node], Text(key), c.Env.Names[table], remedy.BackfillToo.In(c.Env.Language, "the table too")))
+	c.Fail(fmt.Errorf("operator %s failed for key %s of table %s, which the backfill only reads, so the backfill cannot mark the row as "+
+		"failed; make the operator's function accept that row, or %s",
+		c.Env.Names[node], Text(key), c.Env.Names[table], remedy.BackfillToo.In(c.Env.Language, "the table too")))
 }

@@ -40,7 +40,8 @@ func (c *Context) rightPartition(r *Route) *int32 {
 
 // returnMisplaced returns a record that has reached another task than that of its key. The job may not write to its sources.
 func (c *Context) returnMisplaced(node int32, r *Route) {
-	err := fmt.Errorf("the redrive was not processed: its key now belongs to partition %d; redrive this dead letter, which goes there",
+	err := fmt.Errorf("the redrive was not processed: its key now belongs to partition %d; redrive (resubmit) this new dead letter, "+
+		"which will be sent to that partition",
 		*r.Site.To)
 	c.returnUnchanged(node, r, err)
 }

@@ -73,7 +73,8 @@ func (c *Context) sendResult(l letter, f Failure) {
 func (c *Context) resultRoute(f Failure) *Route {
 	if f.Input == nil {
 		route := c.routeTo(f, nil)
-		route.Obstacle = errors.New("the redriven result has no saved input; purge this dead letter")
+		route.Obstacle = errors.New("the redriven result has no saved input, so the operator that failed on it cannot be run again; " +
+			"purge this dead letter")
 		return route
 	}
 	route := c.routeTo(f, &f.Input.At)

@@ -160,7 +160,7 @@ func (c *Context) holdLetter(l letter, f Failure) {
 
 func (c *Context) saveValue(t reflect.Type, v any) (*savedValue, error) {
 	if serdehooks.SawPersonalData() {
-		return nil, errors.New("the program uses package shred, so it may hold personal data that is not sealed")
+		return nil, errors.New("the program uses package shred, so the failed operator's input may hold unencrypted personal data")
 	}
 	codec, err := c.Env.Router.Codec(t)
 	if err != nil {
@@ -224,7 +224,7 @@ func (c *Context) checkInput(r *Route) error {
 	case point == nil:
 		return errors.New("the failed operator was replaced, or no longer has a dead-letter policy")
 	case r.Site.Result != nil && r.Site.Result.Maker != "" && !slices.Contains(c.Env.Names, r.Site.Result.Maker):
-		return fmt.Errorf("store %s, from which its idempotency keys are derived, was removed", r.Site.Result.Maker)
+		return fmt.Errorf("store %s, from which the record's idempotency keys are derived, was removed", r.Site.Result.Maker)
 	}
 	if _, _, err := point.load(c, r.Site.Input); !IsTransient(err) {
 		return err
