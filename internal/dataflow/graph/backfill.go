@@ -45,7 +45,8 @@ func (g *Graph) Backfill(b Backfill) {
 	case b.Revision < 1:
 		g.Errorf("%s: the revision must be at least 1", b.subject())
 	case slices.ContainsFunc(g.backfills, func(other Backfill) bool { return other.Name == b.Name }):
-		g.Errorf("%s: an earlier call has this name; keep only the call with the highest revision", b.subject())
+		g.Errorf("%s: an earlier call has this name, and each name can have only one backfill; keep only the call with the highest revision",
+			b.subject())
 	default:
 		g.backfills = append(g.backfills, b)
 	}
@@ -67,8 +68,8 @@ func (g *Graph) resolveBackfills() (errs []error) {
 		}
 		for _, table := range b.CurrentRows {
 			if !slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.hasCurrentRows() && n.HasName(table) }) {
-				errs = append(errs, fmt.Errorf("%s: CurrentRows(%q): the topology has no global table, and no table without windows or "+
-					"versions, with this name", b.Where, table))
+				errs = append(errs, fmt.Errorf("%s: CurrentRows(%q): the topology has no suitable table with this name; name a global table, "+
+					"or a table without windows or versions", b.Where, table))
 			}
 		}
 	}

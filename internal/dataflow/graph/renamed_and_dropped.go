@@ -60,9 +60,9 @@ func (g *Graph) Rename(from, to string) {
 	case err != nil:
 		g.Errorf("%s: %w", call, err)
 	case slices.ContainsFunc(g.renames, conflicts):
-		g.Errorf("%s: an earlier call already has this old name or this new name", call)
+		g.Errorf("%s: an earlier call already has this old name or this new name; keep only one of the two renames", call)
 	case g.firstName(from) == to:
-		g.Errorf("%s leads back to the first name; to undo a rename, remove its call", call)
+		g.Errorf("%s leads back to the first name, so the renames form a cycle; to undo a rename, remove the call that declares it", call)
 	default:
 		g.renames = append(g.renames, rename{from, to, g.CallSite()})
 	}
@@ -175,7 +175,7 @@ func (g *Graph) resolveDrops() (list []string, errs []error) {
 		case d.field != "":
 			list = append(list, d.name+":"+d.field)
 		case i >= 0 && g.Nodes[i].Kind != Stateless:
-			errs = append(errs, fmt.Errorf("%s: %s: the %s at %s still uses this name; to start with empty state, give it a new one",
+			errs = append(errs, fmt.Errorf("%s: %s: the %s at %s still uses this name; to start with empty state, give the operator a new name",
 				d.where, remedy.DroppedSubject.In(remedy.LanguageAt(d.where), d.name), g.Nodes[i].Op, g.Nodes[i].Where))
 		default:
 			list = append(list, d.name)
