@@ -60,7 +60,7 @@ type contributionSerde[V, A any] struct {
 	copyValue deepcopy.Func[V]
 }
 
-var errWrongInput = errors.New("cogrouped value does not have the type of its input stream")
+var errWrongInput = errors.New("internal error: a cogrouped value does not have the type of its input stream")
 
 // Append implements serde.Serde.
 func (s contributionSerde[V, A]) Append(dst []byte, v Contribution[A]) ([]byte, error) {

@@ -80,8 +80,9 @@ func (op *processor) warnOfErased(c *flow.Context, key []byte, held []state.Alar
 		return
 	}
 	op.hasWarned = true
-	c.Env.Log.Warn("a record has canceled or postponed a timer whose time had passed; the timer had not fired because another source, "+
-		"branch or timer may have had an earlier record", "operator", c.Env.Names[op.user.Node], "record", c.Where(),
+	c.Env.Log.Warn("a record has canceled or postponed a timer whose time had passed; the timer was still waiting to fire, "+
+		"because an earlier record could still have come from another source, branch or timer",
+		"operator", c.Env.Names[op.user.Node], "record", c.Where(),
 		"timer_time", time.UnixMilli(held[i].At).UTC(),
 		"hint", "put SortByTime before the processor, so that records wait for the watermark too")
 }

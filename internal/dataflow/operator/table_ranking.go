@@ -219,8 +219,9 @@ func (op *ranking[K, V]) countFailed(v V, delta int64) bool {
 func (op *ranking[K, V]) reportMissing(c *flow.Context) {
 	if c.Drop(op.Node, flow.Unmatched); !op.warned {
 		op.warned = true
-		c.Env.Log.Warn("the previous value of a table row is not where its score and ID place it, so it may stay among the results; "+
-			"after changing those functions, declare top.Backfill for the result table and run \"streamrun deploy\"",
+		c.Env.Log.Warn("the previous value of a table row was not found in the ranking under its score and ID, "+
+			"so it may stay among the top results; if you have changed the score or ID function, declare top.Backfill for the result table and "+
+			"run \"streamrun deploy\"",
 			"operator", c.Env.Names[op.Node], "record", c.Where())
 	}
 }
