@@ -38,7 +38,8 @@ func parseLag(list []byte, timestamp int64) (Lag, error) {
 		item, n := binary.Uvarint(list)
 		switch {
 		case n <= 0:
-			return l, fmt.Errorf("watermark record header %s is not a list of task numbers", flow.ControlHeader)
+			return l, fmt.Errorf("watermark record header %s is not a list of task numbers, so the record is corrupt; "+
+				"only this application may write to the topic", flow.ControlHeader)
 		case item >= lagBase:
 			l.ProcessedUntil = timestamp - int64(item-lagBase)
 		default:
