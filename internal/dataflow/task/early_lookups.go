@@ -81,7 +81,7 @@ func (c *earlyLookupCheck) conclude(env *flow.Env, id ID) {
 	if env.Backfill != nil {
 		hint = "to let old records see today's rows, add stream.CurrentRows to Backfill, and raise its revision"
 	}
-	env.Log.Warn("lookups have missed rows that were in the table's unread backlog, because those rows or earlier ones of their "+
-		"partition have later times than the stream's records",
+	env.Log.Warn("lookups have missed rows that were in the table's unread backlog: input is read in order of event time, and those rows, "+
+		"or rows before them in their partition, have later times than the stream's records",
 		"task", id, "join", c.Join.Where, "table", c.Store.Declared(), "lookups", lookups, "missed_estimate", early, "hint", hint)
 }

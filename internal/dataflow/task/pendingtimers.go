@@ -17,11 +17,12 @@ func (t *Task) LogPendingTimers() {
 		log := t.Env.Log.With("task", t.ID, "operator", o.node.Name)
 		next, deferred, err := store.PendingTimers()
 		if err != nil {
-			log.Warn("cannot list the timers that are still pending at the end of the bounded run", "error", err)
+			log.Warn("cannot list the timers that are still pending at the end of the bounded run (-once or RunUntilEnd)", "error", err)
 			continue
 		}
 		if next != math.MaxInt64 {
-			log.Warn("the bounded run leaves wall-clock timers or schedules pending; a later run fires them when they are due",
+			log.Warn("the bounded run leaves wall-clock timers or schedules pending, because -once and RunUntilEnd stop at the end of the input; "+
+				"a later run fires them when they are due",
 				"next_due", formatTime(next))
 		}
 		if deferred > 0 {

@@ -130,8 +130,8 @@ func (s *sourceTransactions) hasPart(c *capturedInput, sequence uint64) bool {
 	case !c.isAwaited:
 		c.isAwaited, c.dueAt = true, now+partTimeout
 	case now >= c.dueAt:
-		s.log.Warn("the changes of a source transaction in one table have not reached the serial views for a minute; "+
-			"the views continue without them, and can show parts of transactions while that table is behind", "topic", c.source)
+		s.log.Warn("the SQL views with consistency = 'serial' have waited a minute for one table's changes in a transaction of the source "+
+			"database; the views continue without those changes, and can show parts of transactions while that table is behind", "topic", c.source)
 		c.isAwaited, c.waivedUntil = false, now+waiverTime
 		return true
 	}

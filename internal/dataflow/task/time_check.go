@@ -99,8 +99,9 @@ func (c *timeCheck) warn(offset, ms, orderedAt int64) {
 		return
 	}
 	c.hasWarned = true
-	c.in.order.ctx.Env.Log.Warn("a record's time is ahead of its partition, so it is ordered by an earlier one; further such records are "+
-		"not logged", "topic", c.in.Topic, "partition", c.in.Partition, "offset", offset, "event_time", formatTime(ms),
+	c.in.order.ctx.Env.Log.Warn("a record's time is ahead of its partition's other records and looks wrong, "+
+		"so an earlier time decides when the record is processed; it keeps its event time, and further such records are not logged",
+		"topic", c.in.Topic, "partition", c.in.Partition, "offset", offset, "event_time", formatTime(ms),
 		"ordered_at", formatTime(orderedAt), "hint", "check the clocks of the topic's producers")
 }
 
