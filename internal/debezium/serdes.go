@@ -115,7 +115,8 @@ func checkOperation(op string, hasRow bool, ifUnwrapped string) error {
 	switch op {
 	case "r", "c", "u", "d":
 		if hasRow == (op == "d") {
-			return fmt.Errorf("the after field of the change event does not fit its op %q", op)
+			return fmt.Errorf("the after field of the change event does not fit its op %q: a delete (d) must have no row there, "+
+				"and every other operation must have one", op)
 		}
 		return nil
 	case "t":
