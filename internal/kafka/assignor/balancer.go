@@ -213,7 +213,7 @@ func (b *Balancer) check(d shareData) error {
 		slices.Sort(partitions)
 	}
 	if !maps.EqualFunc(d.partitions, b.layout.partitions(d.tasks), slices.Equal) {
-		return errors.New("assign: the partitions assigned by the group leader do not match the assigned tasks")
+		return errors.New("assign: internal error: the partitions assigned by the group leader do not match the assigned tasks")
 	}
 	return nil
 }
