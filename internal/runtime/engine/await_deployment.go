@@ -65,7 +65,8 @@ func (w *deploymentWait) follow(ctx context.Context) (err error) {
 		}
 		switch {
 		case !inv.MustWait(e.release()) && w.replaced && w.hasRun(): // its checks of the topics and the inventory are outdated
-			return fmt.Errorf("%w: its release is back after another one has run; start the instance again", errRestored)
+			return fmt.Errorf("%w: its release was deployed again after another release had run, so the instance's startup checks are out of "+
+				"date; start the instance again", errRestored)
 		case !inv.MustWait(e.release()):
 			e.cfg.Log.Info("the deployment no longer stops this release; resuming")
 			return nil

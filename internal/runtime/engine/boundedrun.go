@@ -77,8 +77,9 @@ func logUnprocessed(ctx context.Context, cfg *Config, admin *kadm.Client, bounds
 		switch {
 		case left == 0:
 		case slices.ContainsFunc(cfg.Plan.Nodes, func(n *graph.Node) bool { return n.Kind == graph.Sink && n.Topic == topic }):
-			cfg.Log.Warn("the bounded run leaves input unprocessed in a topic that the application both writes and reads; run "+
-				"the application again to process it, or use Run to process continuously", "topic", topic, "offsets", left)
+			cfg.Log.Warn("the bounded run leaves input unprocessed in a topic that the application both writes and reads, "+
+				"because -once and RunUntilEnd read only what the topic had at the start; run the application again to process the rest, "+
+				"or use Run to process continuously", "topic", topic, "offsets", left)
 		default:
 			cfg.Log.Info("input that arrived during the bounded run is left for a later run", "topic", topic, "offsets", left)
 		}

@@ -251,7 +251,8 @@ func outcome(ctx context.Context, bounded bool, err error) error {
 		return nil
 	case ctx.Err() != nil && (err == nil || errors.Is(err, ctx.Err())):
 		if bounded {
-			return fmt.Errorf("the bounded run was stopped before the end of its input; its progress is committed: %w", context.Cause(ctx))
+			return fmt.Errorf("the bounded run was stopped before the end of its input; its progress is committed, "+
+				"so the next run with -once or RunUntilEnd continues from there: %w", context.Cause(ctx))
 		}
 		return nil
 	}

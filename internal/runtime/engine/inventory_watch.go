@@ -121,7 +121,8 @@ func (w *inventoryWatch) checkMark(tail *inventory.Tail) error {
 		return fmt.Errorf("%w: application %s was restored from a savepoint after the instance started (generation %d, now %d); start "+
 			"the instance again", errRestored, w.app, w.generation, inv.Generation)
 	case inv != nil && slices.Contains(inv.Outdated, w.topics.Release):
-		return fmt.Errorf("%w: a release of application %s that stores other data has started since; start that one", errRestored, w.app)
+		return fmt.Errorf("%w: a release of application %s that stores other data has started since this instance did; run that release instead",
+			errRestored, w.app)
 	default:
 		w.checked.Store(next)
 		return nil
