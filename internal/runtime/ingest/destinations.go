@@ -28,7 +28,7 @@ const (
 )
 
 var (
-	errLimitsChanged = errors.New("the configuration of a topic has changed, which needs a new producer")
+	errLimitsChanged = errors.New("the configuration of a topic has changed, so the Kafka producer must be recreated with the new limits")
 )
 
 // destination returns the limits of a topic that is known to exist, or nil. It is safe for concurrent use.
@@ -70,8 +70,8 @@ func (c *Cluster) describe(ctx context.Context, topic string) (*flow.Topic, erro
 	}
 	t := c.limits(topic, configs)
 	if err != nil {
-		c.warn("cannot read max.message.bytes of a topic; if it is not Kafka's default, grant DescribeConfigs or set the client's "+
-			"batch size limit to it", "topic", topic, "assumed_bytes", t.MaxBytes, "error", err)
+		c.warn("cannot read max.message.bytes of a topic; if it is not Kafka's default, grant DescribeConfigs or set the client's batch size "+
+			"limit to the topic's max.message.bytes", "topic", topic, "assumed_bytes", t.MaxBytes, "error", err)
 	}
 	return t, nil
 }

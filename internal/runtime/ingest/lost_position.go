@@ -65,7 +65,8 @@ func (c *Cluster) isKnown(ctx context.Context, transactionalID string) (bool, er
 	case errors.Is(err, kerr.TransactionalIDNotFound), errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
 		return false, nil // StartProducer reports the missing ACL
 	case client.IsUnsupported(err):
-		c.warn("the brokers do not support DescribeTransactions, so a deleted position topic looks like a first start")
+		c.warn("the brokers do not support DescribeTransactions, so Ingest cannot tell a first start from the deletion of its position topic, " +
+			"which records how far the source has been read")
 		return false, nil
 	}
 	return false, err
