@@ -142,7 +142,8 @@ func (f *fetcher) seekInPlace(in *task.Input) error {
 	cl := f.session.client
 	cl.Resume(map[string]map[int32]kgo.EpochOffset{in.Topic: {in.Partition: in.FetchPosition()}})
 	if !f.leaders.isValidated(cl, input{in.Topic, in.Partition}) {
-		return &rebuildError{fmt.Errorf("topic %s, partition %d: the leader changed during a seek", in.Topic, in.Partition)}
+		return &rebuildError{fmt.Errorf("topic %s, partition %d: the leader changed during a seek; the worker will resume from its last commit",
+			in.Topic, in.Partition)}
 	}
 	clear(f.unpaused)
 	f.outdated.gap(f.tasks.running...)

@@ -71,7 +71,8 @@ func (r rereads) check(fetches kgo.Fetches) (err error) {
 			}
 			if record.LeaderEpoch > end.Epoch {
 				r.reported[in] = end
-				err = &rebuildError{fmt.Errorf("topic %s, partition %d: log truncation has replaced offset %d", p.Topic, p.Partition, record.Offset)}
+				err = &rebuildError{fmt.Errorf("topic %s, partition %d: log truncation has replaced offset %d with another record after a leader "+
+					"change, so the input is read again", p.Topic, p.Partition, record.Offset)}
 				return
 			}
 		}
