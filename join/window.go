@@ -120,7 +120,8 @@ func satAdd(a, b int64) int64 {
 func (w Window) Validate() error {
 	var errs []error
 	if w.before+w.after < 0 {
-		errs = append(errs, fmt.Errorf("join: the window from %v before to %v after is empty", ms(w.before), ms(w.after)))
+		errs = append(errs, fmt.Errorf("join: the window from %v before to %v after is empty, so no records can match; "+
+			"the sum of the two durations must not be negative", ms(w.before), ms(w.after)))
 	}
 	if w.grace < 0 {
 		errs = append(errs, fmt.Errorf("join: grace period %v is negative", ms(w.grace)))
@@ -129,11 +130,12 @@ func (w Window) Validate() error {
 		errs = append(errs, fmt.Errorf("join: invalid KeepTime side %d: use join.Left or join.Right", w.timeSide))
 	}
 	if w.before == foreverMs && w.grace != 0 {
-		errs = append(errs, errors.New("join: no record is late for Forever, so it takes no grace period: remove Grace"))
+		errs = append(errs, errors.New("join: no record is late for Forever, whose window never closes, "+
+			"so it takes no grace period: remove Grace"))
 	}
 	if w.before == foreverMs && w.keepsTime {
-		errs = append(errs, errors.New("join: KeepTime would hold back the watermark for as long as a record can match: "+
-			"remove it, or replace Forever with Between"))
+		errs = append(errs, errors.New("join: KeepTime would hold back the watermark for as long as a record can match, "+
+			"which with Forever has no end: remove KeepTime, or replace Forever with Between"))
 	}
 	if w.fractional {
 		errs = append(errs, errors.New("join: a window bound or the grace period is not a whole number of milliseconds"))
