@@ -123,7 +123,8 @@ func loadReplaySummary(p *Partition) (s replaySummary, err error) {
 		return s, err
 	}
 	if len(head)%tripleBytes != 0 || len(earlier)%tripleBytes != 0 {
-		return s, p.fail(readRetention, fmt.Errorf("its rows have %d and %d bytes, want multiples of %d", len(head), len(earlier), tripleBytes))
+		return s, p.fail(readRetention, fmt.Errorf("the metadata in the state directory is corrupt: its rows have %d and %d bytes, "+
+			"want multiples of %d", len(head), len(earlier), tripleBytes))
 	}
 	s.start, s.end, s.width = decodeTriple(head)
 	s.list = make([]timedRange, 0, (len(head)+len(earlier))/tripleBytes)

@@ -74,7 +74,8 @@ func (f *spillFile) open() bool {
 	return err == nil
 }
 
-var errTooManySpillFiles = errors.New("spill files have used their share of the limit of open files; raise it, as with ulimit -n")
+var errTooManySpillFiles = errors.New("the state cache's spill files have used their share of the limit of open files; " +
+	"raise the process's limit, as with ulimit -n")
 
 func (f *spillFile) create() (err error) {
 	d := f.part.db
