@@ -86,7 +86,7 @@ func (d *manifestDecoder) file(size int64) *file {
 	number := d.Varint()
 	f := d.owner.dir.find(d.owner.name, number, size)
 	if f == nil && d.Err == nil {
-		d.Err = fmt.Errorf("file %d is missing or has fewer than %d bytes", number, size)
+		d.Err = fmt.Errorf("a join's data in the state directory is damaged: file %d is missing or has fewer than %d bytes", number, size)
 	}
 	return f
 }
