@@ -26,7 +26,8 @@ func init() {
 	tablehooks.AddCapture = func(topology any, c tablehooks.Capture) {
 		top := topology.(*Topology)
 		if slices.ContainsFunc(top.captures, func(other tablehooks.Capture) bool { return other.Database == c.Database }) {
-			top.graph.Errorf("two SQL files capture database %s, and would share its slot; give it another name in one of them", c.Database)
+			top.graph.Errorf("two SQL files capture database %s, and would share its slot for replication; "+
+				"give the database another name in one of the files", c.Database)
 		}
 		top.captures = append(top.captures, c)
 	}

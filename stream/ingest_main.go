@@ -36,7 +36,7 @@ func IngestMain(setup func(ctx context.Context, cfg *Config) (Source, error)) {
 	switch {
 	case err != nil:
 	case m.once:
-		err = errclass.Refused(errors.New("-once is not supported, because a source has no end"))
+		err = errclass.Refused(errors.New("-once is not supported, because a source has no end: Ingest copies until it is stopped"))
 	case command.RequestedBy() != "":
 		err = errclass.Refused(errors.New("this program runs Ingest and has no topology; start it directly, not with streamrun"))
 	default:

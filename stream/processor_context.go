@@ -53,7 +53,8 @@ func (c *processorCall) idempotencyKey() (string, error) {
 		c.naming = c.Context.Env.IdempotencyScheme(c.node.ID)
 		if c.naming.ByOffset {
 			c.Context.Env.Log.Warn("the idempotency keys of a processor depend on offsets in a repartition topic, which a restore changes; "+
-				"declare stream.EventID on its source, even if the records have no such header", "operator", c.node.Declared())
+				"declare stream.EventID on its source, so that the keys derive from the source record, even if the records have no event ID header",
+				"operator", c.node.Declared())
 		}
 	}
 	return c.Context.IdempotencyKey(c.naming)
