@@ -28,7 +28,8 @@ func (d *Driver) nextRetry() int64 {
 	return next
 }
 
-var errCallsPending = errors.New("a MapDurable call still fails after 100,000 retries; in production the bounded run would keep waiting")
+var errCallsPending = errors.New("a MapDurable call still fails after 100,000 retries; in production the bounded run (-once or " +
+	"RunUntilEnd) would keep waiting")
 
 // awaitRetries moves the clock from one retry to the next until no call is pending, as a bounded run would wait.
 func (d *Driver) awaitRetries() {
