@@ -115,8 +115,9 @@ func (t resultsTable) lock(ctx context.Context, tx pgx.Tx, cmd saga.Command) (*s
 		return nil, fmt.Errorf("its row in table %s has the unknown state %q", t.name, row.state)
 	case row.state == stepNew && !cmd.Started.IsZero() && now.Sub(cmd.Started) > t.retention:
 		// Running a Do could repeat it, and blocking it would leave its effect in place.
-		return nil, fmt.Errorf("its saga started at %s, longer ago than postgres.CommandRetention (%v), so its result may have been "+
-			"deleted; settle the step manually, then run streamrun saga skip", cmd.Started.Format(time.RFC3339), t.retention)
+		return nil, fmt.Errorf("its saga started at %s, longer ago than postgres.CommandRetention (%v), so its result may have been deleted "+
+			"and it is unknown whether the step has run; settle the step manually, then run streamrun saga skip",
+			cmd.Started.Format(time.RFC3339), t.retention)
 	}
 	return row, nil
 }

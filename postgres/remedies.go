@@ -30,8 +30,9 @@ func (t *table) missingPolicyError(command string) error {
 }
 
 func (t *table) missingLanguageError() error {
-	return fmt.Errorf("table %s needs a statement per record, which runs in PL/pgSQL, but user %s may not use that language; "+
-		"a superuser can run:\nCREATE EXTENSION IF NOT EXISTS plpgsql; GRANT USAGE ON LANGUAGE plpgsql TO %s;", t.name, t.Role, quoted(t.Role))
+	return fmt.Errorf("table %s must be written with a statement per record, and the sink runs those statements in PL/pgSQL, "+
+		"but user %s may not use that language; a superuser can run:\nCREATE EXTENSION IF NOT EXISTS plpgsql; "+
+		"GRANT USAGE ON LANGUAGE plpgsql TO %s;", t.name, t.Role, quoted(t.Role))
 }
 
 // typeAdvice says how to make a field and its column compatible. It never suggests turning a typed column into text or JSON.

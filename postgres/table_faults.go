@@ -99,7 +99,9 @@ func classifyDuplicateElsewhere(ctx context.Context, conn *pgx.Conn, err error, 
 	case behind == nil:
 		return classifyWriteError(err)
 	case e.Detail == "": // the server hides the key
-		return fmt.Errorf("%w; if the key comes from the record, grant SELECT on table %s so that the record can be rejected; otherwise %w",
+		return fmt.Errorf("%w; the duplicate is not in the sink's own table but in another, such as one that a trigger writes; "+
+			"PostgreSQL hides the duplicate value from this user, so the sink cannot tell whether the record or a sequence supplied it; "+
+			"if the value comes from the record, grant SELECT on table %s so that the record can be rejected; otherwise %w",
 			err, tableName{e.SchemaName, e.TableName}, behind)
 	}
 	return fmt.Errorf("%w; %w", &detailedError{err}, behind)

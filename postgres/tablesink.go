@@ -180,7 +180,7 @@ func (t *tableSink[K, V, R]) cachedLayout(ctx context.Context, conn *pgx.Conn) (
 	l, err := t.describe(ctx, conn)
 	t.setLayout(l)
 	if _, permanent := errors.AsType[*flow.PermanentError](err); permanent {
-		return nil, fmt.Errorf("writes resume once the table fits the row type again: %v", err)
+		return nil, fmt.Errorf("writes resume once the table fits the row type again (the sink's Go struct): %v", err)
 	}
 	return l, err
 }

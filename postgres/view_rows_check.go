@@ -63,6 +63,7 @@ func (s *viewSink) checkWriter(ctx context.Context, conn *pgx.Conn, w tablehooks
 	if hasState, err := w.HasState(ctx); err != nil || hasState {
 		return err
 	}
-	return stream.Permanent(fmt.Errorf("table %s has rows from before a reset, or from an application of this name on other brokers, so it "+
-		"would keep obsolete or repeated rows%s", s.name, remedy.List(move, remedies...)))
+	return stream.Permanent(fmt.Errorf("table %s has rows from before a reset, or from an application of this name on other brokers; "+
+		"this job starts without the state that produced those rows, so the table would keep obsolete or repeated rows%s",
+		s.name, remedy.List(move, remedies...)))
 }

@@ -69,7 +69,8 @@ func connectForReplication(ctx context.Context, config *pgx.ConnConfig) (*pgconn
 	replication.RuntimeParams["replication"] = "database"
 	conn, err := pgconn.ConnectConfig(ctx, replication)
 	if err != nil {
-		return nil, fmt.Errorf("open a replication connection, which needs the REPLICATION attribute and no pooler: %w", err)
+		return nil, fmt.Errorf("cannot open a replication connection, which needs a user with the REPLICATION attribute and cannot go "+
+			"through a connection pooler: %w", err)
 	}
 	return conn, nil
 }

@@ -31,7 +31,7 @@ type valueType struct {
 	delimiter byte       // between its elements
 }
 
-var errMalformedValue = errors.New("the value does not have the text form of its type")
+var errMalformedValue = errors.New("the value that PostgreSQL sent is not valid text for the column's type")
 
 // appendJSON appends a value, which is NULL if text is nil.
 func (t *valueType) appendJSON(dst, text []byte) ([]byte, error) {

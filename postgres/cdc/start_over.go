@@ -81,7 +81,7 @@ func (s *session) discardLostPosition(ctx context.Context) error {
 			return fmt.Errorf("drop the invalidated slot: %w", err)
 		}
 	}
-	s.log.Warn("starting over with a new slot and a new copy, because the slot is lost and all topics are empty")
+	s.log.Warn("starting over with a new slot and a new copy of the tables, because the replication slot is lost and all topics are empty")
 	s.pos = position{Slot: s.slot, Client: s.pos.Client, catalogState: catalogState{Drifts: s.abandonedTopics()}}
 	s.committed, s.retained = 0, 0
 	return nil

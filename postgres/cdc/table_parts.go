@@ -173,7 +173,8 @@ func (f *tablesFeed) checkLogged(t *table) {
 		choices = append(choices, "run"+statements)
 	}
 	choices = append(choices, "detach it", "to do without its changes, add "+t.topic+" to Options.AcceptDrift or CDC_ACCEPT_DRIFT")
-	f.warn(t, fmt.Errorf("partition %s is unlogged or foreign, so the log lacks its changes%s",
+	f.warn(t, fmt.Errorf("partition %s is unlogged or foreign, so the log lacks its changes (PostgreSQL writes no WAL for such a table "+
+		"partition)%s",
 		strings.Join(names, ", "), remedy.OneOf(choices)))
 }
 

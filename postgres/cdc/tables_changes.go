@@ -76,7 +76,8 @@ func (f *tablesFeed) apply(ctx context.Context, txn *transaction, c *change) err
 	case err == nil || !isStop(err):
 		return err
 	case f.tables[c.oid] == nil: // the table has left the topic, so nothing could repair the change
-		f.warnOnce(v.relation.name, "the topic lacks changes of a table that has left it", "topic", state.Topic, "error", err)
+		f.warnOnce(v.relation.name, "a change of a table could not be published, and the topic will lack it, because the table is no longer "+
+			"captured into this topic", "topic", state.Topic, "error", err)
 		f.noteLoggedDrift(txn, state.Topic, "it lacks changes of table %s, which has left it", v.relation.name)
 	case !f.pos.followsLog(c.oid): // a later snapshot will include the change
 		f.abandonSnapshot(err)
@@ -272,7 +273,8 @@ func (f *tablesFeed) omittedValue(ctx context.Context, txn *transaction, oid uin
 	case len(t.omissibleColumns()) > 0:
 		return stop("%w; %s the source then copies the table again", omitted, t.toastRemedy())
 	default:
-		f.log.Warn("the log has incomplete updates from before the table's definition was corrected; copying the table again in their place",
+		f.log.Warn("the WAL has updates that omit a large (TOAST) value, from before the table's definition was corrected; "+
+			"copying the table again instead of publishing those updates",
 			"table", t.SQLName, "topic", t.topic, "column", column, "lsn", txn.commit)
 		f.copyAgain(oid)
 	}

@@ -48,7 +48,8 @@ func (f *tablesFeed) compareRows(ctx context.Context, t *table, state *tableStat
 // refresh copies a table again, unless it has no key.
 func (f *tablesFeed) refresh(t *table, cause string) {
 	if t.isKeyless() {
-		f.warnOnce(t.SQLName+cause, "a table without a key is not copied again, so its records stay as they were written",
+		f.warnOnce(t.SQLName+cause, "a table has changed in a way that needs a new copy, but a table without a key is not copied again, "+
+			"so its records in the topic stay as they were written",
 			"table", t.SQLName, "cause", cause, "topic", t.topic)
 		return
 	}

@@ -85,7 +85,8 @@ func (f *tablesFeed) closeSnapshot() {
 func (f *tablesFeed) abandonSnapshot(cause error) {
 	if f.snapshot != nil {
 		c := f.snapshot.queue[0]
-		c.postpone(fmt.Errorf("the copy of table %s needs one new snapshot after another: %v", c.table.SQLName, cause), 0)
+		c.postpone(fmt.Errorf("the copy of table %s needs one new snapshot after another, because each is abandoned before the copy ends: %v",
+			c.table.SQLName, cause), 0)
 		f.closeSnapshot()
 	}
 }
@@ -162,7 +163,8 @@ func (f *tablesFeed) growOverlay(size int) {
 	s := f.snapshot
 	s.overlayRows, s.overlayBytes, s.collected = s.overlayRows+1, s.overlayBytes+size, f.applying
 	if s.overlayRows > overlayBatches*f.batchRecords || s.overlayBytes > overlayBatches*maxBatchBytes {
-		f.abandonSnapshot(errors.New("too many rows change before the first ones are read"))
+		f.abandonSnapshot(errors.New("too many rows change before the first ones are read from the snapshot, and the source cannot keep more " +
+			"changes in memory"))
 	}
 }
 

@@ -94,7 +94,8 @@ func (f *tablesFeed) reviewDrifts() {
 	for topic, d := range f.pos.Drifts {
 		isOmitted := d.Truncate && !f.published.truncates
 		if isOmitted || f.options.acceptsDrift(topic, d.At) {
-			f.warnOnce(topic+d.Cause, "a topic may differ from its table, which was accepted", "topic", topic, "cause", d.Cause)
+			f.warnOnce(topic+d.Cause, "a topic may differ from its table; the capture continues, because AcceptDrift accepts the difference or "+
+				"the publication omits TRUNCATE", "topic", topic, "cause", d.Cause)
 			delete(f.pos.Drifts, topic)
 		}
 	}
@@ -123,7 +124,8 @@ func (f *tablesFeed) noteDepartures() {
 		if stays || !f.pos.followsLog(oid) || state.Removed != 0 {
 			continue
 		}
-		f.log.Warn("a table or partition has left its topic; its rows stay in the topic", "oid", oid, "topic", state.Topic)
+		f.log.Warn("a PostgreSQL table or table partition is no longer captured into its topic; its rows stay in the topic",
+			"oid", oid, "topic", state.Topic)
 		switch {
 		case len(f.relatives[oid]) > 0:
 			f.noteDrift(state.Topic, routeChanged, oid)

@@ -139,7 +139,8 @@ func (f *tablesFeed) matchLoggedNames(ctx context.Context, txn *transaction, v *
 		rows, _ := f.conn.Query(ctx, renamedQuery, f.options.ExcludeColumns, t.Lineage, names, c.Name)
 		if _, err := pgx.ForEachRow(rows, []any{&e.Entry, &oid, &e.Number}, func() error {
 			if !f.isExcluded(oid, e.Number) {
-				f.log.Warn("an excluded column may have been renamed; remove the entry to publish these columns", "entry", e.Entry, "columns", names)
+				f.log.Warn("an excluded column may have been renamed; the columns that it may have become are excluded too; to publish them, "+
+					"remove the entry from the list of excluded columns", "entry", e.Entry, "columns", names)
 				f.pos.Excluded[oid], matched = append(f.pos.Excluded[oid], e), true
 				f.pos.tablesChanged()
 			}

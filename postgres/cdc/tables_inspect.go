@@ -109,7 +109,8 @@ func (f *tablesFeed) skipCopies(ctx context.Context) error {
 		}
 	}
 	if len(problems) > 0 {
-		return fmt.Errorf("a start without a snapshot needs all tables at once: %w", errors.Join(problems[:min(len(problems), maxJoined)]...))
+		return fmt.Errorf("a start without a snapshot needs all tables at once, but some cannot be captured yet: %w",
+			errors.Join(problems[:min(len(problems), maxJoined)]...))
 	}
 	for _, t := range tables {
 		f.pos.setCopy(t.OID, copied)
@@ -240,7 +241,8 @@ func (f *tablesFeed) checkIdentity(t *table, isNew bool) error {
 		return stop("table %s can store large values of (%s) out of line (TOAST), and the log omits those that an UPDATE does not change; %s",
 			t.SQLName, strings.Join(t.omissibleColumns(), ", "), t.toastRemedy())
 	default:
-		f.warnOnce(t.SQLName, "a table will be suspended if an UPDATE leaves a large (TOAST) value unchanged",
+		f.warnOnce(t.SQLName, "the capture of a table will be suspended if an UPDATE leaves a large (TOAST) value unchanged, "+
+			"because the WAL omits such a value",
 			"table", t.SQLName, "remedy", t.toastRemedy())
 	}
 	return nil

@@ -171,7 +171,8 @@ func (o *addressOrder) check(row [][]byte) error {
 		address[i], _ = strconv.ParseUint(text, 10, 32)
 	}
 	if slices.Compare(address[:], o.last[:]) <= 0 {
-		return fmt.Errorf("the server did not return the rows in their physical order, at %s", row[len(row)-1])
+		return fmt.Errorf("the copy of a table without a key reads rows in their physical order, but the server returned the row with ctid "+
+			"%s out of that order", row[len(row)-1])
 	}
 	o.last = address
 	return nil

@@ -142,7 +142,8 @@ func (f *tablesFeed) report(ctx context.Context) error {
 		case ingest.IsWarning(err):
 			f.log.Warn("a topic may differ from its table; the capture continues", "table", t.SQLName, "error", err)
 		case suspended:
-			f.log.Error("a topic is suspended, and the slot retains its changes", "topic", t.topic, "lsn", f.pos.of(t.topic).LSN, "error", err)
+			f.log.Error("a topic is suspended, and the slot retains its changes; nothing is published to the topic until the error "+
+				"is corrected", "topic", t.topic, "lsn", f.pos.of(t.topic).LSN, "error", err)
 		default:
 			f.log.Error("a table cannot be copied", "table", t.SQLName, "topic", t.topic, "error", err)
 		}

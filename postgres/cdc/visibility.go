@@ -74,7 +74,8 @@ func (s *session) awaitVisible(ctx context.Context, done func(now visibility) bo
 			err = pause(ctx, wait)
 		}
 		if err != nil {
-			return fmt.Errorf("wait for committed changes to become visible, which an unavailable synchronous standby prevents: %w", err)
+			return fmt.Errorf("stopped waiting for committed changes to become visible to queries (they stay invisible while a synchronous "+
+				"standby is unavailable): %w", err)
 		}
 	}
 }

@@ -52,8 +52,8 @@ func (h *horizon) await(ctx context.Context, t time.Time) error {
 			return err
 		}
 		if time.Since(start) >= maxSilentWait {
-			return stream.Temporary(fmt.Errorf("waiting for the open transactions of the PostgreSQL processes %v, whose events may come first; "+
-				"if one is abandoned, end it with pg_terminate_backend", pids))
+			return stream.Temporary(fmt.Errorf("waiting for the open transactions of the PostgreSQL processes %v, whose events may come first "+
+				"in the order of events; if one of those transactions is abandoned, end it with pg_terminate_backend", pids))
 		}
 		select {
 		case <-time.After(wait):

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-var errOvertaken = errors.New("the Ordered projection has applied later events, because this one was rejected or the database's clock " +
-	"was set back; applying it now could give other rows than a rebuild" + remedy.List(
+var errOvertaken = errors.New("the Ordered projection has applied later events before this event, because this event was rejected " +
+	"earlier or the database's clock was set back; applying it now could give rows that differ from those of a rebuild" + remedy.List(
 	"rebuild the projection under a new name or from an empty table, once the clock has passed the latest event",
 	"if the order of this event does not matter, call Rebuild without Ordered",
 ))

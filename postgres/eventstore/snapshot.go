@@ -34,7 +34,8 @@ func newSnapshotCodec[S any](s serde.Serde[S], version int) (*snapshotCodec[S], 
 	if s == nil {
 		plain, err := serde.Default[S]()
 		if err != nil {
-			return nil, fmt.Errorf("snapshots need an encoding of the state; change its type or set Aggregate.Snapshots: %w", err)
+			return nil, fmt.Errorf("snapshots need an encoding of the state, but the aggregate's state type has no default serde; "+
+				"change that type or set Aggregate.Snapshots: %w", err)
 		}
 		s = serde.Lossless(plain)
 	}
@@ -71,7 +72,8 @@ func (c *snapshotCodec[S]) encode(state S) (data []byte, format string, err erro
 	f := fingerprintOf(decoded)
 	for t := range fingerprintOf(state).dynamic {
 		if !f.dynamic[t] {
-			return nil, "", fmt.Errorf("the encoding loses the type %v in an interface; set Aggregate.Snapshots to a serde that restores it", t)
+			return nil, "", fmt.Errorf("the state holds a value of type %v in an interface, and that type is lost when the snapshot is "+
+				"decoded; set Aggregate.Snapshots to a serde that restores it", t)
 		}
 	}
 	format = c.format + " " + f.String()

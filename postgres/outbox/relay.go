@@ -83,7 +83,8 @@ func batchNumber(position []byte) (int64, error) {
 	}
 	number, err := strconv.ParseInt(string(position), 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("the last value in the progress topic is not a batch number: %w", err)
+		return 0, fmt.Errorf("the last value in the progress topic, where the outbox relay records its published batches, "+
+			"is not a batch number: %w", err)
 	}
 	return number, nil
 }
@@ -118,7 +119,8 @@ func (*relay) Close() error { return nil }
 
 func (r *relay) warnOfGap(topic string, b batch, published int64) {
 	if b.number > published+1 {
-		r.cfg.Log.Warn("the progress topic lacks earlier batches; if its records were deleted after a crash, this batch may be a duplicate",
+		r.cfg.Log.Warn("the progress topic lacks earlier batches that the outbox relay has published; if that topic's records were deleted "+
+			"after a crash, this batch may be a duplicate",
 			"topic", topic, "batch", b.number, "last_recorded", published)
 	}
 }

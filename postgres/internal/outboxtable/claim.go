@@ -67,7 +67,8 @@ func ClaimForSlot(ctx context.Context, conn *pgx.Conn, slot string) error {
 	case isLive:
 		return errors.New("a polling relay is publishing the outbox; waiting until it is stopped")
 	}
-	return fmt.Errorf("the polling relay %s left a batch that may or may not be published; run it until it is ready, and then stop it", name)
+	return fmt.Errorf("the polling relay %s left a batch that may or may not be published; start that relay again so that it finishes the "+
+		"batch: run it until it is ready, and then stop it", name)
 }
 
 // ReleaseSQL returns the statement that ends a slot's claim.
