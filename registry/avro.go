@@ -161,7 +161,8 @@ func (f *avroFormat[T]) unionReader(union *avro.SchemaNode, check typeCheck) (de
 			return nil, others[i]
 		}
 		if others[i] == nil && found && f.record == f.root.node.Name && len(check.aliases) == 0 {
-			return nil, fmt.Errorf("the writer's union has several records named %s; select one by its full name with registry.Alias", f.record)
+			return nil, fmt.Errorf("the Avro schema that the value was written with is a union of several records named %s; "+
+				"select one by its full name with registry.Alias", f.record)
 		}
 		found = found || others[i] == nil
 	}

@@ -128,7 +128,8 @@ func isNumber(t reflect.Type) bool {
 func rescale(n int64, from, to string) (int64, error) {
 	if divisor := int64(timeUnits[to] / timeUnits[from]); divisor > 1 {
 		if n%divisor != 0 {
-			return 0, fmt.Errorf("the %s value %d is not a whole %s value; use time.Time or time.Duration", from, n, to)
+			return 0, fmt.Errorf("the %s value %d is not a whole %s value, so converting it would lose precision; "+
+				"use time.Time or time.Duration for the field", from, n, to)
 		}
 		return n / divisor, nil
 	}

@@ -88,8 +88,8 @@ func (s *registered[T]) resolvedFormat(ctx context.Context) (format[T], error) {
 	return s.resolved, nil
 }
 
-var errUnprepared = errors.New("the schema is not registered because Prepare was not called; a wrapping serde must forward " +
-	"Prepare, and code without a topology must call it through serde.PreparerOf")
+var errUnprepared = errors.New("the schema is not registered because Prepare was not called; a serde that wraps this one must forward " +
+	"Prepare to it, and code that uses the serde outside a topology must call Prepare through serde.PreparerOf")
 
 // Append implements serde.Serde.
 func (s *registered[T]) Append(dst []byte, v T) ([]byte, error) {
