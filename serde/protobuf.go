@@ -56,7 +56,7 @@ type protobufCoder struct {
 }
 
 var (
-	errNilMessage = errors.New("the message is nil; to delete a key, forward a tombstone")
+	errNilMessage = errors.New("the message is nil, which Protobuf cannot encode; to delete a key, forward a tombstone")
 	writeProto    = proto.MarshalOptions{Deterministic: true}
 )
 

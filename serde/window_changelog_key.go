@@ -35,7 +35,7 @@ func (s *storeWindowed[K]) Decode(src []byte) (window.Key[K], error) {
 	}
 	if number := binary.BigEndian.Uint32(src[n:]); number != 0 {
 		return window.Key[K]{}, fmt.Errorf("serde: window store key has sequence number %d, so it belongs to a join store; "+
-			"only aggregation stores are supported", number)
+			"this serde reads only the changelog keys of windowed aggregations", number)
 	}
 	return s.timeWindowed.Decode(src[:n:n])
 }
