@@ -199,7 +199,8 @@ func (b *binder) checkNothingIsLeft() error {
 	}
 	for _, name := range b.env.Inputs {
 		if r := b.catalog[name]; r == nil || r.table == nil {
-			return b.errorf(0, "the program supplies the input %s; declare its columns with CREATE TABLE %[1]s (...)", name)
+			return b.errorf(0, "the program supplies the input %s, but the SQL file has no such table; declare its columns with CREATE "+
+				"TABLE %[1]s (...)", name)
 		}
 	}
 	return nil

@@ -127,14 +127,15 @@ func (s *scope) correlatedValue(sub sublink, required bool) (*expr.Expr, error) 
 	aggregate, isAggregate := r.From.(*plan.Aggregate)
 	switch {
 	case s.ranked != nil:
-		return nil, errors.New("a subquery that refers to the outer query cannot follow row_number or rank; move it before that, or select it " +
-			"in the query that limits the rank")
+		return nil, errors.New("a subquery that refers to the outer query cannot follow row_number or rank in the same query; " +
+			"move the subquery ahead of that function in the select list, or select it in the enclosing query that limits the rank")
 	case isExists && !sub.isOneGroup:
 		return s.correlatedExists(sub, required)
 	case !sub.isOneGroup:
 		return nil, errors.New("this subquery could have several rows; select an aggregate without GROUP BY, or use a LEFT JOIN")
 	case !isAggregate:
-		return nil, errors.New("an aggregate that refers to the outer query can have subqueries only in WHERE; move this one to the outer query")
+		return nil, errors.New("an aggregate subquery that refers to the outer query can contain other subqueries only in its WHERE; " +
+			"move the inner subquery to the outer query")
 	case isExists:
 		r.Columns = []*expr.Expr{trueConstant}
 	}

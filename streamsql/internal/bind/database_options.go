@@ -62,7 +62,8 @@ func (b *binder) claimDatabaseTable(t plan.DatabaseTable) error {
 	case t.Database == "" || t.Name == "":
 		return b.owner.At.Errorf("the options database and table belong together, as in database = 'shop', table = 'public.%s'", b.owner.Name)
 	case taken:
-		return b.owner.At.Errorf("table %s of database %s already belongs to %s; select from that, or use another table",
+		return b.owner.At.Errorf("table %s of database %s already belongs to %s, and only one table or view can use it; select from %[3]s, "+
+			"or use another database table",
 			t, t.Database, first.owner)
 	}
 	b.claims[key] = claim{rowsClaim, b.owner.Name}
@@ -72,7 +73,8 @@ func (b *binder) claimDatabaseTable(t plan.DatabaseTable) error {
 // addCapture checks a table that has a database, and adds it to those that the job captures.
 func (b *binder) addCapture(t *plan.Table, options []*ast.Node) error {
 	if t.Excluded != nil && !t.Captured.IsSet() {
-		return t.At.Errorf("exclude applies to a captured table; remove it, or add the options database and table")
+		return t.At.Errorf("the option exclude applies to a table that is captured from a database; remove it, " +
+			"or add the options database and table")
 	}
 	if err := b.claimDatabaseTable(t.Captured); err != nil || !t.Captured.IsSet() {
 		return err
@@ -83,7 +85,8 @@ func (b *binder) addCapture(t *plan.Table, options []*ast.Node) error {
 		}
 	}
 	if t.PrimaryKey == nil {
-		return t.At.Errorf("table %s needs the PRIMARY KEY of %s, because its rows can change; capture a table without one with weir-relay",
+		return t.At.Errorf("table %s needs the PRIMARY KEY of %s, because its rows can change; if the database's table has no primary key, "+
+			"copy it to a topic with weir-relay instead",
 			t.Owner.Name, t.Captured)
 	}
 	for i := range t.Columns { // the records from before a column was added lack it, until the capture has copied their rows again

@@ -80,7 +80,8 @@ func (s *scope) bindNode(node *ast.Node) (*expr.Expr, error) {
 	case *ast.Node_FuncCall:
 		return s.function(n.FuncCall)
 	case *ast.Node_SqlvalueFunction:
-		return nil, errors.New("this would differ when a row is processed again; use a column, or compare one with now() in WHERE")
+		return nil, errors.New("this value depends on when or where the job runs, so it would differ when a row is processed again; " +
+			"use a column, or compare a timestamp column with now() in WHERE")
 	case *ast.Node_AArrayExpr:
 		return nil, errArrays
 	case *ast.Node_AIndirection:
@@ -220,7 +221,7 @@ func (s *scope) function(n *ast.FuncCall) (*expr.Expr, error) {
 	case len(n.AggOrder) > 0 && !expr.IsOrdered(name):
 		return nil, fmt.Errorf("%s cannot have ORDER BY; use string_agg or jsonb_agg, or DISTINCT ON for the first row of each group", name)
 	case n.Over != nil && expr.IsOrdered(name):
-		return nil, fmt.Errorf("%s is not supported with OVER; use it with GROUP BY, as over tumble or hop", name)
+		return nil, fmt.Errorf("%s is not supported with OVER; use it with GROUP BY, for example on the windows of tumble or hop", name)
 	case n.Over != nil:
 		return s.overFunction(n)
 	case s.namesAggregate(name) && s.grouped != nil:
@@ -228,7 +229,7 @@ func (s *scope) function(n *ast.FuncCall) (*expr.Expr, error) {
 	case s.namesAggregate(name):
 		return nil, fmt.Errorf("%s cannot contain an aggregate; use HAVING, or compute %s in a subquery in FROM", s.clause.name, name)
 	case !isPlain(n):
-		return nil, fmt.Errorf("%s is not an aggregate; use *, DISTINCT and FILTER with one, such as count", name)
+		return nil, fmt.Errorf("%s is not an aggregate; *, DISTINCT and FILTER can be used only in a call of an aggregate, such as count", name)
 	case metadataKinds[name] != value.Unknown && s.env.Functions[name] == nil:
 		return s.metadata(name, n.Args)
 	case expr.IsSetFunction(name) && s.env.Functions[name] == nil:

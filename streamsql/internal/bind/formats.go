@@ -45,15 +45,18 @@ func completeEncoding(t *plan.Table) error {
 	ordinary := slices.DeleteFunc(slices.Clone(t.Columns), func(c value.Column) bool { return c.Generated })
 	switch {
 	case hasEnvelope && t.Format == plan.Text:
-		return t.At.Errorf("an envelope has fields, which format = 'text' lacks; use 'json', 'avro', 'protobuf' or 'json_schema'")
+		return t.At.Errorf("the option envelope reads change events, which have fields, but format = 'text' has no fields; use 'json', " +
+			"'avro', 'protobuf' or 'json_schema'")
 	case hasEnvelope && t.KeyFormat == plan.Integer:
-		return t.At.Errorf("the key of a change event is a record of columns; use key_format = 'text' for JSON, or a registry's format")
+		return t.At.Errorf("the key of a change event has named columns, so key_format = 'integer' cannot read it; " +
+			"use key_format = 'text' for JSON keys, or 'avro', 'protobuf' or 'json_schema'")
 	case hasEnvelope && t.PrimaryKey == nil:
 		return t.At.Errorf("change events update and delete rows; give table %s the PRIMARY KEY that it has in its database", name)
 	case !hasEnvelope && t.Decimals != "":
-		return t.At.Errorf("decimals applies to change events; remove it, or add envelope = 'debezium'")
+		return t.At.Errorf("the option decimals applies only to Debezium's change events; remove it, or add envelope = 'debezium'")
 	case t.Format == plan.Text && len(ordinary) != 1:
-		return t.At.Errorf("format = 'text' fills one column, but table %s has %d; declare one, and the others with GENERATED ALWAYS AS (...)",
+		return t.At.Errorf("format = 'text' fills one column, but table %s has %d; keep one ordinary column, and compute the others from it "+
+			"with GENERATED ALWAYS AS (...)",
 			name, len(ordinary))
 	}
 	return nil

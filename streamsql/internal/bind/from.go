@@ -152,7 +152,8 @@ func (s *scope) systemTime(j *plan.Join, n *ast.JoinExpr, left source) (err erro
 	}
 	delete(s.asOf, table.Location)
 	if r, _ := s.lookup(table.Relname); r.table == nil {
-		return errors.New("FOR SYSTEM_TIME applies only to a table; join its table and add any condition to ON, or use a plain JOIN")
+		return errors.New("FOR SYSTEM_TIME applies only to a table, not to a view or WITH query; join the underlying table and add any " +
+			"condition to ON, or use a plain JOIN")
 	}
 	var at *expr.Expr
 	if name != nil {

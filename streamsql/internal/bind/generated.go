@@ -69,7 +69,8 @@ func (s *scope) metadata(name string, args []*ast.Node) (*expr.Expr, error) {
 		return nil, fmt.Errorf("%s belongs in CREATE TABLE; add a column such as c %s GENERATED ALWAYS AS (...), and use that",
 			name, metadataKinds[name])
 	case t.Topic == "":
-		return nil, fmt.Errorf("the program supplies the rows of %s, so they have no %s; add a field to its values", t.Owner.Name, name)
+		return nil, fmt.Errorf("the program supplies the rows of %s, so they have no %s, which only a table with a topic has; "+
+			"pass that data in a field of the Go values", t.Owner.Name, name)
 	case name == plan.KafkaHeader:
 		if len(args) != 1 || args[0].GetAConst().GetSval() == nil {
 			return nil, errors.New("kafka_header takes one name in single quotes, as in kafka_header('trace-id')")

@@ -97,7 +97,8 @@ func (s *scope) overFunction(n *ast.FuncCall) (*expr.Expr, error) {
 
 func (s *scope) orderingOf(n *ast.FuncCall) (*ordering, error) {
 	if len(n.Over.OrderClause) == 0 {
-		return nil, errors.New("OVER needs ORDER BY, because a partition never ends; use the WATERMARK column, or join a grouped subquery")
+		return nil, errors.New("OVER needs ORDER BY, because the rows of a stream never end; order by the WATERMARK column, or, " +
+			"for a total over all rows, join a subquery with GROUP BY")
 	}
 	partition, order, err := s.windowKeys(n.Over)
 	return &ordering{partition: partition, order: order}, err

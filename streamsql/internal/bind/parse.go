@@ -140,7 +140,8 @@ func (s *scanner) scan() error {
 			}
 		}
 		if token.Token == ast.Token_IDENT && len(identifier(s.word(i))) > maxNameBytes {
-			return s.errorf(token.Start, "this name has more than %d bytes; shorten it, and the JSON field if it names one", maxNameBytes)
+			return s.errorf(token.Start, "this name has more than %d bytes; shorten it, and if it is a column that reads a JSON field, "+
+				"shorten that field's name too", maxNameBytes)
 		}
 		if passes[len(passes)-1] > maxPasses {
 			return s.errorf(token.Start, "too many substring calls or subqueries in several parentheses are nested; move some into a view")

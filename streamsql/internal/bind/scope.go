@@ -105,13 +105,15 @@ func (s *scope) resolve(name []string) (*expr.Expr, error) {
 	case name[len(name)-1] == "":
 		return nil, fmt.Errorf("%s* is not a value; list the columns", text)
 	case len(found) == 1 && s.generating != nil && s.generating.Columns[found[0].index].Generated:
-		return nil, fmt.Errorf("column %s is generated too; repeat its expression, or compute this column in a view", text)
+		return nil, fmt.Errorf("column %s is generated too, and one generated column cannot use another; repeat its expression, "+
+			"or compute this column in a view", text)
 	case len(found) == 1 && len(s.matching(name)) == 0 && s.outerHas(name): // PostgreSQL would take that column
-		return nil, fmt.Errorf("%s is both a function's alias and a column of an outer query; write %[1]s.%s, or rename it", text, found[0].name)
+		return nil, fmt.Errorf("%s is both the alias of a function in FROM and a column of an outer query; write %[1]s.%s for the function's "+
+			"result, or give the function another alias", text, found[0].name)
 	case len(found) == 1:
 		return s.reference(found[0].index), nil
 	case len(found) > 1:
-		return nil, fmt.Errorf("column %s is ambiguous; put its table before it, or rename one with AS", text)
+		return nil, fmt.Errorf("column %s is ambiguous; write it as table.column, or rename one of the columns with AS", text)
 	case s.clause == constantClause:
 		return nil, fmt.Errorf("column %s cannot be used here; use a constant", text)
 	case s.outerHas(name) && !s.hides(name):
@@ -146,7 +148,8 @@ func (s *scope) lookup(name string) (*result, error) {
 	case s.policyFrom == "":
 		s.owner.Policy, s.policyFrom = owner.Policy, name
 	case r.hasPolicy && owner.Policy != s.owner.Policy: // a view's last expressions are evaluated by its readers, under their policy
-		return nil, fmt.Errorf("%s and %s treat failed rows differently; give view %s the option dead_letters or on_error",
+		return nil, fmt.Errorf("%s and %s treat failed rows differently; give view %s the option dead_letters or on_error, "+
+			"because it reads both and cannot inherit both policies",
 			s.policyFrom, name, s.owner.Name)
 	}
 	return r, nil

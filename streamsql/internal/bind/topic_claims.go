@@ -30,11 +30,12 @@ func (b *binder) claim(topic, contents string) error {
 		b.claims[topic] = second
 		return nil
 	case first.contents == rowsClaim && contents == rowsClaim:
-		return b.owner.At.Errorf("topic %s already belongs to %s; select from that, combine views with UNION ALL, or use another topic",
+		return b.owner.At.Errorf("topic %s already belongs to %s, and only one table or view can use a topic; select from %[2]s, "+
+			"combine views with UNION ALL, or use another topic",
 			topic, first.owner)
 	case contents == rowsClaim:
 		first, second = second, first
 	}
-	return b.owner.At.Errorf("topic %s would hold both the %s of %s and the %s of %s; choose another for %s",
+	return b.owner.At.Errorf("topic %s would hold both the %s of %s and the %s of %s; name a different topic in the option %s",
 		topic, first.contents, first.owner, second.contents, second.owner, claimOptions[second.contents])
 }

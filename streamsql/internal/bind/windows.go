@@ -90,7 +90,8 @@ func (s *scope) windowLengths(function string, args []*ast.Node) (w plan.Windows
 	}
 	w.Advance, w.Size, w.Offset = ms[0], ms[required-1], plan.FloorMod(ms[required], ms[0])
 	if w.Size < w.Advance || w.Size > maxWindowsPerRow*w.Advance {
-		return w, fmt.Errorf("the size must be from 1 to %d times the advance; write %s", maxWindowsPerRow, windowFunctions[function])
+		return w, fmt.Errorf("the window's size must be from 1 to %d times its advance, which is the time between the starts of two "+
+			"windows; write %s", maxWindowsPerRow, windowFunctions[function])
 	}
 	return w, nil
 }

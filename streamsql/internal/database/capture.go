@@ -92,7 +92,8 @@ func (c capture) checkStart(ctx context.Context, app string, p tablehooks.Progre
 		return err
 	}
 	if err := c.cdcSource(app).(tablehooks.HostedSource).CheckProgress(ctx, p); err != nil {
-		return fmt.Errorf("the views would be computed from topics that no longer follow the database: %w", err)
+		return fmt.Errorf("the views would be computed from topics that no longer follow the database, because the capture of its changes "+
+			"cannot continue: %w", err)
 	}
 	return nil
 }

@@ -52,9 +52,11 @@ func (s sourceTable) compare(t *plan.Table) error {
 		switch actual := s.column(c); {
 		case c.Generated:
 		case actual.Name == "":
-			problems = append(problems, t.At.Errorf("%s has no column %s; add it there, or remove it here", t.Captured, c.Name))
+			problems = append(problems, t.At.Errorf("%s has no column %s; add the column in the database, "+
+				"or remove it from this CREATE TABLE", t.Captured, c.Name))
 		case slices.Contains(t.Excluded, actual.Name):
-			problems = append(problems, t.At.Errorf("column %s is excluded, so it would be NULL; remove it here or from exclude", c.Name))
+			problems = append(problems, t.At.Errorf("column %s is excluded, so it would be NULL; remove it from this CREATE TABLE or from the "+
+				"option exclude", c.Name))
 		case !actual.Captured:
 			problems = append(problems, t.At.Errorf("column %s of %s is generated or not published, so it would be NULL; publish it, or "+
 				"compute it here with GENERATED ALWAYS AS", c.Name, t.Captured))
@@ -90,8 +92,9 @@ func (s sourceTable) checkExclusions(t *plan.Table, isNew bool) error {
 	if !isNew || t.Excluded != nil || undeclared == nil {
 		return nil
 	}
-	return t.At.Errorf("topic %s would also get the undeclared columns of %s; list those that must stay out of Kafka, as in exclude = '%s', "+
-		"or copy all for later edits with exclude = ''", t.Topic, t.Captured, strings.ReplaceAll(strings.Join(undeclared, ", "), "'", "''"))
+	return t.At.Errorf("topic %s would also get the undeclared columns of %s; list those that must stay out of Kafka, "+
+		"as in exclude = '%s', or write exclude = '' to copy all columns, so that you can declare them later",
+		t.Topic, t.Captured, strings.ReplaceAll(strings.Join(undeclared, ", "), "'", "''"))
 }
 
 // column matches names as a value.Decoder does. It returns the zero value if there is no such column.

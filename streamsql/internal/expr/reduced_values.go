@@ -20,7 +20,8 @@ import (
 // minReduced is the length below which a value stays whole.
 const minReduced = 64
 
-var errPartIsMissing = errors.New("the row was stored with only the results of other expressions of its document; backfill the view")
+var errPartIsMissing = errors.New("the row was stored with only those parts of a text or jsonb value that an earlier version of the " +
+	"query used, and this query needs another part; backfill the view")
 
 func isReduced(v value.Value, column value.Type) bool { return !v.IsNull() && v.Kind() != column.Kind }
 

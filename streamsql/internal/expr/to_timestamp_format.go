@@ -87,7 +87,8 @@ func parseInputFormat(format string) (steps []inputStep, err error) {
 		}
 		for _, step := range next {
 			if step.field != noField && seen[step.field] {
-				return nil, fmt.Errorf("format %q reads a field again at %.8q; use each once, with MM for months and MI for minutes", format, rest)
+				return nil, fmt.Errorf("format %q reads a field again at %.8q; use each part of the date and time only once, "+
+					"with MM for months and MI for minutes", format, rest)
 			}
 			seen[step.field] = true
 		}

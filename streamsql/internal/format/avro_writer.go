@@ -62,5 +62,6 @@ func (w avroWriter[T]) Append(dst []byte, v T) ([]byte, error) {
 }
 
 func (w avroWriter[T]) Decode([]byte) (v T, err error) {
-	return v, errors.New("a view only writes Avro; read its topic with a table or a registry serde")
+	return v, errors.New("the Avro serde of a view can only encode; to read the view's topic, use CREATE TABLE or a serde of " +
+		"package registry")
 }

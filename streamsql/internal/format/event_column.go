@@ -97,8 +97,8 @@ func (c eventColumn) time(text string) (value.Value, error) {
 	case err != nil:
 		return value.FromJSON(c.to, withPostgresYear(text))
 	case c.unit == 0:
-		return value.Value{}, fmt.Errorf("the event has no schema with the unit of %d; declare the column as %s(3) for milliseconds, "+
-			"or %[2]s(6) for microseconds", n, c.to)
+		return value.Value{}, fmt.Errorf("the change event has no schema to give the unit of the time value %d; declare the column as %s(3) "+
+			"for milliseconds, or %[2]s(6) for microseconds", n, c.to)
 	}
 	return instant(c.to.Kind, n, c.unit)
 }

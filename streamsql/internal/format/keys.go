@@ -82,7 +82,7 @@ func (d keyDecoder) identify(key debezium.Object) (value.Row, error) {
 			return d.typedKey(names, fields, key.Type)
 		}
 		if t.Envelope != "" {
-			return nil, fmt.Errorf("the key %.100s does not have the columns of the PRIMARY KEY of table %s; declare the one that the "+
+			return nil, fmt.Errorf("the key %.100s does not have the columns of the PRIMARY KEY of table %s; declare the PRIMARY KEY that the "+
 				"table has in its database", key.JSON, t.Owner.Name)
 		}
 	}

@@ -32,5 +32,6 @@ func (s sourceSerde[T]) Describe() string { return s.name }
 func (s sourceSerde[T]) Decode(src []byte) (T, error) { return s.decode(src) }
 
 func (s sourceSerde[T]) Append(dst []byte, _ T) ([]byte, error) {
-	return dst, fmt.Errorf("the encoding %s can only be read; write the topic with its own producer", s.name)
+	return dst, fmt.Errorf("the encoding %s of a SQL table can only be read; to write to the table's topic, use a Kafka producer or a "+
+		"topic with another serde", s.name)
 }

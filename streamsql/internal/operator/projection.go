@@ -97,9 +97,9 @@ func failure(owner *plan.Owner, row value.Row, err error) error {
 		return owner.At.Errorf("view %s: %v", owner.Name, err)
 	}
 	// The job never reaches a correction of the row. Another expression may need a backfill, which a row in a repartition topic prevents.
-	return owner.At.Errorf("view %s: %v; to continue without this row, give the view the option dead_letters = 'topic' or on_error = 'skip', "+
-		"and start the job before you change the query. The option is also needed if the source has corrected the row, "+
-		"and the view then gets the corrected one", owner.Name, err)
+	return owner.At.Errorf("view %s: %v; to continue without this row, give the view the option dead_letters = 'topic' or on_error = "+
+		"'skip', and start the job before you change the query. The option is also needed if the source has corrected the row, "+
+		"because the job must get past the failing row to read the correction", owner.Name, err)
 }
 
 // apply returns the projection of a row and its key. The row is nil if it is filtered out or fails.

@@ -37,8 +37,9 @@ func (w *TableWarnings) warn(message string, args ...any) {
 // NoFieldMatches implements value.Observer.
 func (w *TableWarnings) NoFieldMatches() {
 	w.unmatched.Do(func() {
-		w.warn("no field of a record matches a column, so all are NULL; check their names, add envelope = 'debezium' for change events, " +
-			"or if the row is nested in a field, declare that as jsonb and the columns with GENERATED ALWAYS AS (field->>'name')")
+		w.warn("no field of a record matches a column, so all are NULL; check their names, add envelope = 'debezium' if the records are " +
+			"change events, or, if the row is nested in a field, declare that field as jsonb and the columns with GENERATED ALWAYS AS " +
+			"(field->>'name')")
 	})
 }
 
@@ -73,7 +74,8 @@ func (w *TableWarnings) CheckUpdate(c Change) {
 		return
 	}
 	w.keys.Do(func() {
-		w.warn("one Kafka key has two primary keys, so a row has replaced an unrelated one; key the topic by the primary key, "+
-			"or remove PRIMARY KEY and select the latest rows with DISTINCT ON", "old", w.table.KeyOf(c.Old), "new", w.table.KeyOf(c.New))
+		w.warn("two records with the same Kafka key have different primary keys, so a row has replaced an unrelated one; "+
+			"key the topic by the primary key, or remove PRIMARY KEY and select the latest rows with DISTINCT ON",
+			"old", w.table.KeyOf(c.Old), "new", w.table.KeyOf(c.New))
 	})
 }

@@ -36,7 +36,8 @@ func (j *Job) checkBackfills() error {
 	}
 	for _, d := range j.Declarations {
 		if ok, isOwner := fillable[d.Name]; isOwner && !ok && d.Procedure == Backfill {
-			return d.At.Errorf("%s stores and writes nothing, so there is nothing to fill; backfill the views that read it", d.Name)
+			return d.At.Errorf("%s keeps no state and writes no output, so a backfill has nothing to fill; "+
+				"backfill the views that read it", d.Name)
 		}
 	}
 	return nil

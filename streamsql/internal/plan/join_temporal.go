@@ -21,8 +21,8 @@ func (j *Join) sealTemporal() error {
 	left, table := j.sides[Left], j.sides[Right].From.(*Table)
 	switch {
 	case !left.AppendOnly():
-		return j.At.Errorf("FOR SYSTEM_TIME needs append-only rows on its left, because a retraction could find another version; " +
-			"use a plain JOIN")
+		return j.At.Errorf("FOR SYSTEM_TIME needs append-only rows on its left, because the update or deletion of a left row could look up " +
+			"another version of the right row than its insertion did; use a plain JOIN")
 	case table.AppendOnly:
 		return j.At.Errorf("FOR SYSTEM_TIME looks rows up by key; give table %s a PRIMARY KEY, or use a plain JOIN", table.Owner.Name)
 	case j.Method == Lookup && table.Topic == "":
@@ -40,7 +40,8 @@ func (j *Join) sealTemporal() error {
 		return j.At.Errorf("table %s does not say from when a row is valid; give it a WATERMARK, or use AS OF proctime()", table.Owner.Name)
 	case j.Method == AsOf:
 		if c, ok := left.clock(left.inline(j.asOf)); !ok || c.min != 0 || c.max != 0 {
-			return j.At.Errorf("AS OF needs the event time of the left rows; use the WATERMARK column of their first table, or proctime()")
+			return j.At.Errorf("AS OF needs the event time of the rows on the join's left side; use the WATERMARK column of the first table on " +
+				"that side, or proctime()")
 		}
 	}
 	for _, column := range table.PrimaryKey {

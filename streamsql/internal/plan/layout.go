@@ -65,7 +65,8 @@ func (j *Job) Finish() error {
 			}
 		}
 		if v.Partitions > 0 && j.Serial {
-			return v.At.Errorf("with consistency = 'serial', view %s runs in one task; remove partitions, or that setting", v.Name)
+			return v.At.Errorf("with consistency = 'serial', view %s runs in one task; remove the view's option partitions, "+
+				"or that setting", v.Name)
 		}
 		if v.Partitions > 0 && !repartitions[&v.Owner] && v.Delivery != Counted && v.Delivery != Rekeyed {
 			return v.At.Errorf("view %s runs in the tasks of its input, so partitions would have no effect; remove the option, and "+

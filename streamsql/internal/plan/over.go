@@ -71,7 +71,8 @@ func NewOver(at Position, owner *Owner, in Relation, partition []*expr.Expr, ord
 	_, followsNow := in.From.(*ClockFilter)
 	switch {
 	case followsNow:
-		return nil, at.Errorf("OVER needs append-only rows, and a comparison with now() retracts them; move that to a query around this one")
+		return nil, at.Errorf("OVER needs append-only rows, but a comparison with now() removes rows as time passes; " +
+			"move the comparison to a query around this one")
 	case !in.AppendOnly():
 		return nil, at.Errorf("OVER needs append-only rows, because one change could alter all later results; " +
 			"use a table without a primary key or windows with EMIT ON WINDOW CLOSE, or join a grouped subquery")

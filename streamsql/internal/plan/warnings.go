@@ -17,7 +17,7 @@ func (j *Join) warning() error {
 		return nil
 	}
 	return j.At.Errorf("this join of view %s has no key, so one task compares every pair of rows; add an equality between its sides, "+
-		"outside of any OR, and order FROM so that each table has one with an earlier table", j.Owner.Name)
+		"outside of any OR, and order FROM so that each table has such an equality with an earlier table", j.Owner.Name)
 }
 
 // hasOneRow reports whether r has at most one row.
@@ -41,5 +41,6 @@ func (a *Aggregate) warning() error {
 		return nil
 	}
 	return a.At.Errorf("this aggregate of view %s has no row before its first input, because that row could make an expression of view %s "+
-		"fail; write each divisor there as nullif(divisor, 0), and guard other calls with CASE", a.Owner.Name, a.EmptyRowFails.Name)
+		"fail; to get that initial row (such as a count of 0), write each divisor in that view as nullif(divisor, 0), "+
+		"and guard other calls with CASE", a.Owner.Name, a.EmptyRowFails.Name)
 }

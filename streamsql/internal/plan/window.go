@@ -74,7 +74,7 @@ func (w *Window) carried() []*expr.Expr { return append(w.in.pick(w.needed(0, w.
 
 func (w *Window) demand() error {
 	if w.Session {
-		return w.At.Errorf("the bounds of a session are known only to its aggregate; GROUP BY window_start and window_end, " +
+		return w.At.Errorf("the start and end of a session are known only after its rows are grouped; GROUP BY window_start and window_end, " +
 			"without using them in WHERE or in an aggregate's argument, and without DISTINCT aggregates")
 	}
 	w.in.read(w.carried())
