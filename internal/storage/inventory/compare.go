@@ -201,6 +201,9 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 	if c.facts.Savepoint {
 		stored.Writers = 0 // a restore rewrites the watermark records
 	}
+	if n := change.Node; n != nil && n.Twin != nil && t.Placed == stored.Placed && !feedsState(c.plan, n) {
+		stored.Hash = t.Hash
+	}
 	if stored.Format <= state.Format && c.compareSignature(change, stored) {
 		return
 	}

@@ -22,13 +22,24 @@ func (t Topic) IsPlacedAs(n *graph.Node) bool {
 	return t.placesLike(next)
 }
 
-// placesLike reports whether next keeps the partitioner of the stored entry t. A version that recorded no hash had no FNV-1a, but may have
-// used either of the others.
+// placesLike reports whether next keeps the partitioner of the stored entry t. A version that records no hash has no FNV-1a, but may use
+// either of the others. After a rollback, it also drops the hash from the entries that it does not use.
 func (t Topic) placesLike(next Topic) bool {
 	if t.Hash == "" || next.Hash == "" {
-		return t.Placed == next.Placed && next.Hash != flow.FNV1a.Hash()
+		return t.Placed == next.Placed && (next.Hash != flow.FNV1a.Hash() || t.Unused != nil)
 	}
 	return t.Hash == next.Hash
+}
+
+// feedsState reports whether the records of a repartition topic reach a store or a database sink in the tasks that read it. Otherwise its
+// hash may change, as when its records only look up a table whose producers place the rows.
+func feedsState(p *graph.Plan, sink *graph.Node) bool {
+	for _, n := range p.SubOf(sink.Twin).Reached(sink.Twin, nil) {
+		if n.Kind == graph.Stateful || n.Kind == graph.Database {
+			return true
+		}
+	}
+	return false
 }
 
 // partitionerName describes the partitioner of a repartition topic for messages.
@@ -37,7 +48,7 @@ func (t Topic) partitionerName() string {
 	case t.Placed != "":
 		return fmt.Sprintf("the partitioner %q", t.Placed)
 	case t.Hash != "":
-		return "their hash " + t.Hash
+		return "the hash " + t.Hash
 	}
-	return "their hash"
+	return "the hash murmur2 or crc32"
 }

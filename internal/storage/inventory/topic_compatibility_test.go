@@ -28,9 +28,9 @@ func TestReconcileTopologyChanges(t *testing.T) {
 		"fewer writers": {edit(by, func(t *inventory.Topic) { t.Writers, t.From = 1, []string{"new"} }), ids,
 			"was written by 2 tasks reading [in], but is now written by 1 tasks reading [new]"},
 		"another partitioner": {edit(by, func(t *inventory.Topic) { t.Placed, t.Hash = "country", "" }), ids,
-			`topic app-by-repartition were partitioned by their hash murmur2, but are now partitioned by the partitioner "country"`},
+			`topic app-by-repartition were partitioned by the hash murmur2, but are now partitioned by the partitioner "country"`},
 		"another hash": {edit(by, func(t *inventory.Topic) { t.Hash = "crc32" }), ids,
-			"were partitioned by their hash murmur2, but are now partitioned by their hash crc32"},
+			"were partitioned by the hash murmur2, but are now partitioned by the hash crc32"},
 		"other sources":   {edit(by, func(t *inventory.Topic) { t.From = []string{"in", "more"} }), ids, ""},
 		"recreated topic": {edit(log, func(t *inventory.Topic) { t.Window = "20m" }), map[string]string{log: "3", by: "2"}, ""},
 		"renamed": {func(all map[string]inventory.Topic) {
