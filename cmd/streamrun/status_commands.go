@@ -52,7 +52,7 @@ runs it, its lag, its last committed watermark, and the input partition that hol
 Idle partitions and tables that only serve lookups hold nothing back. streamrun why follows the input to its source.
 
 With APP, the tasks come from the outline that the brokers have. It does not say which tables only serve lookups, so
-HELD BY can name one of those.
+HELD BY can name such a table while the task has no watermark, or while that of no input equals it.
 
 ` + cli.AppHelp,
 		Example: `  streamrun tasks clickstream --brokers localhost:9092`,

@@ -23,7 +23,7 @@ type Task struct {
 func (a *App) List(t *describe.Topology) (list []Task) {
 	owners := a.Owners()
 	for _, s := range t.Subs {
-		byPartition := map[int32]*Task{}
+		byPartition, mayBeLookups := map[int32]*Task{}, map[int32][]*Input{}
 		for _, reader := range s.Readers() {
 			for _, in := range a.Inputs {
 				if !t.Reads(reader, in.Topic) {
@@ -41,9 +41,17 @@ func (a *App) List(t *describe.Topology) (list []Task) {
 				if holds && (task.Holding == nil || in.Meta.Partition < task.Holding.Meta.Partition) {
 					task.Holding = &in
 				}
+				if holds && reader.Timing == nil {
+					mayBeLookups[in.Partition] = append(mayBeLookups[in.Partition], &in)
+				}
 			}
 		}
 		for _, task := range byPartition {
+			// An outline does not say which inputs only serve lookups. If the watermark equals that of an input, it has ignored lower ones.
+			inputs := mayBeLookups[task.Partition]
+			if i := slices.IndexFunc(inputs, func(in *Input) bool { return in.Meta.Partition == task.Watermark }); i >= 0 {
+				task.Holding = inputs[i]
+			}
 			task.Owner, task.IsOwned = owners[task.Task]
 			list = append(list, *task)
 		}

@@ -28,7 +28,7 @@ func TestListFindsInputThatLimitsWatermark(t *testing.T) {
 	} {
 		app := App{Inputs: []Input{c.left, c.right}}
 		list := app.List(&describe.Topology{Subs: []describe.Sub{{Operators: []describe.Operator{
-			{Kind: "source", Topic: "left"}, {Kind: "source", Topic: "right"},
+			{Kind: "source", Topic: "left", Timing: &describe.Timing{}}, {Kind: "source", Topic: "right", Timing: &describe.Timing{}},
 		}}}})
 		require.Len(t, list, 1)
 		if c.want == "" {
@@ -48,4 +48,16 @@ func TestAppWatermarkIgnoresIdleTasksWithoutRecords(t *testing.T) {
 	require.Equal(t, watermark.None, lowest(active(7), active(watermark.None)))
 	require.Equal(t, watermark.None, lowest(idle(watermark.None)))
 	require.Equal(t, watermark.None, lowest())
+}
+
+func TestListOfAnOutlinePassesOverATableThatTheWatermarkIgnores(t *testing.T) {
+	outline := &describe.Topology{Subs: []describe.Sub{{Operators: []describe.Operator{
+		{Kind: "source", Topic: "orders"}, {Kind: "source", Topic: "tiers"},
+	}}}}
+	for orders, want := range map[int64]string{5: "orders", 9: "tiers"} {
+		app := App{Inputs: []Input{
+			{Topic: "orders", Meta: checkpoint.Meta{Partition: orders, Task: 5}}, {Topic: "tiers", Meta: checkpoint.Meta{Partition: 2, Task: 5}},
+		}}
+		require.Equal(t, want, app.List(outline)[0].Holding.Topic)
+	}
 }
