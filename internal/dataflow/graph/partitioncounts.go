@@ -89,16 +89,24 @@ func (l *Layout) Copartitioned(s *Sub) error {
 		return nil
 	}
 	var list []string
-	same := true
+	hashesDiffer := slices.ContainsFunc(s.dataSources(), func(n *Node) bool { return n.Partitioner.Base() != s.Sources[0].Partitioner.Base() })
+	same := !hashesDiffer
 	for _, source := range s.dataSources() {
 		n := l.Partitions(source)
-		list = append(list, fmt.Sprintf("%s has %d", l.plan.TopicOf(source), n))
-		same = same && n == l.Partitions(s.Sources[0]) && source.Partitioner.Base() == s.Sources[0].Partitioner.Base()
+		text := fmt.Sprintf("%s has %d", l.plan.TopicOf(source), n)
+		if hashesDiffer {
+			text += " and " + source.Partitioner.Hash()
+		}
+		list, same = append(list, text), same && n == l.Partitions(s.Sources[0])
 	}
 	if same {
 		return nil
 	}
 	slices.Sort(list)
+	advice := "add Repartition to one of the inputs"
+	if hashesDiffer {
+		advice = "pass one input through a Repartition that has the other's partitioner as its option stream.PlacedBy"
+	}
 	return remedy.NewProblem(fmt.Sprintf("the input topics of store %s are not co-partitioned; they need the same partitioner and partition "+
-		"count: %s", s.Stores[0].Name, strings.Join(list, ", ")), "add Repartition to one of the inputs")
+		"count: %s", s.Stores[0].Name, strings.Join(list, ", ")), advice)
 }

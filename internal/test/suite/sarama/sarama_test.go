@@ -121,6 +121,7 @@ func TestTakingOverAGroupTable(t *testing.T) {
 	processed, err := admin.ListEndOffsets(t.Context(), transfers.Name, loop.Name)
 	require.NoError(t, err)
 	c.send(loop.Name, "bob", `{"To": "bob", "Cents": 30}`)
+	c.send(transfers.Name, "eve", "")
 	c.send(transfers.Name, "bob", `{"To": "cat", "Cents": 5}`)
 	for _, row := range [][2]string{{"ann", "100"}, {"bob", "10"}, {"cat", "1000"}, {"ann", "70"}, {"cat", ""}, {"dan", "7"}} {
 		c.send(groupTable.Name, row[0], row[1])
@@ -141,4 +142,16 @@ func TestTakingOverAGroupTable(t *testing.T) {
 		require.True(t, ok)
 		require.Equal(t, want[owner], strconv.FormatInt(balance, 10))
 	}
+}
+
+func TestJoinWithAnotherPartitionerNamesBoth(t *testing.T) {
+	c := newCluster(t, "orders", balances.Name, "out")
+	top, first := stream.New("orders"), func(a string, _ int64) string { return a }
+	top.Stream(stream.NewTopic("orders", serde.String, serde.String)).SelectKey(stream.Identity).Repartition("by").
+		JoinTable(top.Table(balances), first).To(stream.NewTopic("out", serde.String, serde.String))
+	app, err := top.Build(stream.Config{Brokers: c.addrs, StateDir: c.stateDir, Logger: c.log.Logger()})
+	require.NoError(t, err)
+	err = app.Run(t.Context())
+	require.ErrorContains(t, err, "balances has 7 and fnv1a, orders-by-repartition has 7 and murmur2")
+	require.ErrorContains(t, err, "stream.PlacedBy", "TestJoinFindsTheRowsThatSaramaHasPlaced applies that remedy")
 }

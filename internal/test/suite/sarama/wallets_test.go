@@ -33,6 +33,9 @@ type wallet struct{ balance *state.Value[int64] }
 func newWallet(op *stream.Operator) wallet { return wallet{op.Value[int64]("balance")} }
 
 func (w wallet) Process(ctx *stream.Context[int64], r stream.Record[string, Transfer]) error {
+	if r.Deleted {
+		return nil // goka ignores a message without a value
+	}
 	balance, _ := w.balance.Get()
 	if r.Origin.Topic == loop.Name {
 		balance += r.Value.Cents
