@@ -51,7 +51,8 @@ func (s *source) openAtPosition(
 	if position == nil {
 		t.sourcePosition = sourcePosition{Stream: s.stream, Created: info.Created.UTC(), Sequence: max(info.State.FirstSeq, 1) - 1}
 	} else if err := json.Unmarshal(position, &t.sourcePosition); err != nil || t.Stream != s.stream {
-		return nil, nil, stream.Permanent(fmt.Errorf("the position in Kafka, %.200q, belongs to another source; %s", position, startAgain))
+		return nil, nil, stream.Permanent(fmt.Errorf("the position in Kafka, %.200q, is invalid or belongs to another source; %s",
+			position, startAgain))
 	}
 	t.reported = t.Sequence
 	if err := t.checkStream(info, t.Sequence+1); err != nil {
