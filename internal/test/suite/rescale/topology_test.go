@@ -59,12 +59,12 @@ func byID(k account, partitions int) int { return (7*k.ID + len(k.Region)) / 2 %
 var keyings = []keying{
 	{name: "source"},
 	{name: "crc32", topic: func(t stream.Topic[account, payment]) stream.Topic[account, payment] { return t.PlacedBy(stream.CRC32) }},
-	{name: "fnv1a", topic: func(t stream.Topic[account, payment]) stream.Topic[account, payment] { return t.PlacedBy(stream.FNV1a) }},
 	{name: "custom", custom: true, topic: func(t stream.Topic[account, payment]) stream.Topic[account, payment] {
 		return t.PartitionBy("by-id", byID)
 	}},
 	{name: "repartitioned", repartition: true},
 	{name: "repartitioned-custom", repartition: true, custom: true, options: []stream.TopicOption{stream.PartitionBy("by-id", byID)}},
+	{name: "fnv1a", topic: func(t stream.Topic[account, payment]) stream.Topic[account, payment] { return t.PlacedBy(stream.FNV1a) }},
 }
 
 // source returns an input topic. Its JSON keys hash differently from their store encoding.

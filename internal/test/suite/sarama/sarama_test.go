@@ -1,3 +1,4 @@
+//weir:integration
 package sarama
 
 import (
@@ -41,7 +42,6 @@ type cluster struct {
 }
 
 func newCluster(t *testing.T, topics ...string) *cluster {
-	tier.Integration(t, "compiles Sarama")
 	c := &cluster{t: t, addrs: kafkatest.Fake(t, kfake.SeedTopics(partitions, topics...)).ListenAddrs(), stateDir: t.TempDir()}
 	c.log.ShowOnFailure(t)
 	config := sarama.NewConfig()
