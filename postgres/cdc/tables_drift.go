@@ -124,7 +124,7 @@ func (f *tablesFeed) noteDepartures() {
 		if stays || !f.pos.followsLog(oid) || state.Removed != 0 {
 			continue
 		}
-		f.log.Warn("a PostgreSQL table or table partition is no longer captured into its topic; its rows stay in the topic",
+		f.log.Warn("a PostgreSQL table or partition was removed from the capture, or mapped to another topic; its old rows stay in this topic",
 			"oid", oid, "topic", state.Topic)
 		switch {
 		case len(f.relatives[oid]) > 0:

@@ -84,7 +84,8 @@ func warnOfBlockingTxns(
 	if err != nil {
 		catalog.WarnIfUnsupported(cfg.Log, kmsg.DescribeProducers, err)
 		if catalog.MarkDenied("DESCRIBE", "transactions") && ctx.Err() == nil {
-			cfg.Log.Warn("source topics have open transactions, and their producers cannot be identified", "topics", stalled.Topics(), "error", err)
+			cfg.Log.Warn("source topics have open transactions, and their producers cannot be identified; later records cannot be read "+
+				"until those transactions end", "topics", stalled.Topics(), "error", err)
 		}
 		return
 	}

@@ -215,8 +215,8 @@ func (x *rowIndex) verify(ctx context.Context) error {
 			continue
 		}
 		if c := copies[string(r.Key)]; c != nil && r.Key != nil && versionOf(r).follows(versionOf(c)) {
-			return fmt.Errorf("key %s got a later record during the redrive, %s %d:%d (topic partition:offset), and sending the dead "+
-				"letter back to the topic would replace that newer row", flow.Text(r.Key), r.Topic, r.Partition, r.Offset)
+			return fmt.Errorf("key %s got a later record during the redrive (topic %s, partition %d, offset %d), and sending the "+
+				"dead letter back to the topic would replace that newer row", flow.Text(r.Key), r.Topic, r.Partition, r.Offset)
 		}
 		x.observe(r)
 	}

@@ -279,8 +279,8 @@ func (c *comparer) checkViewInputs(view, of *graph.Node) {
 			c.refuseBackfill("%s must match what %s has emitted, which the backfill has to compute again",
 				c.SubjectOf(view), c.SubjectOf(in)).Advise(c.backfillRemedy(in).For("to fill both"))
 		case !s.Filled[in.ID] && !s.Copied[in.ID]:
-			c.refuseBackfill("%s must match the rows of %s, which the backfill has to compute again because they are windowed, looked up "+
-				"or read by Changes; it cannot use the stored rows of such a table",
+			c.refuseBackfill("%s must match the rows of %s, so it cannot be backfilled alone: a backfill computes a table again if that "+
+				"is windowed, looked up or read by Changes, and the result can differ from the stored rows",
 				c.SubjectOf(view), c.SubjectOf(in)).Advise(c.backfillRemedy(in).For("to fill both"))
 		case in.ForwardsChanges():
 			c.checkViewInputs(view, in)

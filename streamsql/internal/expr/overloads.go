@@ -72,7 +72,7 @@ func (c catalog) addPrepared(names string, params kinds, result value.Kind, prep
 func withConstant(index int, what string, prepare func(text string) (unaryFunc, error)) preparer {
 	return func(args []*Expr) (code, error) {
 		if args[index].isVariable() {
-			return nil, fmt.Errorf("the %s must be a constant; use CASE to choose between calls", what)
+			return nil, fmt.Errorf("the %s must be a constant; to vary it, write a CASE with one call of the function for each value", what)
 		}
 		f, err := prepare(args[index].Value.Text())
 		return func(args []Eval) Eval { return unary(f)(slices.Delete(args, index, index+1)) }, err
