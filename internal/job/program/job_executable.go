@@ -156,10 +156,9 @@ func (p *Program) describe(ctx context.Context, timeout time.Duration, args []st
 	defer cancel()
 	name, cmd := p.Name, exec.CommandContext(ctx, p.Path, args...)
 	cmd.Env = append(p.Environ(describe.Request+"="+strconv.Itoa(describe.Format), command.ReportFailure+"=1"), env...)
-	cmd.WaitDelay = time.Second
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
-	err := process.Outcome(cmd.Run())
+	err := process.Run(cmd)
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return nil, ctx.Err()

@@ -46,7 +46,7 @@ func (p *Program) Run(ctx context.Context, in Invocation) error {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = in.In, in.Out, in.Err
 	process.InterruptOnCancel(cmd)
 	cmd.WaitDelay = interruptGrace
-	err = process.Outcome(cmd.Run())
+	err = process.Run(cmd)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
 		return command.Exit(exit.ExitCode())
 	}

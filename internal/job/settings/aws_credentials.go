@@ -114,8 +114,8 @@ func awsFromCommand(ctx context.Context, command []string) (awsCredentials, erro
 	defer cancel()
 	var out limitedBuffer
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Stdout, cmd.WaitDelay = &out, time.Second
-	if err := process.Outcome(cmd.Run()); err != nil {
+	cmd.Stdout = &out
+	if err := process.Run(cmd); err != nil {
 		return awsCredentials{}, fmt.Errorf("%w; run the command yourself to see its messages", cmp.Or(ctx.Err(), err))
 	}
 	return awsFromJSON(out.text)

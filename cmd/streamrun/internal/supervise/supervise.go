@@ -115,15 +115,15 @@ func (s *Supervisor) runProcess(ctx context.Context, i *Instance) (cause exitCau
 	process.Supervise(cmd)
 	errOut := &lineWriter{w: s.ErrOut, prefix: s.label(i), hideFailure: s.Interactive}
 	cmd.Stdout, cmd.Stderr = &lineWriter{w: s.Out, prefix: s.label(i)}, errOut
-	cmd.WaitDelay = time.Second
-	if err := cmd.Start(); err != nil {
+	wait, err := process.Start(cmd)
+	if err != nil {
 		return cause, err
 	}
 	s.Log.Info("started", "app", s.Program.Job.Topology.App, "instance", i.Number, "pid", cmd.Process.Pid)
 	ended := make(chan struct{})
 	stopped := make(chan bool, 1)
 	go func() { stopped <- s.stop(ctx, cmd.Process, ended) }()
-	err = process.Outcome(cmd.Wait())
+	err = wait()
 	close(ended)
 	errOut.flush()
 	switch killed := <-stopped; {
