@@ -50,6 +50,8 @@ func TestBankSurvivesFaults(t *testing.T) {
 	}
 	kafkatest.CreateTopic(t, b.brokers, "faults.audit", 1, nil)
 	b.replace("a", binary)
+	first := b.running["a"]
+	first.AwaitOutput(t, &first.Err, `(?s)(msg="copied a table".*){2}`) // views show a part of a table while it is copied
 	b.start("b", binary)
 
 	stop := sync.OnceFunc(b.keepDepositing())
@@ -64,7 +66,7 @@ func TestBankSurvivesFaults(t *testing.T) {
 	stop()
 	b.await(b.running["a"], "TABLE audit", auditQuery)
 	b.await(b.running["b"], "TABLE by_branch", branchQuery)
-	require.Equal(t, "0", b.exec("SELECT count(*) FROM history WHERE difference <> 0"), "rows with a part of a transaction")
+	require.Empty(t, b.exec("SELECT string_agg(h::text, ' ') FROM history h WHERE difference <> 0"), "rows with a part of a transaction")
 	t.Logf("%d faults; %s rows were written, up to a volume of %s", len(faults), b.exec("SELECT count(*) FROM history"),
 		b.exec("SELECT volume FROM audit"))
 }
