@@ -124,7 +124,8 @@ func (f *tablesFeed) noteDepartures() {
 		if stays || !f.pos.followsLog(oid) || state.Removed != 0 {
 			continue
 		}
-		f.log.Warn("a PostgreSQL table or partition was removed from the capture, or mapped to another topic; its old rows stay in this topic",
+		f.log.Warn("a PostgreSQL table or partition was removed from the capture, or mapped to another topic; "+
+			"its rows stay in the topic that it had",
 			"oid", oid, "topic", state.Topic)
 		switch {
 		case len(f.relatives[oid]) > 0:

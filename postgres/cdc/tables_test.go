@@ -111,7 +111,7 @@ func TestTablesThatJoinAndLeaveThePublication(t *testing.T) {
 	p.crash()
 	p.exec("DELETE FROM late WHERE id = 2", "DROP TABLE late")
 	p.expect(`late delete 2`)
-	require.Contains(t, p.logs.String(), "its old rows stay in this topic")
+	require.Contains(t, p.logs.String(), "its rows stay in the topic")
 
 	p.exec("CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1); ALTER PUBLICATION pub ADD TABLE later")
 	p.expect(`later snapshot 1 {"id":1}`)
