@@ -2,17 +2,12 @@ package main
 
 import (
 	"encoding/binary"
-	"fmt"
-	"io"
 	"iter"
-	"math"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
-	"github.com/weirstream/weir/internal/test/kit/measure"
 	"github.com/weirstream/weir/streamsql/internal/bind"
 	"github.com/weirstream/weir/streamsql/internal/format"
 	"github.com/weirstream/weir/streamsql/internal/plan"
@@ -73,18 +68,5 @@ func (a *avroInput) encode(events iter.Seq[event]) iter.Seq[event] {
 			}
 			return yield(e)
 		})
-	}
-}
-
-// writeAvroRatios compares the medians of the queries that have run with both inputs.
-func writeAvroRatios(w io.Writer, results []result) {
-	for _, q := range queries {
-		cost := func(system string) float64 {
-			isOther := func(r result) bool { return !r.OK || r.Query != q.name || r.System != system }
-			return measure.Median(slices.DeleteFunc(slices.Clone(results), isOther), jobMicros)
-		}
-		if avro, json := cost(weirAvro), cost(weirSQL); !math.IsNaN(avro / json) {
-			fmt.Fprintf(w, "%s: %.2f CPU µs per record of Avro, %.2f of JSON, a ratio of %.2f\n", q.name, avro, json, avro/json)
-		}
 	}
 }

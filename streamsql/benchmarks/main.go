@@ -128,7 +128,6 @@ func (b *bench) runAll() (err error) {
 		}
 	}
 	writeTables(os.Stderr, b.results)
-	writeAvroRatios(os.Stderr, b.results)
 	return errors.Join(err, ctx.Err())
 }
 
