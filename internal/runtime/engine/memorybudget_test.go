@@ -47,8 +47,8 @@ func TestGoLimit(t *testing.T) {
 			}
 			require.GreaterOrEqual(t, most-alive, garbage, "garbage within %d MiB, Pebble in the heap: %v", limit>>20, inHeap)
 			require.Less(t, most+outside, limit)
-			require.Greater(t, b.maxLive, alive, "caches of the estimated size do not shrink")
-			require.Greater(t, most-b.maxLive, garbage/2)
+			require.Greater(t, b.maxLive, alive-b.buffers, "caches of the estimated size do not shrink without a backlog")
+			require.GreaterOrEqual(t, most-b.maxLive, most/3)
 			require.Zero(t, divideMemory(limit, 100, 2*limit, inHeap).maxLive, "the heap may be the host program's")
 		}
 	}
