@@ -10,7 +10,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.2
 	github.com/johannesboyne/gofakes3 v1.4.0
 	github.com/stretchr/testify v1.12.1
-	github.com/weirstream/weir v0.0.0-20270104094427-1981b55f5c1b
+	github.com/weirstream/weir v0.0.0-20270104113830-bef494b3f0c3
 )
 
 require (
