@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/sys/port"
+	"github.com/weirstream/weir/internal/sys/process"
 )
 
 //go:embed kafka/kafka.sh kafka/pom.xml
@@ -111,8 +112,7 @@ func run(name string, args ...string) (string, error) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
-	cmd.WaitDelay = time.Second
-	if err := cmd.Run(); err != nil {
+	if err := process.Run(cmd); err != nil {
 		err = errors.Join(err, ctx.Err())
 		return "", fmt.Errorf("kafkatest: %s %s: %w\n%s", name, strings.Join(args, " "), err, stderr.String())
 	}
