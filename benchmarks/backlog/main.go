@@ -7,7 +7,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"log"
 	"os"
 	"os/signal"
@@ -77,11 +76,7 @@ func (b *bench) run() (err error) {
 	if err != nil {
 		return err
 	}
-	run, err := measure.BeginRun(ctx, io.Discard)
-	if err != nil {
-		return err
-	}
-	fmt.Print(run, "\n\n| Job | System | Right results | CPU s | Elapsed s |\n|---|---|--:|--:|--:|\n")
+	fmt.Print("| Job | System | Right results | CPU s | Elapsed s |\n|---|---|--:|--:|--:|\n")
 	for _, job := range b.jobs {
 		if err := b.measureJob(ctx, job, want[job]); err != nil {
 			return err

@@ -96,10 +96,9 @@ func (b *bench) measureDeployment(ctx context.Context) error {
 		return err
 	}
 	records := float64(2 * b.rows())
-	fmt.Fprintf(b.out, "\nbacklog of %.0f records\n", records)
-	fmt.Fprintf(b.out, "  ordinary job %6.1f s %8.0f records/s\n", ordinary.Seconds(), records/ordinary.Seconds())
-	fmt.Fprintf(b.out, "  side run     %6.1f s %8.0f records/s, %.0f%% of that\n",
-		side.Seconds(), records/side.Seconds(), 100*ordinary.Seconds()/side.Seconds())
+	fmt.Fprintf(b.out, "\n| Backlog of %.0f records | Seconds | Records per second |\n|---|--:|--:|\n", records)
+	fmt.Fprintf(b.out, "| one instance of the whole release | %.1f | %.0f |\n", ordinary.Seconds(), records/ordinary.Seconds())
+	fmt.Fprintf(b.out, "| side run | %.1f | %.0f |\n", side.Seconds(), records/side.Seconds())
 	return nil
 }
 
@@ -135,8 +134,9 @@ func (b *bench) measurePause(ctx context.Context, to shop.Release, deployRelease
 	if err != nil {
 		return fmt.Errorf("a sink has not resumed: %w", err)
 	}
-	fmt.Fprintf(b.out, "\nlongest pause on the way to release %q: %.2f s, in %v\n", to, pause.Length.Seconds(), pause.TopicPartition)
+	fmt.Fprintf(b.out, "\n| Longest pause of a sink on the way to release %q | Seconds |\n|---|--:|\n", to)
 	b.timeline.explain(b.out, pause)
+	fmt.Fprintf(b.out, "| total, in %v | %.1f |\n", pause.TopicPartition, pause.Length.Seconds())
 	return nil
 }
 

@@ -42,7 +42,7 @@ func (t *timeline) between(from, to string) (time.Duration, error) {
 	return t.steps[j].began.Sub(t.steps[i].began), nil
 }
 
-// explain prints each step's share of a pause.
+// explain prints a table row for each step that has a noticeable share of a pause.
 func (t *timeline) explain(out io.Writer, p shop.Pause) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -51,8 +51,8 @@ func (t *timeline) explain(out io.Writer, p shop.Pause) {
 		if i+1 < len(t.steps) {
 			to = min(to, t.steps[i+1].began.Sub(p.From))
 		}
-		if to > from {
-			fmt.Fprintf(out, "  %6.2f s  %s\n", (to - from).Seconds(), s.text)
+		if to-from >= 50*time.Millisecond {
+			fmt.Fprintf(out, "| %s | %.1f |\n", s.text, (to - from).Seconds())
 		}
 	}
 }

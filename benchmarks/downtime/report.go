@@ -63,8 +63,8 @@ func (r *reporter) table() {
 	w := r.tables
 	fmt.Fprintf(w, "%d tasks with %d MB of state each, %.0f records a second, %d instances, brokers: %d\n\n",
 		r.tasks, r.state/1e6, r.rate, instances, r.nodes)
-	fmt.Fprintln(w, "| event | standbys | longest pause, ms | median over tasks | before the event | recovery time, ms | "+
-		"records reprocessed |\n|---|--:|--:|--:|--:|--:|--:|")
+	fmt.Fprintln(w, "| Event | Standby replicas | Longest pause, ms | Median over tasks | Before the event | Recovery time, ms | "+
+		"Records reprocessed |\n|---|--:|--:|--:|--:|--:|--:|")
 	for _, one := range r.results {
 		fmt.Fprintf(w, "| %s | %d | %d | %d | %d | %d | %d |\n", one.Event, one.Standbys, last(one.PausesMs),
 			one.PausesMs[(len(one.PausesMs)-1)/2], one.BeforeMs, one.AllRanMs, one.Again)

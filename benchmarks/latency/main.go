@@ -42,7 +42,7 @@ func main() {
 }
 
 func benchmark(ctx context.Context, s settings) error {
-	if _, err := measure.BeginRun(ctx, os.Stdout); err != nil {
+	if err := measure.BeginRun(ctx, os.Stdout); err != nil {
 		return err
 	}
 	b := &bench{settings: s, built: map[string]measure.System{}, results: resultSet{}}

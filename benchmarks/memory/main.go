@@ -55,6 +55,7 @@ func run(ctx context.Context, only []string) error {
 		return err
 	}
 	defer broker.Close()
+	fmt.Println("| Scenario | Input records | `MemoryLimit`, MiB | Peak MiB | CPU-seconds | µs per input record |\n|---|--:|--:|--:|--:|--:|")
 	var errs []error
 	for _, s := range scenarios {
 		if len(only) > 0 && !slices.Contains(only, s.name) {
@@ -114,8 +115,7 @@ func (s scenario) runJob(ctx context.Context, broker, label string) error {
 		return fmt.Errorf("the job reported %q as its peak memory", &out)
 	}
 	cpu := job.ProcessState.UserTime() + job.ProcessState.SystemTime()
-	fmt.Printf("%-14s %4d MiB of %d  %5.1f CPU-seconds  %9.1f µs per input record\n",
-		label, peak, limitMiB, cpu.Seconds(), cpu.Seconds()*1e6/float64(s.records))
+	fmt.Printf("| %s | %d | %d | %d | %.1f | %.1f |\n", label, s.records, limitMiB, peak, cpu.Seconds(), cpu.Seconds()*1e6/float64(s.records))
 	if peak > cmp.Or(s.limitMiB, int(tolerance*float64(limitMiB))) {
 		return fmt.Errorf("the peak of %d MiB exceeds the limit", peak)
 	}

@@ -72,7 +72,7 @@ func (s scenario) measureResponses(ctx context.Context, broker string) error {
 	if err := first.Err(); err != nil {
 		return err
 	}
-	if err := s.runJob(ctx, broker, "  restored"); err != nil {
+	if err := s.runJob(ctx, broker, s.name+", restored"); err != nil {
 		return err
 	}
 	return s.readOutput(ctx, broker, 2*s.outputs, nil)

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
-	"text/tabwriter"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -227,20 +226,15 @@ func (b *bench) report(out io.Writer) error {
 	_, bytes := b.saved.Manifest.Size()
 	fmt.Fprintf(out, "%.0f MB of state: %d rows of %d bytes in %d tasks; the savepoint has %.0f MB\n\n",
 		float64(b.state)/1e6, b.rows(), b.row, b.tasks, float64(bytes)/1e6)
-	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(table, "phase\twall\trelative\tCPU\tpeak RSS")
+	fmt.Fprintln(out, "| Operation | Seconds | CPU-seconds | Peak MiB |\n|---|--:|--:|--:|")
 	row := func(name string, u usage) {
-		fmt.Fprintf(table, "%s\t%.2f s\t%.2f\t%.2f s\t%d MiB\n",
-			name, u.wall.Seconds(), u.wall.Seconds()/b.changelogRestore.wall.Seconds(), u.cpu.Seconds(), u.rss>>20)
+		fmt.Fprintf(out, "| %s | %.1f | %.1f | %d |\n", name, u.wall.Seconds(), u.cpu.Seconds(), u.rss>>20)
 	}
 	row("changelog restore", b.changelogRestore)
-	row("savepoint take", b.take)
-	row("take, job stopped", b.takeStopped)
-	row("restore", b.restore)
-	row("restore in place", b.restoreInPlace)
-	if err := table.Flush(); err != nil {
-		return err
-	}
+	row("`savepoint take`, beside the running job", b.take)
+	row("`savepoint take` of the stopped job", b.takeStopped)
+	row("`restore`", b.restore)
+	row("`restore` that drops another store and leaves these rows in place", b.restoreInPlace)
 	_, err := fmt.Fprintf(out, "\npause that take requested: %d ms\nlongest gap in committed output: %d ms during take, %d ms before it\n",
 		b.saved.Manifest.PausedMs, b.takeGap.Milliseconds(), b.usualGap.Milliseconds())
 	return err

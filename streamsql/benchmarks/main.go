@@ -26,10 +26,13 @@ import (
 
 const (
 	weirSQL   = "sql"
-	weirAvro  = "sql-avro" // runs only on request
 	weirDSL   = "dsl"
 	flinkSQL  = "flink"
 	flinkHeap = "flink-heap"
+
+	// These run only on request.
+	weirAvro   = "sql-avro"
+	weirSerial = "sql-serial"
 )
 
 var systems = []string{weirSQL, weirDSL, flinkSQL, flinkHeap}
@@ -74,7 +77,8 @@ func parseFlags() (s settings, err error) {
 	// With the generator's hot persons, q23 writes over a hundred rows per bid.
 	usual := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "q23" })
 	flag.StringVar(&s.only, "only", strings.Join(usual, ","), "queries and memory cases")
-	flag.StringVar(&s.systems, "sys", strings.Join(systems, ","), "systems; "+weirAvro+" is sql with Avro input")
+	flag.StringVar(&s.systems, "sys", strings.Join(systems, ","),
+		"systems; "+weirAvro+" is sql with Avro input, and "+weirSerial+" is sql with serial consistency")
 	flag.StringVar(&s.consistency, "consistency", "eventual", "of Weir's SQL queries: eventual or serial")
 	flag.IntVar(&s.events, "n", 400_000, "measured events, at least")
 	flag.DurationVar(&s.duration, "duration", time.Minute, "give a query with state a backlog that takes Flink about this long")
@@ -91,13 +95,13 @@ func parseFlags() (s settings, err error) {
 		return s, errors.New("-n and -warmup must be at least 20000, -reps at least 1, and there are no arguments besides flags")
 	}
 	return s, errors.Join(measure.Among("query", names, measure.List(s.only)...),
-		measure.Among("system", append(systems, weirAvro), measure.List(s.systems)...))
+		measure.Among("system", append(systems, weirAvro, weirSerial), measure.List(s.systems)...))
 }
 
 func (b *bench) runAll() (err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if _, err := measure.BeginRun(ctx, os.Stdout); err != nil {
+	if err := measure.BeginRun(ctx, os.Stdout); err != nil {
 		return err
 	}
 	if b.dir, err = os.MkdirTemp("", "weir-sql-benchmark-"); err != nil {
@@ -177,13 +181,16 @@ func (b *bench) runQuery(ctx context.Context, q query, system string, input quer
 		if err := b.send(ctx, id, input.warmUp, atOnce); err != nil {
 			return nil, err
 		}
+		consistency := b.consistency
 		switch system {
 		case flinkSQL, flinkHeap:
 			return b.startFlink(ctx, system, q, id)
 		case weirDSL:
 			return b.startWeir(q.name+" "+id, id, b.memoryMiB)
+		case weirSerial:
+			consistency = "serial"
 		}
-		return b.startWeir(fmt.Sprintf("SET consistency = '%s';\n%s", b.consistency, script), id, b.memoryMiB, env...)
+		return b.startWeir(fmt.Sprintf("SET consistency = '%s';\n%s", consistency, script), id, b.memoryMiB, env...)
 	}
 	res := result{Query: q.name, System: system}
 	err := b.withRun(ctx, id, topics, start, func(r *run) error { return r.measure(ctx, input.backlog, v, &res) })

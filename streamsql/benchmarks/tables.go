@@ -15,10 +15,16 @@ func writeTables(w io.Writer, results []result) {
 	writeFlinkTable(w, results)
 	writeVariantTable(w, results, weirDSL, "The DSL")
 	writeVariantTable(w, results, weirAvro, "SQL on Avro")
+	writeVariantTable(w, results, weirSerial, "Serial SQL")
+	writeMemoryTable(w, slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.PeakMiB == 0 }))
+}
+
+func writeMemoryTable(w io.Writer, results []result) {
+	if len(results) > 0 {
+		fmt.Fprintln(w, "\n| Case | MiB of rows | `MemoryLimit`, MiB | Peak MiB |\n|---|--:|--:|--:|")
+	}
 	for _, r := range results {
-		if r.PeakMiB > 0 {
-			fmt.Fprintf(w, "%s: %d MiB of rows, a peak of %d MiB, a limit of %d MiB\n", r.Query, r.Records*payloadBytes>>20, r.PeakMiB, r.LimitMiB)
-		}
+		fmt.Fprintf(w, "| `%s` | %d | %d | %d |\n", r.Query, r.Records*payloadBytes>>20, r.LimitMiB, r.PeakMiB)
 	}
 }
 
@@ -30,7 +36,7 @@ func measured(results []result, system string) []query {
 // writeFlinkTable compares SQL with both configurations of Flink.
 func writeFlinkTable(w io.Writer, results []result) {
 	all := measured(results, weirSQL)
-	if len(all) == 0 {
+	if len(measured(results, flinkSQL))+len(measured(results, flinkHeap)) == 0 {
 		return
 	}
 	fmt.Fprintln(w, "\n| Query | Million records | Weir | Flink, RocksDB | Flink, heap | Ratio, RocksDB | Ratio, heap |")

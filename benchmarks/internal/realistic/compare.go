@@ -40,7 +40,7 @@ func compare(ctx context.Context, s settings) error {
 		return err
 	}
 	if !s.reportOnly {
-		if _, err := measure.BeginRun(ctx, os.Stdout); err != nil {
+		if err := measure.BeginRun(ctx, os.Stdout); err != nil {
 			return err
 		}
 		b := &bench{settings: s, out: os.Stdout}

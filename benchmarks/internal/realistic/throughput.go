@@ -42,10 +42,7 @@ func parseThroughputSettings(flags *flag.FlagSet, args []string) (settings, erro
 }
 
 func throughput(ctx context.Context, s settings, w io.Writer) error {
-	run, err := measure.BeginRun(ctx, io.Discard)
-	if err != nil {
-		return err
-	}
+	run := measure.ThisRun(ctx)
 	b := &bench{settings: s, out: io.Discard}
 	defer b.close()
 	connect, where := b.embedCluster, "an embedded broker"
@@ -55,7 +52,7 @@ func throughput(ctx context.Context, s settings, w io.Writer) error {
 	if err := b.open(ctx, connect); err != nil {
 		return err
 	}
-	err = b.measureAll(ctx)
+	err := b.measureAll(ctx)
 	set := resultSet{}
 	set.replace(b.results)
 	set.writeTable(w, fmt.Sprintf("One worker, exactly once, on %s; medians of %d runs.\n%v", where, s.reps, run), []column{

@@ -19,7 +19,6 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/weirstream/weir/internal/sys/port"
 	"github.com/weirstream/weir/internal/test/kit/measure"
@@ -116,26 +115,24 @@ func benchmark(ctx context.Context, n, reps int, only []string) error {
 			results = append(results, measured)
 		}
 	}
-	return report(os.Stderr, results)
+	report(os.Stderr, results)
+	return nil
 }
 
 // report writes the medians. Weir is compared with the better of Debezium's configurations.
-func report(w io.Writer, results []result) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(t, "\trows/s\tper reader CPU-s\tper WAL sender CPU-s\tpeak MiB\t")
+func report(w io.Writer, results []result) {
+	fmt.Fprintln(w, "| Reader | Rows per second | Per reader CPU-second | Per WAL sender CPU-second | Peak MiB |\n|---|--:|--:|--:|--:|")
 	perCPU := map[string]float64{}
 	for _, name := range names() {
 		runs := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.Reader != name })
 		median := func(of func(result) float64) float64 { return measure.Median(runs, of) }
 		if len(runs) > 0 {
 			perCPU[name] = median(func(r result) float64 { return r.RowsPerCPUS })
-			fmt.Fprintf(t, "%s\t%.0f\t%.0f\t%.0f\t%.0f\t\n", name, median(func(r result) float64 { return r.RowsS }), perCPU[name],
+			fmt.Fprintf(w, "| `%s` | %.0f | %.0f | %.0f | %.0f |\n", name, median(func(r result) float64 { return r.RowsS }), perCPU[name],
 				median(func(r result) float64 { return r.RowsPerDBCPUS }), median(func(r result) float64 { return r.PeakMiB }))
 		}
 	}
-	err := t.Flush()
 	if debezium := max(perCPU["debezium"], perCPU["debezium-unwrapped"]); debezium > 0 && perCPU["weir"] > 0 {
-		fmt.Fprintf(w, "Weir captures %.1f times as many rows per CPU-second as Debezium.\n", perCPU["weir"]/debezium)
+		fmt.Fprintf(w, "\nWeir captures %.1f times as many rows per CPU-second as Debezium.\n", perCPU["weir"]/debezium)
 	}
-	return err
 }

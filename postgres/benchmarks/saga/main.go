@@ -117,7 +117,8 @@ func run(ctx context.Context, o options) error {
 		}
 		all = append(all, results...)
 	}
-	return report(os.Stderr, all)
+	report(os.Stderr, all)
+	return nil
 }
 
 func selectVariants(all []variant, only []string) ([]variant, error) {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"runtime"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/weirstream/weir/internal/test/kit/measure"
@@ -134,15 +133,15 @@ func (d *driver) cpu() (app, server time.Duration, err error) {
 }
 
 // report prints all results, and compares Weir's with the best one of DBOS under the same load.
-func report(w io.Writer, results []result) error {
+func report(w io.Writer, results []result) {
 	best := map[string]float64{}
 	for _, r := range results {
 		if !isWeir(r.Variant) {
 			best[r.Load] = max(best[r.Load], r.PerCPU)
 		}
 	}
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "variant\tload\tsagas/s\tsagas/CPU-s\tvs best DBOS\tserver share\tp50 ms\tp99 ms\tdurability")
+	fmt.Fprintln(w, "| Variant | Load | Sagas per second | Per CPU-second | Ratio to DBOS | Server's share | p50, ms | p99, ms | Durability |")
+	fmt.Fprintln(w, "|---|---|--:|--:|--:|--:|--:|--:|---|")
 	for _, first := range []bool{true, false} {
 		for _, r := range results {
 			if (r.Load == saturated) != first {
@@ -150,12 +149,11 @@ func report(w io.Writer, results []result) error {
 			}
 			ratio := "-"
 			if best[r.Load] > 0 {
-				ratio = fmt.Sprintf("%.2fx", r.PerCPU/best[r.Load])
+				ratio = fmt.Sprintf("%.2f", r.PerCPU/best[r.Load])
 			}
 			durability, _, _ := strings.Cut(r.Durability, ";")
-			fmt.Fprintf(t, "%s\t%s\t%.0f\t%.0f\t%s\t%.0f%%\t%.1f\t%.1f\t%s\n", r.Variant, r.Load, r.PerSecond, r.PerCPU, ratio,
+			fmt.Fprintf(w, "| `%s` | %s | %.0f | %.0f | %s | %.0f%% | %.1f | %.1f | %s |\n", r.Variant, r.Load, r.PerSecond, r.PerCPU, ratio,
 				100*r.ServerCPU/(r.AppCPU+r.ServerCPU), r.P50, r.P99, durability)
 		}
 	}
-	return t.Flush()
 }

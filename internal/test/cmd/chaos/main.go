@@ -92,6 +92,7 @@ func runAll(ctx context.Context, o options, stdout, stderr io.Writer) (ok bool, 
 	sum := total{Total: true, Jobs: map[string]bool{}}
 	o.seconds /= float64(len(o.jobs))
 	o.seen = map[string]bool{}
+	var summaries []summary
 	for _, name := range o.jobs {
 		a, err := newApp(name)
 		if err != nil {
@@ -106,7 +107,9 @@ func runAll(ctx context.Context, o options, stdout, stderr io.Writer) (ok bool, 
 			return false, err
 		}
 		sum.add(s)
+		summaries = append(summaries, s)
 	}
+	writeTable(stderr, summaries)
 	if len(o.jobs) == 1 {
 		return sum.Jobs[o.jobs[0]], nil
 	}

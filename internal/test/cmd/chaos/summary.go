@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/weirstream/weir/internal/test/kit/measure"
@@ -62,6 +63,17 @@ func (r *reporter) finish(o options, a *app, v verdict) summary {
 	s.OK = s.Violations == 0 && len(s.Void) == 0
 	_ = r.out.Encode(s)
 	return *s
+}
+
+// writeTable writes the main figures of each job in Markdown.
+func writeTable(w io.Writer, jobs []summary) {
+	fmt.Fprintln(w, "\n| Job | Input records | Kills | Aborted transactions | Broker faults | Resumed after the last fault | Violations |")
+	fmt.Fprintln(w, "|---|--:|--:|--:|--:|--:|--:|")
+	for _, s := range jobs {
+		brokerFaults := s.BrokerKills + s.BrokerPauses + s.BrokerStops + s.BrokerCuts
+		fmt.Fprintf(w, "| `%s` | %d | %d | %d | %d | %.1f s | %d |\n", s.Job, s.Records, s.Kills, s.Aborts, brokerFaults, s.Heal["resumed_s"],
+			s.Violations)
+	}
 }
 
 // quartiles returns the least, the three quartiles and the greatest.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"regexp"
 	"runtime"
+	"strings"
 	"time"
 )
 
@@ -23,16 +24,24 @@ type Run struct {
 
 var cpuModel = regexp.MustCompile(`(?m)^model name\s*: (.*)$`)
 
-// BeginRun describes the current execution, and writes that as the first line of a result file.
-func BeginRun(ctx context.Context, results io.Writer) (Run, error) {
+// ThisRun describes the current execution.
+func ThisRun(ctx context.Context) Run {
 	commit, _ := output(ctx, "", "git", "describe", "--always", "--dirty", "--abbrev=8", "--exclude=*") // an archive has no commit
 	r := Run{cmp.Or(commit, "unknown"), time.Now().Format(time.DateOnly), runtime.GOARCH, runtime.NumCPU(), os.Args[1:]}
 	info, _ := os.ReadFile("/proc/cpuinfo") // only Linux has it
 	if match := cpuModel.FindSubmatch(info); match != nil {
 		r.CPU = string(match[1])
 	}
-	return r, json.NewEncoder(results).Encode(r)
+	return r
 }
+
+// BeginRun writes the first line of a result file.
+func BeginRun(ctx context.Context, results io.Writer) error {
+	return json.NewEncoder(results).Encode(ThisRun(ctx))
+}
+
+// IsCommitted reports whether the measured source is exactly that of a commit.
+func (r Run) IsCommitted() bool { return r.Commit != "unknown" && !strings.HasSuffix(r.Commit, "-dirty") }
 
 // String returns the sentence that stands with the run's tables.
 func (r Run) String() string {

@@ -1,8 +1,9 @@
-// Package published keeps the figures of the manual equal to the result files in docs/results/runs. To publish a run, store its output
-// there, and run the benchmark's TestPublishedFigures with -rewrite.
+// Package published keeps the figures of the manual equal to the result files in docs/results/runs. benchmarks/README.md says how to
+// publish a run.
 package published
 
 import (
+	"encoding/json"
 	"flag"
 	"os"
 	"path/filepath"
@@ -26,18 +27,45 @@ func (r Results) Run[Result any](t *testing.T, name string) (results []Result, s
 	file := "runs/" + name + ".jsonl"
 	run, results, err := measure.ReadRun[Result](filepath.Join(string(r), file))
 	require.NoError(t, err)
-	require.Regexp(t, `^[0-9a-f]+$`, run.Commit, "measure a commit without local changes")
-	return results, "\n" + run.String() + " These tables are generated from [that run](" + file + ").\n"
+	return results, sourceOf(t, run, file)
 }
 
-// Section requires text between the lines <!-- name --> and <!-- end --> of performance.md.
+func sourceOf(t *testing.T, run measure.Run, file string) string {
+	require.True(t, run.IsCommitted(), "%s: measure a commit without local changes", file)
+	return "\n" + run.String() + " The figures are generated from [that run](" + file + ").\n"
+}
+
+// Recorded returns the command, the source and the tables of a run that the command record has stored.
+func (r Results) Recorded(t *testing.T, name string) string {
+	file := "runs/" + name + ".txt"
+	lines := strings.SplitAfter(r.Read(t, file), "\n")
+	var run measure.Run
+	require.NoError(t, json.Unmarshal([]byte(lines[0]), &run), file)
+	text := "\n    " + strings.Join(run.Args, " ") + "\n" + sourceOf(t, run, file)
+	for i, line := range lines {
+		if !strings.HasPrefix(line, "|") {
+			continue
+		}
+		if isHeader := i+1 < len(lines) && strings.HasPrefix(lines[i+1], "|--"); isHeader {
+			text += "\n"
+		}
+		text += line
+	}
+	return text
+}
+
+// Section requires text between the lines <!-- name --> and <!-- end --> of the page that has them.
 func (r Results) Section(t *testing.T, name, text string) {
-	const page, end = "performance.md", "<!-- end -->\n"
+	const end = "<!-- end -->\n"
 	begin := "<!-- " + name + " -->\n"
-	before, rest, hasBegin := strings.Cut(r.Read(t, page), begin)
-	_, after, hasEnd := strings.Cut(rest, end)
-	require.True(t, hasBegin && hasEnd, "%s has no section %s", page, name)
-	r.File(t, page, before+begin+text+"\n"+end+after)
+	for _, page := range []string{"performance.md", "reliability.md"} {
+		before, rest, _ := strings.Cut(r.Read(t, page), begin)
+		if _, after, found := strings.Cut(rest, end); found {
+			r.File(t, page, before+begin+text+"\n"+end+after)
+			return
+		}
+	}
+	t.Errorf("no page has a section for the run %s; add the lines %q and %q", name, begin, end)
 }
 
 // File requires a file to consist of text.
