@@ -76,8 +76,11 @@ func (b *bench) measureAll(ctx context.Context) (failed error) {
 		for _, system := range measure.RunOrder(b.systems, b.reps) {
 			start := time.Now()
 			results, err := b.measure(ctx, system, w, inputs)
+			if errors.Is(err, errTopicsRemain) {
+				return err
+			}
 			if ctx.Err() != nil {
-				return ctx.Err()
+				return context.Cause(ctx)
 			}
 			fmt.Fprintf(os.Stderr, "%s on %s took %v\n", w.name, system, time.Since(start).Round(time.Second))
 			if err != nil {

@@ -23,7 +23,7 @@ func runCommand(parse func(*flag.FlagSet, []string) (settings, error), do func(c
 		fmt.Fprintln(os.Stderr, "benchmark:", err)
 		os.Exit(2)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	if err := do(ctx, s); err != nil {
 		fmt.Fprintln(os.Stderr, "benchmark:", err)

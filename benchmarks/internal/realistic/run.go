@@ -33,12 +33,18 @@ type run struct {
 	reader *outputReader
 }
 
+// errTopicsRemain ends a benchmark, because each further run would leave its topics too.
+var errTopicsRemain = errors.New("the run's topics were not deleted")
+
 // measure performs a run. If it fails, none of its results count.
 func (b *bench) measure(ctx context.Context, system string, w workload, inputs []*input) (results []result, err error) {
 	r := &run{bench: b, system: system, workload: w}
 	for _, in := range inputs {
 		measured, err := r.application(ctx, in)
 		if err != nil {
+			if ctx.Err() != nil && r.child != nil {
+				_ = r.child.Stop() // ends its transaction, which a kill would leave open on the user's brokers
+			}
 			r.child.Kill()
 			return nil, errors.Join(err, r.clean())
 		}
@@ -131,5 +137,8 @@ func (r *run) clean() error {
 		r.reader.close()
 	}
 	r.sender, r.reader = nil, nil
-	return errors.Join(measure.DeleteTopics(r.admin, r.id), os.RemoveAll(r.stateDir()))
+	if err := measure.DeleteTopics(r.admin, r.id); err != nil {
+		return fmt.Errorf("%w: %w; delete those that begin with %s yourself", errTopicsRemain, err, r.id)
+	}
+	return os.RemoveAll(r.stateDir())
 }

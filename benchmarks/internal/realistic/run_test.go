@@ -2,6 +2,7 @@ package realistic
 
 import (
 	"flag"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,7 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
@@ -64,6 +67,33 @@ func TestThroughputLeavesTheUsersBrokersAsTheyWere(t *testing.T) {
 	groups, err := admin.ListGroups(t.Context())
 	require.NoError(t, err)
 	require.NotContains(t, groups.Groups(), "payments")
+}
+
+func TestThroughputStopsIfItsTopicsRemain(t *testing.T) {
+	tier.Integration(t, "builds the jobs")
+	cluster := kafkatest.Fake(t)
+	cluster.ControlKey(int16(kmsg.DeleteTopics), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		response := r.ResponseKind().(*kmsg.DeleteTopicsResponse)
+		for _, topic := range r.(*kmsg.DeleteTopicsRequest).Topics {
+			response.Topics = append(response.Topics, kmsg.DeleteTopicsResponseTopic{Topic: topic.Topic, ErrorCode: kerr.TopicDeletionDisabled.Code})
+		}
+		return response, nil, true
+	})
+	args := strings.Fields("-only map -n 500 -reps 2 -brokers " + cluster.ListenAddrs()[0])
+	s, err := parseThroughputSettings(flag.NewFlagSet("", flag.ContinueOnError), args)
+	require.NoError(t, err)
+	s.warmUp = 500
+	err = throughput(t.Context(), s, io.Discard)
+	require.ErrorIs(t, err, kerr.TopicDeletionDisabled)
+
+	topics, listErr := kadm.NewClient(kafkatest.NewClient(t, cluster.ListenAddrs())).ListTopics(t.Context())
+	require.NoError(t, listErr)
+	require.Len(t, topics, 2, "the input and the output of the first run")
+	for name := range topics {
+		prefix, _, _ := strings.Cut(name, ".")
+		require.ErrorContains(t, err, "delete those that begin with "+prefix)
+	}
 }
 
 func TestKafkaStreamsJobsCompile(t *testing.T) {

@@ -105,9 +105,12 @@ func (s settings) checkChoices() error {
 }
 
 func (s settings) checkSizes() error {
-	if min(s.reps, s.warmUp, s.records, len(s.loads)) < 1 || min(s.steady, s.idle, s.commitInterval) < sendEvery || s.memoryMiB < 1 {
-		return fmt.Errorf("-reps, -warmup, -n and -memory must be positive, -loads must not be empty, "+
-			"and -steady, -idle and -commit-interval must be at least %v", sendEvery)
+	if min(s.reps, s.records) < 1 || s.memoryMiB < 1 {
+		return errors.New("-reps, -n and -memory must be positive")
+	}
+	if min(s.warmUp, len(s.loads)) < 1 || min(s.steady, s.idle, s.commitInterval) < sendEvery {
+		return fmt.Errorf("-warmup must be positive, -loads must not be empty, and -steady, -idle and -commit-interval must be at least %v",
+			sendEvery)
 	}
 	if min(s.settle, s.writeDelay, s.compactionCycle, s.jitWarmUp) < 0 {
 		return errors.New("-settle, -write-delay, -compaction-cycle and -jit-warmup must not be negative")

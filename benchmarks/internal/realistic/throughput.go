@@ -2,6 +2,7 @@ package realistic
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -30,13 +31,19 @@ func parseThroughputSettings(flags *flag.FlagSet, args []string) (settings, erro
 	if err := flags.Parse(args); err != nil {
 		return settings{}, err
 	}
+	if flags.NArg() > 0 {
+		return settings{}, fmt.Errorf("unexpected argument %q; -h lists the flags", flags.Arg(0))
+	}
+	if *brokers != "" && len(measure.List(*brokers)) == 0 {
+		return settings{}, errors.New("-brokers has no address")
+	}
 	all := []string{"-sys", weir, "-loads", backlogLoad, "-jit-warmup", "1s"}
 	flags.VisitAll(func(f *flag.Flag) {
 		if f.Name != "brokers" {
 			all = append(all, "-"+f.Name, f.Value.String())
 		}
 	})
-	s, err := parseSettings(flag.NewFlagSet("", flag.ContinueOnError), append(all, flags.Args()...))
+	s, err := parseSettings(flag.NewFlagSet("", flag.ContinueOnError), all)
 	s.usersBrokers = measure.List(*brokers)
 	return s, err
 }
@@ -52,10 +59,17 @@ func throughput(ctx context.Context, s settings, w io.Writer) error {
 	if err := b.open(ctx, connect); err != nil {
 		return err
 	}
+	if len(s.usersBrokers) > 0 {
+		fmt.Fprintln(os.Stderr, "the benchmark's topics begin with", b.prefix)
+	}
 	err := b.measureAll(ctx)
+	runs := fmt.Sprintf("%d runs", s.reps)
+	if err != nil {
+		runs = "the runs that were completed"
+	}
 	set := resultSet{}
 	set.replace(b.results)
-	set.writeTable(w, fmt.Sprintf("One worker, exactly once, on %s; medians of %d runs.\n%v", where, s.reps, run), []column{
+	set.writeTable(w, fmt.Sprintf("One worker, exactly once, on %s; medians of %s.\n%v", where, runs, run), []column{
 		set.weirColumn("Thousand records per second", func(r result) float64 { return float64(r.Records) / r.Seconds / 1000 }),
 		set.weirColumn("CPU µs per record", jobCPU),
 		set.weirColumn("Peak MiB", func(r result) float64 { return r.PeakMiB }),

@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -91,6 +92,6 @@ func DeleteTopics(admin *kadm.Client, prefix string) error {
 	if err != nil {
 		return err
 	}
-	_, err = admin.DeleteTopics(ctx, slices.DeleteFunc(topics.Names(), func(t string) bool { return !strings.HasPrefix(t, prefix) })...)
-	return err
+	deleted, err := admin.DeleteTopics(ctx, slices.DeleteFunc(topics.Names(), func(t string) bool { return !strings.HasPrefix(t, prefix) })...)
+	return cmp.Or(err, deleted.Error())
 }
