@@ -41,7 +41,9 @@ func BeginRun(ctx context.Context, results io.Writer) error {
 }
 
 // IsCommitted reports whether the measured source is exactly that of a commit.
-func (r Run) IsCommitted() bool { return r.Commit != "unknown" && !strings.HasSuffix(r.Commit, "-dirty") }
+func (r Run) IsCommitted() bool {
+	return r.Commit != "unknown" && !strings.HasSuffix(r.Commit, "-dirty")
+}
 
 // String returns the sentence that stands with the run's tables.
 func (r Run) String() string {
