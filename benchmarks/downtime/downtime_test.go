@@ -68,7 +68,7 @@ func TestSize(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	for _, text := range []string{"", "m", "1", "1t"} {
+	for _, text := range []string{"", "m", "1", "1t", "-1g", "20000000000g"} {
 		_, err := parseSize(text)
 		require.Error(t, err, text)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/childapp"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/internal/test/kit/measure"
 )
 
 // options holds the command-line flags.
@@ -70,19 +71,13 @@ func main() {
 	}
 }
 
-// parseSize parses a byte count such as 45m.
+// parseSize parses the size of a state, which must hold at least one row.
 func parseSize(s string) (int64, error) {
-	unit := int64(1)
-	for suffix, bytes := range map[string]int64{"k": 1e3, "m": 1e6, "g": 1e9} {
-		if number, ok := strings.CutSuffix(strings.ToLower(s), suffix); ok {
-			s, unit = number, bytes
-		}
-	}
-	n, err := strconv.ParseInt(s, 10, 64)
-	if err == nil && n*unit < rowSize {
+	n, err := measure.ParseSize(s)
+	if err == nil && n < rowSize {
 		err = fmt.Errorf("state size must be at least %d bytes", rowSize)
 	}
-	return n * unit, err
+	return n, err
 }
 
 func parseStandbys(s string) (list []int, err error) {

@@ -66,6 +66,9 @@ func ParseSize(s string) (int64, error) {
 			s, unit = number, bytes
 		}
 	}
-	n, err := strconv.ParseInt(s, 10, 32)
+	n, err := strconv.ParseInt(s, 10, 64)
+	if err == nil && (n < 0 || n > math.MaxInt64/unit) {
+		return 0, strconv.ErrRange
+	}
 	return n * unit, err
 }
