@@ -52,7 +52,8 @@ func (t *timeline) explain(out io.Writer, p shop.Pause) {
 			to = min(to, t.steps[i+1].began.Sub(p.From))
 		}
 		if to-from >= 50*time.Millisecond {
-			fmt.Fprintf(out, "| %s | %.1f |\n", s.text, (to - from).Seconds())
+			text, _, _ := strings.Cut(s.text, " in "+os.TempDir()) // the table is published, and the path differs in every run
+			fmt.Fprintf(out, "| %s | %.1f |\n", text, (to - from).Seconds())
 		}
 	}
 }
