@@ -86,7 +86,7 @@ func (s *upcast[T]) Describe() string { return Describe(s.Serde) }
 
 func (s *upcast[T]) checkKey() error {
 	return fmt.Errorf("serde: Upcast cannot be used for keys in state stores: different schema versions of the same key would " +
-		"encode to different bytes")
+		"encode to different bytes; use Upcast only for values, and give the keys a serde without it")
 }
 
 func (s *upcast[T]) inner() any { return s.Serde }

@@ -16,7 +16,8 @@ type timeSerde struct{}
 func (timeSerde) Append(dst []byte, v time.Time) ([]byte, error) {
 	// UnixMilli overflows silently some 292 million years away.
 	if s := v.Unix(); s >= math.MaxInt64/1000 || s <= math.MinInt64/1000 {
-		return dst, fmt.Errorf("serde: time of %d seconds since the epoch does not fit into 64 bits of milliseconds", s)
+		return dst, fmt.Errorf("serde: cannot encode a time.Time that the job holds: at %d seconds since 1970, it does not fit into "+
+			"64 bits of milliseconds; correct the code that computed it, for example a time.Unix call with the wrong unit", s)
 	}
 	return binary.BigEndian.AppendUint64(dst, uint64(v.UnixMilli())), nil
 }
