@@ -22,7 +22,8 @@ func (p Position) encode() []byte {
 
 func decodePosition(b []byte) (Position, error) {
 	if len(b) != 16 && len(b) != 32 {
-		return Position{}, fmt.Errorf("corrupt changelog checkpoint: the recorded position has %d bytes, want 32", len(b))
+		return Position{}, fmt.Errorf("the state directory is corrupt: a store's recorded position has %d bytes, want 32; "+
+			"stop the instance and delete its state directory, which the next start restores from the changelogs", len(b))
 	}
 	p := Position{Offset: int64(binary.BigEndian.Uint64(b)), Wall: int64(binary.BigEndian.Uint64(b[8:]))}
 	copy(p.Log[:], b[16:]) // missing from 16-byte positions, which forces a restore

@@ -124,7 +124,8 @@ func loadReplaySummary(p *Partition) (s replaySummary, err error) {
 	}
 	if len(head)%tripleBytes != 0 || len(earlier)%tripleBytes != 0 {
 		return s, p.fail(readRetention, fmt.Errorf("the metadata in the state directory is corrupt: its rows have %d and %d bytes, "+
-			"want multiples of %d", len(head), len(earlier), tripleBytes))
+			"want multiples of %d; stop the instance and delete its state directory, which the next start restores from the changelogs",
+			len(head), len(earlier), tripleBytes))
 	}
 	s.start, s.end, s.width = decodeTriple(head)
 	s.list = make([]timedRange, 0, (len(head)+len(earlier))/tripleBytes)

@@ -36,7 +36,8 @@ func (p *Partition) Mark() (Mark, error) {
 	defer closer.Close()
 	if len(v) != markBytes {
 		return Mark{}, p.fail("read the changelog truncation marker",
-			fmt.Errorf("the state directory is corrupt: the stored changelog truncation marker has %d bytes, want %d", len(v), markBytes))
+			fmt.Errorf("the state directory is corrupt: the stored changelog truncation marker has %d bytes, want %d; "+
+				"stop the instance and delete its state directory, which the next start restores from the changelogs", len(v), markBytes))
 	}
 	return Mark{
 		Next: int64(binary.BigEndian.Uint64(v)), Producer: int64(binary.BigEndian.Uint64(v[8:])), Epoch: int16(binary.BigEndian.Uint16(v[16:])),

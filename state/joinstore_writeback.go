@@ -90,7 +90,8 @@ func (s *joinStore) Committed(commit int64, pos Position) {
 func (s *joinStore) WriteBehind(due int64, limit int) (n int, err error) {
 	if committed := s.lastCommit().commit; s.Dirty() > 0 || s.closing || s.flushed > committed {
 		return 0, s.part.fail("write cached rows to disk",
-			fmt.Errorf("the store has uncommitted changes (its last commit was number %d); this is an internal error in Weir", committed))
+			fmt.Errorf("the store has uncommitted changes (its last commit was number %d); this is an internal error in Weir, "+
+				"so report it as a bug; a restart resumes from the last commit", committed))
 	}
 	b := s.part.newBatch()
 	if err := s.expireFiles(b); err != nil {

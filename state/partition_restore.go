@@ -117,7 +117,9 @@ func sessionEnd(key string, row []byte) (int64, error) {
 	}
 	d := rowcodec.Decoder{Rest: row}
 	if flags := d.Begin(); flags&rowcodec.HasLast == 0 {
-		return 0, errors.Join(d.Err, errors.New("the changelog record does not contain a valid session window row"))
+		return 0, errors.Join(d.Err, errors.New("a stored row of a session window is invalid, so the state directory or the "+
+			"changelog is corrupt; first stop the instance and delete its state directory, and if the error recurs, restore "+
+			`a savepoint with "streamrun restore"`))
 	}
 	d.Varint() // skip the timestamp
 	last := keys.DecodeTime(key[len(key)-8:]) + d.Varint()

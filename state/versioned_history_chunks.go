@@ -55,7 +55,8 @@ func readChunkLink(d *rowcodec.Decoder) (l chunkLink, flags byte) {
 	return l, flags &^ (hasOlderChunk | isHistoryChunk)
 }
 
-var errChunkCycle = errors.New("the changelog is corrupt: the linked rows that store a key's version history form a cycle")
+var errChunkCycle = errors.New("the changelog is corrupt: the linked rows that store a key's version history form a cycle; " +
+	`report this as a bug in Weir, and restore an earlier savepoint with "streamrun restore"`)
 
 // A cycleCheck detects a cycle in a list of IDs by Brent's algorithm.
 type cycleCheck struct{ steps, saved uint32 }

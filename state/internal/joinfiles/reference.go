@@ -15,7 +15,8 @@ func (l *Log) Resolve(reference []byte) ([]byte, error) {
 	at := location{int64(binary.LittleEndian.Uint64(reference)), binary.LittleEndian.Uint32(reference[8:])}
 	g := l.rows.find(at.address)
 	if g == nil {
-		return nil, errors.New("internal error: a join has matched a buffered record whose file has already expired")
+		return nil, errors.New("internal error: a join has matched a buffered record whose file has already expired; " +
+			"report this as a bug in Weir")
 	}
 	_, value, err := new(window).row(g, at, 0)
 	return value, err
