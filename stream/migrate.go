@@ -101,7 +101,8 @@ func (top *Topology) addMigration(name string, isNil bool, old *graph.RowType, t
 		}
 		if len(held) == len(parts) {
 			slices.Sort(held)
-			return fmt.Errorf("the function returns %v, but the stored values have type %s", to, strings.Join(slices.Compact(held), " or "))
+			return fmt.Errorf("the function returns %v, but the stored values have type %s in this release; "+
+				"the function must take the earlier type and return the current one", to, strings.Join(slices.Compact(held), " or "))
 		}
 		return nil
 	})
@@ -128,7 +129,8 @@ func (p storedPart) addMigration(where string, old *graph.RowType, f func(any) (
 		if m.Where == where { // an earlier Build added it
 			return nil
 		}
-		return fmt.Errorf("the Migrate at %s already converts values with the encoding and fields of %v", m.Where, old.Type)
+		return fmt.Errorf("the Migrate at %s already converts values with the encoding and fields of %v; "+
+			"a restore could not choose between the two Migrate calls, so remove one", m.Where, old.Type)
 	}
 	p.node.Migrations = append(p.node.Migrations, graph.Migration{
 		Part: p.Part, From: from, Where: where,

@@ -87,7 +87,8 @@ func parsePosition(text string) ([]byte, error) {
 // decodePosition decodes the position of a list element.
 func decodePosition(b []byte) (any, error) {
 	if len(b) != 8 {
-		return nil, fmt.Errorf("invalid list position %q in a processor's List state: must be 8 bytes long", b)
+		return nil, fmt.Errorf("cannot read a processor's List state: the stored position %q of an element is not 8 bytes long; "+
+			"the query is not at fault, so report this as corrupt state or a bug in Weir", b)
 	}
 	return binary.BigEndian.Uint64(b), nil
 }
