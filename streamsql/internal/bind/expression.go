@@ -87,7 +87,8 @@ func (s *scope) bindNode(node *ast.Node) (*expr.Expr, error) {
 	case *ast.Node_AIndirection:
 		call, path := n.AIndirection.Arg.GetFuncCall(), n.AIndirection.Indirection
 		if builtinName(call.GetFuncname()) != "regexp_match" || !isPlain(call) || len(path) != 1 || path[0].GetAIndices() == nil {
-			return nil, errors.New("only the result of regexp_match has subscripts, and no value has fields; for jsonb, use -> or ->>")
+			return nil, errors.New("(value).field is not supported, and value[n] is supported only for one element of a regexp_match " +
+				"call; to read a field or an element of jsonb, use -> or ->>")
 		}
 		return s.call("regexp_match[]", append(slices.Clip(call.Args), path[0].GetAIndices().Uidx)...)
 	case *ast.Node_SubLink:

@@ -101,7 +101,8 @@ func Succeeds(e *Expr) *Expr {
 func buildCase(name string, args []*Expr) (*Expr, error) {
 	last := len(args) - 1
 	if last%2 != 0 {
-		return nil, errors.New("CASE needs pairs of a condition and a result, and then a default")
+		return nil, errors.New("internal error: the SQL compiler has built a CASE without pairs of a condition and a result, " +
+			"followed by a default; report this as a bug in Weir, with the query")
 	}
 	var results []*Expr
 	for i := 1; i < last; i += 2 {

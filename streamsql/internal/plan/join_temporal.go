@@ -26,7 +26,8 @@ func (j *Join) sealTemporal() error {
 	case table.AppendOnly:
 		return j.At.Errorf("FOR SYSTEM_TIME looks rows up by key; give table %s a PRIMARY KEY, or use a plain JOIN", table.Owner.Name)
 	case j.Method == Lookup && table.Topic == "":
-		return j.At.Errorf("AS OF proctime() reads a topic on every instance, and table %s has none; use a plain JOIN", table.Owner.Name)
+		return j.At.Errorf("AS OF proctime() needs a table that reads a topic, but the Go program supplies the rows of table %s; "+
+			"use a plain JOIN", table.Owner.Name)
 	case j.Method == Lookup && table.Captured.IsSet():
 		return j.At.Errorf("AS OF proctime() would miss the rows of table %s that the job has yet to copy from its database, and never "+
 			"revises a result; use a plain JOIN", table.Owner.Name)

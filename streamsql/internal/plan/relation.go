@@ -144,7 +144,7 @@ const maxExpression = 10_000
 func CheckSize(exprs ...*expr.Expr) error {
 	if slices.ContainsFunc(exprs, func(e *expr.Expr) bool { return e.Size() > maxExpression }) {
 		return fmt.Errorf("an expression has more than %d terms, counting those of the views and subqueries that it uses; "+
-			"refer to computed columns less often", maxExpression)
+			"simplify it, or refer to computed columns less often, because each reference counts all terms of that column", maxExpression)
 	}
 	return nil
 }

@@ -41,6 +41,7 @@ func (a *Aggregate) warning() error {
 		return nil
 	}
 	return a.At.Errorf("this aggregate of view %s has no row before its first input, because that row could make an expression of view %s "+
-		"fail; to get that initial row (such as a count of 0), write each divisor in that view as nullif(divisor, 0), "+
-		"and guard other calls with CASE", a.Owner.Name, a.EmptyRowFails.Name)
+		"fail, as a division by a count of 0 would; the job runs, but results that need the row are missing until input arrives. "+
+		"If you need them earlier, edit view %[2]s: write each divisor as nullif(divisor, 0), "+
+		"and guard other calls that can fail with CASE", a.Owner.Name, a.EmptyRowFails.Name)
 }
