@@ -92,7 +92,9 @@ func (db *DB) write(ctx context.Context, conn *session, c stream.Claim, position
 	}
 	switch rows := results[len(s.before)].Rows; {
 	case len(rows) != 1:
-		return errors.New("PostgreSQL returned no result row when updating the stored Kafka offset")
+		return errors.New("PostgreSQL returned no result row when updating the stored Kafka offset, although that statement " +
+			"always returns one, so a proxy or Weir is at fault; if this recurs, connect without any proxy or pooler, and if that " +
+			"does not help, report a bug in Weir")
 	case binary.BigEndian.Uint64(rows[0][0]) == 0:
 		return db.guardError(ctx, conn, c, position)
 	}
@@ -118,8 +120,8 @@ func (db *DB) guardError(ctx context.Context, q querier, c stream.Claim, positio
 	case err == nil && epoch == c.Epoch && actual == db.expectedPosition(c):
 		return errors.New("the table was altered during the write")
 	}
-	return fmt.Errorf("PostgreSQL stores the wrong Kafka offset for %s-%d: expected offset %d, found %d; was the database "+
-		"restored from a backup?",
+	return fmt.Errorf("PostgreSQL stores the wrong Kafka offset for %s-%d: expected offset %d, found %d; the database was "+
+		"probably restored from a backup; the next attempt continues from the stored offset, if the records after it still exist",
 		c.Log.Topic, c.Log.Partition, db.expectedPosition(c), actual)
 }
 

@@ -31,7 +31,8 @@ func (l *layout) order(t reflect.Type, o tableOptions) error {
 	first := key
 	if o.version != "" {
 		if l.version = true; slices.Contains(key, o.version) {
-			return fmt.Errorf("column %s is part of the key and cannot be the version column", o.version)
+			return fmt.Errorf("column %s is part of the key and cannot be the version column; pass postgres.Newer a column "+
+				"that increases with each change of a row", o.version)
 		}
 		first = append(slices.Clone(key), o.version)
 	}

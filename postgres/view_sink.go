@@ -74,8 +74,9 @@ func (s *viewSink) planView(row reflect.Type, t *table, o tableOptions) (*layout
 		return l, nil
 	}
 	if !slices.ContainsFunc(t.uniques, func(u unique) bool { return u.Arbiter && u.CoversNulls && sameSet(u.Columns, s.view.Key) }) {
-		return nil, fmt.Errorf("no constraint makes the view's key (%s) unique, including NULL"+remedy.List(
-			"give the view another table", "drop the constraint of any earlier key, and run:\nALTER TABLE %s ADD %s;",
+		return nil, fmt.Errorf("the table has no unique constraint on the view's key (%s) that also covers NULL values"+remedy.List(
+			"if the table holds other data, give the view another table",
+			"otherwise drop the constraint of the view's earlier key, if it had one, and then run:\nALTER TABLE %s ADD %s;",
 		), strings.Join(s.view.Key, ", "), t.name.quoted(), s.constraint())
 	}
 	return l, l.order(row, o)

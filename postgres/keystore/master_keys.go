@@ -60,15 +60,16 @@ func (s *Store) unwrap(r row) ([]byte, error) {
 	i := slices.IndexFunc(s.masters, func(m masterKey) bool { return m.id == r.master })
 	if i < 0 {
 		return nil, fmt.Errorf("key %s is encrypted with master key %.32s, but this process uses %s"+remedy.List(
-			"correct its master key",
-			"add the other with OtherMasterKeys",
+			"if this process has the wrong master key, pass the right one to keystore.New",
+			"if you are rotating the master key, add the other with OtherMasterKeys",
 		), r.id, r.master, s.masters[0].id)
 	}
 	key, err := s.masters[i].aead.Open(nil, nil, r.wrapped, r.associatedData())
 	if err != nil {
 		return nil, fmt.Errorf("the row of key %s in weir_keys is corrupt"+remedy.List(
-			"restore it from a backup",
-			"erase its subject",
+			"if a backup has the intact row, restore that row",
+			"otherwise call Store.Erase with the key's subject (the row has its SHA-256 hash); all values of that subject then "+
+				"read as erased, and no new ones can be sealed",
 		), r.id)
 	}
 	return key, nil

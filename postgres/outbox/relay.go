@@ -84,7 +84,8 @@ func batchNumber(position []byte) (int64, error) {
 	number, err := strconv.ParseInt(string(position), 10, 64)
 	if err != nil {
 		return 0, fmt.Errorf("the last value in the progress topic, where the outbox relay records its published batches, "+
-			"is not a batch number: %w", err)
+			"is not a batch number, so another program has written to that topic; stop that program, and then produce the "+
+			"relay's last record to the topic again: %w", err)
 	}
 	return number, nil
 }
