@@ -25,7 +25,8 @@ func (m DecimalMode) numeric(modifier int32) converter {
 	}
 	return func(dst, text []byte) (_ []byte, err error) {
 		if _, ok := specialDecimals[string(text)]; ok {
-			return dst, fmt.Errorf("the decimal mode precise cannot represent %s; set Debezium's decimal mode to string", text)
+			return dst, fmt.Errorf("the decimal mode precise cannot represent %s; set Debezium's decimal mode to string with "+
+				"Debezium.Decimals or CDC_DEBEZIUM_DECIMALS", text)
 		}
 		whole, fraction, _ := strings.Cut(string(text), ".")
 		if modifier >= 0 { // the server gives as many fractional digits as the scale, and pads a negative scale with zeros

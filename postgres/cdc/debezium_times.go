@@ -114,7 +114,8 @@ func appendIntervalMicros(dst, text []byte) ([]byte, error) {
 	const daysPerMonth = 365.25 / 12
 	rest, ok := strings.CutPrefix(string(text), "P")
 	if !ok {
-		return dst, fmt.Errorf("the interval %s does not fit Debezium's format; exclude the column", text)
+		return dst, fmt.Errorf("the interval %s does not fit Debezium's format; exclude the column with Options.ExcludeColumns "+
+			"or CDC_EXCLUDE_COLUMNS", text)
 	}
 	var parts [6]float64
 	date, clock, _ := strings.Cut(rest, "T")
@@ -137,7 +138,8 @@ func appendIntervalMicros(dst, text []byte) ([]byte, error) {
 	days := float64((parts[0]*12+parts[1])*daysPerMonth) + parts[2]
 	micros := (float64((float64((float64(days*24)+parts[3])*60)+parts[4])*60) + parts[5]) * 1e6
 	if micros >= 1<<63 || micros < -1<<63 {
-		return dst, fmt.Errorf("the interval %s does not fit Debezium's format; exclude the column", text)
+		return dst, fmt.Errorf("the interval %s does not fit Debezium's format; exclude the column with Options.ExcludeColumns "+
+			"or CDC_EXCLUDE_COLUMNS", text)
 	}
 	return strconv.AppendInt(dst, int64(micros), 10), nil
 }

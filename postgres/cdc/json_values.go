@@ -31,7 +31,8 @@ type valueType struct {
 	delimiter byte       // between its elements
 }
 
-var errMalformedValue = errors.New("the value that PostgreSQL sent is not valid text for the column's type")
+var errMalformedValue = errors.New("the value that PostgreSQL sent is not valid text for the column's type; report a bug in " +
+	"Weir, and to continue without a column that is not in the key, list it in Options.ExcludeColumns or CDC_EXCLUDE_COLUMNS")
 
 // appendJSON appends a value, which is NULL if text is nil.
 func (t *valueType) appendJSON(dst, text []byte) ([]byte, error) {

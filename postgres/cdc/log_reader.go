@@ -154,7 +154,8 @@ func (s *session) handle(ctx context.Context, r *logReader, d *decoder) (urgent 
 		err = s.handleOutput(ctx, r, kind, d)
 	}
 	if d.malformed {
-		return false, fmt.Errorf("the server sent a malformed replication message of type %q after %s", kind, r.at.LSN)
+		return false, fmt.Errorf("the server sent a malformed replication message of type %q after %s; if this recurs, "+
+			"connect without any proxy, and if that does not help, report a bug in Weir", kind, r.at.LSN)
 	}
 	return urgent, err
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-var errRedefined = errors.New("the table was rewritten, replaced or altered after the snapshot; a new snapshot is needed")
+var errRedefined = errors.New("the table was rewritten, replaced or altered after the snapshot; the source will take a new one")
 
 // lockUnchanged locks the table in the transaction of a snapshot. It fails if the table was rewritten or replaced after the snapshot,
 // which would then show it as empty. The snapshot's pg_class has the old file, whereas pg_relation_filenode returns the current one.

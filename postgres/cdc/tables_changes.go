@@ -45,7 +45,8 @@ func (f *tablesFeed) apply(ctx context.Context, txn *transaction, c *change) err
 	}
 	state, v := f.pos.Tables[c.oid], f.logged[c.oid]
 	if v == nil || !v.fits(c.old, c.kind == deleteMessage) || !v.fits(c.new, c.kind != deleteMessage) {
-		return fmt.Errorf("the server sent a change at %s that does not match its description of table %d", txn.commit, c.oid)
+		return fmt.Errorf("the server sent a change at %s that does not match its description of table %d; if this recurs, "+
+			"report a bug in Weir, because only a defect of Weir or the server can cause it", txn.commit, c.oid)
 	}
 	if state == nil && f.untracked[c.oid] == nil {
 		f.untracked[c.oid] = &untrackedTable{name: v.relation.name, first: *txn}

@@ -164,7 +164,7 @@ func (f *tablesFeed) growOverlay(size int) {
 	s.overlayRows, s.overlayBytes, s.collected = s.overlayRows+1, s.overlayBytes+size, f.applying
 	if s.overlayRows > overlayBatches*f.batchRecords || s.overlayBytes > overlayBatches*maxBatchBytes {
 		f.abandonSnapshot(errors.New("too many rows change before the first ones are read from the snapshot, and the source cannot keep more " +
-			"changes in memory"))
+			"changes in memory; if this persists, reduce the writes to the tables that are being copied until the copy has ended"))
 	}
 }
 

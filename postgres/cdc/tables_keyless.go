@@ -172,7 +172,8 @@ func (o *addressOrder) check(row [][]byte) error {
 	}
 	if slices.Compare(address[:], o.last[:]) <= 0 {
 		return fmt.Errorf("the copy of a table without a key reads rows in their physical order, but the server returned the row with ctid "+
-			"%s out of that order", row[len(row)-1])
+			"%s out of that order; if this persists, give the table a primary key and a new topic, and report a bug in Weir",
+			row[len(row)-1])
 	}
 	o.last = address
 	return nil
