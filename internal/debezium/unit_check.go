@@ -105,10 +105,12 @@ func (c *unitCheck[K]) count(entry units) {
 func (c *unitCheck[K]) changed(key, from, to string) error {
 	const none = "a type without a unit"
 	_, column, _ := strings.Cut(key, ":")
-	return stream.Permanent(fmt.Errorf("column %s has changed from %s to %s, which its Go type cannot show. Let the job pass "+
-		"these events with the error policy Skip. Then read the column into a *big.Rat, json.Number or time.Time"+remedy.List(
-		"read the topic again with top.Backfill(%q, REVISION)",
-		"migrate the stored rows, and take a new snapshot, unless the column is in the key",
-		"if the key has changed, or the new type cannot read the earlier events, capture the table into a new topic",
+	return stream.Permanent(fmt.Errorf("column %s has changed from %s to %s, so its Go field would misread the new values. "+
+		"First deploy a release that only sets the error policy Skip, and let it get past these events. Then, in a second release, "+
+		"change the field to *big.Rat, json.Number or time.Time, and repair the table"+remedy.List(
+		"if the column is in the key, have Debezium capture the table into a new topic, and read that topic",
+		"otherwise, if the topic still has all events and the new Go type can read them (time.Time cannot read a former BIGINT), "+
+			"add top.Backfill(%q, REVISION)",
+		"otherwise, convert the stored rows with top.Migrate, and have Debezium take a new snapshot",
 	), column, cmp.Or(from, none), cmp.Or(to, none), c.store))
 }
