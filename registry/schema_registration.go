@@ -123,7 +123,8 @@ func (s *registered[T]) lookupOrRegister(
 	}
 	switch {
 	case s.r.readOnly:
-		return found, errors.New("the schema is not registered and auto-registration is disabled (Register(false)); register it first")
+		return found, errors.New("the schema is not registered and auto-registration is disabled (Register(false)); " +
+			"register it first under this subject, or let the job register it by removing that option from registry.Open")
 	case dry:
 		return sr.SubjectSchema{}, nil
 	}

@@ -57,7 +57,8 @@ func (d *download) resume(cause error) error {
 		return fmt.Errorf("cannot continue to read %s at byte %d (%v): %w", d.key, d.offset, cause, err)
 	}
 	if d.body = rest.Body; rest.ContentRange == nil && d.offset > 0 {
-		return fmt.Errorf("cannot continue to read %s at byte %d (%v): the server ignores the Range header", d.key, d.offset, cause)
+		return fmt.Errorf("cannot continue to read %s at byte %d (%v): the server ignores the Range header, so an "+
+			"interrupted download cannot resume; run the command again", d.key, d.offset, cause)
 	}
 	return nil
 }

@@ -47,7 +47,8 @@ func (u *upload) Write(data []byte) (written int, err error) {
 func (u *upload) sendPart() error {
 	b := u.bucket
 	if len(u.parts) == maxParts {
-		return fmt.Errorf("the file exceeds the limit of %d GiB per partition on S3", int64(maxParts)*partBytes>>30)
+		return fmt.Errorf("the file exceeds the limit of %d GiB per partition on S3; write the savepoint to a directory instead",
+			int64(maxParts)*partBytes>>30)
 	}
 	if u.id == nil {
 		created, err := b.client.CreateMultipartUpload(u.ctx, &s3.CreateMultipartUploadInput{Bucket: &b.name, Key: &u.key})

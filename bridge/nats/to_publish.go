@@ -84,7 +84,8 @@ func awaitAck(ctx context.Context, in *inbox, streamName string) (request int, s
 			return 0, 0, err
 		}
 		if statusOf(m) == statusNoResponders {
-			return 0, 0, fmt.Errorf("stream %s has no leader or no longer stores the subject", streamName)
+			return 0, 0, fmt.Errorf("stream %s has no leader or no longer stores the subject; if this persists, check its leader "+
+				"and its subjects with the command nats stream info", streamName)
 		}
 		var ack struct {
 			Stream   string              `json:"stream"`

@@ -35,7 +35,8 @@ func initializedProvider(a pulsargo.Authentication) (auth.Provider, error) {
 	}
 	provider, ok := a.(auth.Provider)
 	if !ok || !reflect.ValueOf(provider).Comparable() {
-		return nil, stream.Permanent(fmt.Errorf("Cluster.Client.Authentication is a %T, not a pointer that implements auth.Provider", a))
+		return nil, stream.Permanent(fmt.Errorf("Cluster.Client.Authentication is a %T, not a pointer that implements auth.Provider; "+
+			"create it with a function of the Pulsar client, such as NewAuthenticationToken", a))
 	}
 	providers.Lock()
 	defer providers.Unlock()

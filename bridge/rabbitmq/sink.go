@@ -105,7 +105,9 @@ func (s *sink) Send(ctx context.Context, _ int32, messages []mapping.Message) ([
 		accepted := make([]bool, len(envelopes))
 		defer func() { result <- accepted }()
 		if limit := l.conn.Config.FrameSize; limit > 0 && largestFrame > limit { // the server would close the connection
-			return stream.Permanent(fmt.Errorf("a message's headers and properties take up to %d bytes, but frame_max is %d", largestFrame, limit))
+			return stream.Permanent(fmt.Errorf("a record cannot be sent, because its key and headers need an AMQP frame of up to %d "+
+				"bytes, but the connection's frame_max is %d; shorten the key, or remove large headers with SetHeaders before Into",
+				largestFrame, limit))
 		}
 		for from := 0; from < len(envelopes); from += maxUnconfirmed {
 			to := min(from+maxUnconfirmed, len(envelopes))
