@@ -21,7 +21,8 @@ import (
 // exitInconclusive is the exit code for errInconclusive.
 const exitInconclusive = 3
 
-var errInconclusive = errors.New("no error was found, but a required check could not be made")
+var errInconclusive = errors.New("no error was found, but a required check could not be made; the report marks it as " +
+	"unchecked: fix the cause, and run doctor again")
 
 func doctorCommand() *cobra.Command {
 	var flags *cli.Settings

@@ -139,7 +139,8 @@ func (j *flightsJob) summarize(w io.Writer, ended bool) error {
 	case err != nil:
 		return err
 	case hours.Records != n || sessions.Records != n:
-		return fmt.Errorf("record count mismatch: the input has %d flights, the hourly results cover %d, and the session results cover %d",
+		return fmt.Errorf("record count mismatch: the input has %d flights, the hourly results cover %d, and the session results "+
+			"cover %d; if this recurs without --state-dir and --brokers, report it as a bug in Weir",
 			n, hours.Records, sessions.Records)
 	}
 	if !known && j.partitions > 1 {

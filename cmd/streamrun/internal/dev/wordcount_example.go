@@ -88,7 +88,8 @@ func (j *wordcountJob) summarize(w io.Writer, ended bool) error {
 		}
 	}
 	if !maps.Equal(want, j.counts) {
-		return fmt.Errorf("word counts differ from a batch computation: expected %d distinct words, got %d", len(want), len(j.counts))
+		return fmt.Errorf("word counts differ from a batch computation: expected %d distinct words, got %d; if this recurs "+
+			"without --state-dir and --brokers, report it as a bug in Weir", len(want), len(j.counts))
 	}
 	fmt.Fprintf(w, "\n%d lines, %d distinct words: matches a batch computation\n", len(j.lines), len(want))
 	return nil

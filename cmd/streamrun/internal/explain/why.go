@@ -115,10 +115,10 @@ func (s *Snapshot) Layout(name string) (tasks int32, topics []string, err error)
 }
 
 // ErrOldJob is returned for a description that lacks describe.Timing.
-var ErrOldJob = errors.New("the job was built with a version of Weir that does not describe its watermarks (the deployed " +
-	"instances need not change)" + remedy.List(
-	"rebuild it with a newer version",
-	"specify its Go package",
+var ErrOldJob = errors.New("the job that you specified was built with a version of Weir that does not describe its " +
+	"watermarks" + remedy.List(
+	"rebuild it with a newer version, and specify that build, which you need not deploy",
+	"specify its Go package instead, if that uses a newer version",
 ))
 
 // Why explains what delays the results that q selects.

@@ -67,7 +67,7 @@ func (l *Loader) open(ctx context.Context, topic describe.Topic, partitions int3
 	if topic.Takes != nil && topic.Takes.Partitioner == "own" && partitions > 1 {
 		return s, fmt.Errorf("topic %s uses a custom partitioner (PartitionBy) that streamrun cannot call"+remedy.List(
 			"produce the input from your own program",
-			"use a single partition",
+			"create the topic with a single partition (--partitions 1)",
 		), topic.Name)
 	}
 	columns := columnTypes{} // shared by all files

@@ -113,8 +113,8 @@ func (f *topicWriter) check(scan func(begin func(), use func(*kgo.Record) error)
 	f.sum = s.String()
 	if before.count > f.count || sum != before.sum {
 		return fmt.Errorf("topic %s was loaded from %s, whose contents or load options have changed"+remedy.List(
-			"remove the state directory to reload it",
-			"use another --state-dir",
+			"with the embedded broker, remove the state directory to reload it",
+			"with the embedded broker, use another --state-dir to keep the earlier run",
 			"with --brokers, delete the topics",
 		), f.topic, f.data)
 	}
@@ -152,9 +152,9 @@ func (f *topicWriter) write(ctx context.Context, records recordSource) (int, err
 		if n == 0 {
 			if o, held := f.origins[r.Partition]; held && o.data != f.data {
 				return fmt.Errorf("topic %s contains records that are not from %s"+remedy.List(
-					"use the same --data as before",
-					"use another --state-dir",
-					"with --brokers, delete the topics",
+					"to continue the earlier run, use the same --data or --load as before",
+					"to start again with the embedded broker, use another --state-dir",
+					"to start again with --brokers, delete the topics",
 				), f.topic, f.data)
 			}
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: originHeader, Value: []byte(f.data)},

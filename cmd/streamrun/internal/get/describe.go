@@ -81,8 +81,9 @@ func askEach[T any](ctx context.Context, c *Client, path string, parameters url.
 // missingRoute explains why a server with the query API lacks the route for a purpose.
 func (c *Client) missingRoute(purpose string) error {
 	if c.cfg.At == "" {
-		return fmt.Errorf("the instances run an older version of Weir, which does not %s", purpose)
+		return fmt.Errorf("the instances run an older version of Weir, which does not %s; rebuild the job with a newer "+
+			"version, and deploy it", purpose)
 	}
 	return fmt.Errorf("the server at %s does not %s: it runs an older version of Weir, or it is App.QueryHandler instead of the port "+
-		"of Config.Queries", c.cfg.At, purpose)
+		"of Config.Queries; check that --at names that port, and if it does, upgrade the job's Weir", c.cfg.At, purpose)
 }

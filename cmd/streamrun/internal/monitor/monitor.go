@@ -196,7 +196,7 @@ func (m *Monitor) rows(ctx context.Context, q Question) (list []explain.Row, err
 		if slices.ContainsFunc(sub.Operators, func(o describe.Operator) bool {
 			return o.Declared() == q.Store && o.Store != nil && o.Store.Kind == "processor"
 		}) {
-			return nil, errors.New("read the state of a processor with streamrun get --kept")
+			return nil, errors.New("the store belongs to a custom processor; read its state with streamrun get --kept")
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, rowsTimeout)
@@ -206,7 +206,8 @@ func (m *Monitor) rows(ctx context.Context, q Question) (list []explain.Row, err
 		return nil, err
 	}
 	if len(rows) == maxWindows && q.Time != nil && rows[len(rows)-1].Start <= activity.Time(*q.Time) {
-		return nil, fmt.Errorf("the key has more than %d open windows before the given time, which is too many to list", maxWindows)
+		return nil, fmt.Errorf("the key has more than %d open windows before the given time, which is too many to list; select "+
+			"some with streamrun get --start and --end", maxWindows)
 	}
 	for _, r := range rows {
 		one := explain.Row{Value: cli.Brief(cmp.Or(r.Error, r.Value), maxValueLength)}
