@@ -47,9 +47,9 @@ func (r *restore) backUp(ctx context.Context) error {
 			Dest: dest, Lease: requestTimeout, AnyRelease: true, NoOffsets: true, ReplacedBy: r.manifest.ID,
 		})
 		if err != nil {
-			return fmt.Errorf("cannot take the safety savepoint: %w"+remedy.List(
-				"choose another location with --backup",
-				"go without one with --no-backup",
+			return fmt.Errorf("cannot take the safety savepoint (a backup of the state that the restore replaces): %w"+remedy.List(
+				"if its location cannot be written, choose another with --backup",
+				"if you will not need the present state again, add --no-backup",
 			), err)
 		}
 		r.mark.Backup = savepoint.Absolute(taken.Location)

@@ -45,8 +45,8 @@ func (r *restore) planEventTime(context.Context) error {
 		if hasState && !resumes {
 			r.report.refuse("changelog %s has state, but the savepoint has no offsets or watermarks for any input of its "+
 				"task"+remedy.List(
-				"give the new inputs' offsets with --sources",
-				"leave the state out with --drop",
+				"to keep the state, say where the task's new inputs resume, with --sources start or --sources FILE",
+				"to start the store empty, add --drop with its name",
 			), stores[0].Name)
 		}
 	}

@@ -130,7 +130,8 @@ func (r *restore) confirmInPlace(ctx context.Context) error {
 func (r *restore) verifyInPlace(name string, ends []int64) error {
 	if t, _ := r.manifest.Topic(name); r.created[name].String() != t.ID || !slices.Equal(ends, t.Ends) {
 		return foreignWriteError{fmt.Errorf("topic %s was left in place, but has ID %v and end offsets %v instead of %s and %v; the "+
-			"restore needs that topic unchanged, and something else writes to the topic, or has deleted it",
+			"restore needs that topic unchanged, and something else writes to the topic, or has deleted it; stop that "+
+			"client first",
 			name, r.created[name], ends, t.ID, t.Ends)}
 	}
 	return nil

@@ -19,7 +19,8 @@ import (
 )
 
 // ErrSuperseded reports that another restore of the application began while this one ran.
-var ErrSuperseded = errors.New("another restore of this application has begun, so this one stopped")
+var ErrSuperseded = errors.New("another restore of this application has begun, so this one stopped; check the outcome of the " +
+	"other one before you restore again")
 
 var errLeaseLost = errors.New("the deployment has lost its lease")
 

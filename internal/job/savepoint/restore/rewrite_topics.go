@@ -137,7 +137,7 @@ func (r *restore) writeCopy(ctx context.Context, c *topicCopy, progress *progres
 	})
 	if checked := c.records.Load(); err == nil && records != checked {
 		return fmt.Errorf("%s: the conversion gave %d records when it was checked and %d now; a Migrate function or partitioner is "+
-			"not deterministic", c.name, checked, records)
+			"not deterministic, so correct that function first", c.name, checked, records)
 	}
 	return err
 }
@@ -206,12 +206,14 @@ func (r *restore) verifyOffsets(ctx context.Context) error {
 		p := client.Partition(o.Topic, o.Partition)
 		meta, err := o.Meta.Encode()
 		if got, ok := committed[p]; err != nil || !ok || got.At != o.Offset || got.Metadata != meta {
-			return fmt.Errorf("consumer group %s does not have the offset that the restore committed for %v", r.plan.App, p)
+			return fmt.Errorf("the final check failed: consumer group %s does not have the offset that the restore committed for "+
+				"%v; if another client commits offsets to that group, stop it first", r.plan.App, p)
 		}
 		delete(committed, p)
 	}
 	if extra := slices.Collect(maps.Keys(committed)); len(extra) > 0 {
-		return fmt.Errorf("consumer group %s has an offset for %v, which the restore did not commit", r.plan.App, extra[0])
+		return fmt.Errorf("the final check failed: consumer group %s has an offset for %v, which the restore did not commit; "+
+			"if another client commits offsets to that group, stop it first", r.plan.App, extra[0])
 	}
 	return nil
 }

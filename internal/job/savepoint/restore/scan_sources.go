@@ -37,8 +37,8 @@ func (r *restore) checkUnreadRecords(ctx context.Context) error {
 				if found < 0 || len(r.report.problems) > 0 { // one example is enough
 					return
 				}
-				r.report.refuse("%v, offset %d: this unread record belongs in another partition now that the topic has %d, "+
-					"so it would miss its state"+remedy.List(
+				r.report.refuse("%v, offset %d: this unread record belongs in another partition now that the topic has %d "+
+					"partitions, so it would be processed without the state of its key"+remedy.List(
 					"keep the task count by adding Repartition(name, Partitions(%d)) after the source",
 					"use a savepoint that was taken with no lag before the topic grew",
 				), p, found, len(in.offsets), in.formerTasks)

@@ -79,12 +79,14 @@ func (r *Restore) Converter(topic string) (*Converter, error) {
 	})
 	saved, ok := r.Saved[topic]
 	if i < 0 || !ok || saved.Partitions < 1 {
-		return nil, fmt.Errorf("topic %s is not a saved changelog or repartition topic of this job", topic)
+		return nil, fmt.Errorf("topic %s is not a saved changelog or repartition topic of this job; if streamrun savepoint show "+
+			"lists that topic, report this as a bug in Weir", topic)
 	}
 	n := p.Nodes[i]
 	c := &Converter{restore: r, node: n, saved: saved, from: saved.Partitions, to: r.partitions(n), perTask: map[string]taskRow{}}
 	if c.to < 1 {
-		return nil, fmt.Errorf("the partition count of topic %s is unknown, because an input topic is missing", topic)
+		return nil, fmt.Errorf("the partition count of topic %s is unknown, because an input topic is missing; create the job's "+
+			"source topics first", topic)
 	}
 	c.merged, c.place = c.from != c.to && !isSplit(p.SubOf(n), c.from, c.to), placerOf(p, n)
 	if join := n.Rows.ForeignJoin; join != nil {
@@ -189,7 +191,7 @@ func (c *Converter) convertRow(rec Record) (out Record, to targets, err error) {
 			"another task has not, so merged tasks would emit it again"+remedy.List(
 			"keep %d partitions",
 			"choose a multiple of %[1]d with a built-in partitioner",
-			"take a drained savepoint while all tasks have the same watermark",
+			"run streamrun savepoint take --drain while all tasks have the same watermark, and restore that savepoint",
 		), c.from)
 	}
 	if rec.Value, err = c.migrateRow(k, rec.Value); err != nil {

@@ -17,8 +17,8 @@ func (c *Converter) migrateRow(k rowKey, value []byte) ([]byte, error) {
 		if len(c.restore.Saved[c.restore.Plan.TopicOf(source)].Migrate) > 0 {
 			return nil, fmt.Errorf("an aggregation could not apply an update of a table row, so the row's group has a failed change, "+
 				"which cannot be converted with the values of %s"+remedy.List(
-				"redrive its dead letter, then take a new savepoint",
-				"update the table row, then take a new savepoint",
+				"redrive the update's dead letter with streamrun dlq redrive, then take a new savepoint",
+				"if it has no dead letter, update the table row so that the aggregation succeeds, then take a new savepoint",
 			), source.Twin.Declared())
 		}
 	}

@@ -116,8 +116,8 @@ func (c *Converter) misplacedError() error {
 	source, _, _ := c.restore.Plan.KeySource(c.node)
 	return fmt.Errorf("rows cannot be moved, because they are not where the partitioner of topic %s puts their keys among "+
 		"%d partitions: %s. The topic was written with another partitioner or partition count"+remedy.List(
-		"declare that partitioner (PlacedBy, PartitionBy)",
-		"keep the partitioning as it was",
+		"if its producers use another partitioner, declare that partitioner on the topic with PlacedBy or PartitionBy",
+		"otherwise keep the partition count and partitioner that the job had at the savepoint",
 	), c.restore.Plan.TopicOf(source), c.from, strings.Join(slices.Sorted(slices.Values(c.misplaced)), "; "))
 }
 

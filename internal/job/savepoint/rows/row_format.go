@@ -29,7 +29,8 @@ const (
 
 var (
 	errMalformedKey = errors.New("the row key is malformed")
-	errMalformedRow = errors.New("the row is truncated, or was written by a newer version of Weir")
+	errMalformedRow = errors.New("cannot decode the saved row; if it was written by a newer version of Weir, build the job with " +
+		"that version; otherwise the row is truncated, so use an earlier savepoint")
 )
 
 // A row is the parsed value of a changelog record. Its slices alias the record.
@@ -169,5 +170,5 @@ func (k *rowKey) parseTimed(format graph.RowKeys, raw []byte) bool {
 }
 
 func errNoRule(n *graph.Node) error {
-	return fmt.Errorf("internal error: operator %s does not declare the format of its rows", n.Op)
+	return fmt.Errorf("internal error: operator %s does not declare the format of its rows; report this as a bug in Weir", n.Op)
 }

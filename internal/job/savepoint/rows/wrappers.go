@@ -23,7 +23,8 @@ type item struct {
 // A visitor receives each item of a row and returns its new encoding.
 type visitor func(item) ([]byte, error)
 
-var errMalformedValue = errors.New("the value is truncated, or was written by a newer version of Weir")
+var errMalformedValue = errors.New("cannot decode the saved value; if it was written by a newer version of Weir, build the job " +
+	"with that version; otherwise the value is truncated, so use an earlier savepoint")
 
 // rewrite calls f for each user value in the payload of a row or record, and returns the payload with f's results in their place.
 // It does not modify payload. The formats are those of the serdes that graph.Wrapper names.

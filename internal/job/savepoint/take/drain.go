@@ -143,7 +143,9 @@ func (t *taker) awaitDrained(ctx context.Context, s *subject, pause *pause) erro
 	}
 	for busyAt := time.Now(); time.Since(busyAt) < quietPeriod; {
 		if time.Now().After(pause.deadline) {
-			return fmt.Errorf("application %s was %w within %v; streamrun lag shows which repartition topic is behind",
+			return fmt.Errorf("application %s was %w within %v: it still had records in repartition topics, an open "+
+				"transaction or windows to close; streamrun lag shows which repartition topic is behind; try again when it has "+
+				"caught up",
 				t.app, ErrNotDrained, t.opts.Lease)
 		}
 		at, err := t.readPositions(ctx, s, client.CommittedSoFar)

@@ -36,8 +36,8 @@ func prune(ctx context.Context, job *command.Job, r Request) error {
 		return nil
 	}
 	if err := verifyReplacements(ctx, job, entries, expired); err != nil {
-		return fmt.Errorf("nothing was deleted, because a kept savepoint cannot replace the others: its files could not be verified: %w",
-			err)
+		return fmt.Errorf("nothing was deleted, because a savepoint that would be kept could not be verified, so the older ones "+
+			"may still be needed; if it is corrupt, delete its files, and prune again: %w", err)
 	}
 	for _, e := range expired {
 		if err := e.Delete(ctx); err != nil {

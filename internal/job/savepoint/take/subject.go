@@ -166,8 +166,8 @@ func (t *taker) readInventory(ctx context.Context) (*inventory.Inventory, error)
 	case inv.Restoring != nil:
 		return nil, fmt.Errorf("the state of application %s is incomplete, because savepoint %s is being restored or that "+
 			"restore was interrupted"+remedy.List(
-			"let it finish",
-			"run streamrun restore again",
+			"if the restore is running, let it finish",
+			"otherwise run streamrun restore again",
 		), t.app, inv.Restoring.Location)
 	}
 	for name, topic := range inv.Topics {

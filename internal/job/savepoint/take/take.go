@@ -78,7 +78,8 @@ const (
 )
 
 // errChanged reports that the application was deployed, restored or reset during an attempt.
-var errChanged = errors.New("the application's topics or inventory changed while the savepoint was being taken")
+var errChanged = errors.New("the savepoint must be taken again, because the application's topics or inventory changed while it " +
+	"was being taken, as they do in a deployment, restore or reset")
 
 // taker holds what lasts for one call of Take.
 type taker struct {
