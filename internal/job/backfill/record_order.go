@@ -43,7 +43,8 @@ func (r *Run) waiveOrderOfCurrentRows() {
 func (r *Run) warnOfDisorder() {
 	if n := r.pacer.outOfOrder.Swap(0); n > 0 {
 		r.job.Log.Warn("the backfill has processed records out of order, so a replay may give other results", "records", n,
-			"hint", "a round of catching up can bring older records than the one before; to order these too, raise the revision of "+
-				"Backfill, and deploy while the job has no lag; docs/concepts/order.md lists the other causes")
+			"hint", "a backfill reads in rounds, each as far as the deployed release has read, and orders records only within a "+
+				"round; to repeat it in order, raise the revision of Backfill, and deploy while the job has no lag; "+
+				"docs/concepts/order.md lists the other causes")
 	}
 }

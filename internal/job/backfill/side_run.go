@@ -228,8 +228,9 @@ func (r *Run) warnOfFailures(ctx context.Context) error {
 		}
 	})
 	if count > 0 {
-		r.job.Log.Warn("records have failed in the backfill, so its results lack them; an operator has written dead letters for such "+
-			"records only if nothing that the deployed release has is downstream of that operator", "records", count, "first", first)
+		r.job.Log.Warn("records have failed in the backfill, so its results lack them; to include them, fix the cause, raise the "+
+			"backfill's revision, and deploy again. The backfill writes no dead letter if the failing operator also feeds a store "+
+			"or sink of the deployed release", "records", count, "first", first)
 	}
 	return err
 }

@@ -26,7 +26,8 @@ const (
 var (
 	// errOutdated reports that another process has changed what the plan was made for.
 	errOutdated  = errors.New("the plan is outdated")
-	errLeaseLost = errclass.TryAgain(errors.New("the lease was not renewed in time, or a restore has begun; run the deployment again"))
+	errLeaseLost = errclass.TryAgain(errors.New("the deployment has lost its exclusive right to change the application, because " +
+		"its lease was not renewed in time, or a restore has begun; run the deployment again when no restore is running"))
 )
 
 // A lease is the right to work on a deployment. It is safe for concurrent use.

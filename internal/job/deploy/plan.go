@@ -45,8 +45,8 @@ func (d *deployment) plan(ctx context.Context) (needed bool, err error) {
 	case c.Restoring != nil && c.Deploying != nil && c.Deploying.Stop:
 		return false, &inventory.RefusedError{Restoring: true, Err: fmt.Errorf("deployment %s of another release is rewriting the state, "+
 			"or was interrupted while it did"+remedy.List(
-			"let it finish, or run it again",
-			"deploy the previous release with --rollback %[1]s --replay-outputs",
+			"to complete it, let it finish, or run it again if it was interrupted",
+			"to undo it, deploy the previous release with --rollback %[1]s --replay-outputs",
 		), c.Deploying.ID)}
 	}
 	return d.compare(ctx)
@@ -118,7 +118,7 @@ func (d *deployment) checkStoppable(ctx context.Context) error {
 		return err
 	}
 	return refusef("the running instances cannot be stopped by a deployment, because they have no inventory or an older version of "+
-		"Weir%s", remedy.List(inventory.AdoptRemedy, "stop them, and wait until their sessions have timed out"))
+		"Weir%s", remedy.List(inventory.AdoptRemedy, "stop them, wait until their sessions have timed out, and deploy again"))
 }
 
 // sameOutcome reports whether no deployment, restore or side run has begun or ended between two readings of the inventory.

@@ -31,7 +31,9 @@ func (d *deployment) findUndone() error {
 		return refusef("cannot roll back %q: no deployment has completed since the last restore; remove the setting rollback", id)
 	default:
 		return refusef("cannot roll back %q: the last deployment is %s"+remedy.List(
-			"to deploy this release, remove the setting rollback", "undo the last deployment", "restore an earlier savepoint",
+			"to deploy this release, remove the setting rollback",
+			"to undo the last deployment, set rollback to its ID",
+			"to go back further, restore an earlier savepoint with streamrun restore",
 		), id, last.ID)
 	}
 	switch {
@@ -39,7 +41,7 @@ func (d *deployment) findUndone() error {
 		return refusef("deployment %s took no savepoint; roll back without replay-outputs, or restore another savepoint", id)
 	case d.opts.ReplayOutputs:
 	case d.undone.Release == d.job.Release:
-		return refusef("deployment %s is that of this very release; roll back with the previous one", id)
+		return refusef("deployment %s has deployed this release, which cannot undo it; roll back with the previous release", id)
 	default:
 		declared, expanded := *d.job.Plan, *d.topics.Plan
 		declared.Dropped = slices.Concat(declared.Dropped, d.undone.Added)

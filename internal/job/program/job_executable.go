@@ -141,7 +141,8 @@ func (p *Program) CheckSchemas(ctx context.Context, args ...string) (*describe.S
 	case err != nil:
 		return nil, err
 	case job.Schemas == nil:
-		return nil, fmt.Errorf("job %s does not support schema checks: it was built with Weir %s, which is too old", p.Name, job.Weir)
+		return nil, fmt.Errorf("job %s does not support schema checks: it was built with Weir %s, which is too old; rebuild it "+
+			"with a newer version", p.Name, job.Weir)
 	}
 	return job.Schemas, nil
 }

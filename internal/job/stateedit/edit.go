@@ -121,7 +121,8 @@ func (b *batch) printPlan(ctx context.Context) error {
 	var lines []string
 	err := b.records(ctx, func(r *kgo.Record, e operator.Edit) error {
 		if size := len(r.Key) + len(r.Value) + batchOverhead; size > limit {
-			return fmt.Errorf("row %d: the edit takes %d bytes, more than the limit of %d", e.Row, size, limit)
+			return fmt.Errorf("row %d: the edit takes %d bytes, more than the limit of %d; shorten its key or value",
+				e.Row, size, limit)
 		}
 		if b.rows++; b.rows <= shownRows {
 			lines = append(lines, b.describe(r.Key, e))

@@ -86,7 +86,8 @@ func (b *batch) printResult(ctx context.Context, from int64) error {
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("the job has processed the edits, but their outcome is unknown: %w", err)
+		return fmt.Errorf("the job has processed the edits, but their outcome is unknown; \"streamrun state conflicts JOB %s\" "+
+			"lists the edits that were not applied: %w", b.table.Declared(), err)
 	}
 	// With at-least-once processing, an edit that is replayed after a crash is reported again.
 	fmt.Fprintf(b.job.Out, "%d applied, %d unchanged, %s.\n", max(b.rows-unchanged-conflicts, 0), unchanged, count(conflicts, "conflict"))
@@ -174,7 +175,8 @@ func readConflicts(ctx context.Context, k *topics.Manager, t table, from int64, 
 		}
 		c := Conflict{Key: show(t.Codec.Key, r.Key), Time: r.Timestamp.UTC()}
 		if err := json.Unmarshal(r.Value, &c.EditConflict); err != nil {
-			return fmt.Errorf("topic %s, offset %d: the record was not written by Weir: %w", topic, r.Offset, err)
+			return fmt.Errorf("topic %s, offset %d: cannot decode the record as the outcome of an edit, so it was not written by "+
+				"Weir; stop any other producer of that topic: %w", topic, r.Offset, err)
 		}
 		if err := use(c); err != nil {
 			return err
