@@ -23,7 +23,8 @@ type Holder interface {
 // Inline is a synchronous Executor: each Wait runs one scheduled call.
 type Inline struct{ calls []func() }
 
-var errNoPendingCalls = errors.New("internal error: the task waited for an asynchronous call, but none is pending")
+var errNoPendingCalls = errors.New("internal error: the task waited for an asynchronous call, but none is pending; " +
+	"report this as a bug in Weir")
 
 // Go implements Executor.
 func (e *Inline) Go(f func()) { e.calls = append(e.calls, f) }

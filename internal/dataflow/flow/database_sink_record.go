@@ -45,7 +45,7 @@ func (c *Context) AppendEntry(dst []byte) []byte {
 func (c *Context) ReadEntry(rec *kgo.Record) error {
 	if len(rec.Headers) == 0 || rec.Headers[0].Key != EntryHeader {
 		return errors.New("a record in the database sink's changelog lacks Weir's record header: the record was not written by " +
-			"this application")
+			"this application; stop the other producer, because only this application may write to that topic")
 	}
 	r := Reader{Rest: rec.Headers[0].Value}
 	flags := r.Byte()

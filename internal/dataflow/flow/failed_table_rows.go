@@ -204,7 +204,8 @@ func (c *Context) markedNode(m failureMark) int {
 	if !ok {
 		if node = c.Env.Router.MarkedNode(m.Table, m.Site); node < 0 {
 			c.Env.Log.Warn("an operator that failed to process some table rows is no longer in the topology; if the operator "+
-				"was replaced, rebuild its downstream aggregates", "table", m.Table, "operator", m.Site.Operator)
+				"was replaced, the aggregates downstream can become wrong: declare a backfill of the table and of those aggregates, "+
+				"and run streamrun deploy", "table", m.Table, "operator", m.Site.Operator)
 		}
 		if len(c.Env.marks.nodes) < maxCachedMarks {
 			c.Env.marks.nodes[id] = node
@@ -220,7 +221,8 @@ func (c *Context) decodeMarks(headers []kgo.RecordHeader) (marks []failureMark) 
 		return nil
 	}
 	if err := json.Unmarshal(headers[len(headers)-1].Value, &marks); err != nil {
-		c.Env.Log.Warn("ignoring invalid JSON in the header that records which operators failed on a table row",
+		c.Env.Log.Warn("ignoring invalid JSON in the header that records which operators failed on a table row; the row now "+
+			"counts as processed, so if an aggregate downstream is wrong, declare a backfill of the table and of that aggregate",
 			"header", headerMarks, "record", c.Where(), "error", err)
 		return nil
 	}

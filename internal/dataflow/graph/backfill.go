@@ -60,8 +60,8 @@ func (g *Graph) resolveBackfills() (errs []error) {
 			named = filter(g.Nodes, func(n *Node) bool { return n.IsSink() && n.Named && n.Topic == b.Name && n.Kind == Sink })
 		}
 		if len(named) == 0 {
-			errs = append(errs, fmt.Errorf("%s: %s: the topology has no state store, sink topic or database sink with this name",
-				b.Where, b.subject()))
+			errs = append(errs, fmt.Errorf("%s: %s: the topology has no state store, sink topic or database sink with this name; "+
+				"correct the name, or remove the call", b.Where, b.subject()))
 		}
 		for _, n := range named {
 			n.Backfill = b

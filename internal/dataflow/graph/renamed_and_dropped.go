@@ -133,7 +133,8 @@ func (g *Graph) applyRenames() (errs []error) {
 		n := g.names[r.to]
 		switch {
 		case g.names[r.from] != nil:
-			fail("the old name is used by the %s at %s; it stays reserved for the renamed operator", g.names[r.from].Op, g.names[r.from].Where)
+			fail("the old name is used by the %s at %s; give that one another name, because the old name stays reserved for the "+
+				"renamed operator", g.names[r.from].Op, g.names[r.from].Where)
 		case slices.ContainsFunc(g.renames, func(next rename) bool { return next.from == r.to }): // renamed again later
 		case n == nil && g.renamesTimer(r):
 		case n == nil:
@@ -171,7 +172,8 @@ func (g *Graph) resolveDrops() (list []string, errs []error) {
 		i := slices.IndexFunc(g.Nodes, func(n *Node) bool { return n.HasName(d.name) && g.names[n.Declared()] == n })
 		switch {
 		case d.field != "" && i < 0:
-			errs = append(errs, fmt.Errorf("%s: Dropped(%q, %q): the topology has no operator with this name", d.where, d.name, d.field))
+			errs = append(errs, fmt.Errorf("%s: Dropped(%q, %q): the topology has no operator with this name; correct the name or, "+
+				"if the whole store was removed, omit the field", d.where, d.name, d.field))
 		case d.field != "":
 			list = append(list, d.name+":"+d.field)
 		case i >= 0 && g.Nodes[i].Kind != Stateless:

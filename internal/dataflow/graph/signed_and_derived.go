@@ -33,15 +33,16 @@ func (g *Graph) resolveAnnotations() (errs []error) {
 			n.Signature, n.Reductions = a.text, g.SQL.reductionsOf(a.name)
 			continue
 		}
-		errs = append(errs, fmt.Errorf("%s: Signature(%q): the topology has no state store or repartition topic with this name", a.where, a.name))
+		errs = append(errs, fmt.Errorf("%s: Signature(%q): the topology has no state store or repartition topic with this name; "+
+			"correct the name, or remove the call", a.where, a.name))
 	}
 	for _, a := range g.derived {
 		if n := g.names[a.name]; n != nil && n.Kind == Stateful && (n.IsProcessor() || n.materializesInput()) {
 			n.Derived = true
 			continue
 		}
-		errs = append(errs, fmt.Errorf("%s: Derived(%q): the topology has no stateful processor, ToTable or versioned table with this name",
-			a.where, a.name))
+		errs = append(errs, fmt.Errorf("%s: Derived(%q): the topology has no stateful processor, ToTable or versioned table with this "+
+			"name; correct the name, or remove the call", a.where, a.name))
 	}
 	return errs
 }

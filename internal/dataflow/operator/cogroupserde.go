@@ -34,7 +34,9 @@ func (s cogroupSerde[A]) Append(dst []byte, v Contribution[A]) ([]byte, error) {
 func (s cogroupSerde[A]) Decode(src []byte) (Contribution[A], error) {
 	n, size := binary.Uvarint(src)
 	if size <= 0 || n >= uint64(len(s.streams)) {
-		return nil, fmt.Errorf("cannot decode cogroup state: the stored value belongs to none of the %d cogrouped streams", len(s.streams))
+		return nil, fmt.Errorf("cannot decode cogroup state: the stored value belongs to none of the %d cogrouped streams; "+
+			"if this release has removed a stream from the cogroup, add it again; otherwise the state is corrupt, so "+
+			"restore an earlier savepoint with streamrun restore", len(s.streams))
 	}
 	return s.streams[n].Decode(src[size:])
 }
@@ -60,7 +62,8 @@ type contributionSerde[V, A any] struct {
 	copyValue deepcopy.Func[V]
 }
 
-var errWrongInput = errors.New("internal error: a cogrouped value does not have the type of its input stream")
+var errWrongInput = errors.New("internal error: a cogrouped value does not have the type of its input stream; " +
+	"report this as a bug in Weir")
 
 // Append implements serde.Serde.
 func (s contributionSerde[V, A]) Append(dst []byte, v Contribution[A]) ([]byte, error) {

@@ -46,7 +46,8 @@ func newPendingRecord(key []byte, sequence int64, deleted bool) *pendingRecord {
 	return &pendingRecord{rowKey: rowKey, key: rowKey[end-len(key) : end], sequence: sequence, deleted: deleted}
 }
 
-var errMalformedPending = errors.New("the row is malformed, or was written by a newer version of Weir")
+var errMalformedPending = errors.New("the row is malformed, or was written by a newer version of Weir; if Weir was downgraded, " +
+	"run the newer version again; otherwise restore an earlier savepoint with streamrun restore")
 
 func parsePendingKey(rowKey string) (*pendingRecord, error) {
 	variable, rest, _ := strings.Cut(rowKey, "\x00")

@@ -75,14 +75,17 @@ func (s joinRecordSerde[L, R]) Decode(src []byte) (w joinRecord[L, R], err error
 // splitJoinRecord checks the flags of an encoded joinRecord, and returns its lag and its encoded value.
 func splitJoinRecord(src []byte) (lag int64, value []byte, err error) {
 	if len(src) == 0 {
-		return 0, nil, errors.New("cannot decode a buffered record of a stream-stream join: the stored value is empty")
+		return 0, nil, errors.New("cannot decode a buffered record of a stream-stream join: the stored value is empty, so the " +
+			"state is corrupt; restore an earlier savepoint with streamrun restore")
 	}
 	if src[0]&^knownJoinFlags != 0 {
-		return 0, nil, fmt.Errorf("join buffer record has unknown flags %#x: written by a newer version of Weir", src[0])
+		return 0, nil, fmt.Errorf("a buffered record of a stream-stream join has unknown flags %#x: it was written by a newer "+
+			"version of Weir; upgrade Weir to read it", src[0])
 	}
 	lag, n := binary.Varint(src[1:])
 	if n <= 0 {
-		return 0, nil, errors.New("cannot decode a buffered record of a stream-stream join: the stored value is truncated")
+		return 0, nil, errors.New("cannot decode a buffered record of a stream-stream join: the stored value is truncated, so the " +
+			"state is corrupt; restore an earlier savepoint with streamrun restore")
 	}
 	return lag, src[1+n:], nil
 }

@@ -30,7 +30,8 @@ func (s listSerde[V]) Decode(src []byte) (list []V, err error) {
 	for len(src) > 0 {
 		value, rest, ok := lenprefix.Cut(src)
 		if !ok {
-			return nil, errors.New("cannot decode a stored list of values: the data is truncated")
+			return nil, errors.New("cannot decode a stored list of values: the data is truncated, so the state is corrupt; " +
+				"restore an earlier savepoint with streamrun restore")
 		}
 		v, err := s.of.Decode(value)
 		if err != nil {

@@ -57,7 +57,8 @@ func Provided[K, V any](t *flow.Env, node int, s Visibility) View[K, V] {
 		if view == nil {
 			views, ok := t.Provided(node).(func(Visibility) View[K, V])
 			if !ok {
-				c.Fail(fmt.Errorf("internal error: the table of operator %s is not available in task %d_%d", t.Names[node], t.Sub, t.Partition))
+				c.Fail(fmt.Errorf("internal error: the table of operator %s is not available in task %d_%d; "+
+					"report this as a bug in Weir", t.Names[node], t.Sub, t.Partition))
 				return Entry[V]{}
 			}
 			view = views(s)

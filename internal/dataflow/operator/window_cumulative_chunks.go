@@ -62,8 +62,8 @@ func loadChunks[V, A any](store *state.Window[unfolded[V, A]], r *state.Row[unfo
 		}
 		if chunk == nil {
 			return p, fmt.Errorf("cumulative window of key %q: chunk %d of %d is missing from the changelog"+remedy.List(
-				`run "streamrun restore" with a savepoint`,
-				"reset the application",
+				`if you have a savepoint, run "streamrun restore" with it`,
+				`otherwise reset the application with "streamrun reset", which deletes all its state`,
 			), store.Key(r), i+1, p.chunks)
 		}
 		values = append(values, chunk.Value.values...)

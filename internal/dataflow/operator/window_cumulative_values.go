@@ -94,13 +94,14 @@ func (s unfoldedSerde[V, A]) Decode(src []byte) (p unfolded[V, A], err error) {
 		p.chunks, src = binary.BigEndian.Uint32(src[1:]), src[5:]
 	}
 	if len(src) == 0 || src[0] > 1 {
-		return p, errors.New("corrupt cumulative window state: the flag byte must be 0 or 1")
+		return p, errors.New("corrupt cumulative window state: the flag byte must be 0 or 1; " +
+			"restore an earlier savepoint with streamrun restore")
 	}
 	p.hasTotal, src = src[0] == 1, src[1:]
 	if p.hasTotal {
 		total, rest, ok := lenprefix.Cut(src)
 		if !ok {
-			return p, errors.New("truncated cumulative window state")
+			return p, errors.New("truncated cumulative window state; restore an earlier savepoint with streamrun restore")
 		}
 		if p.total, err = s.total.Decode(total); err != nil {
 			return p, err

@@ -30,8 +30,8 @@ func ByWindowView[K, V any](t *flow.Env, node int, keys serde.Serde[K], s Visibi
 		if view == nil {
 			views, ok := t.Provided(node).(func(Visibility) WindowView[V])
 			if !ok {
-				c.Fail(fmt.Errorf("internal error: the windowed table of operator %s is not available in task %d_%d",
-					t.Names[node], t.Sub, t.Partition))
+				c.Fail(fmt.Errorf("internal error: the windowed table of operator %s is not available in task %d_%d; "+
+					"report this as a bug in Weir", t.Names[node], t.Sub, t.Partition))
 				return Entry[V]{}
 			}
 			view = views(s)

@@ -58,7 +58,9 @@ func ParsePosition(text string) (Position, error) {
 	p := Position{Read: d.Varint(), Cut: Rank{d.Varint(), int32(d.Varint()), d.Varint()}, Order: d.Varint(), Passed: d.Varint()}
 	p.ReadEpoch = int32(d.Varint())
 	if d.Short || len(d.Rest) > 0 {
-		return Start, fmt.Errorf("the position in the offset metadata is corrupt, or a newer version of Weir wrote it: %.40x", text)
+		return Start, fmt.Errorf("the position that Weir stores with the committed offset is corrupt, or a newer version of Weir "+
+			"wrote it: %.40x; if Weir was downgraded, run the newer version again; otherwise restore a savepoint with "+
+			"streamrun restore", text)
 	}
 	return p, nil
 }

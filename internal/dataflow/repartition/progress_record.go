@@ -163,7 +163,8 @@ func ParseProgress(value []byte, buffer []Progress) (r ProgressRecord, err error
 		}
 	}
 	if d.Short || len(d.Rest) > 0 {
-		return ProgressRecord{}, fmt.Errorf("the progress record is corrupt, or a newer version of Weir wrote it: %.40x", value)
+		return ProgressRecord{}, fmt.Errorf("the progress record is corrupt, or a newer version of Weir wrote it: %.40x; "+
+			"if Weir was downgraded, run the newer version again; otherwise check that only this application writes to the topic", value)
 	}
 	return r, nil
 }

@@ -40,7 +40,7 @@ func (in *sourceInput) warnOfFutureWatermark(env *flow.Env, now int64) {
 	if in.Watermark() > now+max(flow.FarAhead, in.strategy.MaxAheadMs()) {
 		env.Log.Warn("the committed watermark of a partition is more than a day ahead of the clock, so its records may be dropped "+
 			"as late. Set "+remedy.MaxAhead.In(env.Language)+" on the source. To keep the state, run streamrun savepoint take "+
-			"--drain, then streamrun restore --watermark TIME; otherwise reset the application",
+			"--drain, then streamrun restore --watermark TIME; otherwise reset the application with streamrun reset",
 			"topic", in.Topic, "partition", in.Partition, "watermark", formatTime(in.Watermark()))
 	}
 }

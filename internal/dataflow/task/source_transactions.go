@@ -131,7 +131,8 @@ func (s *sourceTransactions) hasPart(c *capturedInput, sequence uint64) bool {
 		c.isAwaited, c.dueAt = true, now+partTimeout
 	case now >= c.dueAt:
 		s.log.Warn("the SQL views with consistency = 'serial' have waited a minute for one table's changes in a transaction of the source "+
-			"database; the views continue without those changes, and can show parts of transactions while that table is behind", "topic", c.source)
+			"database; the views continue without those changes, and can show parts of transactions while that table is behind; "+
+			"check that the table's changes still reach the topic", "topic", c.source)
 		c.isAwaited, c.waivedUntil = false, now+waiverTime
 		return true
 	}
