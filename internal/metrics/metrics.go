@@ -110,7 +110,8 @@ func New(reg prometheus.Registerer, app, instance string) (*App, error) {
 	a.QueryTime = histograms("query_seconds", 0.0005, 14).WithLabelValues().(prometheus.Histogram)
 	if err := errors.Join(errs...); err != nil {
 		a.Close()
-		return nil, errors.Join(errors.New("metrics: an application with the same name and instance ID is already registered"), err)
+		return nil, errors.Join(errors.New("metrics: an application with the same name and instance ID is already registered "+
+			"in Config.Metrics; stop that one first, or give this one another Config.Instance"), err)
 	}
 	return a, nil
 }

@@ -206,14 +206,16 @@ func (b *Balancer) check(d shareData) error {
 	}
 	for _, t := range slices.Concat(d.tasks, d.release, d.copies, d.awaited) {
 		if !b.layout.has(t) {
-			return fmt.Errorf("assign: the group's leader assigned task %v, which the topology does not have", t)
+			return fmt.Errorf("assign: the group's leader assigned task %v, which the topology does not have; "+
+				"report this as a bug in Weir", t)
 		}
 	}
 	for _, partitions := range d.partitions {
 		slices.Sort(partitions)
 	}
 	if !maps.EqualFunc(d.partitions, b.layout.partitions(d.tasks), slices.Equal) {
-		return errors.New("assign: internal error: the partitions assigned by the group leader do not match the assigned tasks")
+		return errors.New("assign: internal error: the partitions assigned by the group leader do not match the assigned tasks; " +
+			"report this as a bug in Weir")
 	}
 	return nil
 }

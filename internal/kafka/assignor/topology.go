@@ -52,13 +52,13 @@ func checkTopology(topology []SubTopology) error {
 			n := sub.count(topic)
 			full = full || n == sub.Partitions
 			if n <= 0 || n > sub.Partitions {
-				errs = append(errs, fmt.Errorf("assign: internal error: topic %q has %d partitions, but sub-topology %d has %d tasks",
-					topic, n, sub.ID, sub.Partitions))
+				errs = append(errs, fmt.Errorf("assign: internal error: topic %q has %d partitions, but sub-topology %d has %d tasks; "+
+					"report this as a bug in Weir", topic, n, sub.ID, sub.Partitions))
 			}
 		}
 		if !full {
-			errs = append(errs, fmt.Errorf("assign: internal error: sub-topology %d has no source topic with %d partitions",
-				sub.ID, sub.Partitions))
+			errs = append(errs, fmt.Errorf("assign: internal error: sub-topology %d has no source topic with %d partitions; "+
+				"report this as a bug in Weir", sub.ID, sub.Partitions))
 		}
 	}
 	return errors.Join(errs...)

@@ -82,8 +82,9 @@ func (c *Client) Init(ctx context.Context) error {
 	defer cancel()
 	_, _, err := c.kgo.ProducerID(bounded)
 	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
-		return fmt.Errorf("InitProducerId timed out after %v; an earlier transaction with this transactional ID may be stuck: %w",
-			c.cfg.TransactionTimeout, err)
+		return fmt.Errorf("cannot start the transactional producer: InitProducerId timed out after %v; "+
+			"an earlier transaction with this transactional ID may be stuck; if this recurs, check the brokers, and look for the "+
+			"transaction with streamrun txn list: %w", c.cfg.TransactionTimeout, err)
 	}
 	return c.Explain(ctx, err)
 }

@@ -19,7 +19,8 @@ var ErrNotOwned = errors.New("this worker's tasks were reassigned to another gro
 
 // ErrStale is returned in at-least-once mode when the last heartbeat is so old that the worker's tasks may have been
 // reassigned.
-var ErrStale = errors.New("no heartbeat response from the group coordinator for half the session timeout")
+var ErrStale = errors.New("no heartbeat response from the group coordinator for half the session timeout, so this worker's " +
+	"tasks may have been reassigned; if this recurs, check the connection to the brokers, or raise session-timeout")
 
 // Fence implements checkpoint.Log for one commit interval. It commits only while the worker still owns all tasks in
 // Grants.

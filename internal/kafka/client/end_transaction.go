@@ -16,7 +16,8 @@ import (
 var txnRequests = []kmsg.Key{kmsg.AddPartitionsToTxn, kmsg.Produce, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit}
 
 // errNoEndTxn guards against franz-go's view of the transaction differing from the worker's.
-var errNoEndTxn = errors.New("internal error: the Kafka client sent no EndTxn request for a transaction with records")
+var errNoEndTxn = errors.New("internal error: the Kafka client sent no EndTxn request for a transaction with records; " +
+	"report this as a bug in Weir")
 
 // End implements checkpoint.Log.
 func (c *Client) End(ctx context.Context) error {

@@ -45,7 +45,7 @@ func (r *requestCounts) unanswered(keys ...kmsg.Key) (n int64) {
 
 // ErrUnusable means that a client must be replaced before anything more is produced or committed, because one of its
 // requests may still reach a broker. The new client's member ID and producer epoch make the broker reject that request.
-var ErrUnusable = errors.New("a new Kafka client must fence requests that may still arrive")
+var ErrUnusable = errors.New("the Kafka client must be replaced, so that the brokers reject its requests that may still arrive")
 
 // The reasons for ErrUnusable.
 var (

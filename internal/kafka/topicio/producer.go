@@ -36,7 +36,8 @@ func NewProducer(transactionalID string, opts ...kgo.Opt) (*Producer, error) {
 func (p *Producer) Fence(ctx context.Context) error {
 	id, _, err := p.ProducerID(ctx)
 	if err == nil && id < 0 { // franz-go would continue without transactions
-		return fmt.Errorf("transactions are required, but the brokers do not offer InitProducerId: %w", kerr.UnsupportedVersion)
+		return fmt.Errorf("transactions are required, but the brokers do not offer InitProducerId; use a Kafka cluster "+
+			"that supports transactions: %w", kerr.UnsupportedVersion)
 	}
 	return err
 }

@@ -85,7 +85,8 @@ func warnOfBlockingTxns(
 		catalog.WarnIfUnsupported(cfg.Log, kmsg.DescribeProducers, err)
 		if catalog.MarkDenied("DESCRIBE", "transactions") && ctx.Err() == nil {
 			cfg.Log.Warn("source topics have open transactions, and their producers cannot be identified; later records cannot be read "+
-				"until those transactions end", "topics", stalled.Topics(), "error", err)
+				"until those transactions end; if that lasts, look for them with streamrun txn list --topic TOPIC",
+				"topics", stalled.Topics(), "error", err)
 		}
 		return
 	}

@@ -233,7 +233,8 @@ func (l *Loop) next(ctx context.Context) error {
 		return err
 	}
 	if len(position) > MaxPosition {
-		return permanent(fmt.Errorf("the source returned a position of %d bytes; the limit is %d", len(position), MaxPosition))
+		return permanent(fmt.Errorf("the source returned a position of %d bytes; the limit is %d, so make its Next method "+
+			"return a shorter position", len(position), MaxPosition))
 	}
 	for i, r := range records {
 		if r == nil {

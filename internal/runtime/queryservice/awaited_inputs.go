@@ -27,7 +27,8 @@ func (s *Service) checkInputs(ctx context.Context, running *topology, store quer
 			continue
 		}
 		if !isExpected {
-			return fmt.Errorf("%w: topic %s, partition %d is not an input of store %s", query.ErrRejected, o.Topic, o.Partition, store.Name)
+			return fmt.Errorf("%w: topic %s, partition %d is not an input of store %s, so the query cannot wait for a record "+
+				"there; name a record in a source topic that feeds the store", query.ErrRejected, o.Topic, o.Partition, store.Name)
 		}
 		pending = fmt.Errorf("%w: the query waits for topic %s, partition %d, which the application does not read yet; if that lasts, "+
 			"check that it exists, and that the log does not report the topic as skipped", query.ErrNotReady, o.Topic, o.Partition)

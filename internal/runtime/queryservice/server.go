@@ -111,7 +111,8 @@ func (s *Service) Start(res Resources) (stop func(), err error) {
 	warnOfWeakSecurity(&s.cfg, listener.Addr().String())
 	go func() {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			s.cfg.Log.Error("the query server failed; interactive queries are no longer served", "error", err)
+			s.cfg.Log.Error("the query server failed; interactive queries are no longer served until you restart this instance",
+				"error", err)
 		}
 	}()
 	return func() {

@@ -94,7 +94,8 @@ func (p *purger) warnIfDenied(topic string, err error) {
 		return
 	}
 	if !errors.Is(err, kerr.TopicAuthorizationFailed) {
-		p.cfg.Log.Warn("an internal topic will grow without limit because the brokers reject the deletion of its records",
+		p.cfg.Log.Warn("an internal topic will grow without limit because the brokers reject the deletion of its records; "+
+			"check that its cleanup.policy includes delete, and that the cluster allows DeleteRecords requests",
 			"topic", topic, "error", err)
 		return
 	}

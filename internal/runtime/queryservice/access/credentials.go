@@ -106,7 +106,8 @@ func (s *source[T]) get() T {
 	if s.file != "" && time.Since(s.checked) >= reloadInterval {
 		err := s.loadLocked()
 		if err != nil && !s.failing {
-			s.log.Warn("cannot reload a file of the query port; using its previous content", "error", err)
+			s.log.Warn("cannot reload a certificate, key or token file of the query port; using its previous content until "+
+				"the file is valid again", "error", err)
 		}
 		s.failing = err != nil
 	}

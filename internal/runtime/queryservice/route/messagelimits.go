@@ -72,8 +72,8 @@ func (c *limitChecker) value(depth int) error {
 // length rejects a declared length that the rest of the message cannot fill.
 func (c *limitChecker) length(n int, err error) (int, error) {
 	if err == nil && (n < 0 || n > c.in.Len()) {
-		return 0, fmt.Errorf("a MessagePack value's declared length %d exceeds the remaining %d bytes of the query message",
-			uint32(n), c.in.Len())
+		return 0, fmt.Errorf("a MessagePack value's declared length %d exceeds the remaining %d bytes of the query message, so "+
+			"the message is corrupt or was not sent by a Weir instance", uint32(n), c.in.Len())
 	}
 	return n, err
 }
