@@ -53,8 +53,8 @@ func (f *Follower) Add(s Store) error {
 		return err
 	}
 	if !ok {
-		return fmt.Errorf("internal error: store %s, partition %d: cannot follow the changelog before the store is restored",
-			s.Part.Name(), s.Part.Number())
+		return fmt.Errorf("internal error: store %s, partition %d: cannot follow the changelog before the store is restored; "+
+			"report this as a bug in Weir", s.Part.Name(), s.Part.Number())
 	}
 	j := &job{Store: s, next: pos.Offset, end: math.MaxInt64, wall: pos.Wall}
 	f.jobs[s.TopicPartition()], f.added[s.TopicPartition()] = j, true

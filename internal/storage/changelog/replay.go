@@ -214,7 +214,8 @@ func (r *Restorer) logProgress(jobs []*job, waited time.Duration) {
 			continue
 		}
 		if waited > stallWarnAfter {
-			r.Log.Warn("state restoration is stalled, possibly by an open transaction in the changelog", "topic", j.Topic,
+			r.Log.Warn("state restoration is stalled, possibly by an open transaction in the changelog; if that lasts, "+
+				"look for one with streamrun txn list --topic TOPIC", "topic", j.Topic,
 				"partition", j.Part.Number(), "position", j.next, "end", j.end, "waited", waited.Round(time.Second))
 		}
 		r.Log.Info("restoring", "store", j.Part.Name(), "partition", j.Part.Number(), "records_left", j.end-j.next,

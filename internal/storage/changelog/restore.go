@@ -244,7 +244,8 @@ func (r *Restorer) reader() (*kgo.Client, error) {
 
 // ErrStartAdvanced is returned when a changelog's log start offset passes the read position. Tombstones may have been
 // missed, so the next Restore starts from scratch.
-var ErrStartAdvanced = errors.New("the changelog's log start offset advanced past the read position during state restoration")
+var ErrStartAdvanced = errors.New("the changelog's log start offset advanced past the read position during state restoration: " +
+	"Kafka deleted records that had not been read yet, so the restoration must begin again")
 
 // partitionError classifies and wraps a fetch error. It returns nil for context errors and failed metadata refreshes.
 func partitionError(topic string, partition int32, err error) error {

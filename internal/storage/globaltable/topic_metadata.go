@@ -59,8 +59,8 @@ func (r *Reader) deleteRetention(ctx context.Context, name string) time.Duration
 	found, _ := configs.On(name, nil)
 	if err = cmp.Or(err, client.WithMessage(found.Err, found.ErrMessage)); err != nil {
 		if !client.IsUnsupported(err) && ctx.Err() == nil { // otherwise reported at startup
-			r.Log.Warn("cannot read the configuration of a global table's topic; local state older than 12 hours is treated as stale",
-				"topic", name, "error", err)
+			r.Log.Warn("cannot read the configuration of a global table's topic, so a local copy of the table that is older than "+
+				"12 hours may be loaded again from the topic; check the DescribeConfigs ACL on the topic", "topic", name, "error", err)
 		}
 		return client.ParseDeleteRetention("")
 	}

@@ -102,7 +102,8 @@ func (r *Reader) load(ctx context.Context) error {
 			left, progress = now, time.Now()
 		} else if waited := time.Since(progress); waited > 10*time.Second {
 			progress = time.Now()
-			r.Log.Warn("global table loading is stalled, possibly by an open transaction in a source topic", "records_left", left)
+			r.Log.Warn("global table loading is stalled, possibly by an open transaction in a source topic; if that lasts, "+
+				"look for one with streamrun txn list --topic TOPIC", "records_left", left)
 		}
 	}
 	for _, t := range r.Tables {

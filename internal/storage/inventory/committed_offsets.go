@@ -37,7 +37,7 @@ func (c *comparer) compareOffsets(p *graph.Plan, tasks []int32) {
 				"emit closed windows again", strings.Join(inputs, ", "), strings.Join(missing, ", ")).Advise(
 				remedy.Otherf("start once with resume-watermark (Config.ResumeWatermarks) set to the watermarks that they had, as in "+
 					"%s=2025-01-31T12:00:00Z", missing[0]),
-				remedy.Otherf(`run "streamrun restore"`))
+				remedy.Otherf(`to return to the state and offsets of a savepoint instead, run "streamrun restore"`))
 		}
 		for _, n := range s.Stores {
 			c.compareGrace(p.ChangelogTopic(n), n, byTask)

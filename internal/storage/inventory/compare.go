@@ -321,7 +321,8 @@ func (c *comparer) compareUnprocessed(orphan *Change, stored Topic, addsTopic bo
 func (c *comparer) checkRestoreMark() {
 	if r := c.stored.Restoring; r != nil {
 		c.refuse("the restore of savepoint %s is in progress or was interrupted, so the internal topics are incomplete", r.Savepoint).
-			Advise(remedy.Otherf("wait for it"), remedy.Otherf(`run "streamrun restore" again with %s`, r.Location))
+			Advise(remedy.Otherf("if it is in progress, wait for it"),
+				remedy.Otherf(`if it was interrupted, run "streamrun restore" again with %s`, r.Location))
 	}
 }
 

@@ -111,7 +111,7 @@ func (l *Log) Update(ctx context.Context, change func(*Inventory) (*Inventory, e
 		}
 	}
 	return nil, false, fmt.Errorf("topic %s: cannot update the list of internal topics stored there: too many conflicting writes by "+
-		"other instances", l.Topic)
+		"other instances; try again when they have finished starting", l.Topic)
 }
 
 // isProducerStateError reports whether err concerns the producer's ID, epoch or sequence. A retry is safe: it rereads

@@ -84,7 +84,7 @@ func Open(ctx context.Context, location string) (*Savepoint, error) {
 	if s.Manifest, err = decodeManifest(text); errors.Is(err, ErrNewer) {
 		return nil, fmt.Errorf("savepoint %s was %w", location, err)
 	} else if err != nil {
-		return nil, fmt.Errorf("savepoint %s is %w", location, err)
+		return nil, fmt.Errorf("savepoint %s is %w; use another copy or another savepoint", location, err)
 	}
 	return s, nil
 }

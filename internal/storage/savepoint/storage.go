@@ -48,7 +48,8 @@ func OpenStorage(location string) (Storage, error) {
 	case err != nil:
 		return nil, errors.New("the savepoint location is not a valid URL")
 	case u.User != nil:
-		return nil, errors.New("the savepoint location must not contain credentials, because it is logged and stored")
+		return nil, errors.New("the savepoint location must not contain credentials, because it is logged and stored; " +
+			"for S3, supply them as for any AWS SDK, for example in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	case schemes[u.Scheme] != nil:
 		return schemes[u.Scheme](u)
 	case u.Scheme == "s3":

@@ -59,7 +59,8 @@ func (k *Manager) awaitCreated(ctx context.Context, name string) (*flow.Topic, e
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("topic %s was created and did not appear in broker metadata within 30 s: %w", name, ctx.Err())
+			return nil, fmt.Errorf("topic %s was created and did not appear in broker metadata within 30 s; check that the "+
+				"brokers are healthy, and try again: %w", name, ctx.Err())
 		case <-tick.C:
 		}
 	}

@@ -75,7 +75,8 @@ func (k *Manager) warnOfUnknownConfigs(topic string, err error) {
 	if cannotDescribe(err) {
 		k.Catalog.WarnUnsupported(k.Log, kmsg.DescribeConfigs, "topic", topic, "error", err)
 	} else if k.Catalog.MarkDenied("DESCRIBE_CONFIGS", topic) {
-		k.Log.Warn("cannot read the configuration of a topic; records are not checked against its limits", "topic", topic, "error", err)
+		k.Log.Warn("cannot read the configuration of a topic; records are not checked against its limits, so one that the "+
+			"topic rejects stops the application; check the DescribeConfigs ACL on the topic", "topic", topic, "error", err)
 	}
 }
 

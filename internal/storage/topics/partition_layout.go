@@ -182,7 +182,8 @@ func newLayout(p *graph.Plan, count func(topic string) int32, kept graph.KeptCou
 	var errs []error
 	for i, s := range p.Subs {
 		if l.Tasks[i] = lay.Tasks(s); l.Tasks[i] == 0 {
-			errs = append(errs, fmt.Errorf("sub-topology %d has no source with a known number of partitions", i))
+			errs = append(errs, fmt.Errorf("sub-topology %d has no source with a known number of partitions; check that its "+
+				"source topics exist (streamrun describe lists them)", i))
 			continue
 		}
 		for _, n := range s.Sources {

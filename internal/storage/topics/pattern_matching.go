@@ -137,7 +137,8 @@ func (k *Manager) addAgreed(ctx context.Context, found kadm.TopicDetails, has *i
 	return nil
 }
 
-var errMultiplePatterns = errors.New("the topic matches two source patterns; only the first one reads it")
+var errMultiplePatterns = errors.New("the topic matches two source patterns; only the first one reads it; " +
+	"change the patterns so that only one matches it")
 
 // match decides which of the topics that were found are read, and by which pattern.
 func (k *Manager) match(found kadm.TopicDetails) *Match {

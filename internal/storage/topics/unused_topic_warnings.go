@@ -122,7 +122,8 @@ func (k *Manager) warnUnused(ctx context.Context, inv *inventory.Inventory, unus
 			continue
 		}
 		if lost, err := k.hasUnprocessed(ctx, name); err != nil {
-			k.Log.Warn("repartition topic is no longer used, and the check for unprocessed records failed",
+			k.Log.Warn("repartition topic is no longer used, and the check for unprocessed records failed; any such records are "+
+				"skipped, so compare the topic's end offsets with the application's committed offsets before you delete it",
 				"topic", name, "error", err)
 		} else if lost {
 			k.Log.Warn("repartition topic is no longer used but has unprocessed records; they are skipped unless the "+
