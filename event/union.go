@@ -127,7 +127,8 @@ func (u *union[E]) Decode(src []byte) (v E, err error) {
 	case !known:
 		return v, fmt.Errorf("event: %w %.80q for %v; add it to the cases of Union", ErrUnknownType, name, reflect.TypeFor[E]())
 	case !u.isCurrent(name, schema):
-		return v, fmt.Errorf("event: an event of type %q has schema version %d; this program reads version %d", name, schema, u.latest)
+		return v, fmt.Errorf("event: cannot decode the input: an event of type %q has schema version %d; "+
+			"this program reads version %d; if the producer is newer, pass its upcasters to Union", name, schema, u.latest)
 	}
 	defer func() {
 		if p := recover(); p != nil {

@@ -33,7 +33,7 @@ func (t *transition) adopt(m *message) {
 	case !t.mayHaveSucceeded(m), m.ID != do && m.ID != do+undoSuffix, !validStepName.MatchString(step):
 	case t.isUnknown(step) && max(len(t.Undoable), len(t.Settled), len(t.Conflicts)) >= len(t.plan.steps)+maxAdopted:
 		t.ignored, t.why = unknown, fmt.Errorf("the reply is ignored: step %s is not in the saga's definition, "+
-			"and the saga has replies to %d such steps already, which is the limit",
+			"and the saga has replies to %d such steps already, which is the limit; check by hand whether that step must be undone",
 			step, maxAdopted)
 	case t.Phase == Running || t.Phase == Completed:
 		t.adoptWhileAdvancing(step, m.ID != do, m.Outcome == outcomeDone)

@@ -109,7 +109,8 @@ func (t *transition) receive(m *message) {
 	case m.Action != "":
 		t.request(m)
 	case !t.owns(m.ID):
-		t.ignored, t.why = unknown, fmt.Errorf("command %.120q does not belong to saga %s, which has this key", m.ID, t.ID)
+		t.ignored, t.why = unknown, fmt.Errorf("the reply to command %.120q is ignored, "+
+			"because that command was not sent by saga %s, which now has this key", m.ID, t.ID)
 	case t.ended() || m.ID != t.commandID():
 		t.adopt(m)
 	case t.isHeld():

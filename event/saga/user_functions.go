@@ -31,7 +31,8 @@ func (c *coordinator[S]) wants(step int) (wanted bool, err error) {
 func (c *coordinator[S]) prepare(step int, undo bool) error {
 	switch a := c.action(step, undo); a.kind {
 	case noAction:
-		return errors.New("the step no longer has an Undo in this release; retry the saga to continue without undoing the step")
+		return errors.New("the step no longer has an Undo in this release; " +
+			"run streamrun saga retry to continue without undoing the step")
 	case sendAction:
 		data := c.getData()
 		return catchPanic(func() error { c.command = a.build(data); return nil })
@@ -39,8 +40,9 @@ func (c *coordinator[S]) prepare(step int, undo bool) error {
 	return nil
 }
 
-var errNoApply = errors.New("it has data, and the action is no longer a Send; " +
-	"deploy a Send or Call with Apply and retry, or skip to discard the data")
+var errNoApply = errors.New("the reply has data, but the action is no longer a Send; " +
+	"to keep the data, deploy a Send or Call with Apply and retry with streamrun saga retry; " +
+	"to discard the data, run streamrun saga skip")
 
 // apply implements userFunctions. The reply shows whether it comes from a Call, because the step may have changed since.
 func (c *coordinator[S]) apply(step int, undo bool, reply *message) error {
