@@ -38,7 +38,8 @@ func (e *encoder) append(row reflect.Value, n int) (encoded []byte, err error) {
 		}
 	}
 	if len(e.buf) > maxMessage {
-		return nil, fmt.Errorf("the encoded rows exceed %d MB, the limit for one SQL statement", maxMessage>>20)
+		return nil, fmt.Errorf("the encoded rows exceed %d MB, the limit for one SQL statement; "+
+			"if a single row is that large, make it smaller in the sink's row function or the view's query", maxMessage>>20)
 	}
 	return e.buf[start:len(e.buf):len(e.buf)], nil
 }

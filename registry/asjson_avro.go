@@ -243,7 +243,8 @@ func (c *conversion) readLittleEndian(size int64) uint64 {
 
 func (c *conversion) read(n int64) []byte {
 	if n < 0 || n > int64(len(c.in)) {
-		c.failf("a value has length %d, but %d bytes of the payload remain", n, len(c.in))
+		c.failf("a value has length %d, but %d bytes of the payload remain; "+
+			"the record is corrupt, or was not written with the schema that its ID names", n, len(c.in))
 		return nil
 	}
 	data := c.in[:n]

@@ -136,7 +136,8 @@ func (c *conversion) writeFloat(f float64, bits int) {
 // writeDecimal writes a big-endian two's complement integer divided by 10^scale, with scale fractional digits.
 func (c *conversion) writeDecimal(unscaled []byte, scale int64) {
 	if len(unscaled) > maxConvertedDecimal || scale > maxConvertedDecimal || scale < -maxConvertedDecimal {
-		c.failf("the decimal has %d bytes and scale %d, but the limit for both is %d", len(unscaled), scale, maxConvertedDecimal)
+		c.failf("the decimal has %d bytes and scale %d, but the limit for both is %d; "+
+			"correct the producer's value or schema", len(unscaled), scale, maxConvertedDecimal)
 		return
 	}
 	digits := appendTwosComplement(make([]byte, 0, 48), unscaled)

@@ -34,7 +34,8 @@ func nullChecker(w, r *avroType, t reflect.Type) func(payload []byte) error {
 		case s.scan(w, root, 0):
 			return nil
 		case s.target == nil:
-			return errors.New("the block sizes in the Avro payload do not match its contents")
+			return errors.New("the block sizes in the Avro payload do not match its contents; " +
+				"the record is corrupt, or was not written with the schema that its ID names")
 		}
 		return nullError(s.path, s.target, "omitzero")
 	}

@@ -204,7 +204,8 @@ func (f *jsonFormat[T]) checkTitle(title string, check typeCheck) error {
 	names := f.namesFor(check)
 	switch {
 	case check.strict && (title == "" || len(names) == 0):
-		return wrongTypeError{errors.New("OneOf requires a title in the record's JSON Schema and a name for the Go type")}
+		return wrongTypeError{errors.New("OneOf requires a title in the record's JSON Schema and a name for the Go type; " +
+			"if the schema has no title, add one at the producer; if the Go type has no name, use a named type or registry.Alias")}
 	case title == "" || len(names) == 0:
 		return nil
 	}

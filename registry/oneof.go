@@ -121,7 +121,9 @@ func (s *oneOf[E]) Decode(src []byte) (none E, err error) {
 			return none, err
 		}
 	}
-	return none, fmt.Errorf("registry: no member of OneOf reads this type of record; the last member that was tried reported: %w", err)
+	return none, fmt.Errorf("registry: cannot decode the record, because no member of OneOf reads its type; "+
+		"add a member for that type, or give an existing member the type's name with registry.Alias; "+
+		"the last member that was tried reported: %w", err)
 }
 
 // Describe returns the name of the encoding for topology descriptions. It stays the same when members are added.

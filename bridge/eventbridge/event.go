@@ -55,7 +55,8 @@ func (t *target) detailOf(m mapping.Message) (string, error) {
 	case !isDeleted && (!json.Valid(m.Body) || !utf8.Valid(m.Body)):
 		return "", fmt.Errorf("the value %.40q is not JSON; use a serde such as serde.JSON", m.Body)
 	case t.isBare && !bytes.HasPrefix(bytes.TrimSpace(m.Body), []byte("{")):
-		return "", errors.New("the record is a tombstone or its value is not a JSON object, so it cannot be sent with the option Bare")
+		return "", errors.New("the record is a tombstone or its value is not a JSON object, " +
+			"so it cannot be sent with the option Bare; drop such records with FilterRecord before Into, or remove the option")
 	case t.isBare:
 		return string(m.Body), nil
 	}

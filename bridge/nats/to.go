@@ -251,8 +251,9 @@ func (t *target[K, V]) checkSize(ctx context.Context, m *outgoing, limit *int) e
 		return errors.New(err.Error()) // never permanent, which would blame the record
 	}
 	if *limit = t.sizeLimit(); m.size() > *limit {
-		return stream.Permanent(fmt.Errorf("the message has %d bytes with its headers, but the server's max_payload and the stream's "+
-			"MaxMsgSize allow %d", m.size(), *limit))
+		return stream.Permanent(fmt.Errorf("a record cannot be sent: its message has %d bytes with its headers, "+
+			"but the server's max_payload and the stream's MaxMsgSize allow %d; "+
+			"make the record smaller, or raise the lower of those limits", m.size(), *limit))
 	}
 	return nil
 }

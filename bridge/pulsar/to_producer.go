@@ -121,7 +121,8 @@ func (p *producer) sendToPartition(to *partitionProducer, envelopes []envelope, 
 			p.sink.batchBytes.Store(min(size/2, p.sink.batchBytes.Load()))
 			return errLimitLearned
 		default:
-			return stream.Permanent(fmt.Errorf("a message has about %d bytes: %w; send less, or raise maxMessageSize", size, err))
+			return stream.Permanent(fmt.Errorf("a record of about %d bytes cannot be sent: %w; "+
+				"make it smaller, or raise Pulsar's maxMessageSize", size, err))
 		}
 	}
 	return nil

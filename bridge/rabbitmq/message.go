@@ -121,7 +121,8 @@ func publishing(m mapping.Message) (p amqp.Publishing, frameSize int, _ error) {
 	frameSize = propertiesOverhead
 	for _, h := range m.Headers {
 		if len(h.Key) > maxShortText || !utf8.ValidString(h.Key) {
-			return p, 0, fmt.Errorf("the header name %.40q is not UTF-8 of at most %d bytes, as AMQP requires", h.Key, maxShortText)
+			return p, 0, fmt.Errorf("the header name %.40q is not UTF-8 of at most %d bytes, as AMQP requires; "+
+				"rename or remove the header", h.Key, maxShortText)
 		}
 		if isRoutingHeader(h.Key) {
 			return p, 0, fmt.Errorf("RabbitMQ reserves the header name %s for routing; rename or remove the header", h.Key)

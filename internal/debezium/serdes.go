@@ -116,7 +116,7 @@ func checkOperation(op string, hasRow bool, ifUnwrapped string) error {
 	case "r", "c", "u", "d":
 		if hasRow == (op == "d") {
 			return fmt.Errorf("the after field of the change event does not fit its op %q: a delete (d) must have no row there, "+
-				"and every other operation must have one", op)
+				"and every other operation must have one; check whether a transformation of the connector changes the events", op)
 		}
 		return nil
 	case "t":

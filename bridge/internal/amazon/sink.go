@@ -108,8 +108,8 @@ func (s *Sink[E]) limitsFor(ctx context.Context, size int) (Limits, error) {
 	}
 	limits := s.checked.Load().Limits
 	if size > limits.Message {
-		return limits, stream.Permanent(fmt.Errorf("the message has %d bytes with its attributes, but the %s of %s is %d",
-			size, limits.Setting, s.Service, limits.Message))
+		return limits, stream.Permanent(fmt.Errorf("a record cannot be sent: its message has %d bytes with its attributes, "+
+			"but the %s of %s is %d; make its value or headers smaller before Into", size, limits.Setting, s.Service, limits.Message))
 	}
 	return limits, nil
 }
