@@ -79,7 +79,8 @@ func (c *Context[V]) EmitTo[U any](t Tag[U], v U) {
 	}
 	typed, ok := send.(*sideOutput[U])
 	if !ok {
-		c.call.Fail(fmt.Errorf("cannot emit to side output %s: value type %T does not match the output's declared type", t.name, v))
+		c.call.Fail(fmt.Errorf("cannot emit to side output %s: value type %T does not match the output's declared type; "+
+			"pass the same Tag to EmitTo and Side", t.name, v))
 		return
 	}
 	key, own := c.call.key, typed.copyValue.Of(v)

@@ -126,7 +126,8 @@ func Distribution[V any, N aggregate.Number](f func(V) N) aggregate.Aggregate[V,
 		d.Take = func(_ *Quantiles, v V, _ int64) float64 {
 			n := float64(f(v))
 			if math.Abs(n) > greatest {
-				panic(fmt.Errorf("%v is too large for a quantile sketch: the maximum magnitude is %v", n, greatest))
+				panic(fmt.Errorf("%v is too large for a quantile sketch: the maximum magnitude is %v; "+
+					"filter or scale such values before the aggregation", n, greatest))
 			}
 			return n
 		}

@@ -160,7 +160,8 @@ func (c *Context) holdLetter(l letter, f Failure) {
 
 func (c *Context) saveValue(t reflect.Type, v any) (*savedValue, error) {
 	if serdehooks.SawPersonalData() {
-		return nil, errors.New("the program uses package shred, so the failed operator's input may hold unencrypted personal data")
+		return nil, errors.New("the program uses package shred, and the failed operator's input may hold unencrypted personal data, " +
+			"so Weir did not save that input in the dead letter")
 	}
 	codec, err := c.Env.Router.Codec(t)
 	if err != nil {

@@ -93,7 +93,8 @@ func (p *Plan) checkPatterns(report func(*Node, error)) {
 func (g *Graph) Writable(topic string) error {
 	for _, n := range g.Nodes {
 		if n.Pattern != nil && n.Pattern.Matches(topic) {
-			return fmt.Errorf("topic %s matches the source pattern at %s: the application would consume its own output", topic, n.Where)
+			return fmt.Errorf("topic %s matches the source pattern at %s: the application would consume its own output; "+
+				"exclude the topic from the pattern, or let Route choose another topic", topic, n.Where)
 		}
 	}
 	return nil

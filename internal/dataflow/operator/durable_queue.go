@@ -153,8 +153,10 @@ func (op *durable) add(c *flow.Context, key, value []byte) {
 	headers := stored.encode()
 	size := flow.RecordSize(flow.View(p.rowKey), value, headers) + rowOverhead
 	if op.changelog.MaxBytes > 0 && size > int(op.changelog.MaxBytes) {
-		c.Reject(op.policy, op.node, flow.TooLarge, fmt.Errorf("the pending record and its input record have %d bytes, but topic %s "+
-			"accepts at most %d (max.message.bytes)", size, op.changelog.Name, op.changelog.MaxBytes), 1)
+		c.Reject(op.policy, op.node, flow.TooLarge, fmt.Errorf("MapDurable cannot store a record until its call completes: "+
+			"together with its input record it has %d bytes, but topic %s accepts at most %d (max.message.bytes); "+
+			"raise that setting of the topic and then restart the job, or make the record smaller",
+			size, op.changelog.Name, op.changelog.MaxBytes), 1)
 		return
 	}
 	if err := op.put(p, c.Time, headers, value); err != nil {

@@ -184,7 +184,8 @@ func (op *groupedTable[K, V, A]) foldUpdate(g Group[A], ch Change[V]) Group[A] {
 	}
 	extra, err := op.extra.Decode(flow.View(g.Extra))
 	if err != nil {
-		panic(fmt.Errorf("cannot decode the stored state of a floating-point sum aggregate: %w", err))
+		panic(fmt.Errorf("cannot decode the stored state of a floating-point sum aggregate: %w; "+
+			"the state is corrupt, so restore an earlier savepoint with streamrun restore", err))
 	}
 	g.Value, extra = op.regrouping.Update(g.Value, extra, ch.Old.Value, ch.New.Value, ch.Old.Present, ch.New.Present)
 	encoded, err := op.extra.Append(nil, extra)

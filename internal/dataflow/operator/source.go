@@ -126,7 +126,8 @@ func (s *Source[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 		return ms, false
 	}
 	if s.tooFarAhead(ms, c.Env.Now) {
-		c.Reject(s.Policy, s.Node, flow.Future, fmt.Errorf("event time %s is further ahead of the clock than %s (%v) allows",
+		c.Reject(s.Policy, s.Node, flow.Future, fmt.Errorf("event time %s is further ahead of the clock than %s (%v) allows; "+
+			"check the producer's clock, or raise %[2]s",
 			time.UnixMilli(ms).UTC().Format(time.RFC3339Nano), remedy.MaxAheadName.In(c.Env.Language),
 			time.Duration(s.Strategy.MaxAheadMs())*time.Millisecond), 1)
 		return ms, false

@@ -80,7 +80,7 @@ func (s *EditSource) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	var conflict EditConflict
 	err := json.Unmarshal(rec.Value, &e)
 	if err == nil && e.Expected == nil && e.Value == nil {
-		err = errors.New("the edit has neither an expected nor a new value")
+		err = errors.New("the edit has neither an expected nor a new value; give at least one of them")
 	}
 	if err == nil {
 		conflict, err = s.apply(c, rec.Key, e)
