@@ -18,7 +18,9 @@ type scannedReader struct {
 	next int      // where the first of exts begins
 }
 
-var errInsideExt = errors.New("unexpected MessagePack extension (custom extension decoders must read the body with ReadFull)")
+var errInsideExt = errors.New("the input has a MessagePack extension where the Go type expects another value, such as a map; " +
+	"check that the producer writes this type; if the extension is expected, " +
+	"the decoder that you registered with RegisterExtDecoder must read its body with ReadFull")
 
 func (r *scannedReader) reset(src []byte, exts []extent) {
 	r.src, r.off, r.exts = src, 0, exts

@@ -75,7 +75,8 @@ func (c *protobufCoder) append(dst []byte) ([]byte, error) {
 func (c *protobufCoder) decode(src []byte) (err error) {
 	t := c.variable.Type()
 	if c.format.empty == nil {
-		return fmt.Errorf("serde: cannot decode protobuf as %v: a generated message type is required", t)
+		return fmt.Errorf("serde: cannot decode protobuf as %v: a generated message type is required; "+
+			"pass a pointer type such as *orderpb.Order to serde.Protobuf, not an interface type", t)
 	}
 	defer recoverDecode(&err, "protobuf", t, len(src))
 	m := c.format.empty.ProtoReflect().New().Interface()

@@ -19,7 +19,8 @@ type windowed[K any] struct{ key Serde[K] }
 func (s *windowed[K]) Append(dst []byte, v window.Key[K]) ([]byte, error) {
 	first, end := v.Span.StartMs(), v.Span.EndMs()
 	if end <= first {
-		return dst, fmt.Errorf("serde: cannot encode a windowed key with the empty window [%d, %d) ms", first, end)
+		return dst, fmt.Errorf("serde: cannot encode a windowed key that the job holds, because it has the empty window [%d, %d) ms; "+
+			"correct the code that built the window.Key, so that its Span ends after it starts", first, end)
 	}
 	out, err := s.key.Append(dst, v.Key)
 	if err != nil {
@@ -32,7 +33,8 @@ func (s *windowed[K]) Append(dst []byte, v window.Key[K]) ([]byte, error) {
 func (s *windowed[K]) Decode(src []byte) (window.Key[K], error) {
 	n := len(src) - 16
 	if n < 0 {
-		return window.Key[K]{}, fmt.Errorf("serde: windowed key of %d bytes is too short for its 16-byte window suffix", len(src))
+		return window.Key[K]{}, fmt.Errorf("serde: cannot decode the input: a windowed key of %d bytes is too short "+
+			"for its 16-byte window suffix; check that the keys were written with this serde", len(src))
 	}
 	key, err := s.key.Decode(src[:n:n])
 	if err != nil {
@@ -41,7 +43,8 @@ func (s *windowed[K]) Decode(src []byte) (window.Key[K], error) {
 	last := int64(binary.BigEndian.Uint64(src[n:]))
 	first := int64(binary.BigEndian.Uint64(src[n+8:]))
 	if last < first || last == math.MaxInt64 {
-		return window.Key[K]{}, fmt.Errorf("serde: windowed key has an invalid window from %d to %d ms", first, last)
+		return window.Key[K]{}, fmt.Errorf("serde: cannot decode the input: a windowed key has an invalid window from %d to %d ms; "+
+			"check that the keys were written with this serde", first, last)
 	}
 	return window.Key[K]{Key: key, Span: window.Millis(first, last+1)}, nil
 }

@@ -29,7 +29,8 @@ func (timeSerde) Decode(src []byte) (time.Time, error) {
 	ms := int64(binary.BigEndian.Uint64(src))
 	v := time.UnixMilli(ms).UTC()
 	if s := v.Unix(); s >= math.MaxInt64/1000 || s <= math.MinInt64/1000 {
-		return time.Time{}, fmt.Errorf("serde: time of %d ms since the epoch is out of range", ms)
+		return time.Time{}, fmt.Errorf("serde: cannot decode the input as a time, because %d ms since 1970 is out of range; "+
+			"check that the producer writes Unix milliseconds", ms)
 	}
 	return v, nil
 }

@@ -60,7 +60,8 @@ func (s *timeWindowed[K]) Decode(src []byte) (window.Key[K], error) {
 	}
 	n := len(src) - 8
 	if n < 0 {
-		return window.Key[K]{}, fmt.Errorf("serde: time-windowed key of %d bytes is too short for its 8-byte window suffix", len(src))
+		return window.Key[K]{}, fmt.Errorf("serde: cannot decode the input: a time-windowed key of %d bytes is too short "+
+			"for its 8-byte window suffix; check that the keys were written with this serde", len(src))
 	}
 	key, err := s.key.Decode(src[:n:n])
 	if err != nil {

@@ -31,7 +31,8 @@ func (s *storeWindowed[K]) Append(dst []byte, v window.Key[K]) ([]byte, error) {
 func (s *storeWindowed[K]) Decode(src []byte) (window.Key[K], error) {
 	n := len(src) - 4
 	if n < 8 {
-		return window.Key[K]{}, fmt.Errorf("serde: window store key of %d bytes is too short for its 12-byte suffix", len(src))
+		return window.Key[K]{}, fmt.Errorf("serde: cannot decode the input: a window store key of %d bytes is too short "+
+			"for its 12-byte suffix; check that the keys were written with this serde", len(src))
 	}
 	if number := binary.BigEndian.Uint32(src[n:]); number != 0 {
 		return window.Key[K]{}, fmt.Errorf("serde: window store key has sequence number %d, so it belongs to a join store; "+

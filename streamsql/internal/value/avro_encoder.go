@@ -35,7 +35,8 @@ func AppendAvro(dst []byte, t Type, v Value) ([]byte, error) {
 	}
 	isTime := t.Kind == Date || t.Kind == Timestamp || t.Kind == TimestampTZ
 	if (isTime || t.isAvroDecimal()) && !v.IsFinite() {
-		return dst, fmt.Errorf("the value %s of type %s has no form in Avro; replace it with nullif, or cast the column to text", v, t)
+		return dst, fmt.Errorf("cannot write the value %s of type %s, because Avro has only finite values of that type; "+
+			"in the view's query, use nullif to turn the value into NULL, or cast the column to text", v, t)
 	}
 	dst = binary.AppendVarint(dst, 1)
 	switch t.Kind {

@@ -122,7 +122,8 @@ func (d *Decoder) DecodeWith(json []byte, read FieldReader) (Row, error) {
 		case !c.MayBeMissing:
 			return nil, fmt.Errorf("column %s must not be null, but its field is null or missing", c.Name)
 		case d.hasField(s.src, i):
-			return nil, fmt.Errorf("column %s must not be null, but its field is null; if it once could be, declare it without NOT NULL", c.Name)
+			return nil, fmt.Errorf("column %s must not be null, but its field is null in the input record; "+
+				"if the source database allows null there, or did so earlier, declare the column without NOT NULL", c.Name)
 		}
 	}
 	return row, nil
