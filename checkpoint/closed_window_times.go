@@ -43,7 +43,8 @@ func decodeFrontiers(list string, fired int64) ([]Frontier, error) {
 	for d := (reader{b: []byte(list)}); len(d.b) > 0; {
 		store, closed, pending := d.take(8), fired+d.varint(), d.varint()
 		if d.err != nil {
-			return nil, fmt.Errorf("cannot decode the window closing times in the offset metadata: %w", d.err)
+			return nil, fmt.Errorf("cannot decode the window closing times in the offset metadata: %w; "+
+				"the metadata is corrupt, so restore an earlier savepoint with streamrun restore", d.err)
 		}
 		frontiers = append(frontiers, Frontier{Store: binary.BigEndian.Uint64(store), Closed: closed, Target: closed + pending})
 	}

@@ -63,7 +63,9 @@ const (
 )
 
 // ErrMetaTooLong is returned by [Meta.Encode] if the result would exceed [MaxMeta].
-var ErrMetaTooLong = errors.New("the offset commit metadata, which records how far windows have closed, exceeds its size limit")
+var ErrMetaTooLong = errors.New("the offset commit metadata, which records how far windows have closed, exceeds its size limit; " +
+	"if a restore reports this, use another savepoint; if a deployment does, deploy again; " +
+	"otherwise, or if it recurs, report it as a bug in Weir")
 
 // Encode serializes m as a base64 string for the metadata field of a Kafka offset commit. It returns [ErrMetaTooLong]
 // if the string would exceed [MaxMeta] bytes.

@@ -37,7 +37,9 @@ const (
 	positionKind = 'p' // the changelog position and other metadata
 )
 
-var errLeaseReleased = errors.New("the partition lease was released, so this task no longer owns the state")
+var errLeaseReleased = errors.New("the partition lease was released, so this task no longer owns the state; " +
+	"if a goroutine of your processor uses a state variable, move that use into Process or a timer callback; " +
+	"otherwise report this as a bug in Weir")
 
 // Name returns the name of the state store that this partition belongs to.
 func (p *Partition) Name() string { return p.name }

@@ -83,7 +83,9 @@ func ParseCarried(b []byte, kafkaTs int64) (ts, carried int64, err error) {
 func eventTime(flags byte, kafkaTs int64) (int64, error) {
 	switch {
 	case flags&carriedMinusOne == 0 && kafkaTs == noTimestamp:
-		return 0, errors.New("watermark: a record of an internal topic has no timestamp; it was not written by this program")
+		return 0, errors.New("watermark: a record of an internal topic has no timestamp, " +
+			"so this job did not write it and cannot continue; " +
+			"first stop any other program that writes to this topic, and then restore an earlier savepoint with streamrun restore")
 	case flags&carriedMinusOne == 0:
 		return kafkaTs, nil
 	case kafkaTs != 0:
