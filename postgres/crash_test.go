@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"sync"
@@ -229,6 +230,7 @@ func TestRestoredBackupIsDetected(t *testing.T) {
 		require.NoError(t, err)
 		err = db.Apply(t.Context(), claim, make(records, 1), 6)
 		require.ErrorContains(t, err, "PostgreSQL stores the wrong Kafka offset for")
+		require.ErrorContains(t, err, fmt.Sprintf("expected offset 5 in epoch %d, found offset 3 in epoch %[1]d;", claim.Epoch))
 		require.False(t, isPermanent(err))
 		again, err := db.Claim(t.Context(), log)
 		require.NoError(t, err)

@@ -120,9 +120,13 @@ func (db *DB) guardError(ctx context.Context, q querier, c stream.Claim, positio
 	case err == nil && epoch == c.Epoch && actual == db.expectedPosition(c):
 		return errors.New("the table was altered during the write")
 	}
-	return fmt.Errorf("PostgreSQL stores the wrong Kafka offset for %s-%d: expected offset %d, found %d; the database was "+
+	found := fmt.Sprintf("offset %d in epoch %d", actual, epoch)
+	if err != nil {
+		found = "no row"
+	}
+	return fmt.Errorf("PostgreSQL stores the wrong Kafka offset for %s-%d: expected offset %d in epoch %d, found %s; the database was "+
 		"probably restored from a backup; the next attempt continues from the stored offset, if the records after it still exist",
-		c.Log.Topic, c.Log.Partition, db.expectedPosition(c), actual)
+		c.Log.Topic, c.Log.Partition, db.expectedPosition(c), c.Epoch, found)
 }
 
 type querier interface {
