@@ -263,8 +263,10 @@ func (f *tablesFeed) omittedValue(ctx context.Context, txn *transaction, oid uin
 	omitted := fmt.Errorf("an UPDATE of table %s at %s left a large (TOAST) value in column %s unchanged, so the log omits it",
 		f.logged[oid].name, txn.commit, column)
 	switch {
-	case t == nil || !f.pos.followsLog(oid) || t.isKeyless():
+	case t == nil || !f.pos.followsLog(oid):
 		return stopError{omitted}
+	case t.isKeyless():
+		return stop("%w; give the table and all its partitions REPLICA IDENTITY FULL, and map the table to a new topic", omitted)
 	case f.pos.Tables[oid].Copy == repeatCopy && f.pos.Cursors[oid] == nil:
 		if f.snapshot.misses(oid, txn) {
 			f.abandonSnapshot(omitted)
