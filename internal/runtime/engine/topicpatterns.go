@@ -83,7 +83,7 @@ func (p *patternWatcher) logRejected(m *topics.Match) {
 	p.rejected.Store(int64(len(m.Rejected)))
 	for topic, cause := range m.Rejected {
 		if _, logged := p.loggedRejections.LoadOrStore(topic+cause.Error(), true); !logged {
-			p.cfg.Log.Error("skipping a topic that matches a source pattern but cannot be used as an input",
+			p.cfg.Log.Error("a source pattern skips a topic that matches it",
 				"topic", topic, "because", cause)
 		}
 	}

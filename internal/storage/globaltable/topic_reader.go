@@ -103,7 +103,7 @@ func (r *Reader) load(ctx context.Context) error {
 		} else if waited := time.Since(progress); waited > 10*time.Second {
 			progress = time.Now()
 			r.Log.Warn("global table loading is stalled, possibly by an open transaction in a source topic; if that lasts, "+
-				"look for one with streamrun txn list --topic TOPIC", "records_left", left)
+				"look for one with streamrun txn list --topic TOPIC", "topics", r.laggingTopics(), "records_left", left)
 		}
 	}
 	for _, t := range r.Tables {
@@ -132,6 +132,15 @@ func (r *Reader) remaining() (sum int64) {
 		}
 	}
 	return sum
+}
+
+func (r *Reader) laggingTopics() (topics []string) {
+	for _, t := range r.Tables {
+		if t.Lag() > 0 {
+			topics = append(topics, t.Node.Topic)
+		}
+	}
+	return topics
 }
 
 // Follow keeps the tables up to date until ctx ends.
