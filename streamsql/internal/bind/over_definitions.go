@@ -75,8 +75,8 @@ func (b *binder) frame(w *ast.WindowDef) (f plan.Frame, err error) {
 	f.Range = w.FrameOptions&rangeFrame != 0
 	switch {
 	case w.FrameOptions&^supportedFrames != 0:
-		err = errors.New("a frame ends at the current row, and has no GROUPS or EXCLUDE; write ROWS or RANGE BETWEEN ... PRECEDING AND " +
-			"CURRENT ROW, or use an interval join")
+		err = errors.New("a window frame must end at the current row, and cannot use GROUPS or EXCLUDE; write ROWS or RANGE BETWEEN ... " +
+			"PRECEDING AND CURRENT ROW, or use an interval join")
 	case w.FrameOptions&fromUnbounded != 0:
 		f.Preceding = plan.Unbounded
 	case w.FrameOptions&fromCurrentRow != 0:

@@ -17,7 +17,8 @@ func (s *scope) ranking(n *ast.FuncCall) (*expr.Expr, error) {
 	name := builtinName(n.Funcname)
 	switch {
 	case name != "row_number" && name != "rank" || len(n.Args) > 0 || n.AggStar || n.AggFilter != nil:
-		return nil, errors.New("OVER is supported only for aggregates, lag, row_number() and rank(); for other rows, use lag or an interval join")
+		return nil, errors.New("OVER is supported only for aggregates, lag, row_number() and rank(); " +
+			"to read an earlier row, use lag, and to read later rows, use an interval join")
 	case n.Over.FrameOptions&explicitFrame != 0:
 		return nil, fmt.Errorf("%s ranks the whole partition; remove the frame", name)
 	case !s.clause.rankings:

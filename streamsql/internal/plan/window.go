@@ -43,7 +43,7 @@ func NewWindow(at Position, owner *Owner, in Relation, time *expr.Expr, windows 
 	case w.Session && (!ok || c.min != c.max):
 		return nil, at.Errorf("session needs append-only rows and their event time; use the WATERMARK column of a table without a primary key")
 	case !ok && w.AppendOnly && w.watermarked:
-		return nil, at.Errorf("the watermark says nothing about this time column, so its windows would never close; " +
+		return nil, at.Errorf("this time column does not follow the WATERMARK column, so its windows would never close; " +
 			"use the WATERMARK column, or group by date_trunc or date_bin to keep all groups open")
 	case !ok:
 		return w, nil
