@@ -30,7 +30,8 @@ func (timeSerde) Decode(src []byte) (time.Time, error) {
 	v := time.UnixMilli(ms).UTC()
 	if s := v.Unix(); s >= math.MaxInt64/1000 || s <= math.MinInt64/1000 {
 		return time.Time{}, fmt.Errorf("serde: cannot decode the input as a time, because %d ms since 1970 is out of range; "+
-			"check that the producer writes Unix milliseconds", ms)
+			"the producer probably writes the highest or lowest int64 to mean no time, so correct the producer, or read "+
+			"the value with serde.Int64", ms)
 	}
 	return v, nil
 }

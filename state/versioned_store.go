@@ -182,8 +182,9 @@ func (s historySerde[V]) Decode(src []byte) (h []Version[V], err error) {
 	link, head := readChunkLink(&d)
 	n := d.Uvarint()
 	if d.Err == nil && (head&^isDeletion != 0 || n == 0 && link != (chunkLink{}) || n > uint64(len(d.Rest)/3)) {
-		return nil, fmt.Errorf("the stored row of a versioned table is corrupt: malformed version history: flags %#x, %d versions in %d bytes",
-			head, n, len(d.Rest))
+		return nil, fmt.Errorf("a stored row of a versioned table is invalid (flags %#x, %d versions in %d bytes), so the state "+
+			"directory or the changelog is corrupt; first stop the instance and delete its state directory, and if the error "+
+			`recurs, restore a savepoint with "streamrun restore"`, head, n, len(d.Rest))
 	}
 	h = make([]Version[V], 0, n)
 	for range n {

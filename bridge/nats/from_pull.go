@@ -131,7 +131,8 @@ func (p *puller) interpretStatus(m *natsgo.Msg, count int) (outcome, error) {
 	case status == statusNoResponders:
 		return 0, fmt.Errorf("consumer %s no longer exists or has no leader", p.session.consumer)
 	}
-	return 0, fmt.Errorf("the server ended a pull request of consumer %s with status %s %s", p.session.consumer, status, description)
+	return 0, fmt.Errorf("the NATS server ended a request for messages of consumer %s with status %s %s; no action is needed unless "+
+		"this repeats, in which case check the server's log and the consumer's settings", p.session.consumer, status, description)
 }
 
 func (p *puller) receive(m *natsgo.Msg) error {

@@ -140,7 +140,8 @@ func (f *tablesFeed) report(ctx context.Context) error {
 		switch {
 		case previous[err.Error()]:
 		case ingest.IsWarning(err):
-			f.log.Warn("a topic may differ from its table; the capture continues", "table", t.SQLName, "error", err)
+			f.log.Warn("the rows in a table's Kafka topic might not match those in PostgreSQL; the capture continues, and the "+
+				"error gives the cause and the remedies", "table", t.SQLName, "error", err)
 		case suspended:
 			f.log.Error("a topic is suspended, and the slot retains its changes; nothing is published to the topic until the error "+
 				"is corrected", "topic", t.topic, "lsn", f.pos.of(t.topic).LSN, "error", err)

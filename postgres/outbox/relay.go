@@ -187,7 +187,8 @@ func inheritedBatchError(b inheritedBatch, err error) error {
 	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
 		advice = remedy.List("grant this relay the other's ACLs", "run the other until it is ready and then stop it")
 	}
-	return fmt.Errorf("cannot finish batch %d of relay %s, which was active before: %w%s", b.number, b.from.name, err, advice)
+	return fmt.Errorf("cannot finish publishing batch %d of the outbox's events, which relay %s began before this relay took over; "+
+		"no event is lost, but later events wait for this batch: %w%s", b.number, b.from.name, err, advice)
 }
 
 // StandingBy implements ingest.Observer.

@@ -47,7 +47,8 @@ func (b *base[K, V, A]) rejectWindow[_ onDemand](c *flow.Context, key string, w 
 }
 
 func windowError(c *flow.Context, p *flow.Policy, key string, w window.Span, failure error) error {
-	err := fmt.Errorf("cannot combine the partial aggregates of window %v of key %s: %w", w, flow.Text(flow.View(key)), failure)
+	err := fmt.Errorf("a function of the aggregation failed while merging partial results, so there is no result for "+
+		"window %v of key %s: %w", w, flow.Text(flow.View(key)), failure)
 	if p.Action != flow.Stop {
 		return err
 	}

@@ -12,7 +12,8 @@ import (
 )
 
 // ErrReassigned means that the instance's tasks changed while Drain was waiting.
-var ErrReassigned = errors.New("tasks were reassigned before their rows reached the sink database")
+var ErrReassigned = errors.New("the backfill could not confirm that its database sinks have written all rows, because its " +
+	"tasks stopped or were reassigned; correct any error that follows, and deploy again to continue the backfill")
 
 // Drain waits until every row committed by the instance's tasks has been applied or handled by the error policy. tasks is the
 // number of tasks that the caller saw finish. Drain returns the failure of a follower, ErrReassigned, or an error once ctx ends.

@@ -167,10 +167,10 @@ func (r *restore) settleLog(ctx context.Context, l savedLog, partitions *databas
 	case r.replacementOf(l.node) != nil: // the claim has fenced the writers, and their rows are obsolete
 		return nil
 	case log.Position()+1 < f.From:
-		return fmt.Errorf("the database of sink %s has applied partition %d up to offset %d, but the saved records start "+
-			"at %d"+remedy.List(
+		return fmt.Errorf("the database of sink %s lacks records that the savepoint does not have either: it has applied partition "+
+			"%d of the sink's log topic up to offset %d, but the saved records start at %d"+remedy.List(
 			"restore a newer backup of the database",
-			"add --drop %s to continue without the missing records",
+			"to continue without the missing records, add --drop %s, which keeps the sink, but skips all its saved records too",
 		), name, f.Partition, log.Position(), f.From, name)
 	case log.Position() >= l.topic.Ends[f.Partition] && !l.replay:
 		return fmt.Errorf("the database of sink %s has results from after the savepoint; %s; to accept that, add --replay-into %s",
