@@ -133,7 +133,8 @@ func (p *position) resume(l logs, skipGaps bool, log *slog.Logger) error {
 		case at.Offset == start || isFirstStart:
 			at.Offset = start
 		case skipGaps:
-			log.Warn("records were deleted from the other cluster before they were copied",
+			log.Warn("records were deleted from the other cluster before they were copied; the copy continues without them, "+
+				"because the option SkipGaps is set",
 				"topic", p.Topic, "partition", i, "from_offset", at.Offset, "to_offset", start-1)
 			*at = offset{start, noEpoch}
 		default:

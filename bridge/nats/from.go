@@ -151,7 +151,8 @@ func (s *source) checkSettings() error {
 // warnOfSurprises logs the settings under which messages can fail to arrive without an error.
 func (s *source) warnOfSurprises(log *slog.Logger, cfg jetstream.StreamConfig) {
 	if cfg.MaxMsgsPerSubject > 0 && !cfg.DiscardNewPerSubject {
-		log.Warn("the JetStream stream has a limit per subject; messages that are replaced before they are read are not copied",
+		log.Warn("the JetStream stream has a limit per subject; messages that are replaced before they are read are not copied, "+
+			"so the Kafka topic can lack them; if you need every message, remove the stream's MaxMsgsPerSubject",
 			"stream", s.stream, "max_msgs_per_subject", cfg.MaxMsgsPerSubject)
 	}
 	if cfg.Mirror != nil || len(cfg.Sources) > 0 || cfg.SubjectTransform != nil {
@@ -159,7 +160,8 @@ func (s *source) warnOfSurprises(log *slog.Logger, cfg jetstream.StreamConfig) {
 	}
 	for _, filter := range s.filters {
 		if !slices.ContainsFunc(cfg.Subjects, func(subject string) bool { return overlaps(subject, filter) }) {
-			log.Warn("the filter matches no subject of the JetStream stream", "stream", s.stream, "filter", filter, "subjects", cfg.Subjects)
+			log.Warn("the filter matches no subject of the JetStream stream, so it selects no new messages; "+
+				"correct the option Filter or the stream's subjects", "stream", s.stream, "filter", filter, "subjects", cfg.Subjects)
 		}
 	}
 }

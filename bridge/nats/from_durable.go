@@ -46,7 +46,7 @@ func (s *source) openDurable(ctx context.Context, handle jetstream.Stream) (*jet
 	}
 	if problem := s.durableProblem(consumer.CachedInfo().Config, handle.CachedInfo().Config); problem != "" {
 		return nil, stream.Permanent(fmt.Errorf("consumer %s %s"+remedy.List(
-			"change it",
+			"change that setting of the consumer in NATS, or create the consumer again without it",
 			"name another with the option Consumer",
 		), name, problem))
 	}

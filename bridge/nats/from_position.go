@@ -131,7 +131,8 @@ func (t *sequenceTracker) checkStream(info *jetstream.StreamInfo, unread uint64)
 func (t *sequenceTracker) warnOfSkip(sequence uint64) {
 	if time.Since(t.warned) >= time.Minute {
 		t.warned = time.Now()
-		t.log.Warn("messages were removed from the JetStream stream before they were read", "stream", t.Stream, "first_sequence", sequence)
+		t.log.Warn("messages were removed from the JetStream stream before they were read; the copy continues, "+
+			"and the Kafka topic lacks them", "stream", t.Stream, "first_sequence", sequence)
 	}
 }
 

@@ -87,8 +87,9 @@ func readPositionMessage(ctx context.Context, handle jetstream.Stream, subject s
 	}
 	offset, err := strconv.ParseInt(m.Header.Get(positionHeader), 10, 64)
 	if err != nil || offset < -1 {
-		return storedPosition{}, stream.Permanent(fmt.Errorf("message %d on %s is not a position message; delete it, and keep other "+
-			"publishers away from the position prefix", m.Sequence, subject))
+		return storedPosition{}, stream.Permanent(fmt.Errorf("message %d on %s is not a position message, so the bridge cannot tell "+
+			"which records it has already sent; delete that message (nats stream rmm), keep other publishers away from the position "+
+			"prefix of ExactlyOnce, and restart the job", m.Sequence, subject))
 	}
 	return storedPosition{Sequence: m.Sequence, Offset: offset}, nil
 }
@@ -117,7 +118,8 @@ func (b *positionBackup) load(ctx context.Context, js jetstream.JetStream, repli
 		return p, fmt.Errorf("cannot read key %s of bucket %s: %w", b.key, positionBucket, err)
 	}
 	if err := json.Unmarshal(entry.Value(), &p); err != nil {
-		return p, stream.Permanent(fmt.Errorf("key %s of bucket %s is not a position (%w); delete it", b.key, positionBucket, err))
+		return p, stream.Permanent(fmt.Errorf("key %s of bucket %s is not a position (%w), so the bridge cannot read its backup "+
+			"of how far it has sent; delete that key (nats kv del), and restart the job", b.key, positionBucket, err))
 	}
 	b.revision = entry.Revision()
 	return p, nil

@@ -63,7 +63,8 @@ func (p *partition) subscribe(ctx context.Context, isFirstStart bool) error {
 		p.read = progressAt(l.cursor, false)
 	}
 	if l.isCompacted {
-		stream.IngestLogger(ctx).Warn("the Pulsar topic is compacted; messages that remain only in its compacted ledger are not copied",
+		stream.IngestLogger(ctx).Warn("the Pulsar topic is compacted; messages that remain only in its compacted ledger are not copied, "+
+			"so the Kafka topic can lack keys that were last written long ago; if you need those keys, publish them again",
 			"topic", p.admin.name)
 	}
 	return p.admin.resetCursor(ctx, p.subscription, p.read.next())
@@ -89,13 +90,15 @@ func (p *partition) resume(ctx context.Context, skipGaps, rewind bool) error {
 		return stream.Permanent(fmt.Errorf("%s, so messages may be lost; to continue at entry %v, use the option SkipGaps",
 			gap, l.normalize(next)))
 	case gap != "":
-		log.Warn("messages may have been deleted from Pulsar before they were copied", "reason", gap)
+		log.Warn("messages may have been deleted from Pulsar before they were copied; the copy continues without them, "+
+			"because the option SkipGaps is set", "reason", gap)
 		if err := p.admin.createSubscription(ctx, p.subscription); err != nil {
 			return err
 		}
 	case !l.hasLedgerOf(next):
-		log.Warn("Pulsar has deleted the ledger of an idle partition; if messages arrived while the source was stopped, and a TTL, a " +
-			"backlog quota or an operator acknowledged them, they are lost")
+		log.Warn("Pulsar has deleted the ledger (storage segment) of an idle partition, as it routinely does, and the copy continues; " +
+			"if messages arrived while the source was stopped, and a TTL, a backlog quota or an operator acknowledged them, they are " +
+			"lost; to prevent that, give the topic a retention policy that is longer than any outage of the source")
 	}
 	if !l.hasLedgerOf(next) {
 		p.read = progressAt(l.normalize(next), false)

@@ -129,7 +129,8 @@ func (s *sink) warnIfUnsubscribed(ctx context.Context, topic adminTopic) {
 		return
 	}
 	if none := len(subscriptions) == 0; !s.isUnsubscribed.Swap(none) && none {
-		slog.Warn("the Pulsar topic has no subscription, so it deletes all messages unless it has a retention policy", "topic", topic.name)
+		slog.Warn("the Pulsar topic has no subscription, so it deletes all messages unless it has a retention policy; the job "+
+			"keeps sending, so create a subscription or set a retention policy", "topic", topic.name)
 	}
 }
 

@@ -188,7 +188,8 @@ func (s *source) checkDeliveryCount(ctx context.Context, d *amqp.Delivery) {
 	if s.counted = count > 0; count >= deliveryCountWarning && !s.warned {
 		s.warned = true
 		stream.IngestLogger(ctx).Warn("RabbitMQ has redelivered a message many times; a quorum queue drops it at the delivery limit "+
-			"unless the queue has a dead-letter exchange", "queue", s.queue, "deliveries", count)
+			"unless the queue has a dead-letter exchange; give it one, and check the log for an error that keeps restarting this source",
+			"queue", s.queue, "deliveries", count)
 	}
 }
 

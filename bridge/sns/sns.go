@@ -105,7 +105,8 @@ func (t *topic) Check(ctx context.Context) (limits amazon.Limits, _ error) {
 		return limits, fmt.Errorf("cannot read the attributes of %s: %w", t, err)
 	}
 	if none := out.Attributes["SubscriptionsConfirmed"] == "0"; !t.isUnsubscribed.Swap(none) && none {
-		slog.Warn("the SNS topic has no confirmed subscription, so it discards all messages", "topic", t.arn)
+		slog.Warn("the SNS topic has no confirmed subscription, so it discards all messages; the job keeps sending, "+
+			"and those records are lost until you create and confirm a subscription", "topic", t.arn)
 	}
 	size, err := strconv.Atoi(out.Attributes["MaximumMessageSize"])
 	if err != nil {

@@ -28,7 +28,8 @@ func (r *receiver) keepInvisible(ctx context.Context) {
 		bounded, cancel := context.WithTimeout(ctx, r.visibility/2) // a request that hangs must not use up the timeout
 		err := r.setVisibility(bounded, r.leasesOlderThan(r.visibility/3), r.visibility)
 		if cancel(); err != nil && !failing && ctx.Err() == nil {
-			r.log.Warn("cannot extend the visibility timeout of SQS messages; they may be delivered twice", "queue", r.url, "error", err)
+			r.log.Warn("cannot extend the visibility timeout of SQS messages; they may be delivered twice, and then reach Kafka twice "+
+				"with the same event-id header; the source keeps trying", "queue", r.url, "error", err)
 		}
 		failing = err != nil
 	}
@@ -136,7 +137,8 @@ func (r *receiver) deleteBatch(ctx context.Context, batch []*lease) (again []*le
 	}
 	r.mu.Unlock()
 	if expired != nil {
-		r.log.Warn("cannot delete SQS messages whose receipt handles have expired; they may be delivered twice", "queue", r.url, "error", expired)
+		r.log.Warn("cannot delete SQS messages whose receipt handles have expired; they may be delivered twice, and then "+
+			"reach Kafka twice with the same event-id header", "queue", r.url, "error", expired)
 	}
 	return again, err
 }
