@@ -121,7 +121,8 @@ func (s *session) checkGapTo(slot *slotStatus) error {
 func (s *session) evictZombies(ctx context.Context) error {
 	_, err := s.conn.Exec(ctx, `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND `+sameClient)
 	if hasCode(err, insufficientPrivilege) {
-		s.log.Warn("cannot terminate the connections of the previous instance; waiting for them to end", "error", err)
+		s.log.Warn("cannot terminate the connections of the previous instance; waiting for them to end; if the capture does not "+
+			"start, end them as a superuser with pg_terminate_backend", "error", err)
 		return nil
 	}
 	return err

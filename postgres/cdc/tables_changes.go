@@ -277,7 +277,7 @@ func (f *tablesFeed) omittedValue(ctx context.Context, txn *transaction, oid uin
 		return stop("%w; %s the source then copies the table again", omitted, t.toastRemedy())
 	default:
 		f.log.Warn("the WAL has updates that omit a large (TOAST) value, from before the table's definition was corrected; "+
-			"copying the table again instead of publishing those updates",
+			"copying the table again instead of publishing those updates; the copy supplies the current rows, so no action is needed",
 			"table", t.SQLName, "topic", t.topic, "column", column, "lsn", txn.commit)
 		f.copyAgain(oid)
 	}

@@ -209,7 +209,8 @@ func (f *tablesFeed) describeCopy(ctx context.Context, c *tableCopy) (err error)
 			f.log.Info("copying a table", "table", t.SQLName, "topic", t.topic)
 		}
 		if t.isKeyless() && f.pos.Cursors[t.OID] != nil {
-			f.log.Warn("resuming the copy of a table without a key; rows that were inserted since it began can be repeated",
+			f.log.Warn("resuming the copy of a table without a key; rows that were inserted since it began can be repeated "+
+				"in the topic; if you need each row exactly once, map the table to a new topic",
 				"table", t.SQLName, "topic", t.topic)
 		}
 		c.from = origin{topic: t.topic, table: newTableName(t.Namespace, t.Name), time: f.snapshot.time}

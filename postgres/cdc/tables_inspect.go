@@ -109,7 +109,8 @@ func (f *tablesFeed) skipCopies(ctx context.Context) error {
 		}
 	}
 	if len(problems) > 0 {
-		return fmt.Errorf("a start without a snapshot needs all tables at once, but some cannot be captured yet: %w",
+		return fmt.Errorf("a start without a snapshot (NoSnapshot or CDC_SNAPSHOT=false) needs all tables at once, but some cannot be "+
+			"captured yet, so none is captured until you correct these problems: %w",
 			errors.Join(problems[:min(len(problems), maxJoined)]...))
 	}
 	for _, t := range tables {
@@ -141,7 +142,8 @@ func (f *tablesFeed) reportUntracked() {
 			continue
 		}
 		if u.resolved = true; f.published.byOID[oid] == nil {
-			f.log.Warn("a table or partition left the publication before the source could copy it; its changes are not captured",
+			f.log.Warn("a table or partition left the publication before the source could copy it; its changes are not captured; "+
+				"if you need its rows, add it to the publication again",
 				"table", u.name, "lsn", u.first.commit)
 		}
 	}

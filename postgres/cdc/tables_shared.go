@@ -104,7 +104,8 @@ func (f *tablesFeed) findsCollision(ctx context.Context, tables []*table) (bool,
 	}
 	found, err := f.probe(ctx, "SELECT count(*) > count(DISTINCT k COLLATE \"C\") FROM ("+strings.Join(samples, " UNION ALL ")+") s(k)")
 	if err != nil {
-		f.log.Warn("cannot compare the keys of tables that share a topic; retrying later", "topic", tables[0].topic, "error", err)
+		f.log.Warn("cannot compare the keys of tables that share a topic, to check that their rows do not overwrite each other; "+
+			"retrying later", "topic", tables[0].topic, "error", err)
 	}
 	return found == "t", err
 }

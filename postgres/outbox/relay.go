@@ -121,7 +121,8 @@ func (*relay) Close() error { return nil }
 func (r *relay) warnOfGap(topic string, b batch, published int64) {
 	if b.number > published+1 {
 		r.cfg.Log.Warn("the progress topic lacks earlier batches that the outbox relay has published; if that topic's records were deleted "+
-			"after a crash, this batch may be a duplicate",
+			"after a crash, this batch may be a duplicate; the relay publishes it anyway, and consumers can recognize "+
+			"repeated events by their event-id header",
 			"topic", topic, "batch", b.number, "last_recorded", published)
 	}
 }

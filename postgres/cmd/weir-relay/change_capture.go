@@ -82,7 +82,8 @@ func (c *checkedTopics) Open(ctx context.Context, position []byte) error {
 			"remove it",
 		), strings.Join(unknown, ", ")))
 	default:
-		stream.IngestLogger(ctx).Warn("CDC_TOPICS lists tables that the publication does not include", "tables", unknown)
+		stream.IngestLogger(ctx).Warn("CDC_TOPICS lists tables that the publication does not include; the relay continues and "+
+			"ignores those entries, so correct them if they are mistyped, or remove them if the tables were dropped", "tables", unknown)
 	}
 	return nil
 }

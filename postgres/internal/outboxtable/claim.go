@@ -62,10 +62,11 @@ func ClaimForSlot(ctx context.Context, conn *pgx.Conn, slot string) error {
 	case name == "":
 		return nil
 	case isSlot && isLive:
-		return stream.Permanent(fmt.Errorf("the outbox is published through replication slot %s; to change the slot, stop its reader "+
-			"while the outbox is empty, drop that slot and run: %s", other, ReleaseSQL(other)))
+		return stream.Permanent(fmt.Errorf("the outbox is published through replication slot %s, so this source cannot use another; "+
+			"to change the slot, stop its reader while the outbox is empty, drop that slot and run: %s", other, ReleaseSQL(other)))
 	case isLive:
-		return errors.New("a polling relay is publishing the outbox; waiting until it is stopped")
+		return errors.New("a polling relay is publishing the outbox; waiting until it is stopped; to publish through the replication " +
+			"slot instead, stop all polling relays")
 	}
 	return fmt.Errorf("the polling relay %s left a batch that may or may not be published; start that relay again so that it finishes the "+
 		"batch: run it until it is ready, and then stop it", name)
