@@ -169,7 +169,8 @@ func (f *jsonFormat[T]) compileWriter(w resolvedSchema, check typeCheck) (jsonWr
 			return jsonWriter{}, err
 		}
 		// The registry accepted the schema, and decoding into T still checks the types of the fields.
-		slog.Warn("cannot compile a JSON Schema from the registry; its records are decoded without validation",
+		slog.Warn("cannot compile a JSON Schema from the registry; its records are decoded without validation, "+
+			"except that their fields must fit the Go type; to have them validated, correct the producer's schema",
 			"schema", w.id.String(), "error", shorten(err.Error()))
 		return jsonWriter{}, f.checkTitle(recordName(w.Schema), check)
 	}

@@ -58,7 +58,8 @@ func (f *follower) rewindIfTruncated(ctx context.Context, claim *flow.Claim) err
 	}
 	if from.At < 0 {
 		f.manager.cfg.Log.Error("the Kafka changelog of a database sink was truncated at an unknown offset and lost records that were "+
-			"already written to the database; resuming at the offset stored in the database",
+			"already written to the database; resuming at the offset stored in the database, which keeps the rows from "+
+			"the lost records and can miss those that replaced them; check the rows written around this time, and correct any wrong ones",
 			"into", f.node.Name, "topic", f.topic, "partition", f.partition, "held", next)
 		return nil
 	}
@@ -68,7 +69,8 @@ func (f *follower) rewindIfTruncated(ctx context.Context, claim *flow.Claim) err
 	}
 	f.manager.cfg.Metrics.Truncations.WithLabelValues(f.topic).Inc()
 	f.manager.cfg.Log.Error("the Kafka changelog of a database sink was truncated; resuming at the divergence offset (the first offset "+
-		"whose record Kafka has lost), and rows from the lost records remain in the database",
+		"whose record Kafka has lost), and rows from the lost records remain in the database; Weir does not undo them, so "+
+		"check the rows written around this time, and correct any wrong ones",
 		"into", f.node.Name, "topic", f.topic, "partition", f.partition, "held", next, "going_on_at", from.At)
 	claim.Position, f.epochs = from.At-1, epochHistory{}
 	return nil

@@ -202,7 +202,8 @@ func (a *Actor) Trim(ctx context.Context) (err error) {
 		err = deleted.Error()
 	}
 	if err != nil {
-		return fmt.Errorf("the dead letters are marked as handled, but their records could not be deleted from topic %s: %w", a.Name, err)
+		return fmt.Errorf("the dead letters are marked as handled, but their records could not be deleted from topic %s; they stay "+
+			"there until retention or a later streamrun dlq purge deletes them: %w", a.Name, err)
 	}
 	return nil
 }
