@@ -80,7 +80,8 @@ func importShape(c *tableCommand, job *cli.Job, spec *fileimport.Spec, im *state
 	case im.Column != "":
 		return &describe.Shape{Kind: describe.Object, Fields: []describe.Field{{Name: im.Column, Shape: shape}}}, nil
 	case shape != nil && shape.Kind != describe.Object && shape.Kind != describe.Map:
-		return nil, fmt.Errorf("the values of table %s have no fields; name their column with --value", c.options.Store)
+		return nil, fmt.Errorf("the values of table %s have no fields to fill from columns; name the one column that holds the "+
+			"whole value with --value COLUMN", c.options.Store)
 	}
 	return shape, nil
 }

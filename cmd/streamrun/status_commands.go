@@ -259,7 +259,8 @@ and in denied_topics with --json. To detect them for a stopped application, spec
 		case !strings.EqualFold(app.State, "Stable"):
 			return errors.New("the consumer group is rebalancing: try again in a few seconds")
 		case len(unassigned) > 0:
-			return fmt.Errorf("tasks %s are unassigned: try again in a few seconds, then check the instance logs", cli.BriefList(unassigned, ", "))
+			return fmt.Errorf("tasks %s are unassigned, so no instance processes their partitions: try again in a few seconds, "+
+				"and if they are still unassigned, check the instance logs", cli.BriefList(unassigned, ", "))
 		}
 		return nil
 	})

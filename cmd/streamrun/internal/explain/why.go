@@ -204,7 +204,8 @@ func (s *Snapshot) explainStore(st store, q Question) (Answer, error) {
 	}
 	if !st.waitsForTime() {
 		if q.Time != nil {
-			return a, fmt.Errorf("store %s has no windows or event-time timers, so TIME does not apply", st.Declared())
+			return a, fmt.Errorf("store %s has no windows or event-time timers, so TIME does not apply; omit that argument",
+				st.Declared())
 		}
 		a.Summary = fmt.Sprintf("%s does not wait for the watermark.", st.Declared())
 		return s.explainRecords(tasks, a, q.Key), nil

@@ -82,7 +82,8 @@ func (d Definition) decode(key string, r get.VariableRow) (State, error) {
 		Updated int64 `json:"updated"`
 	}
 	if err := json.Unmarshal(r.Value, &stored); err != nil || stored.ID == "" {
-		return State{}, fmt.Errorf("the row of key %q in store %s is not a saga; use a streamrun as new as the job", key, d.Name)
+		return State{}, fmt.Errorf("cannot decode the row of key %q in store %s as the state of a saga; if the job uses a newer "+
+			"version of Weir than this streamrun, upgrade streamrun", key, d.Name)
 	}
 	s := stored.State
 	s.Saga, s.Key, s.Cancelable = d.Name, key, s.Phase == running && stored.Pivot == 0

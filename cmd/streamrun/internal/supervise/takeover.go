@@ -59,7 +59,8 @@ func (s *Supervisor) lock(ctx context.Context, dir string, takeOver bool) (io.Cl
 		case !takeOver:
 			return nil, err
 		case time.Since(began) > 2*s.StopTimeout:
-			return nil, fmt.Errorf("the supervisor that uses %s has not stopped within %v; stop it, and run this command again: %w",
+			return nil, fmt.Errorf("the streamrun run process that uses %s has not stopped within %v, so this one has started no "+
+				"instances; stop that process, and run this command again: %w",
 				dir, 2*s.StopTimeout, err)
 		}
 		if err := errors.Join(os.WriteFile(request, nil, 0o600), sleep.For(ctx, takeoverInterval)); err != nil {
