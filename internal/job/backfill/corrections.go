@@ -59,8 +59,8 @@ func (r *Run) createStaging(ctx context.Context, name, sinkName string) error {
 	}
 	staging, err := r.topics.Catalog.Topic(name)
 	if err == nil && staging.MaxBytes < sink.MaxBytes {
-		return fmt.Errorf("topic %s must hold the rows of sink topic %s, but accepts only %d bytes; raise its max.message.bytes to %d, "+
-			"and deploy again", name, sinkName, staging.MaxBytes, sink.MaxBytes)
+		return fmt.Errorf("the backfill's temporary topic %s must hold the rows of sink topic %s, but accepts only %d bytes; "+
+			"raise its max.message.bytes to %d, and deploy again", name, sinkName, staging.MaxBytes, sink.MaxBytes)
 	}
 	return err
 }

@@ -20,7 +20,8 @@ import (
 )
 
 // ErrMismatch reports that the side run is not where the application has stopped. Another cut may succeed.
-var ErrMismatch = errors.New("the backfill is not at the position of the deployed release")
+var ErrMismatch = errors.New("the results of the backfill cannot be applied, because it has not stopped at the same point in its " +
+	"input as the deployed release")
 
 // A merger adds the results of a side run to the handover of the application.
 type merger struct {
@@ -105,7 +106,8 @@ func (g *merger) checkSources() error {
 			want.Offset, isRead = t.Ends[in.Partition], true
 		}
 		if got := g.reached[in.TopicPartition].Offset; isRead && got != want.Offset {
-			return fmt.Errorf("%w: it is at offset %d of %v, instead of %d; if offsets were reset, raise the revision of %s",
+			return fmt.Errorf("%w: the backfill is at offset %d of %v, instead of %d; deploy again, but if offsets were reset, "+
+				"first raise the revision of %s",
 				ErrMismatch, got, in.TopicPartition, want.Offset, remedy.BackfillName.In(g.topics.Plan.Language()))
 		}
 	}

@@ -159,7 +159,8 @@ func (c *sinkCorrection) differences(writers map[int64]writer, add func(savepoin
 		partition, key := savepoint.SplitPlacedKey(placed)
 		now := time.Now().UnixMilli()
 		if rejection := c.topic.CheckRecord(key, r.Value, r.Headers, now, now); rejection != nil {
-			return fmt.Errorf("the correction of key %s %w; raise that limit, and deploy again", flow.Text(key), rejection)
+			return fmt.Errorf("the record with which the backfill would correct key %s %w; raise that limit, and deploy again",
+				flow.Text(key), rejection)
 		}
 		if c.unreadable {
 			r.Timestamp = c.latestWanted

@@ -24,8 +24,8 @@ func RequestedBy() string {
 // CheckMayProcess keeps a program that streamrun has started from processing records that the operator has not asked for.
 func CheckMayProcess(brokers []string) error {
 	if name := RequestedBy(); name != "" {
-		return errclass.Refused(fmt.Errorf("streamrun has started this process for a command (%s is set), so it must not process "+
-			"records; call stream.HandleCommands first in main", name))
+		return errclass.Refused(fmt.Errorf("streamrun has started this process only to answer a command such as describe or plan "+
+			"(%s is set), so it must not process records; call stream.HandleCommands first in main", name))
 	}
 	if os.Getenv(describe.CheckBrokers) == "" {
 		return nil

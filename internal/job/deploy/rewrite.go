@@ -16,7 +16,7 @@ import (
 )
 
 // errNoCut reports that the application has stopped at a point from which it cannot be handed over.
-var errNoCut = errors.New("the deployed release has not stopped at a consistent point")
+var errNoCut = errors.New("the deployed release has stopped at a point from which this release cannot continue")
 
 // stopAndSave performs step 3, and writes the handover if there is to be one.
 func (d *deployment) stopAndSave(ctx context.Context) (location string, _ error) {

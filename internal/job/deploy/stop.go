@@ -68,8 +68,9 @@ func (d *deployment) stop(ctx context.Context) error {
 		return err
 	})
 	if errors.Is(err, inspect.ErrRunning) {
-		return fmt.Errorf("instances are still in consumer group %s after %v; those without an inventory, or with a version of Weir that "+
-			"has no deploy command, do not stop by themselves: stop them, and deploy again", d.job.Plan.App, inspect.DefaultGroupWait)
+		return fmt.Errorf("instances are still in consumer group %s after %v; a deployment cannot stop an instance that does "+
+			"not use the inventory topic, or whose version of Weir has no deploy command: stop such instances, and deploy again",
+			d.job.Plan.App, inspect.DefaultGroupWait)
 	} else if err != nil {
 		return err
 	}

@@ -51,7 +51,8 @@ type Input struct {
 }
 
 // ErrUnknown is returned for an application that has neither group members nor committed offsets.
-var ErrUnknown = errors.New("application not found: no consumer group with that name has committed offsets")
+var ErrUnknown = errors.New("application not found: no consumer group with that name has committed offsets, so the name is " +
+	"wrong, the job has not run on these brokers, or its offsets were reset or have expired")
 
 // Describe fetches the status of the named application from the brokers. topology may be nil.
 func Describe(ctx context.Context, admin *kadm.Client, name string, topology *describe.Topology) (*App, error) {

@@ -193,8 +193,8 @@ func checkSQLCommand(path, platform string, job *describe.Job) error {
 	}
 	goos, arch, _ := strings.Cut(platform, "/")
 	if !has("GOOS", goos) || !has("GOARCH", arch) || info.Main.Path != job.Module || info.Main.Version != job.Version {
-		return fmt.Errorf("%s is not weir-sql %s for the target platform; take that program from the same version of Weir as the "+
-			"weir-sql of this machine", path, job.Version)
+		return fmt.Errorf("%s is not weir-sql %s for the target platform; replace that file with a weir-sql for that platform, "+
+			"from the same version of Weir as the weir-sql of this machine", path, job.Version)
 	}
 	return nil
 }

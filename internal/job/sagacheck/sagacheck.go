@@ -35,7 +35,8 @@ func (ch *Checker) Check(ctx context.Context, k *topics.Manager, c *inventory.Co
 	for _, change := range storedSagas(c) {
 		s, err := ch.catchUp(ctx, k, change)
 		if err != nil {
-			return fmt.Errorf("cannot compare saga %s with its open sagas, which are in topic %s: %w", change.Name, change.Stored, err)
+			return fmt.Errorf("cannot check whether this release can continue the unfinished sagas of %s, which are stored in "+
+				"topic %s: %w", change.Name, change.Stored, err)
 		}
 		for _, problem := range s.problems() {
 			c.Refuse(problem)

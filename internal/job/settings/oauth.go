@@ -47,7 +47,8 @@ func (v Values) oauthToken() (func(context.Context) (oauth.Auth, error), error) 
 	case (address == "") == (file == ""):
 		return nil, fmt.Errorf("%s: sasl=oauthbearer needs either sasl-token-url or sasl-token-file", v["sasl"].Origin)
 	case file != "" && id+secret+v.Text("sasl-scope") != "":
-		return nil, fmt.Errorf("%s: sasl-user, sasl-password and sasl-scope have no effect with sasl-token-file", v["sasl-token-file"].Origin)
+		return nil, fmt.Errorf("%s: sasl-user, sasl-password and sasl-scope have no effect with sasl-token-file; remove them",
+			v["sasl-token-file"].Origin)
 	case file != "":
 		f := &tokenFile{file: file}
 		if _, err := f.get(); err != nil {

@@ -52,7 +52,8 @@ func (o Options) each(t table, use func(key []byte, e operator.Edit) error) erro
 	case o.Import != nil:
 		return o.Import.each(t, use)
 	case o.Row == nil || o.Row.Expected == nil && o.Row.Value == nil:
-		return errors.New("the request has no edit; use the streamrun of the job's Weir version")
+		return errors.New("the job found no edit in the request from streamrun, so nothing was changed; use a streamrun of the " +
+			"same Weir version as the job")
 	}
 	e := operator.Edit{Row: 1}
 	key, err := t.parseKey(o.Row.Key)

@@ -93,7 +93,8 @@ func (r *restore) recordOpenCommands(ctx context.Context) error {
 			err = r.checkUnrecordedCommands(n)
 		}
 		if err != nil {
-			return fmt.Errorf("cannot record the open commands of saga %s in topic %s: %w", n.Declared(), n.Saga.Replies, err)
+			return fmt.Errorf("cannot record the open commands of saga %s (those that await a reply) in its reply topic %s: %w",
+				n.Declared(), n.Saga.Replies, err)
 		}
 	}
 	return nil

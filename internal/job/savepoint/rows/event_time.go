@@ -107,7 +107,7 @@ func earliestFrontiers(a, b []checkpoint.Frontier) (list []checkpoint.Frontier) 
 // CapWatermark returns the metadata of an input with all its watermarks lowered to at most ms.
 func CapWatermark(p *graph.Plan, source *graph.Node, m checkpoint.Meta, ms int64) (checkpoint.Meta, error) {
 	if len(m.Stores) > 0 {
-		return m, fmt.Errorf("cannot lower the watermark of %s: a task was closing windows at the savepoint; %w",
+		return m, fmt.Errorf("cannot lower the watermark of %s to --watermark: a task was closing windows at the savepoint; %w",
 			p.TopicOf(source), ErrNotDrained)
 	}
 	m.Partition, m.Task, m.Fired = min(m.Partition, ms), min(m.Task, ms), min(m.Fired, ms)

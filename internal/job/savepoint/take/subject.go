@@ -172,7 +172,8 @@ func (t *taker) readInventory(ctx context.Context) (*inventory.Inventory, error)
 	}
 	for name, topic := range inv.Topics {
 		if !slices.Contains([]string{inventory.Changelog, inventory.Repartition, inventory.DatabaseLog}, topic.Role) {
-			return nil, fmt.Errorf("internal topic %s has the unknown role %q; use a job with the application's version of Weir", name, topic.Role)
+			return nil, fmt.Errorf("the inventory lists internal topic %s as a %q topic, which is unknown to this job's version "+
+				"of Weir; build the job with the version that the application runs", name, topic.Role)
 		}
 	}
 	return inv, nil

@@ -26,7 +26,7 @@ func (t *taker) write(ctx context.Context, sp *savepoint.Savepoint, id string, s
 	for _, p := range s.partitions(s.withRole(inventory.Repartition)...) {
 		if o := c.offsets[p].Offset; o >= 0 && o < c.starts[p] && s.required[p.Topic] && !t.opts.NoOffsets {
 			return fmt.Errorf("%v: records were deleted before they were processed (committed offset %d, log start offset %d); to save "+
-				"what is left, add --no-offsets", p, o, c.starts[p])
+				"the state although it lacks the effect of those records, add --no-offsets", p, o, c.starts[p])
 		}
 	}
 	m := &savepoint.Manifest{

@@ -41,8 +41,9 @@ func WarnAtRestart(ctx context.Context, k *topics.Manager, opts []kgo.Opt) {
 		if missing != nil {
 			evidence = fmt.Sprintf("compaction has removed the unread offset %d of partition %d", missing.Offset, missing.Partition)
 		}
-		k.Log.Warn("tombstones of a compacted source may have expired unread. If the application was stopped or behind for longer than "+
-			"delete.retention.ms, rows that were deleted meanwhile stay for good: write their tombstones again, or run streamrun reset",
+		k.Log.Warn("tombstones of a compacted source may have expired unread; the job continues. If the application was stopped or "+
+			"behind for longer than delete.retention.ms, rows that were deleted meanwhile stay in the listed stores: write their "+
+			"tombstones again, or run streamrun reset, which deletes all state and offsets of the application",
 			"topic", n.Topic, "stores", declaredNames(stores), "delete_retention", policy.retention, "because", evidence)
 	}
 }
