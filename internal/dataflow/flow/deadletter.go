@@ -118,7 +118,8 @@ func (c *Context) withRoute(t *Topic, l letter, f Failure) []kgo.RecordHeader {
 		return c.withRoute(t, l, f.withoutInput("the input of the failed operator exceeds max.message.bytes of topic "+t.Name))
 	case l.fits(t, withBriefError(l.headers)):
 		c.Env.Log.Warn("dead letter is too large, so the header that records its path through the topology was omitted and a "+
-			"redrive will rely on the operator name; raise max.message.bytes of the dead-letter topic", "topic", t.Name, "record", c.Where())
+			"redrive can find the failed operator only by its name, which may need --"+ForceFlag+"; raise max.message.bytes of "+
+			"the dead-letter topic", "topic", t.Name, "record", c.Where())
 	}
 	return l.headers
 }

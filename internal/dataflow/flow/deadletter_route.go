@@ -162,7 +162,8 @@ func (c *Context) redrivenFailure() (f Failure, ok bool) {
 	}
 	f, err := ParseFailure(header)
 	if err != nil {
-		c.Env.Log.Warn("a record redriven from a dead-letter topic has an invalid route header; processing it as a new record",
+		c.Env.Log.Warn("a record redriven from a dead-letter topic has an invalid route header; processing it as a new record, "+
+			"so operators that have processed the original may apply it a second time; check their results",
 			"record", c.Where(), "error", err)
 		return f, false
 	}

@@ -58,7 +58,7 @@ func (op *durable) Step(c *flow.Context, limit int) (changed bool, err error) {
 	return changed, nil
 }
 
-var errRowMissing = errors.New("the row is missing")
+var errRowMissing = errors.New("the row is missing; report this as a bug in Weir")
 
 // start reads a record from the store and launches its call.
 func (op *durable) start(p *pendingRecord) error {
@@ -169,7 +169,8 @@ func (op *durable) retryAfter(a *attempt, wait time.Duration) error {
 	op.schedule(p)
 	if now >= op.logAt {
 		op.logAt = now + failureLogInterval.Milliseconds()
-		op.task.Log.Warn("a MapDurable call failed; retrying after a backoff", "operator", op.name(), "record", a.context.Where(),
+		op.task.Log.Warn("a MapDurable call failed; retrying after a backoff; the record stays stored meanwhile; if the failures "+
+			"continue, check the called service", "operator", op.name(), "record", a.context.Where(),
 			"attempts", p.retries.attempts, "backoff", wait.Round(time.Millisecond), "pending", op.Pending(), "error", a.err)
 	}
 	return op.put(p, a.context.Time, stored.encode(), a.value)

@@ -36,7 +36,8 @@ const ledgerHeader = "weir-failed-change"
 
 func (l ledger[V, A]) check(err error) bool {
 	if err != nil {
-		l.c.Fail(fmt.Errorf("operator %s: cannot track which row updates failed to aggregate for grouping key %q: %w",
+		l.c.Fail(fmt.Errorf("operator %s: cannot read or write the stored list of failed row updates for grouping key %q, "+
+			"without which the aggregate would become wrong; if a serde has failed, make it accept the table's rows: %w",
 			l.c.Env.Names[l.rows.node], l.group.Key(), err))
 	}
 	return err == nil

@@ -161,5 +161,6 @@ func (s subscriberSerde[V]) Describe() string { return "subscriber, " + s.of.Des
 
 // leftKeyError returns the error for a stored left key that cannot be decoded.
 func leftKeyError(operator string, key []byte, err error) error {
-	return fmt.Errorf("operator %s: cannot decode left key %q of a foreign-key join: %w", operator, key, err)
+	return fmt.Errorf("operator %s: cannot decode left key %q of a foreign-key join: %w; "+
+		"deploy a version whose key serde for the left table decodes it", operator, key, err)
 }

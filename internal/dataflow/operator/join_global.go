@@ -41,7 +41,8 @@ func GlobalJoin[K, V, K2, V2, R any](s GlobalJoinSpec[K, V, K2, V2, R]) flow.Pus
 		if to.refers {
 			var err error
 			if key, err = s.Table.spec.Key.Append(key[:0], to.key); err != nil {
-				c.Reject(s.Policy, s.Node, flow.Failed, fmt.Errorf("global table join: cannot encode the key to look up: %w", err), 1)
+				c.Reject(s.Policy, s.Node, flow.Failed, fmt.Errorf("global table join: cannot encode the key to look up: %w; "+
+					"make the key function return only keys that the table's key serde accepts", err), 1)
 				return
 			}
 			if row = s.Table.find(c, key); c.Err != nil {

@@ -31,7 +31,7 @@ func (s *partialSender) end(c *flow.Context) {
 	if c.Env.Partials.Sending = nil; c.Err != nil && !flow.IsTransient(c.Err) {
 		s.target.Failed.Store(true)
 		c.Err = serde.Temporary(fmt.Errorf("cannot send a partial aggregate of %s, so this instance sends the records to the repartition "+
-			"topic without aggregating them from now on: %w",
+			"topic without aggregating them from now on, which can lower throughput but loses no record: %w",
 			c.Env.Names[s.target.Node], c.Err))
 	}
 }

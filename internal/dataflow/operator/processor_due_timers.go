@@ -80,8 +80,8 @@ func (op *processor) warnOfErased(c *flow.Context, key []byte, held []state.Alar
 		return
 	}
 	op.hasWarned = true
-	c.Env.Log.Warn("a record has canceled or postponed a timer whose time had passed; the timer was still waiting to fire, "+
-		"because an earlier record could still have come from another source, branch or timer",
+	c.Env.Log.Warn("a record has canceled or postponed a timer whose time had passed, so it will not fire for that time; "+
+		"the timer was still waiting, because an earlier record could still have come from another source, branch or timer",
 		"operator", c.Env.Names[op.user.Node], "record", c.Where(),
 		"timer_time", time.UnixMilli(held[i].At).UTC(),
 		"hint", "put SortByTime before the processor, so that records wait for the watermark too")

@@ -142,7 +142,8 @@ func (s *Scheduler) trackFrontiers() {
 	}
 	if len(untracked) > 0 {
 		s.env.Log.Warn("the task has too many windowed stores and processors to track their closed windows in offset commit "+
-			"metadata; changing the grace period of the listed stores, or upstream of them, would lose or repeat final results",
+			"metadata; changing the grace period of the listed stores, or upstream of them, would lose or repeat final results, "+
+			"so keep those grace periods unchanged",
 			"task", s.cfg.Task, "limit", checkpoint.MaxFrontiers, "stores", untracked)
 	}
 }

@@ -194,7 +194,8 @@ func (w *wallTimers) warnOfWaiting() {
 	}
 	w.warnAt = s.clock + catchUpWarnAfter
 	topic, backlog := s.plan.TopicOf(s.inputs[i].node), s.inputs[i].Backlog()
-	s.env.Log.Warn("overdue wall-clock timers are delayed until the task has processed its startup backlog",
+	s.env.Log.Warn("overdue wall-clock timers are delayed until the task has processed its startup backlog; "+
+		"they then fire by themselves; if the offset does not advance, run streamrun why",
 		"task", s.cfg.Task, "topic", topic, "partition", s.env.Partition, "offset", backlog.Offset, "end_offset", backlog.End,
 		"upstream_tasks_catching_up", backlog.Writers)
 }

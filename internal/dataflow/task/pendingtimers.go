@@ -17,7 +17,8 @@ func (t *Task) LogPendingTimers() {
 		log := t.Env.Log.With("task", t.ID, "operator", o.node.Name)
 		next, deferred, err := store.PendingTimers()
 		if err != nil {
-			log.Warn("cannot list the timers that are still pending at the end of the bounded run (-once or RunUntilEnd)", "error", err)
+			log.Warn("cannot list the timers that are still pending at the end of the bounded run (-once or RunUntilEnd); "+
+				"any such timers stay in the state store for a later run", "error", err)
 			continue
 		}
 		if next != math.MaxInt64 {

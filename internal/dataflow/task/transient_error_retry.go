@@ -35,7 +35,8 @@ func (t *Task) retryIfTransient(in *Input) bool {
 	}
 	wait, shouldLog := t.retry.RecordFailure(err, now)
 	if t.retry.until = now + wait.Milliseconds(); shouldLog {
-		t.Env.Log.Warn("transient serde error; retrying the record after a backoff", "task", t.ID, "error", err)
+		t.Env.Log.Warn("transient serde error; retrying the record after a backoff until it succeeds; if this lasts, "+
+			"check the service that the serde uses, such as a schema registry", "task", t.ID, "error", err)
 	}
 	return true
 }
