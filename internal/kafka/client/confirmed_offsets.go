@@ -69,7 +69,8 @@ func (l OffsetLister) confirmed(ctx context.Context, leaders leaderships, o kadm
 	case leader == nil:
 		o.Err = kerr.UnknownTopicOrPartition
 	case !leader.isConfirmed():
-		o.Err = fmt.Errorf("too few of the in-sync replicas %v have confirmed that broker %d is the leader: %w",
+		o.Err = fmt.Errorf("too few of the in-sync replicas %v have confirmed that broker %d is the leader; "+
+			"if this lasts, check that this process can reach every broker: %w",
 			leader.inSync, leader.broker, kerr.LeaderNotAvailable)
 	case o.LeaderEpoch < leader.epoch:
 		o.Offset, o.Err = l.listAt(ctx, leader, o, isolation)

@@ -52,7 +52,8 @@ func checkDatabase(ctx context.Context, cfg *Config, n *graph.Node) error {
 			return ctx.Err()
 		case !logged:
 			logged = true
-			cfg.Log.Warn("waiting for a sink database to become available before starting", "into", n.Name, "error", err)
+			cfg.Log.Warn("waiting for a sink database to become available before starting; Weir retries every second; "+
+				"if this lasts, check the database and the sink's connection settings", "into", n.Name, "error", err)
 		}
 		if err := sleep.For(ctx, time.Second); err != nil {
 			return err

@@ -121,7 +121,8 @@ func (h *health) sample(ctx context.Context, cl *kgo.Client) {
 		t.stall = now.Sub(t.at)
 		if !t.warned && t.stall > cmp.Or(h.cfg.Replaced.StuckAfter/2, workerWarnAfter) {
 			t.warned = true
-			h.cfg.Log.Warn("worker is making no progress; a user function may be blocked, or a partition may not be accepting writes",
+			h.cfg.Log.Warn("worker is making no progress; a user function may be blocked, or a partition may not be accepting writes; "+
+				"if this lasts, look for the blocked function in a goroutine dump, and restart the instance",
 				"worker", workerName(h.cfg.Instance, i), "since", utc(t.at))
 		}
 	}
@@ -164,7 +165,8 @@ func (h *health) live() error {
 	case h.runErr != nil:
 		return fmt.Errorf("the app has stopped: %w", h.runErr)
 	case !h.stoppingSince.IsZero() && now.Sub(h.stoppingSince) > after:
-		return fmt.Errorf("the app has been shutting down since %s; a user function may be blocked", utc(h.stoppingSince))
+		return fmt.Errorf("the app has been shutting down since %s; a user function may be blocked; if you kill the process, "+
+			"the next start resumes from the last commit", utc(h.stoppingSince))
 	case !h.stoppingSince.IsZero():
 		return nil
 	}

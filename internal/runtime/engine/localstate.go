@@ -35,7 +35,8 @@ func (l *localState) lockDirectory() (err error) {
 // that the directory is known to belong to this app.
 func (l *localState) openDB(memoryLimit int64) (err error) {
 	if l.dir.recordErr != nil {
-		l.cfg.Log.Warn("cannot read the instance ID from the state directory; continuing with a new ID", "directory", l.dir.path,
+		l.cfg.Log.Warn("cannot read the instance ID from the state directory; continuing with a new ID, unless one is "+
+			"configured; the state is kept, but the old ID's tasks may pause until its session times out", "directory", l.dir.path,
 			"instance", l.cfg.Instance, "cause", l.dir.recordErr)
 	}
 	if !l.cfg.Plan.HasState() {

@@ -31,7 +31,7 @@ func (e *Engine) prepareSerdes(ctx context.Context, dry bool) error {
 			return err
 		case time.Since(start) > serdeTimeout && len(e.declared.SQL) == 0:
 			return errclass.TryAgain(fmt.Errorf("a service that the serdes depend on, such as a schema registry, is still unavailable "+
-				"after %v: %w", serdeTimeout, err))
+				"after %v; check that service, and try again: %w", serdeTimeout, err))
 		}
 		if time.Since(lastLogged) > serdeLogInterval {
 			lastLogged = time.Now()

@@ -50,7 +50,8 @@ func (e *Engine) logSlowShutdown(ctx context.Context) (stop func()) {
 		for sleep.For(ending, cmp.Or(e.cfg.Replaced.StuckAfter, slowShutdownInterval)) == nil {
 			for i, w := range e.workers.all() {
 				if what := w.BlockedOn(); what != "" {
-					e.cfg.Log.Warn("worker shutdown is still waiting for a blocked operation to finish",
+					e.cfg.Log.Warn("worker shutdown is still waiting for a blocked operation to finish; if you kill the process, "+
+						"the next start resumes from the last commit",
 						"worker", workerName(e.cfg.Instance, i), "for", what)
 				}
 			}

@@ -106,7 +106,8 @@ func (l *Loop) Run(ctx context.Context) error {
 			return nil
 		case !fromSource && isCodecRejected(err) && !l.Config.uncompressed:
 			l.Config.uncompressed = true
-			l.Config.Log.Warn("the brokers reject the compression codec; continuing without compression, unless one is configured", "error", err)
+			l.Config.Log.Warn("the brokers reject the compression codec; continuing without compression; if you have configured "+
+				"a codec, it still applies, so remove that setting", "error", err)
 		case l.Config.awaitsSizeRemedy(err):
 			l.closeSource()
 		case flow.IsPermanent(err) || !fromSource && client.Permanent(err):

@@ -126,7 +126,8 @@ func (w *Worker) endSession(runCtx context.Context, err error) error {
 		ctx, end := finalStepContext(ctx)
 		defer end()
 		if lerr := cl.Leave(ctx, &w.joins); lerr != nil {
-			w.cfg.Log.Warn("could not leave the consumer group at shutdown; the broker will remove this consumer when its session times out",
+			w.cfg.Log.Warn("could not leave the consumer group at shutdown; the broker will remove this consumer when its "+
+				"session times out, and other instances take over its tasks only then",
 				"worker", w.cfg.Client.Instance, "error", lerr)
 		} else {
 			w.status.left.Store(committed)

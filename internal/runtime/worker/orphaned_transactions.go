@@ -27,7 +27,7 @@ func (m *taskManager) abortOrphans(ctx context.Context) {
 		}
 		if err != nil && ctx.Err() == nil && !m.cfg.Catalog.WarnIfUnsupported(m.cfg.Log, kmsg.ListTransactions, err) {
 			m.cfg.Log.Warn("cannot abort the transactions of departed group members; their tasks may be blocked until the "+
-				"transaction timeout", "error", err)
+				"transaction timeout, when the brokers abort them and the tasks continue", "error", err)
 		}
 	}()
 }

@@ -20,7 +20,8 @@ func (p *pace) adaptToQuota(delay time.Duration) (throttled bool) {
 	p.shrinkInterval()
 	if time.Since(p.throttleLogged) >= throttleLogInterval {
 		p.throttleLogged = time.Now()
-		p.cfg.Log.Warn("the brokers are throttling this client because it exceeds a quota; committing smaller transactions",
+		p.cfg.Log.Warn("the brokers are throttling this client because it exceeds a quota; committing smaller transactions; "+
+			"if the job falls behind, raise the quota or set compression",
 			"worker", p.cfg.Client.Instance, "delay", delay)
 	}
 	return true

@@ -70,7 +70,8 @@ func (w *Worker) drainAfterFailure(ctx context.Context, err error) error {
 		err = w.commitLast(w.session.ctx)
 	}
 	if err != nil {
-		w.cfg.Log.Warn("cannot commit the healthy tasks after a task failure", "worker", w.cfg.Client.Instance, "error", err)
+		w.cfg.Log.Warn("cannot commit the healthy tasks after a task failure; their uncommitted input will be reprocessed "+
+			"when they next start", "worker", w.cfg.Client.Instance, "error", err)
 	}
 	return original
 }

@@ -72,7 +72,8 @@ func (p *purger) purge(running []*task.Task) {
 		defer cancel()
 		done, err := p.cfg.Admin.DeleteRecords(ctx, before)
 		if err != nil && !p.cfg.Catalog.WarnIfUnsupported(p.cfg.Log, kmsg.DeleteRecords, err) {
-			p.cfg.Log.Warn("cannot purge obsolete records from internal topics; retrying later", "error", err)
+			p.cfg.Log.Warn("cannot purge obsolete records from internal topics; retrying later; processing is not affected, "+
+				"but the topics grow until a purge succeeds", "error", err)
 		}
 		done.Each(func(r kadm.DeleteRecordsResponse) {
 			if r.Err != nil {

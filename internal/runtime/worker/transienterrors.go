@@ -27,8 +27,8 @@ func (w *Worker) handleTransient(ctx context.Context, err error) error {
 	}
 	backoff, shouldLog := w.tasks.recordFailure(taskErr.id, taskErr.err)
 	if shouldLog {
-		w.cfg.Log.Warn("transient serde or service error; reprocessing from the last committed offsets", "task", taskErr.id,
-			"worker", w.cfg.Client.Instance, "error", taskErr.err)
+		w.cfg.Log.Warn("transient serde or service error; reprocessing from the last committed offsets until the error "+
+			"stops; if it lasts, fix its cause", "task", taskErr.id, "worker", w.cfg.Client.Instance, "error", taskErr.err)
 	}
 	w.cfg.Metrics.Aborts.Inc()
 	w.pace.shrinkInterval()

@@ -199,7 +199,8 @@ func (w *Worker) Run(ctx context.Context) error {
 			return fmt.Errorf("worker %s was fenced %d times in a row: another process uses the same instance id, %q; "+
 				"instance IDs must be unique: %w", w.cfg.Client.Instance, w.failures.fences, w.cfg.Balance.Instance, err)
 		}
-		w.cfg.Log.Warn("restarting the worker with a new Kafka client", "worker", w.cfg.Client.Instance, "because", err)
+		w.cfg.Log.Warn("restarting the worker with a new Kafka client; it resumes from the last commit, so look into the cause "+
+			"only if this recurs", "worker", w.cfg.Client.Instance, "because", err)
 		w.cfg.Metrics.Rebuilds.Inc()
 		// Replacing the client is routine on an unreliable network, and no reason to wait longer while commits succeed. But two
 		// processes that fence each other also commit in between.

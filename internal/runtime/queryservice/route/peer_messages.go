@@ -64,7 +64,7 @@ const (
 var ErrBusy = errors.New("too many concurrent queries")
 
 // errWrongPeer means that the server at an address is not the intended instance.
-var errWrongPeer = errors.New("the peer instance's advertised query address belongs to a different server")
+var errWrongPeer = errors.New("the peer instance's advertised query address (queries-address) belongs to a different server")
 
 var errorsByCode = map[errorCode]error{
 	codeNotLocal: query.ErrNotLocal, codeNotReady: query.ErrNotReady, codeUnknownStore: query.ErrUnknownStore, codeRejected: query.ErrRejected,
