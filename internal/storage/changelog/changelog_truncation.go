@@ -26,7 +26,8 @@ func (r *Restorer) clearIfTruncated(ctx context.Context, s Store, start, end int
 	if lost, err := r.isTruncated(ctx, s, start, end); err != nil || !lost {
 		return err
 	}
-	r.Log.Error("changelog was truncated and no longer matches local state; rebuilding the state from the changelog",
+	r.Log.Error("changelog was truncated and no longer matches local state; rebuilding the state from the changelog, "+
+		"so it may lack changes that the brokers lost; to compute them again, restore a savepoint with streamrun restore",
 		"topic", s.Topic, "partition", s.Part.Number(), "store", s.Part.Name(), "position", pos.Offset, "log_end", end)
 	r.Progress.Rebuilt.Add(1)
 	if r.Progress.Lost != nil {

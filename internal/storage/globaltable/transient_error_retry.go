@@ -31,7 +31,8 @@ func (r *Reader) applyWithRetry(ctx context.Context, t *Table, p kgo.FetchPartit
 		now := time.Now().UnixMilli()
 		wait, shouldLog := retry.RecordFailure(err, now)
 		if shouldLog {
-			r.Log.Warn("transient serde error in a global table; retrying the record", "table", t.Node.Name, "error", err)
+			r.Log.Warn("transient serde error in a global table; retrying the record until it succeeds; if this lasts, "+
+				"check the service that the serde uses, such as a schema registry", "table", t.Node.Name, "error", err)
 		}
 		r.reportBlocked(fmt.Errorf("a serde of global table %s to recover: %w", t.Node.Name, err))
 		if err := t.Flush(now); err != nil {

@@ -49,7 +49,8 @@ func (e *Encoder) Encode(r Record) error {
 		b = appendBytes(b, h.Value)
 	}
 	if len(b) > MaxRecordBytes || len(r.Headers) > maxHeaders {
-		return fmt.Errorf("a record of %d bytes with %d headers exceeds the savepoint limit of %d bytes and %d headers",
+		return fmt.Errorf("a record of %d bytes with %d headers exceeds the savepoint limit of %d bytes and %d headers, "+
+			"so the savepoint cannot be written; make that record or row smaller",
 			len(b), len(r.Headers), MaxRecordBytes, maxHeaders)
 	}
 	e.buf = b

@@ -99,8 +99,8 @@ func (s *Savepoint) explainMissingManifest(ctx context.Context) error {
 	case len(names) == 0 && err != nil:
 		return fmt.Errorf("savepoint %s: %w", s.Location, fs.ErrNotExist)
 	}
-	return fmt.Errorf("savepoint %s is %w: it has no %s; it is still being written, or savepoint take was interrupted",
-		s.Location, ErrIncomplete, ManifestName)
+	return fmt.Errorf("savepoint %s is %w: it has no %s; it is still being written, or savepoint take was interrupted; "+
+		"wait for that command if it still runs, or else use another savepoint", s.Location, ErrIncomplete, ManifestName)
 }
 
 // Verify reads all data files, and checks their checksums, sizes and encoding. It calls progress, if not nil, after each file.

@@ -72,7 +72,7 @@ func (k *Manager) updateLogID(ctx context.Context, w topicSpec, ids map[string]s
 		}
 		k.Log.Warn("the inventory lacks the log of a database sink (its Kafka changelog), and the brokers have no topic IDs by which to "+
 			"recognize that topic; if the inventory was deleted, the sink may not find how far it has written, and may write records to "+
-			"the database again", "topic", w.name)
+			"the database again; in that case, check the database for repeated records", "topic", w.name)
 	}
 	return nil
 }

@@ -117,7 +117,8 @@ func (k *Manager) warnUnused(ctx context.Context, inv *inventory.Inventory, unus
 			continue
 		case inventory.DatabaseLog:
 			k.Log.Warn("the Kafka changelog of a removed or renamed database sink is no longer used; "+
-				"records not yet written to the database are skipped unless the operator's previous name is restored",
+				"records not yet written to the database are skipped; to write them, deploy a release that has the sink under "+
+				"its previous name",
 				"into", inv.Topics[name].Store, "topic", name)
 			continue
 		}
@@ -126,8 +127,8 @@ func (k *Manager) warnUnused(ctx context.Context, inv *inventory.Inventory, unus
 				"skipped, so compare the topic's end offsets with the application's committed offsets before you delete it",
 				"topic", name, "error", err)
 		} else if lost {
-			k.Log.Warn("repartition topic is no longer used but has unprocessed records; they are skipped unless the "+
-				"operator's previous name is restored", "topic", name)
+			k.Log.Warn("repartition topic is no longer used but has unprocessed records; they are skipped; to process them, "+
+				"deploy a release that has the operator under its previous name", "topic", name)
 		}
 	}
 	if len(changelogs) > 0 {
