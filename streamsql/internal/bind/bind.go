@@ -160,7 +160,8 @@ func (b *binder) declare(call *ast.FuncCall) error {
 		}
 	}
 	if d.Name == "" {
-		return d.At.Errorf("unknown call; use backfill('view', 1), backfill('view', 1, 'since'), renamed('old', 'new') or dropped('view')")
+		return d.At.Errorf("CALL has an unknown procedure or invalid arguments; use backfill('view', 1) with a revision number of 1 " +
+			"or more, backfill('view', 1, '2026-03-01') with a start time, renamed('old', 'new') or dropped('view')")
 	}
 	b.job.Declarations = append(b.job.Declarations, d)
 	return nil

@@ -46,8 +46,8 @@ func (b *binder) createView(header *ast.IntoClause, query *ast.Node, materialize
 		return v.At.Errorf("option key: %v", err)
 	}
 	if b.emitOnClose && !r.relation.AppendOnly() {
-		return v.At.Errorf("the rows of view %s can change after their window has closed; remove EMIT ON WINDOW CLOSE, or group by "+
-			"window_start of tumble, hop or session over a table with a WATERMARK and without a primary key", v.Name)
+		return v.At.Errorf("view %s has EMIT ON WINDOW CLOSE, but its rows can be updated; remove that clause, or group by the "+
+			"window_start of tumble, hop or session. The window must read a table that has a WATERMARK and no primary key", v.Name)
 	}
 	if b.emitOnClose && !slices.ContainsFunc(b.job.Nodes, func(n plan.Node) bool {
 		windowed, ok := n.(interface{ IsFinal() bool })

@@ -11,9 +11,9 @@ import (
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
-var errNow = errors.New("now() must be in a whole condition of WHERE that compares with <, <=, >, >= or BETWEEN, " +
-	"such as ts > now() - INTERVAL '1 hour'; instead of joining that condition with OR, use CASE or coalesce on the side without now(); " +
-	"instead of HAVING or ON, use WHERE on a subquery; elsewhere, use a timestamp column")
+var errNow = errors.New("this use of now() is not supported; write a comparison with <, <=, >, >= or BETWEEN, such as ts > now() - " +
+	"INTERVAL '1 hour', and put it in WHERE, alone or joined by AND. To replace OR, use CASE or coalesce on the side without now(). " +
+	"To replace HAVING or ON, make the query a subquery, and compare in the outer WHERE. Anywhere else, use a timestamp column")
 
 // maxYearsFromNow keeps the arithmetic of a plan.ClockFilter within the range of timestamps.
 const maxYearsFromNow = 1000

@@ -83,7 +83,7 @@ func (b *binder) frame(w *ast.WindowDef) (f plan.Frame, err error) {
 	case !f.Range:
 		f.Preceding, err = b.precedingRows(w.StartOffset)
 	case len(w.OrderClause) > 1:
-		err = errors.New("RANGE with an interval has one ORDER BY column; remove the others")
+		err = errors.New("RANGE with an interval allows only one ORDER BY column; remove the others")
 	default:
 		f.Preceding, err = b.precedingMicros(w.StartOffset)
 	}

@@ -17,8 +17,8 @@ func (b *binder) set(s *ast.VariableSetStmt) error {
 	case s.Name == "consistency" && (text == "serial" || text == "eventual"):
 		b.job.Serial = text == "serial"
 	default:
-		return at.Errorf("the settings are SET application_name = 'name' and SET consistency = 'serial' or 'eventual'; " +
-			"pass others as flags or in a configuration file")
+		return at.Errorf("this setting or its value is not supported; write SET application_name = 'name', or SET consistency = " +
+			"'serial' or 'eventual', and pass other settings as flags or in a configuration file")
 	}
 	b.settings[s.Name] = b.position(b.at)
 	return nil

@@ -164,7 +164,8 @@ func equate(j *plan.Join, left, right []*expr.Expr) error {
 func notNull(e *expr.Expr) (*expr.Expr, error) {
 	f := &expr.Function{Name: "not in", Args: []value.Type{e.Type}, Result: e.Type, Eval: func(args []value.Value) (value.Value, error) {
 		if args[0].IsNull() {
-			return args[0], errors.New("NOT IN with a subquery cannot compare NULL; add IS NOT NULL to the query and to the subquery")
+			return args[0], errors.New("NOT IN with a subquery cannot compare NULL; add IS NOT NULL for the compared value to both " +
+				"the query and the subquery")
 		}
 		return args[0], nil
 	}}
@@ -187,8 +188,8 @@ func (s *scope) scalarSubquery(link *ast.SubLink, use subqueryUse) (_ *expr.Expr
 	case !s.clause.subqueries:
 		return nil, fmt.Errorf("%s cannot contain a subquery; join it in FROM", s.clause.name)
 	case !isExists && link.SubLinkType != ast.SubLinkType_EXPR_SUBLINK:
-		return nil, errors.New("a subquery with IN, = ANY or <> ALL must be a whole condition of WHERE or HAVING, and other forms of ANY, " +
-			"ALL and ARRAY cannot have one; use EXISTS or a LEFT JOIN, or compare with min or max")
+		return nil, errors.New("a subquery with IN, = ANY or <> ALL is supported only in WHERE or HAVING, alone or joined by AND, " +
+			"and other forms of ANY, ALL and ARRAY do not support a subquery; use EXISTS or a LEFT JOIN, or compare with min or max")
 	}
 	sub, err := s.sublink(link)
 	r := plan.Relation{}

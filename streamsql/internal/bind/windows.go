@@ -30,7 +30,8 @@ func (s *scope) windows(call *ast.FuncCall) (*result, string, error) {
 		return nil, "", errors.New("this function is not supported in FROM; use a table, a subquery, tumble, hop, session, " +
 			"jsonb_array_elements, jsonb_each or string_to_table")
 	case len(call.Args) < 3 || len(call.Args[0].GetColumnRef().GetFields()) != 1:
-		return nil, "", fmt.Errorf("write %s, with the name of a table, view or WITH query", usage)
+		return nil, "", fmt.Errorf("this call has too few arguments, or its first argument is not the name of a table, view or WITH "+
+			"query; write %s", usage)
 	}
 	windows, err := s.windowLengths(builtinName(call.Funcname), call.Args[2:])
 	if err != nil {

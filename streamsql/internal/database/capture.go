@@ -92,8 +92,8 @@ func (c capture) checkStart(ctx context.Context, app string, p tablehooks.Progre
 		return err
 	}
 	if err := c.cdcSource(app).(tablehooks.HostedSource).CheckProgress(ctx, p); err != nil {
-		return fmt.Errorf("the views would be computed from topics that no longer follow the database, because the capture of its changes "+
-			"cannot continue: %w", err)
+		return fmt.Errorf("this release cannot start or be deployed, because its views would be computed from topics that no longer "+
+			"follow the database; the capture of the database's changes cannot continue: %w", err)
 	}
 	return nil
 }
@@ -189,8 +189,8 @@ func checkPublication(name string, complete *bool, unpublished, partitions []str
 		return fmt.Errorf("publication %s lacks a table; its owner can run: %sALTER PUBLICATION %s ADD TABLE %s;",
 			name, &identities, sqlName(name), tables)
 	case !*complete:
-		return fmt.Errorf("publication %s omits changes; its owner can run: ALTER PUBLICATION %s SET (publish = "+
-			"'insert, update, delete, truncate');", name, sqlName(name))
+		return fmt.Errorf("publication %s omits some kinds of changes, which the job would miss; its owner can run: ALTER "+
+			"PUBLICATION %s SET (publish = 'insert, update, delete, truncate');", name, sqlName(name))
 	}
 	return nil
 }

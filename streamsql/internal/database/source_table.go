@@ -58,8 +58,9 @@ func (s sourceTable) compare(t *plan.Table) error {
 			problems = append(problems, t.At.Errorf("column %s is excluded, so it would be NULL; remove it from this CREATE TABLE or from the "+
 				"option exclude", c.Name))
 		case !actual.Captured:
-			problems = append(problems, t.At.Errorf("column %s of %s is generated or not published, so it would be NULL; publish it, or "+
-				"compute it here with GENERATED ALWAYS AS", c.Name, t.Captured))
+			problems = append(problems, t.At.Errorf("column %s of %s is generated or not published, so it would be NULL; if it is "+
+				"generated, compute it here with GENERATED ALWAYS AS, and otherwise add it to the publication's column list with "+
+				"ALTER PUBLICATION", c.Name, t.Captured))
 		case !actual.isReadableAs(c.Type.Kind):
 			problems = append(problems, t.At.Errorf("column %s of %s has type %s, not %s; declare it with that type or as text",
 				c.Name, t.Captured, actual.Type, c.Type))

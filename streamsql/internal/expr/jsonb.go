@@ -68,7 +68,7 @@ func parsePath(literal string) (steps []string, _ error) {
 	elements, err := ArrayLiteral(literal)
 	for _, e := range elements {
 		if e.isNull() {
-			return nil, errors.New("a path with NULL finds nothing; if the JSON field is named NULL, put that name in double quotes")
+			return nil, errors.New("a JSON path cannot contain NULL; if the JSON field is named NULL, put that name in double quotes")
 		}
 		steps = append(steps, e.Value.Text())
 	}

@@ -21,7 +21,8 @@ import (
 const minReduced = 64
 
 var errPartIsMissing = errors.New("the row was stored with only those parts of a text or jsonb value that an earlier version of the " +
-	"query used, and this query needs another part; backfill the view")
+	"query used, and this query needs another part; backfill the view: add CALL backfill('view', 1) with its name, or raise the " +
+	"revision in that call, and run streamrun deploy")
 
 func isReduced(v value.Value, column value.Type) bool { return !v.IsNull() && v.Kind() != column.Kind }
 

@@ -32,8 +32,8 @@ func compileCapturing(pattern string, anyCase bool) (*groupFinder, error) {
 		return nil, err
 	}
 	if re.NumSubexp() > 0 && isAmbiguous(program) {
-		return nil, fmt.Errorf("regular expression %q can match a text in several ways, which is not supported with | or quantified groups; "+
-			"make its parts exclusive, as with [^/]* in place of .*", pattern)
+		return nil, fmt.Errorf("regular expression %q can match a text in several ways, which is not supported with | or quantified "+
+			"groups; rewrite it so that only one of its parts can match each character, as with [^/]*/ in place of .*/", pattern)
 	}
 	re.Longest()
 	return newGroupFinder(re, tree), nil

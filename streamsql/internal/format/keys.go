@@ -51,8 +51,8 @@ func (d keyDecoder) decode(src []byte) (_ *Key, err error) {
 	case d.subject != nil:
 		key.JSON, err = d.subject.decode(src)
 	case len(src) > 0 && src[0] == 0:
-		err = errors.New("the key starts with a zero byte, as those of a schema registry do; " +
-			"set format or key_format to 'avro', 'protobuf' or 'json_schema'")
+		err = errors.New("the key starts with a zero byte, so its producer probably uses a schema registry; set key_format to " +
+			"'avro', 'protobuf' or 'json_schema', and set format too if the values use the registry")
 	default:
 		key, err = debezium.ParseKey(src)
 	}

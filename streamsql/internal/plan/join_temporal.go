@@ -32,8 +32,8 @@ func (j *Join) sealTemporal() error {
 		return j.At.Errorf("AS OF proctime() would miss the rows of table %s that the job has yet to copy from its database, and never "+
 			"revises a result; use a plain JOIN", table.Owner.Name)
 	case j.Method == Lookup && table.IsRekeyed():
-		return j.At.Errorf("AS OF proctime() cannot order the records of a key that has changed partitions, as those of table %s do when "+
-			"their schema changes; use AS OF an event time or a plain JOIN", table.Owner.Name)
+		return j.At.Errorf("AS OF proctime() cannot read table %s, because a change of its key schema can move a key to another "+
+			"partition, and the lookup could then return an outdated row; use AS OF an event time or a plain JOIN", table.Owner.Name)
 	case j.Method == Lookup && slices.ContainsFunc(table.Metadata, func(m Metadata) bool { return m.Function != KafkaKey }):
 		return j.At.Errorf("AS OF proctime() keeps only keys and values, but table %s reads a header, timestamp, partition or offset; "+
 			"remove that column, or use AS OF an event time or a plain JOIN", table.Owner.Name)

@@ -77,9 +77,9 @@ func NewOver(at Position, owner *Owner, in Relation, partition []*expr.Expr, ord
 		return nil, at.Errorf("OVER needs append-only rows, because one change could alter all later results; " +
 			"use a table without a primary key or windows with EMIT ON WINDOW CLOSE, or join a grouped subquery")
 	case !ok || by.min != by.max || o.Order[0].Descending:
-		return nil, at.Errorf("OVER emits a row when the watermark passes it; " +
-			"begin its ORDER BY with the WATERMARK column or a bound of closed windows, in ascending order, " +
-			"and apply regular joins, IN and EXISTS afterwards")
+		return nil, at.Errorf("OVER must be ordered by ascending event time; begin its ORDER BY with the WATERMARK column, or with " +
+			"window_start or window_end of a view with EMIT ON WINDOW CLOSE. If the query has a regular join, IN or EXISTS, move " +
+			"that to a query around this one")
 	}
 	o.AppendOnly, o.ShiftMs = true, by.min
 	for i, e := range in.Columns {

@@ -41,7 +41,8 @@ func NewWindow(at Position, owner *Owner, in Relation, time *expr.Expr, windows 
 	c, ok := in.clock(w.time)
 	switch {
 	case w.Session && (!ok || c.min != c.max):
-		return nil, at.Errorf("session needs append-only rows and their event time; use the WATERMARK column of a table without a primary key")
+		return nil, at.Errorf("session needs rows that are never updated or deleted, and its time argument must be their event time; " +
+			"pass a table without a primary key, and that table's WATERMARK column")
 	case !ok && w.AppendOnly && w.watermarked:
 		return nil, at.Errorf("this time column does not follow the WATERMARK column, so its windows would never close; " +
 			"use the WATERMARK column, or group by date_trunc or date_bin to keep all groups open")
@@ -74,8 +75,9 @@ func (w *Window) carried() []*expr.Expr { return append(w.in.pick(w.needed(0, w.
 
 func (w *Window) demand() error {
 	if w.Session {
-		return w.At.Errorf("the start and end of a session are known only after its rows are grouped; GROUP BY window_start and window_end, " +
-			"without using them in WHERE or in an aggregate's argument, and without DISTINCT aggregates")
+		return w.At.Errorf("this use of session is not supported; the query must group by window_start or window_end, and cannot " +
+			"have a DISTINCT aggregate such as count(DISTINCT x). It also cannot use window_start or window_end in WHERE or in an " +
+			"aggregate's argument, because they are known only after the rows are grouped")
 	}
 	w.in.read(w.carried())
 	return nil
