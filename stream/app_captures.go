@@ -26,8 +26,8 @@ func init() {
 	tablehooks.AddCapture = func(topology any, c tablehooks.Capture) {
 		top := topology.(*Topology)
 		if slices.ContainsFunc(top.captures, func(other tablehooks.Capture) bool { return other.Database == c.Database }) {
-			top.graph.Errorf("two SQL files capture database %s, and would share its slot for replication; "+
-				"give the database another name in one of the files", c.Database)
+			top.graph.Errorf("two SQL files capture database %s, and would share its replication slot; in one of the files, give the "+
+				"option database another name, and set that name's WEIR_DATABASE_ variable to the same URL", c.Database)
 		}
 		top.captures = append(top.captures, c)
 	}

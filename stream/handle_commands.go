@@ -71,8 +71,9 @@ func (a answer) configure(cfg *Config) (*Topology, error) {
 	case top == nil:
 		return nil, errors.New("the program has returned a nil topology")
 	case id != "" && cfg.ID != id:
-		return nil, fmt.Errorf("the command is for application %q, but the program has set Config.ID to %q; "+
-			"remove the setting id (-id or WEIR_ID), or let the program set Config.ID only if it is empty", id, cfg.ID)
+		return nil, fmt.Errorf("the command is for application %q, but the program has set Config.ID to %q; to use the program's ID, "+
+			"remove the setting id (-id or WEIR_ID); to use the command's, let the program set Config.ID only if it is empty",
+			id, cfg.ID)
 	}
 	cfg.Brokers, cfg.Logger, cfg.Metrics = a.settings.List("brokers"), log, nil
 	cfg.Deploy, cfg.Rollback, cfg.ReplayOutputs, cfg.ReplayInto = "", "", false, nil // a command has its own arguments

@@ -92,7 +92,8 @@ func (a *App) checkOwnsTable(n *graph.Node) error {
 	if slices.Contains(a.plan.Nodes, n) {
 		return nil
 	}
-	return fmt.Errorf("table %s (%s) does not belong to the topology of app %s", n.Name, n.Where, a.name)
+	return fmt.Errorf("table %s (%s) does not belong to the topology of app %s; "+
+		"pass a table of the Topology from which this app was built", n.Name, n.Where, a.name)
 }
 
 // errNotMaterialized returns the error for a query on a table without a state store.

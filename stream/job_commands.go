@@ -50,7 +50,8 @@ func withArgs[A any](run func(context.Context, *command.Job, A) error) jobComman
 	return func(ctx context.Context, job *command.Job, raw json.RawMessage) error {
 		var args A
 		if err := json.Unmarshal(raw, &args); err != nil {
-			return fmt.Errorf("invalid arguments in %s; use the streamrun of the job's Weir version: %w", command.Variable, err)
+			return fmt.Errorf("the job cannot read the arguments that streamrun passed in %s; use a streamrun of the same Weir "+
+				"version as the job: %w", command.Variable, err)
 		}
 		return run(ctx, job, args)
 	}

@@ -52,8 +52,9 @@ func (c *processorCall) idempotencyKey() (string, error) {
 	if c.naming == nil {
 		c.naming = c.Context.Env.IdempotencyScheme(c.node.ID)
 		if c.naming.ByOffset {
-			c.Context.Env.Log.Warn("the idempotency keys of a processor depend on offsets in a repartition topic, which a restore changes; "+
-				"declare stream.EventID on its source, so that the keys derive from the source record, even if the records have no event ID header",
+			c.Context.Env.Log.Warn("the idempotency keys of a processor depend on offsets in a repartition topic, so after a restore "+
+				"a service may not recognize repeated calls; to derive the keys from the source record, declare stream.EventID on "+
+				"the source, which works even if its records have no event ID header",
 				"operator", c.node.Declared())
 		}
 	}

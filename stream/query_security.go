@@ -57,8 +57,8 @@ func (c *Config) checkQuerySecurity() error {
 		return fmt.Errorf("invalid Config.QueriesSecurity: %w", err)
 	}
 	if security.IsSet() && c.Queries == "" {
-		return errors.New("Config.QueriesSecurity (the TLS and token settings for queries) has no effect without Config.Queries; " +
-			"it does not apply to App.QueryHandler")
+		return errors.New("Config.QueriesSecurity (the TLS and token settings for queries) has no effect without Config.Queries; set " +
+			"that listen address, or remove QueriesSecurity, which does not protect App.QueryHandler")
 	}
 	return nil
 }

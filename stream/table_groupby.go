@@ -18,7 +18,8 @@ var errGroupTTL = errors.New("a table aggregation does not support a TTL, becaus
 // errGroupTTLTooShort reports a TTL shorter than the time that the input windows stay open. Both arguments are in
 // milliseconds.
 func errGroupTTLTooShort(ttl, open int64) error {
-	return fmt.Errorf("the aggregation's state TTL is too short: the input windows stay open for %v, but the TTL is only %v",
+	return fmt.Errorf("the aggregation's state TTL is too short: the input windows stay open for %v, but the TTL is only %v, so an "+
+		"aggregate could expire while its input can still change; raise state.TTL to at least %[1]v",
 		time.Duration(open)*time.Millisecond, time.Duration(ttl)*time.Millisecond)
 }
 

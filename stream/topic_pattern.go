@@ -78,8 +78,9 @@ func checkPattern[K, V any](p TopicPattern[K, V], o sourceSettings) error {
 		return errors.New("the topic pattern is missing its key or value serde: create it with NewTopicPattern")
 	}
 	if serde.PreparerOf(p.template.Key) != nil || serde.PreparerOf(p.template.Value) != nil {
-		return fmt.Errorf("serdes %s and %s cannot be used with a topic pattern, because they must be prepared for each topic "+
-			"at startup: read the topics by name", serde.Describe(p.template.Key), serde.Describe(p.template.Value))
+		return fmt.Errorf("serdes %s and %s cannot be used with a topic pattern, because one of them must know each topic at "+
+			"startup, as a schema registry serde does: read the topics by name",
+			serde.Describe(p.template.Key), serde.Describe(p.template.Value))
 	}
 	return errors.Join(p.Topic(p.text).untyped().check(), o.watermarks.Validate())
 }

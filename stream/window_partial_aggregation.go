@@ -61,9 +61,9 @@ func aggregateStoredValues[K, V, A any, W windowDefinition[W]](
 	return t
 }
 
-var errByWindowUnsupported = errors.New("ByWindow and Queried do not support sliding or cumulative windows, " +
-	"which are not stored as rows: materialize the results with Final or Updates, " +
-	"SelectKeyRecord(stream.WindowKey), Repartition and ToTable")
+var errByWindowUnsupported = errors.New("ByWindow and Queried do not support sliding or cumulative windows, which are not stored as " +
+	"rows: to store the results in a table, call Final or Updates, then SelectKeyRecord(stream.WindowKey), then Repartition, and " +
+	"then ToTable")
 
 // rejectByWindow makes Build fail if the rows of t are accessed, because its store has no row per window.
 func rejectByWindow[K, A any](t WindowedTable[K, A]) WindowedTable[K, A] {

@@ -58,8 +58,8 @@ func (s *observer) check(t testing.TB) {
 		t.Errorf("streamtest: there was nothing to compare: the test function given to Variants must pass its Option argument " +
 			"to streamtest.New")
 	default:
-		t.Errorf("streamtest: there was nothing to compare: the test read no output record, store row or drop count. If " +
-			"results depend on event time, call Advance")
+		t.Errorf("streamtest: there was nothing to compare: the test read no output record, store row or drop count. Read a result, " +
+			"for example with Driver.Values. If results depend on event time, call Advance first")
 	}
 }
 

@@ -94,7 +94,8 @@ func (d *Driver) planRestore(top *stream.Topology, opts []Option) (r *restore, e
 		return nil, fmt.Errorf("invalid topology:\n%w", err)
 	}
 	if len(r.plan.Patterns())+len(d.basePlan.Patterns()) > 0 {
-		return nil, errors.New("the test driver cannot restore a topology that reads a topic pattern")
+		return nil, errors.New("the test driver cannot restore a topology that reads a topic pattern; " +
+			"in this test, read the topics by name")
 	}
 	if err := errors.Join(r.opts.validate(), r.plan.Prepare(d.t.Context(), false)); err != nil {
 		return nil, err
