@@ -8,7 +8,7 @@ import (
 
 var (
 	errNoAggregates = errors.New("aggregate.All requires at least one aggregate")
-	errSameField    = errors.New("two aggregates write to the same field of the result struct")
+	errSameField    = errors.New("two aggregates write to the same field of the result struct; give each aggregate.Into its own field")
 )
 
 // Into adapts the aggregate a to keep its result in one field of the struct S, so that [All] can compute several

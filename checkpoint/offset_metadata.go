@@ -116,7 +116,8 @@ func DecodeMeta(text string) (Meta, error) {
 	d := reader{b: b}
 	version := d.take(1)[0]
 	if d.err == nil && (version < metaVersionFirst || version > metaVersionOrder) {
-		return NoMeta, fmt.Errorf("offset metadata has version %d, written by a newer version of Weir", version)
+		return NoMeta, fmt.Errorf("offset metadata has version %d, written by a newer version of Weir; this version cannot read it, "+
+			"so run the newer one", version)
 	}
 	m := Meta{Partition: d.varint(), Task: d.varint(), Fired: d.varint()}
 	if version != metaVersionFirst {

@@ -37,7 +37,8 @@ func (f *rangeChecker) checkMemory(src []byte, to *target) error {
 	need, limit := f.memory(to), baseMemory+memoryPerByte*uint64(len(src))
 	f.src = nil
 	if need > limit {
-		return fmt.Errorf("decoding would take %d MiB of memory, and the limit for input of this size is %d MiB", need>>20, limit>>20)
+		return fmt.Errorf("decoding would take %d MiB of memory, and the limit for input of this size is %d MiB; the limit is not "+
+			"configurable, so write smaller values", need>>20, limit>>20)
 	}
 	return nil
 }

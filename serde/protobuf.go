@@ -56,8 +56,9 @@ type protobufCoder struct {
 }
 
 var (
-	errNilMessage = errors.New("the message is nil, which Protobuf cannot encode; to delete a key, forward a tombstone")
-	writeProto    = proto.MarshalOptions{Deterministic: true}
+	errNilMessage = errors.New("the message is nil, which Protobuf cannot encode; to delete a key, forward a tombstone with " +
+		"Stream.DeleteWhen or a processor's Context.Delete")
+	writeProto = proto.MarshalOptions{Deterministic: true}
 )
 
 func (c *protobufCoder) append(dst []byte) ([]byte, error) {

@@ -76,7 +76,8 @@ func (s *upcast[T]) Decode(src []byte) (v T, err error) {
 		}
 	}
 	if err := s.isLatest(src); err != nil {
-		return v, fmt.Errorf("serde: upcasting an event of type %v did not produce the latest version: %w", reflect.TypeFor[T](), err)
+		return v, fmt.Errorf("serde: upcasting an event of type %v did not produce the latest version: %w; the last upcaster must "+
+			"return an event with the latest version number", reflect.TypeFor[T](), err)
 	}
 	return s.Serde.Decode(src)
 }

@@ -89,8 +89,9 @@ func eventTime(flags byte, kafkaTs int64) (int64, error) {
 	case flags&carriedMinusOne == 0:
 		return kafkaTs, nil
 	case kafkaTs != 0:
-		return 0, fmt.Errorf("watermark: the broker overwrote the timestamp of a record in an internal topic with %d; the "+
-			"topic must use message.timestamp.type=CreateTime", kafkaTs)
+		return 0, fmt.Errorf("watermark: the broker overwrote the timestamp of a record in an internal topic with %d; the job cannot "+
+			"continue, so first set message.timestamp.type=CreateTime on the topic, and then restore an earlier savepoint with "+
+			"streamrun restore", kafkaTs)
 	default:
 		return noTimestamp, nil
 	}
