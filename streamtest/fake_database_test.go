@@ -122,7 +122,8 @@ func TestDatabaseRejectionStopsAppByDefault(t *testing.T) {
 	d := streamtest.New(t, top)
 	err := d.Fails(func() { d.Send(readings, "a", 1, time.UnixMilli(1)) })
 	require.ErrorContains(t, err, `operator rows: app-rows-changelog, partition 0, offset 0, key "a": `)
-	require.ErrorContains(t, err, "no")
+	require.ErrorContains(t, err, "no; this record is already in the sink's log topic")
+	require.ErrorContains(t, err, "OnError(stream.Skip()) or DeadLetter") // TestDatabaseRejectionAppliesErrorPolicy applies it
 }
 
 // A test reads a real database without the driver's knowledge, so every call must leave it up to date.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -121,6 +122,10 @@ func (w *Writer) handleRejected(ctx context.Context, rec *kgo.Record, cause erro
 		return err
 	}
 	c.Env, c.Source, c.Headers = w.Task, rec, rec.Headers // a redrive writes the dead letter back to the log topic
+	if w.Node.Policy.Action == flow.Stop {
+		cause = fmt.Errorf("%w; this record is already in the sink's log topic, so a change upstream affects only later ones; to get "+
+			"past it, make the sink accept it, or handle such records with %s", cause, remedy.OperatorPolicy.In(w.Task.Language))
+	}
 	c.Reject(w.Node.Policy, int32(w.Node.ID), flow.Failed, cause, attempts)
 	return w.skip(ctx, &c)
 }
