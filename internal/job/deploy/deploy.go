@@ -203,7 +203,8 @@ func (d *deployment) replace(ctx context.Context) (handover string, _ error) {
 		if !errors.Is(err, errNoCut) || stops == maxStops {
 			return handover, err
 		}
-		d.report(ctx, "prepare", fmt.Sprintf("%v; resuming the deployed release to try again", err))
+		d.report(ctx, "prepare", fmt.Sprintf("attempt %d of %d has failed, so the deployment resumes the deployed release and tries "+
+			"again by itself; no action is needed yet: %v", stops, maxStops, err))
 		if err := d.resume(ctx); err != nil {
 			return "", err
 		}

@@ -73,8 +73,8 @@ func (c eventColumn) number(text string) (value.Value, error) {
 	case text[0] != '"', isSpecialDouble, c.decimals == plan.StringDecimals:
 		return value.FromJSON(c.to, cmp.Or(otherNumerals[text], text))
 	case c.decimals == "":
-		return value.Value{}, fmt.Errorf("the event has no schema to say whether %.64s is Base64 or digits; give the table "+
-			"decimals = 'precise' or 'string', like the connector's decimal.handling.mode", text)
+		return value.Value{}, fmt.Errorf("the event has no schema to say whether %.64s is Base64 or digits; add the table "+
+			"option decimals = 'precise' or 'string', to match the connector's decimal.handling.mode", text)
 	case c.to.Precision == 0:
 		return value.Value{}, errors.New("the event has no schema with the scale of the decimal; declare the column as " +
 			"numeric(precision, scale), as in its database")

@@ -21,7 +21,8 @@ type Address struct {
 func ParseAddress(listen, advertised string) (a Address, err error) {
 	host, port, err := net.SplitHostPort(listen)
 	if _, perr := strconv.ParseUint(port, 10, 16); err != nil || perr != nil {
-		return a, fmt.Errorf("%q is not a valid host:port, such as 127.0.0.1:8090 or 0.0.0.0:8090", listen)
+		return a, fmt.Errorf("%q is not a valid host:port, such as 127.0.0.1:8090; for remote clients, use 0.0.0.0:8090 together with "+
+			"the setting queries-address (Config.QueriesAddress)", listen)
 	}
 	if host == "" {
 		host = "127.0.0.1"
@@ -30,7 +31,7 @@ func ParseAddress(listen, advertised string) (a Address, err error) {
 	if advertised == "" {
 		if ip, err := netip.ParseAddr(host); err == nil && ip.IsUnspecified() {
 			return a, errors.New("listening on all interfaces requires an advertised address that other instances can reach, " +
-				"such as the pod IP")
+				"such as the pod IP; set queries-address (Config.QueriesAddress)")
 		}
 		return a, nil
 	}
