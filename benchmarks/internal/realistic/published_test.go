@@ -42,8 +42,10 @@ func TestPublishedFigures(t *testing.T) {
 	require.NoError(t, err)
 	docs.File(t, "performance/realistic.svg", string(svg))
 
-	plain, tuned := set.ratios(kstreams), set.ratios(kstreamsTuned)
+	plain, tuned := set.ratios(kstreams, jobCPU), set.ratios(kstreamsTuned, jobCPU)
 	require.Contains(t, docs.Readme(t), fmt.Sprintf("**%.1f times** as many records per CPU-second as Kafka Streams with default settings, "+
 		"and %.1f times as many as a tuned one. The lowest ratios are %.1f and %.1f",
 		measure.GeometricMean(plain), measure.GeometricMean(tuned), plain[0], tuned[0]))
+	require.Contains(t, docs.Readme(t), fmt.Sprintf("With the broker's CPU time, the means are %.1f and %.1f",
+		measure.GeometricMean(set.ratios(kstreams, totalCPU)), measure.GeometricMean(set.ratios(kstreamsTuned, totalCPU))))
 }

@@ -118,10 +118,10 @@ func (s resultSet) ratioOf(c cell, figure func(result) float64) float64 {
 	return s.median(c, figure) / s.median(own, figure)
 }
 
-// ratios returns all of a system's ratios under load, in ascending order.
-func (s resultSet) ratios(system string) (list []float64) {
+// ratios returns all of a system's ratios of a figure under load, in ascending order.
+func (s resultSet) ratios(system string, figure func(result) float64) (list []float64) {
 	for c := range s {
-		if ratio := s.ratio(c); c.system == system && c.load != idleLoad && !math.IsNaN(ratio) {
+		if ratio := s.ratioOf(c, figure); c.system == system && c.load != idleLoad && !math.IsNaN(ratio) {
 			list = append(list, ratio)
 		}
 	}

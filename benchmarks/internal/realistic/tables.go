@@ -88,7 +88,7 @@ func (s resultSet) totalCostText(c cell) string {
 // writeSummary writes the geometric mean of each system's ratios, which varies far less between runs than any one of them.
 func (s resultSet) writeSummary(w io.Writer) {
 	for _, system := range s.systems() {
-		ratios := s.ratios(system)
+		ratios := s.ratios(system, jobCPU)
 		if ratioTitles[system] == "" || len(ratios) == 0 {
 			continue
 		}
