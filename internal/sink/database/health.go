@@ -28,7 +28,7 @@ func (h *health) markFailing(partition int32, err error) {
 	defer h.mu.Unlock()
 	if len(h.failing) == 0 {
 		h.since, h.logged = time.Now(), time.Now()
-		h.log.Warn("database sink write failed; the records remain in the sink's Kafka changelog and will be retried",
+		h.log.Warn("database sink write failed; the records remain in the sink's log topic and will be retried",
 			"into", h.name, "error", err)
 	} else if time.Since(h.logged) >= reminderInterval {
 		h.logged = time.Now()

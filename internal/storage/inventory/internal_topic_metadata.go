@@ -204,7 +204,8 @@ func decode(topic string, value []byte) (*Inventory, error) {
 	var inv Inventory
 	if err := json.Unmarshal(value, &inv); err != nil || inv.Layout == 0 {
 		return nil, fmt.Errorf("topic %s contains a record that Weir did not write (%w); the topic is reserved for metadata "+
-			"about internal topics: delete it, and the next start recreates it", topic, cmp.Or(err, errNoLayout))
+			"about internal topics: delete it, and start the release that ran last, which recreates it; Weir then no longer knows of "+
+			"earlier restores and backfills", topic, cmp.Or(err, errNoLayout))
 	}
 	if inv.Layout > logIDsLayout {
 		return nil, fmt.Errorf("topic %s was written by a newer version of Weir (format %d; this version supports %d); upgrade Weir",

@@ -67,7 +67,7 @@ func (d *selection) redrive(cmd *cobra.Command, name string, o dlq.RedriveOption
 		}
 	}
 	if result.Doubtful > 0 {
-		err = errors.Join(err, fmt.Errorf("%s skipped: pass --%s to accept repeated effects of processing such records again, or discard "+
+		err = errors.Join(err, fmt.Errorf("%s skipped: pass --%s to accept the risk that is stated for each, or discard "+
 			"them with streamrun dlq purge",
 			formatCountWithVerb(result.Doubtful), flow.ForceFlag))
 	}

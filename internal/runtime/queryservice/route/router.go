@@ -209,8 +209,8 @@ func (r *Router) queryMember(ctx context.Context, m Member, partition int32, q q
 	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, errUnreachable):
 		err = fmt.Errorf("no response before the query's deadline: %w", err)
 	case errors.Is(err, errWrongPeer) && IsLocal(m.Address):
-		err = fmt.Errorf("%w; if that instance is on another machine, set Config.QueriesAddress there (-queries-address, "+
-			"WEIR_QUERIES_ADDRESS)", err)
+		err = fmt.Errorf("%w; if instance %s is on another machine, set its Config.QueriesAddress (-queries-address, "+
+			"WEIR_QUERIES_ADDRESS) to an address that other instances can reach", err, m.Instance)
 	}
 	return a, fmt.Errorf("instance %s at %s: %w", m.Instance, m.Address, err)
 }
