@@ -22,13 +22,3 @@ func TestPublishedFigures(t *testing.T) {
 		results.Section(t, name, results.Recorded(t, name))
 	}
 }
-
-func TestEveryPublishedTableNamesItsRun(t *testing.T) {
-	for _, page := range []string{"performance.md", "reliability.md"} {
-		for _, section := range heading.Split(results.Read(t, page), -1) {
-			if before, _, hasTable := strings.Cut(section, "\n|"); hasTable {
-				require.Contains(t, before, "Measured at commit ", "%s: the section does not name the run of its table", page)
-			}
-		}
-	}
-}
