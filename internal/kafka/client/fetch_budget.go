@@ -21,11 +21,17 @@ type fetchBudget struct {
 	partition int64                               // see LimitPartitionFetches
 	brokers   map[int32]bool                      // those that have sent records
 	decoded   int64                               // memory of all batches so far
-	sample    struct{ wire, decoded, largestBatch int64 }
+	samples   map[string]*fetchSample             // by topic
 
 	// The largest values of recent samples; 0 before the first batch.
 	expansion  float64 // decoded bytes per byte on the wire
 	batchBytes int64
+}
+
+// A fetchSample adds up the latest batches of a topic.
+type fetchSample struct {
+	wire, decoded, largestBatch int64
+	lastExpansion               float64 // of the topic's previous sample
 }
 
 const (
@@ -68,9 +74,21 @@ func (c *Client) LimitPartitionFetches(bytes int64) {
 	}
 }
 
+// ExpectRecords keeps the responses small enough for the records of a topic that has a backlog. Brokers serve partitions in turn, so the
+// client can read only other topics for so long that it would forget how much this one expands.
+func (c *Client) ExpectRecords(topic string) {
+	b := &c.fetches
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s := b.samples[topic]; s != nil && s.lastExpansion > b.expansion {
+		b.expansion = s.lastExpansion
+		b.apply()
+	}
+}
+
 // attach takes over the fetch sizes of a new client, and returns a replacement for its UpdateFetchMaxBytes.
 func (b *fetchBudget) attach(resize resizeFunc) resizeFunc {
-	b.resize, b.brokers = resize, map[int32]bool{}
+	b.resize, b.brokers, b.samples = resize, map[int32]bool{}, map[string]*fetchSample{}
 	return func(maxBytes, maxPartitionBytes int32) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -80,7 +98,7 @@ func (b *fetchBudget) attach(resize resizeFunc) resizeFunc {
 }
 
 // OnFetchBatchRead implements kgo.HookFetchBatchRead.
-func (b *fetchBudget) OnFetchBatchRead(broker kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
+func (b *fetchBudget) OnFetchBatchRead(broker kgo.BrokerMetadata, topic string, _ int32, m kgo.FetchBatchMetrics) {
 	wire := int64(m.CompressedBytes) + batchHeaderBytes
 	decoded := wire + int64(m.NumRecords)*RecordOverhead
 	if m.CompressionType != 0 {
@@ -90,16 +108,21 @@ func (b *fetchBudget) OnFetchBatchRead(broker kgo.BrokerMetadata, _ string, _ in
 	defer b.mu.Unlock()
 	b.brokers[broker.NodeID] = true
 	b.decoded += decoded
-	s := &b.sample
+	s := b.samples[topic]
+	if s == nil {
+		s = new(fetchSample)
+		b.samples[topic] = s
+	}
 	s.wire, s.decoded, s.largestBatch = s.wire+wire, s.decoded+decoded, max(s.largestBatch, wire)
 	if s.decoded < sampleBytes && b.expansion > 0 || b.bytes == 0 {
 		return
 	}
 	// Topics with different records alternate, so an old maximum halves only while the client reads eight times its budget.
 	decay := math.Exp2(-float64(s.decoded) / float64(8*b.bytes))
-	b.expansion = max(float64(s.decoded)/float64(s.wire), b.expansion*decay)
+	expansion := float64(s.decoded) / float64(s.wire)
+	b.expansion = max(expansion, b.expansion*decay)
 	b.batchBytes = max(s.largestBatch, int64(float64(b.batchBytes)*decay))
-	s.wire, s.decoded, s.largestBatch = 0, 0, 0
+	*s = fetchSample{lastExpansion: expansion}
 	b.apply()
 }
 

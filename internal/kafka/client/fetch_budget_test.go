@@ -12,6 +12,7 @@ type sizedClient struct {
 	Client
 	response, partition int32
 	allow               resizeFunc
+	topic               string // of the next batches
 }
 
 func newSizedClient(budget int64) *sizedClient {
@@ -25,7 +26,7 @@ func newSizedClient(budget int64) *sizedClient {
 // receive reports batches of 100 kB.
 func (c *sizedClient) receive(broker int32, batches, recordBytes int) {
 	for range batches {
-		c.fetches.OnFetchBatchRead(kgo.BrokerMetadata{NodeID: broker}, "t", 0,
+		c.fetches.OnFetchBatchRead(kgo.BrokerMetadata{NodeID: broker}, c.topic, 0,
 			kgo.FetchBatchMetrics{NumRecords: 100_000 / recordBytes, CompressedBytes: 100_000 - batchHeaderBytes})
 	}
 }
@@ -49,6 +50,21 @@ func TestDecodedResponsesOfAllBrokersFitTheBudget(t *testing.T) {
 
 	c.allow(5000, 5000)
 	require.EqualValues(t, 5000, c.response, "the limit on decompression still applies")
+}
+
+func TestResponsesStaySmallForATopicWithABacklog(t *testing.T) {
+	const budget = 32 << 20
+	c := newSizedClient(budget)
+	c.topic = "small"
+	c.receive(0, 2, 10)
+	forSmallRecords := c.response
+	c.topic = "large"
+	c.receive(0, 20_000, 1000)
+	c.ExpectRecords("large")
+	c.ExpectRecords("unread")
+	require.EqualValues(t, 16<<20, c.response)
+	c.ExpectRecords("small")
+	require.Equal(t, forSmallRecords, c.response)
 }
 
 func TestPartitionFetchesHoldAtLeastABatch(t *testing.T) {

@@ -126,15 +126,29 @@ func (f *fetcher) rationQueues() (ready, waiting int) {
 // isWaiting reports whether a task has records that it cannot process now.
 func (f *fetcher) isWaiting(t *task.Task) bool { return t.Queued() > 0 && !f.tasks.mayStep(t) }
 
-// releaseResponses copies queued records whenever the client has fetched as much as the budget. A single fetched record keeps its whole
-// response in memory, so even short queues could keep one response each. A ready task with one input is about to empty its queue, or else
-// loses its turn; see fetchTurn.
-func (f *fetcher) releaseResponses() {
-	round := f.session.client.DecodedBytes() / f.cfg.QueueBytes
-	if round == f.queues.round {
-		return
+// boundResponses limits the memory of past and future responses, whenever the client has fetched as much as the budget.
+func (f *fetcher) boundResponses() {
+	if round := f.session.client.DecodedBytes() / f.cfg.QueueBytes; round != f.queues.round {
+		f.queues.round = round
+		f.releaseResponses()
+		f.reportBacklogs()
 	}
-	f.queues.round = round
+}
+
+// reportBacklogs tells the client which topics the next responses can contain.
+func (f *fetcher) reportBacklogs() {
+	for _, t := range f.tasks.running {
+		for _, in := range t.InputList() {
+			if in.Unfetched() > 0 {
+				f.session.client.ExpectRecords(in.Topic)
+			}
+		}
+	}
+}
+
+// releaseResponses copies queued records. A single fetched record keeps its whole response in memory, so even short queues could keep one
+// response each. A ready task with one input is about to empty its queue, or else loses its turn; see fetchTurn.
+func (f *fetcher) releaseResponses() {
 	for _, t := range f.tasks.running {
 		if len(t.InputList()) > 1 || !t.Ready() || f.tasks.alignment.isDeferred(t.ID) {
 			t.CopyQueued()
