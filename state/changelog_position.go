@@ -3,6 +3,8 @@ package state
 import (
 	"encoding/binary"
 	"fmt"
+
+	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // A Position is the changelog checkpoint of a store partition: the offset up to which Pebble holds all changes.
@@ -23,7 +25,7 @@ func (p Position) encode() []byte {
 func decodePosition(b []byte) (Position, error) {
 	if len(b) != 16 && len(b) != 32 {
 		return Position{}, fmt.Errorf("the state directory is corrupt: a store's recorded position has %d bytes, want 32; "+
-			"stop the instance and delete its state directory, which the next start restores from the changelogs", len(b))
+			remedy.DeleteStateDir, len(b))
 	}
 	p := Position{Offset: int64(binary.BigEndian.Uint64(b)), Wall: int64(binary.BigEndian.Uint64(b[8:]))}
 	copy(p.Log[:], b[16:]) // missing from 16-byte positions, which forces a restore

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/state/internal/keys"
 )
 
@@ -124,7 +125,7 @@ func loadReplaySummary(p *Partition) (s replaySummary, err error) {
 	}
 	if len(head)%tripleBytes != 0 || len(earlier)%tripleBytes != 0 {
 		return s, p.fail(readRetention, fmt.Errorf("the metadata in the state directory is corrupt: its rows have %d and %d bytes, "+
-			"want multiples of %d; stop the instance and delete its state directory, which the next start restores from the changelogs",
+			"want multiples of %d; "+remedy.DeleteStateDir,
 			len(head), len(earlier), tripleBytes))
 	}
 	s.start, s.end, s.width = decodeTriple(head)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // A Mark identifies the newest changelog record that rows in Pebble may reflect, by offset and producer. It detects log
@@ -37,7 +39,7 @@ func (p *Partition) Mark() (Mark, error) {
 	if len(v) != markBytes {
 		return Mark{}, p.fail("read the changelog truncation marker",
 			fmt.Errorf("the state directory is corrupt: the stored changelog truncation marker has %d bytes, want %d; "+
-				"stop the instance and delete its state directory, which the next start restores from the changelogs", len(v), markBytes))
+				remedy.DeleteStateDir, len(v), markBytes))
 	}
 	return Mark{
 		Next: int64(binary.BigEndian.Uint64(v)), Producer: int64(binary.BigEndian.Uint64(v[8:])), Epoch: int16(binary.BigEndian.Uint16(v[16:])),

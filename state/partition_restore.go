@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/state/internal/keys"
 	"github.com/weirstream/weir/state/internal/rowcodec"
 )
@@ -118,8 +119,7 @@ func sessionEnd(key string, row []byte) (int64, error) {
 	d := rowcodec.Decoder{Rest: row}
 	if flags := d.Begin(); flags&rowcodec.HasLast == 0 {
 		return 0, errors.Join(d.Err, errors.New("a stored row of a session window is invalid, so the state directory or the "+
-			"changelog is corrupt; first stop the instance and delete its state directory, and if the error recurs, restore "+
-			`a savepoint with "streamrun restore"`))
+			"changelog is corrupt; "+remedy.DeleteOrRestore))
 	}
 	d.Varint() // skip the timestamp
 	last := keys.DecodeTime(key[len(key)-8:]) + d.Varint()

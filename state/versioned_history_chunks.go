@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/subkey"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state/internal/rowcodec"
@@ -56,7 +57,7 @@ func readChunkLink(d *rowcodec.Decoder) (l chunkLink, flags byte) {
 }
 
 var errChunkCycle = errors.New("the changelog is corrupt: the linked rows that store a key's version history form a cycle; " +
-	`report this as a bug in Weir, and restore an earlier savepoint with "streamrun restore"`)
+	"report this as a bug in Weir, and " + remedy.RestoreEarlier)
 
 // A cycleCheck detects a cycle in a list of IDs by Brent's algorithm.
 type cycleCheck struct{ steps, saved uint32 }

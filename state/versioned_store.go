@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state/internal/rowcodec"
 )
@@ -183,8 +184,7 @@ func (s historySerde[V]) Decode(src []byte) (h []Version[V], err error) {
 	n := d.Uvarint()
 	if d.Err == nil && (head&^isDeletion != 0 || n == 0 && link != (chunkLink{}) || n > uint64(len(d.Rest)/3)) {
 		return nil, fmt.Errorf("a stored row of a versioned table is invalid (flags %#x, %d versions in %d bytes), so the state "+
-			"directory or the changelog is corrupt; first stop the instance and delete its state directory, and if the error "+
-			`recurs, restore a savepoint with "streamrun restore"`, head, n, len(d.Rest))
+			"directory or the changelog is corrupt; "+remedy.DeleteOrRestore, head, n, len(d.Rest))
 	}
 	h = make([]Version[V], 0, n)
 	for range n {

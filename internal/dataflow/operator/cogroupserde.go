@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -36,7 +37,7 @@ func (s cogroupSerde[A]) Decode(src []byte) (Contribution[A], error) {
 	if size <= 0 || n >= uint64(len(s.streams)) {
 		return nil, fmt.Errorf("cannot decode cogroup state: the stored value belongs to none of the %d cogrouped streams; "+
 			"if this release has removed a stream from the cogroup, add it again; otherwise the state is corrupt, so "+
-			"restore an earlier savepoint with streamrun restore", len(s.streams))
+			remedy.RestoreEarlier, len(s.streams))
 	}
 	return s.streams[n].Decode(src[size:])
 }

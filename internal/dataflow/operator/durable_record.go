@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -47,7 +48,7 @@ func newPendingRecord(key []byte, sequence int64, deleted bool) *pendingRecord {
 }
 
 var errMalformedPending = errors.New("the row is malformed, or was written by a newer version of Weir; if Weir was downgraded, " +
-	"run the newer version again; otherwise restore an earlier savepoint with streamrun restore")
+	"run the newer version again; otherwise " + remedy.RestoreEarlier)
 
 func parsePendingKey(rowKey string) (*pendingRecord, error) {
 	variable, rest, _ := strings.Cut(rowKey, "\x00")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -185,7 +186,7 @@ func (op *groupedTable[K, V, A]) foldUpdate(g Group[A], ch Change[V]) Group[A] {
 	extra, err := op.extra.Decode(flow.View(g.Extra))
 	if err != nil {
 		panic(fmt.Errorf("cannot decode the stored state of a floating-point sum aggregate: %w; "+
-			"the state is corrupt, so restore an earlier savepoint with streamrun restore", err))
+			"the state is corrupt, so "+remedy.RestoreEarlier, err))
 	}
 	g.Value, extra = op.regrouping.Update(g.Value, extra, ch.Old.Value, ch.New.Value, ch.Old.Present, ch.New.Present)
 	encoded, err := op.extra.Append(nil, extra)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
@@ -76,7 +77,7 @@ func (s joinRecordSerde[L, R]) Decode(src []byte) (w joinRecord[L, R], err error
 func splitJoinRecord(src []byte) (lag int64, value []byte, err error) {
 	if len(src) == 0 {
 		return 0, nil, errors.New("cannot decode a buffered record of a stream-stream join: the stored value is empty, so the " +
-			"state is corrupt; restore an earlier savepoint with streamrun restore")
+			"state is corrupt; " + remedy.RestoreEarlier)
 	}
 	if src[0]&^knownJoinFlags != 0 {
 		return 0, nil, fmt.Errorf("a buffered record of a stream-stream join has unknown flags %#x: it was written by a newer "+
@@ -85,7 +86,7 @@ func splitJoinRecord(src []byte) (lag int64, value []byte, err error) {
 	lag, n := binary.Varint(src[1:])
 	if n <= 0 {
 		return 0, nil, errors.New("cannot decode a buffered record of a stream-stream join: the stored value is truncated, so the " +
-			"state is corrupt; restore an earlier savepoint with streamrun restore")
+			"state is corrupt; " + remedy.RestoreEarlier)
 	}
 	return lag, src[1+n:], nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/data/lenprefix"
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -31,7 +32,7 @@ func (s listSerde[V]) Decode(src []byte) (list []V, err error) {
 		value, rest, ok := lenprefix.Cut(src)
 		if !ok {
 			return nil, errors.New("cannot decode a stored list of values: the data is truncated, so the state is corrupt; " +
-				"restore an earlier savepoint with streamrun restore")
+				remedy.RestoreEarlier)
 		}
 		v, err := s.of.Decode(value)
 		if err != nil {

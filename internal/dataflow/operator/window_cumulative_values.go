@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/data/lenprefix"
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/window"
@@ -95,13 +96,13 @@ func (s unfoldedSerde[V, A]) Decode(src []byte) (p unfolded[V, A], err error) {
 	}
 	if len(src) == 0 || src[0] > 1 {
 		return p, errors.New("corrupt cumulative window state: the flag byte must be 0 or 1; " +
-			"restore an earlier savepoint with streamrun restore")
+			remedy.RestoreEarlier)
 	}
 	p.hasTotal, src = src[0] == 1, src[1:]
 	if p.hasTotal {
 		total, rest, ok := lenprefix.Cut(src)
 		if !ok {
-			return p, errors.New("truncated cumulative window state; restore an earlier savepoint with streamrun restore")
+			return p, errors.New("truncated cumulative window state; " + remedy.RestoreEarlier)
 		}
 		if p.total, err = s.total.Decode(total); err != nil {
 			return p, err

@@ -33,7 +33,7 @@ func (d *deployment) findUndone() error {
 		return refusef("cannot roll back %q: the last deployment is %s"+remedy.List(
 			"to deploy this release, remove the setting rollback",
 			"to undo the last deployment, set rollback to its ID",
-			"to go back further, restore an earlier savepoint with streamrun restore",
+			"to go back further, "+remedy.RestoreEarlier,
 		), id, last.ID)
 	}
 	switch {

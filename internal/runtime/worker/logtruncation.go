@@ -12,6 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
+const preventTruncation = "to prevent such losses, use three replicas, min.insync.replicas=2 and unclean.leader.election.enable=false"
+
 // findTruncated returns the divergence offsets of inputs whose logs were truncated below what had been read.
 func (s *startOffsets) findTruncated(ctx context.Context, committed []checkpoint.Offset) (kadm.Offsets, error) {
 	read := kadm.Offsets{}
@@ -34,13 +36,12 @@ func (s *startOffsets) rewindToDivergence(at *checkpoint.Offset, from kadm.Offse
 	if from.At < 0 {
 		s.cfg.Log.Error("log truncation removed processed records and the divergence offset is unknown (the broker lost records, "+
 			"and cannot tell from which offset on); resuming at the committed offset, so new records below it are skipped; "+
-			"to prevent such losses, use three replicas, min.insync.replicas=2 and unclean.leader.election.enable=false",
+			preventTruncation,
 			"topic", at.Topic, "partition", at.Partition, "committed", at.Offset, "leader_epoch", at.Epoch, "log_end", end)
 		return false
 	}
 	s.cfg.Log.Error("log truncation removed processed records; resuming at the divergence offset, the first offset that the broker lost; "+
-		"results of the lost records are not retracted; "+
-		"to prevent such losses, use three replicas, min.insync.replicas=2 and unclean.leader.election.enable=false",
+		"results of the lost records are not retracted; "+preventTruncation,
 		"topic", at.Topic, "partition", at.Partition, "committed", at.Offset, "going_on_at", from.At, "log_end", end)
 	at.Offset, at.Epoch = from.At, from.LeaderEpoch
 	at.Meta.Order = "" // it could mark replacement records as processed

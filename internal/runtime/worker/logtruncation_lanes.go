@@ -30,8 +30,7 @@ func (s *startOffsets) shortenReread(at *checkpoint.Offset, from kadm.Offset, en
 		from.At = min(p.Read, end)
 	}
 	s.cfg.Log.Error("log truncation removed records that were read ahead of the committed offset; "+
-		"those that were not yet processed are lost, and processing continues; "+
-		"to prevent such losses, use three replicas, min.insync.replicas=2 and unclean.leader.election.enable=false",
+		"those that were not yet processed are lost, and processing continues; "+preventTruncation,
 		"topic", at.Topic, "partition", at.Partition, "committed", at.Offset, "read", p.Read, "going_on_at", from.At, "log_end", end)
 	p.Read, p.ReadEpoch = from.At, from.LeaderEpoch
 	at.Meta.Order = p.Encode()
