@@ -23,6 +23,15 @@ type step struct {
 	text  string
 }
 
+// label names the step in a table, without the paths and durations that differ in every run.
+func (s step) label() string {
+	if strings.HasPrefix(s.text, "resumed after") {
+		return "prepare: finishing the savepoint"
+	}
+	text, _, _ := strings.Cut(s.text, " in "+os.TempDir())
+	return text
+}
+
 func (t *timeline) add(text string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -52,8 +61,7 @@ func (t *timeline) explain(out io.Writer, p shop.Pause) {
 			to = min(to, t.steps[i+1].began.Sub(p.From))
 		}
 		if to-from >= 50*time.Millisecond {
-			text, _, _ := strings.Cut(s.text, " in "+os.TempDir()) // the table is published, and the path differs in every run
-			fmt.Fprintf(out, "| %s | %.1f |\n", text, (to - from).Seconds())
+			fmt.Fprintf(out, "| %s | %.1f |\n", s.label(), (to - from).Seconds())
 		}
 	}
 }

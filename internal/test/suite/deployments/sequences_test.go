@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"regexp"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -45,12 +44,6 @@ type sequence struct {
 	tally
 }
 
-// A tally counts the events of all sequences.
-type tally struct {
-	outcomes map[string]int // of attempts
-	remedies map[string]int
-}
-
 // Every accepted release equals the oracle in its sinks, and the printed remedies lead to an accepted release.
 func TestSequencesOnExpiringTopics(t *testing.T) {
 	counts := tally{map[string]int{}, map[string]int{}}
@@ -61,18 +54,7 @@ func TestSequencesOnExpiringTopics(t *testing.T) {
 			})
 		})
 	}
-	logShares(t, "attempts", counts.outcomes)
-	logShares(t, "remedies", counts.remedies)
-}
-
-func logShares(t *testing.T, of string, counts map[string]int) {
-	total := 0
-	for _, n := range counts {
-		total += n
-	}
-	for _, name := range slices.Sorted(maps.Keys(counts)) {
-		t.Logf("%5d, %4.1f%% of %d %s: %s", counts[name], 100*float64(counts[name])/float64(total), total, of, name)
-	}
+	counts.report(t)
 }
 
 func (s *sequence) play() {

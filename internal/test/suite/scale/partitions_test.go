@@ -4,6 +4,7 @@ package scale
 
 import (
 	"flag"
+	"fmt"
 	"testing"
 	"time"
 
@@ -22,6 +23,7 @@ const (
 	steadyRate    = 100 // orders per second, which is 13 kB/s
 	steadySeconds = 5
 	steadyTime    = steadySeconds * time.Second
+	idleSeconds   = 15
 )
 
 func TestMain(m *testing.M) {
@@ -39,7 +41,7 @@ func lifecycle(t *testing.T, s setup) map[string]cost {
 		w.orderInEachPartition()
 		phase("steady input", func() { w.orderFor(steadyTime, steadyRate) })
 		w.settle()
-		phase("idleness", func() { w.pass(15 * time.Second) })
+		phase("idleness", func() { w.pass(idleSeconds * time.Second) })
 		w.stop()
 		phase("restart", func() { w.start("a") })
 		w.stop()
@@ -83,8 +85,31 @@ func TestCostIsLinearInPartitions(t *testing.T) {
 			for _, write := range []kmsg.Key{kmsg.Produce, kmsg.EndTxn, kmsg.OffsetCommit} {
 				assert.Zero(t, few["idleness"].requests[write]+many["idleness"].requests[write], "%s requests while idle", write.Name())
 			}
+			t.Log("\n" + trafficTable(few, many))
 		})
 	}
+}
+
+// trafficTable returns the bytes of two lifecycles in Markdown.
+func trafficTable(few, many map[string]cost) string {
+	table := fmt.Sprintf("| Traffic with the brokers | With %d partitions | With %d partitions |\n", *partitions/10, *partitions)
+	table += "|---|--:|--:|\n"
+	for _, row := range []struct {
+		phase, label string
+		seconds      float64
+	}{
+		{"first start", "First start, MB", 1},
+		{"restart", "Restart, MB", 1},
+		{"rebalance", "A second instance joins, MB", 1},
+		{"savepoint", "Savepoint, MB", 1},
+		{"deployment", "Deployment with a backfill, MB", 1},
+		{"steady input", "Processing 13 kB/s of input, MB per second", steadySeconds},
+		{"idleness", "Without input, MB per second", idleSeconds},
+	} {
+		megabytes := func(costs map[string]cost) float64 { return float64(total(costs[row.phase].bytes)) / 1e6 / row.seconds }
+		table += fmt.Sprintf("| %s | %.2f | %.2f |\n", row.label, megabytes(few), megabytes(many))
+	}
+	return table
 }
 
 func TestJobWithoutEventTimeRepartitionsLittleMoreThanItsInput(t *testing.T) {

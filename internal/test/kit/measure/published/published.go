@@ -27,26 +27,35 @@ func (r Results) Run[Result any](t *testing.T, name string) (results []Result, s
 	file := "runs/" + name + ".jsonl"
 	run, results, err := measure.ReadRun[Result](filepath.Join(string(r), file))
 	require.NoError(t, err)
-	return results, sourceOf(t, run, file)
+	return results, sourceOf(t, run, file, "generated")
 }
 
-func sourceOf(t *testing.T, run measure.Run, file string) string {
+func sourceOf(t *testing.T, run measure.Run, file, obtained string) string {
 	require.True(t, run.IsCommitted(), "%s: measure a commit without local changes", file)
-	return "\n" + run.String() + " The figures are generated from [that run](" + file + ").\n"
+	return "\n" + run.String() + " The figures are " + obtained + " from [that run](" + file + ").\n"
 }
 
-// Recorded returns the command, the source and the tables of a run that the command record has stored.
+// Recorded returns the command, the source and the tables of a run that the command record has stored. A table may be indented, as in
+// the log of a test. If the run has printed none, the page quotes its figures in prose.
 func (r Results) Recorded(t *testing.T, name string) string {
 	file := "runs/" + name + ".txt"
 	lines := strings.SplitAfter(r.Read(t, file), "\n")
 	var run measure.Run
 	require.NoError(t, json.Unmarshal([]byte(lines[0]), &run), file)
-	text := "\n    " + strings.Join(run.Args, " ") + "\n" + sourceOf(t, run, file)
+	tables, obtained := tablesIn(lines), "generated"
+	if tables == "" {
+		obtained = "quoted"
+	}
+	return "\n    " + strings.Join(run.Args, " ") + "\n" + sourceOf(t, run, file, obtained) + tables
+}
+
+// tablesIn returns the lines of Markdown tables, with an empty line before each table.
+func tablesIn(lines []string) (text string) {
 	for i, line := range lines {
-		if !strings.HasPrefix(line, "|") {
+		if line = strings.TrimLeft(line, " "); !strings.HasPrefix(line, "|") {
 			continue
 		}
-		if isHeader := i+1 < len(lines) && strings.HasPrefix(lines[i+1], "|--"); isHeader {
+		if isHeader := i+1 < len(lines) && strings.Contains(lines[i+1], "|--"); isHeader {
 			text += "\n"
 		}
 		text += line
