@@ -71,6 +71,11 @@ func ScanWith(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq
 // scanLog yields all that the consumer receives, including markers. If the last offset of a range is skipped, it also yields the first
 // record beyond the range.
 func scanLog(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq2[*kgo.Record, error] {
+	return scanLogUntil(ctx, consumer, ranges, func(*kgo.Record) bool { return false })
+}
+
+// scanLogUntil is scanLog, but also ends a range after a record for which isLast returns true.
+func scanLogUntil(ctx context.Context, consumer *kgo.Client, ranges Ranges, isLast func(*kgo.Record) bool) iter.Seq2[*kgo.Record, error] {
 	return func(yield func(*kgo.Record, error) bool) {
 		left := Ranges{}
 		from := map[string]map[int32]kgo.Offset{}
@@ -97,7 +102,7 @@ func scanLog(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq2
 				if !ok {
 					continue
 				}
-				if left[p] = (Range{record.Offset + 1, r.To}); record.Offset >= r.To-1 {
+				if left[p] = (Range{record.Offset + 1, r.To}); record.Offset >= r.To-1 || isLast(record) {
 					delete(left, p)
 					complete[p.Topic] = append(complete[p.Topic], p.Partition)
 				}

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/resume"
 	"github.com/weirstream/weir/internal/sys/coalesce"
 	"github.com/weirstream/weir/watermark"
@@ -24,10 +25,11 @@ type startOffsets struct {
 	commits *client.SharedCommits
 	logs    *client.SharedOffsets
 
-	// Requests about whole topics, which only an input without a committed offset needs.
+	// Requests that only an input without a committed offset needs.
 	topicCommits coalesce.Group[string, map[int32]checkpoint.Offset]
 	topicWritten coalesce.Group[string, bool]
 	firstOffsets coalesce.Group[*graph.Node, kadm.ListedOffsets]
+	timedStarts  coalesce.Group[topicio.TimedStart, int64]
 }
 
 func newStartOffsets(cfg *Config) *startOffsets {
@@ -78,7 +80,7 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult) e
 			at.Meta.Order = ""
 			o.needsCommit = true
 		case at.Offset < 0:
-			if at.Offset, err = s.initialOffset(ctx, in, start); err != nil {
+			if at.Offset, err = s.initialOffset(ctx, in, start, end); err != nil {
 				return err
 			}
 			if at.Offset > 0 {
@@ -94,7 +96,7 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult) e
 }
 
 // initialOffset returns the offset at which an input is first read.
-func (s *startOffsets) initialOffset(ctx context.Context, in *task.Input, start int64) (int64, error) {
+func (s *startOffsets) initialOffset(ctx context.Context, in *task.Input, start, end int64) (int64, error) {
 	for _, n := range s.cfg.Plan.Nodes {
 		if n.Kind != graph.Source || n.Topic != in.Topic || n.Reader.From.IsZero() {
 			continue
@@ -102,15 +104,35 @@ func (s *startOffsets) initialOffset(ctx context.Context, in *task.Input, start 
 		if added, err := s.isAddedPartition(ctx, in); added || err != nil {
 			return start, err
 		}
-		at, err := s.firstOffsets.Share(ctx, s.listFirstOffsets, n)
-		from, err := offsetOf(at, err, in.Topic, in.Partition)
+		from, err := s.offsetAtTime(ctx, n, in.Partition, end)
 		if err != nil {
 			return 0, fmt.Errorf("topic %s, partition %d: cannot find the first offset at or after %v: %w",
 				in.Topic, in.Partition, n.Reader.From, err)
 		}
-		return from, nil // the end offset if no such record exists yet
+		return from, nil
 	}
 	return start, nil
+}
+
+// offsetAtTime returns the offset of a source's first record from its start time on, or of its end if it has no such record yet.
+func (s *startOffsets) offsetAtTime(ctx context.Context, source *graph.Node, partition int32, end int64) (int64, error) {
+	listed, err := s.firstOffsets.Share(ctx, s.listFirstOffsets, source)
+	from, err := offsetOf(listed, err, source.Topic, partition)
+	if err != nil {
+		return 0, err
+	}
+	offsets, err := s.timedStarts.Do(ctx, s.skipOlder, topicio.TimedStart{
+		TopicPartition: client.Partition(source.Topic, partition), Range: topicio.Range{From: from, To: end},
+		Millis: source.Reader.From.UnixMilli(),
+	})
+	if err != nil {
+		return 0, err
+	}
+	return offsets[0], nil
+}
+
+func (s *startOffsets) skipOlder(ctx context.Context, starts []topicio.TimedStart, deliver func(topicio.TimedStart, int64, error)) error {
+	return topicio.SkipOlder(ctx, s.cfg.Client.Common, starts, func(start topicio.TimedStart, offset int64) { deliver(start, offset, nil) })
 }
 
 func (s *startOffsets) listFirstOffsets(ctx context.Context, source *graph.Node) (kadm.ListedOffsets, error) {
