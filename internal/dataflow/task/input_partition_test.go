@@ -68,6 +68,18 @@ func TestCopyQueuedSharesNoMemoryWithTheResponse(t *testing.T) {
 	require.Equal(t, want, in.pop())
 }
 
+func TestRecordsAreStaleAtTheSecondCheck(t *testing.T) {
+	in := &Input{}
+	set := &inputSet{inputs: []*Input{{}, in}}
+	in.add([]*kgo.Record{{Offset: 0}, {Offset: 1}}, 0)
+	require.False(t, set.HasStaleRecords())
+	in.pop()
+	require.True(t, set.HasStaleRecords())
+	in.pop()
+	in.add([]*kgo.Record{{Offset: 2}}, 0)
+	require.False(t, set.HasStaleRecords())
+}
+
 // A peekingSource remembers the record that it was last asked about, as a source that decodes it does.
 type peekingSource struct {
 	flow.Source

@@ -147,10 +147,11 @@ func (f *fetcher) reportBacklogs() {
 }
 
 // releaseResponses copies queued records. A single fetched record keeps its whole response in memory, so even short queues could keep one
-// response each. A ready task with one input is about to empty its queue, or else loses its turn; see fetchTurn.
+// response each. A ready task with one input is usually about to empty its queue, so its records are copied only if they are still there
+// the next time, as they are while it fires many timers.
 func (f *fetcher) releaseResponses() {
 	for _, t := range f.tasks.running {
-		if len(t.InputList()) > 1 || !t.Ready() || f.tasks.alignment.isDeferred(t.ID) {
+		if t.HasStaleRecords() || len(t.InputList()) > 1 || !t.Ready() || f.tasks.alignment.isDeferred(t.ID) {
 			t.CopyQueued()
 		}
 	}
