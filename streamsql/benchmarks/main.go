@@ -186,11 +186,11 @@ func (b *bench) runQuery(ctx context.Context, q query, system string, input quer
 		case flinkSQL, flinkHeap:
 			return b.startFlink(ctx, system, q, id)
 		case weirDSL:
-			return b.startWeir(q.name+" "+id, id, b.memoryMiB)
+			return b.startWeir(q.name+" "+id, id)
 		case weirSerial:
 			consistency = "serial"
 		}
-		return b.startWeir(fmt.Sprintf("SET consistency = '%s';\n%s", consistency, script), id, b.memoryMiB, env...)
+		return b.startWeir(fmt.Sprintf("SET consistency = '%s';\n%s", consistency, script), id, env...)
 	}
 	res := result{Query: q.name, System: system}
 	err := b.withRun(ctx, id, topics, start, func(r *run) error { return r.measure(ctx, input.backlog, v, &res) })

@@ -179,7 +179,7 @@ func (b *bench) measureMemory(ctx context.Context, name string) error {
 		}
 	}
 	start := func() (*job, error) {
-		return b.startWeir(fmt.Sprintf("SET application_name = '%[1]s';\n"+c.script, id, time.Now().Unix()), id, b.smallMemoryMiB)
+		return b.startWeirSQL(ctx, fmt.Sprintf("SET application_name = '%[1]s';\n"+c.script, id, time.Now().Unix()), id, b.smallMemoryMiB)
 	}
 	err := b.withRun(ctx, id, c.inputs, start, func(r *run) error {
 		for _, events := range []iter.Seq[event]{load, slices.Values(changes)} {

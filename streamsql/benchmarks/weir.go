@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"log"
 	"os"
 	"path/filepath"
@@ -45,19 +46,38 @@ func runAsJob(text string) {
 	})
 }
 
-func (b *bench) startWeir(text, id string, limitMiB int, env ...string) (*job, error) {
+func (b *bench) startWeir(text, id string, env ...string) (*job, error) {
 	self, err := measure.ThisProgram()
 	if err != nil {
 		return nil, err
 	}
-	cmd := self.Command(measure.Launch{
+	env = append(env, jobVariable+"="+text)
+	if b.profiles != "" {
+		env = append(env, profileVariable+"="+filepath.Join(b.profiles, id+".pprof"))
+	}
+	return b.start(self, id, b.memoryMiB, env...)
+}
+
+// startWeirSQL runs a script in the binary that users run. The executable counts toward the resident memory, and this program's is larger.
+func (b *bench) startWeirSQL(ctx context.Context, script, id string, limitMiB int) (*job, error) {
+	dir := filepath.Join(b.dir, id+"-build")
+	binary, err := measure.BuildJob(ctx, "streamsql/cmd/weir-sql", dir, "")
+	if err != nil {
+		return nil, err
+	}
+	path := filepath.Join(dir, "job.sql")
+	if err := os.WriteFile(path, []byte(script), 0o644); err != nil {
+		return nil, err
+	}
+	return b.start(measure.System{Binary: binary}, id, limitMiB, "WEIR_SQL="+path)
+}
+
+func (b *bench) start(program measure.System, id string, limitMiB int, env ...string) (*job, error) {
+	cmd := program.Command(measure.Launch{
 		Brokers: b.addr, StateDir: filepath.Join(b.dir, id), Workers: 1, CommitInterval: b.commitInterval, Compression: "none",
 		MemoryMiB: int64(limitMiB), Settings: []string{"-log-level", "warn"},
 	})
-	cmd.Env = append(append(cmd.Env, jobVariable+"="+text), env...)
-	if b.profiles != "" {
-		cmd.Env = append(cmd.Env, profileVariable+"="+filepath.Join(b.profiles, id+".pprof"))
-	}
+	cmd.Env = append(cmd.Env, env...)
 	child, err := proc.Start(cmd)
 	return &job{child, child.Stop}, err
 }
