@@ -1,7 +1,6 @@
 package backfill
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -83,8 +82,8 @@ func (c *compactedPast) starts(ctx context.Context) (map[client.TopicPartition]i
 	if from.IsZero() {
 		return starts, nil
 	}
-	firsts, err := c.topics.Admin.ListOffsetsAfterMilli(ctx, proofTime(c.source, from), c.source.Topic)
-	if err := cmp.Or(err, firsts.Error()); err != nil {
+	firsts, err := firstOffsets(ctx, c.topics, c.source.Topic, proofTime(c.source, from))
+	if err != nil {
 		return nil, fmt.Errorf("cannot list the offsets of topic %s: %w", c.source.Topic, err)
 	}
 	for p, first := range firsts[c.source.Topic] {

@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
@@ -36,12 +35,12 @@ func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
 	starts, err := ch.Admin.ListStartOffsets(ctx, n.Topic)
 	from, firsts, proofs := ch.selection.StartOf(n), starts, starts
 	if err == nil && !from.IsZero() {
-		firsts, err = ch.firstOffsets(ctx, n.Topic, from)
+		firsts, err = firstOffsets(ctx, ch.Manager, n.Topic, from.UnixMilli())
 	}
 	if err == nil && !from.IsZero() {
-		proofs, err = ch.Admin.ListOffsetsAfterMilli(ctx, proofTime(n, from), n.Topic)
+		proofs, err = firstOffsets(ctx, ch.Manager, n.Topic, proofTime(n, from))
 	}
-	if err := cmp.Or(err, starts.Error(), firsts.Error(), proofs.Error()); err != nil {
+	if err := cmp.Or(err, starts.Error()); err != nil {
 		return fmt.Errorf("cannot list the offsets of topic %s: %w", n.Topic, err)
 	}
 	var lost []string
@@ -71,27 +70,6 @@ func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
 	whole, err := ch.wholeSince(ctx, n, starts)
 	ch.expired = append(ch.expired, expiredSource{n, lost[:min(len(lost), maxListed)], whole})
 	return err
-}
-
-// firstOffsets returns where a side run begins to read a topic.
-func (ch *checker) firstOffsets(ctx context.Context, topic string, from time.Time) (kadm.ListedOffsets, error) {
-	firsts, err := ch.Admin.ListOffsetsAfterMilli(ctx, from.UnixMilli(), topic)
-	if err := cmp.Or(err, firsts.Error()); err != nil {
-		return nil, err
-	}
-	ends, err := topicio.List(ctx, ch.Client, topicio.LastStable, topic)
-	if err != nil {
-		return nil, err
-	}
-	var starts []topicio.TimedStart
-	for number, first := range firsts[topic] {
-		p := client.Partition(topic, number)
-		listed := topicio.Range{From: first.Offset, To: ends[p]}
-		starts = append(starts, topicio.TimedStart{TopicPartition: p, Range: listed, Millis: from.UnixMilli()})
-	}
-	return firsts, topicio.SkipOlder(ctx, ch.Inventory.Options, starts, func(s topicio.TimedStart, offset int64) {
-		firsts[topic][s.Partition] = kadm.ListedOffset{Topic: topic, Partition: s.Partition, Offset: offset}
-	})
 }
 
 // wholeSince returns a time that checkRetained accepts for a source, or zero.

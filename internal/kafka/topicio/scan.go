@@ -71,11 +71,13 @@ func ScanWith(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq
 // scanLog yields all that the consumer receives, including markers. If the last offset of a range is skipped, it also yields the first
 // record beyond the range.
 func scanLog(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq2[*kgo.Record, error] {
-	return scanLogUntil(ctx, consumer, ranges, func(*kgo.Record) bool { return false })
+	return scanLogUntil(ctx, consumer, ranges, func(client.TopicPartition) bool { return false })
 }
 
-// scanLogUntil is scanLog, but also ends a range after a record for which isLast returns true.
-func scanLogUntil(ctx context.Context, consumer *kgo.Client, ranges Ranges, isLast func(*kgo.Record) bool) iter.Seq2[*kgo.Record, error] {
+// scanLogUntil is scanLog, but also ends a range if isDone returns true after one of its records.
+func scanLogUntil(
+	ctx context.Context, consumer *kgo.Client, ranges Ranges, isDone func(client.TopicPartition) bool,
+) iter.Seq2[*kgo.Record, error] {
 	return func(yield func(*kgo.Record, error) bool) {
 		left := Ranges{}
 		from := map[string]map[int32]kgo.Offset{}
@@ -102,12 +104,12 @@ func scanLogUntil(ctx context.Context, consumer *kgo.Client, ranges Ranges, isLa
 				if !ok {
 					continue
 				}
-				if left[p] = (Range{record.Offset + 1, r.To}); record.Offset >= r.To-1 || isLast(record) {
-					delete(left, p)
-					complete[p.Topic] = append(complete[p.Topic], p.Partition)
-				}
 				if !yield(record, nil) {
 					return
+				}
+				if left[p] = (Range{record.Offset + 1, r.To}); record.Offset >= r.To-1 || isDone(p) {
+					delete(left, p)
+					complete[p.Topic] = append(complete[p.Topic], p.Partition)
 				}
 			}
 			consumer.PauseFetchPartitions(complete) // once per poll, because each call copies the set of paused partitions

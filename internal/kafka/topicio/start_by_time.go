@@ -2,8 +2,10 @@ package topicio
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/kafka/client"
 )
@@ -11,47 +13,89 @@ import (
 // A TimedStart is a broker's answer to the question where a partition has its first record from a time on.
 type TimedStart struct {
 	client.TopicPartition
-	Range        // from the listed offset to the last stable one
 	Millis int64 // the time
+	Listed int64 // the answer
+	// End is the high watermark from before the question. If no record is recent enough, kadm asks again, for the end of the log, and its
+	// answer would skip the records that have arrived in between.
+	End int64
 }
 
-// SkipOlder corrects listed starts. For each, it calls found with the offset that leaves out all committed records before the first one
-// whose timestamp is at least Millis. Each partition may have only one start.
+// SkipOlder corrects listed starts. For each, it calls found with an offset that leaves out all records before the first one whose
+// timestamp is at least Millis, and whose transaction is not aborted. Each partition may have only one start.
 //
 // Brokers also answer with the offset of a transaction marker, which has the time of its commit, or of an aborted record. If the producer
 // sets older timestamps, as every job does that has lag, any number of older records can follow. Only reading them finds their end.
+// It reads uncommitted records too, because an open transaction would otherwise delay it, or hide the older records behind it.
 func SkipOlder(ctx context.Context, opts []kgo.Opt, starts []TimedStart, found func(start TimedStart, offset int64)) error {
-	ranges, pending := Ranges{}, map[client.TopicPartition]TimedStart{}
+	ranges, searches := Ranges{}, map[client.TopicPartition]*startSearch{}
 	for _, s := range starts {
-		if s.From >= s.To {
-			found(s, s.From)
+		if s.Listed >= s.End {
+			found(s, s.End)
 			continue
 		}
-		ranges[s.TopicPartition], pending[s.TopicPartition] = s.Range, s
+		ranges[s.TopicPartition], searches[s.TopicPartition] = Range{s.Listed, s.End}, &startSearch{TimedStart: s, afterOlder: s.Listed}
 	}
 	if len(ranges) == 0 {
 		return nil
 	}
-	consumer, err := NewConsumer(opts...)
+	consumer, err := newConsumer(kgo.ReadUncommitted(), opts)
 	if err != nil {
 		return err
 	}
 	defer consumer.Close()
-	afterOlder := map[client.TopicPartition]int64{}
-	isRecent := func(r *kgo.Record) bool {
-		return !r.Attrs.IsControl() && r.Timestamp.UnixMilli() >= pending[client.Partition(r.Topic, r.Partition)].Millis
-	}
-	for r, err := range scanLogUntil(ctx, consumer, ranges, isRecent) {
+	for r, err := range scanLogUntil(ctx, consumer, ranges, func(p client.TopicPartition) bool { return searches[p].isDecided() }) {
 		if err != nil {
 			return err
 		}
-		s := pending[client.Partition(r.Topic, r.Partition)]
-		if !r.Attrs.IsControl() && !isRecent(r) {
-			afterOlder[s.TopicPartition] = r.Offset + 1
-		}
-		if isRecent(r) || r.Offset >= s.To-1 {
-			found(s, max(s.From, afterOlder[s.TopicPartition]))
+		s := searches[client.Partition(r.Topic, r.Partition)]
+		if s.observe(r); s.isDecided() || r.Offset >= s.End-1 {
+			found(s.TimedStart, s.offset())
 		}
 	}
 	return nil
+}
+
+// A startSearch follows the log of one partition.
+type startSearch struct {
+	TimedStart
+	afterOlder int64       // the offset after the last record that is too old
+	candidates []candidate // in the order of the log
+}
+
+// A candidate is the first recent record of a transaction that is not known to be aborted, or one that has no transaction.
+type candidate struct {
+	start    int64 // afterOlder, as of this record
+	producer int64
+	isOpen   bool
+}
+
+func (s *startSearch) observe(r *kgo.Record) {
+	open := slices.IndexFunc(s.candidates, func(c candidate) bool { return c.isOpen && c.producer == r.ProducerID })
+	switch {
+	case r.Attrs.IsControl():
+		if open >= 0 && isAbortMarker(r) {
+			s.candidates = slices.Delete(s.candidates, open, open+1)
+		} else if open >= 0 {
+			s.candidates[open].isOpen = false
+		}
+	case r.Timestamp.UnixMilli() < s.Millis:
+		s.afterOlder = r.Offset + 1
+	case open < 0 && !slices.ContainsFunc(s.candidates, func(c candidate) bool { return !c.isOpen }): // else it cannot be the first
+		s.candidates = append(s.candidates, candidate{s.afterOlder, r.ProducerID, r.Attrs.IsTransactional()})
+	}
+}
+
+func (s *startSearch) isDecided() bool { return len(s.candidates) > 0 && !s.candidates[0].isOpen }
+
+// offset assumes that a transaction which is still open will commit, so that none of its recent records is lost.
+func (s *startSearch) offset() int64 {
+	if len(s.candidates) > 0 {
+		return s.candidates[0].start
+	}
+	return s.afterOlder
+}
+
+func isAbortMarker(r *kgo.Record) bool {
+	var key kmsg.ControlRecordKey
+	return key.ReadFrom(r.Key) == nil && key.Type == kmsg.ControlRecordKeyTypeAbort
 }

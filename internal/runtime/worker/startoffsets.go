@@ -80,7 +80,7 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult) e
 			at.Meta.Order = ""
 			o.needsCommit = true
 		case at.Offset < 0:
-			if at.Offset, err = s.initialOffset(ctx, in, start, end); err != nil {
+			if at.Offset, err = s.initialOffset(ctx, in, start); err != nil {
 				return err
 			}
 			if at.Offset > 0 {
@@ -96,7 +96,7 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult) e
 }
 
 // initialOffset returns the offset at which an input is first read.
-func (s *startOffsets) initialOffset(ctx context.Context, in *task.Input, start, end int64) (int64, error) {
+func (s *startOffsets) initialOffset(ctx context.Context, in *task.Input, start int64) (int64, error) {
 	for _, n := range s.cfg.Plan.Nodes {
 		if n.Kind != graph.Source || n.Topic != in.Topic || n.Reader.From.IsZero() {
 			continue
@@ -104,7 +104,7 @@ func (s *startOffsets) initialOffset(ctx context.Context, in *task.Input, start,
 		if added, err := s.isAddedPartition(ctx, in); added || err != nil {
 			return start, err
 		}
-		from, err := s.offsetAtTime(ctx, n, in.Partition, end)
+		from, err := s.offsetAtTime(ctx, n, in.Partition)
 		if err != nil {
 			return 0, fmt.Errorf("topic %s, partition %d: cannot find the first offset at or after %v: %w",
 				in.Topic, in.Partition, n.Reader.From, err)
@@ -115,16 +115,19 @@ func (s *startOffsets) initialOffset(ctx context.Context, in *task.Input, start,
 }
 
 // offsetAtTime returns the offset of a source's first record from its start time on, or of its end if it has no such record yet.
-func (s *startOffsets) offsetAtTime(ctx context.Context, source *graph.Node, partition int32, end int64) (int64, error) {
+func (s *startOffsets) offsetAtTime(ctx context.Context, source *graph.Node, partition int32) (int64, error) {
+	p := client.Partition(source.Topic, partition)
+	ends, err := s.logs.HighWatermarks(ctx, p)
+	if err != nil {
+		return 0, err
+	}
 	listed, err := s.firstOffsets.Share(ctx, s.listFirstOffsets, source)
 	from, err := offsetOf(listed, err, source.Topic, partition)
 	if err != nil {
 		return 0, err
 	}
-	offsets, err := s.timedStarts.Do(ctx, s.skipOlder, topicio.TimedStart{
-		TopicPartition: client.Partition(source.Topic, partition), Range: topicio.Range{From: from, To: end},
-		Millis: source.Reader.From.UnixMilli(),
-	})
+	start := topicio.TimedStart{TopicPartition: p, Millis: source.Reader.From.UnixMilli(), Listed: from, End: ends[0]}
+	offsets, err := s.timedStarts.Do(ctx, s.skipOlder, start)
 	if err != nil {
 		return 0, err
 	}

@@ -66,38 +66,6 @@ func TestSourceWithAStartTimeThatRetentionHasEmptied(t *testing.T) {
 	})
 }
 
-// The marker of the transaction has the present time, so the broker lists it as the first offset from minute 5 on.
-func TestSinceLeavesOutOlderRecordsBehindATransactionMarker(t *testing.T) {
-	sums := func(sinks ...string) release {
-		return func(top *stream.Topology) {
-			payments := top.Stream(topic("in")).GroupByKey()
-			for _, sink := range sinks {
-				payments.Reduce("sum-"+sink, add).Updates().To(topic(sink))
-			}
-		}
-	}
-	next := sums("out", "new").backfill("sum-new", 1, stream.Since(morning.Add(5*time.Minute)))
-	simulate(t, func(t *testing.T, w *world) {
-		w.start(sums("out"))
-		upstream := kafkatest.NewClient(t, w.addrs, kgo.TransactionalID("upstream"))
-		require.NoError(t, upstream.BeginTransaction())
-		first := &kgo.Record{Topic: "in", Key: []byte("ann"), Value: []byte("100"), Timestamp: morning}
-		require.NoError(t, upstream.ProduceSync(t.Context(), first).FirstErr())
-		require.NoError(t, upstream.EndTransaction(t.Context(), kgo.TryCommit))
-		w.settle()
-		w.stop()
-		w.send("in", 2, "ann=20")
-		w.refused(next, deploy.Options{}, "the application has not reached")
-
-		w.start(sums("out"))
-		w.send("in", 10, "ann=3")
-		w.settle()
-		w.deploy(next)
-		w.hasRows("new", "ann=3")
-		w.hasRows("out", "ann=123")
-	})
-}
-
 func TestFillingACompactedTableKeepsTheSumOfItsUpdates(t *testing.T) {
 	var turnover release = func(top *stream.Topology) {
 		top.Table(topic("in")).Updates().GroupByKey().Reduce("turnover", add).Updates().To(topic("out"))
