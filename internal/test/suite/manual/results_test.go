@@ -2,6 +2,7 @@ package manual
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -20,5 +21,21 @@ func TestPublishedFigures(t *testing.T) {
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".txt")
 		results.Section(t, name, results.Recorded(t, name))
+	}
+}
+
+var runSection = regexp.MustCompile(`(?s)<!-- ([\w-]+) -->\n.*?<!-- end -->`)
+
+func TestEveryPublishedTableNamesItsRun(t *testing.T) {
+	for _, page := range []string{"performance.md", "reliability.md", "../operations/scaling.md"} {
+		text := results.Read(t, page)
+		for _, section := range runSection.FindAllStringSubmatch(text, -1) {
+			files, err := filepath.Glob(string(results) + "/runs/" + section[1] + ".*")
+			require.NoError(t, err)
+			require.Len(t, files, 1, "%s: the section %s needs one stored run", page, section[1])
+		}
+		for line := range strings.Lines(runSection.ReplaceAllString(text, "")) {
+			require.NotRegexp(t, `^\|`, line, "%s: this table is not generated from a run; see benchmarks/README.md", page)
+		}
 	}
 }
