@@ -3,8 +3,6 @@ package checkpoint
 import (
 	"encoding/binary"
 	"fmt"
-
-	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // Frontier records the event time up to which one state store has closed its windows. It is committed with the input
@@ -46,7 +44,7 @@ func decodeFrontiers(list string, fired int64) ([]Frontier, error) {
 		store, closed, pending := d.take(8), fired+d.varint(), d.varint()
 		if d.err != nil {
 			return nil, fmt.Errorf("cannot decode the window closing times in the offset metadata: %w; "+
-				"the metadata is corrupt, so "+remedy.RestoreEarlier, d.err)
+				"the metadata is corrupt, so restore an earlier savepoint with streamrun restore", d.err)
 		}
 		frontiers = append(frontiers, Frontier{Store: binary.BigEndian.Uint64(store), Closed: closed, Target: closed + pending})
 	}

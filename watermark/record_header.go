@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-
-	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // Each record in a repartition topic has a header with its carried watermark: the watermark of its source partition
@@ -87,12 +85,13 @@ func eventTime(flags byte, kafkaTs int64) (int64, error) {
 	case flags&carriedMinusOne == 0 && kafkaTs == noTimestamp:
 		return 0, errors.New("watermark: a record of an internal topic has no timestamp, " +
 			"so this job did not write it and cannot continue; " +
-			"first stop any other program that writes to this topic, and then " + remedy.RestoreEarlier)
+			"first stop any other program that writes to this topic, and then restore an earlier savepoint with streamrun restore")
 	case flags&carriedMinusOne == 0:
 		return kafkaTs, nil
 	case kafkaTs != 0:
 		return 0, fmt.Errorf("watermark: the broker overwrote the timestamp of a record in an internal topic with %d; the job cannot "+
-			"continue, so first set message.timestamp.type=CreateTime on the topic, and then "+remedy.RestoreEarlier, kafkaTs)
+			"continue, so first set message.timestamp.type=CreateTime on the topic, and then restore an earlier savepoint with "+
+			"streamrun restore", kafkaTs)
 	default:
 		return noTimestamp, nil
 	}

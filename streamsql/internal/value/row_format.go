@@ -5,8 +5,6 @@ import (
 	"errors"
 	"math"
 	"math/big"
-
-	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 // Tags of the stored format beyond the kinds themselves.
@@ -16,8 +14,8 @@ const (
 	tagBigNegative = 0x22
 )
 
-var errCorruptRow = errors.New("stored row is corrupt, or was not written by a SQL job; if the row is in a state store, " +
-	remedy.DeleteOrRestore)
+var errCorruptRow = errors.New("stored row is corrupt, or was not written by a SQL job; if the row is in a state store, first stop " +
+	"the instance and delete its state directory, and if the error recurs, restore a savepoint with streamrun restore")
 
 // AppendRow appends the stored form of r, which must never change: the number of values, then a tag and a payload for each.
 // The tag is usually the Kind. Counts and lengths are unsigned varints, and other integers are zigzag varints.
