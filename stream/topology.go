@@ -130,7 +130,8 @@ func Watermarks(s watermark.Strategy) SourceOption {
 }
 
 // From sets where a source starts when it has no committed offsets: at the first record with a Kafka timestamp at or
-// after the given time. Records that follow it are read whatever their timestamps. The default is the earliest offset.
+// after the given time, or at the end of a partition that has no such record yet. All records that follow are read, whatever their
+// timestamps. The default is the earliest offset.
 func From(at time.Time) SourceOption { return func(o *sourceSettings) { o.from = at } }
 
 // OnError sets the error policy of a source and its downstream operators, up to the next [Stream.OnError].

@@ -21,7 +21,8 @@ type TimedStart struct {
 }
 
 // SkipOlder corrects listed starts. For each, it calls found with an offset that leaves out all records before the first one whose
-// timestamp is at least Millis, and whose transaction is not aborted. Each partition may have only one start.
+// timestamp is at least Millis, and whose transaction is not aborted. It looks only at the log before End, and a transaction that is open
+// there counts as committed. Each partition may have only one start.
 //
 // Brokers also answer with the offset of a transaction marker, which has the time of its commit, or of an aborted record. If the producer
 // sets older timestamps, as every job does that has lag, any number of older records can follow. Only reading them finds their end.

@@ -174,7 +174,7 @@ func (d *doctor) compressionAdvice() string {
 	}
 	for _, sub := range d.cfg.Plan.Subs {
 		if len(sub.Stores)+len(sub.Repartitions) > 0 {
-			return "written uncompressed; --compression snappy can halve the bytes for about 10% more CPU time"
+			return "written uncompressed; --compression snappy can halve the bytes for little CPU time"
 		}
 	}
 	return ""
