@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // MapDurable replaces each value with the result of f, a function that may take or fail for a long time. Unlike with
@@ -77,12 +77,12 @@ func addDurable(top *Topology, parent *graph.Node, name string, calls int, key, 
 	if name == "" {
 		top.graph.Fail(n, graph.ValidName(name))
 	}
-	n.Store, n.WindowLost = &state.Descriptor{Name: name, Kind: state.Processing}, false
+	n.Store, n.WindowLost = &store.Descriptor{Name: name, Kind: store.Processing}, false
 	n.Use() // no sink is required, since the call may exist only for its side effects
 	value.Entry = fixedSerde(typeOf[int64](), serde.Int64).rowType(value.Part)
 	top.declareRows(n, graph.ProcessorKeys, key, value)
 	n.Check = func(n *graph.Node) error {
-		n.Layout = state.RowsByPiece(n.Store.Pieces)
+		n.Layout = store.RowsByPiece(n.Store.Pieces)
 		err := checkPartitionedByKey(n)
 		if calls < 1 || calls > maxAsync {
 			err = errors.Join(err, fmt.Errorf("MapDurable has invalid concurrency %d: must be between 1 and %d", calls, maxAsync))

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -137,14 +138,14 @@ func (top *Topology) addStateful(
 	if name == "" {
 		top.graph.Fail(n, graph.ValidName(name))
 	}
-	settings := state.SettingsOf(opts)
+	settings := store.SettingsOf(opts)
 	if err := settings.Validate(); err != nil {
 		top.graph.Fail(n, err)
 	}
 	if settings.TTL > 0 && kind != keyValueKind {
 		top.graph.Fail(n, errWindowTTL)
 	}
-	n.Store = &state.Descriptor{Name: name, Kind: kind, Window: describe, TTL: settings.TTL.Milliseconds()}
+	n.Store = &store.Descriptor{Name: name, Kind: kind, Window: describe, TTL: settings.TTL.Milliseconds()}
 	n.Check = func(n *graph.Node) error {
 		key, kerr := top.keySerde(keyType).get()
 		value, verr := top.valueSerde(valueType).get()

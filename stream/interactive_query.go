@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // Store runs interactive queries against a table of a running app. It is safe for concurrent use and reads only
@@ -214,7 +214,7 @@ func (s Store[K, V]) rows(ctx context.Context, r query.Request) iter.Seq2[Record
 }
 
 func (s Store[K, V]) decodeRow(from query.Row) (r Record[K, V], err error) {
-	if r.Window = from.Window; from.Time != state.NoTime {
+	if r.Window = from.Window; from.Time != store.NoTime {
 		r.Time = time.UnixMilli(from.Time).UTC()
 	}
 	if r.Key, err = s.key.Decode(from.Key); err != nil {

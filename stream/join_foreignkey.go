@@ -6,8 +6,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // ForeignKey is the type constraint for a join's key extractor, which returns the key to look up in the other table.
@@ -108,7 +108,7 @@ func joinForeign[K, V, K2, V2, O any](
 	in := subscriptions.at.node
 	copartitionWith(in, right.out.node)
 	copartitionWith(in.Twin, right.out.node)
-	j.subscribers = top.addStateful(typeOf[K2](), typeOf[V](), ops.Subscribers, name+"-subscribers", state.Processing, "",
+	j.subscribers = top.addStateful(typeOf[K2](), typeOf[V](), ops.Subscribers, name+"-subscribers", store.Processing, "",
 		graph.ProcessorKeys, in, nil)
 	addParent(j.subscribers, right.out.node)
 	answers := &outlet[K, operator.Report[O]]{node: j.subscribers}

@@ -7,9 +7,9 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // Join is a windowed inner join of two streams. It matches records with the same key whose timestamps are within w of
@@ -142,7 +142,7 @@ func joinNode(top *Topology, left, right *graph.Node, name string, kind join.Kin
 	n.KeyChanged, n.WindowLost, n.Windowed = false, false, false
 	n.Delay = w.HoldMs(kind)
 	n.Grace = w.GraceMs()
-	n.Store = &state.Descriptor{Name: name, Kind: state.JoinKind, Window: w.Grace(0).String()}
+	n.Store = &store.Descriptor{Name: name, Kind: store.JoinKind, Window: w.Grace(0).String()}
 	n.Check = func(n *graph.Node) error {
 		var errs []error
 		if changed {
@@ -174,10 +174,10 @@ func (top *Topology) describeJoin(n *graph.Node, keyType, left, right *goType) e
 }
 
 // joinWait returns how long a join buffers the records of each side. A self-join buffers a record once, for both sides.
-func joinWait(w join.Window, self bool) state.Wait {
+func joinWait(w join.Window, self bool) store.Wait {
 	left, right := w.ReachMs(join.Left), w.ReachMs(join.Right)
 	if self {
 		left = max(left, right)
 	}
-	return state.Wait{Reach: [2]int64{left, right}, Grace: w.GraceMs()}
+	return store.Wait{Reach: [2]int64{left, right}, Grace: w.GraceMs()}
 }

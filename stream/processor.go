@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // Processor is a custom operator with access to state and timers. Its output has the same keys as its input. Its
@@ -77,7 +77,7 @@ func (top *Topology) addProcessor(
 		top.graph.Fail(n, graph.ValidName(name))
 	}
 	requireFuncs(top, n, user)
-	n.Store = &state.Descriptor{Name: name, Kind: state.Processing}
+	n.Store = &store.Descriptor{Name: name, Kind: store.Processing}
 	n.WindowLost = false
 	top.declareRows(n, graph.ProcessorKeys, top.keyRows(types.key, ""))
 	n.Check = func(n *graph.Node) error { return top.checkProcessor(n, types, declare) }
@@ -106,12 +106,12 @@ func (top *Topology) checkProcessor(n *graph.Node, types processorTypes, declare
 		return errors.Join(errs...)
 	}
 	n.Kind, n.Rows.Values = graph.Stateful, op.rowTypes
-	n.Store.Pieces = map[string]state.Piece{}
+	n.Store.Pieces = map[string]store.Piece{}
 	for _, d := range op.variables {
-		name, variable := state.Name(d)
+		name, variable := store.Name(d)
 		n.Store.Pieces[name] = variable
 	}
-	n.Pieces, n.Layout = op.queryable, state.RowsByPiece(n.Store.Pieces)
+	n.Pieces, n.Layout = op.queryable, store.RowsByPiece(n.Store.Pieces)
 	keys := top.keySerde(types.key)
 	n.Codec = codec{parse: keys.parse, key: keys.decode}
 	key, err := keys.get()
@@ -134,7 +134,7 @@ func checkCallback(name string, t declaredTimer, want any) error {
 	if reflect.TypeOf(t.callback) == reflect.TypeOf(want) {
 		return nil
 	}
-	if !state.OfTask(t.t) {
+	if !store.OfTask(t.t) {
 		return fmt.Errorf("timer %s has a callback of type %T, but requires %T", name, t.callback, want)
 	}
 	return fmt.Errorf("schedule %s has a callback of type %s, but requires %s", name, scheduleType(t.callback), scheduleType(want))
@@ -156,7 +156,7 @@ type startedProcessor struct {
 	user      any
 	config    operator.Processor
 	call      *processorCall
-	callbacks map[*state.Timer]any // timerFuncs
+	callbacks map[*store.Timer]any // timerFuncs
 	computed  bool                 // see Operator.ComputedOutput
 }
 
@@ -168,7 +168,7 @@ func (top *Topology) startProcessor(
 	if err != nil {
 		return nil, err
 	}
-	p := &startedProcessor{user: user, call: &processorCall{node: n, next: next, sides: sides}, callbacks: map[*state.Timer]any{}}
+	p := &startedProcessor{user: user, call: &processorCall{node: n, next: next, sides: sides}, callbacks: map[*store.Timer]any{}}
 	p.computed, p.call.Resumed = op.computed, math.MinInt64
 	for _, timer := range op.timers {
 		p.callbacks[timer.t] = timer.callback
@@ -216,7 +216,7 @@ func openProcessor[K, V, V2 any, P Processor[K, V, V2]](
 			}
 			return user.Process(ctx, recordOf(c, k, v))
 		},
-		OnTimer: func(timer *state.Timer, k K, at int64) error {
+		OnTimer: func(timer *store.Timer, k K, at int64) error {
 			if len(call.sides) > 0 {
 				call.key = k
 			}

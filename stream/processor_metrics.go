@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/state"
 )
 
@@ -14,15 +15,16 @@ import (
 // the state, so it stays correct across restarts and rebalances; a task counts the rows of v when it starts. v must be
 // declared by the same processor, without a TTL.
 func (op *Operator) Gauge[T any](v *state.Value[T]) {
-	if !slices.Contains(op.variables, state.Declared(v)) {
+	variable := (*store.Value[T])(v)
+	if !slices.Contains(op.variables, store.Declared(variable)) {
 		op.errs = append(op.errs, errors.New("the argument of Gauge must be a state variable that this processor has declared"))
 		return
 	}
-	if name, piece := state.Name(v); piece.TTL > 0 {
+	if name, piece := store.Name(variable); piece.TTL > 0 {
 		op.fail(name, errors.New("a state variable with a TTL cannot be a gauge; clear it with a timer instead"))
 		return
 	}
-	state.Count(v)
+	store.Count(variable)
 }
 
 // DropReason is the reason label under which [Context.Drop] counts a record.

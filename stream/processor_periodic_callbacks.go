@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Schedule registers a callback that each task calls periodically in event time, like a Kafka Streams punctuator. name
@@ -21,14 +21,14 @@ import (
 // Firing is part of the transaction, so it takes effect exactly once, even across crashes. The callback has no current
 // key, but may use [Operator.TaskMap] state.
 func (op *Operator) Schedule[K, V any](name string, every time.Duration, callback func(ctx *TaskContext[K, V], at time.Time) error) {
-	op.schedule(name, state.EventTime, every, scheduleCallback(callback))
+	op.schedule(name, store.EventTime, every, scheduleCallback(callback))
 }
 
 // WallSchedule registers a callback that each task calls periodically in wall-clock (processing) time, like a Kafka
 // Streams punctuator. name must be unique within the processor, and the parameter every is the period. Records that the
 // callback emits are timestamped with the current watermark.
 func (op *Operator) WallSchedule[K, V any](name string, every time.Duration, callback func(ctx *TaskContext[K, V], at time.Time) error) {
-	op.schedule(name, state.WallTime, every, scheduleCallback(callback))
+	op.schedule(name, store.WallTime, every, scheduleCallback(callback))
 }
 
 // scheduleCallback returns the timer callback of a schedule.
@@ -50,12 +50,12 @@ func scheduleType(timer any) string {
 	return fmt.Sprintf("func(*stream.TaskContext[%v,%v], time.Time) error", t.In(1), copyValue.Type.In(0))
 }
 
-func (op *Operator) schedule(name string, c state.Clock, every time.Duration, callback any) {
+func (op *Operator) schedule(name string, c store.Clock, every time.Duration, callback any) {
 	if every < time.Millisecond {
 		op.fail(name, fmt.Errorf("invalid schedule period %v: must be at least 1ms", every))
 		every = time.Millisecond
 	}
-	t := state.NewSchedule(name, c, every.Milliseconds())
+	t := store.NewSchedule(name, c, every.Milliseconds())
 	op.hasSchedules = true
 	op.declareTimer(name, t, callback)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 )
@@ -37,30 +38,30 @@ func (top *Topology) SharedMap[K, V any](name string, opts ...state.Option) Shar
 	s := SharedMap[K, V]{top, n, opts}
 	n.Check = func(n *graph.Node) error {
 		entries, err := s.entries()
-		variable, descriptor := state.Name(entries)
-		n.Store = &state.Descriptor{Name: name, Kind: state.Processing, Pieces: map[string]state.Piece{variable: descriptor}}
+		variable, descriptor := store.Name(entries)
+		n.Store = &store.Descriptor{Name: name, Kind: store.Processing, Pieces: map[string]store.Piece{variable: descriptor}}
 		n.Pieces = map[string]query.StateVariable{variable: {Codec: top.storeCodec(typeOf[K](), typeOf[V]()), TaskScoped: true}}
-		n.Layout = state.RowsByPiece(n.Store.Pieces)
-		return errors.Join(err, state.SettingsOf(opts).Validate())
+		n.Layout = store.RowsByPiece(n.Store.Pieces)
+		return errors.Join(err, store.SettingsOf(opts).Validate())
 	}
-	n.Store = &state.Descriptor{Name: name, Kind: state.Processing}
+	n.Store = &store.Descriptor{Name: name, Kind: store.Processing}
 	return s
 }
 
 // entries creates a new handle for the map.
-func (s SharedMap[K, V]) entries() (*state.Map[K, V], error) {
+func (s SharedMap[K, V]) entries() (*store.Map[K, V], error) {
 	key, kerr := serdeOf[K](s.top)
 	value, verr := valueSerdeOf[V](s.top)
 	if kerr == nil {
 		kerr = serde.CheckKey(key)
 	}
-	return state.NewTaskMap(sharedEntries, key, value, s.opts...), errors.Join(kerr, verr)
+	return store.NewTaskMap(sharedEntries, key, value, s.opts...), errors.Join(kerr, verr)
 }
 
 // sharedStoreRef is a processor's reference to a SharedMap.
 type sharedStoreRef struct {
 	node    *graph.Node
-	entries state.Declared
+	entries store.Declared
 }
 
 // Shared gives the processor access to a shared state store. Writes are visible to the next call of any processor in
@@ -68,18 +69,18 @@ type sharedStoreRef struct {
 func (op *Operator) Shared[K, V any](s SharedMap[K, V]) *state.Map[K, V] {
 	if s.top != op.top {
 		op.errs = append(op.errs, fmt.Errorf("the shared store belongs to another topology or was not created by Topology.SharedMap"))
-		return state.NewTaskMap[K, V](sharedEntries, nil, nil)
+		return (*state.Map[K, V])(store.NewTaskMap[K, V](sharedEntries, nil, nil))
 	}
 	m, _ := s.entries() // reported when the store's node is checked
 	op.shared = append(op.shared, sharedStoreRef{s.node, m})
-	return m
+	return (*state.Map[K, V])(m)
 }
 
 // openShared returns the processor's shared stores, opening each only once per task.
 func (op *Operator) openShared(t *flow.Env) (list []*operator.Shared, err error) {
 	for _, s := range op.shared {
 		store, err := flow.Memo(t, s.node.ID, func() (*operator.Shared, error) {
-			return operator.OpenShared(t, s.node.ID, *s.node.Store, []state.Declared{s.entries})
+			return operator.OpenShared(t, s.node.ID, *s.node.Store, []store.Declared{s.entries})
 		})
 		if err != nil {
 			return nil, err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 )
@@ -17,7 +18,7 @@ type Operator struct {
 	top       *Topology
 	node      *graph.Node
 	names     map[string]bool
-	variables []state.Declared
+	variables []store.Declared
 	timers    map[string]declaredTimer
 	errs      []error
 	queryable map[string]query.StateVariable // state variables available to interactive queries
@@ -33,28 +34,28 @@ type Operator struct {
 }
 
 type declaredTimer struct {
-	t        *state.Timer
+	t        *store.Timer
 	callback any // func(*Context[V], K, time.Time) error
 }
 
 // Value declares a state variable that holds one value per key. name identifies the variable and must be unique within
 // the processor. opts may set an expiry with state.TTL.
 func (op *Operator) Value[T any](name string, opts ...state.Option) *state.Value[T] {
-	v := state.NewValue(name, serde.Lossless(serdeFor[T](op, name)), opts...)
+	v := store.NewValue(name, serde.Lossless(serdeFor[T](op, name)), opts...)
 	op.declare(name, v, opts)
 	op.declareType(nil, op.top.valueRows(typeOf[T](), name))
 	op.registerQueryable(name, v, codec{parse: parseNoKey, key: decodeNoKey, value: op.top.valueSerde(typeOf[T]()).decode})
-	return v
+	return (*state.Value[T])(v)
 }
 
 // List declares a state variable that holds one list per key. name identifies the variable and must be unique within
 // the processor. opts may set an expiry with state.TTL.
 func (op *Operator) List[T any](name string, opts ...state.Option) *state.List[T] {
-	l := state.NewList(name, serde.Lossless(serdeFor[T](op, name)), opts...)
+	l := store.NewList(name, serde.Lossless(serdeFor[T](op, name)), opts...)
 	op.declare(name, l, opts)
 	op.declareType(nil, op.top.valueRows(typeOf[T](), name))
 	op.registerQueryable(name, l, codec{parse: parsePosition, key: decodePosition, value: op.top.valueSerde(typeOf[T]()).decode})
-	return l
+	return (*state.List[T])(l)
 }
 
 // Map declares a state variable that holds one map per key. name identifies the variable and must be unique within the
@@ -64,11 +65,11 @@ func (op *Operator) Map[MK, MV any](name string, opts ...state.Option) *state.Ma
 	if err := serde.CheckKey(key); err != nil {
 		op.fail(name, err)
 	}
-	m := state.NewMap(name, key, serde.Lossless(serdeFor[MV](op, name)), opts...)
+	m := store.NewMap(name, key, serde.Lossless(serdeFor[MV](op, name)), opts...)
 	op.declare(name, m, opts)
 	op.declareType(op.top.keyRows(typeOf[MK](), name), op.top.valueRows(typeOf[MV](), name))
 	op.registerQueryable(name, m, op.top.storeCodec(typeOf[MK](), typeOf[MV]()))
-	return m
+	return (*state.Map[MK, MV])(m)
 }
 
 // Timer declares a per-key event-time timer, which calls callback when the watermark reaches the time that it is set
@@ -82,7 +83,7 @@ func (op *Operator) Map[MK, MV any](name string, opts ...state.Option) *state.Ma
 // Behind a repartition topic or MapDurable, a timer also fires before a record that would cancel or postpone it, if the watermark
 // of that record's own partition has reached it. The first call of Process for that record is then discarded.
 func (op *Operator) Timer[K, V any](name string, callback func(ctx *Context[V], key K, at time.Time) error) *Timer {
-	return op.timer(name, state.EventTime, callback)
+	return op.timer(name, store.EventTime, callback)
 }
 
 // WallTimer declares a per-key timer, which calls callback when the wall clock (processing time) reaches the time that
@@ -96,7 +97,7 @@ func (op *Operator) Timer[K, V any](name string, callback func(ctx *Context[V], 
 // A timer that flushes a batch does not wait for a whole backlog: it fires once 32 further records of its key have been processed,
 // or before the next one if records keep setting it to the same time. For timeouts, see [Operator.StrictTimeouts].
 func (op *Operator) WallTimer[K, V any](name string, callback func(ctx *Context[V], key K, at time.Time) error) *Timer {
-	return op.timer(name, state.WallTime, callback)
+	return op.timer(name, store.WallTime, callback)
 }
 
 // StrictTimeouts declares that the processor's wall-clock timers are timeouts, like those of a saga. Such a timer never fires before
@@ -116,17 +117,17 @@ func (op *Operator) TaskMap[MK, MV any](name string, opts ...state.Option) *stat
 	if err := serde.CheckKey(key); err != nil {
 		op.fail(name, err)
 	}
-	m := state.NewTaskMap(name, key, serde.Lossless(serdeFor[MV](op, name)), opts...)
+	m := store.NewTaskMap(name, key, serde.Lossless(serdeFor[MV](op, name)), opts...)
 	op.declare(name, m, opts)
 	op.declareType(op.top.keyRows(typeOf[MK](), name), op.top.valueRows(typeOf[MV](), name))
 	op.registerQueryable(name, m, op.top.storeCodec(typeOf[MK](), typeOf[MV]()))
-	return m
+	return (*state.Map[MK, MV])(m)
 }
 
 // Series declares a state variable that holds timestamped values for each key. name must be unique within the
 // processor. keep is the retention: an entry expires when the watermark passes its timestamp plus keep.
 func (op *Operator) Series[T any](name string, keep time.Duration) *state.Series[T] {
-	s := state.NewSeries(name, serde.Lossless(serdeFor[T](op, name)), keep)
+	s := store.NewSeries(name, serde.Lossless(serdeFor[T](op, name)), keep)
 	if keep < time.Millisecond {
 		op.fail(name, fmt.Errorf("invalid series retention %v: must be at least 1ms", keep))
 		keep = time.Millisecond
@@ -134,18 +135,18 @@ func (op *Operator) Series[T any](name string, keep time.Duration) *state.Series
 	op.declare(name, s, []state.Option{state.TTL(keep)})
 	op.declareType(fixedSerde(typeOf[time.Time](), serde.Time).rowType(name), op.top.valueRows(typeOf[T](), name))
 	op.registerQueryable(name, s, codecFrom(fixedSerde(typeOf[time.Time](), serde.Time), op.top.valueSerde(typeOf[T]())))
-	return s
+	return &state.Series[T]{Map: (*state.Map[time.Time, T])(s)}
 }
 
-func (op *Operator) timer(name string, c state.Clock, callback any) *Timer {
+func (op *Operator) timer(name string, c store.Clock, callback any) *Timer {
 	stored := op.top.graph.StoredTimerName(op.node, name)
-	t := state.NewTimer(stored, c)
+	t := store.NewTimer(stored, c)
 	op.declareTimer(stored, t, callback)
 	op.timerNames = append(op.timerNames, name)
 	return &Timer{t}
 }
 
-func (op *Operator) declareTimer(name string, t *state.Timer, callback any) {
+func (op *Operator) declareTimer(name string, t *store.Timer, callback any) {
 	op.declare(name, t, nil)
 	if op.timers == nil {
 		op.timers = map[string]declaredTimer{}
@@ -153,28 +154,28 @@ func (op *Operator) declareTimer(name string, t *state.Timer, callback any) {
 	op.timers[name] = declaredTimer{t, callback}
 }
 
-func (op *Operator) declare(name string, d state.Declared, opts []state.Option) {
+func (op *Operator) declare(name string, d store.Declared, opts []state.Option) {
 	if err := graph.ValidName(name); err != nil {
 		op.fail(name, err)
 	}
-	if err := state.SettingsOf(opts).Validate(); err != nil {
+	if err := store.SettingsOf(opts).Validate(); err != nil {
 		op.fail(name, err)
 	}
 	if op.names[name] {
 		op.fail(name, fmt.Errorf("the name is declared twice in this processor: state variables and timers need unique names"))
 	}
 	op.names[name] = true
-	op.keyed = op.keyed || !state.OfTask(d)
+	op.keyed = op.keyed || !store.OfTask(d)
 	op.variables = append(op.variables, d)
 }
 
 // registerQueryable makes a state variable available to interactive queries.
-func (op *Operator) registerQueryable(name string, d state.Declared, c query.Codec) {
+func (op *Operator) registerQueryable(name string, d store.Declared, c query.Codec) {
 	if op.queryable == nil {
 		op.queryable = map[string]query.StateVariable{}
 	}
-	_, piece := state.Name(d)
-	op.queryable[name] = query.StateVariable{Codec: c, TaskScoped: state.OfTask(d), Single: piece.Kind == "value"}
+	_, piece := store.Name(d)
+	op.queryable[name] = query.StateVariable{Codec: c, TaskScoped: store.OfTask(d), Single: piece.Kind == "value"}
 }
 
 // declareType notes the types of a state variable for savepoints. entry is nil unless it is a map or series.
@@ -198,7 +199,7 @@ func serdeFor[T any](op *Operator, name string) serde.Serde[T] {
 
 // Timer is a durable timer for the current key. Setting, canceling and firing it are part of the transaction, so it
 // takes effect exactly once, even across crashes. It may be used only in Process and in timer callbacks.
-type Timer struct{ t *state.Timer }
+type Timer struct{ t *store.Timer }
 
 // Set schedules the timer to fire once at the given time, replacing any previous time. If that time has passed, it
 // fires before the next record. A callback may set its own timer again, to a later time. The timer captures the current

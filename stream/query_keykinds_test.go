@@ -23,9 +23,9 @@ import (
 
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/runtime/queryservice/web"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/fuzztest"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -93,7 +93,7 @@ func keyKinds(t testing.TB) []keyKind {
 // all keys. A value is 100 times the partition plus the rank of its key.
 type kindStore struct {
 	codec query.Codec
-	views []*state.View
+	views []*store.View
 }
 
 func (s kindStore) Stores() ([]query.Store, error) { return nil, nil }
@@ -111,25 +111,25 @@ func (s kindStore) QueryPartition(ctx context.Context, partition int32, r query.
 }
 
 func serveKinds(t testing.TB, kinds []keyKind) (handlers []http.Handler) {
-	db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem()})
+	db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem()})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, db.Close()) })
 	for i, kind := range kinds {
 		s := kindStore{codec: kind.codec}
 		for partition := range int32(3) {
-			p, err := db.Lease(state.Descriptor{Name: fmt.Sprint("s", i), Kind: "key-value"}, partition)
+			p, err := db.Lease(store.Descriptor{Name: fmt.Sprint("s", i), Kind: "key-value"}, partition)
 			require.NoError(t, err)
 			t.Cleanup(p.Release)
-			var rows []state.Change
+			var rows []store.Change
 			for rank, key := range kind.keys {
 				// A row is its version, flags and time, then the value.
 				row, _ := serde.Int64.Append([]byte{1, 0, 0}, 100*int64(partition)+int64(rank))
-				rows = append(rows, state.Change{Key: string(key), Value: row})
+				rows = append(rows, store.Change{Key: string(key), Value: row})
 			}
 			if partition > 0 {
-				require.NoError(t, p.Restore(rows, state.Position{}, false))
+				require.NoError(t, p.Restore(rows, store.Position{}, false))
 			}
-			s.views = append(s.views, state.CopyView(p, state.RowsByKey(0), state.Progress{}, 0))
+			s.views = append(s.views, store.CopyView(p, store.RowsByKey(0), store.Progress{}, 0))
 		}
 		handlers = append(handlers, web.Handler{Stores: s, Router: query.Local{Stores: s, Holder: s}, MaxConcurrent: 1}.Mux())
 	}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // KeptValue is a read-only handle for querying a running app for the per-key value that a custom processor stores with
@@ -42,7 +42,7 @@ type KeptMap[K, MK, MV any] struct {
 func (a *App) KeptValue[K, V any](processor, name string) KeptValue[K, V] {
 	s, keySerde := processorStore[K, string, V](a, processor, name)
 	s.key = serde.String // placeholder: a Value has no entry key
-	return KeptValue[K, V]{keySerde, s.validated(a, keySerde, func() state.Declared { return state.NewValue(name, s.value) })}
+	return KeptValue[K, V]{keySerde, s.validated(a, keySerde, func() store.Declared { return store.NewValue(name, s.value) })}
 }
 
 // KeptList returns a handle for interactive queries on the per-key list that a custom processor declared with
@@ -51,7 +51,7 @@ func (a *App) KeptValue[K, V any](processor, name string) KeptValue[K, V] {
 func (a *App) KeptList[K, V any](processor, name string) KeptList[K, V] {
 	s, keySerde := processorStore[K, string, V](a, processor, name)
 	s.key = serde.String // placeholder: list positions are not returned
-	return KeptList[K, V]{keySerde, s.validated(a, keySerde, func() state.Declared { return state.NewList(name, s.value) })}
+	return KeptList[K, V]{keySerde, s.validated(a, keySerde, func() store.Declared { return store.NewList(name, s.value) })}
 }
 
 // KeptMap returns a handle for interactive queries on the per-key map, from MK to MV, that a custom processor declared
@@ -59,7 +59,7 @@ func (a *App) KeptList[K, V any](processor, name string) KeptList[K, V] {
 // is the record key type. Queries fail if there is no such variable or its types differ.
 func (a *App) KeptMap[K, MK, MV any](processor, name string) KeptMap[K, MK, MV] {
 	s, keySerde := processorStore[K, MK, MV](a, processor, name)
-	return KeptMap[K, MK, MV]{keySerde, s.validated(a, keySerde, func() state.Declared { return state.NewMap(name, s.key, s.value) })}
+	return KeptMap[K, MK, MV]{keySerde, s.validated(a, keySerde, func() store.Declared { return store.NewMap(name, s.key, s.value) })}
 }
 
 // KeptSeries returns a handle for interactive queries on the per-key time series that a custom processor declared with
@@ -69,7 +69,7 @@ func (a *App) KeptMap[K, MK, MV any](processor, name string) KeptMap[K, MK, MV] 
 func (a *App) KeptSeries[K, V any](processor, name string) KeptMap[K, time.Time, V] {
 	s, keySerde := processorStore[K, time.Time, V](a, processor, name)
 	s.key = serde.Time
-	return KeptMap[K, time.Time, V]{keySerde, s.validated(a, keySerde, func() state.Declared { return state.NewSeries(name, s.value, 0) })}
+	return KeptMap[K, time.Time, V]{keySerde, s.validated(a, keySerde, func() store.Declared { return store.NewSeries(name, s.value, 0) })}
 }
 
 // processorStore returns a Store over the entries of a state variable, and the serde of the processor's keys.
@@ -87,7 +87,7 @@ func processorStore[K, MK, MV any](a *App, processor, name string) (Store[MK, MV
 }
 
 // validated returns s with its error set if the processor has no state variable that matches the result of declare.
-func (s Store[K, V]) validated(a *App, keySerde any, declare func() state.Declared) Store[K, V] {
+func (s Store[K, V]) validated(a *App, keySerde any, declare func() store.Declared) Store[K, V] {
 	if s.err == nil { // otherwise a serde may be nil
 		s.err = a.checkStateVariable(s.store, keySerde, declare())
 	}
@@ -96,15 +96,15 @@ func (s Store[K, V]) validated(a *App, keySerde any, declare func() state.Declar
 
 // checkStateVariable returns an error unless the processor declares d and encodes its keys with keySerde. keySerde is
 // nil for task-scoped state.
-func (a *App) checkStateVariable(processor string, keySerde any, d state.Declared) error {
+func (a *App) checkStateVariable(processor string, keySerde any, d store.Declared) error {
 	i := slices.IndexFunc(a.plan.Nodes, func(n *graph.Node) bool {
-		return n.HasName(processor) && n.Store != nil && n.Store.Kind == state.Processing
+		return n.HasName(processor) && n.Store != nil && n.Store.Kind == store.Processing
 	})
 	if i < 0 {
 		return fmt.Errorf("app %s has no stateful processor %s", a.name, processor)
 	}
 	n := a.plan.Nodes[i]
-	name, want := state.Name(d)
+	name, want := store.Name(d)
 	got, ok := n.Store.Pieces[name]
 	switch {
 	case !ok:

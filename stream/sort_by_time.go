@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 var errWindowsSorted = errors.New("windowed results would lose their window while they wait: first put the window in the key " +
@@ -54,7 +54,7 @@ func (s Stream[K, V]) SortByTime[_ OnDemand](name string, grace time.Duration) (
 
 // addSorter adds the node of SortByTime. Its store has the format of a join buffer with one side.
 func (top *Topology) addSorter(key, value *goType, name string, grace time.Duration, parent *graph.Node) *graph.Node {
-	n := top.addStateful(key, value, graph.OpSortByTime, name, state.JoinKind, storehooks.SortWindow, graph.JoinKeys, parent, nil)
+	n := top.addStateful(key, value, graph.OpSortByTime, name, store.JoinKind, storehooks.SortWindow, graph.JoinKeys, parent, nil)
 	if grace < 0 || grace%time.Millisecond != 0 {
 		top.graph.Fail(n, fmt.Errorf("invalid grace period %v: must be zero or a positive whole number of milliseconds", grace))
 	}
@@ -62,7 +62,7 @@ func (top *Topology) addSorter(key, value *goType, name string, grace time.Durat
 		top.graph.Fail(n, errWindowsSorted)
 	}
 	n.WindowLost, n.Windowed, n.Grace = false, false, grace.Milliseconds()
-	n.Rows.Wrapper, n.Rows.Wait, n.Rows.Outer[0] = graph.OptionalWrapper, state.Wait{Grace: n.Grace}, true
+	n.Rows.Wrapper, n.Rows.Wait, n.Rows.Outer[0] = graph.OptionalWrapper, store.Wait{Grace: n.Grace}, true
 	check := n.Check
 	n.Check = func(n *graph.Node) error {
 		err := check(n)

@@ -5,6 +5,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/state"
 )
 
@@ -47,7 +48,7 @@ func (o *tableOutlets[K, V]) subscribe() *outlet[K, operator.Change[V]] {
 
 // storedOutlets returns the outlets of a table that is materialized in the state store of n.
 func storedOutlets[K, V any](top *Topology, n *graph.Node) *tableOutlets[K, V] {
-	n.Codec, n.Layout = top.storeCodec(typeOf[K](), typeOf[V]()), state.RowsByKey(n.Store.TTL)
+	n.Codec, n.Layout = top.storeCodec(typeOf[K](), typeOf[V]()), store.RowsByKey(n.Store.TTL)
 	return &tableOutlets[K, V]{
 		node: n, changes: &outlet[K, operator.Change[V]]{node: n}, roots: []*graph.Node{n},
 		view: func(t *flow.Env, s operator.Visibility) operator.View[K, V] {

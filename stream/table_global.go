@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // GlobalTable is a table that is fully replicated on every instance. A stream can look up any key in it without being
@@ -61,7 +61,7 @@ func (top *Topology) GlobalTable[K, V any](t Topic[K, V], opts ...SourceOption) 
 	n.Codec = codecFrom(fixedSerde(typeOf[K](), t.Key), fixedSerde(typeOf[V](), t.Value))
 	n.Check = func(n *graph.Node) error { return checkGlobal(t, o, n) }
 	n.Prepare = t.untyped().prepareFunc(false)
-	n.NewGlobal = func(rows *state.Global, bytes int64) flow.Global {
+	n.NewGlobal = func(rows *store.Global, bytes int64) flow.Global {
 		return operator.NewGlobal(operator.GlobalSpec[K, V]{
 			Node: int32(n.ID), Policy: n.Policy, Key: t.Key, Value: t.Value, Store: rows, Bytes: bytes,
 		})

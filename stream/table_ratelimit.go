@@ -68,8 +68,8 @@ func (l *limiter[K, V]) Process(ctx *Context[V], r Record[K, V]) error {
 		l.emitBeforeExpiry(ctx, r)
 	}
 	if i, ok := borrow(l.interval); ok && r.Time.UnixMilli() < i.End {
-		state.Adopt(l.interval, limiterState{End: i.End, Waits: true, Deleted: r.Deleted, Headers: r.Headers})
-		state.Adopt(l.value, r.Value)
+		adopt(l.interval, limiterState{End: i.End, Waits: true, Deleted: r.Deleted, Headers: r.Headers})
+		adopt(l.value, r.Value)
 		return nil
 	}
 	// The interval has ended, and this record supersedes any pending update.
@@ -104,7 +104,7 @@ func (l *limiter[K, V]) emit(ctx *Context[V], v V, deleted bool, from time.Time)
 		ctx.Emit(v)
 	}
 	end := from.Add(l.every)
-	state.Adopt(l.interval, limiterState{End: end.UnixMilli()})
+	adopt(l.interval, limiterState{End: end.UnixMilli()})
 	l.end.Set(end)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 )
@@ -44,7 +45,7 @@ func rankTable[K, V any, S, ID cmp.Ordered](
 	g GroupedTable[K, V], ops graph.RankingOps, name string, count int, score func(V) S, id func(V) ID, opts []state.Option,
 ) Table[K, []V] {
 	top, descending := g.from.top, ops.Descending
-	rows := top.addStateful(typeOf[K](), typeOf[V](), ops.Rows, name+graph.RankedRowsSuffix, state.Processing, "",
+	rows := top.addStateful(typeOf[K](), typeOf[V](), ops.Rows, name+graph.RankedRowsSuffix, store.Processing, "",
 		graph.ProcessorKeys, g.from.at.node, nil)
 	ranked := &outlet[K, []V]{node: rows}
 	t := toTable(handle[K, []V]{top: top, at: ranked}, ops.Result, name, opts)

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // VersionedTable is a table that keeps the history of each key for a retention period, so that values can be looked up
@@ -35,13 +35,13 @@ type VersionedTable[K, V any] struct {
 // is removed from the store and the changelog.
 func (s Stream[K, V]) ToVersionedTable[_ OnDemand](name string, retention time.Duration) VersionedTable[K, V] {
 	top := s.h.top
-	n := top.addStateful(typeOf[K](), typeOf[V](), graph.OpToVersionedTable, name, state.Versions, "", graph.PlainKeys, s.h.at.node, nil)
+	n := top.addStateful(typeOf[K](), typeOf[V](), graph.OpToVersionedTable, name, store.Versions, "", graph.PlainKeys, s.h.at.node, nil)
 	n.Rows.Wrapper = graph.HistoryWrapper
 	if retention < time.Millisecond || retention%time.Millisecond != 0 {
 		top.graph.Fail(n, fmt.Errorf("invalid history retention %v: must be a positive whole number of milliseconds", retention))
 	}
 	n.Store.TTL = retention.Milliseconds()
-	n.Codec, n.Layout = top.storeCodec(typeOf[K](), typeOf[V]()), state.RowsByVersion()
+	n.Codec, n.Layout = top.storeCodec(typeOf[K](), typeOf[V]()), store.RowsByVersion()
 	check := n.Check
 	n.Check = func(n *graph.Node) error {
 		if err := check(n); err != nil {
@@ -104,8 +104,8 @@ func joinAsOf[K, V, V2, O any](
 	if inner {
 		op = graph.OpJoinAsOf
 	}
-	n := top.addStateful(typeOf[K](), typeOf[V](), op, name, state.JoinKind, storehooks.AsOfWindow, graph.JoinKeys, s.at.node, nil)
-	n.Rows.Wait, n.Rows.Outer[0] = state.Wait{Grace: grace.Milliseconds()}, true
+	n := top.addStateful(typeOf[K](), typeOf[V](), op, name, store.JoinKind, storehooks.AsOfWindow, graph.JoinKeys, s.at.node, nil)
+	n.Rows.Wait, n.Rows.Outer[0] = store.Wait{Grace: grace.Milliseconds()}, true
 	requireFuncs(top, n, user)
 	out := &outlet[K, O]{node: n}
 	if table.h.top != top {

@@ -5,6 +5,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/state"
 )
 
@@ -48,11 +49,14 @@ func rowCopier[V any](top *Topology, table *graph.Node) deepcopy.Func[V] {
 
 // borrow is Value.Get without the copy, for built-in processors.
 func borrow[T any](v *state.Value[T]) (t T, ok bool) {
-	if p := state.Borrow(v); p != nil {
+	if p := store.Borrow((*store.Value[T])(v)); p != nil {
 		return *p, true
 	}
 	return t, false
 }
+
+// adopt is Value.Set without the copy, for built-in processors.
+func adopt[T any](v *state.Value[T], t T) { store.Adopt((*store.Value[T])(v), t) }
 
 // unshared copies the results of zero, which may all refer to one template.
 func unshared[A any](zero func() A) func() A {

@@ -3,6 +3,7 @@ package stream
 import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -24,7 +25,7 @@ type Cumulative[K, V any] struct {
 }
 
 func newCumulative[K, V any](h handle[K, V], w window.Growing) Cumulative[K, V] {
-	return Cumulative[K, V]{partialWindows[K, V, window.Growing]{h, w, &lateOutlet[K, V]{}, state.GrowingKind}}
+	return Cumulative[K, V]{partialWindows[K, V, window.Growing]{h, w, &lateOutlet[K, V]{}, store.GrowingKind}}
 }
 
 // Count counts the records of each key and window in the state store called name.

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
@@ -105,10 +106,10 @@ func aggregateWindows[K, V, A any](
 	w Windowed[K, V], op *graph.Operation, name string, fold operator.Fold[V, A], sliced opener[K, V, A], opts []state.Option,
 ) WindowedTable[K, A] {
 	n := addWindowStateful[K, A](w.h.top, w.w, op, name, "window", w.h.at.node, opts)
-	n.Layout = state.RowsByWindow(w.w)
+	n.Layout = store.RowsByWindow(w.w)
 	unsliced := n.Store.Window
 	table := windowedTable(w.h, n, w.late, fold, w.w.GraceMs(), func(t *flow.Env, s operator.Spec[K, V, A]) (flow.Push[K, V], error) {
-		if strings.HasSuffix(s.Descriptor.Window, state.BySlices) {
+		if strings.HasSuffix(s.Descriptor.Window, store.BySlices) {
 			return sliced(t, s, w.w)
 		}
 		return operator.Windowed(t, s, w.w)
@@ -116,8 +117,8 @@ func aggregateWindows[K, V, A any](
 	table.windows.fixed = &w.w
 	check := n.Check
 	n.Check = func(n *graph.Node) error {
-		if sliced != nil && state.Sliceable(w.w) && table.out.updates == nil && !table.out.rowsAccessed && table.out.final != nil {
-			n.Store.Window = unsliced + state.BySlices
+		if sliced != nil && store.Sliceable(w.w) && table.out.updates == nil && !table.out.rowsAccessed && table.out.final != nil {
+			n.Store.Window = unsliced + store.BySlices
 		}
 		return check(n)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 )
@@ -51,12 +52,12 @@ func (p *triggerProcessor[K, V, A]) Process(ctx *Context[A], r Record[K, V]) err
 	}
 	p.open(ctx)
 	var none A
-	stored := state.Borrow(p.delta)
+	stored := store.Borrow((*store.Value[A])(p.delta))
 	found := stored != nil
 	if !found {
 		stored = &none
 	}
-	known := found || p.merge != nil && state.Borrow(p.total) != nil
+	known := found || p.merge != nil && store.Borrow((*store.Value[A])(p.total)) != nil
 	if p.guard == nil {
 		return p.storeAndTrigger(ctx, r, p.add(*stored, r.Value, r.Time.UnixMilli(), found), known)
 	}
@@ -107,8 +108,8 @@ func (p *triggerProcessor[K, V, A]) storeAndTrigger(ctx *Context[A], r Record[K,
 		p.tick.Set(p.nextTick(ctx, r.Time))
 		st.Ticks = true
 	}
-	state.Adopt(p.delta, delta)
-	state.Adopt(p.trigger, st)
+	adopt(p.delta, delta)
+	adopt(p.trigger, st)
 	return nil
 }
 
@@ -146,8 +147,8 @@ func (p *triggerProcessor[K, V, A]) emit(ctx *Context[A], total A, st triggerSta
 	}
 	ctx.Emit(total)
 	st.Changed = false
-	state.Adopt(p.total, total)
-	state.Adopt(p.trigger, st)
+	adopt(p.total, total)
+	adopt(p.trigger, st)
 	return nil
 }
 
@@ -175,7 +176,7 @@ func (p *triggerProcessor[K, V, A]) emitIfChanged(ctx *Context[A], st triggerSta
 		return nil
 	}
 	if !st.Changed {
-		state.Adopt(p.trigger, st)
+		adopt(p.trigger, st)
 		return nil
 	}
 	if ctx.call.Watermark == math.MaxInt64 {
@@ -189,7 +190,7 @@ func (p *triggerProcessor[K, V, A]) emitIfChanged(ctx *Context[A], st triggerSta
 		total = p.merged(delta)
 		return nil
 	}) {
-		state.Adopt(p.trigger, st)
+		adopt(p.trigger, st)
 		return nil
 	}
 	return p.emit(ctx, total, st)

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -169,11 +169,11 @@ func (c windowSpec) String() string {
 }
 
 // layout returns the state store layout for this kind of window.
-func (c windowSpec) layout() state.Layout {
+func (c windowSpec) layout() store.Layout {
 	if c.session != nil {
-		return state.RowsBySession(*c.session)
+		return store.RowsBySession(*c.session)
 	}
-	return state.RowsByWindow(*c.fixed)
+	return store.RowsByWindow(*c.fixed)
 }
 
 // maxLength returns the maximum time from a row's timestamp to the end of its window. It samples many windows because

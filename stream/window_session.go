@@ -6,6 +6,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
@@ -54,7 +55,7 @@ func aggregateSessions[K, V, A any](
 	s Sessions[K, V], op *graph.Operation, name string, fold operator.Fold[V, A], opts []state.Option,
 ) WindowedTable[K, A] {
 	n := addWindowStateful[K, A](s.h.top, s.w, op, name, graph.SessionKind, s.h.at.node, opts)
-	n.Layout = state.RowsBySession(s.w)
+	n.Layout = store.RowsBySession(s.w)
 	delay := s.w.GapMs() + s.w.GraceMs()
 	table := windowedTable(s.h, n, s.late, fold, delay, func(t *flow.Env, sp operator.Spec[K, V, A]) (flow.Push[K, V], error) {
 		return operator.Session(t, sp, s.w)

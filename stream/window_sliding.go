@@ -3,6 +3,7 @@ package stream
 import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -19,7 +20,7 @@ type Sliding[K, V any] struct {
 }
 
 func newSliding[K, V any](h handle[K, V], w window.Slide) Sliding[K, V] {
-	return Sliding[K, V]{partialWindows[K, V, window.Slide]{h, w, &lateOutlet[K, V]{}, state.SlidingKind}}
+	return Sliding[K, V]{partialWindows[K, V, window.Slide]{h, w, &lateOutlet[K, V]{}, store.SlidingKind}}
 }
 
 // Count counts the records of each key and window in the state store called name.

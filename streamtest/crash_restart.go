@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // stateMemory is small because tests hold little state and open many databases.
@@ -20,7 +20,7 @@ const stateMemory = 1 << 20
 
 // openState opens the database on d.fs.
 func (d *Driver) openState() (err error) {
-	d.db, err = state.Open(state.Options{
+	d.db, err = store.Open(store.Options{
 		Dir: "state", FS: d.fs, MemoryLimit: stateMemory, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	})
 	return err
@@ -68,7 +68,7 @@ func (d *Driver) offsets(inputs []*task.Input) ([]checkpoint.Offset, error) {
 }
 
 // lease opens a store partition and restores it from its changelog.
-func (d *Driver) lease(n *graph.Node, partition int32) (*state.Partition, error) {
+func (d *Driver) lease(n *graph.Node, partition int32) (*store.Partition, error) {
 	part, err := d.db.Lease(*n.Store, partition)
 	if err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (d *Driver) lease(n *graph.Node, partition int32) (*state.Partition, error)
 	return part, nil
 }
 
-func (d *Driver) restore(part *state.Partition, n *graph.Node, log *partitionLog) error {
+func (d *Driver) restore(part *store.Partition, n *graph.Node, log *partitionLog) error {
 	pos, _, err := part.Position()
 	if err != nil {
 		return err
@@ -91,10 +91,10 @@ func (d *Driver) restore(part *state.Partition, n *graph.Node, log *partitionLog
 		}
 		pos.Offset = log.start
 	}
-	var changes []state.Change
+	var changes []store.Change
 	for _, r := range log.read(pos.Offset) {
 		if pos.Offset = r.Offset + 1; !r.Attrs.IsControl() {
-			changes = append(changes, state.Change{Key: string(r.Key), Value: r.Value})
+			changes = append(changes, store.Change{Key: string(r.Key), Value: r.Value})
 		}
 	}
 	pos.Wall = d.now

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/globaltable"
 	"github.com/weirstream/weir/internal/storage/inventory"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -28,7 +28,7 @@ type Driver struct {
 	layout *layout
 	broker *broker
 	fs     *vfs.MemFS
-	db     *state.DB
+	db     *store.DB
 	rng    *rand.Rand
 	log    *slog.Logger
 	now    int64 // simulated wall clock, in ms since the epoch

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // A worker owns tasks and one transaction at a time, as in the engine.
@@ -45,7 +45,7 @@ func (w *worker) openTask(id task.ID) error {
 	}
 	t, err := task.New(task.Config{
 		ID: id, Plan: d.plan, Out: w.out, Now: func() int64 { return d.now }, Sleep: d.backOff, Upstream: d.layout.upstream,
-		Lease:      func(n *graph.Node) (*state.Partition, error) { return d.lease(n, id.Partition) },
+		Lease:      func(n *graph.Node) (*store.Partition, error) { return d.lease(n, id.Partition) },
 		Partitions: partitions, Committed: offsets, Ends: ends, CloseStep: d.opts.closeStep, Starts: d.restored.Starts(),
 		Life: w.ctx, Async: d.executor, Globals: d.globalsByNode(), Log: d.log, Launch: w.launch, Random: d.callRng.Uint64,
 		ExactBackoff: true, Order: task.OrderConfig{Format: func() int { return d.opts.format }, SimulatedClock: true},

@@ -6,8 +6,8 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/internal/data/keyorder"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // Limits on the result of one scan over keys that are not stored in their order.
@@ -168,7 +168,7 @@ func (k KeyRange) sortedPage(r Request, limit int, fetch func(Request) (Result, 
 			batch.Add(keyorder.Item{Key: key, Value: row, Bytes: len(row.Key) + len(row.Value)})
 		}
 	}
-	for r.Page, r.Limit = nil, state.MaxSelected; ; {
+	for r.Page, r.Limit = nil, store.MaxSelected; ; {
 		a, err := fetch(r)
 		if err == nil {
 			err = k.filter(r.Store, a.Rows, add)

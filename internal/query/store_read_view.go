@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/data/remedy"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // ReadView runs a request against the view of one store partition. If the view is not open yet, ReadView calls wake so
 // that the task's worker opens it, and waits for up to a second.
-func ReadView(ctx context.Context, s Store, v *state.View, r Request, wake func()) (Result, error) {
+func ReadView(ctx context.Context, s Store, v *store.View, r Request, wake func()) (Result, error) {
 	if err := s.Check(r); err != nil {
 		return Result{}, err
 	}
@@ -29,9 +29,9 @@ func ReadView(ctx context.Context, s Store, v *state.View, r Request, wake func(
 		switch {
 		case err == nil:
 			return s.resultOf(p, r, asOf)
-		case errors.Is(err, state.ErrReleased):
+		case errors.Is(err, store.ErrReleased):
 			return Result{}, fmt.Errorf("%w: %w", ErrNotReady, err)
-		case !errors.Is(err, state.ErrUnseen):
+		case !errors.Is(err, store.ErrUnseen):
 			return Result{}, err
 		}
 		wake()
@@ -90,11 +90,11 @@ func kindNames(kinds []Kind) string {
 	return "key and range queries because it is not windowed"
 }
 
-func selectPage(ctx context.Context, v *state.View, r Request) (state.Page, error) {
+func selectPage(ctx context.Context, v *store.View, r Request) (store.Page, error) {
 	if r.Kind == Get {
 		return v.Get(string(r.Key))
 	}
-	s := state.Selection{From: r.From, To: r.To, Start: math.MinInt64, End: math.MaxInt64, After: r.Page, Limit: r.Limit}
+	s := store.Selection{From: r.From, To: r.To, Start: math.MinInt64, End: math.MaxInt64, After: r.Page, Limit: r.Limit}
 	switch r.Kind {
 	case Windows:
 		s.ByKey, s.Key, s.Start, s.End = true, r.Key, r.Start, r.End
@@ -112,7 +112,7 @@ func selectPage(ctx context.Context, v *state.View, r Request) (state.Page, erro
 	return v.Select(ctx, s)
 }
 
-func (s Store) resultOf(p state.Page, r Request, asOf time.Time) (Result, error) {
+func (s Store) resultOf(p store.Page, r Request, asOf time.Time) (Result, error) {
 	if s.HistoryRetention > 0 {
 		return s.versions(p, r, asOf)
 	}

@@ -6,18 +6,18 @@ import (
 	"math"
 	"time"
 
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
 // versions builds the result for a versioned table, where each stored row holds the history of one key. A Versions
 // request gets every version that was valid in its time range; other requests get the latest value.
-func (s Store) versions(p state.Page, r Request, asOf time.Time) (Result, error) {
+func (s Store) versions(p store.Page, r Request, asOf time.Time) (Result, error) {
 	a := Result{Next: p.Next, AsOf: asOf, Watermark: p.Watermark, Rows: []Row{}}
 	from, to := int64(math.MaxInt64-1), int64(math.MaxInt64)
 	if r.Kind == Versions {
 		a.Next = nil // the cursor pages through versions, not keys
-		since := state.Since(p.Watermark, s.HistoryRetention)
+		since := store.Since(p.Watermark, s.HistoryRetention)
 		if r.End <= since {
 			return Result{}, fmt.Errorf("%w: store %s retains versions for %v, so its history starts at %v; query a later time", ErrRejected, s.Name,
 				time.Duration(s.HistoryRetention)*time.Millisecond, time.UnixMilli(since).UTC().Format(time.RFC3339Nano))
@@ -28,7 +28,7 @@ func (s Store) versions(p state.Page, r Request, asOf time.Time) (Result, error)
 		}
 	}
 	for _, row := range p.Rows {
-		history, err := state.History(row.Value, from, to)
+		history, err := store.History(row.Value, from, to)
 		if err != nil {
 			return Result{}, fmt.Errorf("store %s: cannot decode the version history of key %q: %w", s.Name, row.Key, err)
 		}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // An Action specifies how a failed record is handled.
@@ -124,7 +124,7 @@ func isMisuse(err error) bool {
 }
 
 func isStateError(err error) bool {
-	var failed *state.Error
+	var failed *store.Error
 	return errors.As(err, &failed)
 }
 

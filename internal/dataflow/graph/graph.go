@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/query"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -134,8 +134,8 @@ type Node struct {
 	KeepLog  time.Duration // retention of changelog records that the database has applied
 
 	// State store.
-	Store       *state.Descriptor
-	Layout      state.Layout // storage format of a table's rows
+	Store       *store.Descriptor
+	Layout      store.Layout // storage format of a table's rows
 	Row         reflect.Type // value type; nil if the values are internal
 	Window      string       // description of an aggregation's window, including the grace period
 	WindowBytes int          // length of the window suffix of store keys
@@ -149,7 +149,7 @@ type Node struct {
 	feedsOtherTimers bool // see HidesTimers
 
 	// Global table: the constructor, which takes the cache size in bytes.
-	NewGlobal func(rows *state.Global, bytes int64) flow.Global
+	NewGlobal func(rows *store.Global, bytes int64) flow.Global
 
 	// Interactive queries.
 	Codec      query.Codec                    // decodes a table's rows; nil for other stores

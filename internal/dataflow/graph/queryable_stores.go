@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/query"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Stores describes the state stores and global tables for interactive queries. tasks returns the task count of a
@@ -50,15 +50,15 @@ func (n *Node) queryKinds() (kinds []query.Kind, unsupported string) {
 	switch {
 	case n.Pieces != nil:
 		return []query.Kind{query.Entries, query.TaskEntries}, ""
-	case n.Codec == nil, n.Store.Kind == state.Processing: // a processor with only timers
+	case n.Codec == nil, n.Store.Kind == store.Processing: // a processor with only timers
 		return nil, fmt.Sprintf("store %s is internal to %s (%s) and cannot be queried: materialize the operator's output as a "+
 			"table, for example with ToTable", n.Name, n.Op, n.Where)
-	case strings.HasSuffix(n.Store.Window, state.BySlices):
+	case strings.HasSuffix(n.Store.Window, store.BySlices):
 		return nil, fmt.Sprintf("store %s holds slices of overlapping windows and cannot be queried"+remedy.List(
 			"call Queried on the table to store whole windows",
 			"materialize its final results as a table",
 		), n.Name)
-	case n.Store.Kind == state.SlidingKind, n.Store.Kind == state.GrowingKind:
+	case n.Store.Kind == store.SlidingKind, n.Store.Kind == store.GrowingKind:
 		return nil, fmt.Sprintf("store %s holds partial aggregates, not whole windows, and cannot be queried: materialize its "+
 			"final results as a table", n.Name)
 	case n.Store.Kind == "window", n.Store.Kind == "session":

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/shape"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -29,7 +29,7 @@ type RowAccess struct {
 	Growing *window.Growing // nil unless the windows are cumulative
 	Session window.Session
 	Slide   window.Slide
-	Wait    state.Wait
+	Wait    store.Wait
 	Outer   [2]bool // the sides of a stream-stream join that emit their unmatched records
 
 	ForeignJoin *ForeignJoin // set on the stores and repartition sources of a foreign-key join

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // DrivingInputs returns the sources of a node's sub-topology whose minimum is the watermark that the node follows.
@@ -74,7 +74,7 @@ func (p *Plan) Timing(n *Node) string {
 // HasFrontier reports whether a task commits how far the node has fired. That includes processors: the output of their timers must
 // not fall behind windows that are closed downstream.
 func (n *Node) HasFrontier() bool {
-	return n.ClosesRows() || (n.Store != nil && n.Store.Kind == state.Processing && !n.isGuard())
+	return n.ClosesRows() || (n.Store != nil && n.Store.Kind == store.Processing && !n.isGuard())
 }
 
 // CheckedFor returns for how long after its event time a guard can check a record, in ms. It is 0 if n drops no record as too old to check.

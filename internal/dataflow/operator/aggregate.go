@@ -2,7 +2,7 @@ package operator
 
 import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -28,12 +28,12 @@ func Aggregate[K, V, A any](t *flow.Env, s Spec[K, V, A]) (flow.Push[K, V], erro
 }
 
 // openKeyValue opens the store of an operator.
-func openKeyValue[K, V, A any](t *flow.Env, s Spec[K, V, A]) (*state.KeyValue[A], error) {
+func openKeyValue[K, V, A any](t *flow.Env, s Spec[K, V, A]) (*store.KeyValue[A], error) {
 	part, log, _, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
 		return nil, err
 	}
-	return state.OpenKeyValue(part, log, s.Value)
+	return store.OpenKeyValue(part, log, s.Value)
 }
 
 // provide registers the table for lookups and enables the change tracking that downstream operators need.
@@ -43,7 +43,7 @@ func (op *aggregate[K, V, A]) provide[_ onDemand](t *flow.Env) {
 	op.groupMarks = t.GroupMarks(op.Node())
 	op.emitsDeletes = op.Changes != nil || op.Updates != nil
 	if op.Changes != nil {
-		op.expired = func(c *flow.Context, r *state.Row[A], old Entry[A]) error { return op.reportExpired(c, r, old) }
+		op.expired = func(c *flow.Context, r *store.Row[A], old Entry[A]) error { return op.reportExpired(c, r, old) }
 	}
 	if op.Updates != nil {
 		op.store.TellChanges()
@@ -54,7 +54,7 @@ func (op *aggregate[K, V, A]) provide[_ onDemand](t *flow.Env) {
 }
 
 // reportChange emits the change of a row that has been touched.
-func (op *aggregate[K, V, A]) reportChange[_ onDemand](c *flow.Context, k K, key []byte, r *state.Row[A], ch Change[A]) {
+func (op *aggregate[K, V, A]) reportChange[_ onDemand](c *flow.Context, k K, key []byte, r *store.Row[A], ch Change[A]) {
 	if op.groupMarks == nil {
 		emitChange(c, op.Changes, k, key, ch)
 		return
@@ -65,13 +65,13 @@ func (op *aggregate[K, V, A]) reportChange[_ onDemand](c *flow.Context, k K, key
 }
 
 // reportExpired emits an expired row as a deletion.
-func (op *aggregate[K, V, A]) reportExpired[_ onDemand](c *flow.Context, r *state.Row[A], old Entry[A]) error {
+func (op *aggregate[K, V, A]) reportExpired[_ onDemand](c *flow.Context, r *store.Row[A], old Entry[A]) error {
 	gone := func(c *flow.Context, k K, _ A) { op.reportChange(c, k, c.RawKey, r, Change[A]{Old: old}) }
 	return op.emit(c, gone, r.Key(), r, r.Time, r.Time, window.Span{}, false)
 }
 
 // oldEntry captures a row before an update, if a downstream operator consumes changes.
-func (op *aggregate[K, V, A]) oldEntry[_ onDemand](r *state.Row[A], existed bool) (old Entry[A]) {
+func (op *aggregate[K, V, A]) oldEntry[_ onDemand](r *store.Row[A], existed bool) (old Entry[A]) {
 	if !existed || op.Changes == nil {
 		return old
 	}
@@ -79,12 +79,12 @@ func (op *aggregate[K, V, A]) oldEntry[_ onDemand](r *state.Row[A], existed bool
 }
 
 // isLive reports whether a row exists and has not expired for the current record.
-func (op *aggregate[K, V, A]) isLive[_ onDemand](c *flow.Context, r *state.Row[A], existed bool) bool {
+func (op *aggregate[K, V, A]) isLive[_ onDemand](c *flow.Context, r *store.Row[A], existed bool) bool {
 	return existed && !op.store.IsExpired(r, op.expiryWatermark(c))
 }
 
 // upsert returns the row that the current record will change. That row may have expired for the record before Fire has deleted it.
-func (op *aggregate[K, V, A]) upsert[_ onDemand](c *flow.Context, key []byte) (r *state.Row[A], existed bool, err error) {
+func (op *aggregate[K, V, A]) upsert[_ onDemand](c *flow.Context, key []byte) (r *store.Row[A], existed bool, err error) {
 	r, existed, err = op.store.Upsert(key)
 	if !existed {
 		c.Env.NoteNewRow(op.Spec.Node, key)
@@ -133,7 +133,7 @@ func (op *aggregate[K, V, A]) push(c *flow.Context, k K, v V) {
 // Flush implements flow.Stateful.
 func (op *aggregate[K, V, A]) Flush(c *flow.Context, commit, watermark int64) error {
 	op.guard.Reset()
-	return op.store.Flush(commit, func(r *state.Row[A]) error { return op.update(c, r, watermark) })
+	return op.store.Flush(commit, func(r *store.Row[A]) error { return op.update(c, r, watermark) })
 }
 
 // EmitUpdate implements flow.UpdateBuffer.
@@ -148,7 +148,7 @@ func (op *aggregate[K, V, A]) EmitUpdate(c *flow.Context, key string, _, waterma
 	return op.update(c, r, watermark)
 }
 
-func (op *base[K, V, A]) update[_ onDemand](c *flow.Context, r *state.Row[A], watermark int64) error {
+func (op *base[K, V, A]) update[_ onDemand](c *flow.Context, r *store.Row[A], watermark int64) error {
 	if op.groupMarks == nil || len(flow.WithoutMarks(r.Headers)) > 0 { // marks do not point into a fetch response
 		r.Headers = op.intern(r.Headers)
 	}
@@ -160,5 +160,5 @@ func (op *base[K, V, A]) update[_ onDemand](c *flow.Context, r *state.Row[A], wa
 
 // Each implements flow.Stateful.
 func (op *aggregate[K, V, A]) Each(f func(key any, w window.Span, value any) bool) error {
-	return op.each(op.store.All, f, func(r *state.Row[A]) window.Span { return window.Span{} })
+	return op.each(op.store.All, f, func(r *store.Row[A]) window.Span { return window.Span{} })
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -57,7 +57,7 @@ func (a *aggregation) commit(watermark int64) []output[int64] {
 	a.updates = nil
 	a.commits++
 	require.NoError(a.t, a.op.Flush(&a.ctx, a.commits, watermark))
-	a.op.Committed(a.commits, state.Position{Offset: a.commits})
+	a.op.Committed(a.commits, store.Position{Offset: a.commits})
 	return a.updates
 }
 
@@ -243,7 +243,7 @@ func TestKeyValueStoresNeverFire(t *testing.T) {
 		a := newAggregation(t, sums(name), kinds[name].build)
 		a.pushAt(3, "k", 1)
 		require.EqualValues(t, math.MaxInt64, a.op.Deadline())
-		require.Equal(t, state.Progress{Closed: math.MinInt64}, a.op.Progress())
+		require.Equal(t, store.Progress{Closed: math.MinInt64}, a.op.Progress())
 		require.EqualValues(t, math.MinInt64, a.op.Resume())
 		from, cut := a.op.NeededFrom(100)
 		require.False(t, cut)

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
@@ -67,7 +67,7 @@ func mapToSink(c *benchTask, internal bool) bytesPush {
 
 func counting() bytesSpec {
 	return bytesSpec{
-		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
+		Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
 		Fold: Fold[[]byte, int64]{
 			Add:   func(n int64, _ []byte, _ int64, _ bool) int64 { return n + 1 },
 			Merge: func(a, b int64) int64 { return a + b },
@@ -80,7 +80,7 @@ func counting() bytesSpec {
 // lookups join records with a table that has a row for each.
 func lookups(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
 	rows, err := Table(c.task, Spec[[]byte, []byte, []byte]{
-		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "rows"}, Key: serde.Bytes, Value: serde.Bytes,
+		Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "rows"}, Key: serde.Bytes, Value: serde.Bytes,
 	})
 	require.NoError(t, err)
 	reads(func(*benchTask) (bytesPush, error) { return rows, nil })(t, c, recs)()
@@ -97,7 +97,7 @@ func lookups(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
 // joins alternates records between the sides of a 1 s join. Each pass is a minute later, so that the buffer empties.
 func joins(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
 	op, err := NewJoin(c.task, JoinSpec[[]byte, []byte, []byte, []byte]{
-		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "pairs", Kind: state.JoinKind, Value: "join(bytes,bytes)"},
+		Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "pairs", Kind: store.JoinKind, Value: "join(bytes,bytes)"},
 		Key: serde.Bytes, Left: serde.Bytes, Right: serde.Bytes,
 		Window: join.Within(time.Second), Joiner: Joiner[[]byte, []byte, []byte]{Pair: func(l, _ []byte) []byte { return l }},
 		Next: func(*flow.Context, []byte, []byte) {},
@@ -143,7 +143,7 @@ func flushes(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
 		count()
 		commit++
 		require.NoError(t, op.Flush(&c.ctx, commit, 5_000))
-		op.Committed(commit, state.Position{Offset: commit})
+		op.Committed(commit, store.Position{Offset: commit})
 	}
 }
 

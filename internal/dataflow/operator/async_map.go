@@ -10,8 +10,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -274,7 +274,7 @@ type noStore struct {
 
 func (n noStore) Node() int                                             { return n.node }
 func (noStore) Each(func(key any, w window.Span, value any) bool) error { return nil }
-func (noStore) Committed(int64, state.Position)                         {}
+func (noStore) Committed(int64, store.Position)                         {}
 func (noStore) WriteBehind(int64, int) (int, error)                     { return 0, nil }
 func (noStore) Bytes() int64                                            { return 0 }
 func (noStore) Dirty() int                                              { return 0 }

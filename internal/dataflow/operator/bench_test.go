@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -36,7 +36,7 @@ func (n *discard) SendCarried(t *flow.Topic, p int32, key, value []byte, ms, _ i
 	n.Send(t, p, key, value, ms, hs)
 }
 
-// Append implements state.Changelog.
+// Append implements store.Changelog.
 func (n *discard) Append(key string, value []byte, _ int64) {
 	n.buf = append(append(n.buf[:0], key...), value...)
 }
@@ -50,19 +50,19 @@ type benchTask struct {
 
 func newBenchTask(b testing.TB) *benchTask {
 	c := &benchTask{}
-	db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem(), Logger: slog.New(slog.DiscardHandler)})
+	db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem(), Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(b, err)
-	var leases []*state.Partition
+	var leases []*store.Partition
 	b.Cleanup(func() {
 		for _, p := range leases {
 			p.Release()
 		}
 		require.NoError(b, db.Close())
 	})
-	open := func(_ int, d state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
+	open := func(_ int, d store.Descriptor) (*store.Partition, store.Changelog, store.Progress, error) {
 		part, err := db.Lease(d, 0)
 		leases = append(leases, part)
-		return part, &c.out, state.Progress{Closed: math.MinInt64}, err
+		return part, &c.out, store.Progress{Closed: math.MinInt64}, err
 	}
 	c.task = flow.NewEnv(0, 0, &c.out, make([]string, 8), open)
 	c.task.Now = func() int64 { return 0 }
@@ -120,7 +120,7 @@ func BenchmarkCount(b *testing.B) {
 		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) {
 			c := newBenchTask(b)
 			push, err := Aggregate(c.task, Spec[[]byte, []byte, int64]{
-				Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
+				Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
 				Fold:    Fold[[]byte, int64]{Add: func(n int64, _ []byte, _ int64, _ bool) int64 { return n + 1 }},
 				Updates: func(*flow.Context, []byte, int64) {},
 			})
@@ -136,7 +136,7 @@ func BenchmarkWindowedCount(b *testing.B) {
 		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) {
 			c := newBenchTask(b)
 			push, err := Windowed(c.task, Spec[[]byte, []byte, int64]{
-				Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
+				Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
 				Fold:    Fold[[]byte, int64]{Add: func(n int64, _ []byte, _ int64, _ bool) int64 { return n + 1 }},
 				Updates: func(*flow.Context, []byte, int64) {},
 			}, window.Tumbling(10*time.Second).Grace(5*time.Second))
@@ -169,7 +169,7 @@ func benchCounts(b *testing.B, c *benchTask, push flow.Push[[]byte, []byte], key
 		if i%benchFlush == benchFlush-1 {
 			commit++
 			require.NoError(b, op.Flush(&c.ctx, commit, watermark))
-			op.Committed(commit, state.Position{Offset: commit})
+			op.Committed(commit, store.Position{Offset: commit})
 		}
 	}
 	require.NoError(b, c.ctx.Err)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -123,7 +123,7 @@ func (op *deduplicate[K, V, ID]) drop(c *flow.Context, k K, v V, reason flow.Rea
 }
 
 // seen reports whether the ID was accepted less than Within from ms.
-func (op *deduplicate[K, V, ID]) seen(r *state.Row[Seen], ms int64) bool {
+func (op *deduplicate[K, V, ID]) seen(r *store.Row[Seen], ms int64) bool {
 	near := func(at int64) bool { return uint64(max(at, ms))-uint64(min(at, ms)) < uint64(op.user.Within) }
 	if near(r.Time) {
 		return true
@@ -141,7 +141,7 @@ func (op *deduplicate[K, V, ID]) seen(r *state.Row[Seen], ms int64) bool {
 const maxTimesAhead = 256
 
 // remember records the current event time for the ID and prunes times that can no longer match.
-func (op *deduplicate[K, V, ID]) remember(c *flow.Context, r *state.Row[Seen], existed bool) {
+func (op *deduplicate[K, V, ID]) remember(c *flow.Context, r *store.Row[Seen], existed bool) {
 	var known, others Seen
 	if existed {
 		known = append(Seen{r.Time}, r.Value...)
@@ -175,7 +175,7 @@ func (op *deduplicate[K, V, ID]) Flush(c *flow.Context, commit, _ int64) error {
 }
 
 // Committed implements flow.Cache.
-func (op *deduplicate[K, V, ID]) Committed(commit int64, pos state.Position) {
+func (op *deduplicate[K, V, ID]) Committed(commit int64, pos store.Position) {
 	if op.history != nil {
 		op.history.commit()
 	}
@@ -184,7 +184,7 @@ func (op *deduplicate[K, V, ID]) Committed(commit int64, pos state.Position) {
 
 // Each implements flow.Stateful. Keys and IDs are yielded in encoded form.
 func (op *deduplicate[K, V, ID]) Each(f func(key any, w window.Span, value any) bool) error {
-	return op.store.All(func(key string, r *state.Row[Seen]) bool {
+	return op.store.All(func(key string, r *store.Row[Seen]) bool {
 		return f(key, window.Span{}, append([]int64{r.Time}, r.Value...))
 	})
 }

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // maxReplayTimes limits the times that an ID keeps only for a replay, and thereby the size of its row and the work per record.
@@ -21,7 +21,7 @@ func newReplayHistory() *replayHistory {
 	return &replayHistory{flushed: math.MinInt64, committed: math.MinInt64}
 }
 
-func (h *replayHistory) noteExpired(_ *flow.Context, r *state.Row[Seen], old Entry[Seen]) error {
+func (h *replayHistory) noteExpired(_ *flow.Context, r *store.Row[Seen], old Entry[Seen]) error {
 	if h.expired == nil {
 		h.expired = map[string]Seen{}
 	}

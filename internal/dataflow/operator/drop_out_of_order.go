@@ -2,7 +2,7 @@ package operator
 
 import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -55,5 +55,5 @@ func (op *newest[K, V]) Flush(_ *flow.Context, commit, _ int64) error {
 
 // Each implements flow.Stateful. It yields the latest event time of each key, in ms.
 func (op *newest[K, V]) Each(f func(key any, w window.Span, value any) bool) error {
-	return op.store.All(func(key string, r *state.Row[int64]) bool { return f(key, window.Span{}, r.Time) })
+	return op.store.All(func(key string, r *store.Row[int64]) bool { return f(key, window.Span{}, r.Time) })
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -17,7 +17,7 @@ import (
 type MapDurable[K, V, U any] struct {
 	Node       int32
 	Policy     *flow.Policy
-	Descriptor state.Descriptor
+	Descriptor store.Descriptor
 	Key        serde.Serde[K]
 	Value      serde.Serde[V]
 	Calls      int
@@ -101,7 +101,7 @@ func (m MapDurable[K, V, U]) inspect(key, value []byte, deleted bool) (any, any,
 // Each implements flow.Stateful.
 func (op *durable) Each(f func(key any, w window.Span, value any) bool) error {
 	var bad error
-	err := op.store.All(func(rowKey string, r *state.Row[[]byte]) bool {
+	err := op.store.All(func(rowKey string, r *store.Row[[]byte]) bool {
 		var p *pendingRecord
 		var k, v any
 		if p, bad = parsePendingKey(rowKey); bad == nil {

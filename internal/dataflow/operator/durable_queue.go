@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // MaxPending is the number of pending records at which a task pauses its input, unless queuedPerCall per call is more.
@@ -33,7 +33,7 @@ type durable struct {
 	emit    func(c *flow.Context, a *attempt)
 	inspect func(key, value []byte, deleted bool) (k, v any, err error)
 
-	store     *state.KeyValue[[]byte]
+	store     *store.KeyValue[[]byte]
 	changelog *flow.Topic
 	scheme    *flow.IdempotencyScheme
 	lag       int64 // of the input watermark behind the task's, in ms
@@ -86,13 +86,13 @@ func (w *awaitingCommit[T]) commit(f func(T)) {
 	w.items, w.flushed = slices.Delete(w.items, 0, w.flushed), 0
 }
 
-func (op *durable) open(d state.Descriptor) error {
+func (op *durable) open(d store.Descriptor) error {
 	t := op.task
 	part, log, _, err := t.Store(int(op.node), d)
 	if err != nil {
 		return err
 	}
-	if op.store, err = state.OpenKeyValue[[]byte](part, log, serde.Bytes); err != nil {
+	if op.store, err = store.OpenKeyValue[[]byte](part, log, serde.Bytes); err != nil {
 		return err
 	}
 	if op.changelog, err = t.Out.Topic(t.App + "-" + op.name() + "-changelog"); err != nil {
@@ -113,7 +113,7 @@ func (op *durable) open(d state.Descriptor) error {
 func (op *durable) load() error {
 	var all []*pendingRecord
 	var bad error
-	err := op.store.All(func(rowKey string, r *state.Row[[]byte]) bool {
+	err := op.store.All(func(rowKey string, r *store.Row[[]byte]) bool {
 		p, err := parsePendingKey(rowKey)
 		var stored storedRecord
 		if err == nil {
@@ -272,7 +272,7 @@ func (op *durable) Flush(_ *flow.Context, commit, _ int64) error {
 }
 
 // Committed implements flow.Cache.
-func (op *durable) Committed(commit int64, pos state.Position) {
+func (op *durable) Committed(commit int64, pos store.Position) {
 	op.store.Committed(commit, pos)
 	op.added.commit(op.markCommitted)
 	op.settled.commit(op.set.release)

@@ -11,8 +11,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -25,9 +25,9 @@ const (
 )
 
 // PendingPieces returns the state variables of a MapDurable store, given the description of the value serde.
-func PendingPieces(value string) map[string]state.Piece {
+func PendingPieces(value string) map[string]store.Piece {
 	sequence := serde.Describe(serde.Int64)
-	return map[string]state.Piece{
+	return map[string]store.Piece{
 		PendingVariable:   {Kind: "map", Encoding: sequence + ":" + value},
 		tombstoneVariable: {Kind: "map", Encoding: sequence + ":"},
 	}
@@ -140,7 +140,7 @@ func sameStoredHeader(a, b kgo.RecordHeader) bool {
 }
 
 // decodeStoredRecord is the inverse of encode. The result aliases the row's header, which is never modified in place.
-func decodeStoredRecord(row *state.Row[[]byte]) (s storedRecord, err error) {
+func decodeStoredRecord(row *store.Row[[]byte]) (s storedRecord, err error) {
 	if len(row.Headers) != 1 || row.Headers[0].Key != pendingHeader {
 		return s, errMalformedPending
 	}

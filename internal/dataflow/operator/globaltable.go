@@ -7,8 +7,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // A GlobalSpec configures a global table.
@@ -17,7 +17,7 @@ type GlobalSpec[K, V any] struct {
 	Policy *flow.Policy
 	Key    serde.Serde[K]
 	Value  serde.Serde[V]
-	Store  *state.Global
+	Store  *store.Global
 	Bytes  int64 // size of the cache of decoded rows
 }
 
@@ -37,16 +37,16 @@ func NewGlobal[K, V any](s GlobalSpec[K, V]) *Global[K, V] {
 
 // Change implements flow.Global. Records with null keys are dropped and counted. Records are decoded here to apply the
 // error policy, because the source record is not available at lookup time.
-func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (state.Change, bool) {
+func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (store.Change, bool) {
 	s := &g.spec
 	begin(c, rec, rec.Timestamp.UnixMilli())
 	if c.NullKey {
 		c.Drop(s.Node, flow.NullKey)
-		return state.Change{}, false
+		return store.Change{}, false
 	}
 	if flow.IsCopyForStreams(rec) {
 		c.Drop(s.Node, flow.Older)
-		return state.Change{}, false
+		return store.Change{}, false
 	}
 	policy := s.Policy
 	if policy.Action == flow.Stop {
@@ -60,22 +60,22 @@ func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (state.Change, b
 				"skip such records with "+remedy.Skip.In(c.Env.Language),
 			), c.Err, rec.Topic)
 		}
-		return state.Change{}, false
+		return store.Change{}, false
 	}
 	key := rec.Key
 	if !g.raw {
 		var err error
 		if key, err = s.Key.Append(nil, k); err != nil {
 			c.Reject(s.Policy, s.Node, flow.Undecodable, fmt.Errorf("cannot re-encode the key of a global table record: %w", err), 1)
-			return state.Change{}, false
+			return store.Change{}, false
 		}
 	}
 	// Rows have no headers, so a schema ID from a header is stored as a prefix.
-	return state.Change{Key: string(key), Value: g.schemas.Value(rec)}, true
+	return store.Change{Key: string(key), Value: g.schemas.Value(rec)}, true
 }
 
 // Write implements flow.Global.
-func (g *Global[K, V]) Write(changes []state.Change, e state.Extent) error {
+func (g *Global[K, V]) Write(changes []store.Change, e store.Extent) error {
 	g.cache.begin(changes)
 	defer g.cache.end(changes)
 	return g.spec.Store.Write(changes, e)
@@ -103,7 +103,7 @@ func (g *Global[K, V]) find(c *flow.Context, key []byte) Entry[V] {
 }
 
 // Show implements flow.Global.
-func (g *Global[K, V]) Show(e state.Extent) { g.spec.Store.Show(e) }
+func (g *Global[K, V]) Show(e store.Extent) { g.spec.Store.Show(e) }
 
 // Clear implements flow.Global. It runs before any lookup, so the cache is empty.
 func (g *Global[K, V]) Clear() error { return g.spec.Store.Clear() }

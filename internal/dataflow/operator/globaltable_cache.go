@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 	"sync"
 
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // A rowCache is a size-limited cache of a global table's decoded rows, including negative lookups. All tasks share it:
@@ -75,7 +75,7 @@ func (s *cacheShard[V]) put(key []byte, r cachedRow[V], written uint64) {
 }
 
 // begin invalidates the rows about to be written and suspends inserts into their shards.
-func (c *rowCache[V]) begin(changes []state.Change) {
+func (c *rowCache[V]) begin(changes []store.Change) {
 	for _, ch := range changes {
 		s := c.shard([]byte(ch.Key))
 		s.mu.Lock()
@@ -87,7 +87,7 @@ func (c *rowCache[V]) begin(changes []state.Change) {
 }
 
 // end resumes the inserts that begin suspended.
-func (c *rowCache[V]) end(changes []state.Change) {
+func (c *rowCache[V]) end(changes []store.Change) {
 	for _, ch := range changes {
 		s := c.shard([]byte(ch.Key))
 		s.mu.Lock()

@@ -12,8 +12,8 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // During concurrent writes, a reader never sees an old row after a newer one, for any cache size.
@@ -23,7 +23,7 @@ func TestGlobalTableReadsAreMonotonic(t *testing.T) {
 	const keys, rounds, readers = 20, 60, 3
 	for name, bytes := range map[string]int64{"no cache": 0, "a cache that is too small": 64 * 400, "a large cache": 1 << 20} {
 		t.Run(name, func(t *testing.T) {
-			db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem()})
+			db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem()})
 			require.NoError(t, err)
 			defer func() { require.NoError(t, db.Close()) }()
 			rows, _, err := db.OpenGlobal("table")
@@ -38,7 +38,7 @@ func TestGlobalTableReadsAreMonotonic(t *testing.T) {
 			}
 			task := flow.NewEnv(0, 0, nil, []string{"table"}, nil)
 			for round := range int64(rounds) {
-				var changes []state.Change
+				var changes []store.Change
 				for k := range keys {
 					value, err := serde.Int64.Append(nil, round+1)
 					require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestGlobalTableReadsAreMonotonic(t *testing.T) {
 					require.True(t, ok)
 					changes = append(changes, change)
 				}
-				require.NoError(t, table.Write(changes, state.Extent{}))
+				require.NoError(t, table.Write(changes, store.Extent{}))
 			}
 			done.Wait()
 			require.EqualValues(t, keys, table.Rows())

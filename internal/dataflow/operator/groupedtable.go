@@ -6,8 +6,8 @@ import (
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -71,7 +71,7 @@ func (op *groupedTable[K, V, A]) hideEmptyGroups() {
 		}
 	}
 	if expired := op.expired; expired != nil {
-		op.expired = func(c *flow.Context, r *state.Row[Group[A]], old Entry[Group[A]]) error {
+		op.expired = func(c *flow.Context, r *store.Row[Group[A]], old Entry[Group[A]]) error {
 			if old.Value.Rows <= 0 {
 				return nil
 			}
@@ -82,11 +82,11 @@ func (op *groupedTable[K, V, A]) hideEmptyGroups() {
 
 // Each implements flow.Stateful.
 func (op *groupedTable[K, V, A]) Each(f func(key any, w window.Span, value any) bool) error {
-	groups := func(visit func(string, *state.Row[Group[A]]) bool) error {
-		return op.store.All(func(key string, r *state.Row[Group[A]]) bool { return r.Value.Rows <= 0 || visit(key, r) })
+	groups := func(visit func(string, *store.Row[Group[A]]) bool) error {
+		return op.store.All(func(key string, r *store.Row[Group[A]]) bool { return r.Value.Rows <= 0 || visit(key, r) })
 	}
 	return op.each(groups, func(key any, w window.Span, g any) bool { return f(key, w, g.(Group[A]).Value) },
-		func(*state.Row[Group[A]]) window.Span { return window.Span{} })
+		func(*store.Row[Group[A]]) window.Span { return window.Span{} })
 }
 
 func (op *groupedTable[K, V, A]) push(c *flow.Context, k K, ch Change[V]) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/subkey"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // A failed change leaves the aggregate as it was, but the table has moved on: its next change of that row retracts a value that was
@@ -22,7 +22,7 @@ import (
 type ledger[V, A any] struct {
 	c      *flow.Context
 	rows   *expiring[Group[A]]
-	group  *state.Row[Group[A]]
+	group  *store.Row[Group[A]]
 	serde  ChangeSerde[V]
 	forget func(row string) // Guard.Forget
 }
@@ -101,13 +101,13 @@ func (l ledger[V, A]) resize(stack string, height, by int64) {
 	l.forget(l.group.Key())
 }
 
-func (op *groupedTable[K, V, A]) ledgerOf(c *flow.Context, r *state.Row[Group[A]]) ledger[V, A] {
+func (op *groupedTable[K, V, A]) ledgerOf(c *flow.Context, r *store.Row[Group[A]]) ledger[V, A] {
 	return ledger[V, A]{c, &op.expiring, r, ChangeSerde[V]{op.regrouping.Rows}, op.groups.Forget}
 }
 
 // applyTracked applies a change to the group in r and keeps its ledger. It reports whether the aggregate was updated. redriven is
 // the record's ledgerHeader, if it has one.
-func (op *groupedTable[K, V, A]) applyTracked(c *flow.Context, r *state.Row[Group[A]], ch Change[V], redriven string) bool {
+func (op *groupedTable[K, V, A]) applyTracked(c *flow.Context, r *store.Row[Group[A]], ch Change[V], redriven string) bool {
 	if r.Value.Failed == 0 && redriven == "" {
 		ok := op.attempt(c, r, ch)
 		if !ok {
@@ -181,7 +181,7 @@ func (op *groupedTable[K, V, A]) retryRemovals(l ledger[V, A]) {
 }
 
 // attempt folds a change into r under the error policy, and reports whether it succeeded.
-func (op *groupedTable[K, V, A]) attempt(c *flow.Context, r *state.Row[Group[A]], ch Change[V]) bool {
+func (op *groupedTable[K, V, A]) attempt(c *flow.Context, r *store.Row[Group[A]], ch Change[V]) bool {
 	source := c.Source
 	g, ok := call(c, op.Policy, op.Spec.Node, func(own Change[V]) (g Group[A]) {
 		failed := true

@@ -8,8 +8,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/subkey"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // A row takes each value in turn, where 0 deletes it. Values from 10 on fail until their dead letters are redriven.
@@ -18,7 +18,7 @@ func TestRedrivenChangeCountsOnce(t *testing.T) {
 	for _, values := range [][]int64{{10}, {2, 10}, {10, 0}, {10, 3}, {2, 10, 20}, {10, 2, 10}} {
 		r, fixed, sum := newFixture(t), false, int64(0)
 		push, err := GroupedTable(r.task, Spec[string, Change[int64], int64]{
-			Node: node, Key: serde.String, Value: serde.Int64, Descriptor: state.Descriptor{Name: "sum", Kind: "key-value"},
+			Node: node, Key: serde.String, Value: serde.Int64, Descriptor: store.Descriptor{Name: "sum", Kind: "key-value"},
 			Policy: &flow.Policy{Action: flow.DeadLetter, Topic: "dlq"},
 			Changes: func(c *flow.Context, _ string, ch Change[int64]) {
 				require.NotContains(t, headerText(c.Headers), ledgerHeader)

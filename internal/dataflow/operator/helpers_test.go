@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -31,7 +31,7 @@ type fixture struct {
 	sent    []sentRecord
 	lowered []int64 // deadlines reported by the operator
 	log     []string
-	part    *state.Partition // of the store that was opened last
+	part    *store.Partition // of the store that was opened last
 	now     int64
 }
 
@@ -47,8 +47,8 @@ type sentRecord struct {
 
 func newFixture(t *testing.T) *fixture {
 	r := &fixture{t: t}
-	open := func(_ int, d state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
-		db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem(), Logger: slog.New(slog.DiscardHandler)})
+	open := func(_ int, d store.Descriptor) (*store.Partition, store.Changelog, store.Progress, error) {
+		db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem(), Logger: slog.New(slog.DiscardHandler)})
 		require.NoError(t, err)
 		part, err := db.Lease(d, 5)
 		require.NoError(t, err)
@@ -57,7 +57,7 @@ func newFixture(t *testing.T) *fixture {
 			part.Release()
 			require.NoError(t, db.Close())
 		})
-		return part, r, state.Progress{Closed: math.MinInt64}, nil
+		return part, r, store.Progress{Closed: math.MinInt64}, nil
 	}
 	r.task = flow.NewEnv(0, 5, r, []string{"upstream", "operator"}, open)
 	r.task.Now = func() int64 { return r.now }
@@ -85,7 +85,7 @@ func (r *fixture) SendCarried(t *flow.Topic, partition int32, key, value []byte,
 	r.sent = append(r.sent, sentRecord{t.Name, partition, clone(key), clone(value), ms, carried, hs})
 }
 
-// Append implements state.Changelog.
+// Append implements store.Changelog.
 func (r *fixture) Append(key string, value []byte, _ int64) {
 	if value == nil {
 		key += " deleted"
@@ -169,7 +169,7 @@ func (even) Decode(b []byte) (int64, error) {
 // sums returns the Spec of a sum whose aggregator panics on the value 13.
 func sums(kind string) Spec[string, int64, int64] {
 	return Spec[string, int64, int64]{
-		Node: node, Policy: &flow.Policy{Action: flow.Skip}, Descriptor: state.Descriptor{Name: "sums", Kind: kind},
+		Node: node, Policy: &flow.Policy{Action: flow.Skip}, Descriptor: store.Descriptor{Name: "sums", Kind: kind},
 		Key: serde.String, Value: serde.Int64,
 		Fold: Fold[int64, int64]{
 			Add: func(a, v, _ int64, _ bool) int64 {

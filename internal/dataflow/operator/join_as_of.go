@@ -3,15 +3,15 @@ package operator
 import (
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // An AsOfSpec configures a join of a stream with a versioned table.
 type AsOfSpec[K, V, V2, O any] struct {
 	Node       int32
 	Policy     *flow.Policy
-	Descriptor state.Descriptor
+	Descriptor store.Descriptor
 	Key        serde.Serde[K]
 	Value      serde.Serde[V]
 	Table      *Versioned[K, V2]
@@ -51,7 +51,7 @@ func (op *asOf[K, V, V2, O]) push(c *flow.Context, k K, v V) {
 
 // Fire implements flow.Stateful. It joins and emits the records whose grace period has ended.
 func (op *asOf[K, V, V2, O]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
-	return op.release(watermark, limit, func(key string, r *state.Row[V]) error {
+	return op.release(watermark, limit, func(key string, r *store.Row[V]) error {
 		v, err := op.s.Table.store.AsOf(flow.View(key), r.Start, op.wait.OverAt(0, r.Start)-1)
 		if err == nil && v == nil {
 			c.Miss(op.Spec.Node)

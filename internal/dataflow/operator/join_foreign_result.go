@@ -5,8 +5,8 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -72,7 +72,7 @@ type ForeignResult[K, O any] struct {
 
 // NewForeignResult creates the operator for one task. s.Value encodes join results; seen and d identify the store of
 // sequence numbers.
-func NewForeignResult[K, O any](t *flow.Env, s Spec[K, O, O], seen int, d state.Descriptor) (*ForeignResult[K, O], error) {
+func NewForeignResult[K, O any](t *flow.Env, s Spec[K, O, O], seen int, d store.Descriptor) (*ForeignResult[K, O], error) {
 	op := &ForeignResult[K, O]{}
 	err := op.open(t, s, ForeignRowSerde[O]{s.Value}, resultEntry[O], resultOf)
 	if err != nil {
@@ -124,7 +124,7 @@ func (op *ForeignResult[K, O]) PushLeft(c *flow.Context, k K, m Report[O]) {
 
 // updateTime is the timestamp of an update at ms to the result r, which may be nil. It never precedes the previous update,
 // although the left row may now refer to an older right row.
-func updateTime[O any](r *state.Row[ForeignRow[O]], ms int64) int64 {
+func updateTime[O any](r *store.Row[ForeignRow[O]], ms int64) int64 {
 	if r == nil {
 		return ms
 	}
@@ -167,7 +167,7 @@ func fromKey(task int32) []byte { return binary.BigEndian.AppendUint32(nil, uint
 
 // Flush implements flow.Stateful. A row without a result is emitted as a tombstone.
 func (op *ForeignResult[K, O]) Flush(c *flow.Context, commit, watermark int64) error {
-	return op.store.Flush(commit, func(r *state.Row[ForeignRow[O]]) error {
+	return op.store.Flush(commit, func(r *store.Row[ForeignRow[O]]) error {
 		r.Headers = op.intern(r.Headers)
 		if op.Updates == nil {
 			return nil

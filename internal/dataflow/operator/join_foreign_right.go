@@ -5,8 +5,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -23,19 +23,19 @@ type ForeignRight[K, V, K2, V2, O any] struct {
 	base[K2, struct{}, struct{}]
 	flow.Cache // the store, embedded as an interface to reduce compile time
 	neverFires
-	store       *state.Pieces
-	subscribers *state.Map[[]byte, subscriber[V]] // by left key
+	store       *store.Pieces
+	subscribers *store.Map[[]byte, subscriber[V]] // by left key
 }
 
 // subscribersOf declares the state variable that holds the subscriptions.
-func subscribersOf[V any](value serde.Serde[V]) *state.Map[[]byte, subscriber[V]] {
-	return state.NewMap[[]byte, subscriber[V]]("rows", serde.Bytes, subscriberSerde[V]{SubscriptionSerde[V]{value}})
+func subscribersOf[V any](value serde.Serde[V]) *store.Map[[]byte, subscriber[V]] {
+	return store.NewMap[[]byte, subscriber[V]]("rows", serde.Bytes, subscriberSerde[V]{SubscriptionSerde[V]{value}})
 }
 
 // DescribeSubscribers completes the description of the operator's store.
-func DescribeSubscribers[V any](d *state.Descriptor, value serde.Serde[V]) {
-	name, piece := state.Name(subscribersOf(value))
-	d.Pieces = map[string]state.Piece{name: piece}
+func DescribeSubscribers[V any](d *store.Descriptor, value serde.Serde[V]) {
+	name, piece := store.Name(subscribersOf(value))
+	d.Pieces = map[string]store.Piece{name: piece}
 }
 
 // Open initializes the operator for a task.
@@ -46,7 +46,7 @@ func (op *ForeignRight[K, V, K2, V2, O]) Open(t *flow.Env) (*ForeignRight[K, V, 
 	}
 	op.Joiner = joinerOnCopies(op.Joiner, rowCopier[K, V](), deepcopy.For[V2]())
 	op.subscribers = subscribersOf(op.Value)
-	if op.store, err = state.OpenPieces(part, log, []state.Declared{op.subscribers}); err != nil {
+	if op.store, err = store.OpenPieces(part, log, []store.Declared{op.subscribers}); err != nil {
 		return nil, err
 	}
 	op.base.Spec, op.Cache = op.Spec, op.store

@@ -2,8 +2,8 @@ package operator
 
 import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -12,15 +12,15 @@ type sequenceStore struct {
 	flow.Cache // the store, embedded as an interface to reduce compile time
 	neverFires
 	node  int
-	store *state.KeyValue[int64]
+	store *store.KeyValue[int64]
 }
 
-func openSequenceStore(t *flow.Env, node int, d state.Descriptor) (*sequenceStore, error) {
+func openSequenceStore(t *flow.Env, node int, d store.Descriptor) (*sequenceStore, error) {
 	part, log, _, err := t.Store(node, d)
 	if err != nil {
 		return nil, err
 	}
-	store, err := state.OpenKeyValue(part, log, serde.Int64)
+	store, err := store.OpenKeyValue(part, log, serde.Int64)
 	if err != nil {
 		return nil, err
 	}
@@ -57,5 +57,5 @@ func (s *sequenceStore) Flush(_ *flow.Context, commit, _ int64) error {
 
 // Each implements flow.Stateful.
 func (s *sequenceStore) Each(f func(key any, w window.Span, value any) bool) error {
-	return s.store.All(func(key string, r *state.Row[int64]) bool { return f(key, window.Span{}, r.Value) })
+	return s.store.All(func(key string, r *store.Row[int64]) bool { return f(key, window.Span{}, r.Value) })
 }

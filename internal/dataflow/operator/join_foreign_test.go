@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -52,13 +52,13 @@ func newFKJoinFixture(t *testing.T, seed uint64, left bool) *fkJoinFixture {
 	var err error
 	f.result, err = NewForeignResult(keeps.task, Spec[string, string, string]{
 		Node: node, Policy: &flow.Policy{}, Key: serde.String, Value: serde.String,
-		Descriptor: state.Descriptor{Name: "results", Kind: "key-value"},
+		Descriptor: store.Descriptor{Name: "results", Kind: "key-value"},
 		Changes:    f.changed, Updates: func(*flow.Context, string, string) {},
-	}, 0, state.Descriptor{Name: "seen", Kind: "key-value"})
+	}, 0, store.Descriptor{Name: "seen", Kind: "key-value"})
 	require.NoError(t, err)
 	for i := range f.rights {
 		r := task()
-		d := state.Descriptor{Name: "subscribers", Kind: state.Processing}
+		d := store.Descriptor{Name: "subscribers", Kind: store.Processing}
 		DescribeSubscribers(&d, serde.Int64)
 		right := &ForeignRight[string, int64, int64, string, string]{
 			Spec: Spec[int64, struct{}, struct{}]{Node: node, Policy: &flow.Policy{}, Key: serde.Int64, Descriptor: d},
@@ -78,7 +78,7 @@ func newFKJoinFixture(t *testing.T, seed uint64, left bool) *fkJoinFixture {
 	sends := task()
 	f.left, err = ForeignLeft[string, int64, int64, string]{
 		Spec: Spec[string, int64, int64]{
-			Node: node, Policy: &flow.Policy{}, Key: serde.String, Descriptor: state.Descriptor{Name: "sent", Kind: "key-value"},
+			Node: node, Policy: &flow.Policy{}, Key: serde.String, Descriptor: store.Descriptor{Name: "sent", Kind: "key-value"},
 		},
 		Foreign: serde.Int64, ForeignKey: func(r KeyedEntry[string, int64]) (int64, bool) { return foreignKey(r.Value) }, Unmatched: joiner.Left,
 		Subscribe: func(_ *flow.Context, k int64, s Subscription[int64]) {
@@ -194,7 +194,7 @@ func TestForeignKeyJoinConvergesInAnyOrder(t *testing.T) {
 // checkStores checks the contents of the result and subscription stores.
 func (f *fkJoinFixture) checkStores(want map[string]string) {
 	kept, results := 0, map[string]string{}
-	require.NoError(f.t, f.result.store.All(func(string, *state.Row[ForeignRow[string]]) bool { kept++; return true }))
+	require.NoError(f.t, f.result.store.All(func(string, *store.Row[ForeignRow[string]]) bool { kept++; return true }))
 	require.Equal(f.t, len(f.leftRows), kept, "one row for each left row")
 	require.NoError(f.t, f.result.Each(func(k any, _ window.Span, v any) bool {
 		results[k.(string)] = v.(string)

@@ -4,19 +4,19 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // A joinRowDecoder presents the encoded rows of a join store as rows of other stores are.
 type joinRowDecoder[S any] struct {
 	store storehooks.JoinStore
 	serde serde.Serde[S]
-	row   state.Row[S]
+	row   store.Row[S]
 }
 
 // decode returns the row that the store yielded last. The result is valid until the next call.
-func (d *joinRowDecoder[S]) decode(r *storehooks.JoinRow) (_ *state.Row[S], err error) {
+func (d *joinRowDecoder[S]) decode(r *storehooks.JoinRow) (_ *store.Row[S], err error) {
 	if kept, ok := r.Decoded.(*S); ok {
 		d.row.Value = *kept
 	} else if d.row.Value, err = d.serde.Decode(r.Value); err != nil {
@@ -27,10 +27,10 @@ func (d *joinRowDecoder[S]) decode(r *storehooks.JoinRow) (_ *state.Row[S], err 
 }
 
 // all calls f for every open row in row key order until f returns false.
-func (d *joinRowDecoder[S]) all(f func(key string, r *state.Row[S]) bool) error {
+func (d *joinRowDecoder[S]) all(f func(key string, r *store.Row[S]) bool) error {
 	var failed error
 	err := d.store.All(func(row *storehooks.JoinRow) bool {
-		var r *state.Row[S]
+		var r *store.Row[S]
 		r, failed = d.decode(row)
 		return failed == nil && f(row.Key, r)
 	})

@@ -7,9 +7,9 @@ import (
 
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -26,7 +26,7 @@ type Joiner[L, R, O any] struct {
 type JoinSpec[K, L, R, O any] struct {
 	Node       int32
 	Policy     *flow.Policy
-	Descriptor state.Descriptor
+	Descriptor store.Descriptor
 	Key        serde.Serde[K]
 	Left       serde.Serde[L]
 	Right      serde.Serde[R]
@@ -86,7 +86,7 @@ func newJoin[K, L, R, O any](t *flow.Env, s JoinSpec[K, L, R, O], reach [2]int64
 		return nil, err
 	}
 	quiet := [2]bool{!s.Kind.Keeps(join.Left), !s.Kind.Keeps(join.Right)}
-	store, err := storehooks.OpenJoin(part, log, state.Wait{Reach: reach, Grace: s.Window.GraceMs(), Quiet: quiet}, progress)
+	store, err := storehooks.OpenJoin(part, log, store.Wait{Reach: reach, Grace: s.Window.GraceMs(), Quiet: quiet}, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -416,7 +416,7 @@ func (op *Join[K, L, R, O]) Resume() int64 { return op.store.Resume() }
 
 // Each implements flow.Stateful. It yields the buffered values, with each event time as a 1 ms window.
 func (op *Join[K, L, R, O]) Each(f func(key any, w window.Span, value any) bool) error {
-	span := func(r *state.Row[joinRecord[L, R]]) window.Span { return window.Millis(r.Start, r.Start+1) }
+	span := func(r *store.Row[joinRecord[L, R]]) window.Span { return window.Millis(r.Start, r.Start+1) }
 	return op.each(op.rows.all, func(key any, w window.Span, value any) bool {
 		if buffered := value.(joinRecord[L, R]); buffered.side == join.Right {
 			return f(key, w, buffered.right)

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/data/callhooks"
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -19,11 +19,11 @@ import (
 type Processor struct {
 	Node       int32
 	Policy     *flow.Policy
-	Descriptor state.Descriptor
+	Descriptor store.Descriptor
 	Delay      int64 // lag of the input watermark behind the task's, in ms
 	Call       *Call
 
-	Variables []state.Declared // if there are none, the processor has no store
+	Variables []store.Declared // if there are none, the processor has no store
 	Loader    callhooks.Loader // may be nil
 	Keyed     bool             // it has per-key state or timers
 	Scheduled bool             // it has task-level schedules (punctuators)
@@ -107,7 +107,7 @@ func (c *Call) Fail(err error) {
 
 // processor is the operator for one task.
 type processor struct {
-	*state.Pieces
+	*store.Pieces
 	neverCloses
 	user             Processor
 	typed            typedProcessor
@@ -136,14 +136,14 @@ func openProcessor(t *flow.Env, p Processor, typed typedProcessor) (*processor, 
 	if err != nil {
 		return nil, err
 	}
-	if op.Pieces, err = state.OpenPieces(part, log, p.Variables); err != nil {
+	if op.Pieces, err = store.OpenPieces(part, log, p.Variables); err != nil {
 		return nil, err
 	}
 	if p.Call != nil { // the store of a shared map has no calls of its own
 		op.UseHeaders(&p.Call.Headers)
 		p.Call.Resumed = progress.Closed
 	}
-	op.eventTimers, op.schedules = op.finderOf(state.EventTime, false), wallSchedules{op.finderOf(state.WallTime, true), math.MinInt64}
+	op.eventTimers, op.schedules = op.finderOf(store.EventTime, false), wallSchedules{op.finderOf(store.WallTime, true), math.MinInt64}
 	if p.MayBatch && t.Backfill == nil { // a side run fires no wall-clock timers
 		op.batches = newBatchTimers(op)
 	}
@@ -362,15 +362,15 @@ func (op *processor) Deadline() int64 {
 }
 
 // Progress implements flow.Stateful. After an interruption, other keys may have a timer at the time of the last one.
-func (op *processor) Progress() state.Progress {
+func (op *processor) Progress() store.Progress {
 	if !op.interrupted || op.lastAtEnd == math.MinInt64 {
-		return state.Progress{Closed: op.lastAtEnd}
+		return store.Progress{Closed: op.lastAtEnd}
 	}
-	return state.Progress{Closed: op.lastAtEnd - 1}
+	return store.Progress{Closed: op.lastAtEnd - 1}
 }
 
 // NextResult implements flow.Stateful.
-func (op *processor) NextResult() int64 { return op.NextDue(state.EventTime) }
+func (op *processor) NextResult() int64 { return op.NextDue(store.EventTime) }
 
 // Fire implements flow.Stateful. It fires event-time timers and expires state, in time order.
 func (op *processor) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
@@ -385,7 +385,7 @@ func (op *processor) FireStep(c *flow.Context, s storehooks.TimerStep, limit int
 	if s.Last {
 		op.Ending()
 	}
-	more, err := op.fireTimers(c, state.EventTime, s, limit)
+	more, err := op.fireTimers(c, store.EventTime, s, limit)
 	op.interrupted = more
 	op.reportedDeadline = op.NextEvent()
 	return more, err
@@ -395,7 +395,7 @@ func (op *processor) FireStep(c *flow.Context, s storehooks.TimerStep, limit int
 // disregards the timers that were canceled or are left for a later run.
 func (op *processor) HasResults() (bool, error) {
 	op.Ending()
-	_, found, _, err := op.Ring(state.EventTime, math.MaxInt64, 1)
+	_, found, _, err := op.Ring(store.EventTime, math.MaxInt64, 1)
 	op.reportedDeadline = op.NextEvent()
 	return found, err
 }
@@ -405,13 +405,13 @@ func (op *processor) WallDeadline() int64 { return op.NextWall() }
 
 // FireWall implements flow.Clocked.
 func (op *processor) FireWall(c *flow.Context, now int64, limit int) (bool, error) {
-	more, err := op.fireTimers(c, state.WallTime, storehooks.TimerStep{At: now, Horizon: now}, limit)
+	more, err := op.fireTimers(c, store.WallTime, storehooks.TimerStep{At: now, Horizon: now}, limit)
 	op.wall = op.NextWall()
 	return more, err
 }
 
 // fireTimers fires up to about limit due timers of one clock, and reports whether more may be due.
-func (op *processor) fireTimers(c *flow.Context, by state.Clock, s storehooks.TimerStep, limit int) (bool, error) {
+func (op *processor) fireTimers(c *flow.Context, by store.Clock, s storehooks.TimerStep, limit int) (bool, error) {
 	for limit > 0 {
 		a, ok, expired, err := op.Pieces.RingStep(by, s, limit)
 		if limit -= expired; err != nil || !ok {
@@ -430,7 +430,7 @@ func (op *processor) fireTimers(c *flow.Context, by state.Clock, s storehooks.Ti
 
 // fireTimer invokes the user's timer callback. The output of an event-time timer has the timer's time, and carries the
 // watermark just before that or the fired watermark, whichever is later.
-func (op *processor) fireTimer(c *flow.Context, by state.Clock, a state.Alarm, s storehooks.TimerStep) error {
+func (op *processor) fireTimer(c *flow.Context, by store.Clock, a store.Alarm, s storehooks.TimerStep) error {
 	if err := op.typed.setKey(a.Key); err != nil {
 		return fmt.Errorf("operator %s: cannot decode state store key %q: %w", c.Env.Names[op.user.Node], a.Key, err)
 	}
@@ -441,7 +441,7 @@ func (op *processor) fireTimer(c *flow.Context, by state.Clock, a state.Alarm, s
 	}
 	watermark, expired := max(seen, fired), max(a.At, fired)
 	c.Time, c.Carried = a.At, max(a.At-1, fired)
-	if by == state.WallTime {
+	if by == store.WallTime {
 		watermark, expired = fired, fired
 		c.Time, c.Carried = max(a.Set, fired, op.resumed), fired
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // batchTimers limits the wait of the wall-clock timers that end a batch instead of timing out a reply.
@@ -32,7 +32,7 @@ type batchTimers struct {
 const maxPassingRecords = 32
 
 func newBatchTimers(op *processor) batchTimers {
-	b := batchTimers{find: op.finderOf(state.WallTime, false), usage: []*storehooks.Usage{storehooks.UsageOf(op.Pieces)}}
+	b := batchTimers{find: op.finderOf(store.WallTime, false), usage: []*storehooks.Usage{storehooks.UsageOf(op.Pieces)}}
 	for _, s := range op.user.Shared {
 		b.usage = append(b.usage, storehooks.UsageOf(s.op.Pieces))
 	}
@@ -65,7 +65,7 @@ func (op *processor) endBatches(c *flow.Context, key []byte, now int64) {
 		return
 	}
 	b.countTaskWrites()
-	var ended []state.Alarm
+	var ended []store.Alarm
 	overdue := op.findTimers(c, b.find, key, math.MinInt64, until)
 	for i, a := range overdue {
 		isLater := a.At < c.Time && c.Time <= now // a time in the future does not tell when the record arrived
@@ -75,8 +75,8 @@ func (op *processor) endBatches(c *flow.Context, key []byte, now int64) {
 	}
 	for _, a := range ended {
 		due := op.findTimers(c, b.find, key, math.MinInt64, until) // a callback may have changed the other timers
-		if i := slices.IndexFunc(due, func(d state.Alarm) bool { return d.Timer == a.Timer }); i >= 0 && c.Err == nil {
-			op.fireOutOfTurn(c, state.WallTime, due[i])
+		if i := slices.IndexFunc(due, func(d store.Alarm) bool { return d.Timer == a.Timer }); i >= 0 && c.Err == nil {
+			op.fireOutOfTurn(c, store.WallTime, due[i])
 		}
 	}
 }

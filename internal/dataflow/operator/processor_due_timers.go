@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Behind a repartition topic, a quiet partition holds back the watermark, but not the records of the others. A device that reports at 0 s
@@ -25,7 +25,7 @@ const maxEarlyFirings = 10_000
 // passedTimers returns the timers of a key that the current record has reached, although the watermark has not. The due ones may fire
 // early. The held ones must wait, because another source, branch or timer may have an earlier record. A record from before a timer's time
 // has not reached it, even if a wrong clock has moved its carried watermark.
-func (op *processor) passedTimers(c *flow.Context, key []byte) (due, held []state.Alarm) {
+func (op *processor) passedTimers(c *flow.Context, key []byte) (due, held []store.Alarm) {
 	if !op.user.RecordsPassTimers || op.eventTimers == nil {
 		return nil, nil
 	}
@@ -51,7 +51,7 @@ func (op *processor) passedTimers(c *flow.Context, key []byte) (due, held []stat
 }
 
 // passTimers processes a record for which passedTimers has returned some.
-func (op *processor) passTimers(c *flow.Context, key []byte, due, held []state.Alarm, process func() error) {
+func (op *processor) passTimers(c *flow.Context, key []byte, due, held []store.Alarm, process func() error) {
 	others := c.Others
 	defer func() { c.Others = others }()
 	if len(due) == 0 || !op.tryBeforeTimers(c, key, due, process) {
@@ -66,16 +66,16 @@ func (op *processor) passTimers(c *flow.Context, key []byte, due, held []state.A
 
 // holdBackDownstream keeps the output of the current record from firing a timer downstream that comes after the due ones, which the
 // record has passed without erasing them. Their output is still to come, and could cancel it.
-func (op *processor) holdBackDownstream(c *flow.Context, due []state.Alarm) {
+func (op *processor) holdBackDownstream(c *flow.Context, due []store.Alarm) {
 	if len(due) > 0 {
 		c.Others = min(c.Others, flow.Shift(due[0].At, op.user.Delay-1))
 	}
 }
 
 // warnOfErased logs the first time that a record has canceled or postponed a held timer.
-func (op *processor) warnOfErased(c *flow.Context, key []byte, held []state.Alarm) {
+func (op *processor) warnOfErased(c *flow.Context, key []byte, held []store.Alarm) {
 	kept := op.findTimers(c, op.eventTimers, key, math.MinInt64, held[len(held)-1].At)
-	i := slices.IndexFunc(held, func(a state.Alarm) bool { return !isKept(a, kept) })
+	i := slices.IndexFunc(held, func(a store.Alarm) bool { return !isKept(a, kept) })
 	if i < 0 || c.Err != nil {
 		return
 	}
@@ -88,15 +88,15 @@ func (op *processor) warnOfErased(c *flow.Context, key []byte, held []state.Alar
 }
 
 // A timerFinder is a result of storehooks.TimersOf.
-type timerFinder = func(after, until int64) []state.Alarm
+type timerFinder = func(after, until int64) []store.Alarm
 
-func (op *processor) finderOf(clock state.Clock, schedules bool) timerFinder {
+func (op *processor) finderOf(clock store.Clock, schedules bool) timerFinder {
 	find, _ := storehooks.TimersOf(op.Pieces, clock, schedules).(timerFinder)
 	return find
 }
 
 // findTimers uses a timerFinder outside of a call.
-func (op *processor) findTimers(c *flow.Context, find timerFinder, key []byte, after, until int64) []state.Alarm {
+func (op *processor) findTimers(c *flow.Context, find timerFinder, key []byte, after, until int64) []store.Alarm {
 	op.Begin(key, c.Time, op.fired(c), false)
 	found := find(after, until)
 	if !op.endCall(c) {
@@ -106,12 +106,12 @@ func (op *processor) findTimers(c *flow.Context, find timerFinder, key []byte, a
 }
 
 // isKept reports whether a timer is among those that are set after a call, and has not been postponed.
-func isKept(a state.Alarm, after []state.Alarm) bool {
-	return slices.ContainsFunc(after, func(k state.Alarm) bool { return k.Timer == a.Timer && k.At <= a.At })
+func isKept(a store.Alarm, after []store.Alarm) bool {
+	return slices.ContainsFunc(after, func(k store.Alarm) bool { return k.Timer == a.Timer && k.At <= a.At })
 }
 
 // tryBeforeTimers processes a record for whose key some timers are due. It returns false if they have fired instead.
-func (op *processor) tryBeforeTimers(c *flow.Context, key []byte, due []state.Alarm, process func() error) (isDone bool) {
+func (op *processor) tryBeforeTimers(c *flow.Context, key []byte, due []store.Alarm, process func() error) (isDone bool) {
 	op.Begin(key, c.Time, c.Carried, true)
 	op.user.Shared.begin(c.Time, c.Carried, true)
 	op.user.Call.IsTrial = true
@@ -119,7 +119,7 @@ func (op *processor) tryBeforeTimers(c *flow.Context, key []byte, due []state.Al
 	op.user.Call.IsTrial = false
 
 	kept := op.eventTimers(math.MinInt64, due[len(due)-1].At)
-	erased := slices.DeleteFunc(slices.Clone(due), func(a state.Alarm) bool { return isKept(a, kept) })
+	erased := slices.DeleteFunc(slices.Clone(due), func(a store.Alarm) bool { return isKept(a, kept) })
 	if op.user.HidesTimers && len(op.user.Call.sent) > 0 { // its output could fire a timer that the output of these would postpone
 		erased = due
 	}
@@ -135,21 +135,21 @@ func (op *processor) tryBeforeTimers(c *flow.Context, key []byte, due []state.Al
 }
 
 // fireEarly fires the due timers of a key in the order of their times, until none of the erased ones is due.
-func (op *processor) fireEarly(c *flow.Context, key []byte, erased []state.Alarm) {
-	isErased := func(a state.Alarm) bool {
-		return slices.ContainsFunc(erased, func(e state.Alarm) bool { return e.Timer == a.Timer })
+func (op *processor) fireEarly(c *flow.Context, key []byte, erased []store.Alarm) {
+	isErased := func(a store.Alarm) bool {
+		return slices.ContainsFunc(erased, func(e store.Alarm) bool { return e.Timer == a.Timer })
 	}
 	for range maxEarlyFirings {
 		due, _ := op.passedTimers(c, key)
 		if c.Err != nil || !slices.ContainsFunc(due, isErased) {
 			return
 		}
-		op.fireOutOfTurn(c, state.EventTime, due[0])
+		op.fireOutOfTurn(c, store.EventTime, due[0])
 	}
 }
 
 // fireOutOfTurn fires a timer that a timerFinder has returned.
-func (op *processor) fireOutOfTurn(c *flow.Context, by state.Clock, a state.Alarm) {
+func (op *processor) fireOutOfTurn(c *flow.Context, by store.Clock, a store.Alarm) {
 	record := *c
 	c.Part, c.Via, c.Pair, c.Maker, c.Row = 0, 0, 0, 0, "" // the identity of a timer's output must not depend on what has made it fire
 	if err := op.fireTimer(c, by, a, storehooks.TimerStep{At: a.At, Horizon: a.At}); err != nil {

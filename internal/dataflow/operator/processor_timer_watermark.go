@@ -4,14 +4,14 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // timerWatermark returns the watermark that the callback of an event-time timer sees, and whether that is beyond the step.
 //
 // A callback that sets its timer relative to the watermark is periodic, so it skips a gap by the rule for periods. Otherwise a timer of
 // one second would fire 31 million times for a timestamp that is a year ahead.
-func timerWatermark(a state.Alarm, s storehooks.TimerStep) (watermark int64, skips bool) {
+func timerWatermark(a store.Alarm, s storehooks.TimerStep) (watermark int64, skips bool) {
 	switch period := max(a.At-a.Set, 1); {
 	case s.Last:
 		return math.MaxInt64, false

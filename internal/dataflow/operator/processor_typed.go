@@ -2,15 +2,15 @@ package operator
 
 import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // ProcessorFuncs holds the parts of a processor that depend on its record types.
 type ProcessorFuncs[K, V, V2 any] struct {
 	Key     serde.Serde[K]
 	Process func(c *flow.Context, k K, v V) error
-	OnTimer func(timer *state.Timer, k K, at int64) error
+	OnTimer func(timer *store.Timer, k K, at int64) error
 	Output  *Output[V2]
 	Next    flow.Push[K, V2]
 }
@@ -29,7 +29,7 @@ type typedProcessor struct {
 	appendKey func(dst []byte) ([]byte, error)
 	setKey    func(encoded []byte) error // nil selects the zero key
 	decodeKey func(encoded []byte) (any, error)
-	onTimer   func(timer *state.Timer, at int64) error
+	onTimer   func(timer *store.Timer, at int64) error
 	forward   func(c *flow.Context, value int)
 	discard   func() // drops the staged values
 }
@@ -46,7 +46,7 @@ func OpenProcessor[K, V, V2 any](t *flow.Env, p Processor, f ProcessorFuncs[K, V
 			return err
 		},
 		decodeKey: func(encoded []byte) (any, error) { return f.Key.Decode(encoded) },
-		onTimer:   func(timer *state.Timer, at int64) error { return f.OnTimer(timer, key, at) },
+		onTimer:   func(timer *store.Timer, at int64) error { return f.OnTimer(timer, key, at) },
 		forward: func(c *flow.Context, value int) {
 			var v V2
 			v, f.Output.values[value] = f.Output.values[value], v

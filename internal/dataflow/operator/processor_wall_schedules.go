@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // wallSchedules lets the wall-clock schedules of a processor fire while its timers wait for lag. The store has one queue for both.
@@ -29,7 +29,7 @@ func (op *processor) FireSchedules(c *flow.Context, now int64) {
 		if len(due) == 0 {
 			break
 		}
-		op.fireOutOfTurn(c, state.WallTime, due[0])
+		op.fireOutOfTurn(c, store.WallTime, due[0])
 	}
 	s.next = math.MaxInt64
 	if pending := op.findTimers(c, s.find, nil, now, math.MaxInt64); len(pending) > 0 {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // A Shared is a state store used by several processors of a task. Changes to it are atomic with each call, like a
@@ -14,14 +14,14 @@ type Shared struct {
 }
 
 // OpenShared opens a task's partition of the shared store at node.
-func OpenShared(t *flow.Env, node int, d state.Descriptor, declared []state.Declared) (*Shared, error) {
+func OpenShared(t *flow.Env, node int, d store.Descriptor, declared []store.Declared) (*Shared, error) {
 	p := Processor{Node: int32(node), Policy: &flow.Policy{}, Descriptor: d, Delay: t.Delays[node], Variables: declared}
 	op, err := openProcessor(t, p, typedProcessor{})
 	return &Shared{op}, err
 }
 
 // Join binds another processor's declaration of the same state variable to the store.
-func (s *Shared) Join(d state.Declared) { s.op.Join(d) }
+func (s *Shared) Join(d store.Declared) { s.op.Join(d) }
 
 // sharedStores lists the shared stores of one processor.
 type sharedStores []*Shared

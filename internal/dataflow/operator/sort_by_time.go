@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -69,7 +69,7 @@ func (op *timeSorter[K, V]) push(c *flow.Context, k K, v V) {
 
 // Fire implements flow.Stateful.
 func (op *timeSorter[K, V]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
-	return op.release(watermark, limit, func(key string, r *state.Row[Optional[V]]) error {
+	return op.release(watermark, limit, func(key string, r *store.Row[Optional[V]]) error {
 		return op.emitRow(c, op.sorted, key, r, !r.Value.Present)
 	})
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -31,7 +31,7 @@ type Fold[V, A any] struct {
 type Spec[K, V, A any] struct {
 	Node       int32
 	Policy     *flow.Policy
-	Descriptor state.Descriptor
+	Descriptor store.Descriptor
 	Key        serde.Serde[K]
 	Value      serde.Serde[A]
 	Fold       Fold[V, A]
@@ -101,12 +101,12 @@ func (b *base[K, V, A]) unguarded[_ onDemand](c *flow.Context) bool {
 }
 
 // tryAdd calls Fold.Add under the error policy, and leaves it to the caller to store the result.
-func (b *base[K, V, A]) tryAdd[_ onDemand](c *flow.Context, r *state.Row[A], v V, existed bool) (A, bool) {
+func (b *base[K, V, A]) tryAdd[_ onDemand](c *flow.Context, r *store.Row[A], v V, existed bool) (A, bool) {
 	return call(c, b.Policy, b.Spec.Node, func(v V) A { return b.guard.Add(c, r.Key(), &r.Value, b.Fold.Add, v, existed) }, v)
 }
 
 // add folds a value into a row, unless the user's function fails.
-func (b *base[K, V, A]) add[_ onDemand](c *flow.Context, r *state.Row[A], v V, existed bool) bool {
+func (b *base[K, V, A]) add[_ onDemand](c *flow.Context, r *store.Row[A], v V, existed bool) bool {
 	if b.unguarded(c) {
 		c.Operator = b.Spec.Node
 		r.Value = b.Fold.Add(r.Value, v, c.Time, existed)
@@ -121,7 +121,7 @@ func (b *base[K, V, A]) add[_ onDemand](c *flow.Context, r *state.Row[A], v V, e
 
 // updateMetadata advances a row's timestamp to the current record's and adopts its headers, keeping trace links to
 // earlier records.
-func (b *base[K, V, A]) updateMetadata[_ onDemand](r *state.Row[A], c *flow.Context, existed bool) {
+func (b *base[K, V, A]) updateMetadata[_ onDemand](r *store.Row[A], c *flow.Context, existed bool) {
 	if !existed || c.Time > r.Time {
 		r.Time = c.Time
 	}
@@ -132,7 +132,7 @@ func (b *base[K, V, A]) updateMetadata[_ onDemand](r *state.Row[A], c *flow.Cont
 
 // emit forwards a row as a record with the given event time, carried watermark and window, then restores the context.
 func (b *base[K, V, A]) emit[_ onDemand](
-	c *flow.Context, next flow.Push[K, A], key string, r *state.Row[A], ms, carried int64, w window.Span, deleted bool,
+	c *flow.Context, next flow.Push[K, A], key string, r *store.Row[A], ms, carried int64, w window.Span, deleted bool,
 ) error {
 	raw := flow.View(key)
 	k, err := b.Spec.Key.Decode(raw)
@@ -184,11 +184,11 @@ func rejectResult(
 
 // each calls f with the decoded key and a copy of the value of every row that all yields.
 func (b *base[K, V, A]) each[_ onDemand](
-	all func(func(key string, r *state.Row[A]) bool) error, f func(key any, w window.Span, value any) bool,
-	span func(*state.Row[A]) window.Span,
+	all func(func(key string, r *store.Row[A]) bool) error, f func(key any, w window.Span, value any) bool,
+	span func(*store.Row[A]) window.Span,
 ) error {
 	var bad error
-	err := all(func(key string, r *state.Row[A]) bool {
+	err := all(func(key string, r *store.Row[A]) bool {
 		k, err := b.Spec.Key.Decode([]byte(key))
 		if err != nil {
 			bad = fmt.Errorf("cannot decode state store key %q: %w", key, err)

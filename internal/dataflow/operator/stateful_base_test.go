@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -49,7 +49,7 @@ func TestEmit(t *testing.T) {
 		NullKey: true, RawKey: []byte("raw"), Source: &kgo.Record{}, Operator: node,
 	}
 	before := r.ctx
-	row := &state.Row[int64]{Value: 8, Headers: header("b", "2")}
+	row := &store.Row[int64]{Value: 8, Headers: header("b", "2")}
 	want := flow.Context{
 		Env: r.task, Time: 5, Carried: 6, Fired: 3, Window: window.Millis(0, 9), Headers: header("b", "2"), Operator: node,
 		Maker: node, Row: "\x04",
@@ -83,15 +83,15 @@ func TestEmit(t *testing.T) {
 func TestEach(t *testing.T) {
 	b := &base[int64, int64, int64]{Spec: Spec[int64, int64, int64]{Node: node, Key: even{}}}
 	keys := []string{"\x02", "\x04"}
-	all := func(f func(string, *state.Row[int64]) bool) error {
+	all := func(f func(string, *store.Row[int64]) bool) error {
 		for i, k := range keys {
-			if !f(k, &state.Row[int64]{Value: int64(i), Start: 10}) {
+			if !f(k, &store.Row[int64]{Value: int64(i), Start: 10}) {
 				return nil
 			}
 		}
 		return errors.New("the end")
 	}
-	span := func(r *state.Row[int64]) window.Span { return window.Millis(r.Start, 20) }
+	span := func(r *store.Row[int64]) window.Span { return window.Millis(r.Start, 20) }
 	var list []any
 	more := true
 	see := func(k any, w window.Span, v any) bool {
@@ -132,7 +132,7 @@ func TestInternHeaders(t *testing.T) {
 }
 
 func TestUpdateMetadata(t *testing.T) {
-	b, row := base[string, string, int64]{}, &state.Row[int64]{Time: 5}
+	b, row := base[string, string, int64]{}, &store.Row[int64]{Time: 5}
 	note := func(ms int64, h string, existed bool) {
 		b.updateMetadata(row, &flow.Context{Time: ms, Headers: header(h, "")}, existed)
 	}

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // closing delegates flow.Stateful methods to a store whose rows close by event time. Operators embed it instead of the
@@ -14,7 +14,7 @@ type closing struct{ closingStore }
 type closingStore interface {
 	flow.Cache
 	Deadline() int64
-	Progress() state.Progress
+	Progress() store.Progress
 	NeededFrom(watermark int64) int64
 }
 
@@ -40,7 +40,7 @@ func (c closing) resumeAt(closesAt func(int64) int64) int64 {
 type neverCloses struct{}
 
 // Progress implements flow.Stateful.
-func (neverCloses) Progress() state.Progress { return state.Progress{Closed: math.MinInt64} }
+func (neverCloses) Progress() store.Progress { return store.Progress{Closed: math.MinInt64} }
 
 // Resume implements flow.Stateful.
 func (neverCloses) Resume() int64 { return math.MinInt64 }

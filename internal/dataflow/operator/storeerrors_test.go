@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -26,8 +26,8 @@ func fixtureWithStore(t *testing.T, open flow.OpenStore) *fixture {
 
 func TestAggregationReturnsStoreOpenError(t *testing.T) {
 	for name, k := range kinds {
-		r := fixtureWithStore(t, func(int, state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
-			return nil, nil, state.Progress{}, errors.New("no store")
+		r := fixtureWithStore(t, func(int, store.Descriptor) (*store.Partition, store.Changelog, store.Progress, error) {
+			return nil, nil, store.Progress{}, errors.New("no store")
 		})
 		push, err := k.build(r.task, sums(name))
 		require.EqualError(t, err, "no store")
@@ -41,7 +41,7 @@ type discardChangelog struct{}
 func (discardChangelog) Append(string, []byte, int64) {}
 
 // unreadable leases a partition with one row on a disk whose reads fail.
-func unreadable(t *testing.T, d state.Descriptor) *state.Partition {
+func unreadable(t *testing.T, d store.Descriptor) *store.Partition {
 	isBroken := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() == errorfs.OpIsRead {
 			return errors.New("broken disk")
@@ -49,21 +49,21 @@ func unreadable(t *testing.T, d state.Descriptor) *state.Partition {
 		return nil
 	})}
 	fs := errorfs.Wrap(vfs.NewMem(), isBroken)
-	open := func() (*state.DB, *state.Partition) {
-		db, err := state.Open(state.Options{Dir: "state", FS: fs, Logger: slog.New(slog.DiscardHandler)})
+	open := func() (*store.DB, *store.Partition) {
+		db, err := store.Open(store.Options{Dir: "state", FS: fs, Logger: slog.New(slog.DiscardHandler)})
 		require.NoError(t, err)
 		part, err := db.Lease(d, 5)
 		require.NoError(t, err)
 		return db, part
 	}
 	db, part := open()
-	keys, err := state.OpenKeyValue(part, discardChangelog{}, serde.Int64)
+	keys, err := store.OpenKeyValue(part, discardChangelog{}, serde.Int64)
 	require.NoError(t, err)
 	row, _, err := keys.Upsert([]byte("k"))
 	require.NoError(t, err)
 	keys.Touch(row)
 	require.NoError(t, keys.Flush(1, nil))
-	keys.Committed(1, state.Position{Offset: 1})
+	keys.Committed(1, store.Position{Offset: 1})
 	_, err = keys.WriteBehind(math.MaxInt64, math.MaxInt)
 	require.NoError(t, err)
 	require.NoError(t, db.Checkpoint())
@@ -84,8 +84,8 @@ func unreadable(t *testing.T, d state.Descriptor) *state.Partition {
 //weir:race
 func TestAggregationReturnsDiskError(t *testing.T) {
 	for name, k := range kinds {
-		r := fixtureWithStore(t, func(_ int, d state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
-			return unreadable(t, d), discardChangelog{}, state.Progress{Closed: math.MinInt64}, nil
+		r := fixtureWithStore(t, func(_ int, d store.Descriptor) (*store.Partition, store.Changelog, store.Progress, error) {
+			return unreadable(t, d), discardChangelog{}, store.Progress{Closed: math.MinInt64}, nil
 		})
 		push, err := k.build(r.task, sums(name))
 		require.ErrorContains(t, err, "broken disk", name)

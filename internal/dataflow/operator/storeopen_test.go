@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 var oneSecondJoin = JoinSpec[string, int64, int64, int64]{
@@ -59,7 +59,7 @@ var openers = map[string]func(*flow.Env) error{
 		return err
 	},
 	"foreign result": func(t *flow.Env) error {
-		_, err := NewForeignResult(t, sums("key-value"), int(node), state.Descriptor{})
+		_, err := NewForeignResult(t, sums("key-value"), int(node), store.Descriptor{})
 		return err
 	},
 	"grouped table": func(t *flow.Env) error {
@@ -68,15 +68,15 @@ var openers = map[string]func(*flow.Env) error{
 		return err
 	},
 	"processor": func(t *flow.Env) error {
-		_, err := openProcessor(t, Processor{Node: node, Variables: []state.Declared{state.NewValue("v", serde.Int64)}}, typedProcessor{})
+		_, err := openProcessor(t, Processor{Node: node, Variables: []store.Declared{store.NewValue("v", serde.Int64)}}, typedProcessor{})
 		return err
 	},
 }
 
 func TestOperatorsReturnStoreOpenError(t *testing.T) {
 	for name, open := range openers {
-		r := fixtureWithStore(t, func(int, state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
-			return nil, nil, state.Progress{}, errors.New("no store")
+		r := fixtureWithStore(t, func(int, store.Descriptor) (*store.Partition, store.Changelog, store.Progress, error) {
+			return nil, nil, store.Progress{}, errors.New("no store")
 		})
 		require.EqualError(t, open(r.task), "no store", name)
 		require.Empty(t, r.task.Stateful(), name)
@@ -95,7 +95,7 @@ func TestNewestFailsOnUndecodableRow(t *testing.T) {
 	require.Len(t, list, 1)
 	op := r.task.Stateful()[0]
 	require.NoError(t, op.Flush(&r.ctx, 1, 0))
-	op.Committed(1, state.Position{Offset: 1})
+	op.Committed(1, store.Position{Offset: 1})
 	_, err = op.WriteBehind(math.MaxInt64, math.MaxInt)
 	require.NoError(t, err)
 	freed, err := op.Evict(math.MaxInt64)

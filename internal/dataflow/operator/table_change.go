@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // An Entry is a table row. Present is false if the row does not exist.
@@ -43,7 +43,7 @@ const (
 	UntilDeleted Visibility = true
 )
 
-func entryOf[V any](r *state.Row[V]) Entry[V] {
+func entryOf[V any](r *store.Row[V]) Entry[V] {
 	return Entry[V]{Value: r.Value, Time: r.Time, Headers: r.Headers, Present: true}
 }
 

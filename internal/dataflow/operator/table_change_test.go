@@ -8,15 +8,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 func TestChangeKeepsOldValueOfMutatedAggregate(t *testing.T) {
 	r := newFixture(t)
 	var changes []Change[map[string]int64]
 	push, err := Aggregate(r.task, Spec[string, string, map[string]int64]{
-		Node: node, Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "words", Kind: "key-value"},
+		Node: node, Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "words", Kind: "key-value"},
 		Key: serde.String, Value: serde.JSON[map[string]int64](),
 		Fold: Fold[string, map[string]int64]{Add: func(m map[string]int64, word string, _ int64, _ bool) map[string]int64 {
 			if m == nil {

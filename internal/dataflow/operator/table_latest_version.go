@@ -3,7 +3,7 @@ package operator
 import (
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // LatestVersion sends a record to Newer if its version exceeds all previous versions for its key, and to Stale
@@ -54,7 +54,7 @@ func (op *latestVersion[K, V]) push(c *flow.Context, k K, v V) {
 }
 
 // replace stores a key's new highest version.
-func (op *latestVersion[K, V]) replace(c *flow.Context, r *state.Row[int64], version int64, existed bool) {
+func (op *latestVersion[K, V]) replace(c *flow.Context, r *store.Row[int64], version int64, existed bool) {
 	if !existed || c.Time > r.Time {
 		r.Time = c.Time
 	}

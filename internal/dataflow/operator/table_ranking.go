@@ -7,8 +7,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // State variables of a ranking that savepoints know.
@@ -23,7 +23,7 @@ type RankingSpec[K, V any] struct {
 	Count int
 	// Rank calls the user's functions. Its results sort bytewise, and none is a prefix of another.
 	Rank    func(V) []byte
-	Options []state.Option
+	Options []store.Option
 	Next    flow.Push[K, []V] // receives the first rows of a group whenever they may have changed, or a tombstone
 }
 
@@ -50,9 +50,9 @@ type ranking[K, V any] struct {
 
 // rankingState holds the state variables of a ranking.
 type rankingState[V any] struct {
-	rows   *state.Map[[]byte, V] // by rank ‖ slot
-	result *state.Value[rankingResult]
-	failed *state.Map[[]byte, int64]
+	rows   *store.Map[[]byte, V] // by rank ‖ slot
+	result *store.Value[rankingResult]
+	failed *store.Map[[]byte, int64]
 }
 
 const slotBytes = 8
@@ -63,25 +63,25 @@ type rankedChange[V any] struct {
 	oldRank, newRank []byte
 }
 
-func (s *rankingState[V]) declare(value serde.Serde[V], opts []state.Option) []state.Declared {
-	s.rows = state.NewMap[[]byte](RankedRows, serde.Bytes, value, opts...)
-	s.result = state.NewValue[rankingResult]("result", rankingResultSerde{}, opts...)
-	s.failed = state.NewMap[[]byte, int64](FailedRows, serde.Bytes, serde.Int64, opts...)
-	return []state.Declared{s.rows, s.result, s.failed}
+func (s *rankingState[V]) declare(value serde.Serde[V], opts []store.Option) []store.Declared {
+	s.rows = store.NewMap[[]byte](RankedRows, serde.Bytes, value, opts...)
+	s.result = store.NewValue[rankingResult]("result", rankingResultSerde{}, opts...)
+	s.failed = store.NewMap[[]byte, int64](FailedRows, serde.Bytes, serde.Int64, opts...)
+	return []store.Declared{s.rows, s.result, s.failed}
 }
 
 // DescribeRanking completes the description of the operator's store.
-func DescribeRanking[V any](d *state.Descriptor, value serde.Serde[V], opts []state.Option) {
-	d.Value, d.Pieces = "", map[string]state.Piece{}
+func DescribeRanking[V any](d *store.Descriptor, value serde.Serde[V], opts []store.Option) {
+	d.Value, d.Pieces = "", map[string]store.Piece{}
 	for _, variable := range new(rankingState[V]).declare(value, opts) {
-		name, piece := state.Name(variable)
+		name, piece := store.Name(variable)
 		d.Pieces[name] = piece
 	}
 }
 
 // Ranking creates a task's operator for Top or Bottom.
 func Ranking[K, V any](t *flow.Env, s RankingSpec[K, V]) (flow.Push[K, Change[V]], error) {
-	op := &ranking[K, V]{RankingSpec: s, values: valueComparer[V]{serde: s.Value}, expires: state.SettingsOf(s.Options).TTL > 0}
+	op := &ranking[K, V]{RankingSpec: s, values: valueComparer[V]{serde: s.Value}, expires: store.SettingsOf(s.Options).TTL > 0}
 	// The user's functions run before the processor, so that their failure does not roll back the removal of the old row.
 	apply, err := OpenProcessor(t, Processor{
 		Node: s.Node, Policy: stopPolicy, Descriptor: s.Descriptor, Delay: s.Delay, Call: &op.call, Keyed: true,
@@ -123,7 +123,7 @@ func (op *ranking[K, V]) apply(c *flow.Context, _ K, ch rankedChange[V]) error {
 		c.Drop(op.Node, flow.Older)
 	}
 	var result rankingResult
-	if stored := state.Borrow(op.result); stored != nil {
+	if stored := store.Borrow(op.result); stored != nil {
 		result = *stored
 	}
 	isFull := len(result.entries) == op.Count
@@ -246,7 +246,7 @@ func (op *ranking[K, V]) updated(before []string, removed, added []byte) []strin
 }
 
 // fill appends candidates to entries until the result is complete.
-func (op *ranking[K, V]) fill(entries []string, candidates state.MapRange[[]byte, V]) []string {
+func (op *ranking[K, V]) fill(entries []string, candidates store.MapRange[[]byte, V]) []string {
 	for entry := range candidates.All() {
 		if entries = append(entries, string(entry)); len(entries) == op.Count {
 			break
@@ -265,7 +265,7 @@ func (op *ranking[K, V]) emit(result rankingResult) {
 	if len(rows) == 0 {
 		op.result.Clear()
 	} else {
-		state.Adopt(op.result, result)
+		store.Adopt(op.result, result)
 	}
 	op.call.Time = result.time
 	Send(&op.call, &op.out, rows, len(rows) == 0)

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -101,7 +101,7 @@ func (op *updates[K, V]) emit(c *flow.Context, u *updated[K, V], watermark int64
 		return nil
 	}
 	u.emitted, u.changedBetween = true, false
-	r := &state.Row[V]{Value: u.latest.Value, Headers: u.latest.Headers}
+	r := &store.Row[V]{Value: u.latest.Value, Headers: u.latest.Headers}
 	ms := u.latest.notBefore(u.time)
 	return op.base.emit(c, op.base.Updates, u.key, r, ms, min(watermark, ms), window.Span{}, !u.latest.Present)
 }

@@ -4,18 +4,18 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
 // A Versioned is a table that retains the recent history of each key. Tombstones are stored as timestamped versions
 // too.
 type Versioned[K, V any] struct {
-	base[K, V, []state.Version[V]]
+	base[K, V, []store.Version[V]]
 	flow.Cache // the store, embedded as an interface to reduce compile time
 	neverCloses
-	store            *state.Versioned[V]
+	store            *store.Versioned[V]
 	lag              int64 // maximum lag of lookups behind the input watermark, in ms
 	reportedDeadline int64 // earliest deadline reported to the task
 	ended            bool  // a bounded run has ended; its infinite watermark must not expire rows
@@ -27,15 +27,15 @@ func NewVersioned[K, V any](t *flow.Env, s Spec[K, V, V]) (*Versioned[K, V], err
 	if err != nil {
 		return nil, err
 	}
-	store, err := state.OpenVersioned(part, log, s.Value)
+	versions, err := store.OpenVersioned(part, log, s.Value)
 	if err != nil {
 		return nil, err
 	}
 	op := &Versioned[K, V]{
-		base: base[K, V, []state.Version[V]]{Spec: Spec[K, V, []state.Version[V]]{
+		base: base[K, V, []store.Version[V]]{Spec: Spec[K, V, []store.Version[V]]{
 			Node: s.Node, Policy: s.Policy, Descriptor: s.Descriptor, Key: s.Key, Delay: s.Delay,
 		}},
-		Cache: store, store: store,
+		Cache: versions, store: versions,
 	}
 	for _, delay := range t.Delays {
 		op.lag = max(op.lag, delay-s.Delay)
@@ -51,7 +51,7 @@ func (op *Versioned[K, V]) Push(c *flow.Context, k K, value V) {
 	if !ok || rejectReserved(c, op.Policy, op.Spec.Node, key) {
 		return
 	}
-	v := state.Version[V]{Value: value, Time: c.Time, Carried: c.Carried, Deleted: c.Deleted}
+	v := store.Version[V]{Value: value, Time: c.Time, Carried: c.Carried, Deleted: c.Deleted}
 	if op.store.TooOld(v) {
 		c.Discard(op.Spec.Node, flow.Late, flow.TooLate)
 		return
@@ -75,7 +75,7 @@ func (op *Versioned[K, V]) horizon(watermark int64) int64 {
 
 // Deadline implements flow.Stateful.
 func (op *Versioned[K, V]) Deadline() int64 {
-	d := op.store.NextDue(state.Expiry)
+	d := op.store.NextDue(store.Expiry)
 	if op.ended || d >= math.MaxInt64-op.lag {
 		return math.MaxInt64
 	}
@@ -91,7 +91,7 @@ func (op *Versioned[K, V]) Fire(_ *flow.Context, watermark int64, limit int) (bo
 		return false, nil
 	}
 	for ; ; limit-- {
-		r, at, err := op.store.Due(state.Expiry, flow.Behind(watermark, op.lag+1))
+		r, at, err := op.store.Due(store.Expiry, flow.Behind(watermark, op.lag+1))
 		if r == nil || err != nil || limit <= 0 {
 			op.reportedDeadline = op.Deadline()
 			return r != nil, err
@@ -108,9 +108,9 @@ func (op *Versioned[K, V]) Flush(_ *flow.Context, commit, _ int64) error {
 
 // Each implements flow.Stateful. It yields the newest version of each key that is not deleted.
 func (op *Versioned[K, V]) Each(f func(key any, w window.Span, value any) bool) error {
-	span := func(*state.Row[[]state.Version[V]]) window.Span { return window.Span{} }
+	span := func(*store.Row[[]store.Version[V]]) window.Span { return window.Span{} }
 	return op.each(op.store.All, func(key any, w window.Span, value any) bool {
-		h := value.([]state.Version[V])
+		h := value.([]store.Version[V])
 		newest := h[len(h)-1]
 		return newest.Deleted || f(key, w, newest.Value)
 	}, span)

@@ -5,8 +5,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -19,7 +19,7 @@ type timeBuffer[K, V, S any] struct {
 	closing
 	store            storehooks.JoinStore
 	rows             joinRowDecoder[S]
-	wait             state.Wait
+	wait             store.Wait
 	keepsDecoded     bool   // decoding would cost more than an allocation
 	reportedDeadline int64  // earliest deadline reported to the task
 	encoded          []byte // scratch
@@ -31,7 +31,7 @@ func (b *timeBuffer[K, V, S]) open(t *flow.Env, s Spec[K, V, S], grace int64) er
 	if err != nil {
 		return err
 	}
-	b.Spec, b.wait, b.keepsDecoded = s, state.Wait{Grace: grace}, !serde.Total(s.Value)
+	b.Spec, b.wait, b.keepsDecoded = s, store.Wait{Grace: grace}, !serde.Total(s.Value)
 	if b.store, err = storehooks.OpenJoin(part, log, b.wait, progress); err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (b *timeBuffer[K, V, S]) add(c *flow.Context, key []byte, value S) (err err
 }
 
 // release passes up to limit records that are due to visit, with their encoded keys, and reports whether more are due.
-func (b *timeBuffer[K, V, S]) release(watermark int64, limit int, visit func(key string, r *state.Row[S]) error) (more bool, err error) {
+func (b *timeBuffer[K, V, S]) release(watermark int64, limit int, visit func(key string, r *store.Row[S]) error) (more bool, err error) {
 	more, err = b.store.Close(watermark, limit, func(row *storehooks.JoinRow) error {
 		r, err := b.rows.decode(row)
 		if err != nil {
@@ -87,7 +87,7 @@ func (b *timeBuffer[K, V, S]) release(watermark int64, limit int, visit func(key
 }
 
 // emitRow forwards a released record. The output watermark lags by the grace period, so the record carries its own timestamp.
-func (b *timeBuffer[K, V, S]) emitRow(c *flow.Context, next flow.Push[K, S], key string, r *state.Row[S], deleted bool) error {
+func (b *timeBuffer[K, V, S]) emitRow(c *flow.Context, next flow.Push[K, S], key string, r *store.Row[S], deleted bool) error {
 	return b.emit(c, next, key, r, r.Start, r.Start, window.Span{}, deleted)
 }
 
@@ -110,5 +110,5 @@ func (b *timeBuffer[K, V, S]) Resume() int64 { return b.store.Resume() }
 
 // Each implements flow.Stateful. It yields the buffered values, with each event time as a 1 ms window.
 func (b *timeBuffer[K, V, S]) Each(f func(key any, w window.Span, value any) bool) error {
-	return b.each(b.rows.all, f, func(r *state.Row[S]) window.Span { return window.Millis(r.Start, r.Start+1) })
+	return b.each(b.rows.all, f, func(r *store.Row[S]) window.Span { return window.Millis(r.Start, r.Start+1) })
 }

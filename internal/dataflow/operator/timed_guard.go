@@ -2,7 +2,7 @@ package operator
 
 import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // A timedGuard checks records against rows that expire, and so has to drop the records that are too old to be checked.
@@ -18,7 +18,7 @@ func (g *timedGuard[K, V, A]) open(t *flow.Env, s Spec[K, V, A]) error {
 	if err != nil {
 		return err
 	}
-	store, err := state.OpenKeyValue(part, log, s.Value)
+	store, err := store.OpenKeyValue(part, log, s.Value)
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -16,7 +16,7 @@ import (
 type cumulative[K, V, P, A any] struct {
 	base[K, V, A]
 	closing
-	store  *state.Window[P]
+	store  *store.Window[P]
 	window window.Growing
 	steps  window.Fixed
 	funcs  stepFuncs[V, P, A]
@@ -28,7 +28,7 @@ type cumulative[K, V, P, A any] struct {
 
 	changed          map[keyPeriod]int64 // earliest changed step; tracked only if updates are consumed
 	order            []keyPeriod         // keys of changed, in insertion order
-	out              state.Row[A]        // scratch row for the result being emitted
+	out              store.Row[A]        // scratch row for the result being emitted
 	failure          error               // why out has no value; see computeResult
 	reportedDeadline int64               // earliest deadline reported to the task
 }
@@ -49,7 +49,7 @@ type stepFuncs[V, P, A any] struct {
 	// sum returns the result of a step that includes all earlier steps. It may modify p.
 	sum func(p P) A
 	// load completes a step whose values were moved into chunks; nil if steps buffer no values.
-	load      func(*state.Window[P], *state.Row[P]) (P, error)
+	load      func(*store.Window[P], *store.Row[P]) (P, error)
 	hasChunks func(P) bool
 }
 
@@ -74,7 +74,7 @@ func openCumulative[K, V, P, A any](t *flow.Env, s Spec[K, V, A], w window.Growi
 	if err != nil {
 		return nil, err
 	}
-	store, err := state.OpenWindow(part, log, p.value, w.Steps(), progress)
+	store, err := store.OpenWindow(part, log, p.value, w.Steps(), progress)
 	if err != nil {
 		return nil, err
 	}
@@ -186,7 +186,7 @@ func (op *cumulative[K, V, P, A]) markChanged(w keyPeriod, step int64) {
 
 // Fire implements flow.Stateful: it closes windows.
 func (op *cumulative[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
-	more, err := op.store.Close(watermark, limit, func(r *state.Row[P]) error {
+	more, err := op.store.Close(watermark, limit, func(r *store.Row[P]) error {
 		c.Operator = op.Spec.Node
 		begin, key := op.window.Start(r.Start), op.store.Key(r)
 		if op.isChunk(key) {
@@ -219,7 +219,7 @@ func (op *cumulative[K, V, P, A]) windowOf(step int64) window.Span {
 
 // carryForward merges the total in op.out, that of the closing step, into the next step. If there is no total or the merge fails, it
 // marks the next step as failed; see failedStepHeader.
-func (op *cumulative[K, V, P, A]) carryForward(c *flow.Context, closing *state.Row[P], next int64) error {
+func (op *cumulative[K, V, P, A]) carryForward(c *flow.Context, closing *store.Row[P], next int64) error {
 	key, failure := op.store.Key(closing), op.failure
 	r, existed, err := op.store.Upsert(next, []byte(key))
 	if err == nil && failure == nil {
@@ -273,7 +273,7 @@ func (op *cumulative[K, V, P, A]) Flush(c *flow.Context, commit, watermark int64
 	clear(op.changed)
 	clear(op.order)
 	op.order = op.order[:0]
-	return op.store.Flush(commit, func(r *state.Row[P]) error {
+	return op.store.Flush(commit, func(r *store.Row[P]) error {
 		r.Headers = op.intern(r.Headers)
 		return nil
 	})
@@ -306,7 +306,7 @@ func (op *cumulative[K, V, P, A]) eachOf(c *flow.Context, w keyPeriod, f func(st
 
 // accumulate adds r to op.out, or initializes op.out if no earlier step was found. It modifies neither r nor previously
 // emitted values. Once a step has failed, op.failure stays set for the later ones.
-func (op *cumulative[K, V, P, A]) accumulate(c *flow.Context, r *state.Row[P], found bool) error {
+func (op *cumulative[K, V, P, A]) accumulate(c *flow.Context, r *store.Row[P], found bool) error {
 	if !found {
 		op.failure = decodeStepFailure(r.Headers)
 	}
@@ -344,9 +344,9 @@ var errStop = errors.New("stop")
 
 // Each implements flow.Stateful. It omits windows that fail.
 func (op *cumulative[K, V, P, A]) Each(f func(key any, w window.Span, value any) bool) error {
-	all := func(f func(key string, r *state.Row[A]) bool) error {
+	all := func(f func(key string, r *store.Row[A]) bool) error {
 		seen, keys := map[keyPeriod]bool{}, []keyPeriod(nil)
-		err := op.store.All(func(key string, r *state.Row[P]) bool {
+		err := op.store.All(func(key string, r *store.Row[P]) bool {
 			if w := (keyPeriod{op.window.Start(r.Start), key}); !seen[w] && !op.isChunk(key) {
 				seen[w] = true
 				keys = append(keys, w)
@@ -358,7 +358,7 @@ func (op *cumulative[K, V, P, A]) Each(f func(key any, w window.Span, value any)
 				break
 			}
 			err = op.eachOf(nil, w, func(step int64) error {
-				if op.failure == nil && !f(w.key, &state.Row[A]{Value: op.out.Value, Start: step}) {
+				if op.failure == nil && !f(w.key, &store.Row[A]{Value: op.out.Value, Start: step}) {
 					return errStop
 				}
 				return nil
@@ -369,5 +369,5 @@ func (op *cumulative[K, V, P, A]) Each(f func(key any, w window.Span, value any)
 		}
 		return err
 	}
-	return op.each(all, f, func(r *state.Row[A]) window.Span { return op.windowOf(r.Start) })
+	return op.each(all, f, func(r *store.Row[A]) window.Span { return op.windowOf(r.Start) })
 }

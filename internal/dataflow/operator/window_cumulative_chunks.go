@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/subkey"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // The prefixes of an encoded step of cumulative windows whose buffered values do not fit into one row.
@@ -49,7 +49,7 @@ func (s unfoldedSerde[V, A]) Detach(p *unfolded[V, A], limit int) (chunks []unfo
 }
 
 // loadChunks returns the step in r with all of its buffered values. The chunks stay in the store until the step closes.
-func loadChunks[V, A any](store *state.Window[unfolded[V, A]], r *state.Row[unfolded[V, A]]) (unfolded[V, A], error) {
+func loadChunks[V, A any](store *store.Window[unfolded[V, A]], r *store.Row[unfolded[V, A]]) (unfolded[V, A], error) {
 	p := r.Value
 	if p.chunks == 0 {
 		return p, nil
@@ -73,7 +73,7 @@ func loadChunks[V, A any](store *state.Window[unfolded[V, A]], r *state.Row[unfo
 }
 
 // loaded returns the step in r, ready to be folded.
-func (op *cumulative[K, V, P, A]) loaded(r *state.Row[P]) (P, error) {
+func (op *cumulative[K, V, P, A]) loaded(r *store.Row[P]) (P, error) {
 	if op.funcs.load == nil {
 		return r.Value, nil
 	}

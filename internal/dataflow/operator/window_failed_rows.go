@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -37,7 +37,7 @@ func (m windowMarks) selected(c *flow.Context, touch bool) *[]kgo.RecordHeader {
 }
 
 //go:noinline
-func fixedMarks[A any](store *state.Window[A], fixed window.Fixed) windowMarks {
+func fixedMarks[A any](store *store.Window[A], fixed window.Fixed) windowMarks {
 	return func(w window.Span, key []byte, touch bool) (*[]kgo.RecordHeader, error) {
 		r, err := store.Get(w.StartMs(), key)
 		if r == nil || fixed.EndOf(r.Start) != w.EndMs() {
@@ -51,7 +51,7 @@ func fixedMarks[A any](store *state.Window[A], fixed window.Fixed) windowMarks {
 }
 
 //go:noinline
-func sessionMarks[A any](store *state.Session[A]) windowMarks {
+func sessionMarks[A any](store *store.Session[A]) windowMarks {
 	return func(w window.Span, key []byte, touch bool) (*[]kgo.RecordHeader, error) {
 		sessions, err := store.Of(key)
 		if err != nil {
@@ -92,7 +92,7 @@ func (op *windowed[K, V, A]) replay(c *flow.Context, k K, key []byte) {
 }
 
 // replay is aggregate.replay for the session that includes the record.
-func (op *session[K, V, A]) replay(c *flow.Context, k K, key []byte, touched []*state.Row[A]) {
+func (op *session[K, V, A]) replay(c *flow.Context, k K, key []byte, touched []*store.Row[A]) {
 	if len(touched) == 0 {
 		c.Discard(op.Spec.Node, flow.Late, flow.TooLate)
 	}

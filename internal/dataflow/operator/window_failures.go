@@ -5,7 +5,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -60,7 +60,7 @@ func windowError(c *flow.Context, p *flow.Policy, key string, w window.Span, fai
 
 // emitUpdate emits r as an update of window w, or a tombstone if the window has failed.
 func (b *base[K, V, A]) emitUpdate[_ onDemand](
-	c *flow.Context, key string, r *state.Row[A], w window.Span, watermark int64, failure error,
+	c *flow.Context, key string, r *store.Row[A], w window.Span, watermark int64, failure error,
 ) error {
 	if failure != nil && b.Policy.Action == flow.Stop {
 		return b.rejectWindow(c, key, w, failure)
@@ -70,7 +70,7 @@ func (b *base[K, V, A]) emitUpdate[_ onDemand](
 }
 
 // emitFinal emits r as the final result of window w, or applies the error policy if the window has failed.
-func (b *base[K, V, A]) emitFinal[_ onDemand](c *flow.Context, key string, r *state.Row[A], w window.Span, failure error) error {
+func (b *base[K, V, A]) emitFinal[_ onDemand](c *flow.Context, key string, r *store.Row[A], w window.Span, failure error) error {
 	switch {
 	case failure != nil:
 		return b.rejectWindow(c, key, w, failure)

@@ -3,7 +3,7 @@ package operator
 import (
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -11,7 +11,7 @@ import (
 type windowed[K, V, A any] struct {
 	base[K, V, A]
 	closing
-	store            *state.Window[A]
+	store            *store.Window[A]
 	fixed            window.Fixed
 	reportedDeadline int64 // earliest deadline reported to the task
 
@@ -21,7 +21,7 @@ type windowed[K, V, A any] struct {
 
 // A stagedWindow is a result that is stored only if the record succeeds in all of its windows.
 type stagedWindow[A any] struct {
-	row     *state.Row[A]
+	row     *store.Row[A]
 	value   A
 	existed bool
 }
@@ -32,7 +32,7 @@ func Windowed[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Fixed) (flow.P
 	if err != nil {
 		return nil, err
 	}
-	store, err := state.OpenWindow(part, log, s.Value, w, progress)
+	store, err := store.OpenWindow(part, log, s.Value, w, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func (op *windowed[K, V, A]) rollBack(c *flow.Context) {
 }
 
 // apply stores the new aggregate of a window and reports the change.
-func (op *windowed[K, V, A]) apply(c *flow.Context, k K, key []byte, r *state.Row[A], a A, existed bool) {
+func (op *windowed[K, V, A]) apply(c *flow.Context, k K, key []byte, r *store.Row[A], a A, existed bool) {
 	var old Entry[A]
 	if existed && op.Changes != nil {
 		old = entryOf(r)
@@ -154,11 +154,11 @@ func (op *windowed[K, V, A]) apply(c *flow.Context, k K, key []byte, r *state.Ro
 // rows.
 func (op *windowed[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
 	if op.Final == nil {
-		err := op.store.Discard(watermark, func(r *state.Row[A]) error { return op.update(c, r, watermark) })
+		err := op.store.Discard(watermark, func(r *store.Row[A]) error { return op.update(c, r, watermark) })
 		op.reportedDeadline = op.store.Deadline()
 		return false, err
 	}
-	more, err := op.store.Close(watermark, limit, func(r *state.Row[A]) error {
+	more, err := op.store.Close(watermark, limit, func(r *store.Row[A]) error {
 		if op.Updates != nil && op.store.IsDirty(r) {
 			if err := op.update(c, r, watermark); err != nil {
 				return err
@@ -175,10 +175,10 @@ func (op *windowed[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (
 // Flush implements flow.Stateful.
 func (op *windowed[K, V, A]) Flush(c *flow.Context, commit, watermark int64) error {
 	op.guard.Reset()
-	return op.store.Flush(commit, func(r *state.Row[A]) error { return op.update(c, r, watermark) })
+	return op.store.Flush(commit, func(r *store.Row[A]) error { return op.update(c, r, watermark) })
 }
 
-func (op *windowed[K, V, A]) update(c *flow.Context, r *state.Row[A], watermark int64) error {
+func (op *windowed[K, V, A]) update(c *flow.Context, r *store.Row[A], watermark int64) error {
 	r.Headers = op.intern(r.Headers)
 	if op.Updates == nil {
 		return nil
@@ -192,5 +192,5 @@ func (op *windowed[K, V, A]) Resume() int64 { return op.resumeAt(op.fixed.Closes
 
 // Each implements flow.Stateful.
 func (op *windowed[K, V, A]) Each(f func(key any, w window.Span, value any) bool) error {
-	return op.each(op.store.All, f, func(r *state.Row[A]) window.Span { return window.Millis(r.Start, op.fixed.EndOf(r.Start)) })
+	return op.each(op.store.All, f, func(r *store.Row[A]) window.Span { return window.Millis(r.Start, op.fixed.EndOf(r.Start)) })
 }

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -40,12 +40,12 @@ func (op *retention[K, A]) lowerDeadline(c *flow.Context, at int64) {
 	}
 }
 
-func (op *retention[K, A]) put(r *state.Row[A], e Entry[A]) {
+func (op *retention[K, A]) put(r *store.Row[A], e Entry[A]) {
 	r.Value, r.Time, r.Headers = e.Value, e.Time, e.Headers
 }
 
 // ownHeaders detaches a row's headers from the fetch buffer before the row is flushed.
-func (op *retention[K, A]) ownHeaders(r *state.Row[A]) error {
+func (op *retention[K, A]) ownHeaders(r *store.Row[A]) error {
 	r.Headers = op.intern(r.Headers)
 	return nil
 }
@@ -58,12 +58,12 @@ func (op *retention[K, A]) forward(c *flow.Context, k K, key []byte, ch Change[A
 }
 
 // ignoreRow is an expiry callback that emits nothing.
-func ignoreRow[A any](*state.Row[A]) error { return nil }
+func ignoreRow[A any](*store.Row[A]) error { return nil }
 
 // retainedWindows retains the results of tumbling or hopping windows.
 type retainedWindows[K, A any] struct {
 	retention[K, A]
-	store *state.Window[A]
+	store *store.Window[A]
 	fixed window.Fixed
 }
 
@@ -74,7 +74,7 @@ func KeepFixed[K, A any](t *flow.Env, s Spec[K, A, A], w window.Fixed) (flow.Pus
 	if err != nil {
 		return nil, err
 	}
-	store, err := state.OpenWindow(part, log, s.Value, w, progress)
+	store, err := store.OpenWindow(part, log, s.Value, w, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -124,5 +124,5 @@ func (op *retainedWindows[K, A]) Resume() int64 { return op.resumeAt(op.fixed.Cl
 
 // Each implements flow.Stateful.
 func (op *retainedWindows[K, A]) Each(f func(key any, w window.Span, value any) bool) error {
-	return op.each(op.store.All, f, func(r *state.Row[A]) window.Span { return window.Millis(r.Start, op.fixed.EndOf(r.Start)) })
+	return op.each(op.store.All, f, func(r *store.Row[A]) window.Span { return window.Millis(r.Start, op.fixed.EndOf(r.Start)) })
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -15,8 +15,8 @@ import (
 type sliced[K, V, A any] struct {
 	base[K, V, A]
 	closing
-	store            *state.Slices[A]
-	complete         func(*state.Row[A]) error // see storehooks.ContainSlicePanics
+	store            *store.Slices[A]
+	complete         func(*store.Row[A]) error // see storehooks.ContainSlicePanics
 	fixed            window.Fixed
 	reportedDeadline int64 // earliest deadline reported to the task
 }
@@ -27,13 +27,13 @@ func Sliced[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Fixed) (flow.Pus
 	if err != nil {
 		return nil, err
 	}
-	store, err := state.OpenSlices(part, log, s.Value, w, s.Fold.Zero, mergeStored(t, s), progress)
+	rows, err := store.OpenSlices(part, log, s.Value, w, s.Fold.Zero, mergeStored(t, s), progress)
 	if err != nil {
 		return nil, err
 	}
-	op := &sliced[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{store}, store: store, fixed: w}
-	op.reportedDeadline = store.Deadline()
-	op.complete = storehooks.ContainSlicePanics(store).(func(*state.Row[A]) error)
+	op := &sliced[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{rows}, store: rows, fixed: w}
+	op.reportedDeadline = rows.Deadline()
+	op.complete = storehooks.ContainSlicePanics(rows).(func(*store.Row[A]) error)
 	op.initGuard()
 	t.Register(op)
 	push := op.push
@@ -98,7 +98,7 @@ func (op *sliced[K, V, A]) push(c *flow.Context, k K, v V) {
 
 // Fire implements flow.Stateful: it closes windows.
 func (op *sliced[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
-	more, err := op.store.Close(watermark, limit, func(r *state.Row[A]) error {
+	more, err := op.store.Close(watermark, limit, func(r *store.Row[A]) error {
 		failure, err := computeResult(c, op.Policy, func() error { return op.complete(r) })
 		if err != nil {
 			return err
@@ -112,7 +112,7 @@ func (op *sliced[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (bo
 // Flush implements flow.Stateful.
 func (op *sliced[K, V, A]) Flush(_ *flow.Context, commit, _ int64) error {
 	op.guard.Reset()
-	return op.store.Flush(commit, func(r *state.Row[A]) error {
+	return op.store.Flush(commit, func(r *store.Row[A]) error {
 		r.Headers = op.intern(r.Headers)
 		return nil
 	})
@@ -123,13 +123,13 @@ func (op *sliced[K, V, A]) Resume() int64 { return op.resumeAt(op.fixed.ClosesAt
 
 // Each implements flow.Stateful. It omits windows that fail.
 func (op *sliced[K, V, A]) Each(f func(key any, w window.Span, value any) bool) error {
-	all := func(f func(key string, r *state.Row[A]) bool) error {
+	all := func(f func(key string, r *store.Row[A]) bool) error {
 		var failure, failed error
-		err := op.store.All(func(key string, r *state.Row[A]) bool {
+		err := op.store.All(func(key string, r *store.Row[A]) bool {
 			failure, failed = recovering(func() error { return op.complete(r) })
 			return failed == nil && (failure != nil || f(key, r))
 		})
 		return errors.Join(err, failed)
 	}
-	return op.each(all, f, func(r *state.Row[A]) window.Span { return window.Millis(r.Start, op.fixed.EndOf(r.Start)) })
+	return op.each(all, f, func(r *store.Row[A]) window.Span { return window.Millis(r.Start, op.fixed.EndOf(r.Start)) })
 }

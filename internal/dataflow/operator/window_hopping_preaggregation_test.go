@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -24,7 +24,7 @@ func BenchmarkHopping(b *testing.B) {
 				c := newBenchTask(b)
 				advance := map[string]time.Duration{"6": 10 * time.Second, "60": time.Second}[overlap]
 				push, err := open(c.task, Spec[[]byte, []byte, int64]{
-					Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
+					Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
 					Fold: Fold[[]byte, int64]{
 						Add:   func(n int64, _ []byte, _ int64, _ bool) int64 { return n + 1 },
 						Merge: func(a, b int64) int64 { return a + b },
@@ -40,11 +40,11 @@ func BenchmarkHopping(b *testing.B) {
 }
 
 func TestSliceable(t *testing.T) {
-	require.True(t, state.Sliceable(window.Hopping(time.Minute, time.Second)))
-	require.False(t, state.Sliceable(window.Tumbling(time.Minute)), "nothing overlaps")
-	require.False(t, state.Sliceable(window.Hopping(10*time.Second, 4*time.Second)), "slices would differ in length")
-	require.False(t, state.Sliceable(window.Hopping(20*time.Millisecond, 4*time.Millisecond)), "the overlap factor exceeds the advance in ms")
-	require.False(t, state.Sliceable(window.Calendar(window.Day, time.UTC)))
+	require.True(t, store.Sliceable(window.Hopping(time.Minute, time.Second)))
+	require.False(t, store.Sliceable(window.Tumbling(time.Minute)), "nothing overlaps")
+	require.False(t, store.Sliceable(window.Hopping(10*time.Second, 4*time.Second)), "slices would differ in length")
+	require.False(t, store.Sliceable(window.Hopping(20*time.Millisecond, 4*time.Millisecond)), "the overlap factor exceeds the advance in ms")
+	require.False(t, store.Sliceable(window.Calendar(window.Day, time.UTC)))
 }
 
 // Records with a null key or value are dropped, and the first valid record counts in all of its windows.
@@ -52,7 +52,7 @@ func TestSlicedRecordsWithoutKeyOrValue(t *testing.T) {
 	spec := sums("slices")
 	spec.Fold.Zero = func() int64 { return 0 }
 	w := window.Hopping(10*time.Millisecond, 5*time.Millisecond)
-	require.True(t, state.Sliceable(w))
+	require.True(t, store.Sliceable(w))
 	a := newAggregation(t, spec, func(t *flow.Env, s Spec[string, int64, int64]) (flow.Push[string, int64], error) {
 		s.Updates = nil
 		return Sliced(t, s, w)

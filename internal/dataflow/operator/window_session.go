@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -14,7 +14,7 @@ import (
 type session[K, V, A any] struct {
 	base[K, V, A]
 	closing
-	store            *state.Session[A]
+	store            *store.Session[A]
 	window           window.Session
 	reportedDeadline int64 // earliest deadline reported to the task
 }
@@ -25,7 +25,7 @@ func Session[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Session) (flow.
 	if err != nil {
 		return nil, err
 	}
-	store, err := state.OpenSession(part, log, s.Value, w, progress)
+	store, err := store.OpenSession(part, log, s.Value, w, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (op *session[K, V, A]) push(c *flow.Context, k K, v V) {
 
 // isLate reports whether any session that the record would join is closed, by its carried watermark or in this task. If
 // it joins none, it is late if a new session for it would already be closed.
-func (op *session[K, V, A]) isLate(c *flow.Context, sessions *state.Sessions[A], touched []*state.Row[A]) bool {
+func (op *session[K, V, A]) isLate(c *flow.Context, sessions *store.Sessions[A], touched []*store.Row[A]) bool {
 	if op.store.Reaches(sessions, c.Time) {
 		return true
 	}
@@ -91,7 +91,7 @@ func (op *session[K, V, A]) isLate(c *flow.Context, sessions *state.Sessions[A],
 
 // touched returns the sessions that a record at ms would join. They are adjacent, since sessions of one key are more
 // than a gap apart.
-func (op *session[K, V, A]) touched(sessions *state.Sessions[A], ms int64) []*state.Row[A] {
+func (op *session[K, V, A]) touched(sessions *store.Sessions[A], ms int64) []*store.Row[A] {
 	lo := sort.Search(len(sessions.Rows), func(i int) bool {
 		r := sessions.Rows[i]
 		return r.Last >= ms || op.window.Touches(r.Start, r.Last, ms)
@@ -106,8 +106,8 @@ func (op *session[K, V, A]) touched(sessions *state.Sessions[A], ms int64) []*st
 // fold merges the touched sessions into [first, last] and adds the value. If a user function fails, it changes nothing
 // and returns nil.
 func (op *session[K, V, A]) fold(
-	c *flow.Context, sessions *state.Sessions[A], touched []*state.Row[A], first, last int64, v V,
-) *state.Row[A] {
+	c *flow.Context, sessions *store.Sessions[A], touched []*store.Row[A], first, last int64, v V,
+) *store.Row[A] {
 	merged, ok := call(c, op.Policy, op.Spec.Node, func(v V) A {
 		if len(touched) == 1 {
 			return op.guard.Add(c, touched[0].Key(), &touched[0].Value, op.Fold.Add, v, true)
@@ -152,7 +152,7 @@ type sessionSnapshot[A any] struct {
 }
 
 // snapshot captures sessions before an update, if a downstream operator consumes changes.
-func (op *session[K, V, A]) snapshot(touched []*state.Row[A]) (old []sessionSnapshot[A]) {
+func (op *session[K, V, A]) snapshot(touched []*store.Row[A]) (old []sessionSnapshot[A]) {
 	if op.Changes != nil {
 		for _, r := range touched {
 			old = append(old, sessionSnapshot[A]{window.Millis(r.Start, r.Last+1), entryOf(r)})
@@ -162,7 +162,7 @@ func (op *session[K, V, A]) snapshot(touched []*state.Row[A]) (old []sessionSnap
 }
 
 // emitChanges emits deletions for the sessions whose bounds changed, then the merged session.
-func (op *session[K, V, A]) emitChanges(c *flow.Context, k K, key []byte, before []sessionSnapshot[A], r *state.Row[A]) {
+func (op *session[K, V, A]) emitChanges(c *flow.Context, k K, key []byte, before []sessionSnapshot[A], r *store.Row[A]) {
 	w, now := window.Millis(r.Start, r.Last+1), Change[A]{New: entryOf(r)}
 	for _, old := range before {
 		if old.window == w {
@@ -178,14 +178,14 @@ func (op *session[K, V, A]) emitChanges(c *flow.Context, k K, key []byte, before
 
 // mergedRow removes the replaced sessions and returns the row for [first, last], with the latest event time among them.
 // Sessions are keyed by start time, so one that only extends its end keeps its row.
-func (op *session[K, V, A]) mergedRow(sessions *state.Sessions[A], touched []*state.Row[A], first, last int64) (*state.Row[A], int64) {
+func (op *session[K, V, A]) mergedRow(sessions *store.Sessions[A], touched []*store.Row[A], first, last int64) (*store.Row[A], int64) {
 	if len(touched) == 1 && touched[0].Start == first { // the common case
 		touched[0].Last = last
 		return touched[0], touched[0].Time
 	}
-	var r *state.Row[A]
+	var r *store.Row[A]
 	newest := int64(0)
-	for i, old := range append([]*state.Row[A](nil), touched...) {
+	for i, old := range append([]*store.Row[A](nil), touched...) {
 		if i == 0 || old.Time > newest {
 			newest = old.Time
 		}
@@ -205,7 +205,7 @@ func (op *session[K, V, A]) mergedRow(sessions *state.Sessions[A], touched []*st
 
 // Fire implements flow.Stateful: it closes sessions.
 func (op *session[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
-	more, err := op.store.Close(watermark, limit, func(r *state.Row[A]) error {
+	more, err := op.store.Close(watermark, limit, func(r *store.Row[A]) error {
 		if op.store.IsDirty(r) {
 			if err := op.update(c, r, watermark); err != nil {
 				return err
@@ -223,17 +223,17 @@ func (op *session[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (b
 // Flush implements flow.Stateful.
 func (op *session[K, V, A]) Flush(c *flow.Context, commit, watermark int64) error {
 	op.guard.Reset()
-	return op.store.Flush(commit, func(r *state.Row[A]) error { return op.update(c, r, watermark) })
+	return op.store.Flush(commit, func(r *store.Row[A]) error { return op.update(c, r, watermark) })
 }
 
 // update emits a session's current value, preceded by a tombstone for its previously emitted window if the bounds
 // changed.
-func (op *session[K, V, A]) update(c *flow.Context, r *state.Row[A], watermark int64) error {
+func (op *session[K, V, A]) update(c *flow.Context, r *store.Row[A], watermark int64) error {
 	r.Headers = op.intern(r.Headers)
 	if op.Updates == nil {
 		return nil
 	}
-	if r.Shown != state.Unshown && (r.Deleted || r.Shown != r.Last) {
+	if r.Shown != store.Unshown && (r.Deleted || r.Shown != r.Last) {
 		err := op.emit(c, op.Updates, op.store.Key(r), r, r.Shown, min(watermark, r.Shown), window.Millis(r.Start, r.Shown+1), true)
 		if err != nil {
 			return err
@@ -251,5 +251,5 @@ func (op *session[K, V, A]) Resume() int64 { return op.resumeAt(op.window.Closes
 
 // Each implements flow.Stateful.
 func (op *session[K, V, A]) Each(f func(key any, w window.Span, value any) bool) error {
-	return op.each(op.store.All, f, func(r *state.Row[A]) window.Span { return window.Millis(r.Start, r.Last+1) })
+	return op.each(op.store.All, f, func(r *store.Row[A]) window.Span { return window.Millis(r.Start, r.Last+1) })
 }

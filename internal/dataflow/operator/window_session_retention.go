@@ -4,14 +4,14 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
 // retainedSessions retains session results after the sessions have closed.
 type retainedSessions[K, A any] struct {
 	retention[K, A]
-	store  *state.Session[A]
+	store  *store.Session[A]
 	window window.Session
 }
 
@@ -21,7 +21,7 @@ func KeepSessions[K, A any](t *flow.Env, s Spec[K, A, A], w window.Session) (flo
 	if err != nil {
 		return nil, err
 	}
-	store, err := state.OpenSession(part, log, s.Value, w, progress)
+	store, err := store.OpenSession(part, log, s.Value, w, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func (op *retainedSessions[K, A]) push(c *flow.Context, k K, ch Change[A]) {
 }
 
 // rowOf returns the row of the session [first, last], or nil.
-func rowOf[A any](of *state.Sessions[A], first, last int64) *state.Row[A] {
+func rowOf[A any](of *store.Sessions[A], first, last int64) *store.Row[A] {
 	for _, r := range of.Rows {
 		if r.Start == first && r.Last == last {
 			return r
@@ -93,5 +93,5 @@ func (op *retainedSessions[K, A]) Resume() int64 { return op.resumeAt(op.window.
 
 // Each implements flow.Stateful.
 func (op *retainedSessions[K, A]) Each(f func(key any, w window.Span, value any) bool) error {
-	return op.each(op.store.All, f, func(r *state.Row[A]) window.Span { return window.Millis(r.Start, r.Last+1) })
+	return op.each(op.store.All, f, func(r *store.Row[A]) window.Span { return window.Millis(r.Start, r.Last+1) })
 }

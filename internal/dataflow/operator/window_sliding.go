@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -19,16 +19,16 @@ import (
 type sliding[K, V, P, A any] struct {
 	base[K, V, A]
 	closing
-	store  *state.Sliding[P]
-	values storehooks.SlidingValues[*state.Row[P], P]
+	store  *store.Sliding[P]
+	values storehooks.SlidingValues[*store.Row[P], P]
 	window window.Slide
 	funcs  partialFuncs[V, P, A]
 	guard  *Guard[V, P] // nil for lists of values, which change only after the user function has returned
 
-	changed          []*state.Times[P]         // keys with pending updates, if updates are consumed
-	firstChanged     map[*state.Times[P]]int64 // for those with many rows: the timestamp of the first changed row
+	changed          []*store.Times[P]         // keys with pending updates, if updates are consumed
+	firstChanged     map[*store.Times[P]]int64 // for those with many rows: the timestamp of the first changed row
 	dirty            []int64                   // scratch: times of rows
-	out              state.Row[A]              // scratch row for the result being emitted
+	out              store.Row[A]              // scratch row for the result being emitted
 	pendingResult    *int64                    // the last answer of the store to HasResults; nil after a record
 	reportedDeadline int64                     // earliest deadline reported to the task
 }
@@ -39,9 +39,9 @@ type partialFuncs[V, P, A any] struct {
 	add   func(p P, v V, ms int64, existed bool) P
 	// sum aggregates the rows of window w in order. If g is not nil, rows is the complete contents of g's current window, and
 	// g.Memo may be used. If a user function panics, the rows and g.Memo remain valid.
-	sum func(g *state.Times[P], rows []*state.Row[P], w window.Span) (A, error)
+	sum func(g *store.Times[P], rows []*store.Row[P], w window.Span) (A, error)
 	// invalidate updates g.Memo after a late record has changed a row at ms. It is nil if sum uses no Memo.
-	invalidate func(g *state.Times[P], ms int64)
+	invalidate func(g *store.Times[P], ms int64)
 }
 
 // Sliding creates a task's sliding window operator for a mergeable aggregate.
@@ -51,8 +51,8 @@ func Sliding[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Slide) (flow.Pu
 	if !s.Fold.IgnoresValue {
 		op.guard = NewGuard[V](s.Policy, s.Value, false)
 	}
-	sums.weigh = func(g *state.Times[A], n int) { op.store.Weigh(g, n) }
-	sums.read = func(r *state.Row[A]) (A, error) { return op.values.Read(r) }
+	sums.weigh = func(g *store.Times[A], n int) { op.store.Weigh(g, n) }
+	sums.read = func(r *store.Row[A]) (A, error) { return op.values.Read(r) }
 	return op.open(t, s, w, partialFuncs[V, A, A]{value: s.Value, add: s.Fold.Add, sum: sums.sum, invalidate: sums.invalidate})
 }
 
@@ -62,7 +62,7 @@ func SlidingValues[K, V, A any](t *flow.Env, s Spec[K, V, A], value serde.Serde[
 	var none A
 	s.Fold.Add = addingCopies(s.Fold.Add)
 	op := &sliding[K, V, []V, A]{}
-	sum := func(_ *state.Times[[]V], rows []*state.Row[[]V], _ window.Span) (A, error) {
+	sum := func(_ *store.Times[[]V], rows []*store.Row[[]V], _ window.Span) (A, error) {
 		if t.Watch != nil {
 			defer t.Watch.Time(s.Node)()
 		}
@@ -90,13 +90,13 @@ func (op *sliding[K, V, P, A]) open(t *flow.Env, s Spec[K, V, A], w window.Slide
 	if err != nil {
 		return nil, err
 	}
-	store, err := state.OpenSliding(part, log, p.value, w, progress)
+	rows, err := store.OpenSliding(part, log, p.value, w, progress)
 	if err != nil {
 		return nil, err
 	}
-	op.base, op.closing, op.store, op.window, op.funcs = base[K, V, A]{Spec: s}, closing{store}, store, w, p
-	op.values = storehooks.EvictSlidingValues(store).(storehooks.SlidingValues[*state.Row[P], P])
-	op.reportedDeadline, op.firstChanged = store.Deadline(), map[*state.Times[P]]int64{}
+	op.base, op.closing, op.store, op.window, op.funcs = base[K, V, A]{Spec: s}, closing{rows}, rows, w, p
+	op.values = storehooks.EvictSlidingValues(rows).(storehooks.SlidingValues[*store.Row[P], P])
+	op.reportedDeadline, op.firstChanged = rows.Deadline(), map[*store.Times[P]]int64{}
 	t.Register(op)
 	return op.push, nil
 }
@@ -137,7 +137,7 @@ func (op *sliding[K, V, P, A]) push(c *flow.Context, k K, v V) {
 
 // fold adds a value to r, the row for its timestamp, creating the row if r is nil. It changes nothing if a user
 // function fails.
-func (op *sliding[K, V, P, A]) fold(c *flow.Context, g *state.Times[P], r *state.Row[P], from int64, v V) {
+func (op *sliding[K, V, P, A]) fold(c *flow.Context, g *store.Times[P], r *store.Row[P], from int64, v V) {
 	p, ok := op.added(c, r, v)
 	if !ok {
 		return
@@ -168,7 +168,7 @@ func (op *sliding[K, V, P, A]) fold(c *flow.Context, g *state.Times[P], r *state
 const maxScannedRows = 64
 
 // noteChange records that a key's row at ms has changed.
-func (op *sliding[K, V, P, A]) noteChange(g *state.Times[P], ms int64) {
+func (op *sliding[K, V, P, A]) noteChange(g *store.Times[P], ms int64) {
 	if !g.Changed {
 		g.Changed = true
 		op.changed = append(op.changed, g)
@@ -181,7 +181,7 @@ func (op *sliding[K, V, P, A]) noteChange(g *state.Times[P], ms int64) {
 }
 
 // changedFrom returns a lower bound for the timestamps of a key's changed rows.
-func (op *sliding[K, V, P, A]) changedFrom(g *state.Times[P]) int64 {
+func (op *sliding[K, V, P, A]) changedFrom(g *store.Times[P]) int64 {
 	if first, ok := op.firstChanged[g]; ok {
 		return first
 	}
@@ -189,18 +189,18 @@ func (op *sliding[K, V, P, A]) changedFrom(g *state.Times[P]) int64 {
 }
 
 // maybeChanged returns the suffix of rows, which belong to g, that contains all changed ones.
-func (op *sliding[K, V, P, A]) maybeChanged(g *state.Times[P], rows []*state.Row[P]) []*state.Row[P] {
+func (op *sliding[K, V, P, A]) maybeChanged(g *store.Times[P], rows []*store.Row[P]) []*store.Row[P] {
 	return rows[firstRowAt(rows, op.changedFrom(g)):]
 }
 
 // firstRowAt returns the index of the first row whose timestamp is at least ms.
-func firstRowAt[P any](rows []*state.Row[P], ms int64) int {
-	i, _ := slices.BinarySearchFunc(rows, ms, func(r *state.Row[P], ms int64) int { return cmp.Compare(r.Start, ms) })
+func firstRowAt[P any](rows []*store.Row[P], ms int64) int {
+	i, _ := slices.BinarySearchFunc(rows, ms, func(r *store.Row[P], ms int64) int { return cmp.Compare(r.Start, ms) })
 	return i
 }
 
 // added returns the row's partial aggregate with v added. The fast path avoids a closure.
-func (op *sliding[K, V, P, A]) added(c *flow.Context, r *state.Row[P], v V) (p P, ok bool) {
+func (op *sliding[K, V, P, A]) added(c *flow.Context, r *store.Row[P], v V) (p P, ok bool) {
 	existed := r != nil
 	if existed {
 		p = r.Value
@@ -219,7 +219,7 @@ func (op *sliding[K, V, P, A]) added(c *flow.Context, r *state.Row[P], v V) (p P
 
 // rowsIn returns the rows of the window that ends at last. complete is false if rows that were late for this window may
 // have been excluded.
-func (op *sliding[K, V, P, A]) rowsIn(g *state.Times[P], last int64) (rows []*state.Row[P], complete bool) {
+func (op *sliding[K, V, P, A]) rowsIn(g *store.Times[P], last int64) (rows []*store.Row[P], complete bool) {
 	if last >= g.Lack {
 		return g.In(), true
 	}
@@ -233,7 +233,7 @@ func (op *sliding[K, V, P, A]) rowsIn(g *state.Times[P], last int64) (rows []*st
 
 // total computes a window's result in op.out; see computeResult.
 func (op *sliding[K, V, P, A]) total(
-	c *flow.Context, g *state.Times[P], rows []*state.Row[P], complete bool, w window.Span,
+	c *flow.Context, g *store.Times[P], rows []*store.Row[P], complete bool, w window.Span,
 ) (failure, err error) {
 	if !complete {
 		g = nil
@@ -250,7 +250,7 @@ func (op *sliding[K, V, P, A]) total(
 func (op *sliding[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
 	// Without final results, the total is still needed to learn whether the last update was a tombstone.
 	needsTotal := op.Final != nil || op.Updates != nil && op.Policy.Action != flow.Stop && !op.Fold.IgnoresValue
-	more, err := op.store.Close(watermark, limit, func(g *state.Times[P], last int64) (bool, error) {
+	more, err := op.store.Close(watermark, limit, func(g *store.Times[P], last int64) (bool, error) {
 		rows, complete := op.rowsIn(g, last)
 		if len(rows) == 0 {
 			return false, nil
@@ -274,7 +274,7 @@ func (op *sliding[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int)
 	return more, err
 }
 
-func (op *sliding[K, V, P, A]) isDirty(rows []*state.Row[P]) bool {
+func (op *sliding[K, V, P, A]) isDirty(rows []*store.Row[P]) bool {
 	for i := len(rows) - 1; i >= 0; i-- {
 		if op.store.IsDirty(rows[i]) {
 			return true
@@ -296,14 +296,14 @@ func (op *sliding[K, V, P, A]) Flush(c *flow.Context, commit, watermark int64) e
 	clear(op.changed)
 	clear(op.firstChanged)
 	op.changed = op.changed[:0]
-	return op.store.Flush(commit, func(r *state.Row[P]) error {
+	return op.store.Flush(commit, func(r *store.Row[P]) error {
 		r.Headers = op.intern(r.Headers)
 		return nil
 	})
 }
 
 // emitUpdates emits each window of a key that contains a changed row or was created by a new one.
-func (op *sliding[K, V, P, A]) emitUpdates(c *flow.Context, of *state.Times[P], watermark int64) (err error) {
+func (op *sliding[K, V, P, A]) emitUpdates(c *flow.Context, of *store.Times[P], watermark int64) (err error) {
 	op.dirty = op.dirty[:0]
 	for _, r := range op.maybeChanged(of, of.Rows) {
 		if op.store.IsDirty(r) {
@@ -314,7 +314,7 @@ func (op *sliding[K, V, P, A]) emitUpdates(c *flow.Context, of *state.Times[P], 
 		return nil
 	}
 	next := 0
-	op.store.Windows(of, func(g *state.Times[P], last int64) bool {
+	op.store.Windows(of, func(g *store.Times[P], last int64) bool {
 		rows, complete := op.rowsIn(g, last)
 		if len(rows) == 0 {
 			return true
@@ -343,7 +343,7 @@ func (op *sliding[K, V, P, A]) HasResults() (bool, error) {
 	if known := op.pendingResult; known != nil && (*known == math.MinInt64 || *known > op.store.ClosedTo()) {
 		return *known != math.MinInt64, nil
 	}
-	at, err := op.store.PendingResult(func(g *state.Times[P], last int64) bool {
+	at, err := op.store.PendingResult(func(g *store.Times[P], last int64) bool {
 		rows, _ := op.rowsIn(g, last)
 		return len(rows) > 0
 	})
@@ -356,15 +356,15 @@ func (op *sliding[K, V, P, A]) Resume() int64 { return op.resumeAt(op.window.Clo
 
 // Each implements flow.Stateful. It omits windows that fail.
 func (op *sliding[K, V, P, A]) Each(f func(key any, w window.Span, value any) bool) error {
-	all := func(f func(key string, r *state.Row[A]) bool) error {
+	all := func(f func(key string, r *store.Row[A]) bool) error {
 		var failed error
-		err := op.store.All(func(of *state.Times[P]) bool {
+		err := op.store.All(func(of *store.Times[P]) bool {
 			more := true
-			op.store.Windows(of, func(g *state.Times[P], last int64) bool {
+			op.store.Windows(of, func(g *store.Times[P], last int64) bool {
 				if rows, complete := op.rowsIn(g, last); len(rows) > 0 {
 					var failure error
 					failure, failed = op.total(nil, g, rows, complete, op.window.EndingAt(last))
-					more = failed == nil && (failure != nil || f(op.store.Key(of), &state.Row[A]{Value: op.out.Value, Last: last}))
+					more = failed == nil && (failure != nil || f(op.store.Key(of), &store.Row[A]{Value: op.out.Value, Last: last}))
 				}
 				return more
 			})
@@ -372,5 +372,5 @@ func (op *sliding[K, V, P, A]) Each(f func(key any, w window.Span, value any) bo
 		})
 		return errors.Join(err, failed)
 	}
-	return op.each(all, f, func(r *state.Row[A]) window.Span { return op.window.EndingAt(r.Last) })
+	return op.each(all, f, func(r *store.Row[A]) window.Span { return op.window.EndingAt(r.Last) })
 }

@@ -2,7 +2,7 @@ package operator
 
 import (
 	"github.com/weirstream/weir/internal/data/deepcopy"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -21,8 +21,8 @@ type twoStacks[A any] struct {
 	merge func(a, b A) A // may change and return its first argument
 	zero  func() A       // nil if there is none
 	copy  deepcopy.Func[A]
-	weigh func(g *state.Times[A], n int)
-	read  func(*state.Row[A]) (A, error) // returns a row's value, which may have been evicted
+	weigh func(g *store.Times[A], n int)
+	read  func(*store.Row[A]) (A, error) // returns a row's value, which may have been evicted
 }
 
 // A queue holds the partial aggregates of one key for one split. Of the suffix aggregates it keeps only every markRows-th, and those
@@ -65,7 +65,7 @@ func (s twoStacks[A]) writable(a A) A {
 }
 
 // sum returns the aggregate of the rows of window w. If g is not nil, rows must be the complete contents of g's current window.
-func (s twoStacks[A]) sum(g *state.Times[A], rows []*state.Row[A], w window.Span) (a A, err error) {
+func (s twoStacks[A]) sum(g *store.Times[A], rows []*store.Row[A], w window.Span) (a A, err error) {
 	if len(rows) <= maxDirectRows {
 		return s.extend(a, 0, rows)
 	}
@@ -90,7 +90,7 @@ func (s twoStacks[A]) sum(g *state.Times[A], rows []*state.Row[A], w window.Span
 }
 
 // queueFor returns the queue of g, emptied if the split has moved, or a temporary one if g is nil. older rows precede the split.
-func queueFor[A any](g *state.Times[A], rows []*state.Row[A], split int64) (q *queue[A], older int) {
+func queueFor[A any](g *store.Times[A], rows []*store.Row[A], split int64) (q *queue[A], older int) {
 	if g == nil {
 		return &queue[A]{split: split}, firstRowAt(rows, split)
 	}
@@ -108,7 +108,7 @@ func queueFor[A any](g *state.Times[A], rows []*state.Row[A], split int64) (q *q
 
 // invalidate discards the partial aggregates that include the time ms, after a late record has changed or inserted a row there. Late
 // records usually belong near the end of the window, so little has to be merged again.
-func (s twoStacks[A]) invalidate(g *state.Times[A], ms int64) {
+func (s twoStacks[A]) invalidate(g *store.Times[A], ms int64) {
 	q, ok := g.Memo.(*queue[A])
 	if !ok {
 		return
@@ -131,7 +131,7 @@ func (q *queue[A]) keepSuffixes(n int) {
 }
 
 // updateFront makes the last element of q.front the aggregate of rows, which precede the split.
-func (s twoStacks[A]) updateFront(q *queue[A], rows []*state.Row[A]) error {
+func (s twoStacks[A]) updateFront(q *queue[A], rows []*store.Row[A]) error {
 	q.keepSuffixes(len(rows))
 	for i := len(rows) - len(q.marks)*markRows - len(q.front) - 1; i >= 0; i-- {
 		if len(q.front) == markRows {
@@ -155,7 +155,7 @@ func (s twoStacks[A]) updateFront(q *queue[A], rows []*state.Row[A]) error {
 
 // updateBack makes q.back the aggregate of rows, which start at the split. Merges change q.back in place, so it counts as stale until
 // they have returned.
-func (s twoStacks[A]) updateBack(q *queue[A], rows []*state.Row[A]) (err error) {
+func (s twoStacks[A]) updateBack(q *queue[A], rows []*store.Row[A]) (err error) {
 	if q.stale {
 		var none A
 		if q.back, q.n = none, len(q.backMarks)*markRows; q.n > 0 {
@@ -177,7 +177,7 @@ func (s twoStacks[A]) updateBack(q *queue[A], rows []*state.Row[A]) (err error) 
 }
 
 // extend merges rows into a, the aggregate of n earlier rows.
-func (s twoStacks[A]) extend(a A, n int, rows []*state.Row[A]) (A, error) {
+func (s twoStacks[A]) extend(a A, n int, rows []*store.Row[A]) (A, error) {
 	for i, r := range rows {
 		v, err := s.read(r)
 		switch {

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -38,7 +38,7 @@ func BenchmarkWindows(b *testing.B) {
 			b.Run(fmt.Sprintf("keys=%d/%s", keys, name), func(b *testing.B) {
 				c := newBenchTask(b)
 				push, err := kinds[name](c.task, Spec[[]byte, []byte, int64]{
-					Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
+					Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
 					Fold: Fold[[]byte, int64]{
 						Add:   func(n int64, _ []byte, _ int64, _ bool) int64 { return n + 1 },
 						Merge: func(a, b int64) int64 { return a + b },
@@ -59,7 +59,7 @@ func sliding10(t *flow.Env, s Spec[string, int64, int64]) (flow.Push[string, int
 }
 
 // slide removes the rows that precede w, as the store does, and appends new ones.
-func slide[A any](g *state.Times[A], w window.Span, added ...*state.Row[A]) {
+func slide[A any](g *store.Times[A], w window.Span, added ...*store.Row[A]) {
 	n := firstRowAt(g.Rows, w.StartMs())
 	g.Rows, g.Gone = append(g.Rows[n:], added...), g.Gone+n
 }
@@ -69,16 +69,16 @@ func TestTwoStacksMatchesDirectSum(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	merges := 0
 	for _, zero := range []func() string{nil, func() string { return "" }} {
-		s := twoStacks[string]{zero: zero, weigh: func(*state.Times[string], int) {}, merge: func(a, b string) string {
+		s := twoStacks[string]{zero: zero, weigh: func(*store.Times[string], int) {}, merge: func(a, b string) string {
 			merges++
 			return a + b
 		}}
-		s.read = func(r *state.Row[string]) (string, error) { return r.Value, nil }
-		g, all, windows, rows := &state.Times[string]{}, 0, 0, 0
+		s.read = func(r *store.Row[string]) (string, error) { return r.Value, nil }
+		g, all, windows, rows := &store.Times[string]{}, 0, 0, 0
 		merges = 0
 		for range 5000 {
 			for range rng.IntN(4) {
-				g.Rows = append(g.Rows, &state.Row[string]{Value: fmt.Sprint(all, " "), Start: int64(all)})
+				g.Rows = append(g.Rows, &store.Row[string]{Value: fmt.Sprint(all, " "), Start: int64(all)})
 				all++
 			}
 			w := window.Millis(int64(all-100), int64(all))
@@ -108,12 +108,12 @@ func TestTwoStacksWithLateRows(t *testing.T) {
 	for _, lateness := range []int{50, size} {
 		rng, merges, late := rand.New(rand.NewPCG(1, 2)), 0, 0
 		s := twoStacks[digest]{
-			weigh: func(*state.Times[digest], int) {}, read: func(r *state.Row[digest]) (digest, error) { return r.Value, nil },
+			weigh: func(*store.Times[digest], int) {}, read: func(r *store.Row[digest]) (digest, error) { return r.Value, nil },
 			merge: func(a, b digest) digest { merges++; return concat(a, b) },
 		}
-		g := &state.Times[digest]{}
-		newRow := func(ms int64) *state.Row[digest] {
-			return &state.Row[digest]{Value: digest{rng.Uint64(), 31}, Start: ms}
+		g := &store.Times[digest]{}
+		newRow := func(ms int64) *store.Row[digest] {
+			return &store.Row[digest]{Value: digest{rng.Uint64(), 31}, Start: ms}
 		}
 		for step := range steps {
 			w := window.Millis(int64(step+1-size), int64(step+1))
@@ -148,7 +148,7 @@ func TestTwoStacksOutcomeDoesNotDependOnTheCachedQueue(t *testing.T) {
 	rng, merges := rand.New(rand.NewPCG(1, 2)), 0
 	type part struct{ sum, grouping int }
 	s := twoStacks[*part]{
-		weigh: func(*state.Times[*part], int) {}, read: func(r *state.Row[*part]) (*part, error) { return r.Value, nil },
+		weigh: func(*store.Times[*part], int) {}, read: func(r *store.Row[*part]) (*part, error) { return r.Value, nil },
 		zero: func() *part { return &part{} },
 		merge: func(a, b *part) *part {
 			merges++
@@ -158,14 +158,14 @@ func TestTwoStacksOutcomeDoesNotDependOnTheCachedQueue(t *testing.T) {
 			return a
 		},
 	}
-	outcome := func(g *state.Times[*part], rows []*state.Row[*part], w window.Span) (total *part) {
+	outcome := func(g *store.Times[*part], rows []*store.Row[*part], w window.Span) (total *part) {
 		_, err := recovering(func() (err error) { total, err = s.sum(g, rows, w); return err })
 		require.NoError(t, err)
 		return total
 	}
-	g, failed, cachedMerges := &state.Times[*part]{}, 0, 0
+	g, failed, cachedMerges := &store.Times[*part]{}, 0, 0
 	for step := range steps {
-		row := &state.Row[*part]{Value: &part{grouping: rng.Int()}, Start: int64(step)}
+		row := &store.Row[*part]{Value: &part{grouping: rng.Int()}, Start: int64(step)}
 		if step%300 == 0 {
 			row.Value.sum = [...]int{100, 100, -100, -100, 0}[step/300%5]
 		}
@@ -199,7 +199,7 @@ func TestSlidingFailures(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := newAggregation(t, sums(state.SlidingKind), build)
+			a := newAggregation(t, sums(store.SlidingKind), build)
 			bytes := a.op.Bytes()
 			a.pushAt(3, "k", 13)
 			require.EqualValues(t, 1, a.drops(flow.Failed))
@@ -218,7 +218,7 @@ func TestSlidingFailures(t *testing.T) {
 
 // A record is excluded from the windows that its carried watermark has closed, even if they are still open in the task.
 func TestLateForSlidingWindows(t *testing.T) {
-	a := newAggregation(t, sums(state.SlidingKind), sliding10)
+	a := newAggregation(t, sums(store.SlidingKind), sliding10)
 	a.pushAt(20, "k", 1)
 	a.ctx.Carried = 21 // closes windows that end at or before 17 for the next record
 	a.pushAt(15, "k", 2)

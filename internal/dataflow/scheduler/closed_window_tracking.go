@@ -4,7 +4,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -14,18 +14,18 @@ import (
 
 // A frontier is a checkpoint.Frontier converted to watermarks of the operator's input, under the current grace period.
 type frontier struct {
-	state.Progress
+	store.Progress
 	target int64 // where an interrupted closing ends; watermark.None if there is none
 }
 
 // interruptedAt returns a store's position in a closing that the commit interrupted.
-func interruptedAt(m checkpoint.Meta, n *graph.Node) (state.Progress, bool) {
+func interruptedAt(m checkpoint.Meta, n *graph.Node) (store.Progress, bool) {
 	for _, s := range m.Stores {
 		if s.Store == n.Name {
-			return state.Progress{Closed: s.Closed, After: s.After}, true
+			return store.Progress{Closed: s.Closed, After: s.After}, true
 		}
 	}
-	return state.Progress{}, false
+	return store.Progress{}, false
 }
 
 // committedFrontier returns the latest frontier of a store. Inputs disagree if the topology did not always read them all.
@@ -37,7 +37,7 @@ func committedFrontier(committed []checkpoint.Offset, n *graph.Node) (latest fro
 				continue
 			}
 			at, _ := interruptedAt(o.Meta, n)
-			f := frontier{state.Progress{Closed: flow.Shift(c.Closed, n.FrontierLag()), After: at.After}, watermark.None}
+			f := frontier{store.Progress{Closed: flow.Shift(c.Closed, n.FrontierLag()), After: at.After}, watermark.None}
 			if c.Target > c.Closed {
 				f.target = flow.Shift(c.Target, n.FrontierLag())
 			}
@@ -56,7 +56,7 @@ func resumeFrontier(committed []checkpoint.Offset, n *graph.Node, fired int64) f
 	case n.CheckedFor() > 0 && ok:
 		return frontier{f.Progress, watermark.None}
 	case n.CheckedFor() > 0:
-		return frontier{state.Progress{Closed: watermark.None}, watermark.None}
+		return frontier{store.Progress{Closed: watermark.None}, watermark.None}
 	case ok:
 		return f
 	}
@@ -66,7 +66,7 @@ func resumeFrontier(committed []checkpoint.Offset, n *graph.Node, fired int64) f
 			return frontier{at, watermark.None}
 		}
 	}
-	return frontier{state.Progress{Closed: fired}, watermark.None}
+	return frontier{store.Progress{Closed: fired}, watermark.None}
 }
 
 // skipPartialWindows makes the windows that begin before the input of a store count as closed, so that they are never emitted. Operators
@@ -84,7 +84,7 @@ func (s *Scheduler) skipPartialWindows(n *graph.Node, resumed *frontier) {
 	}
 	s.env.Starts[n.ID] = flow.Start{Input: start, PartialUntil: n.PartialUntil(start)}
 	if closed, ok := n.LastPartialClose(start); ok && closed > resumed.Closed {
-		resumed.Progress = state.Progress{Closed: closed}
+		resumed.Progress = store.Progress{Closed: closed}
 	}
 }
 
@@ -100,7 +100,7 @@ func committedFired(committed []checkpoint.Offset, sub *graph.Sub, stage int, fi
 }
 
 // CommittedProgress returns how far a store had closed according to the committed offsets of its task.
-func CommittedProgress(committed []checkpoint.Offset, sub *graph.Sub, n *graph.Node) state.Progress {
+func CommittedProgress(committed []checkpoint.Offset, sub *graph.Sub, n *graph.Node) store.Progress {
 	stage, fired := sub.Stages[n.ID], watermark.None
 	for _, o := range committed {
 		if sub.TopicStages[o.Topic] == stage {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -49,7 +49,7 @@ func (o *Operator) hasScheduleBy(ms int64) bool {
 func (o *Operator) FlushBeforeFiring() { o.flushFirst = append(o.flushFirst, o) }
 
 // OpenStore returns how far a store had closed at the last commit, and the watermark of its input.
-func (s *Scheduler) OpenStore(n *graph.Node) (_ state.Progress, watermark int64) {
+func (s *Scheduler) OpenStore(n *graph.Node) (_ store.Progress, watermark int64) {
 	st, delay := s.stageOf(n.ID), s.sub.Delays[n.ID]
 	resumed := resumeFrontier(s.cfg.Committed, n, flow.Behind(st.fired, delay))
 	s.skipPartialWindows(n, &resumed)

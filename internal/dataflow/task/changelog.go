@@ -4,12 +4,12 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // A changelog appends a store's changes to its topic.
 type changelog struct {
-	part      *state.Partition
+	part      *store.Partition
 	topic     *flow.Topic
 	partition int32
 	out       Output
@@ -18,7 +18,7 @@ type changelog struct {
 	buffer    *changelogBuffer // nil with transactions
 }
 
-// Append implements state.Changelog.
+// Append implements store.Changelog.
 func (l *changelog) Append(key string, value []byte, ms int64) {
 	if l.buffer != nil {
 		l.buffer.add(key, value, ms)

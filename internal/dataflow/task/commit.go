@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Changed reports whether the task has uncommitted progress.
@@ -81,7 +81,7 @@ func (t *Task) Committed(commit, wall int64) {
 			o.log.part.Reach(m.Mark(o.log.topic, t.ID.Partition))
 		}
 		o.log.part.Passed(t.scheduler.CommitWatermarkOf(o.Operator), positions)
-		o.Committed(commit, state.Position{Offset: max(t.cfg.Out.End(o.log.topic, t.ID.Partition), 0), Wall: wall})
+		o.Committed(commit, store.Position{Offset: max(t.cfg.Out.End(o.log.topic, t.ID.Partition), 0), Wall: wall})
 	}
 }
 
@@ -127,6 +127,6 @@ func (t *Task) NeededFrom(f func(topic string, from int64)) {
 }
 
 // CommittedProgress returns how far a store had closed according to the committed offsets of its task.
-func CommittedProgress(committed []checkpoint.Offset, sub *graph.Sub, n *graph.Node) state.Progress {
+func CommittedProgress(committed []checkpoint.Offset, sub *graph.Sub, n *graph.Node) store.Progress {
 	return scheduler.CommittedProgress(committed, sub, n)
 }

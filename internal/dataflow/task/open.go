@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -150,18 +150,18 @@ func (t *opener) openOperators() (err error) {
 }
 
 // openStore implements flow.OpenStore.
-func (t *opener) openStore(node int, _ state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
+func (t *opener) openStore(node int, _ store.Descriptor) (*store.Partition, store.Changelog, store.Progress, error) {
 	n := t.cfg.Plan.Nodes[node]
 	part, err := t.cfg.Lease(n)
 	if err != nil {
-		return nil, nil, state.Progress{}, err
+		return nil, nil, store.Progress{}, err
 	}
 	t.leases = append(t.leases, part)
 	resumed, at := t.scheduler.OpenStore(n)
 	part.Passed(at, t.positions())
 	topic, err := t.cfg.Out.Topic(t.cfg.Plan.ChangelogTopic(n))
 	if err != nil {
-		return nil, nil, state.Progress{}, err
+		return nil, nil, store.Progress{}, err
 	}
 	log := &changelog{part: part, topic: topic, partition: t.ID.Partition, out: t.cfg.Out, clock: t.Env.Now}
 	if t.cfg.AtLeastOnce {

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // An ID identifies a task by sub-topology and partition number.
@@ -29,7 +29,7 @@ type Config struct {
 	// Upstream returns the number of tasks that write a repartition topic.
 	Upstream func(topic string) int32
 	// Lease opens the restored partition of a state store.
-	Lease func(n *graph.Node) (*state.Partition, error)
+	Lease func(n *graph.Node) (*store.Partition, error)
 	// Partitions returns the partition count of a topic.
 	Partitions func(topic string) int32
 	// Committed holds the committed offset of each input, in the order of Inputs.
@@ -85,7 +85,7 @@ type Output interface {
 type Marker interface {
 	// Mark returns the mark of the last record that was written to a partition
 	// and acknowledged.
-	Mark(t *flow.Topic, partition int32) state.Mark
+	Mark(t *flow.Topic, partition int32) store.Mark
 }
 
 // A Task is one sub-topology on one partition number. It is used by one goroutine at a time.
@@ -99,7 +99,7 @@ type Task struct {
 
 	inputSet
 	operatorSet
-	leases []*state.Partition
+	leases []*store.Partition
 
 	// These decide what happens next.
 	order         inputOrder

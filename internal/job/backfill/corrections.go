@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // correctionMemory is the budget of the database in which sinks are compared.
@@ -75,7 +75,7 @@ func (r *Run) startCorrections(ctx context.Context) (err error) {
 	if err := os.RemoveAll(dir); err != nil { // the copies of an earlier attempt may have missed tombstones
 		return err
 	}
-	if r.copies, err = state.Open(state.Options{Dir: dir, FS: r.job.FS, MemoryLimit: correctionMemory, Logger: r.job.Log}); err != nil {
+	if r.copies, err = store.Open(store.Options{Dir: dir, FS: r.job.FS, MemoryLimit: correctionMemory, Logger: r.job.Log}); err != nil {
 		return err
 	}
 	for _, topic := range slices.Sorted(maps.Keys(corrected)) {

@@ -24,7 +24,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/topics"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // A Run is a side run. Its methods belong to one goroutine.
@@ -50,7 +50,7 @@ type Run struct {
 	// Set by Start if sinks are corrected.
 	corrections  []*sinkCorrection
 	replacements []tableReplacement
-	copies       *state.DB
+	copies       *store.DB
 }
 
 // keyOf identifies what the side run of a comparison computes. It stays the same if only functions change, so that a side run can continue

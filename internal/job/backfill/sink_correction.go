@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/savepoint"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // A sinkCorrection finds the differences between an existing sink topic and what the new release would have written there.
@@ -52,13 +52,13 @@ type sinkCorrection struct {
 }
 
 // openSinkCorrection takes all sinks of one topic.
-func (r *Run) openSinkCorrection(db *state.DB, sinks []*graph.Node) (_ *sinkCorrection, err error) {
+func (r *Run) openSinkCorrection(db *store.DB, sinks []*graph.Node) (_ *sinkCorrection, err error) {
 	name := sinks[0].Topic
 	c := &sinkCorrection{partitioner: sinks[0].Partitioner, exclusive: r.selection.Options.CorrectSinks, latest: map[int32]int64{}}
 	if c.topic, err = r.topics.Catalog.Topic(name); err != nil {
 		return nil, err
 	}
-	open := func(topic string, convert func(*kgo.Record) (state.Change, bool)) *topicCopy {
+	open := func(topic string, convert func(*kgo.Record) (store.Change, bool)) *topicCopy {
 		copied, failure := openTopicCopy(db, fmt.Sprintln(name, topic, len(c.deployed)), topic, convert)
 		err = errors.Join(err, failure)
 		return copied
@@ -67,8 +67,8 @@ func (r *Run) openSinkCorrection(db *state.DB, sinks []*graph.Node) (_ *sinkCorr
 	for _, sink := range sinks {
 		for _, table := range sink.InputStores() {
 			if hasKeysOf(r.comparison, table, sink) {
-				c.deployed = append(c.deployed, open(r.topics.Plan.ChangelogTopic(table), func(rec *kgo.Record) (state.Change, bool) {
-					return state.Change{Key: string(c.place(rec.Key)), Value: rec.Value[:0]}, rows.IsRowKey(table, rec.Key)
+				c.deployed = append(c.deployed, open(r.topics.Plan.ChangelogTopic(table), func(rec *kgo.Record) (store.Change, bool) {
+					return store.Change{Key: string(c.place(rec.Key)), Value: rec.Value[:0]}, rows.IsRowKey(table, rec.Key)
 				}))
 			}
 		}
@@ -80,23 +80,23 @@ func (c *sinkCorrection) place(key []byte) []byte {
 	return savepoint.PlacedKey(c.partitioner.Place(key, c.topic.Partitions), key)
 }
 
-func (c *sinkCorrection) convertWanted(r *kgo.Record) (state.Change, bool) {
+func (c *sinkCorrection) convertWanted(r *kgo.Record) (store.Change, bool) {
 	c.latestWanted = max(c.latestWanted, r.Timestamp.UnixMilli())
 	return stagedChange(c.place(r.Key), r), true
 }
 
 // stagedChange stores a record of a staging topic as a savepoint.Record.
-func stagedChange(key []byte, r *kgo.Record) state.Change {
-	change := state.Change{Key: string(key)}
+func stagedChange(key []byte, r *kgo.Record) store.Change {
+	change := store.Change{Key: string(key)}
 	if r.Value != nil { // plain data cannot fail
 		change.Value, _ = msgpack.Marshal(savepoint.Record{Timestamp: r.Timestamp.UnixMilli(), Value: r.Value, Headers: r.Headers})
 	}
 	return change
 }
 
-func (c *sinkCorrection) convertPublished(r *kgo.Record) (state.Change, bool) {
+func (c *sinkCorrection) convertPublished(r *kgo.Record) (store.Change, bool) {
 	c.latest[r.Partition] = max(c.latest[r.Partition], r.Timestamp.UnixMilli())
-	change := state.Change{Key: string(savepoint.PlacedKey(r.Partition, r.Key)), Value: []byte{}}
+	change := store.Change{Key: string(savepoint.PlacedKey(r.Partition, r.Key)), Value: []byte{}}
 	if r.Value != nil {
 		change.Value = binary.BigEndian.AppendUint64(digest(r.Value), uint64(producerOf(r)))
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/storage/savepoint"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // A tableReplacement collects the rows that a database sink must have. The side run writes them to a staging topic instead of its log.
@@ -26,7 +26,7 @@ func (r *Run) stagingOf(sink *graph.Node) string {
 }
 
 func (r *Run) openTableReplacement(sink *graph.Node) (tableReplacement, error) {
-	wanted, err := openTopicCopy(r.copies, r.stagingOf(sink), r.stagingOf(sink), func(rec *kgo.Record) (state.Change, bool) {
+	wanted, err := openTopicCopy(r.copies, r.stagingOf(sink), r.stagingOf(sink), func(rec *kgo.Record) (store.Change, bool) {
 		return stagedChange(savepoint.PlacedKey(0, rec.Key), rec), true
 	})
 	return tableReplacement{sink, wanted}, err

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/kafka/topicio"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Limits of one write to a topicCopy.
@@ -18,14 +18,14 @@ const (
 
 // A topicCopy keeps something of the last record of each key of a topic on disk.
 type topicCopy struct {
-	*state.Global
+	*store.Global
 	topic   string
-	convert func(*kgo.Record) (_ state.Change, keep bool)
+	convert func(*kgo.Record) (_ store.Change, keep bool)
 	next    map[int32]int64
 	partial bool // records were deleted before they were copied
 }
 
-func openTopicCopy(db *state.DB, name, topic string, convert func(*kgo.Record) (state.Change, bool)) (*topicCopy, error) {
+func openTopicCopy(db *store.DB, name, topic string, convert func(*kgo.Record) (store.Change, bool)) (*topicCopy, error) {
 	rows, _, err := db.OpenGlobal(name)
 	return &topicCopy{Global: rows, topic: topic, convert: convert, next: map[int32]int64{}}, err
 }
@@ -40,7 +40,7 @@ func (c *topicCopy) catchUp(ctx context.Context, admin *kgo.Client, options []kg
 		c.partial = c.partial || r.From > c.next[p.Partition]
 		ranges[p] = topicio.Range{From: max(r.From, c.next[p.Partition]), To: r.To}
 	}
-	var batch []state.Change
+	var batch []store.Change
 	bytes := 0
 	for r, err := range topicio.Scan(ctx, options, ranges) {
 		if err != nil {
@@ -50,7 +50,7 @@ func (c *topicCopy) catchUp(ctx context.Context, admin *kgo.Client, options []kg
 			batch, bytes = append(batch, change), bytes+len(change.Key)+len(change.Value)
 		}
 		if bytes >= copyBatchBytes || len(batch) == copyBatchRecords {
-			if err := c.Write(batch, state.Extent{}); err != nil {
+			if err := c.Write(batch, store.Extent{}); err != nil {
 				return err
 			}
 			batch, bytes = batch[:0], 0
@@ -59,7 +59,7 @@ func (c *topicCopy) catchUp(ctx context.Context, admin *kgo.Client, options []kg
 	for p, r := range ranges {
 		c.next[p.Partition] = r.To
 	}
-	return c.Write(batch, state.Extent{})
+	return c.Write(batch, store.Extent{})
 }
 
 func (c *topicCopy) has(key []byte) (bool, error) {

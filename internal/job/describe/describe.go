@@ -243,7 +243,7 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 		t.Add(Topic{Name: o.Topic, Key: n.Key, Value: n.Value}, DatabaseLog)
 	case graph.Stateful:
 		if n.Store != nil {
-			o.Store = store(t, p, n)
+			o.Store = storeOf(t, p, n)
 		}
 	}
 	if n.Kind == graph.Source {
@@ -255,7 +255,7 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	return o
 }
 
-func store(t *Topology, p *graph.Plan, n *graph.Node) *Store {
+func storeOf(t *Topology, p *graph.Plan, n *graph.Node) *Store {
 	s := &Store{
 		Name: n.Name, Kind: n.Store.Kind, Window: n.Window, TTL: n.Store.TTL, Key: n.Store.Key, Value: n.Store.Value,
 		Changelog: p.ChangelogTopic(n),

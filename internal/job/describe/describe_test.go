@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/describe"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -46,20 +46,20 @@ func shop(t *testing.T) *graph.Plan {
 	for _, n := range []*graph.Node{to, from} {
 		n.Key, n.Value = "string", "msgpack-map"
 	}
-	store := func(op *graph.Operation, name, kind, window string, ttl int64) *graph.Node {
+	stateful := func(op *graph.Operation, name, kind, window string, ttl int64) *graph.Node {
 		n := g.Add(graph.Stateful, op, name, from)
 		n.Window = window
-		n.Store = &state.Descriptor{Name: name, Kind: kind, Window: window, Key: "string", Value: "int64", TTL: ttl}
+		n.Store = &store.Descriptor{Name: name, Kind: kind, Window: window, Key: "string", Value: "int64", TTL: ttl}
 		return n
 	}
 	sink := func(parent *graph.Node, topic string) {
 		n := g.Add(graph.Sink, graph.OpSink, topic, parent)
 		n.Topic, n.Key, n.Value = topic, "string", "int64"
 	}
-	count := store(graph.OpCount, "orders-per-hour", "window", `tumbling 1h0m0s grace 5m0s "in" <UTC>`, 0)
+	count := stateful(graph.OpCount, "orders-per-hour", "window", `tumbling 1h0m0s grace 5m0s "in" <UTC>`, 0)
 	sink(g.Add(graph.Output, graph.OpFinal, "", count), "hours")
 	sink(g.Add(graph.Output, graph.OpLate, "", from, count), "late-orders")
-	total := store(graph.OpAggregate, "totals", "key-value", "", 3_600_000)
+	total := stateful(graph.OpAggregate, "totals", "key-value", "", 3_600_000)
 	sink(g.Add(graph.Output, graph.OpUpdates, "", total), "totals")
 	prices := g.Add(graph.Global, graph.OpGlobalTable, "prices")
 	prices.Topic, prices.Key, prices.Value, prices.Policy = "prices", "string", "json", &flow.Policy{Action: flow.Skip}

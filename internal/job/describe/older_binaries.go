@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -40,7 +40,7 @@ func inferReplyTopic(all []Operator, o Operator) string {
 	writesTopic := func(sink Operator) bool {
 		return sink.Op == "sink" && sink.Topic == source.Topic && parent(parent(sink, 0, "side"), 0, "process").ID == o.ID
 	}
-	if o.Store == nil || o.Store.Kind != state.Processing || source.Errors != "skip" || source.Watermarks != inferredWatermarks ||
+	if o.Store == nil || o.Store.Kind != store.Processing || source.Errors != "skip" || source.Watermarks != inferredWatermarks ||
 		!slices.ContainsFunc(all, writesTopic) {
 		return ""
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -55,7 +55,7 @@ type output struct {
 // tracker records the acknowledged position of a partition that the worker writes.
 type tracker struct {
 	end     atomic.Int64 // offset after the last acknowledged record, or -1; callbacks write it serially
-	last    state.Mark   // the last record that was acknowledged; written before end, read after it
+	last    store.Mark   // the last record that was acknowledged; written before end, read after it
 	sent    int64        // records of this interval
 	streak  int          // consecutive commits that wrote the partition, capped at steadyCommits
 	promise func(*kgo.Record, error)
@@ -107,10 +107,10 @@ func (o *Outputs) End(t *flow.Topic, partition int32) int64 {
 }
 
 // Mark implements task.Marker.
-func (o *Outputs) Mark(t *flow.Topic, partition int32) state.Mark {
+func (o *Outputs) Mark(t *flow.Topic, partition int32) store.Mark {
 	tr := o.c.out.tracker(t, partition)
 	if tr.end.Load() < 0 {
-		return state.Mark{}
+		return store.Mark{}
 	}
 	return tr.last
 }
@@ -218,7 +218,7 @@ func (o *output) track(topic string, partitions int32) []*tracker {
 				return
 			}
 			if end := r.Offset + 1; end > tr.end.Load() {
-				tr.last = state.Mark{Next: end, Producer: r.ProducerID, Epoch: r.ProducerEpoch}
+				tr.last = store.Mark{Next: end, Producer: r.ProducerID, Epoch: r.ProducerEpoch}
 				tr.end.Store(end)
 			}
 		}

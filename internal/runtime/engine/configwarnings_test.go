@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // deduplicationPlan builds a source with a dead-letter topic, followed by a repartition and a one-hour deduplication.
@@ -24,7 +24,7 @@ func deduplicationPlan(t *testing.T) *graph.Plan {
 	out := g.Add(graph.RepartitionSource, graph.OpRepartitionSource, "by-customer")
 	in.Topic, in.Twin, out.Topic, out.Twin = "by-customer", out, "by-customer", in
 	seen := g.Add(graph.Stateful, graph.OpDeduplicate, "seen", out)
-	seen.Store, seen.Horizon = &state.Descriptor{Name: "seen"}, time.Hour.Milliseconds()
+	seen.Store, seen.Horizon = &store.Descriptor{Name: "seen"}, time.Hour.Milliseconds()
 	g.Add(graph.Sink, graph.OpSink, "once", seen).Topic = "once"
 	p, err := g.Build("app", &flow.Policy{})
 	require.NoError(t, err)

@@ -12,17 +12,17 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/weirstream/weir/internal/data/storehooks"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // localState manages the state directory and its Pebble database: opening, flushing, repair and retention.
 type localState struct {
 	cfg     *Config
 	dir     *directory   // set once at startup
-	db      *state.DB    // set once at startup and repaired in place; nil for a stateless topology
+	db      *store.DB    // set once at startup and repaired in place; nil for a stateless topology
 	repairs []pastRepair // recent corruption repairs; belongs to the goroutine of Engine.Run
 
-	diskFailure atomic.Pointer[state.Failure] // a failure that repair cannot fix; read by health checks
+	diskFailure atomic.Pointer[store.Failure] // a failure that repair cannot fix; read by health checks
 }
 
 // lockDirectory opens and locks the state directory, which determines the instance ID.
@@ -42,7 +42,7 @@ func (l *localState) openDB(memoryLimit int64) (err error) {
 	if !l.cfg.Plan.HasState() {
 		return nil
 	}
-	l.db, err = state.Open(state.Options{
+	l.db, err = store.Open(store.Options{
 		Dir: l.dir.path, FS: l.cfg.Replaced.FS, MemoryLimit: memoryLimit, Logger: l.cfg.Log, Owned: l.dir.owned,
 	})
 	return err
@@ -52,7 +52,7 @@ var errRepaired = errors.New("corrupt state was discarded from the local disk an
 
 type pastRepair struct {
 	at      time.Time
-	failure *state.Failure
+	failure *store.Failure
 }
 
 // The first corruption of a partition within repairWindow discards that partition. Those of other partitions do not count, because one
@@ -91,7 +91,7 @@ func (l *localState) repair(ctx context.Context, err error, beforeDiscard func()
 	}
 	everything := len(earlier) > 0
 	if everything {
-		failure = &state.Failure{} // without a place, it counts for all partitions
+		failure = &store.Failure{} // without a place, it counts for all partitions
 	}
 	l.repairs = append(l.repairs, pastRepair{now, failure})
 	beforeDiscard()

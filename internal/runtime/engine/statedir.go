@@ -16,8 +16,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/durable"
 	"github.com/weirstream/weir/internal/query/activity"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/errclass"
-	"github.com/weirstream/weir/state"
 )
 
 // directory is an instance's state directory. It stores the instance ID and is locked while the instance runs.
@@ -89,22 +89,22 @@ func openDirectory(files vfs.FS, path, app, instance string, workers int) (*dire
 		return d, nil
 	}
 	if err := durable.MkdirAll(d.fs, path, 0o755); err != nil {
-		return nil, state.AtDirectory(path, err)
+		return nil, store.AtDirectory(path, err)
 	}
 	lock, err := d.fs.Lock(filepath.Join(path, "lock"))
 	var file *fs.PathError
 	isDenied := runtime.GOOS == "windows" && errors.Is(err, fs.ErrPermission) // on Unix, this error can mean that the lock is held
 	if errors.As(err, &file) || isDenied {
-		return nil, state.AtDirectory(path, err)
+		return nil, store.AtDirectory(path, err)
 	} else if err != nil {
 		if _, err := d.load(app); errors.Is(err, errclass.ErrRefused) { // waiting for another app's lock would not help
-			return nil, state.AtDirectory(path, err)
+			return nil, store.AtDirectory(path, err)
 		}
 		return nil, errclass.TryAgain(fmt.Errorf("state directory %s is in use by another process; each instance needs its own: %w", path, err))
 	}
 	d.lock = lock
 	if err := d.identify(app, instance, workers); err != nil {
-		return nil, errors.Join(state.AtDirectory(path, err), lock.Close())
+		return nil, errors.Join(store.AtDirectory(path, err), lock.Close())
 	}
 	return d, nil
 }

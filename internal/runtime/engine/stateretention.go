@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/topics"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // deleteExpired periodically deletes the state of tasks that have been assigned elsewhere for longer than
@@ -33,7 +33,7 @@ func (l *localState) deleteExpired(ctx context.Context, workers *workerSet) erro
 			continue
 		}
 		for _, r := range a.tick(ranges, assigned) {
-			if err := l.db.Discard(r); err != nil && !errors.Is(err, state.ErrLeased) {
+			if err := l.db.Discard(r); err != nil && !errors.Is(err, store.ErrLeased) {
 				return err
 			}
 			l.cfg.Log.Info("deleted the local state of a reassigned task", "store", r.Store, "partition", r.Partition)
@@ -54,7 +54,7 @@ type retentionTracker struct {
 }
 
 // tick advances the tracker and returns the expired partitions.
-func (a *retentionTracker) tick(ranges []state.Range, assigned map[storePartition]bool) (due []state.Range) {
+func (a *retentionTracker) tick(ranges []store.Range, assigned map[storePartition]bool) (due []store.Range) {
 	for _, r := range ranges {
 		p := storePartition{r.Store, r.Partition}
 		if a.ticks[p]++; r.Leased || assigned[p] {
@@ -73,7 +73,7 @@ func (l *localState) warmTasks(layout *topics.Layout, catalog *client.Catalog) [
 	if err != nil {
 		return nil // only makes the assignment less sticky
 	}
-	at := map[storePartition]state.Position{}
+	at := map[storePartition]store.Position{}
 	for _, r := range ranges {
 		at[storePartition{r.Store, r.Partition}] = r.Position
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/state"
 )
 
 // requiredOffsets holds, by topic and partition, the positions that processing must reach before a query runs.
@@ -125,7 +125,7 @@ func unprocessed(topic string, partition int32, position int64) error {
 }
 
 // awaitView waits until the view reflects a commit at or beyond the required input positions.
-func (s *Service) awaitView(ctx context.Context, store query.Store, partition int32, v *state.View, need requiredOffsets) error {
+func (s *Service) awaitView(ctx context.Context, store query.Store, partition int32, v *store.View, need requiredOffsets) error {
 	if len(need) == 0 {
 		return nil
 	}

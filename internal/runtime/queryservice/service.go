@@ -27,7 +27,7 @@ import (
 	"github.com/weirstream/weir/internal/runtime/worker"
 	"github.com/weirstream/weir/internal/storage/standby"
 	"github.com/weirstream/weir/internal/storage/topics"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Config holds the dependencies of a Service that exist before the instance starts.
@@ -61,7 +61,7 @@ type Workers interface {
 // Resources holds the dependencies of a Service that are created at startup and last until the instance stops.
 type Resources struct {
 	Instance string
-	DB       *state.DB // nil for a stateless topology
+	DB       *store.DB // nil for a stateless topology
 	Client   *kgo.Client
 	Admin    *kadm.Client
 	Catalog  *client.Catalog

@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -23,27 +23,27 @@ import (
 type activeProgress struct {
 	fetchedAt time.Time // taken before the broker requests were sent
 	end       int64     // last stable offset of the store's changelog
-	closed    state.Progress
+	closed    store.Progress
 	watermark int64
 }
 
 // queryStandby serves a request from a standby replica, once the replica lags its changelog by no more than
 // Request.Stale.
-func (s *Service) queryStandby(ctx context.Context, store query.Store, t assignor.Task, r query.Request) (query.Result, error) {
-	notLocal := fmt.Errorf("store %s, partition %d: %w", store.Name, t.Partition, query.ErrNotLocal)
+func (s *Service) queryStandby(ctx context.Context, queried query.Store, t assignor.Task, r query.Request) (query.Result, error) {
+	notLocal := fmt.Errorf("store %s, partition %d: %w", queried.Name, t.Partition, query.ErrNotLocal)
 	k := s.cfg.Standbys()
 	// Version queries are excluded: the replica may have pruned history at a later watermark than activeProgress has.
 	if r.Stale <= 0 || r.Kind == query.Versions || len(r.After) > 0 || k == nil || !k.Has(t) {
 		return query.Result{}, notLocal
 	}
-	n := s.nodeOf(store)
+	n := s.nodeOf(queried)
 	f, err := s.progressOf(ctx, n, t, r.Stale)
 	if err != nil { // the active task may still serve the query
 		return query.Result{}, errclass.Mark(err, query.ErrNotReady)
 	}
 	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
-		if part := k.Copy(t, store.Name, f.end, f.fetchedAt); part != nil {
-			a, err := query.ReadView(ctx, store, state.CopyView(part, n.Layout, f.closed, f.watermark), r, func() {})
+		if part := k.Copy(t, queried.Name, f.end, f.fetchedAt); part != nil {
+			a, err := query.ReadView(ctx, queried, store.CopyView(part, n.Layout, f.closed, f.watermark), r, func() {})
 			if errors.Is(err, query.ErrNotReady) { // the replica was released
 				return a, notLocal
 			}

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/metrics"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/internal/runtime/worker"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // status reads the counters behind the instance's metrics. It does not involve the workers, which may be blocked.
@@ -78,7 +78,7 @@ func (v activityView) hidesName(name string) bool {
 }
 
 // stores returns the sizes of a task's exposed stores, or nothing if the task is not open.
-func (v activityView) stores(db *state.DB, r worker.TaskReport) (list []activity.Store) {
+func (v activityView) stores(db *store.DB, r worker.TaskReport) (list []activity.Store) {
 	for _, n := range v.plan.Nodes {
 		cached, isOpen := r.CacheBytes[n.Declared()]
 		if n.Kind != graph.Stateful || !isOpen || v.hides(n) {

@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/storage/changelog"
 	"github.com/weirstream/weir/internal/storage/topics"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -29,7 +29,7 @@ type openResult struct {
 	needsCommit bool                // the offsets are initial or rewound, and must be committed before processing
 	ends        []int64             // last stable offsets, by input
 	leaders     map[input]int32     // the leader epochs that the worker's client knew before the offsets were validated
-	leases      map[int]*state.Partition
+	leases      map[int]*store.Partition
 	err         error
 }
 
@@ -85,7 +85,7 @@ func (m *taskManager) openAsync(ctx context.Context, g assignor.Grant, delay tim
 // not per partition in one case: at its first start, a task that writes a repartition topic or starts at a timestamp lists that whole
 // topic.
 func (m *taskManager) open(ctx context.Context, g assignor.Grant) openResult {
-	o := openResult{grant: g, leases: map[int]*state.Partition{}}
+	o := openResult{grant: g, leases: map[int]*store.Partition{}}
 	if o.err = m.restoreCheck.Do(ctx, m.cfg.Control.CheckRestore); o.err != nil {
 		return o
 	}
@@ -126,12 +126,12 @@ func (m *taskManager) checkReplacedInputs(ctx context.Context) error {
 }
 
 // lease acquires a store partition, waiting until its previous owner in this instance has released it.
-func (m *taskManager) lease(ctx context.Context, n *graph.Node, partition int32) (*state.Partition, error) {
+func (m *taskManager) lease(ctx context.Context, n *graph.Node, partition int32) (*store.Partition, error) {
 	t := time.NewTicker(10 * time.Millisecond)
 	defer t.Stop()
 	for {
 		part, err := m.cfg.DB.Lease(*n.Store, partition)
-		if !errors.Is(err, state.ErrLeased) {
+		if !errors.Is(err, store.ErrLeased) {
 			return part, err
 		}
 		select {

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/state"
 )
 
 // A startQueue holds opened tasks so that they start together. Each start replaces the worker's fetch sessions, at a cost that grows with
@@ -146,7 +146,7 @@ func (m *taskManager) create(ctx context.Context, o openResult) (*task.Task, err
 		Revisions: m.cfg.Layout.Revisions,
 		ID:        id, Plan: m.cfg.Plan, Out: m.session.client.Outputs(), Now: func() int64 { return time.Now().UnixMilli() },
 		Sleep: func(ms int64) error { return sleep.For(ctx, time.Duration(ms)*time.Millisecond) }, Upstream: m.cfg.upstreamTasks,
-		Lease:      func(n *graph.Node) (*state.Partition, error) { return o.leases[n.ID], nil },
+		Lease:      func(n *graph.Node) (*store.Partition, error) { return o.leases[n.ID], nil },
 		Partitions: m.cfg.Layout.Partitions, Committed: o.offsets, Ends: o.ends, Life: entry.ctx, Log: m.cfg.Log,
 		Async: func() flow.Executor { return newExecutor(entry.ctx) }, Trace: m.cfg.Trace, Globals: m.cfg.Globals,
 		Launch: m.waker.launch, Calls: m.callScope(o.grant), AtLeastOnce: !m.cfg.Client.Transactional, RunStart: m.cfg.runStart,

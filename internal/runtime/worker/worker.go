@@ -25,8 +25,8 @@ import (
 	"github.com/weirstream/weir/internal/metrics"
 	"github.com/weirstream/weir/internal/storage/changelog"
 	"github.com/weirstream/weir/internal/storage/topics"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/state"
 )
 
 // Config configures a Worker. The objects that it points to are shared by all workers of the instance.
@@ -34,7 +34,7 @@ type Config struct {
 	Plan        *graph.Plan
 	Layout      *topics.Layout
 	Watch       *topics.Watch
-	DB          *state.DB // nil if the topology has no state
+	DB          *store.DB // nil if the topology has no state
 	Catalog     *client.Catalog
 	Admin       *kadm.Client
 	AdminClient *kgo.Client // underlies Admin; unlike the worker's client, it can fetch stable offsets

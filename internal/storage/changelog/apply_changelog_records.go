@@ -3,7 +3,7 @@ package changelog
 import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // applyFetched writes the fetched records of a job, unless it is complete.
@@ -65,7 +65,7 @@ func (r *Restorer) add(j *job, rec *kgo.Record) error {
 		j.bulk.AddAt(rec.Offset, rec.Key, rec.Value)
 		full = j.bulk.Full()
 	} else {
-		j.changes = append(j.changes, state.Change{Key: string(rec.Key), Value: rec.Value, Offset: rec.Offset})
+		j.changes = append(j.changes, store.Change{Key: string(rec.Key), Value: rec.Value, Offset: rec.Offset})
 		full = len(j.changes) >= BatchChanges
 	}
 	if full {
@@ -77,7 +77,7 @@ func (r *Restorer) add(j *job, rec *kgo.Record) error {
 // write persists the buffered changes. The position's timestamp advances only at the end of the log: an interrupted
 // restoration must not look fresh, because unread tombstones may expire before the next attempt.
 func (r *Restorer) write(j *job) error {
-	pos := state.Position{Offset: j.next, Wall: j.wall}
+	pos := store.Position{Offset: j.next, Wall: j.wall}
 	if j.next >= j.end {
 		pos.Wall = j.endWall
 	}

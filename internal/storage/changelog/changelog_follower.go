@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Follower applies committed changelog records to restored partitions as they arrive. One goroutine calls Fetch, which
@@ -211,5 +211,5 @@ func (f *Follower) Lag(p client.TopicPartition, end int64, asOf time.Time) (int6
 		asOf = asOf.Add(-f.JoinDelay)
 	}
 	j.wall = asOf.UnixMilli()
-	return 0, j.Part.Restore(nil, state.Position{Offset: j.next, Wall: j.wall}, j.Sessions)
+	return 0, j.Part.Restore(nil, store.Position{Offset: j.next, Wall: j.wall}, j.Sessions)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // ErrTruncated is returned when a changelog is truncated during restoration. The next Restore starts from scratch.
@@ -130,5 +130,5 @@ func readHeader(b []byte) batchHeader {
 
 // seen records the offset and producer of the last record read, for truncation detection.
 func (j *job) seen(offset, producer int64, epoch int16) {
-	j.Part.Reach(state.Mark{Next: offset + 1, Producer: producer, Epoch: epoch})
+	j.Part.Reach(store.Mark{Next: offset + 1, Producer: producer, Epoch: epoch})
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/state"
 )
 
 func TestRestoreTrustsOnlyObservedOffsets(t *testing.T) {
@@ -36,9 +36,9 @@ func TestRestoreTrustsOnlyObservedOffsets(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			part := partition(t)
-			part.Reach(state.Mark{Next: c.last.Offset + 1, Producer: c.last.ProducerID, Epoch: c.last.ProducerEpoch})
-			stored := state.Position{Offset: c.position, Wall: time.Now().Add(-c.age).UnixMilli()}
-			require.NoError(t, part.Restore([]state.Change{{Key: "k", Value: c.last.Value}}, stored, false))
+			part.Reach(store.Mark{Next: c.last.Offset + 1, Producer: c.last.ProducerID, Epoch: c.last.ProducerEpoch})
+			stored := store.Position{Offset: c.position, Wall: time.Now().Add(-c.age).UnixMilli()}
+			require.NoError(t, part.Restore([]store.Change{{Key: "k", Value: c.last.Value}}, stored, false))
 			r := &Restorer{
 				Options: []kgo.Opt{kgo.SeedBrokers(addrs...)}, Client: cl,
 				Log: slog.New(slog.DiscardHandler), Now: time.Now, Progress: &Progress{},
@@ -69,8 +69,8 @@ func TestPurgeDuringChecksIsReportedAsAdvancedStart(t *testing.T) {
 		Log: slog.New(slog.DiscardHandler), Now: time.Now, Progress: &Progress{},
 	}
 	s := Store{Topic: "changelog", DeleteRetention: time.Hour, Part: partition(t)}
-	s.Part.Reach(state.Mark{Next: 1, Producer: 7})
-	require.NoError(t, s.Part.Restore(nil, state.Position{Offset: 1, Wall: time.Now().UnixMilli()}, false))
+	s.Part.Reach(store.Mark{Next: 1, Producer: 7})
+	require.NoError(t, s.Part.Restore(nil, store.Position{Offset: 1, Wall: time.Now().UnixMilli()}, false))
 	_, err := kadm.NewClient(cl).DeleteRecords(t.Context(), kadm.Offsets{"changelog": {0: {Topic: "changelog", At: 2}}})
 	require.NoError(t, err)
 

@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Local state is discarded if it may have missed expired tombstones or does not match the changelog's ID or offset
@@ -41,8 +41,8 @@ func TestPrepareKeepsOnlyUsableLocalState(t *testing.T) {
 			r := &Restorer{Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return now }, Progress: &Progress{}}
 			part := partition(t)
 			part.Follow(c.log)
-			require.NoError(t, part.Restore([]state.Change{{Key: "k", Value: []byte("v")}},
-				state.Position{Offset: c.position, Wall: now.Add(-c.age).UnixMilli()}, false))
+			require.NoError(t, part.Restore([]store.Change{{Key: "k", Value: []byte("v")}},
+				store.Position{Offset: c.position, Wall: now.Add(-c.age).UnixMilli()}, false))
 			j, err := r.prepare(Store{Topic: "a-changelog", Log: this, DeleteRetention: c.keeps, Part: part}, 10, 100)
 			require.NoError(t, err)
 			require.Equal(t, c.next, j.next)
@@ -70,7 +70,7 @@ func TestPrepareWarnsOnlyIfTheChangelogHasLostRecords(t *testing.T) {
 		var log strings.Builder
 		r := &Restorer{Log: slog.New(slog.NewTextHandler(&log, nil)), Now: time.Now, Progress: &Progress{}}
 		c.store.Part = partition(t)
-		require.NoError(t, c.store.Part.Restore(nil, state.Position{Offset: c.position}, false))
+		require.NoError(t, c.store.Part.Restore(nil, store.Position{Offset: c.position}, false))
 		_, err := r.prepare(c.store, 10, 100)
 		require.NoError(t, err)
 		require.Contains(t, log.String(), "level="+c.level, name)
@@ -83,7 +83,7 @@ func TestInterruptedRestoreKeepsOldTimestamp(t *testing.T) {
 	then := now.Add(-80 * time.Hour).UnixMilli()
 	r := &Restorer{Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return now }, Progress: &Progress{}}
 	part := partition(t)
-	require.NoError(t, part.Restore(nil, state.Position{Offset: 20, Wall: then}, false))
+	require.NoError(t, part.Restore(nil, store.Position{Offset: 20, Wall: then}, false))
 	j, err := r.prepare(Store{Topic: "a-changelog", DeleteRetention: 7 * 24 * time.Hour, Part: part}, 10, 100)
 	require.NoError(t, err)
 	for _, step := range []struct{ next, wall int64 }{{60, then}, {100, now.UnixMilli()}} {
@@ -92,20 +92,20 @@ func TestInterruptedRestoreKeepsOldTimestamp(t *testing.T) {
 		pos, ok, err := part.Position()
 		require.NoError(t, err)
 		require.True(t, ok)
-		require.Equal(t, state.Position{Offset: step.next, Wall: step.wall}, pos)
+		require.Equal(t, store.Position{Offset: step.next, Wall: step.wall}, pos)
 	}
 }
 
 // Partially restored state must be listed after a crash, so that it can be deleted if the task does not return.
 func TestPartialRestoreIsListedAfterCrash(t *testing.T) {
 	files := vfs.NewCrashableMem()
-	open := func(files vfs.FS) *state.DB {
-		db, err := state.Open(state.Options{Dir: "state", FS: files, MemoryLimit: 1 << 20, Logger: slog.New(slog.DiscardHandler)})
+	open := func(files vfs.FS) *store.DB {
+		db, err := store.Open(store.Options{Dir: "state", FS: files, MemoryLimit: 1 << 20, Logger: slog.New(slog.DiscardHandler)})
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, db.Close()) })
 		return db
 	}
-	desc := state.Descriptor{Name: "a", Kind: "key-value", Key: "string", Value: "bytes"}
+	desc := store.Descriptor{Name: "a", Kind: "key-value", Key: "string", Value: "bytes"}
 	part, err := open(files).Lease(desc, 0)
 	require.NoError(t, err)
 	for _, dir := range []string{"/", "state"} { // make the directories durable
@@ -132,10 +132,10 @@ func TestPartialRestoreIsListedAfterCrash(t *testing.T) {
 	require.Equal(t, 1, rows)
 }
 
-func partition(t *testing.T) *state.Partition {
-	db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem(), MemoryLimit: 1 << 20, Logger: slog.New(slog.DiscardHandler)})
+func partition(t *testing.T) *store.Partition {
+	db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem(), MemoryLimit: 1 << 20, Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
-	part, err := db.Lease(state.Descriptor{Name: "a", Kind: "key-value", Key: "string", Value: "bytes"}, 0)
+	part, err := db.Lease(store.Descriptor{Name: "a", Kind: "key-value", Key: "string", Value: "bytes"}, 0)
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		part.Release()

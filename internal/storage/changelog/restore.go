@@ -16,8 +16,8 @@ import (
 
 	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/coalesce"
-	"github.com/weirstream/weir/state"
 )
 
 // A Store is one store's partition to restore.
@@ -25,7 +25,7 @@ type Store struct {
 	Topic           string        // changelog topic
 	Log             [16]byte      // ID of the changelog topic
 	DeleteRetention time.Duration // its delete.retention.ms
-	Part            *state.Partition
+	Part            *store.Partition
 	Purged          bool    // whether the active task deletes the records of closed rows from the changelog
 	Sessions        bool    // whether it is a session store
 	Outer           [2]bool // which sides of a stream-stream join emit unmatched records
@@ -180,8 +180,8 @@ type job struct {
 	next, end int64
 	wall      int64 // when the local state was last current, in Unix ms
 	endWall   int64 // replaces wall once end is reached
-	changes   []state.Change
-	bulk      *state.Bulk // replaces changes for large backlogs
+	changes   []store.Change
+	bulk      *store.Bulk // replaces changes for large backlogs
 }
 
 // prepare determines where replay starts, clearing unusable local state first.
@@ -221,7 +221,7 @@ func (r *Restorer) prepare(s Store, start, end int64) (*job, error) {
 		return j, nil
 	}
 	if err == nil { // store a position now: cleanup finds partitions only by their position
-		err = s.Part.Restore(nil, state.Position{Offset: min(j.next, j.end), Wall: j.wall}, s.Sessions)
+		err = s.Part.Restore(nil, store.Position{Offset: min(j.next, j.end), Wall: j.wall}, s.Sessions)
 	}
 	return j, err
 }

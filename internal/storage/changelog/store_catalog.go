@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Catalog provides the topic metadata needed for restoration.
@@ -18,7 +18,7 @@ type Catalog interface {
 }
 
 // StoreOf describes the partition of a node's store for a restore.
-func StoreOf(p *graph.Plan, topics Catalog, n *graph.Node, part *state.Partition) Store {
+func StoreOf(p *graph.Plan, topics Catalog, n *graph.Node, part *store.Partition) Store {
 	topic := p.ChangelogTopic(n)
 	return Store{Topic: topic, Log: topics.ID(topic), DeleteRetention: topics.DeleteRetention(topic), Part: part,
 		Purged: n.Store.Window != "", Sessions: n.Store.Kind == "session", Outer: n.Rows.Outer}

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Table is a global table and its read position. One goroutine updates it; Rows, Lag and lookups are safe for
@@ -22,10 +22,10 @@ type Table struct {
 	flow.Global
 
 	ctx       flow.Context
-	stored    *state.Global
-	extent    state.Extent
+	stored    *store.Global
+	extent    store.Extent
 	ends      map[int32]int64 // last known end offset by partition
-	changes   []state.Change  // not written yet
+	changes   []store.Change  // not written yet
 	dirty     bool            // rows or position have changed since the last write
 	queryable bool            // has caught up once, so interactive queries are allowed
 	read      int64           // records since TakeCounts
@@ -43,7 +43,7 @@ type Topic struct {
 
 // Open opens the global table of node n with its existing local rows. names lists the names of all nodes, and bytes is
 // the size of the decoded-row cache.
-func Open(db *state.DB, n *graph.Node, names []string, bytes int64) (*Table, error) {
+func Open(db *store.DB, n *graph.Node, names []string, bytes int64) (*Table, error) {
 	rows, extent, err := db.OpenGlobal(n.Topic)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (t *Table) Begin(topic Topic, now int64) (reason string, err error) {
 		if err := t.Clear(); err != nil {
 			return reason, err
 		}
-		t.extent = state.Extent{From: from, Next: map[int32]int64{}, Epochs: map[int32]int32{}, Whole: now}
+		t.extent = store.Extent{From: from, Next: map[int32]int64{}, Epochs: map[int32]int32{}, Whole: now}
 	}
 	if t.extent.Epochs == nil { // absent in state written by older versions
 		t.extent.Epochs = map[int32]int32{}

@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/globaltable"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -31,7 +31,7 @@ func (s *shop) reader() (*globaltable.Reader, *globaltable.Table) {
 	}).To(s.out)
 	plan, err := hooks.PlanOf(top, "")
 	require.NoError(s.t, err)
-	db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem()})
+	db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem()})
 	require.NoError(s.t, err)
 	table, err := globaltable.Open(db, plan.Globals[0], plan.Names, 0)
 	require.NoError(s.t, err)

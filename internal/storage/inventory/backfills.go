@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // backfillRemedy says how to give a store the rows that it lacks.
@@ -50,7 +50,7 @@ func backfillCall(name string, revision int, since time.Time) remedy.Remedy {
 
 // offerBackfill adds a remedy to the refusal of a store whose rows a backfill could replace.
 func (c *comparer) offerBackfill(change *Change, stored Topic) {
-	if change.Node == nil || change.Role != Changelog || stored.Role != Changelog || stored.Format > state.Format || c.facts.Savepoint ||
+	if change.Node == nil || change.Role != Changelog || stored.Role != Changelog || stored.Format > store.Format || c.facts.Savepoint ||
 		slices.ContainsFunc(c.plan.Upstream(change.Node), hasPendingWork) {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Compare determines what the topology p does with the state that stored describes, which is nil if there is none. tasks holds the
@@ -204,7 +204,7 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 	if n := change.Node; n != nil && n.Twin != nil && t.Placed == stored.Placed && !feedsState(c.plan, n) {
 		stored.Hash = t.Hash
 	}
-	if stored.Format <= state.Format && c.compareSignature(change, stored) {
+	if stored.Format <= store.Format && c.compareSignature(change, stored) {
 		return
 	}
 	cause, _ := t.encodingProblem(change, stored)

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/data/shape"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 func shapeOf[T any]() shape.Shape { return shape.Of(reflect.TypeFor[T](), serde.MsgPack[T]()) }
@@ -46,7 +46,7 @@ func (v version) plan(t *testing.T) *graph.Plan {
 	var n *graph.Node
 	for _, name := range v.stores {
 		n = g.Add(graph.Stateful, graph.OpAggregate, name, source)
-		n.Store = &state.Descriptor{Name: name, Kind: "window", Window: "1h", Key: "msgpack-map", Value: "msgpack-map"}
+		n.Store = &store.Descriptor{Name: name, Kind: "window", Window: "1h", Key: "msgpack-map", Value: "msgpack-map"}
 		n.Types = []graph.StoredType{{Shape: shapeOf[cents]()}, {Key: true, Shape: shapeOf[cents]()}}
 		n.Use()
 	}

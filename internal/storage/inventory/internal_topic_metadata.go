@@ -13,7 +13,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/data/shape"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // TopicOf returns the name of an application's inventory topic. Its suffix cannot collide with changelog or repartition
@@ -74,7 +74,7 @@ type Inventory struct {
 	Control
 }
 
-// Topic describes an internal topic. Like state.Descriptor, it omits properties that can change safely.
+// Topic describes an internal topic. Like store.Descriptor, it omits properties that can change safely.
 type Topic struct {
 	ID     string `json:"id,omitempty"` // Kafka topic ID; empty until the topic is created
 	Format int    `json:"format"`       // see state.Format
@@ -220,10 +220,10 @@ func decode(topic string, value []byte) (*Inventory, error) {
 var errNoLayout = errors.New("the internal-topic metadata record has no format version")
 
 // descriptor converts a changelog entry to a state store descriptor.
-func (t Topic) descriptor() state.Descriptor {
-	d := state.Descriptor{Name: t.Store, Kind: t.Kind, Window: t.Window, Key: t.Key, Value: t.Value, Pieces: map[string]state.Piece{}}
+func (t Topic) descriptor() store.Descriptor {
+	d := store.Descriptor{Name: t.Store, Kind: t.Kind, Window: t.Window, Key: t.Key, Value: t.Value, Pieces: map[string]store.Piece{}}
 	for name, p := range t.Pieces {
-		d.Pieces[name] = state.Piece{Kind: p.Kind, Encoding: p.Encoding}
+		d.Pieces[name] = store.Piece{Kind: p.Kind, Encoding: p.Encoding}
 	}
 	return d
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // A sqlRefusal collects the refused tables and views, to give them one remedy.
@@ -47,7 +47,7 @@ func (r *sqlRefusal) needsCall(part *Change) bool {
 		return false
 	}
 	stored := r.stored.Topics[part.Stored]
-	return part.Node == nil || part.Action == Incomplete || (stored.Format <= state.Format && stored.isRedefined(part.Node))
+	return part.Node == nil || part.Action == Incomplete || (stored.Format <= store.Format && stored.isRedefined(part.Node))
 }
 
 // add notes the calls that a statement needs, and returns the reason, or "".

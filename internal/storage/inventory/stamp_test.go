@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // withoutStamps returns the inventory as release 5542c78c writes it.
@@ -21,9 +21,9 @@ func withoutStamps(inv *Inventory) *Inventory {
 
 func withTimers(names ...string) version {
 	return version{change: func(_ *graph.Graph, n *graph.Node) {
-		n.Op, n.Store.Pieces = graph.OpProcess, map[string]state.Piece{}
+		n.Op, n.Store.Pieces = graph.OpProcess, map[string]store.Piece{}
 		for _, name := range names {
-			n.Store.Pieces[name] = state.Piece{Kind: "timer"}
+			n.Store.Pieces[name] = store.Piece{Kind: "timer"}
 		}
 	}}
 }

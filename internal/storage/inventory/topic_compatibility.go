@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/shape"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // DeployRemedy says how to carry out the verdicts NeedsRestore and NeedsBackfill.
@@ -40,9 +40,9 @@ func LostOffsetsRemedies(others ...string) []string {
 // encodingProblem returns why the topology's use of a topic conflicts with the stored entry, or "".
 func (t Topic) encodingProblem(c *Change, stored Topic) (cause string, remedies []remedy.Remedy) {
 	switch name := c.Stored; {
-	case stored.Format > state.Format:
+	case stored.Format > store.Format:
 		cause = fmt.Sprintf("topic %s was written by a newer version of Weir (format %d; this version supports up to %d)",
-			name, stored.Format, state.Format)
+			name, stored.Format, store.Format)
 		remedies = append(remedies, remedy.Otherf("upgrade Weir"),
 			remedy.Otherf(`run "streamrun restore" with a savepoint that this version took`))
 	case t.Role != stored.Role:

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/data/shape"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Of returns the inventory entries that a plan requires, by topic name. tasks holds the task count of each
@@ -20,7 +20,7 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 	for i, s := range p.Subs {
 		for _, n := range s.Stores {
 			t := Topic{
-				Format: state.Format, Role: Changelog, Store: n.Name, Kind: n.Store.Kind, Window: n.Store.Window, Key: n.Store.Key,
+				Format: store.Format, Role: Changelog, Store: n.Name, Kind: n.Store.Kind, Window: n.Store.Window, Key: n.Store.Key,
 				Value: n.Store.Value, Partitions: tasks[i], Grace: n.Grace, Stamp: stampOf(n), Revision: n.Backfill.Revision,
 			}
 			for name, piece := range n.Store.Pieces {
@@ -29,10 +29,10 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 			topics[p.ChangelogTopic(n)] = t.withTypes(n)
 		}
 		for _, n := range s.Databases {
-			topics[p.ChangelogTopic(n)] = Topic{Format: state.Format, Role: DatabaseLog, Store: n.Name, Key: n.Key, Value: n.Value}.withTypes(n)
+			topics[p.ChangelogTopic(n)] = Topic{Format: store.Format, Role: DatabaseLog, Store: n.Name, Key: n.Key, Value: n.Value}.withTypes(n)
 		}
 		for _, n := range s.Repartitions {
-			t := Topic{Format: state.Format, Role: Repartition, Key: n.Key, Value: n.Value, From: sourceTopics(p, s), Partials: partialsOf(p, n)}
+			t := Topic{Format: store.Format, Role: Repartition, Key: n.Key, Value: n.Value, From: sourceTopics(p, s), Partials: partialsOf(p, n)}
 			if !p.ReadsPattern(s) {
 				t.Writers = tasks[i]
 			}

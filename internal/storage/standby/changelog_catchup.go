@@ -10,8 +10,8 @@ import (
 
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/storage/changelog"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/state"
 )
 
 // Retry backoff after a failed catch-up.
@@ -74,7 +74,7 @@ func (k *Manager) catchUpAll(ctx context.Context, round []assignor.Task) bool {
 		restores.Go(func() {
 			err := k.catchUp(ctx, t)
 			succeeded[i] = err == nil
-			if err != nil && !errors.Is(err, state.ErrLeased) && ctx.Err() == nil {
+			if err != nil && !errors.Is(err, store.ErrLeased) && ctx.Err() == nil {
 				k.cfg.Log.Debug("cannot restore a standby replica; retrying", "task", t, "error", err)
 			}
 		})

@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/internal/kafka/assignor"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -138,7 +138,7 @@ func (k *Manager) cleanUp(ctx context.Context, t assignor.Task, c *replica, late
 }
 
 // dropClosed deletes the rows of a store that close at a watermark or before.
-func dropClosed(part *state.Partition, n *graph.Node, closed int64, proceed func() bool) error {
+func dropClosed(part *store.Partition, n *graph.Node, closed int64, proceed func() bool) error {
 	switch {
 	case closed == watermark.None:
 		return nil
@@ -156,7 +156,7 @@ func closesAt(n *graph.Node, ms int64) int64 {
 	case rows.Keys == graph.SlidingKeys:
 		_, after := rows.Slide.Ends(ms)
 		return rows.Slide.ClosesAt(after)
-	case strings.HasSuffix(n.Store.Window, state.BySlices):
+	case strings.HasSuffix(n.Store.Window, store.BySlices):
 		return rows.Fixed.ClosesAt(rows.Fixed.Last(ms))
 	default:
 		return rows.Fixed.ClosesAt(ms)

@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/kafka/assignor"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Copy returns the replica of a task's store if it has reached end, the changelog's end offset at time asOf. Otherwise
 // it returns nil.
-func (k *Manager) Copy(t assignor.Task, store string, end int64, asOf time.Time) *state.Partition {
+func (k *Manager) Copy(t assignor.Task, store string, end int64, asOf time.Time) *store.Partition {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	c := k.replicas[t]

@@ -17,13 +17,13 @@ import (
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/changelog"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Config holds the settings and dependencies of a Manager.
 type Config struct {
 	Plan     *graph.Plan
-	DB       *state.DB
+	DB       *store.DB
 	Topics   changelog.Catalog
 	Restorer *changelog.Restorer // separate from the active tasks' restorer, to keep their progress apart
 	Admin    *kadm.Client
@@ -224,7 +224,7 @@ func (k *Manager) fail(tp client.TopicPartition, err error) {
 		if !c.following || !slices.ContainsFunc(c.stores, func(s changelog.Store) bool { return s.TopicPartition() == tp }) {
 			continue
 		}
-		var broken *state.Error
+		var broken *store.Error
 		if !errors.As(err, &broken) { // the disk monitor logs storage errors
 			k.cfg.Log.Info("standby replica cannot follow its changelog; restoring it again", "task", t, "because", err)
 		}

@@ -22,10 +22,10 @@ import (
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/changelog"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
 
@@ -42,20 +42,20 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T) *fixture {
-	return fixtureOf(t, &graph.Node{Name: "counts", Store: &state.Descriptor{Name: "counts", Kind: "key-value"}}, checkpoint.NoMeta)
+	return fixtureOf(t, &graph.Node{Name: "counts", Store: &store.Descriptor{Name: "counts", Kind: "key-value"}}, checkpoint.NoMeta)
 }
 
 // fixtureOf replicates a store whose active task has committed the given metadata.
-func fixtureOf(t *testing.T, store *graph.Node, committed checkpoint.Meta) *fixture {
+func fixtureOf(t *testing.T, node *graph.Node, committed checkpoint.Meta) *fixture {
 	s := &fixture{t: t, addrs: kafkatest.Fake(t).ListenAddrs()}
 	kafkatest.CreateTopic(t, s.addrs, changelogTopic, 1, nil)
-	plan := &graph.Plan{App: "app", Subs: []*graph.Sub{{Stores: []*graph.Node{store}}}}
+	plan := &graph.Plan{App: "app", Subs: []*graph.Sub{{Stores: []*graph.Node{node}}}}
 	cl := kafkatest.NewClient(t, s.addrs)
 	admin := kadm.NewClient(cl)
 	topics := client.NewCatalog(admin)
 	require.NoError(t, topics.Load(t.Context(), changelogTopic))
 	quiet := slog.New(slog.DiscardHandler)
-	db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem(), Logger: quiet})
+	db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem(), Logger: quiet})
 	require.NoError(t, err)
 	s.Manager = New(Config{
 		Plan: plan, DB: db, Topics: topics, Admin: admin, Log: quiet, Standbys: 1, Zone: "a",
@@ -136,7 +136,7 @@ func TestReplicaAppliesOnlyCommittedRecords(t *testing.T) {
 // windowFixture returns a ready replica of ten windows of 10 ms.
 func windowFixture(t *testing.T, grace time.Duration, committed checkpoint.Meta) *fixture {
 	s := fixtureOf(t, &graph.Node{
-		Name: "counts", Op: graph.OpCount, Store: &state.Descriptor{Name: "counts", Kind: "window", Window: "10ms"}, Grace: grace.Milliseconds(),
+		Name: "counts", Op: graph.OpCount, Store: &store.Descriptor{Name: "counts", Kind: "window", Window: "10ms"}, Grace: grace.Milliseconds(),
 		Rows: graph.RowAccess{Keys: graph.WindowKeys, Fixed: window.Tumbling(10 * time.Millisecond).Grace(grace)},
 	}, committed)
 	var rows []*kgo.Record
@@ -196,18 +196,18 @@ func TestLaggingReplicaUsesTheCommitThatItHasReached(t *testing.T) {
 func TestTakeoverFindsNoStaleDeadline(t *testing.T) {
 	s := newFixture(t)
 	lease := func(ttl int64) changelog.Store {
-		n := &graph.Node{Name: "counts", Store: &state.Descriptor{Name: "counts", Kind: "key-value", TTL: ttl}}
+		n := &graph.Node{Name: "counts", Store: &store.Descriptor{Name: "counts", Kind: "key-value", TTL: ttl}}
 		part, err := s.cfg.DB.Lease(*n.Store, 0)
 		require.NoError(t, err)
 		return changelog.StoreOf(s.cfg.Plan, s.cfg.Topics, n, part)
 	}
-	replay := func(store changelog.Store, row []byte) (deadline int64) {
-		defer store.Part.Release()
+	replay := func(replica changelog.Store, row []byte) (deadline int64) {
+		defer replica.Part.Release()
 		kafkatest.Produce(t, s.addrs, &kgo.Record{Topic: changelogTopic, Key: []byte("id"), Value: row})
-		require.NoError(t, s.cfg.Restorer.Restore(t.Context(), []changelog.Store{store}))
-		rows, err := state.OpenKeyValue(store.Part, nil, serde.String)
+		require.NoError(t, s.cfg.Restorer.Restore(t.Context(), []changelog.Store{replica}))
+		rows, err := store.OpenKeyValue(replica.Part, nil, serde.String)
 		require.NoError(t, err)
-		return rows.NextDue(state.Expiry)
+		return rows.NextDue(store.Expiry)
 	}
 	require.EqualValues(t, 10, replay(lease(10), []byte{1, 0, 0}))
 	// Under a longer TTL, the tombstone does not find the row's index entry.

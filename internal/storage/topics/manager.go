@@ -17,8 +17,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/state"
 )
 
 // Manager creates and validates the topics of an application.
@@ -43,7 +43,7 @@ type Manager struct {
 	// Inventory stores the descriptions of the internal topics. Fit checks a store's local state against its descriptor
 	// and changelog topic ID.
 	Inventory *inventory.Log
-	Fit       func(store state.Descriptor, changelog [16]byte) error
+	Fit       func(store store.Descriptor, changelog [16]byte) error
 
 	current         *inventory.Inventory
 	resume          []checkpoint.Offset // see inventory.Comparison

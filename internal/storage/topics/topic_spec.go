@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Names of topic configs.
@@ -69,7 +69,7 @@ func (k *Manager) internal(l *Layout) (list []topicSpec) {
 	for i, s := range k.Plan.Subs {
 		for _, n := range s.Stores {
 			r := compactedLog
-			if n.Store.Kind != "key-value" && n.Store.Kind != state.Processing && n.Store.Kind != state.Versions {
+			if n.Store.Kind != "key-value" && n.Store.Kind != store.Processing && n.Store.Kind != store.Versions {
 				r = windowedLog
 			}
 			add(n, k.Plan.ChangelogTopic(n), l.Tasks[i], r)

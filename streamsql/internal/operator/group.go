@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/expr"
@@ -67,7 +68,7 @@ func (g *Group) Process(ctx *context, r record) error {
 		a = nil
 		g.accumulator.Clear()
 	} else {
-		state.Adopt(g.accumulator, a) // Get has copied it
+		store.Adopt((*store.Value[Accumulator])(g.accumulator), a) // Get has copied it
 	}
 	if !g.isFinal() {
 		after, err := g.result(a, window.Span{})

@@ -53,7 +53,7 @@ func (l *leaders) apply(before entries, removed, added value.Row) (_ []entry, ch
 	}
 	if changed {
 		after = l.rebalance(after, before.List)
-		store(l.first, after)
+		setEntries(l.first, after)
 	}
 	return after.List, changed, nil
 }

@@ -99,7 +99,7 @@ func (m *multiset) add(row value.Row, count, matches int64) error {
 	default:
 		list[i].Count, list[i].Matches = list[i].Count+count, matches
 	}
-	store(m.inline, entries{list, head.More})
+	setEntries(m.inline, entries{list, head.More})
 	return nil
 }
 
@@ -119,10 +119,10 @@ func (m *multiset) addSpilled(head entries, e entry) error {
 		return errUnknownRow
 	case !ok:
 		m.spilled.Put(key, single(e))
-		store(m.inline, entries{More: head.More + 1})
+		setEntries(m.inline, entries{More: head.More + 1})
 	case stored.List[0].Count+e.Count == 0:
 		m.spilled.Delete(key)
-		store(m.inline, entries{More: head.More - 1})
+		setEntries(m.inline, entries{More: head.More - 1})
 	default:
 		e.Count += stored.List[0].Count
 		m.spilled.Put(key, single(e))
@@ -130,7 +130,7 @@ func (m *multiset) addSpilled(head entries, e entry) error {
 	return nil
 }
 
-func store(v *state.Value[entries], e entries) {
+func setEntries(v *state.Value[entries], e entries) {
 	if len(e.List) == 0 && e.More == 0 {
 		v.Clear()
 	} else {

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/plan"
@@ -108,7 +109,7 @@ func (f *frame) load() {
 func (f *frame) save() {
 	if f.Preceding != 0 {
 		counters := Accumulator{value.NewBigInt(f.position), value.NewBigInt(f.queue.first), value.NewBigInt(f.queue.end)}
-		state.Adopt(f.head, append(counters, f.states...))
+		store.Adopt((*store.Value[Accumulator])(f.head), append(counters, f.states...))
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/runtime/queryservice/web"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -39,7 +39,7 @@ func (a fakeApp) Store(name string) (query.Store, error) {
 
 // The result echoes fields of the request.
 func (fakeApp) Query(_ context.Context, r query.Request) (query.Result, error) {
-	row := query.Row{Key: r.Key, Value: []byte("10"), Time: state.NoTime}
+	row := query.Row{Key: r.Key, Value: []byte("10"), Time: store.NoTime}
 	if r.Kind == query.Versions {
 		row.Window = window.Millis(max(r.Start, 0), math.MaxInt64)
 	}

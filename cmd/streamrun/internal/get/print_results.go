@@ -33,17 +33,17 @@ func (r row) printedValue() string {
 	return formatJSON(r.Value)
 }
 
-type store struct {
+type storeInfo struct {
 	Name       string   `json:"name"`
 	Partitions int      `json:"partitions"`
 	Routes     []string `json:"routes"`
 	Refuses    string   `json:"refuses,omitempty"`
 }
 
-func (s store) has(route string) bool { return slices.Contains(s.Routes, route) }
+func (s storeInfo) has(route string) bool { return slices.Contains(s.Routes, route) }
 
 // variables returns the names of a processor store's state variables.
-func (s store) variables() (names []string) {
+func (s storeInfo) variables() (names []string) {
 	for _, r := range s.Routes {
 		if name, ok := strings.CutPrefix(r, "kept/"); ok {
 			names = append(names, name)
@@ -53,14 +53,14 @@ func (s store) variables() (names []string) {
 }
 
 func (o *options) print(ctx context.Context, out io.Writer, client *queryClient) error {
-	var all struct{ Stores []store }
+	var all struct{ Stores []storeInfo }
 	if err := client.query(ctx, "/stores", nil, &all); err != nil {
 		return err
 	}
 	if o.store == "" {
 		return o.printStores(out, all.Stores)
 	}
-	at := slices.IndexFunc(all.Stores, func(s store) bool { return s.Name == o.store })
+	at := slices.IndexFunc(all.Stores, func(s storeInfo) bool { return s.Name == o.store })
 	if at < 0 {
 		var names []string
 		for _, s := range all.Stores {
@@ -96,7 +96,7 @@ func (o *options) print(ctx context.Context, out io.Writer, client *queryClient)
 	return o.printRows(ctx, out, client, path+"/rows", false)
 }
 
-func (o *options) printStores(out io.Writer, all []store) error {
+func (o *options) printStores(out io.Writer, all []storeInfo) error {
 	if o.isJSON {
 		for _, s := range all {
 			if err := encode(out, s); err != nil {
@@ -163,7 +163,7 @@ func (o *options) printValue(ctx context.Context, out io.Writer, client *queryCl
 	return err
 }
 
-func (o *options) printVariable(ctx context.Context, out io.Writer, client *queryClient, s store) error {
+func (o *options) printVariable(ctx context.Context, out io.Writer, client *queryClient, s storeInfo) error {
 	switch {
 	case !slices.Contains(s.variables(), o.kept):
 		return fmt.Errorf("store %s belongs to a custom processor: select a state variable with --kept; available variables: %s",

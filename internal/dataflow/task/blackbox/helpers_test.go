@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 )
@@ -32,7 +32,7 @@ type fixture struct {
 	plan       *graph.Plan
 	partitions int32
 	now        int64
-	db         *state.DB
+	db         *store.DB
 	sent       []*kgo.Record
 
 	atLeastOnce bool
@@ -43,7 +43,7 @@ func newFixture(t *testing.T, top *stream.Topology, partitions int32) *fixture {
 	t.Helper()
 	plan, err := hooks.PlanOf(top, "")
 	require.NoError(t, err)
-	db, err := state.Open(state.Options{Dir: "state", FS: vfs.NewMem(), MemoryLimit: 1 << 20})
+	db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem(), MemoryLimit: 1 << 20})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, db.Close()) })
 	return &fixture{t: t, plan: plan, partitions: partitions, now: 1_000_000, db: db}
@@ -62,7 +62,7 @@ func (f *fixture) open(sub, partition int32, committed ...checkpoint.Offset) *ta
 	tk, err := task.New(task.Config{
 		ID: id, Plan: f.plan, Out: f, Now: func() int64 { return f.now }, Sleep: func(int64) error { return nil },
 		Upstream: partitions, Partitions: partitions, Committed: committed, AtLeastOnce: f.atLeastOnce, Order: f.order,
-		Lease: func(n *graph.Node) (*state.Partition, error) { return f.db.Lease(*n.Store, partition) },
+		Lease: func(n *graph.Node) (*store.Partition, error) { return f.db.Lease(*n.Store, partition) },
 	})
 	f.t.Cleanup(tk.Close)
 	require.NoError(f.t, err)

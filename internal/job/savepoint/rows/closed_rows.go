@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -68,7 +68,7 @@ func isClosed(n *graph.Node, k rowKey, value []byte, closed int64) bool {
 	return false
 }
 
-func isSliced(n *graph.Node) bool { return strings.HasSuffix(n.Store.Window, state.BySlices) }
+func isSliced(n *graph.Node) bool { return strings.HasSuffix(n.Store.Window, store.BySlices) }
 
 // servesClosedWindow reports whether an open row is part of a window that closes after the watermark from, and at or before to.
 // Only slices and the rows of sliding windows are part of several windows.

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// The row format of state/internal/rowcodec, which only package state may import:
+// The row format of internal/store/rowcodec, which only package state may import:
 //
 //	version | flags | varint time | [varint last-start] | [varint shown-start] | [headers] | payload
 const (

@@ -15,21 +15,21 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/changelog"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/state"
 )
 
 // storeCopy keeps the latest value of each changelog key in Pebble, as a standby replica does.
 type storeCopy struct {
 	taker    *taker
-	db       *state.DB
+	db       *store.DB
 	restorer *changelog.Restorer
 	follower *changelog.Follower
 	stores   map[client.TopicPartition]changelog.Store
 }
 
 func openStoreCopy(t *taker, s *subject, dir string) (*storeCopy, error) {
-	db, err := state.Open(state.Options{Dir: dir, FS: t.job.FS, MemoryLimit: pebbleBytes, Logger: t.job.Log, Owned: true})
+	db, err := store.Open(store.Options{Dir: dir, FS: t.job.FS, MemoryLimit: pebbleBytes, Logger: t.job.Log, Owned: true})
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func openStoreCopy(t *taker, s *subject, dir string) (*storeCopy, error) {
 func (c *storeCopy) lease(s *subject) error {
 	for _, p := range s.partitions(s.copied(s.withRole(inventory.Changelog))...) {
 		// A plain key-value store takes any rows without decoding or indexing them.
-		part, err := c.db.Lease(state.Descriptor{Name: p.Topic, Kind: "key-value"}, p.Partition)
+		part, err := c.db.Lease(store.Descriptor{Name: p.Topic, Kind: "key-value"}, p.Partition)
 		if err != nil {
 			return err
 		}

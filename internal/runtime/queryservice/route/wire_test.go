@@ -13,8 +13,8 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/fuzztest"
-	"github.com/weirstream/weir/state"
 )
 
 // Messages as release 535911c writes them.
@@ -84,7 +84,7 @@ func TestRequestLimits(t *testing.T) {
 
 func TestReplyLimits(t *testing.T) {
 	require.ErrorContains(t, decode([]byte(truncatedReply), &reply{}), "declared length")
-	largest, err := msgpack.Marshal(reply{Rows: make([]row, state.MaxSelected)})
+	largest, err := msgpack.Marshal(reply{Rows: make([]row, store.MaxSelected)})
 	require.NoError(t, err)
 	require.NoError(t, decode(largest, &reply{}))
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/cmd/chaos/job"
 	"github.com/weirstream/weir/internal/test/kit/childapp"
 	"github.com/weirstream/weir/internal/test/kit/verify"
-	"github.com/weirstream/weir/state"
 )
 
 // verify compares offsets, outputs and state with the oracle. Differences are reported as violations; an error means
@@ -191,7 +191,7 @@ func (g *harness) checkClone(a *verify.Audit, c clone) {
 	defer db.Close()
 	then := &verify.Audit{Fired: a.Fired, Logs: map[string][]verify.Log{}}
 	for _, s := range a.Stores {
-		if s.Kind != "key-value" && s.Kind != state.Processing {
+		if s.Kind != "key-value" && s.Kind != store.Processing {
 			continue
 		}
 		then.Stores = append(then.Stores, s)

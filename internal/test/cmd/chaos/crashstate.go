@@ -13,9 +13,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/childapp"
 	"github.com/weirstream/weir/internal/test/kit/verify"
-	"github.com/weirstream/weir/state"
 )
 
 // A tail describes how far a killed instance's state lagged behind its changelogs.
@@ -151,8 +151,8 @@ func copyFile(from, to string) (err error) {
 }
 
 // openState opens a state directory that no process uses.
-func openState(dir string) (*state.DB, error) {
-	return state.Open(state.Options{Dir: dir, MemoryLimit: 16 << 20, Logger: slog.New(slog.DiscardHandler)})
+func openState(dir string) (*store.DB, error) {
+	return store.Open(store.Options{Dir: dir, MemoryLimit: 16 << 20, Logger: slog.New(slog.DiscardHandler)})
 }
 
 // positionsOf returns the recorded changelog positions.

@@ -12,10 +12,10 @@ var layers = map[string][]string{
 	"window":     {},
 	"watermark":  {},
 	"serde":      {"window"},
-	"state":      {"serde", "window", "watermark"},
+	"state":      {},
 	"join":       {"window"},
 	"aggregate":  {},
-	"checkpoint": {"state", "watermark"},
+	"checkpoint": {"watermark"},
 	"internal":   {"serde", "window", "watermark", "state", "join", "checkpoint"},
 	"stream":     {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal"},
 	"registry":   {"serde"},
@@ -46,13 +46,14 @@ var sharedInternals = map[string][]string{
 	"internal/data/serdehooks":  {"serde", "event"},
 	"internal/data/tablehooks":  {"streamsql"},
 	"internal/debezium":         {"event", "streamsql"},
+	"internal/store":            {"state", "streamsql"},
 	"internal/sys/version":      {"streamsql"},
 	"internal/kafka/client":     {"bridge"},
 	"internal/runtime/ingest":   {"bridge"},
 }
 
 // internalLayers lists the groups of internal/ from top to bottom. A group may import itself and the groups after it.
-var internalLayers = []string{"runtime", "job", "sink", "storage", "metrics", "kafka", "dataflow", "query", "data", "sys"}
+var internalLayers = []string{"runtime", "job", "sink", "storage", "metrics", "kafka", "dataflow", "query", "store", "data", "sys"}
 
 // internalLayer returns the index of a directory's group in internalLayers, or -1.
 func internalLayer(dir string) int {
@@ -109,7 +110,7 @@ func mayImport(from, to string) bool {
 		return mayImport("event", to)
 	case top(from) == "internal" && top(to) == "internal":
 		return internalLayer(from) >= 0 && internalLayer(from) <= internalLayer(to)
-	case top(from) == top(to), within(from, "state") && within(to, "internal/data"):
+	case top(from) == top(to):
 		return true
 	case slices.Contains(sharedInternals[to], top(from)):
 		return true

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // A Row is a decoded state store row from a changelog or a database.
@@ -58,7 +58,7 @@ func decodeKey(kind, key string) (r Row, ok bool) {
 	size, n := binary.Uvarint(r.Key)
 	times := len(key) - n - int(min(size, uint64(len(key)))) // bytes after the length-prefixed key
 	switch kind {
-	case "window", state.GrowingKind: // start, then the key
+	case "window", store.GrowingKind: // start, then the key
 		if len(key) < 8 {
 			return r, false
 		}
@@ -68,12 +68,12 @@ func decodeKey(kind, key string) (r Row, ok bool) {
 			return r, false
 		}
 		r.Start, r.Key = sortable(key[len(key)-8:]), r.Key[n:len(key)-8]
-	case state.JoinKind: // key length, key, side, timestamp, sequence number
+	case store.JoinKind: // key length, key, side, timestamp, sequence number
 		if n <= 0 || times != 1+8+4 {
 			return r, false
 		}
 		r.Start, r.Key = sortable(key[len(key)-12:len(key)-4]), r.Key[n:len(key)-times]
-	case state.SlidingKind: // key length, key, timestamp and, for a partly late row, its first eligible window
+	case store.SlidingKind: // key length, key, timestamp and, for a partly late row, its first eligible window
 		if n <= 0 || times != 8 && times != 16 {
 			return r, false
 		}

@@ -16,12 +16,12 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // A Store describes a state store to audit.
 type Store struct {
-	state.Descriptor
+	store.Descriptor
 	Sub       int32  // the sub-topology
 	Changelog string // its topic
 	// Closes returns the operator watermark at which a row closes, given a fixed window's start or the last timestamp
@@ -113,7 +113,7 @@ func (a *Audit) closed(s Store, partition int32) func(key string, row []byte) bo
 			}
 			at = r.Last
 			order = ordered(at) + key
-		case state.SlidingKind:
+		case store.SlidingKind:
 			at = r.Start + s.slide() + 1 // the last window that the row creates starts right after it
 			order = ordered(at) + string(binary.AppendUvarint(nil, uint64(len(r.Key)))) + string(r.Key)
 		}
@@ -167,7 +167,7 @@ type Found struct {
 
 // Check audits the database of one instance. Each row must equal a value that its key had at or after the recorded
 // changelog position, and replaying the rest of the changelog must yield the result of Rows.
-func (a *Audit) Check(db *state.DB) (f Found, err error) {
+func (a *Audit) Check(db *store.DB) (f Found, err error) {
 	var errs []error
 	for _, s := range a.Stores {
 		for p := range int32(len(a.Logs[s.Changelog])) {
@@ -184,7 +184,7 @@ func (a *Audit) Check(db *state.DB) (f Found, err error) {
 	return f, errors.Join(errs...)
 }
 
-func (a *Audit) partition(s Store, part *state.Partition, f *Found) error {
+func (a *Audit) partition(s Store, part *store.Partition, f *Found) error {
 	pos, ok, err := part.Position()
 	if err != nil {
 		return err

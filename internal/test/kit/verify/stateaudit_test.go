@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -34,7 +34,7 @@ func value(n int64) string { return string(binary.AppendVarint([]byte{1, 0}, n))
 // changes is in Pebble already, which is allowed, and one key was deleted.
 func keyValue() fixture {
 	s := fixture{
-		store:    Store{Descriptor: state.Descriptor{Name: "kv", Kind: "key-value"}, Changelog: "kv"},
+		store:    Store{Descriptor: store.Descriptor{Name: "kv", Kind: "key-value"}, Changelog: "kv"},
 		other:    "new",
 		position: 6, rows: map[string]string{"a": value(5), "b": value(4), "c": value(7)},
 	}
@@ -49,7 +49,7 @@ func windows() fixture {
 		return string(binary.BigEndian.AppendUint64(nil, uint64(start)^1<<63)) + k
 	}
 	s := fixture{
-		store: Store{Descriptor: state.Descriptor{Name: "w", Kind: "window"}, Changelog: "w", Closes: w.ClosesAt},
+		store: Store{Descriptor: store.Descriptor{Name: "w", Kind: "window"}, Changelog: "w", Closes: w.ClosesAt},
 		fired: 10_000, position: 4, other: key(50_000, "new"),
 		rows: map[string]string{key(0, "a"): value(0), key(10_000, "a"): value(2), key(10_000, "b"): value(4)},
 	}
@@ -60,7 +60,7 @@ func windows() fixture {
 // steps is like windows, for cumulative windows.
 func steps() fixture {
 	s := windows()
-	s.store.Kind, s.store.Name, s.store.Changelog = state.GrowingKind, "steps", "steps"
+	s.store.Kind, s.store.Name, s.store.Changelog = store.GrowingKind, "steps", "steps"
 	return s
 }
 
@@ -75,7 +75,7 @@ func sliding() fixture {
 		return string(b)
 	}
 	s := fixture{
-		store: Store{Descriptor: state.Descriptor{Name: "s", Kind: state.SlidingKind, Window: w.String()}, Changelog: "s", Closes: w.ClosesAt},
+		store: Store{Descriptor: store.Descriptor{Name: "s", Kind: store.SlidingKind, Window: w.String()}, Changelog: "s", Closes: w.ClosesAt},
 		fired: 10_000, position: 4, other: key("new", 50_000),
 		rows: map[string]string{key("a", 4_997): value(0), key("a", 4_999): value(2), key("bc", 9_000, 9_500): value(4)},
 	}
@@ -98,16 +98,16 @@ func (s *fixture) append(pairs ...string) {
 // audit writes the fixture's rows to a database and audits it.
 func (s *fixture) audit(t *testing.T) error {
 	t.Helper()
-	db, err := state.Open(state.Options{Dir: "d", FS: vfs.NewMem()})
+	db, err := store.Open(store.Options{Dir: "d", FS: vfs.NewMem()})
 	require.NoError(t, err)
 	part, err := db.Lease(s.store.Descriptor, 0)
 	require.NoError(t, err)
-	var changes []state.Change
+	var changes []store.Change
 	for k, v := range s.rows {
-		changes = append(changes, state.Change{Key: k, Value: []byte(v)})
+		changes = append(changes, store.Change{Key: k, Value: []byte(v)})
 	}
 	if s.position >= 0 {
-		require.NoError(t, part.Restore(changes, state.Position{Offset: s.position}, false))
+		require.NoError(t, part.Restore(changes, store.Position{Offset: s.position}, false))
 	}
 	part.Release()
 	a := &Audit{
@@ -216,9 +216,9 @@ func TestClosedRowsOfSlidingWindows(t *testing.T) {
 	} {
 		require.Equal(t, want, closed(key, nil), "%q", key)
 	}
-	r, err := DecodeRow(state.SlidingKind, "\x02bc"+at(70)+at(90), []byte(value(-3)))
+	r, err := DecodeRow(store.SlidingKind, "\x02bc"+at(70)+at(90), []byte(value(-3)))
 	require.NoError(t, err)
 	require.Equal(t, Row{Key: []byte("bc"), Start: 70, Last: 90, Time: -3, Value: []byte("-3")}, r)
-	_, err = DecodeRow(state.SlidingKind, "\x02bc"+at(70)+"x", []byte(value(1)))
+	_, err = DecodeRow(store.SlidingKind, "\x02bc"+at(70)+"x", []byte(value(1)))
 	require.Error(t, err)
 }

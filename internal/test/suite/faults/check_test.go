@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/verify"
 	"github.com/weirstream/weir/internal/test/kit/verify/oracle"
-	"github.com/weirstream/weir/state"
 )
 
 // cluster creates the topics of job and produces its input in small batches.
@@ -71,7 +71,7 @@ func check(t *testing.T, addrs []string, records []oracle.Record[oracle.Event], 
 	v.audit = audit(ctx, t, r)
 	_, controls := history(ctx, t, r, "job-by-user-repartition")
 	v.aborted += v.audit.Aborted() + controls
-	withStateDB(t, fs, func(db *state.DB) {
+	withStateDB(t, fs, func(db *store.DB) {
 		_, err := v.audit.Check(db)
 		require.NoError(t, err)
 	})

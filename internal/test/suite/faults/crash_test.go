@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/verify"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -109,7 +109,7 @@ func crashAndRecover(t *testing.T, c crash) (aborted bool) {
 // auditCrashedDisk compares the state on a crashed disk with the changelogs.
 func auditCrashedDisk(t *testing.T, a *verify.Audit, left *vfs.MemFS) {
 	t.Helper()
-	withStateDB(t, left, func(db *state.DB) {
+	withStateDB(t, left, func(db *store.DB) {
 		found, err := a.Check(db)
 		require.NoError(t, err)
 		t.Logf("left on disk: %+v", found)

@@ -21,9 +21,9 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/disk"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -359,10 +359,10 @@ func (w *writer) end() {
 }
 
 // withStateDB opens a copy of the state database on fs and passes it to f.
-func withStateDB(t *testing.T, fs *vfs.MemFS, f func(*state.DB)) {
+func withStateDB(t *testing.T, fs *vfs.MemFS, f func(*store.DB)) {
 	t.Helper()
 	copied := crashed(fs, 100, 0)
-	db, err := state.Open(state.Options{Dir: "state", FS: copied, Logger: slog.New(slog.NewTextHandler(io.Discard, nil))})
+	db, err := store.Open(store.Options{Dir: "state", FS: copied, Logger: slog.New(slog.NewTextHandler(io.Discard, nil))})
 	require.NoError(t, err)
 	f(db)
 	require.NoError(t, db.Close())

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -69,9 +69,9 @@ func TestOutage(t *testing.T) {
 }
 
 // rangesOf lists the state that an instance has on disk.
-func rangesOf(t *testing.T, fs *vfs.MemFS) (ranges []state.Range) {
+func rangesOf(t *testing.T, fs *vfs.MemFS) (ranges []store.Range) {
 	t.Helper()
-	withStateDB(t, fs, func(db *state.DB) {
+	withStateDB(t, fs, func(db *store.DB) {
 		var err error
 		ranges, err = db.Ranges()
 		require.NoError(t, err)

@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/kit/verify/oracle"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -147,7 +147,7 @@ func TestRestoreAfterLogStartAdvances(t *testing.T) {
 			require.NoError(t, last.stop())
 			r, ctx := reader(t, addrs)
 			a := audit(ctx, t, r)
-			withStateDB(t, last.fs, func(db *state.DB) {
+			withStateDB(t, last.fs, func(db *store.DB) {
 				found, err := a.Check(db)
 				require.NoError(t, err)
 				require.Equal(t, 9, found.Partitions)
@@ -223,7 +223,7 @@ func TestWindowsCloseAfterRestore(t *testing.T) {
 		})
 		require.NoError(t, i.stop())
 	}
-	withStateDB(t, i.fs, func(db *state.DB) {
+	withStateDB(t, i.fs, func(db *store.DB) {
 		ranges, err := db.Ranges()
 		require.NoError(t, err)
 		require.Len(t, ranges, 1)
@@ -279,7 +279,7 @@ func TestStateFromBeforeResetIsDiscarded(t *testing.T) {
 	kafkatest.Eventually(t, waitTimeout, next.ready)
 	require.NoError(t, next.stop())
 	a := audit(ctx, t, r)
-	withStateDB(t, next.fs, func(db *state.DB) {
+	withStateDB(t, next.fs, func(db *store.DB) {
 		_, err := a.Check(db)
 		require.NoError(t, err)
 	})

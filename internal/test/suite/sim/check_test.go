@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/runtime/hooks"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/verify"
 	"github.com/weirstream/weir/internal/test/kit/verify/oracle"
-	"github.com/weirstream/weir/state"
 )
 
 // check compares outputs, committed offsets and state with the expected results.
@@ -65,13 +65,13 @@ func (w *world) audit(ctx context.Context, r *verify.Reader) error {
 		return err
 	}
 	// Join rows expire without tombstones, at a time that depends on their side.
-	a.Stores = slices.DeleteFunc(a.Stores, func(s verify.Store) bool { return s.Kind == state.JoinKind })
+	a.Stores = slices.DeleteFunc(a.Stores, func(s verify.Store) bool { return s.Kind == store.JoinKind })
 	if w.job.unaudited != nil {
 		a.Stores = slices.DeleteFunc(a.Stores, w.job.unaudited)
 	}
 	var errs []error
 	for _, left := range w.disks {
-		db, err := state.Open(state.Options{Dir: "state", FS: left.disk, Logger: slog.New(slog.NewTextHandler(io.Discard, nil))})
+		db, err := store.Open(store.Options{Dir: "state", FS: left.disk, Logger: slog.New(slog.NewTextHandler(io.Discard, nil))})
 		if err != nil {
 			return err
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/disk"
-	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -22,7 +22,7 @@ func (w *world) requireCheckpointWithin(age time.Duration, changelog string) {
 	end := ends[changelog][0].Offset - 1 // the last offset is a transaction marker
 	require.Positive(w.t, end)
 	w.sleep(age)
-	db, err := state.Open(state.Options{Dir: "state", FS: disk.Crashed(w.disk, 100, 0), Logger: slog.New(slog.DiscardHandler)})
+	db, err := store.Open(store.Options{Dir: "state", FS: disk.Crashed(w.disk, 100, 0), Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(w.t, err)
 	defer db.Close()
 	ranges, err := db.Ranges()

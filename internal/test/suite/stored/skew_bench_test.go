@@ -12,10 +12,10 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/proc"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // measure runs f once per iteration, and reports the CPU time of the process, which includes Pebble's background work.
@@ -81,7 +81,7 @@ func benchJoin[V any](b *testing.B, values serde.Serde[V], newValue func(int) V,
 	measure(b, 52<<20, 5000, func(r *runner) {
 		random, pairs := rand.New(rand.NewPCG(1, 2)), 0
 		op, err := operator.NewJoin(r.task, operator.JoinSpec[int64, V, V, V]{
-			Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "pairs", Kind: state.JoinKind, Value: "join(v,v)"},
+			Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "pairs", Kind: store.JoinKind, Value: "join(v,v)"},
 			Key: serde.Int64, Left: values, Right: values, Window: join.Within(10 * time.Second).Grace(5 * time.Second),
 			Joiner: operator.Joiner[V, V, V]{Pair: func(left, _ V) V { return left }},
 			Next:   func(*flow.Context, int64, V) { pairs++ },

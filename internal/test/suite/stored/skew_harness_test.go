@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/state"
 )
 
 // A runner stands in for a task and its worker: it advances the watermark, commits and evicts.
@@ -29,14 +29,14 @@ type runner struct {
 
 func newRunner(t testing.TB, budget int64, commitEvery int) *runner {
 	r := &runner{TB: t, budget: budget, commitEvery: commitEvery}
-	db, err := state.Open(state.Options{Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+	db, err := store.Open(store.Options{Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, db.Close()) })
-	open := func(_ int, d state.Descriptor) (*state.Partition, state.Changelog, state.Progress, error) {
+	open := func(_ int, d store.Descriptor) (*store.Partition, store.Changelog, store.Progress, error) {
 		p, err := db.Lease(d, 0)
 		require.NoError(t, err)
 		t.Cleanup(p.Release)
-		return p, r, state.Progress{Closed: math.MinInt64}, nil
+		return p, r, store.Progress{Closed: math.MinInt64}, nil
 	}
 	r.task = flow.NewEnv(0, 0, nil, make([]string, 2), open)
 	r.task.Now = func() int64 { return 0 }
@@ -44,7 +44,7 @@ func newRunner(t testing.TB, budget int64, commitEvery int) *runner {
 	return r
 }
 
-// Append implements state.Changelog.
+// Append implements store.Changelog.
 func (r *runner) Append(string, []byte, int64) { r.logged++ }
 
 // at returns the context for a record with the given event time.
@@ -93,7 +93,7 @@ func (r *runner) commitAndEvict() {
 	r.commit++
 	for _, op := range r.task.Stateful() {
 		require.NoError(r, op.Flush(&r.ctx, r.commit, r.ctx.Fired))
-		op.Committed(r.commit, state.Position{Offset: r.logged})
+		op.Committed(r.commit, store.Position{Offset: r.logged})
 		_, err := op.WriteBehind(0, 2000)
 		require.NoError(r, err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/operator"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -45,7 +46,7 @@ func (r *runner) requireLinear(decoded, perRecord int) {
 // runJoin buffers n left records, then sends a right record for every second one. It checks and counts the results.
 func runJoin(r *runner, kind join.Kind, n int64, key func(ms int64) string, values serde.Serde[string]) (pairs, unmatched int64) {
 	op, err := operator.NewJoin(r.task, operator.JoinSpec[string, string, string, bool]{
-		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "pairs", Kind: state.JoinKind, Value: "join(v,v)"}, Kind: kind,
+		Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "pairs", Kind: store.JoinKind, Value: "join(v,v)"}, Kind: kind,
 		Key: serde.String, Left: values, Right: values, Window: join.Between(0, 0).Grace(time.Hour),
 		Joiner: operator.Joiner[string, string, bool]{
 			Pair: func(left, right string) bool { pairs++; return left == right },
@@ -91,7 +92,7 @@ func runSliding(r *runner, n int64, key func(ms int64) string, values serde.Serd
 	size, single := n/2, key(0) != key(1)
 	span := func(a, b string) string { return a[:8] + b[8:] }
 	push, err := operator.Sliding(r.task, operator.Spec[string, string, string]{
-		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "spans", Kind: state.SlidingKind}, Key: serde.String, Value: values,
+		Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "spans", Kind: store.SlidingKind}, Key: serde.String, Value: values,
 		Fold: operator.Fold[string, string]{Merge: span, Add: func(a, v string, _ int64, existed bool) string {
 			if existed {
 				return span(a, v)
@@ -127,12 +128,12 @@ func TestSlidingWindowsOfHotKeyReadEachRowFewTimes(t *testing.T) {
 func TestAsOfJoinOfHotKeyReadsEachVersionFewTimes(t *testing.T) {
 	r, decoded, results := newRunner(t, budget, commitEvery), 0, 0
 	table, err := operator.NewVersioned(r.task, operator.Spec[string, string, string]{
-		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "history", Kind: state.Versions, TTL: records * 3 / 4},
+		Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "history", Kind: store.Versions, TTL: records * 3 / 4},
 		Key: serde.String, Value: counted{&decoded},
 	})
 	require.NoError(t, err)
 	push, err := operator.AsOf(r.task, operator.AsOfSpec[string, string, string, bool]{
-		Node: 1, Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "waiting", Kind: state.JoinKind, Window: "as-of"}, Key: serde.String,
+		Node: 1, Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "waiting", Kind: store.JoinKind, Window: "as-of"}, Key: serde.String,
 		Value: counted{&decoded}, Table: table, Grace: records / 2,
 		Pair: func(v string, version *string) bool { return version != nil && v == *version },
 		Next: func(c *flow.Context, _ string, correct bool) {
@@ -158,12 +159,12 @@ func TestAsOfJoinKeepsAnyBytesInItsFiles(t *testing.T) {
 	r, results := newRunner(t, budget, commitEvery), 0
 	bytesAt := func(ms int64) string { return strings.Repeat(string([]byte{byte(ms)}), int(ms%3)*1000) }
 	table, err := operator.NewVersioned(r.task, operator.Spec[string, string, string]{
-		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "history", Kind: state.Versions, TTL: records},
+		Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "history", Kind: store.Versions, TTL: records},
 		Key: serde.String, Value: serde.String,
 	})
 	require.NoError(t, err)
 	push, err := operator.AsOf(r.task, operator.AsOfSpec[string, string, string, string]{
-		Node: 1, Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "waiting", Kind: state.JoinKind, Window: "as-of"}, Key: serde.String,
+		Node: 1, Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "waiting", Kind: store.JoinKind, Window: "as-of"}, Key: serde.String,
 		Value: serde.String, Table: table, Grace: records, Pair: func(v string, _ *string) string { return v },
 		Next: func(_ *flow.Context, _, v string) {
 			require.Equal(t, bytesAt(int64(results)), v)
@@ -184,7 +185,7 @@ func TestAsOfJoinKeepsAnyBytesInItsFiles(t *testing.T) {
 func TestSessionsOfHotKeyAreNotReloaded(t *testing.T) {
 	r, decoded, results := newRunner(t, budget, commitEvery), 0, int64(0)
 	push, err := operator.Session(r.task, operator.Spec[string, string, string]{
-		Policy: &flow.Policy{}, Descriptor: state.Descriptor{Name: "visits", Kind: "session"}, Key: serde.String, Value: counted{&decoded},
+		Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "visits", Kind: "session"}, Key: serde.String, Value: counted{&decoded},
 		Fold: operator.Fold[string, string]{Add: func(_, v string, _ int64, _ bool) string { return v }},
 		Final: func(_ *flow.Context, _ string, v string) {
 			require.Equal(t, 10*results, timeOf(v))
@@ -202,11 +203,11 @@ func TestSessionsOfHotKeyAreNotReloaded(t *testing.T) {
 }
 
 // runProcessor calls f for each record of a hot key, with the given variable.
-func runProcessor(r *runner, variable state.Declared, f func(ms int64)) {
-	name, piece := state.Name(variable)
-	p, log, _, err := r.task.Store(0, state.Descriptor{Name: "own", Kind: state.Processing, Pieces: map[string]state.Piece{name: piece}})
+func runProcessor(r *runner, variable store.Declared, f func(ms int64)) {
+	name, piece := store.Name(variable)
+	p, log, _, err := r.task.Store(0, store.Descriptor{Name: "own", Kind: store.Processing, Pieces: map[string]store.Piece{name: piece}})
 	require.NoError(r, err)
-	s, err := state.OpenPieces(p, log, []state.Declared{variable})
+	s, err := store.OpenPieces(p, log, []store.Declared{variable})
 	require.NoError(r, err)
 	for ms := range int64(records) {
 		s.Begin([]byte("hot"), ms, 0, false)
@@ -217,7 +218,7 @@ func runProcessor(r *runner, variable state.Declared, f func(ms int64)) {
 		}
 		r.commit++
 		require.NoError(r, s.Flush(r.commit, nil))
-		s.Committed(r.commit, state.Position{Offset: r.logged})
+		s.Committed(r.commit, store.Position{Offset: r.logged})
 		r.peak = max(r.peak, s.Bytes())
 		_, err := s.Evict(s.Bytes() - r.budget)
 		require.NoError(r, err)
@@ -229,13 +230,13 @@ func runProcessor(r *runner, variable state.Declared, f func(ms int64)) {
 func TestProcessorCollectionsOfHotKeyReadOnlyRequestedEntries(t *testing.T) {
 	t.Run("list", func(t *testing.T) {
 		r, decoded := newRunner(t, budget, commitEvery), 0
-		list := state.NewList[string]("list", counted{&decoded})
+		list := store.NewList[string]("list", counted{&decoded})
 		runProcessor(r, list, func(ms int64) { list.Append(valueAt(ms)) })
 		r.requireLinear(decoded, 0)
 	})
 	t.Run("map", func(t *testing.T) {
 		r, decoded := newRunner(t, budget, commitEvery), 0
-		m := state.NewMap[int64, string]("map", serde.Int64, counted{&decoded})
+		m := store.NewMap[int64, string]("map", serde.Int64, counted{&decoded})
 		runProcessor(r, m, func(ms int64) {
 			m.Put(ms, valueAt(ms))
 			v, _ := m.Get(ms / 2)
@@ -245,8 +246,9 @@ func TestProcessorCollectionsOfHotKeyReadOnlyRequestedEntries(t *testing.T) {
 	})
 	t.Run("series", func(t *testing.T) {
 		r, decoded := newRunner(t, budget, commitEvery), 0
-		series := state.NewSeries[string]("series", counted{&decoded}, time.Hour)
-		runProcessor(r, series, func(ms int64) {
+		entries := store.NewSeries[string]("series", counted{&decoded}, time.Hour)
+		series := state.Series[string]{Map: (*state.Map[time.Time, string])(entries)}
+		runProcessor(r, entries, func(ms int64) {
 			series.Put(time.UnixMilli(ms), valueAt(ms))
 			_, v, _ := series.Latest(time.UnixMilli(ms/2 + 1))
 			require.Equal(t, ms/2, timeOf(v))

@@ -1,0 +1,135 @@
+package store
+
+import (
+	"fmt"
+	"math"
+	"reflect"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/serde"
+)
+
+// liveHeapBytes returns the heap size after garbage collection.
+func liveHeapBytes() int64 {
+	for range 3 { // the second cycle empties sync.Pools
+		runtime.GC()
+	}
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+// MemoryLimit depends on accurate size estimates.
+func TestBytesMatchesHeapUsage(t *testing.T) {
+	for _, length := range []int{8, 100} {
+		t.Run(fmt.Sprint(length), func(t *testing.T) {
+			forKinds(t, func(t *testing.T, k storeKind, _ *Partition, s store) {
+				before := liveHeapBytes()
+				for i := range 50_000 {
+					_, err := k.put(s, fmt.Sprintf("key-%08d", i), strings.Repeat("x", length))
+					require.NoError(t, err)
+				}
+				commit(t, s, 1)
+				took := liveHeapBytes() - before
+				t.Logf("%d bytes a row, %d estimated", took/50_000, s.Bytes()/50_000)
+				require.InEpsilon(t, took, s.Bytes(), 0.3)
+			})
+		})
+	}
+}
+
+// Packed rows are estimated accurately too, and use less than half the memory of decoded rows.
+func TestPackedBytesMatchesHeapUsage(t *testing.T) {
+	s, err := OpenKeyValue(lease(t, tempDB(t), "key-value"), discardLog{}, serde.String)
+	require.NoError(t, err)
+	before := liveHeapBytes()
+	for i := range 50_000 {
+		r, _, err := s.Upsert(fmt.Appendf(nil, "key-%08d", i))
+		require.NoError(t, err)
+		r.Value = "12345678"
+		s.Touch(r)
+	}
+	commit(t, s, 1)
+	decoded := s.Bytes()
+	freed, err := s.Evict(1)
+	require.NoError(t, err)
+	require.Equal(t, decoded-freed, s.Bytes())
+	lists := 16*cap(s.wb.queue.entries) + 8*cap(s.wb.dirty) // buffers that later commits reuse
+	took := liveHeapBytes() - before - int64(lists)
+	t.Logf("%d bytes a row, %d estimated, %d decoded", took/50_000, s.Bytes()/50_000, decoded/50_000)
+	require.InEpsilon(t, took, s.Bytes(), 0.3)
+	require.Less(t, took, decoded/2)
+	require.Equal(t, 50_000, s.Unwritten(), "all rows are still in memory")
+}
+
+// A worker with hundreds of tasks has no memory for the slots of rows that have left.
+func TestEvictionFreesSpareCapacity(t *testing.T) {
+	s, err := OpenWindow(lease(t, tempDB(t), "window"), discardLog{}, serde.String, tenMs, start)
+	require.NoError(t, err)
+	const rows = 4000
+	for i := range rows {
+		r, _, err := s.Upsert(20, fmt.Appendf(nil, "key-%08d", i))
+		require.NoError(t, err)
+		s.Touch(r)
+	}
+	commit(t, s, 1)
+	_, err = s.Evict(s.Bytes() * 99 / 100)
+	require.NoError(t, err)
+	require.Equal(t, rows/100, s.Unwritten())
+	require.Less(t, max(cap(s.wb.queue.entries), cap(s.wb.dirty), int(s.panes[20].peak)), rows/10)
+
+	commitAndWrite(t, s, 2)
+	evict(t, s)
+	stored := 0
+	require.NoError(t, s.All(func(string, *Row[string]) bool { stored++; return true }))
+	require.Equal(t, rows, stored)
+}
+
+// A key that always has a buffered row must not pin the memory of other keys' rows.
+func TestLongLivedJoinKeysDoNotPinMemory(t *testing.T) {
+	s, err := OpenBuffer(lease(t, tempDB(t), "join"), discardLog{}, serde.String, wait5Ms, start)
+	require.NoError(t, err)
+	put := func(key string, side int, ms int64) {
+		g, err := s.Of([]byte(key))
+		require.NoError(t, err)
+		s.Touch(s.Insert(g, side, ms))
+	}
+	before := liveHeapBytes()
+	for i := range 300 {
+		put(fmt.Sprint("lasting ", i), 0, 0)
+		for n := range 700 {
+			put(fmt.Sprint("passing ", n), 0, 0)
+		}
+		commit(t, s, int64(i+1))
+	}
+	for i := range 300 {
+		put(fmt.Sprint("lasting ", i), 0, 1000)
+	}
+	more, err := s.Close(500, math.MaxInt, func(*Row[string]) (bool, error) { return false, nil })
+	require.NoError(t, err)
+	require.False(t, more)
+	commitAndWrite(t, s, 301)
+	require.Len(t, s.keys, 300)
+	require.Less(t, liveHeapBytes()-before, int64(4<<20), "the write queue uses 2 MiB; pinning 16 KiB per key would add 5 MiB")
+	require.Positive(t, s.Bytes())
+}
+
+func TestHeapFactor(t *testing.T) {
+	type order struct {
+		ID    string
+		Cents [2]int64
+	}
+	for want, types := range [][]reflect.Type{
+		{reflect.TypeFor[int64](), reflect.TypeFor[[4]bool](), reflect.TypeFor[struct{ A, B float64 }]()},
+		{reflect.TypeFor[string](), reflect.TypeFor[[]byte](), reflect.TypeFor[order]()},
+		{reflect.TypeFor[[]int32](), reflect.TypeFor[*order](), reflect.TypeFor[map[string]int](), reflect.TypeFor[struct{ Of any }]()},
+	} {
+		for _, typ := range types {
+			require.Equal(t, want, heapFactor(typ), typ)
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package store
+
+import (
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/window"
+)
+
+func TestKeyValueAgainstModel(t *testing.T) {
+	runSeeds(t, 600, 120, func(seed uint64) subject { return newKeyValueSubject(seed%3 > 0) })
+}
+
+func TestExpiryAgainstModel(t *testing.T) {
+	runSeeds(t, 400, 150, func(uint64) subject { return newExpiringSubject() })
+}
+
+func TestWindowAgainstModel(t *testing.T) {
+	kinds := []window.Fixed{
+		window.Tumbling(10 * time.Millisecond).Grace(5 * time.Millisecond),
+		window.Hopping(20*time.Millisecond, 7*time.Millisecond),
+		window.Tumbling(30 * time.Millisecond).Offset(-4 * time.Millisecond).Grace(25 * time.Millisecond),
+	}
+	runSeeds(t, 300, 150, func(seed uint64) subject { return newWindowSubject(kinds[seed%uint64(len(kinds))]) },
+		"interrupted", "committed while closing", "evicted while closing", "purged", "log purgeable", "opened with segments", "run again")
+}
+
+func TestSessionAgainstModel(t *testing.T) {
+	kinds := []window.Session{
+		window.Gap(5 * time.Millisecond),
+		window.Gap(3 * time.Millisecond).Grace(12 * time.Millisecond),
+		window.Gap(8 * time.Millisecond).Grace(20 * time.Millisecond),
+	}
+	runSeeds(t, 400, 150, func(seed uint64) subject { return newSessionSubject(kinds[seed%uint64(len(kinds))]) },
+		"interrupted", "committed while closing", "evicted while closing", "purged", "log purgeable", "opened with segments", "run again",
+		"reached a closed session")
+}
+
+func TestBufferAgainstModel(t *testing.T) {
+	waits := []Wait{
+		{Reach: [2]int64{5, 5}}, {Reach: [2]int64{0, 20}, Grace: 7}, {Reach: [2]int64{30, 3}, Grace: 1}, {Reach: [2]int64{400, 200}},
+		{Reach: [2]int64{15, 20}, Quiet: [2]bool{true, true}}, {Reach: [2]int64{10, 15}, Grace: 5, Quiet: [2]bool{false, true}},
+		{Reach: [2]int64{0, 0}, Apart: true}, {Reach: [2]int64{10, 30}, Grace: 4, Apart: true},
+	}
+	runSeeds(t, 800, 150, func(seed uint64) subject { return newBufferSubject(waits[seed%uint64(len(waits))]) },
+		"interrupted", "committed while closing", "evicted while closing", "purged", "log purgeable", "opened with segments", "run again")
+}

@@ -1,0 +1,6 @@
+//go:build race
+
+package store
+
+// underRace reports whether the race detector is enabled.
+const underRace = true

@@ -1,0 +1,283 @@
+package store
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+
+	"github.com/weirstream/weir/internal/store/keys"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/window"
+)
+
+// A Window is the state store for fixed-size windows, with one row per window and record key. Each row key begins with
+// the window's start time, so a closed window can be removed with a single range deletion.
+type Window[V any] struct {
+	Writeback[V]
+	fixed window.Fixed
+
+	panes  map[int64]*pane[V]
+	starts []int64  // pane start times, ascending
+	recent *pane[V] // most recently used pane, or nil
+
+	closedTo   int64  // all windows that close at this watermark or before are closed
+	lastClosed string // key of the last row visited by an unfinished Close pass, or empty
+
+	closed   []int64 // windows closed since the last commit that may have rows in Pebble
+	toDelete []int64 // windows closed and committed, still in Pebble
+}
+
+// A pane holds the rows of one open window or slice.
+type pane[V any] struct {
+	start  int64
+	rows   map[string]*Row[V] // by row key
+	peak   mapPeak            // of rows
+	keys   keys.Arena
+	cold   bool      // Pebble may hold rows that the map does not
+	sorted []*Row[V] // rows in key order; set while the window is being closed
+	order  []*Row[V] // slices only: rows in key order, cached across the slice's windows
+}
+
+// OpenWindow opens the state store for the fixed-size windows defined by w. p is the store partition, already restored
+// from its changelog. log receives the store's changes, and value serializes its values. at records which windows had
+// closed by the last commit; rows that only those windows needed are deleted.
+func OpenWindow[V any](p *Partition, log Changelog, value serde.Serde[V], w window.Fixed, at Progress) (*Window[V], error) {
+	s := &Window[V]{}
+	return s, s.init(p, log, value, w, at)
+}
+
+func (s *Window[V]) init(p *Partition, log Changelog, value serde.Serde[V], w window.Fixed, at Progress) error {
+	if err := openWriteback(&s.Writeback, p, log, value); err != nil {
+		return err
+	}
+	s.fixed, s.panes, s.closedTo, s.lastClosed = w, map[int64]*pane[V]{}, at.Closed, at.After
+	s.wb.hooks = hooks{
+		start:          keys.DecodeTime[string],
+		deadline:       func(r *rowBase) int64 { return w.ClosesAt(s.lastOf(r.Start)) },
+		deleteObsolete: s.writeDrops,
+		split:          s.splitRow,
+	}
+	if !s.wb.sliced {
+		p.view.enable(RowsByWindow(w), s.Progress)
+	}
+	return s.findPanes()
+}
+
+// lastOf returns the start of the last window that needs a pane. It differs from the pane's own start only for slices.
+func (s *Window[V]) lastOf(pane int64) int64 {
+	if s.wb.sliced {
+		return s.fixed.Last(pane)
+	}
+	return pane
+}
+
+// findPanes discovers the windows in Pebble and deletes those that are already closed.
+func (s *Window[V]) findPanes() error {
+	lo := ""
+	for {
+		start, found := int64(0), false
+		err := s.wb.part.scan(rowKind, lo, "", func(k, _ []byte) (bool, error) {
+			if len(k) < 8 {
+				return false, s.wb.part.fail("open", fmt.Errorf("malformed window row key %q", k))
+			}
+			start, found = keys.DecodeTime(k), true
+			return false, nil
+		})
+		if err != nil {
+			return err
+		}
+		if !found {
+			break
+		}
+		if s.Closed(s.lastOf(start)) {
+			s.toDelete = append(s.toDelete, start)
+		} else {
+			s.open(start).cold = true
+		}
+		if lo = paneUpperBound(start); lo == "" {
+			break
+		}
+	}
+	if n := len(s.starts); n > 0 {
+		closesAt := func(t rowTimes) int64 { return s.fixed.ClosesAt(s.lastOf(t[0])) }
+		if err := s.wb.segments.open(s.wb.part, s.wb.retention(), closesAt(rowTimes{s.starts[n-1]}), closesAt); err != nil {
+			return err
+		}
+	}
+	if len(s.toDelete) == 0 {
+		return nil
+	}
+	b := s.wb.part.newBatch()
+	if err := s.writeDrops(b); err != nil {
+		return b.discard(err)
+	}
+	return b.commit(nil)
+}
+
+// Closed reports whether the window with the given start is already closed in this store.
+func (s *Window[V]) Closed(start int64) bool {
+	return s.fixed.ClosesAt(start) <= s.closedTo || s.lastClosed != "" && start < keys.DecodeTime(s.lastClosed)
+}
+
+// Upsert returns the row for key in the open window that begins at start, in Unix milliseconds. It creates an empty row
+// if necessary, and reports whether the row already existed. The caller must set the row's value and pass the row to
+// Touch, so that it is saved. To discard a newly created row instead, call Forget.
+func (s *Window[V]) Upsert(start int64, key []byte) (*Row[V], bool, error) {
+	p := s.recent
+	if p == nil || p.start != start {
+		if p = s.panes[start]; p == nil {
+			p = s.open(start)
+		}
+		s.recent = p
+	}
+	s.wb.scratch = append(keys.AppendTime(s.wb.scratch[:0], start), key...)
+	if r, ok := p.rows[string(s.wb.scratch)]; ok {
+		return r, true, nil
+	}
+	k := p.keys.Copy(s.wb.scratch)
+	if p.cold {
+		var r *Row[V]
+		found, err := s.wb.part.get(k, func(v []byte) (err error) {
+			r, err = typedResult[V](s.wb.load(k, v))
+			return err
+		})
+		if err != nil {
+			return nil, false, err
+		}
+		if found {
+			s.insert(p, r)
+			return r, true, nil
+		}
+	}
+	r := &Row[V]{Start: start, key: k, size: s.wb.sizes.estimate(k, nil)}
+	s.insert(p, r)
+	return r, false, nil
+}
+
+// Key returns the encoded record key of row r: its storage key without the window start time prefix.
+func (s *Window[V]) Key(r *Row[V]) string { return r.key[8:] }
+
+// StartOf returns the start time, in Unix milliseconds, of the window that row r belongs to.
+func (s *Window[V]) StartOf(r *Row[V]) int64 { return r.Start }
+
+// Forget cancels the insertion of r, a row that Upsert has just created. The row must not have been marked as changed
+// with Touch.
+func (s *Window[V]) Forget(r *Row[V]) {
+	if p := s.panes[r.Start]; p != nil {
+		delete(p.rows, r.key)
+		s.wb.resize(baseOf(r), 0)
+	}
+}
+
+func (s *Window[V]) insert(p *pane[V], r *Row[V]) {
+	p.rows[r.key] = r
+	s.wb.bytes += int64(r.size)
+}
+
+func (s *Window[V]) open(start int64) *pane[V] {
+	p := &pane[V]{start: start, rows: map[string]*Row[V]{}}
+	s.panes[start] = p
+	i := sort.Search(len(s.starts), func(i int) bool { return s.starts[i] > start })
+	s.starts = slices.Insert(s.starts, i, start)
+	return p
+}
+
+// paneUpperBound returns the exclusive upper bound of a pane's row keys, or "" if it is unbounded.
+func paneUpperBound(start int64) string {
+	if start == math.MaxInt64 {
+		return ""
+	}
+	return keys.EncodeTime(start + 1)
+}
+
+// Committed tells the store that the Kafka commit with sequence number commit succeeded, and that the changelog now
+// ends at pos. The rows of that commit may now be written to disk, and the windows that it closed are scheduled for
+// deletion.
+func (s *Window[V]) Committed(commit int64, pos Position) {
+	s.toDelete = append(s.toDelete, s.closed...)
+	s.closed = s.closed[:0]
+	s.Writeback.Committed(commit, pos)
+}
+
+// writeDrops drops closed windows from Pebble.
+func (s *Window[V]) writeDrops(b *batch) error {
+	for _, start := range s.toDelete {
+		if err := b.deleteRange(rowKind, keys.EncodeTime(start), paneUpperBound(start)); err != nil {
+			return err
+		}
+	}
+	s.toDelete = s.toDelete[:0]
+	return nil
+}
+
+// Evict removes rows from the cache, oldest windows first, until n bytes are freed, and returns the bytes freed. It
+// skips rows with uncommitted changes and any window that is being closed.
+func (s *Window[V]) Evict(n int64) (int64, error) {
+	e, before := s.wb.newEviction(), s.wb.bytes
+	for _, start := range s.starts {
+		p := s.panes[start]
+		if p.sorted != nil {
+			continue
+		}
+		p.peak.observe(len(p.rows))
+		for k, r := range p.rows {
+			if before-s.wb.bytes >= n {
+				break
+			}
+			if e.prepare(baseOf(r)) {
+				delete(p.rows, k)
+				p.cold, p.order = true, nil
+				s.wb.resize(baseOf(r), 0)
+			}
+		}
+		if shrinkMap(&p.rows, &p.peak); len(p.rows) == 0 {
+			p.keys = keys.Arena{}
+		}
+		if before-s.wb.bytes >= n {
+			break
+		}
+	}
+	return before - s.wb.bytes, e.finish()
+}
+
+// All calls f for every row, ordered by window and key, until f returns false. Uncommitted changes are visible.
+func (s *Window[V]) All(f func(key string, r *Row[V]) bool) error {
+	var cached []*Row[V]
+	for _, p := range s.panes {
+		for _, r := range p.rows {
+			cached = append(cached, r)
+		}
+	}
+	sortByKey(baseRows(cached))
+	return mergeRows(&s.Writeback, "", "", cached, func(r *Row[V]) (bool, error) {
+		if _, open := s.panes[r.Start]; !open || r.key <= s.lastClosed {
+			return true, nil // closed; awaits deletion
+		}
+		return f(s.Key(r), r), nil
+	})
+}
+
+// Get returns the row for key in the window that begins at start, in Unix milliseconds. It returns nil if there is no
+// such row or the window has closed.
+func (s *Window[V]) Get(start int64, key []byte) (*Row[V], error) {
+	p := s.panes[start]
+	if p == nil || s.Closed(start) {
+		return nil, nil
+	}
+	s.wb.scratch = append(keys.AppendTime(s.wb.scratch[:0], start), key...)
+	if r := p.rows[string(s.wb.scratch)]; r != nil || !p.cold {
+		return r, nil
+	}
+	var r *Row[V]
+	k := p.keys.Copy(s.wb.scratch)
+	found, err := s.wb.part.get(k, func(v []byte) (err error) {
+		r, err = typedResult[V](s.wb.load(k, v))
+		return err
+	})
+	if err != nil || !found {
+		return nil, err
+	}
+	s.insert(p, r)
+	return r, nil
+}

@@ -1,6 +1,0 @@
-//go:build race
-
-package state
-
-// underRace reports whether the race detector is enabled.
-const underRace = true
