@@ -41,7 +41,7 @@ func TestDeadLettersOfEarlierVersions(t *testing.T) {
 	require.NoError(t, err)
 
 	for version, doubt := range map[string]string{
-		"535911c": "it has no route", "c6150998": "remember would apply the record again", "4587dafa": "",
+		"535911c": "it has no route", "c6150998": "remember would apply the record again", "4587dafa": "", "610407de": "",
 	} {
 		t.Run(version, func(t *testing.T) {
 			dir, addrs := openFixture(t, "testdata/"+version+"-letters.tar.gz")

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/deploy"
@@ -32,14 +34,36 @@ func TestEarlierVersions(t *testing.T) {
 	t.Run("payments", func(t *testing.T) { testUpgrade(t, "payments", 28) })
 }
 
+// TestEarlierVersions shows that this version reads both repartition formats only if the fixtures have unprocessed records of both.
+func TestFixturesHaveUnprocessedRepartitionRecords(t *testing.T) {
+	for variant, header := range map[string]string{"format1": flow.CarriedHeader, "unprocessed": flow.StampedHeader} {
+		_, addrs := openFixture(t, "testdata/610407de-"+variant+"-numbers.tar.gz")
+		const topic = "formats-by-digit-repartition"
+		committed := kafkatest.CommittedOffsets(t, addrs, job.App)[topic]
+		for p, records := range kafkatest.ReadAll(t, addrs, topic, kgo.ReadCommitted()) {
+			at := committed[int32(p)]
+			meta, err := checkpoint.DecodeMeta(at.Metadata)
+			require.NoError(t, err)
+			require.Positive(t, at.At)
+			require.Equal(t, header == flow.StampedHeader, meta.Order != "", variant)
+			unprocessed := map[string]bool{}
+			for _, r := range records {
+				if r.Offset >= at.At {
+					unprocessed[r.Headers[0].Key] = true
+				}
+			}
+			require.Equal(t, map[string]bool{header: true, flow.ControlHeader: true}, unprocessed, variant)
+		}
+	}
+}
+
 // forFixtures runs a subtest for each version's archive of a kind.
 func forFixtures(t *testing.T, kind string, test func(t *testing.T, file string)) {
 	files, err := filepath.Glob("testdata/*-" + kind + ".tar.gz")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	for _, file := range files {
-		version, _, _ := strings.Cut(filepath.Base(file), "-")
-		t.Run(version, func(t *testing.T) { test(t, file) })
+		t.Run(strings.TrimSuffix(filepath.Base(file), "-"+kind+".tar.gz"), func(t *testing.T) { test(t, file) })
 	}
 }
 

@@ -1,12 +1,13 @@
 // Command fill generates upgrade fixtures: an embedded broker's data and a state directory, after half of a job's input
-// has been processed. Run it with the Weir version to be archived in ../testdata, for example 535911c:
+// has been processed. Run it with the Weir version to be archived in ../testdata:
 //
-//	git worktree add /tmp/old 535911c
-//	mkdir -p /tmp/old/internal/test/suite && cp -r internal/test/suite/upgrade /tmp/old/internal/test/suite/
+//	git worktree add /tmp/old COMMIT
+//	cp -r internal/test/suite/upgrade /tmp/old/internal/test/suite/
 //	(cd /tmp/old && go run ./internal/test/suite/upgrade/fill payments /tmp/data)
-//	tar -C /tmp/data -czf internal/test/suite/upgrade/testdata/535911c-payments.tar.gz broker state
+//	tar -C /tmp/data -czf internal/test/suite/upgrade/testdata/COMMIT-payments.tar.gz broker state
 //
-// For 877448d, delete job/payments.go and job/letters.go from the copy and use the job "numbers".
+// COMMIT-unprocessed-numbers.tar.gz is written with -unprocessed 'by-digit|foreign-answers', and COMMIT-format1-numbers.tar.gz also with
+// -repartition-format 1.
 //
 // Further arguments are a command to run on the stopped job. For COMMIT-savepoint.tar.gz, append this, and archive broker and savepoints:
 //
@@ -16,26 +17,37 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/test/suite/upgrade/job"
 	"github.com/weirstream/weir/stream"
 )
 
+var (
+	format      = flag.Int("repartition-format", 0, "the job's RepartitionFormat")
+	unprocessed = flag.String("unprocessed", "", "regular expression for the repartition topics that keep the last third of their records")
+)
+
 func main() {
-	if len(os.Args) < 3 || job.Jobs[os.Args[1]].Topology == nil {
-		log.Fatal("usage: fill numbers|payments|letters DIRECTORY [COMMAND ...]")
+	flag.Parse()
+	args := flag.Args()
+	if len(args) < 2 || job.Jobs[args[0]].Topology == nil {
+		log.Fatal("usage: fill [FLAGS] numbers|payments|letters DIRECTORY [COMMAND ...]")
 	}
-	if err := fill(job.Jobs[os.Args[1]], os.Args[2], os.Args[3:]); err != nil {
+	if err := fill(job.Jobs[args[0]], args[1], args[2:]); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -59,24 +71,17 @@ func fill(j job.Job, dir string, command []string) error {
 	if err := errors.Join(err, made.Error()); err != nil {
 		return err
 	}
-	if err := client.ProduceSync(ctx, j.Input(0, job.Half)...).FirstErr(); err != nil {
-		return err
+	cfg := stream.Config{
+		Brokers: cluster.ListenAddrs(), StateDir: filepath.Join(dir, "state"), Workers: 1, CheckpointAge: time.Second, RepartitionFormat: *format,
 	}
-	app, err := j.Topology().Build(stream.Config{
-		Brokers: cluster.ListenAddrs(), StateDir: filepath.Join(dir, "state"), Workers: 1, CheckpointAge: time.Second,
-	})
-	if err != nil {
-		return err
+	from := 0
+	if *unprocessed != "" {
+		from = job.Half * 2 / 3
+		if err := errors.Join(process(ctx, client, j, cfg, 0, from), withhold(ctx, cluster, admin, *unprocessed)); err != nil {
+			return err
+		}
 	}
-	running, stop := context.WithCancel(ctx)
-	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- app.Run(running) }()
-	if err := processed(ctx, admin, j.Topics[0]); err != nil {
-		return err
-	}
-	stop()
-	if err := <-ended; err != nil || len(command) == 0 {
+	if err := process(ctx, client, j, cfg, from, job.Half); err != nil || len(command) == 0 {
 		return err
 	}
 	cmd := exec.Command(command[0], command[1:]...)
@@ -84,8 +89,48 @@ func fill(j job.Job, dir string, command []string) error {
 	return cmd.Run()
 }
 
-// processed waits until all input is committed, plus one tick for rows to reach disk.
-func processed(ctx context.Context, admin *kadm.Client, topic string) error {
+// process runs the job until it has read the input records with indexes in [from, to).
+func process(ctx context.Context, client *kgo.Client, j job.Job, cfg stream.Config, from, to int) error {
+	if err := client.ProduceSync(ctx, j.Input(from, to)...).FirstErr(); err != nil {
+		return err
+	}
+	app, err := j.Topology().Build(cfg)
+	if err != nil {
+		return err
+	}
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	ended := make(chan error, 1)
+	go func() { ended <- app.Run(running) }()
+	if err := awaitCommitted(ctx, kadm.NewClient(client), j.Topics[0], int64(to)); err != nil {
+		return err
+	}
+	stop()
+	return <-ended
+}
+
+// withhold makes the broker leave the matching repartition topics out of all fetches.
+func withhold(ctx context.Context, cluster *kfake.Cluster, admin *kadm.Client, pattern string) error {
+	withheld := regexp.MustCompile("(" + pattern + ")-repartition$")
+	topics, err := admin.ListTopics(ctx)
+	if err != nil {
+		return err
+	}
+	isWithheld := func(fetched kmsg.FetchRequestTopic) bool {
+		return slices.ContainsFunc(topics.Sorted(), func(t kadm.TopicDetail) bool {
+			return t.ID == fetched.TopicID && withheld.MatchString(t.Topic)
+		})
+	}
+	cluster.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		fetch := r.(*kmsg.FetchRequest)
+		fetch.Topics = slices.DeleteFunc(fetch.Topics, isWithheld)
+		return nil, nil, false
+	})
+	return nil
+}
+
+// awaitCommitted waits until n records of a topic are committed, plus one tick for rows to reach disk.
+func awaitCommitted(ctx context.Context, admin *kadm.Client, topic string, n int64) error {
 	tick := time.NewTicker(3 * time.Second)
 	defer tick.Stop()
 	for more := 2; ; {
@@ -105,7 +150,7 @@ func processed(ctx context.Context, admin *kadm.Client, topic string) error {
 			}
 		})
 		fmt.Println(sum, "records are processed")
-		if sum == job.Half {
+		if sum == n {
 			if more--; more == 0 {
 				return nil
 			}
