@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // The rules of a saga are the methods of transition. They read no clock, state store or topic.
 
 const (
-	maxBackoff = 5 * 60_000 // ms
+	maxBackoff = 5 * time.Minute
 
 	// minTimeoutRepeat is the least time after which a timeout is written again if it has not come back, in ms. The first copy
 	// may be lost to retention, or to a restore in another cluster.
@@ -213,10 +215,8 @@ func (t *transition) subject() string {
 
 // backoff returns the wait before the next attempt. The jitter is derived from the command, so a transition is repeatable.
 func (t *transition) backoff() int64 {
-	wait := t.step().backoff
-	for n := t.Attempt - t.Spent; n > 1 && wait < maxBackoff; n-- {
-		wait = min(2*wait, maxBackoff)
-	}
+	first := time.Duration(t.step().backoff) * time.Millisecond
+	wait := sleep.Doubled(first, t.Attempt-t.Spent-1, max(first, maxBackoff)).Milliseconds()
 	jitter := int64(crc32.ChecksumIEEE([]byte(strconv.Itoa(t.Attempt)+t.commandID())) % 1000)
 	return wait - wait*jitter/2000
 }

@@ -211,7 +211,7 @@ func TestCallMayQueueBeforeItTimesOut(t *testing.T) {
 func TestBackoffDoublesWithJitterUpToLimit(t *testing.T) {
 	for base, limits := range map[int64]map[int]int64{
 		1:         {1: 1, 2: 2},
-		1000:      {1: 1000, 2: 2000, 3: 4000, 10: maxBackoff, 1 << 40: maxBackoff},
+		1000:      {1: 1000, 2: 2000, 3: 4000, 10: 300_000, 1 << 40: 300_000},
 		3_600_000: {1: 3_600_000, 5: 3_600_000},
 	} {
 		for attempt, limit := range limits {

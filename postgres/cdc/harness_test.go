@@ -20,6 +20,7 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/runtime/ingest"
+	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/stream"
@@ -196,7 +197,7 @@ func (p *pipeline) until(done func() bool) error {
 		require.True(p.t, time.Now().Before(end), "the source makes no progress; position %s, error %v", p.position, err)
 		if err != nil {
 			p.t.Log("transient error:", err)
-			_ = pause(p.t.Context(), 100*time.Millisecond)
+			_ = sleep.For(p.t.Context(), 100*time.Millisecond)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
 	"github.com/weirstream/weir/postgres/outbox"
 	"github.com/weirstream/weir/stream"
@@ -152,7 +153,7 @@ func TestOutboxWaitsUntilACommitIsVisible(t *testing.T) {
 	}()
 	p.await("SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
 	go func() { // releases the commit once the source is waiting for it
-		for released := false; !released && pause(t.Context(), 10*time.Millisecond) == nil; {
+		for released := false; !released && sleep.For(t.Context(), 10*time.Millisecond) == nil; {
 			_ = p.pool.QueryRow(t.Context(), `SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'
 				AND EXISTS (SELECT FROM pg_stat_activity WHERE query = 'SELECT pg_current_snapshot()')`).Scan(&released)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // slotStatus is a row of pg_replication_slots.
@@ -142,7 +143,7 @@ func (s *session) awaitSlot(ctx context.Context) error {
 		if err != nil || signaled.RowsAffected() == 0 {
 			return err
 		}
-		if err := pause(ctx, 50*time.Millisecond); err != nil {
+		if err := sleep.For(ctx, 50*time.Millisecond); err != nil {
 			return err
 		}
 	}

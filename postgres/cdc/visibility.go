@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // visibility says which transactions a snapshot sees as finished.
@@ -65,13 +67,14 @@ func (v visibility) includes(other visibility) bool {
 // awaitVisible waits until new statements see certain transactions. A commit is in the log before it is visible, for a long time if it
 // waits for a synchronous standby.
 func (s *session) awaitVisible(ctx context.Context, done func(now visibility) bool) error {
-	for wait := time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
+	backoff := sleep.Backoff{Min: time.Millisecond, Max: 100 * time.Millisecond}
+	for {
 		now, err := readVisibility(ctx, s.conn.PgConn())
 		if err == nil && done(now) {
 			return nil
 		}
 		if err == nil {
-			err = pause(ctx, wait)
+			err = backoff.Wait(ctx)
 		}
 		if err != nil {
 			return fmt.Errorf("stopped waiting for committed changes to become visible to queries (they stay invisible while a synchronous "+

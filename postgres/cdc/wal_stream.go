@@ -14,6 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 	"golang.org/x/sync/semaphore"
+
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 const (
@@ -130,7 +132,7 @@ func (w *walStream) read(ctx context.Context, silence time.Duration) error {
 			return err
 		}
 		if buf = buf[whole:]; n < shortRead && len(buf) == 0 {
-			_ = pause(ctx, readPause)
+			_ = sleep.For(ctx, readPause)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/weirstream/weir/event"
+	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -86,18 +87,18 @@ func (s *Store[S, E]) lostEvents(ctx context.Context, conn *pgx.Conn) ([]eventRe
 
 // retry calls f until it succeeds, fails with an error that is not transient, or ctx is done.
 func (s *Store[S, E]) retry(ctx context.Context, projection string, f func() error) error {
-	for backoff := 20 * time.Millisecond; ; backoff = min(2*backoff, maxBackoff) {
+	backoff := sleep.Backoff{Min: 20 * time.Millisecond, Max: maxBackoff}
+	for {
 		err := f()
 		if err == nil || !s.isTransient(err) {
 			return err
 		}
-		wait := backoff/2 + rand.N(backoff/2) // jitter, so that two rebuilds do not deadlock again
+		half := backoff.Next() / 2
+		wait := half + rand.N(half) // jitter, so that two rebuilds do not deadlock again
 		if ctx.Err() == nil {
 			slog.WarnContext(ctx, "transient error in a projection rebuild; retrying", "projection", projection, "in", wait, "error", err)
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if sleep.For(ctx, wait) != nil {
 			return fmt.Errorf("%w; the last error was: %v", ctx.Err(), err)
 		}
 	}

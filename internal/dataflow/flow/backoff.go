@@ -1,6 +1,10 @@
 package flow
 
-import "time"
+import (
+	"time"
+
+	"github.com/weirstream/weir/internal/sys/sleep"
+)
 
 // Backoff range and minimum log interval for transient errors.
 const (
@@ -13,8 +17,8 @@ const (
 type Backoff struct {
 	Err error // most recent error
 
-	delay    time.Duration // most recent backoff
-	loggedAt int64         // wall-clock time in ms
+	failures int
+	loggedAt int64 // wall-clock time in ms
 }
 
 // RecordFailure records a transient error. It returns the delay before the next attempt and whether to log the error,
@@ -24,6 +28,6 @@ func (t *Backoff) RecordFailure(err error, now int64) (wait time.Duration, shoul
 	if shouldLog {
 		t.loggedAt = now
 	}
-	t.Err, t.delay = err, min(max(2*t.delay, minBackoff), maxBackoff)
-	return t.delay, shouldLog
+	t.Err, t.failures = err, t.failures+1
+	return sleep.Doubled(minBackoff, t.failures-1, maxBackoff), shouldLog
 }

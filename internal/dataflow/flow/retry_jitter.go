@@ -3,6 +3,8 @@ package flow
 import (
 	"math"
 	"time"
+
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // maxDelay keeps a backoff with jitter within the range of a Duration.
@@ -10,15 +12,7 @@ const maxDelay = time.Duration(math.MaxInt64 / 2)
 
 // Delay returns the backoff before a retry; the first retry is number 1. seed identifies the record; see Jitter.
 func (p *Policy) Delay(retry int, seed uint64) time.Duration {
-	return Jitter(Doubled(p.Wait, retry-1, maxDelay), seed, retry)
-}
-
-// Doubled returns d doubled n times, but at most limit.
-func Doubled(d time.Duration, n int, limit time.Duration) time.Duration {
-	for ; n > 0 && d > 0 && d < limit; n-- {
-		d *= 2
-	}
-	return min(d, limit)
+	return Jitter(sleep.Doubled(p.Wait, retry-1, maxDelay), seed, retry)
 }
 
 // Jitter returns a duration within 20% of d, so that records that failed together are not retried together. It is a

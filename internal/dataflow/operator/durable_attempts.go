@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // Backoff range for transient errors once the retries of the error policy are used up, and the minimum time between warnings.
@@ -149,7 +150,7 @@ func (op *durable) backoff(a *attempt, seed uint64) (time.Duration, bool) {
 	case transient && r.attempts <= op.policy.Retry:
 		return op.policy.Delay(r.attempts, seed), true
 	case transient:
-		wait := flow.Doubled(minTransientBackoff, r.attempts-op.policy.Retry-1, maxTransientBackoff)
+		wait := sleep.Doubled(minTransientBackoff, r.attempts-op.policy.Retry-1, maxTransientBackoff)
 		return flow.Jitter(wait, seed, r.attempts), true
 	}
 	r.failures++

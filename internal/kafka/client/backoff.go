@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // Retry backoff for requests. Brokers reject the first records of a transaction with CONCURRENT_TRANSACTIONS while the
@@ -17,7 +19,7 @@ const (
 )
 
 func backoff(fails int) time.Duration {
-	d := min(minBackoff<<min(max(fails-1, 0), 10), maxBackoff)
+	d := sleep.Doubled(minBackoff, fails-1, maxBackoff)
 	return d*3/4 + rand.N(d/2)
 }
 

@@ -74,12 +74,13 @@ func sourceEnds(ctx context.Context, cfg *Config, ends client.OffsetLister) (kad
 		return nil, err
 	}
 	deadline := time.Now().Add(openTxnWait)
-	for wait := 5 * time.Millisecond; ; wait *= 2 {
+	backoff := sleep.Backoff{Min: 5 * time.Millisecond, Max: openTxnWait}
+	for {
 		stable, err := listOffsets(ctx, cfg, ends.ListCommittedOffsets, names)
 		if err != nil || covers(stable, written) || time.Now().After(deadline) {
 			return stable, err
 		}
-		if sleep.For(ctx, wait) != nil {
+		if backoff.Wait(ctx) != nil {
 			return nil, ctx.Err()
 		}
 	}

@@ -31,8 +31,9 @@ const (
 // updateInventory records the topics in use in the inventory once tasks are running. Processing does not depend on the
 // update, so a failure is retried later or at the next start.
 func (e *Engine) updateInventory(ctx context.Context) error {
-	for wait := inventoryMinBackoff; ; wait = min(2*wait, inventoryMaxBackoff) {
-		if sleep.For(ctx, wait) != nil {
+	backoff := sleep.Backoff{Min: inventoryMinBackoff, Max: inventoryMaxBackoff}
+	for {
+		if backoff.Wait(ctx) != nil {
 			return nil
 		}
 		if e.workers.anyRunning() && e.tryUpdateInventory(ctx) {

@@ -132,7 +132,8 @@ func (w *inventoryWatch) checkMark(tail *inventory.Tail) error {
 // run follows the inventory until ctx is done. It fails only because of a restore or a deployment: processing does not depend on it
 // otherwise.
 func (w *inventoryWatch) run(ctx context.Context) error {
-	for wait := inventoryMinBackoff; w.exists; wait = min(2*wait, inventoryMaxBackoff) {
+	backoff := sleep.Backoff{Min: inventoryMinBackoff, Max: inventoryMaxBackoff}
+	for w.exists {
 		err := w.follow(ctx)
 		if errors.Is(err, errRestored) || errors.Is(err, inventory.ErrMustWait) {
 			return err
@@ -141,7 +142,7 @@ func (w *inventoryWatch) run(ctx context.Context) error {
 			return nil
 		}
 		w.log.Debug("cannot follow the inventory, so savepoints cannot pause this instance", "error", err)
-		if w.recordDenial(err) || sleep.For(ctx, wait) != nil {
+		if w.recordDenial(err) || backoff.Wait(ctx) != nil {
 			return nil
 		}
 	}

@@ -123,7 +123,7 @@ func (l *Loop) Run(ctx context.Context) error {
 		if l.failures++; l.failures%resignAfter == 0 {
 			l.Election.Resign()
 		}
-		delay := min(minBackoff<<min(l.failures-1, 10), l.Config.MaxBackoff)
+		delay := sleep.Doubled(minBackoff, l.failures-1, l.Config.MaxBackoff)
 		l.Observer.Failed(err, delay)
 		if sleep.For(ctx, delay) != nil {
 			return nil

@@ -32,7 +32,8 @@ func (s *Service) awaitGlobal(ctx context.Context, store query.Store, records []
 		if o.Topic != store.Name {
 			return fmt.Errorf("%w: global table %s does not read topic %s", query.ErrRejected, store.Name, o.Topic)
 		}
-		for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+		backoff := sleep.Backoff{Min: time.Millisecond, Max: 50 * time.Millisecond}
+		for {
 			var at []int64
 			if v := s.res.DB.GlobalView(store.Name); v != nil { // the view is replaced after a corruption repair
 				at = v.Reached()
@@ -40,7 +41,7 @@ func (s *Service) awaitGlobal(ctx context.Context, store query.Store, records []
 			if o.Partition >= 0 && int(o.Partition) < len(at) && at[o.Partition] > o.Offset {
 				break
 			}
-			if sleep.For(ctx, pause) != nil {
+			if backoff.Wait(ctx) != nil {
 				return fmt.Errorf("%w: the query requires offset %d of topic %s, partition %d, "+
 					"which the global table has not read yet: %w",
 					query.ErrNotReady, o.Offset, o.Topic, o.Partition, ctx.Err())

@@ -69,7 +69,8 @@ func (s *Service) awaitSubtopology(ctx context.Context, stage graph.Leg, need re
 		return nil
 	}
 	var reason error
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
+	backoff := sleep.Backoff{Min: 5 * time.Millisecond, Max: 100 * time.Millisecond}
+	for {
 		err := s.checkCommitted(ctx, inputs)
 		if err == nil {
 			break
@@ -77,7 +78,7 @@ func (s *Service) awaitSubtopology(ctx context.Context, stage graph.Leg, need re
 		if reason == nil || ctx.Err() == nil { // a request that the deadline has cut short explains nothing
 			reason = err
 		}
-		if sleep.For(ctx, pause) != nil {
+		if backoff.Wait(ctx) != nil {
 			return fmt.Errorf("%w: %v: %w", query.ErrNotReady, reason, ctx.Err())
 		}
 	}
@@ -129,7 +130,8 @@ func (s *Service) awaitView(ctx context.Context, store query.Store, partition in
 	if len(need) == 0 {
 		return nil
 	}
-	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+	backoff := sleep.Backoff{Min: time.Millisecond, Max: 50 * time.Millisecond}
+	for {
 		at, i := v.Reached(), 0
 		var reason error
 		for _, n := range s.plan().Subs[store.Sub].Sources {
@@ -153,7 +155,7 @@ func (s *Service) awaitView(ctx context.Context, store query.Store, partition in
 		if at == nil {
 			s.cfg.Workers.RequestViews()
 		}
-		if sleep.For(ctx, pause) != nil {
+		if backoff.Wait(ctx) != nil {
 			return fmt.Errorf("%w: %w: %w", query.ErrNotReady, reason, ctx.Err())
 		}
 	}

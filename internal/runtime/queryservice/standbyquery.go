@@ -41,7 +41,8 @@ func (s *Service) queryStandby(ctx context.Context, queried query.Store, t assig
 	if err != nil { // the active task may still serve the query
 		return query.Result{}, errclass.Mark(err, query.ErrNotReady)
 	}
-	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+	backoff := sleep.Backoff{Min: time.Millisecond, Max: 50 * time.Millisecond}
+	for {
 		if part := k.Copy(t, queried.Name, f.end, f.fetchedAt); part != nil {
 			a, err := query.ReadView(ctx, queried, store.CopyView(part, n.Layout, f.closed, f.watermark), r, func() {})
 			if errors.Is(err, query.ErrNotReady) { // the replica was released
@@ -50,7 +51,7 @@ func (s *Service) queryStandby(ctx context.Context, queried query.Store, t assig
 			a.AsOf = f.fetchedAt
 			return a, err
 		}
-		if time.Since(f.fetchedAt) > r.Stale || !k.Has(t) || sleep.For(ctx, pause) != nil {
+		if time.Since(f.fetchedAt) > r.Stale || !k.Has(t) || backoff.Wait(ctx) != nil {
 			return query.Result{}, fmt.Errorf("%w: the local standby replica is more than %v behind", notLocal, r.Stale)
 		}
 	}

@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // commitFailures tracks the commits that have failed since the last successful one. It belongs to the worker goroutine.
 type commitFailures struct {
-	backoff time.Duration // after the next failure
-	fences  int           // sessions that were fenced
-	fenced  *session      // the last of them
+	count  int
+	fences int      // sessions that were fenced
+	fenced *session // the last of them
 }
 
 const (
@@ -31,6 +33,8 @@ func (f *commitFailures) record(s *session, cause error) (backoff time.Duration)
 	if f.fenced != s && (errors.Is(cause, kerr.ProducerFenced) || errors.Is(cause, kerr.FencedInstanceID)) {
 		f.fences, f.fenced = f.fences+1, s
 	}
-	backoff, f.backoff = f.backoff, min(max(2*f.backoff, minCommitBackoff), maxCommitBackoff)
-	return backoff
+	if f.count++; f.count == 1 {
+		return 0
+	}
+	return sleep.Doubled(minCommitBackoff, f.count-2, maxCommitBackoff)
 }

@@ -184,7 +184,7 @@ func (e *rebuildError) Unwrap() error { return e.err }
 func (w *Worker) Run(ctx context.Context) error {
 	defer w.status.blockedOn.Store("")
 	defer w.tasks.closeLanes()
-	backoff := 100 * time.Millisecond
+	backoff := sleep.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
 	for {
 		began, interval := time.Now(), w.txn.interval
 		err := w.runSession(ctx)
@@ -205,12 +205,11 @@ func (w *Worker) Run(ctx context.Context) error {
 		// Replacing the client is routine on an unreliable network, and no reason to wait longer while commits succeed. But two
 		// processes that fence each other also commit in between.
 		if time.Since(began) > time.Minute || w.txn.interval > interval && w.failures.fences == 0 {
-			backoff = 100 * time.Millisecond
+			backoff.Reset()
 		}
-		if sleep.For(ctx, backoff/2+rand.N(backoff/2)) != nil {
+		if half := backoff.Next() / 2; sleep.For(ctx, half+rand.N(half)) != nil {
 			return nil
 		}
-		backoff = min(2*backoff, 5*time.Second)
 	}
 }
 

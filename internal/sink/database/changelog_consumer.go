@@ -100,7 +100,7 @@ func (f *follower) run(ctx context.Context) error {
 		if sleep.For(ctx, wait) != nil {
 			return nil
 		}
-		wait = min(2*wait, maxBackoff)
+		wait = sleep.Doubled(wait, 1, maxBackoff)
 	}
 }
 

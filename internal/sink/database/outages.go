@@ -25,7 +25,8 @@ func classify(err error) error {
 
 // RetryOutages repeats attempt for as long as it fails because the database of a sink is unavailable. Each attempt needs its own claims.
 func RetryOutages(ctx context.Context, log *slog.Logger, sink *graph.Node, attempt func() error) error {
-	for wait, logged := minBackoff, ""; ; wait = min(2*wait, maxBackoff) {
+	backoff, logged := sleep.Backoff{Min: minBackoff, Max: maxBackoff}, ""
+	for {
 		err := attempt()
 		if _, isOutage := errors.AsType[outageError](err); !isOutage || ctx.Err() != nil {
 			return err
@@ -34,7 +35,7 @@ func RetryOutages(ctx context.Context, log *slog.Logger, sink *graph.Node, attem
 			logged = err.Error()
 			log.Warn("waiting for a sink database to become available", "into", sink.Name, "error", err)
 		}
-		if err := sleep.For(ctx, wait); err != nil {
+		if err := backoff.Wait(ctx); err != nil {
 			return err
 		}
 	}

@@ -26,7 +26,8 @@ const catchUpRounds = 8
 
 // catchUpLoop restores newly assigned replicas, warm-up replicas first.
 func (k *Manager) catchUpLoop(ctx context.Context) error {
-	for backoff := minBackoff; ; {
+	backoff := sleep.Backoff{Min: minBackoff, Max: maxBackoff}
+	for {
 		round := k.nextRound()
 		if len(round) == 0 {
 			select {
@@ -37,13 +38,12 @@ func (k *Manager) catchUpLoop(ctx context.Context) error {
 			continue
 		}
 		if k.catchUpAll(ctx, round) {
-			backoff = minBackoff
+			backoff.Reset()
 			continue
 		}
-		if sleep.For(ctx, backoff) != nil {
+		if backoff.Wait(ctx) != nil {
 			return nil
 		}
-		backoff = min(2*backoff, maxBackoff)
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package sleep provides a sleep that a context can cancel.
+// Package sleep provides a sleep that a context can cancel, and the doubling backoff of retry loops.
 package sleep
 
 import (

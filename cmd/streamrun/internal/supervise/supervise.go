@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/sys/process"
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // A Supervisor runs the instances of a job.
@@ -60,7 +61,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 
 // supervise runs an instance and restarts it after crashes.
 func (s *Supervisor) supervise(ctx context.Context, i *Instance) error {
-	backoff := s.Backoff
+	backoff := sleep.Backoff{Min: s.Backoff, Max: max(s.Backoff, time.Minute)}
 	for ctx.Err() == nil {
 		began := time.Now()
 		cause, err := s.runProcess(ctx, i)
@@ -78,19 +79,16 @@ func (s *Supervisor) supervise(ctx context.Context, i *Instance) error {
 			return fmt.Errorf("the job stopped:\n  %s", cli.Indent(cause.reason(), 2))
 		}
 		if time.Since(began) >= backoffResetAfter {
-			backoff = s.Backoff
+			backoff.Reset()
 		}
 		if s.recordCrash(i) > s.MaxCrashes {
 			return fmt.Errorf("instance %d crashed %d times within %v; last error:\n  %s",
 				i.Number, len(i.crashes), s.Window, cli.Indent(cause.reason(), 2))
 		}
-		wait := backoff/2 + rand.N(backoff/2+1)
+		half := backoff.Next() / 2
+		wait := half + rand.N(half+1)
 		s.Log.Warn("job crashed; restarting", "instance", i.Number, "status", exit.String(), "in", wait.Round(time.Millisecond))
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
-		backoff = min(2*backoff, time.Minute)
+		_ = sleep.For(ctx, wait) // the loop ends with ctx
 	}
 	return nil
 }

@@ -96,9 +96,10 @@ const (
 
 // store returns the metadata of a store, waiting while this instance starts.
 func (r *Router) store(ctx context.Context, name string) (query.Store, error) {
-	for pause := minBackoff; ; pause = min(2*pause, maxBackoff) {
+	backoff := sleep.Backoff{Min: minBackoff, Max: maxBackoff}
+	for {
 		s, err := r.cfg.Stores.Store(name)
-		if !errors.Is(err, query.ErrNotReady) || sleep.For(ctx, pause) != nil {
+		if !errors.Is(err, query.ErrNotReady) || backoff.Wait(ctx) != nil {
 			return s, err
 		}
 	}
@@ -109,7 +110,8 @@ func (r *Router) queryPartition(ctx context.Context, s query.Store, partition in
 	var since time.Time // the first attempt accepts any cached assignment
 	var cause error
 	began := time.Now()
-	for pause := minBackoff; ; pause = min(2*pause, maxBackoff) {
+	backoff := sleep.Backoff{Min: minBackoff, Max: maxBackoff}
+	for {
 		round := time.Now()
 		a, err := r.try(ctx, since, s, partition, q)
 		if err == nil || !isRetryable(err) {
@@ -118,7 +120,7 @@ func (r *Router) queryPartition(ctx context.Context, s query.Store, partition in
 		if cutShort := ctx.Err() != nil && !errors.Is(err, query.ErrNotReady); cause == nil || !cutShort {
 			cause = err
 		}
-		if sleep.For(ctx, pause) != nil {
+		if backoff.Wait(ctx) != nil {
 			if errors.Is(ctx.Err(), context.Canceled) {
 				return query.Result{}, ctx.Err()
 			}

@@ -47,6 +47,7 @@ var sharedInternals = map[string][]string{
 	"internal/data/tablehooks":  {"streamsql"},
 	"internal/debezium":         {"event", "streamsql"},
 	"internal/store":            {"state", "streamsql"},
+	"internal/sys/sleep":        {"event"},
 	"internal/sys/version":      {"streamsql"},
 	"internal/kafka/client":     {"bridge"},
 	"internal/runtime/ingest":   {"bridge"},
