@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
@@ -54,7 +53,7 @@ func (s Stream[K, V]) SortByTime[_ OnDemand](name string, grace time.Duration) (
 
 // addSorter adds the node of SortByTime. Its store has the format of a join buffer with one side.
 func (top *Topology) addSorter(key, value *goType, name string, grace time.Duration, parent *graph.Node) *graph.Node {
-	n := top.addStateful(key, value, graph.OpSortByTime, name, store.JoinKind, storehooks.SortWindow, graph.JoinKeys, parent, nil)
+	n := top.addStateful(key, value, graph.OpSortByTime, name, store.JoinKind, store.SortWindow, graph.JoinKeys, parent, nil)
 	if grace < 0 || grace%time.Millisecond != 0 {
 		top.graph.Fail(n, fmt.Errorf("invalid grace period %v: must be zero or a positive whole number of milliseconds", grace))
 	}

@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
@@ -104,7 +103,7 @@ func joinAsOf[K, V, V2, O any](
 	if inner {
 		op = graph.OpJoinAsOf
 	}
-	n := top.addStateful(typeOf[K](), typeOf[V](), op, name, store.JoinKind, storehooks.AsOfWindow, graph.JoinKeys, s.at.node, nil)
+	n := top.addStateful(typeOf[K](), typeOf[V](), op, name, store.JoinKind, store.AsOfWindow, graph.JoinKeys, s.at.node, nil)
 	n.Rows.Wait, n.Rows.Outer[0] = store.Wait{Grace: grace.Milliseconds()}, true
 	requireFuncs(top, n, user)
 	out := &outlet[K, O]{node: n}

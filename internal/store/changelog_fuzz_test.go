@@ -101,12 +101,12 @@ func FuzzSlidingChangelog(f *testing.F) {
 func FuzzJoinChangelog(f *testing.F) {
 	key := "\x01k\x01" + keys.EncodeTime(0) + "\x00\x00\x00\x00"
 	fuzzChangelog(f, Descriptor{Name: "s", Kind: JoinKind}, nil, key, seedRow, func(p *Partition) error {
-		s, err := OpenBuffer(p, discardLog{}, serde.String, Wait{Reach: [2]int64{5, 5}}, nothingClosed)
+		s, err := OpenJoin(p, discardLog{}, wait5Ms, nothingClosed)
 		if err == nil {
-			err = s.All(visitAll)
+			err = s.All(func(*JoinRow) bool { return true })
 		}
 		if err == nil {
-			_, err = s.Close(math.MaxInt64, 10, func(*Row[string]) (bool, error) { return true, nil })
+			_, err = s.Close(math.MaxInt64, 10, func(*JoinRow) error { return nil })
 		}
 		return err
 	})

@@ -143,7 +143,7 @@ const readRetention = "read the changelog retention metadata"
 
 // extend records that the position moves from one offset to another, past the given rows. It may also move back.
 func (s *replaySummary) extend(from, to int64, replayed []timedRange) {
-	if s.end != from { // the store has been active, or an earlier version has restored it
+	if s.end != from { // the position has moved without the summary, as it does while the store is active
 		*s = replaySummary{start: from}
 	}
 	for _, g := range replayed {

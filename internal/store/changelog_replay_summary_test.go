@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/weirstream/weir/serde"
 )
 
 // replayLog brings a partition to the end of the log in one write, as restoration does for a short changelog.
@@ -55,16 +53,15 @@ func TestChangelogIsPurgedAcrossRestarts(t *testing.T) {
 				replayLog(t, active, log, c.inBulk)
 				active.Release()
 				active = lease(t, active.db, JoinKind)
-				s, err := OpenBuffer(active, log, serde.String, Wait{Reach: [2]int64{0, week}, Apart: true}, at)
+				s, err := OpenJoin(active, log, Wait{Reach: [2]int64{0, week}}, at)
 				require.NoError(t, err)
 				for range 4 * day {
 					now++
-					r, err := s.Add([]byte("key"), 1, now)
+					s.Select([]byte("key"))
+					require.NoError(t, s.Add(1, now, nil, []byte{0}, nil, false))
+					_, err = s.Close(now, math.MaxInt, func(*JoinRow) error { return nil })
 					require.NoError(t, err)
-					s.Touch(r)
-					_, err = s.Close(now, math.MaxInt, func(*Row[string]) (bool, error) { return true, nil })
-					require.NoError(t, err)
-					require.NoError(t, s.Flush(now, nil))
+					require.NoError(t, s.Flush(now))
 					s.Committed(now, Position{Offset: log.commit()})
 					_, err = s.WriteBehind(now, math.MaxInt)
 					require.NoError(t, err)

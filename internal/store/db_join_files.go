@@ -78,7 +78,7 @@ func (d *DB) discardIfIncomplete(r Range, prefix []byte) error {
 	return nil
 }
 
-// removeUnlistedJoinFiles deletes the files that no manifest lists. A crash, a repair or an earlier version can leave them.
+// removeUnlistedJoinFiles deletes the files that no manifest lists. A crash or a repair can leave them.
 func (d *DB) removeUnlistedJoinFiles() error {
 	for _, name := range d.joins.Logs("") {
 		encoded, side, _ := strings.Cut(name, "-")

@@ -26,7 +26,7 @@ type engine struct {
 	lock    *pebble.Lock
 	options *pebble.Options
 
-	scansOnly bool // see storehooks.OptimizeForScans
+	scansOnly bool // see DB.OptimizeForScans
 }
 
 func engineOf(d *DB) *engine { return d.engine.(*engine) }

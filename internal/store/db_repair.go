@@ -14,16 +14,14 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/store/keys"
 )
 
-func init() {
-	storehooks.SharePartitions = func(a, b any) bool {
-		x, knowsX := a.(*Failure).keys.partitions()
-		y, knowsY := b.(*Failure).keys.partitions()
-		return !knowsX || !knowsY || (bytes.Compare(x.Start, y.End) < 0 && bytes.Compare(y.Start, x.End) < 0)
-	}
+// SharesPartitionsWith reports whether two failures may concern the same store partition.
+func (f *Failure) SharesPartitionsWith(other *Failure) bool {
+	x, knowsX := f.keys.partitions()
+	y, knowsY := other.keys.partitions()
+	return !knowsX || !knowsY || (bytes.Compare(x.Start, y.End) < 0 && bytes.Compare(y.Start, x.End) < 0)
 }
 
 // A keySpan is an inclusive key range.

@@ -8,19 +8,16 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/weirstream/weir/internal/data/storehooks"
 )
 
-func init() {
-	storehooks.OptimizeForScans = func(db any) { engineOf(db.(*DB)).scansOnly = true }
-}
+// OptimizeForScans makes bulk restores write large blocks and no Bloom filters, which slows lookups of single rows. It must be called
+// before the first restore.
+func (d *DB) OptimizeForScans() { engineOf(d).scansOnly = true }
 
 // scratchDir is the subdirectory for temporary files: sstables to ingest, and spill files.
 const scratchDir = "restoring"
 
-// scratchFile returns a new temporary file path. The name follows Pebble's pattern, so that older Weir versions also
-// delete the file at startup.
+// scratchFile returns a new temporary file path.
 func (d *DB) scratchFile(ext string) (string, error) {
 	dir := d.fs.PathJoin(d.dir, scratchDir)
 	return d.fs.PathJoin(dir, strconv.FormatInt(d.files.Add(1), 10)+ext), d.health.fs.MkdirAll(dir, 0o755)

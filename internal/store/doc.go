@@ -26,7 +26,7 @@
 // concatenation.
 //
 // [Writeback] says when rows reach Pebble, [KeyValue] has the tiers of the cache, [DB] the handling of disk failures, and [View] the
-// reads of interactive queries. The unexported type joinStore describes the store of joins.
+// reads of interactive queries. [Join] is the store of joins.
 //
 // A DB is safe for concurrent use. A store belongs to one task and must be used by one goroutine at a time. The
 // exception is Global, which holds a global table that all tasks read.

@@ -97,21 +97,6 @@ var storeKinds = []storeKind{
 		}
 		return r, err
 	}},
-	{JoinKind, func(p *Partition, log Changelog, s serde.Serde[string]) (store, error) {
-		return OpenBuffer(p, log, s, wait5Ms, start)
-	}, func(s store, key, value string) (*Row[string], error) {
-		b := s.(*Buffer[string])
-		g, err := b.Of([]byte(key))
-		if err != nil {
-			return nil, err
-		}
-		if len(g.Rows[0]) == 0 {
-			b.Insert(g, 0, 20)
-		}
-		g.Rows[0][0].Value = value
-		b.Touch(g.Rows[0][0])
-		return g.Rows[0][0], nil
-	}},
 	{"session", func(p *Partition, log Changelog, s serde.Serde[string]) (store, error) {
 		return OpenSession(p, log, s, gap5Ms, start)
 	}, func(s store, key, value string) (*Row[string], error) {

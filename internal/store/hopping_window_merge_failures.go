@@ -1,25 +1,15 @@
 package store
 
 import (
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/store/keys"
 )
 
 // A Slices store merges all keys of a window in one pass, before it visits the first. So that one key cannot fail the others, a panic
 // only marks the key's merged row as dead. The operator then merges that key again on its own, under its error policy.
 
-func init() {
-	storehooks.ContainSlicePanics = func(store any) any { return store.(interface{ containPanics() any }).containPanics() }
-}
-
-func (s *Slices[V]) containPanics() any {
-	s.containsPanics = true
-	return s.complete
-}
-
 // contain must be deferred by the functions that call user code for the merged row r.
 func (s *Slices[V]) contain(r *Row[V]) {
-	if s.containsPanics && recover() != nil {
+	if recover() != nil {
 		r.status |= dead
 	}
 }
@@ -37,8 +27,9 @@ func (s *Slices[V]) mergeInto(r, part *Row[V]) {
 	r.Value = s.merge(r.Value, part.Value)
 }
 
-// complete merges the slices of a dead merged row again. It passes on a panic.
-func (s *Slices[V]) complete(r *Row[V]) error {
+// Complete must be called for each merged row before its value is read. If the merge has failed, Complete merges the slices again, and
+// passes on a panic.
+func (s *Slices[V]) Complete(r *Row[V]) error {
 	if !r.status.has(dead) {
 		return nil
 	}

@@ -18,9 +18,8 @@ import (
 // only toward the remaining windows. The time in such a row's key is the slice start plus the number of missed windows.
 type Slices[V any] struct {
 	Window[V]
-	zero           func() V
-	merge          func(a, b V) V
-	containsPanics bool // see storehooks.ContainSlicePanics
+	zero  func() V
+	merge func(a, b V) V
 
 	from         int64     // while closing: the start of the first window that is not closed
 	sums         []*Row[V] // merged rows of the window being closed, in key order

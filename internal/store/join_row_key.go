@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/store/keys"
 )
 
-// Buffer and joinStore use the same row keys: uvarint(len) ‖ key ‖ side ‖ time ‖ sequence number.
+// The row key of a join is uvarint(len) ‖ key ‖ side ‖ time ‖ sequence number.
 
 // joinKeySuffixLen is the length of side ‖ time ‖ sequence number at the end of a row key.
 const joinKeySuffixLen = 1 + 8 + 4
@@ -36,4 +36,14 @@ func joinTime(rowKey string) int64 { return keys.DecodeTime(rowKey[len(rowKey)-1
 
 func joinSequence(rowKey string) uint32 {
 	return binary.BigEndian.Uint32([]byte(rowKey[len(rowKey)-4:]))
+}
+
+// sideIndexKey returns the time index key of a join row.
+func sideIndexKey(side int, ms int64, rowKey string) string {
+	return indexKey(Deadline{Clock(side), ms}, rowKey)
+}
+
+// sideIndexRange returns the range of a side's index entries with timestamps from ms on.
+func sideIndexRange(side int, ms int64) (lo, hi string) {
+	return sideIndexKey(side, ms, ""), string([]byte{byte(side) + 1})
 }

@@ -2,27 +2,43 @@ package store
 
 import (
 	"encoding/binary"
-	"errors"
 	"hash/maphash"
 	"math"
+	"sort"
 	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/store/joinlog"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/internal/store/rowcodec"
 )
 
-func init() {
-	storehooks.OpenJoin = func(partition, changelog, wait, progress any) (storehooks.JoinStore, error) {
-		return openJoinStore(partition.(*Partition), changelog.(Changelog), wait.(Wait), progress.(Progress))
-	}
+// JoinKind is the Descriptor.Kind of a [Join].
+const JoinKind = "join"
+
+// The values of Descriptor.Window for the stores of an as-of join and of SortByTime. They use only side 0, and Matched does not apply.
+const (
+	AsOfWindow = "as-of"
+	SortWindow = "by time"
+)
+
+// Matched is the bit in the first byte of a join record's value that excludes the record from Join.Close.
+const Matched = 2
+
+// A JoinRow is a buffered join record. It is valid until the store yields another one.
+type JoinRow struct {
+	Key   string // encoded record key
+	Side  int    // join input, 0 or 1
+	Time  int64  // event time, ms
+	Value []byte // read-only; never empty in a stream-stream join
+
+	Decoded any  // the value that was passed to Keep or Add, if the store still has it
+	Used    bool // Keep was called for the row, or the row was added as used
 }
 
-// A joinStore is the state store of a stream-stream join, an as-of join or a sort. It implements storehooks.JoinStore, and its
-// changelog has the format of a Buffer's.
+// A Join is the state store of a stream-stream join, an as-of join or a sort. It holds the encoded records of both inputs until their
+// join windows close.
 //
 // The newest rows of each side are in memory, in encoded form, and the others only in files. Rows are never loaded back:
 // a lookup merges both and reads only its own time range, so its cost does not depend on how many rows the key has. A
@@ -41,7 +57,7 @@ func init() {
 //
 // The oldest page is dropped once all its rows have closed. The unmatched rows to emit are found by merging the pages with the time
 // index of the files. Packages joinlog and joinfiles describe the pages and the files.
-type joinStore struct {
+type Join struct {
 	part  *Partition
 	files *joinFiles
 	log   Changelog
@@ -98,7 +114,7 @@ func (r *timeRange) dropBefore(ms int64) { r.lo, r.nonEmpty = max(r.lo, ms), r.n
 
 // A joinRow is the row that the store yielded last.
 type joinRow struct {
-	storehooks.JoinRow
+	JoinRow
 	rowKey   string
 	encoded  []byte
 	headers  []byte // encoded headers and value, or nil if the row has no headers
@@ -106,10 +122,8 @@ type joinRow struct {
 	isCached bool
 }
 
-func openJoinStore(p *Partition, log Changelog, w Wait, at Progress) (*joinStore, error) {
-	if !p.desc.usesJoinFiles() {
-		return nil, p.fail("open the store", errors.New("its descriptor is not that of a join"))
-	}
+// OpenJoin opens the store of a restored partition. at is the progress that the last commit saved; rows that had closed by then are deleted.
+func OpenJoin(p *Partition, log Changelog, w Wait, at Progress) (*Join, error) {
 	files, err := p.openJoinFiles()
 	if err != nil {
 		return nil, err
@@ -118,7 +132,7 @@ func openJoinStore(p *Partition, log Changelog, w Wait, at Progress) (*joinStore
 	if err != nil {
 		return nil, err
 	}
-	s := &joinStore{part: p, files: files, log: log, waits: w, seed: maphash.MakeSeed(), closed: at, commits: []joinCommit{{at: pos}}}
+	s := &Join{part: p, files: files, log: log, waits: w, seed: maphash.MakeSeed(), closed: at, commits: []joinCommit{{at: pos}}}
 	s.segments.from = pos.Offset
 	for side := range s.sides {
 		s.sides[side].rows = joinlog.Log{HashOf: s.hashOf, Ordered: !w.Quiet[side]}
@@ -127,26 +141,27 @@ func openJoinStore(p *Partition, log Changelog, w Wait, at Progress) (*joinStore
 	return s, s.dropClosed()
 }
 
-func (s *joinStore) hashOf(rowKey string) uint64 { return maphash.String(s.seed, joinPrefix(rowKey)) }
+func (s *Join) hashOf(rowKey string) uint64 { return maphash.String(s.seed, joinPrefix(rowKey)) }
 
-// Select implements storehooks.JoinStore.
-func (s *joinStore) Select(key []byte) {
+// Select sets the encoded record key for Seek and Add.
+func (s *Join) Select(key []byte) {
 	s.key = append(binary.AppendUvarint(s.key[:0], uint64(len(key))), key...)
 	s.hash = maphash.Bytes(s.seed, s.key)
 }
 
 // prefix returns s.key as a string that is valid until the next Select.
-func (s *joinStore) prefix() string { return unsafe.String(&s.key[0], len(s.key)) }
+func (s *Join) prefix() string { return unsafe.String(&s.key[0], len(s.key)) }
 
 // keyAt returns a row key for the selected key. The result is valid until the next call.
-func (s *joinStore) keyAt(side int, ms int64, sequence uint32) []byte {
+func (s *Join) keyAt(side int, ms int64, sequence uint32) []byte {
 	s.rowKey = append(append(s.rowKey[:0], s.key...), byte(side))
 	s.rowKey = binary.BigEndian.AppendUint32(keys.AppendTime(s.rowKey, ms), sequence)
 	return s.rowKey
 }
 
-// Add implements storehooks.JoinStore.
-func (s *joinStore) Add(side int, ms int64, headers []kgo.RecordHeader, value []byte, decoded any, used bool) error {
+// Add buffers a record that has not expired. It copies headers and value. decoded, which may be nil, and used become
+// the fields of the JoinRow.
+func (s *Join) Add(side int, ms int64, headers []kgo.RecordHeader, value []byte, decoded any, used bool) error {
 	sequence, err := s.nextSequence(side, ms)
 	if err != nil {
 		return err
@@ -174,7 +189,7 @@ func (s *joinStore) Add(side int, ms int64, headers []kgo.RecordHeader, value []
 }
 
 // nextSequence returns the sequence number for a new row of the selected key.
-func (s *joinStore) nextSequence(side int, ms int64) (next uint32, err error) {
+func (s *Join) nextSequence(side int, ms int64) (next uint32, err error) {
 	if r, ok := s.sides[side].rows.Last(s.hash, s.prefix(), ms, math.MaxUint32); ok {
 		if next = r.Sequence() + 1; !r.Has(joinlog.Copy) { // rows are evicted in arrival order, so the files have no later one
 			return next, nil
@@ -193,6 +208,19 @@ func (s *joinStore) nextSequence(side int, ms int64) (next uint32, err error) {
 	return next + uint32(stored), s.files.wrap(readJoinRows, err)
 }
 
+// firstFree returns the smallest number that is not taken. Taken numbers must be contiguous from 0.
+func firstFree(taken func(int) bool) int {
+	if !taken(0) {
+		return 0
+	}
+	end := 1
+	for taken(end) {
+		end *= 2
+	}
+	begin := end/2 + 1
+	return begin + sort.Search(end-begin, func(i int) bool { return !taken(begin + i) })
+}
+
 // minDecodedBytes is the memory that a side may always use for decoded values until the next eviction.
 const minDecodedBytes = 1 << 20
 
@@ -208,7 +236,7 @@ func (d *joinSide) mayKeepDecoded() bool {
 }
 
 // yield makes an encoded row the current one.
-func (s *joinStore) yield(rowKey string, encoded []byte) (*storehooks.JoinRow, error) {
+func (s *Join) yield(rowKey string, encoded []byte) (*JoinRow, error) {
 	headers, value, err := s.files.splitRow(encoded)
 	if err != nil {
 		return nil, s.part.undecodable(rowKey, err)
@@ -220,7 +248,7 @@ func (s *joinStore) yield(rowKey string, encoded []byte) (*storehooks.JoinRow, e
 }
 
 // yieldCached is yield for a row in memory.
-func (s *joinStore) yieldCached(cached joinlog.Row) (*storehooks.JoinRow, error) {
+func (s *Join) yieldCached(cached joinlog.Row) (*JoinRow, error) {
 	if cached.Has(joinlog.Reference) { // like a row in a file, it keeps no decoded value
 		encoded, err := s.encodingOf(cached)
 		if err != nil {
@@ -236,16 +264,17 @@ func (s *joinStore) yieldCached(cached joinlog.Row) (*storehooks.JoinRow, error)
 	return r, err
 }
 
-// Headers implements storehooks.JoinStore.
-func (s *joinStore) Headers() []kgo.RecordHeader {
+// Headers returns the headers of the row that was yielded last.
+func (s *Join) Headers() []kgo.RecordHeader {
 	if s.current.headers == nil {
 		return nil
 	}
 	return s.headers.Decode(&rowcodec.Decoder{Rest: s.current.headers})
 }
 
-// Keep implements storehooks.JoinStore.
-func (s *joinStore) Keep(decoded any) bool {
+// Keep marks the row that Next returned last as used, and replaces its decoded value, which may be nil. It reports
+// whether the store had room for the value.
+func (s *Join) Keep(decoded any) bool {
 	r := &s.current
 	d := &s.sides[r.Side]
 	if !r.isCached || decoded != nil && !d.mayKeepDecoded() {
@@ -259,14 +288,14 @@ func (s *joinStore) Keep(decoded any) bool {
 // maxCopiedBytes is how much of the files one lookup copies to memory.
 const maxCopiedBytes = 64 << 10
 
-// MarkMatched implements storehooks.JoinStore.
+// MarkMatched sets Matched in the row that Next returned last.
 //
 // A changed row stays in memory until it is committed, and no commit can interrupt a lookup. A record with many matches in the files
 // therefore leaves only references to them, at the cost of reading each again for the changelog and for the files.
-func (s *joinStore) MarkMatched() {
+func (s *Join) MarkMatched() {
 	r := &s.current
 	d := &s.sides[r.Side]
-	if r.Value[0]&storehooks.Matched != 0 {
+	if r.Value[0]&Matched != 0 {
 		return
 	}
 	if !r.isCached {
@@ -288,11 +317,11 @@ func (s *joinStore) MarkMatched() {
 		r.cached, r.isCached = changed, true
 	}
 	r.cached.Set(joinlog.Matched)
-	r.cached.Value()[len(r.encoded)-len(r.Value)] |= storehooks.Matched
+	r.cached.Value()[len(r.encoded)-len(r.Value)] |= Matched
 }
 
 // encodingOf returns the encoding of an open row in memory, which for a reference is that of the stored row with the match flag.
-func (s *joinStore) encodingOf(r joinlog.Row) ([]byte, error) {
+func (s *Join) encodingOf(r joinlog.Row) ([]byte, error) {
 	if !r.Has(joinlog.Reference) {
 		return r.Value(), nil
 	}
@@ -304,12 +333,12 @@ func (s *joinStore) encodingOf(r joinlog.Row) ([]byte, error) {
 	if err != nil {
 		return nil, s.files.wrap(readJoinRows, err)
 	}
-	value[0] |= storehooks.Matched
+	value[0] |= Matched
 	return encoded, nil
 }
 
-// Fail implements storehooks.JoinStore.
-func (s *joinStore) Fail(doing string, err error) error { return s.part.fail(doing, err) }
+// Fail wraps err in a *Error for this store.
+func (s *Join) Fail(doing string, err error) error { return s.part.fail(doing, err) }
 
-// Undecodable implements storehooks.JoinStore.
-func (s *joinStore) Undecodable(key string, err error) error { return s.part.undecodable(key, err) }
+// Undecodable is Fail for the row of a key that cannot be decoded.
+func (s *Join) Undecodable(key string, err error) error { return s.part.undecodable(key, err) }

@@ -3,17 +3,16 @@ package store
 import (
 	"math"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/store/joinlog"
 )
 
-// ClosedAt implements storehooks.JoinStore.
-func (s *joinStore) ClosedAt(side int, ms int64) bool {
+// ClosedAt reports whether records of a side with this timestamp have expired.
+func (s *Join) ClosedAt(side int, ms int64) bool {
 	return s.waits.OverAt(side, ms) <= s.closed.Closed
 }
 
 // isClosed is ClosedAt for a row key. It also accounts for an unfinished Close pass.
-func (s *joinStore) isClosed(rowKey string) bool {
+func (s *Join) isClosed(rowKey string) bool {
 	side, ms := sideOf(rowKey), joinTime(rowKey)
 	if s.ClosedAt(side, ms) {
 		return true
@@ -24,7 +23,7 @@ func (s *joinStore) isClosed(rowKey string) bool {
 }
 
 // Deadline returns a lower bound for the watermark at which the next row expires, or MaxInt64 if there are no rows.
-func (s *joinStore) Deadline() int64 {
+func (s *Join) Deadline() int64 {
 	deadline := int64(math.MaxInt64)
 	for side := range s.sides {
 		if open := s.sides[side].open; open.nonEmpty {
@@ -34,8 +33,10 @@ func (s *joinStore) Deadline() int64 {
 	return deadline
 }
 
-// NextVisit implements storehooks.JoinStore. Deadline cannot serve, because after each Close it is the next millisecond.
-func (s *joinStore) NextVisit() int64 {
+// NextVisit returns a lower bound for the watermark at which Close next visits a row, or else closes the last one. It returns
+// MaxInt64 if there are no rows.
+// Deadline cannot serve, because after each Close it is the next millisecond.
+func (s *Join) NextVisit() int64 {
 	next := int64(math.MaxInt64)
 	for side := range s.sides {
 		d := &s.sides[side]
@@ -58,18 +59,19 @@ func (s *joinStore) NextVisit() int64 {
 }
 
 // Progress returns how far rows have been closed.
-func (s *joinStore) Progress() Progress { return s.closed }
+func (s *Join) Progress() Progress { return s.closed }
 
-// Resume implements storehooks.JoinStore.
-func (s *joinStore) Resume() int64 {
+// Resume returns the watermark at which an interrupted Close continues, or MinInt64.
+func (s *Join) Resume() int64 {
 	if due, ok := s.closed.Time(); ok {
 		return s.waits.closesAt(due)
 	}
 	return math.MinInt64
 }
 
-// Close implements storehooks.JoinStore.
-func (s *joinStore) Close(watermark int64, limit int, visit func(*storehooks.JoinRow) error) (more bool, err error) {
+// Close expires records up to the watermark. It visits those that are neither matched nor on a quiet side, by expiry
+// time, then by row key. After limit visits it returns true, and must be called again before Add.
+func (s *Join) Close(watermark int64, limit int, visit func(*JoinRow) error) (more bool, err error) {
 	last := ""
 	for {
 		next, ok, err := s.nextDue(watermark)
@@ -109,7 +111,7 @@ type dueJoinRow struct {
 }
 
 // nextDue returns the first row in closing order that may need a visit at the watermark.
-func (s *joinStore) nextDue(watermark int64) (first dueJoinRow, found bool, err error) {
+func (s *Join) nextDue(watermark int64) (first dueJoinRow, found bool, err error) {
 	consider := func(r dueJoinRow) {
 		r.due = s.waits.due(sideOf(r.key), joinTime(r.key))
 		if s.waits.closesAt(r.due) <= watermark && (!found || r.due < first.due || r.due == first.due && r.key < first.key) {
@@ -132,7 +134,7 @@ func (s *joinStore) nextDue(watermark int64) (first dueJoinRow, found bool, err 
 }
 
 // readDue reads the next index entries of a side if some may be due and none is left.
-func (s *joinStore) readDue(side int, watermark int64) error {
+func (s *Join) readDue(side int, watermark int64) error {
 	d := &s.sides[side]
 	if len(d.due) > 0 || d.dueFrom == "" || s.waits.OverAt(side, indexTime(d.dueFrom)) > watermark {
 		return nil
@@ -155,7 +157,7 @@ func (s *joinStore) readDue(side int, watermark int64) error {
 }
 
 // take moves past the result of nextDue, and returns its row if that needs a visit.
-func (s *joinStore) take(next dueJoinRow) (*storehooks.JoinRow, error) {
+func (s *Join) take(next dueJoinRow) (*JoinRow, error) {
 	d := &s.sides[sideOf(next.key)]
 	if next.isCached {
 		d.rows.TakeExpiring()
@@ -180,7 +182,7 @@ func (s *joinStore) take(next dueJoinRow) (*storehooks.JoinRow, error) {
 }
 
 // finishClose closes all rows up to the watermark, and drops the oldest pages if they hold no others.
-func (s *joinStore) finishClose(watermark int64) {
+func (s *Join) finishClose(watermark int64) {
 	if watermark == math.MaxInt64 { // end of a bounded run: advance only to where the last row closed
 		watermark = s.Resume()
 		for side := range s.sides {
@@ -204,7 +206,7 @@ func (s *joinStore) finishClose(watermark int64) {
 }
 
 // expireFiles drops the files whose rows have all closed. The closing must be committed.
-func (s *joinStore) expireFiles(b *batch) error {
+func (s *Join) expireFiles(b *batch) error {
 	for side := range s.sides {
 		if err := s.files.expire(b, side, s.waits.openTime(side, s.closed.Closed)); err != nil {
 			return err
@@ -214,7 +216,7 @@ func (s *joinStore) expireFiles(b *batch) error {
 }
 
 // dropClosed drops the expired files when the store opens, and finds the time range of the open rows.
-func (s *joinStore) dropClosed() error {
+func (s *Join) dropClosed() error {
 	b, latest := s.part.newBatch(), int64(math.MinInt64)
 	if err := s.expireFiles(b); err != nil {
 		return b.discard(err)

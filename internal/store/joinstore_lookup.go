@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/store/joinfiles"
 	"github.com/weirstream/weir/internal/store/joinlog"
 )
@@ -25,8 +24,8 @@ type storedRow struct {
 	value []byte
 }
 
-// Seek implements storehooks.JoinStore.
-func (s *joinStore) Seek(side int, lo, hi int64) {
+// Seek starts to iterate over the open rows of a side with timestamps in [lo, hi], by timestamp, then by arrival.
+func (s *Join) Seek(side int, lo, hi int64) {
 	c, d := &s.cursor, &s.sides[side]
 	clear(c.cached)
 	*c = joinCursor{cached: c.cached[:0]}
@@ -40,14 +39,14 @@ func (s *joinStore) Seek(side int, lo, hi int64) {
 	}
 }
 
-// More implements storehooks.JoinStore.
-func (s *joinStore) More() bool {
+// More reports whether Next may return another row.
+func (s *Join) More() bool {
 	c := &s.cursor
 	return c.next < len(c.cached) || c.stored.key != "" || (c.files != nil && c.files.More())
 }
 
-// Next implements storehooks.JoinStore.
-func (s *joinStore) Next() (*storehooks.JoinRow, error) {
+// Next returns the next row after Seek, or nil at the end.
+func (s *Join) Next() (*JoinRow, error) {
 	c := &s.cursor
 	if c.stored.key == "" && c.files != nil {
 		key, value, err := c.files.Next()
@@ -76,8 +75,8 @@ func (s *joinStore) Next() (*storehooks.JoinRow, error) {
 	return s.yieldCached(c.cached[c.next-1])
 }
 
-// All implements storehooks.JoinStore.
-func (s *joinStore) All(f func(*storehooks.JoinRow) bool) error {
+// All calls f for every open row in row key order until f returns false.
+func (s *Join) All(f func(*JoinRow) bool) error {
 	var cached []storedRow
 	for side := range s.sides {
 		rows := &s.sides[side].rows
@@ -97,7 +96,7 @@ func (s *joinStore) All(f func(*storehooks.JoinRow) bool) error {
 	more := true
 	visit := func(r storedRow) {
 		if more && !s.isClosed(r.key) { // closed rows await deletion
-			var row *storehooks.JoinRow
+			var row *JoinRow
 			row, failed = s.yield(r.key, r.value)
 			more = failed == nil && f(row)
 		}

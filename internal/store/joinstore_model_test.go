@@ -11,14 +11,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/store/joinfiles"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/internal/test/kit/tier"
-	"github.com/weirstream/weir/serde"
 )
 
-// A joinModel is the expected content of a joinStore.
+// A joinModel is the expected content of a Join.
 type joinModel struct {
 	rows      map[string]joinModelRow // by row key
 	watermark int64
@@ -32,14 +30,14 @@ func (m joinModel) clone() joinModel {
 	return m
 }
 
-// A joinRun drives a joinStore and its model through commits, evictions, aborts and restores.
+// A joinRun drives a Join and its model through commits, evictions, aborts and restores.
 type joinRun struct {
 	*testing.T
 	r           *rand.Rand
 	db          *DB
 	wait        Wait
 	log         *fakeLog
-	s           *joinStore
+	s           *Join
 	live, saved joinModel
 	at          Progress
 	commit      int64
@@ -152,14 +150,11 @@ func (j *joinRun) reopen(rebuild bool) {
 	}
 	j.live, j.clean = j.saved.clone(), true
 	if rebuild && j.r.IntN(2) == 0 {
-		p.desc.Value = "" // earlier versions kept the rows in Pebble, as a Buffer does
-		j.check(p.Restore(changes, Position{Offset: j.log.end}, false))
-		j.verifyAsBuffer(p)
-		p.desc = pairs
+		j.restoreToPebble(p, changes)
 	} else {
 		j.restore(p, changes)
 	}
-	j.s, err = openJoinStore(p, j.log, j.wait, j.at)
+	j.s, err = OpenJoin(p, j.log, j.wait, j.at)
 	j.check(err)
 	j.verify()
 }
@@ -167,7 +162,7 @@ func (j *joinRun) reopen(rebuild bool) {
 // restore replays changes in batches, as a restore or a standby replica does.
 func (j *joinRun) restore(p *Partition, changes []Change) {
 	if j.r.IntN(2) == 0 {
-		j.check(storehooks.PrepareJoin(p, [2]bool{!j.wait.Quiet[0], !j.wait.Quiet[1]}))
+		j.check(p.PrepareJoin([2]bool{!j.wait.Quiet[0], !j.wait.Quiet[1]}))
 	}
 	bulk := p.Bulk(false, 1<<20)
 	for batch := range slices.Chunk(changes, 1+j.r.IntN(200)) {
@@ -184,17 +179,16 @@ func (j *joinRun) restore(p *Partition, changes []Change) {
 	j.check(p.Restore(nil, Position{Offset: j.log.end}, false))
 }
 
-// verifyAsBuffer checks that a Buffer, which defines the changelog format, reads the same rows.
-func (j *joinRun) verifyAsBuffer(p *Partition) {
-	b, err := OpenBuffer(p, discardLog{}, serde.String, j.wait, j.at)
-	j.check(err)
-	got := map[string]joinModelRow{}
-	j.check(b.All(func(_ string, r *Row[string]) bool {
-		require.Equal(j, r.Start, r.Time)
-		got[r.key] = joinModelRow{r.Value, printHeaders(r.Headers)}
-		return true
-	}))
-	j.requireRows(got)
+// restoreToPebble leaves the rows and their time index as state formats 1 to 3 have them.
+func (j *joinRun) restoreToPebble(p *Partition, changes []Change) {
+	p.desc.Kind = "key-value"
+	j.check(p.Restore(changes, Position{Offset: j.log.end}, false))
+	b := p.newBatch()
+	for _, c := range changes {
+		j.check(b.set(indexKind, sideIndexKey(sideOf(c.Key), joinTime(c.Key), c.Key), nil))
+	}
+	j.check(b.commit(nil))
+	p.desc = pairs
 }
 
 // requireRows compares rows with the model. During a Close pass, due rows that need no visit may be present or not.
@@ -213,16 +207,16 @@ func (j *joinRun) isDue(rowKey string) bool {
 }
 
 func (j *joinRun) needsVisit(rowKey string, r joinModelRow) bool {
-	return !j.wait.Quiet[sideOf(rowKey)] && r.value[0]&storehooks.Matched == 0
+	return !j.wait.Quiet[sideOf(rowKey)] && r.value[0]&Matched == 0
 }
 
-func (j *joinRun) current(r *storehooks.JoinRow) joinModelRow {
+func (j *joinRun) current(r *JoinRow) joinModelRow {
 	return joinModelRow{string(r.Value), printHeaders(j.s.Headers())}
 }
 
 func (j *joinRun) verify() {
 	got, previous := map[string]joinModelRow{}, ""
-	j.check(j.s.All(func(r *storehooks.JoinRow) bool {
+	j.check(j.s.All(func(r *JoinRow) bool {
 		require.Less(j, previous, j.s.current.rowKey)
 		require.LessOrEqual(j, j.s.Deadline(), j.wait.OverAt(r.Side, r.Time))
 		previous = j.s.current.rowKey
@@ -270,7 +264,7 @@ func (j *joinRun) record() {
 	if sequence > 20 {
 		j.seen["large key"]++
 	}
-	value := binary.AppendUvarint([]byte{byte(j.r.IntN(8) / 7 * storehooks.Matched)}, j.r.Uint64())
+	value := binary.AppendUvarint([]byte{byte(j.r.IntN(8) / 7 * Matched)}, j.r.Uint64())
 	value, headers := append(value, make([]byte, j.r.IntN(j.valueBytes))...), randomHeaders(j.r)
 	j.check(j.s.Add(side, ms, headers, value, "decoded", false))
 	rowKey := binary.BigEndian.AppendUint32(keys.AppendTime(append([]byte(prefix), byte(side)), ms), uint32(sequence))
@@ -300,7 +294,7 @@ func (j *joinRun) advance(by int64) {
 	}
 	slices.Sort(due)
 	limit, visits := 1+j.r.IntN(30), 0
-	more, err := j.s.Close(j.live.watermark, limit, func(r *storehooks.JoinRow) error {
+	more, err := j.s.Close(j.live.watermark, limit, func(r *JoinRow) error {
 		k := due[visits][8:]
 		require.Equal(j, k, j.s.current.rowKey)
 		require.True(j, j.live.rows[k] == j.current(r))

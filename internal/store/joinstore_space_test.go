@@ -7,14 +7,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/weirstream/weir/internal/data/storehooks"
 )
 
 // A leftJoin drives the store of a left join of orders and payments.
 type leftJoin struct {
 	*testing.T
-	*joinStore
+	*Join
 	changelog *fakeLog
 	commit    int64
 }
@@ -23,7 +21,7 @@ func newLeftJoin(t *testing.T, reach int64) *leftJoin {
 	p, err := tempDB(t).Lease(pairs, 0)
 	require.NoError(t, err)
 	j := &leftJoin{T: t, changelog: &fakeLog{r: rand.New(rand.NewPCG(1, 1))}}
-	j.joinStore, err = openJoinStore(p, j.changelog, Wait{Reach: [2]int64{reach, reach}, Quiet: [2]bool{false, true}}, start)
+	j.Join, err = OpenJoin(p, j.changelog, Wait{Reach: [2]int64{reach, reach}, Quiet: [2]bool{false, true}}, start)
 	require.NoError(t, err)
 	return j
 }
@@ -69,7 +67,7 @@ func TestSlowJoinStaysLevelOnDiskAndInMemory(t *testing.T) {
 			j.order(day*ordersPerDay+i, day, 100)
 			j.pay((day-i%days)*ordersPerDay+i, day) // copies rows of every age to the last segment
 		}
-		_, err := j.Close(day, math.MaxInt, func(*storehooks.JoinRow) error { return nil })
+		_, err := j.Close(day, math.MaxInt, func(*JoinRow) error { return nil })
 		require.NoError(t, err)
 		j.commitAndWrite(0)
 		require.NoError(t, j.evictOldest(0))

@@ -17,13 +17,13 @@ type joinCommit struct {
 	ends   [2]joinlog.ID
 }
 
-func (s *joinStore) lastCommit() *joinCommit { return &s.commits[len(s.commits)-1] }
+func (s *Join) lastCommit() *joinCommit { return &s.commits[len(s.commits)-1] }
 
-// retention returns the deadline that a Buffer saves with its segments.
-func (s *joinStore) retention() int64 { return s.waits.closesAt(0) }
+// retention returns the deadline that is saved with the segments.
+func (s *Join) retention() int64 { return s.waits.closesAt(0) }
 
 // Bytes returns the memory used by cached rows and by the index of the others.
-func (s *joinStore) Bytes() (n int64) {
+func (s *Join) Bytes() (n int64) {
 	for side := range s.sides {
 		n += s.sides[side].rows.Bytes() + s.files.logs[side].Bytes()
 	}
@@ -31,7 +31,7 @@ func (s *joinStore) Bytes() (n int64) {
 }
 
 // Dirty returns the number of rows changed since the last Flush.
-func (s *joinStore) Dirty() (n int) {
+func (s *Join) Dirty() (n int) {
 	for side := range s.sides {
 		n += s.sides[side].rows.CountFrom(s.sides[side].flushed)
 	}
@@ -39,7 +39,7 @@ func (s *joinStore) Dirty() (n int) {
 }
 
 // Unwritten returns the number of changes not yet written to the files. Pending deletions count as one per side.
-func (s *joinStore) Unwritten() (n int) {
+func (s *Join) Unwritten() (n int) {
 	for side := range s.sides {
 		n += s.sides[side].rows.CountFrom(s.sides[side].written)
 		if s.files.logs[side].CanExpire(s.waits.openTime(side, s.closed.Closed)) {
@@ -50,13 +50,13 @@ func (s *joinStore) Unwritten() (n int) {
 }
 
 // Show does nothing, because join stores cannot be queried.
-func (s *joinStore) Show() (more bool) { return false }
+func (s *Join) Show() (more bool) { return false }
 
 // NeededFrom returns the first changelog offset that a restore needs.
-func (s *joinStore) NeededFrom(watermark int64) int64 { return s.segments.neededFrom(watermark) }
+func (s *Join) NeededFrom(watermark int64) int64 { return s.segments.neededFrom(watermark) }
 
-// Flush implements storehooks.JoinStore.
-func (s *joinStore) Flush(commit int64) error {
+// Flush appends new and changed rows to the changelog.
+func (s *Join) Flush(commit int64) error {
 	if committed := s.lastCommit().commit; commit <= committed || commit < s.flushed {
 		return s.part.fail("flush", fmt.Errorf("commit sequence numbers must increase: got %d after %d", commit, max(committed, s.flushed)))
 	}
@@ -79,7 +79,7 @@ func (s *joinStore) Flush(commit int64) error {
 }
 
 // Committed allows the flushed rows to be written to the files.
-func (s *joinStore) Committed(commit int64, pos Position) {
+func (s *Join) Committed(commit int64, pos Position) {
 	pos.Offset = max(pos.Offset, s.lastCommit().at.Offset) // pos may be lower if nothing was appended
 	s.part.releaseReader()
 	s.commits = append(s.commits, joinCommit{commit, pos, [2]joinlog.ID{s.sides[0].flushed, s.sides[1].flushed}})
@@ -87,7 +87,7 @@ func (s *joinStore) Committed(commit int64, pos Position) {
 }
 
 // WriteBehind writes up to limit rows of commits up to due, drops expired files, and saves the position.
-func (s *joinStore) WriteBehind(due int64, limit int) (n int, err error) {
+func (s *Join) WriteBehind(due int64, limit int) (n int, err error) {
 	if committed := s.lastCommit().commit; s.Dirty() > 0 || s.closing || s.flushed > committed {
 		return 0, s.part.fail("write cached rows to disk",
 			fmt.Errorf("the store has uncommitted changes (its last commit was number %d); this is an internal error in Weir, "+
@@ -128,7 +128,7 @@ func (s *joinStore) WriteBehind(due int64, limit int) (n int, err error) {
 //
 // It omits a row that a committed copy has replaced. The position may then pass the row, but not the copy until that is written, so a
 // restore gets the copy from the changelog. An uncommitted copy could be aborted.
-func (s *joinStore) write(side int, end joinlog.ID, limit int) (n int, err error) {
+func (s *Join) write(side int, end joinlog.ID, limit int) (n int, err error) {
 	d := &s.sides[side]
 	copiesAreCommitted := d.rows.CountFrom(s.lastCommit().ends[side]) == 0
 	for r, ok := d.rows.From(d.written); ok && r.ID() < end && n < limit; r, ok = d.rows.From(d.written) {
@@ -149,7 +149,7 @@ func (s *joinStore) write(side int, end joinlog.ID, limit int) (n int, err error
 }
 
 // position returns the changelog position up to which all open rows are in the files, and whether it has advanced.
-func (s *joinStore) position() (Position, bool) {
+func (s *Join) position() (Position, bool) {
 	n := sort.Search(len(s.commits), func(i int) bool {
 		for side := range s.sides {
 			if r, ok := s.sides[side].rows.From(s.sides[side].written); ok && r.ID() < s.commits[i].ends[side] {
@@ -167,7 +167,7 @@ func (s *joinStore) position() (Position, bool) {
 
 // Evict frees about n bytes and returns the bytes freed. It drops decoded values first, then the oldest pages of the
 // larger side, and then the index of the files. Pages with uncommitted rows stay.
-func (s *joinStore) Evict(n int64) (int64, error) {
+func (s *Join) Evict(n int64) (int64, error) {
 	before := s.Bytes()
 	missing := func() int64 { return n - (before - s.Bytes()) }
 	for side := range s.sides {
@@ -191,7 +191,7 @@ func (s *joinStore) Evict(n int64) (int64, error) {
 }
 
 // sideToEvict returns the larger of the sides whose first page has only committed rows.
-func (s *joinStore) sideToEvict() (largest int, found bool) {
+func (s *Join) sideToEvict() (largest int, found bool) {
 	for side := range s.sides {
 		rows := &s.sides[side].rows
 		end, _, ok := rows.Oldest()
@@ -203,7 +203,7 @@ func (s *joinStore) sideToEvict() (largest int, found bool) {
 }
 
 // evictOldest writes the unwritten rows of a side's first page and drops it.
-func (s *joinStore) evictOldest(side int) error {
+func (s *Join) evictOldest(side int) error {
 	d := &s.sides[side]
 	end, _, _ := d.rows.Oldest()
 	if _, err := s.write(side, end, math.MaxInt); err != nil {
@@ -227,7 +227,7 @@ func (s *joinStore) evictOldest(side int) error {
 }
 
 // rewindDue makes Close read the index entries of a side again from a timestamp on.
-func (s *joinStore) rewindDue(side int, ms int64) {
+func (s *Join) rewindDue(side int, ms int64) {
 	d, from := &s.sides[side], sideIndexKey(side, ms, "")
 	if due, interrupted := s.closed.Time(); interrupted && due == s.waits.due(side, ms) {
 		from += s.closed.After[8:]

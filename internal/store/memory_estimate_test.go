@@ -2,7 +2,6 @@ package store
 
 import (
 	"fmt"
-	"math"
 	"reflect"
 	"runtime"
 	"strings"
@@ -87,35 +86,6 @@ func TestEvictionFreesSpareCapacity(t *testing.T) {
 	stored := 0
 	require.NoError(t, s.All(func(string, *Row[string]) bool { stored++; return true }))
 	require.Equal(t, rows, stored)
-}
-
-// A key that always has a buffered row must not pin the memory of other keys' rows.
-func TestLongLivedJoinKeysDoNotPinMemory(t *testing.T) {
-	s, err := OpenBuffer(lease(t, tempDB(t), "join"), discardLog{}, serde.String, wait5Ms, start)
-	require.NoError(t, err)
-	put := func(key string, side int, ms int64) {
-		g, err := s.Of([]byte(key))
-		require.NoError(t, err)
-		s.Touch(s.Insert(g, side, ms))
-	}
-	before := liveHeapBytes()
-	for i := range 300 {
-		put(fmt.Sprint("lasting ", i), 0, 0)
-		for n := range 700 {
-			put(fmt.Sprint("passing ", n), 0, 0)
-		}
-		commit(t, s, int64(i+1))
-	}
-	for i := range 300 {
-		put(fmt.Sprint("lasting ", i), 0, 1000)
-	}
-	more, err := s.Close(500, math.MaxInt, func(*Row[string]) (bool, error) { return false, nil })
-	require.NoError(t, err)
-	require.False(t, more)
-	commitAndWrite(t, s, 301)
-	require.Len(t, s.keys, 300)
-	require.Less(t, liveHeapBytes()-before, int64(4<<20), "the write queue uses 2 MiB; pinning 16 KiB per key would add 5 MiB")
-	require.Positive(t, s.Bytes())
 }
 
 func TestHeapFactor(t *testing.T) {

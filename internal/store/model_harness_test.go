@@ -332,10 +332,6 @@ func (h *harness) describe(key string, value []byte) (string, error) {
 		r.Start = keys.DecodeTime([]byte(key[len(key)-8:]))
 	}
 	err := decodeTyped(value, r, serde.String, new(rowcodec.HeaderCache))
-	if s, ok := h.s.(*bufferSubject); ok {
-		r.Start = keys.DecodeTime(key[len(key)-12:])
-		r.Last = s.w.due(sideOf(key), r.Start)
-	}
 	if s, ok := h.s.(*slidingSubject); ok {
 		r.Start = keys.DecodeTime(key[timeOffset(key):])
 		s.parseFirstWindow(r)

@@ -3,30 +3,25 @@ package store
 import (
 	"cmp"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/store/keys"
 )
 
-func init() {
-	storehooks.DropStaleDeadlines = func(partition any, proceed func() bool) error {
-		return partition.(*Partition).dropStaleDeadlines(proceed)
+// The methods of this file clean up a partition whose store is not open. They work in batches, and call proceed between those. It may
+// restore further records, and returns false to stop. The next call then does the rest.
+
+// DropClosedWindows deletes the closed rows of a store of windows or sessions. isClosed gets the end of a session, or else the time in the
+// row key. If it holds for a time, it must hold for all earlier ones.
+func (p *Partition) DropClosedWindows(isClosed func(ms int64) bool, proceed func() bool) error {
+	if p.desc.Kind == "session" || p.desc.Kind == SlidingKind {
+		return p.dropClosedByIndex(isClosed, proceed)
 	}
-	storehooks.DropClosedWindows = func(partition any, isClosed func(int64) bool, proceed func() bool) error {
-		p := partition.(*Partition)
-		if p.desc.Kind == "session" || p.desc.Kind == SlidingKind {
-			return p.dropClosedByIndex(isClosed, proceed)
-		}
-		return p.dropClosedPanes(isClosed)
-	}
-	storehooks.DropClosedJoinRows = func(partition, wait any, watermark int64) error {
-		return partition.(*Partition).dropClosedJoinRows(wait.(Wait), watermark)
-	}
+	return p.dropClosedPanes(isClosed)
 }
 
-// dropStaleDeadlines deletes the index entries of each clock up to the first one that matches its row. Stale entries are left by a TTL
-// that has grown, and by the restores of earlier versions. A store would have to visit all overdue ones in a single call of Due, whereas
-// those after the first match come due gradually. An index without stale entries costs one lookup per clock.
-func (p *Partition) dropStaleDeadlines(proceed func() bool) error {
+// DropStaleDeadlines deletes the index entries of each clock up to the first one that matches its row. A TTL that has grown leaves stale
+// entries. A store would have to visit all overdue ones in a single call of Due, whereas those after the first match come due gradually.
+// An index without stale entries costs one lookup per clock.
+func (p *Partition) DropStaleDeadlines(proceed func() bool) error {
 	if !p.hasMovingEntries(false) {
 		return nil
 	}
@@ -122,7 +117,8 @@ func (p *Partition) dropClosedPanes(isClosed func(int64) bool) error {
 	return b.commit(nil)
 }
 
-func (p *Partition) dropClosedJoinRows(w Wait, watermark int64) error {
+// DropClosedJoinRows drops the files of a join whose rows have all closed at a watermark.
+func (p *Partition) DropClosedJoinRows(w Wait, watermark int64) error {
 	files, err := p.openJoinFiles()
 	if err != nil {
 		return err

@@ -83,9 +83,9 @@ func TestStaleDeadlinesAreDroppedInBatches(t *testing.T) {
 		p.Release()
 
 		p = leaseWithTTL(t, db, ttl)
-		require.NoError(t, p.dropStaleDeadlines(func() bool { return false }))
+		require.NoError(t, p.DropStaleDeadlines(func() bool { return false }))
 		require.InDelta(t, 3*indexBatchSize, len(storedKeys(t, p, indexKind)), 2)
-		require.NoError(t, p.dropStaleDeadlines(neverStop))
+		require.NoError(t, p.DropStaleDeadlines(neverStop))
 		require.Equal(t, []string{indexKey(Deadline{Expiry, 5000 + ttl}, "live")}, storedKeys(t, p, indexKind))
 	}
 }

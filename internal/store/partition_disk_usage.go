@@ -1,15 +1,13 @@
 package store
 
-import "github.com/weirstream/weir/internal/data/storehooks"
-
-func init() {
-	storehooks.DiskBytes = func(db any, store string, partition int32) (int64, bool) {
-		view := db.(*DB).View(store, partition)
-		if view == nil {
-			return 0, false
-		}
-		return view.part.diskBytes()
+// PartitionDiskBytes estimates the size of a store partition in the files of the database. ok is false if the partition is not leased, or the
+// database has failed. It may read from the disk, and is safe for concurrent use.
+func (d *DB) PartitionDiskBytes(store string, partition int32) (n int64, ok bool) {
+	view := d.View(store, partition)
+	if view == nil {
+		return 0, false
 	}
+	return view.part.diskBytes()
 }
 
 // diskBytes holds the partition's read lock, because Pebble stays open only until all partitions are released.

@@ -7,8 +7,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/stretchr/testify/require"
-
-	"github.com/weirstream/weir/internal/data/storehooks"
 )
 
 func TestDiskBytesCoversOneLeasedPartition(t *testing.T) {
@@ -26,12 +24,12 @@ func TestDiskBytesCoversOneLeasedPartition(t *testing.T) {
 	sizes := map[*Partition]int{fill("a", 0, 200): 200_000, fill("a", 1, 600): 600_000, fill("b", 0, 400): 400_000}
 	require.NoError(t, db.Checkpoint())
 	for p, want := range sizes {
-		n, ok := storehooks.DiskBytes(db, p.Name(), p.Number())
+		n, ok := db.PartitionDiskBytes(p.Name(), p.Number())
 		require.True(t, ok)
 		require.InEpsilon(t, want, n, 0.1)
 
 		p.Release()
-		_, ok = storehooks.DiskBytes(db, p.Name(), p.Number())
+		_, ok = db.PartitionDiskBytes(p.Name(), p.Number())
 		require.False(t, ok)
 	}
 }

@@ -6,49 +6,43 @@ import (
 	"fmt"
 	"math"
 	"strconv"
-	"strings"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/store/joinfiles"
 	"github.com/weirstream/weir/internal/store/rowcodec"
 )
 
-func init() {
-	storehooks.PrepareJoin = func(partition any, outer [2]bool) error {
-		p := partition.(*Partition)
-		if !p.desc.usesJoinFiles() {
-			return nil
-		}
-		f, err := p.openJoinFiles()
-		if err != nil {
-			return err
-		}
-		f.outer = outer
-		return f.save(p.newBatch())
+// PrepareJoin does the slow part of OpenJoin ahead of time, if the partition belongs to a join. outer says which sides emit unmatched
+// records, so that a restore can index those as it goes. The call is optional.
+func (p *Partition) PrepareJoin(outer [2]bool) error {
+	if !p.desc.usesJoinFiles() {
+		return nil
 	}
+	f, err := p.openJoinFiles()
+	if err != nil {
+		return err
+	}
+	f.outer = outer
+	return f.save(p.newBatch())
 }
 
-// usesJoinFiles reports whether the store's rows are in files. A program's own Buffer has the same kind, and keeps its rows in Pebble.
-func (d Descriptor) usesJoinFiles() bool {
-	return d.Kind == JoinKind && (strings.HasPrefix(d.Value, storehooks.JoinEncoding) || d.isTimeBuffer())
-}
+// usesJoinFiles reports whether the store's rows are in files instead of Pebble.
+func (d Descriptor) usesJoinFiles() bool { return d.Kind == JoinKind }
 
-// isTimeBuffer reports whether a store of JoinKind only delays records. Its values have no byte for storehooks.Matched.
+// isTimeBuffer reports whether a store of JoinKind only delays records. Its values have no byte for Matched.
 func (d Descriptor) isTimeBuffer() bool {
-	return d.Window == storehooks.AsOfWindow || d.Window == storehooks.SortWindow
+	return d.Window == AsOfWindow || d.Window == SortWindow
 }
 
 // Metadata rows of a join.
 const (
-	joinManifestKey = "join-files-" // followed by the side
-	// joinPositionKey replaces the usual key, so that a version that knows no files finds no position, and restores the partition.
-	joinPositionKey = "join-position"
+	joinManifestKey = "join-files-"   // followed by the side
+	joinPositionKey = "join-position" // in place of the empty key that other stores use
 )
 
 const readJoinRows, writeJoinRows = "read buffered join rows", "write buffered join rows"
 
-// joinFiles holds the stored rows of one partition of a join. Restoration and the joinStore append to it alike.
+// joinFiles holds the stored rows of one partition of a join. Restoration and the Join append to it alike.
 //
 // Pebble has the manifests of the files, which are written in the same batch as the position. For an outer side, it also has a time index
 // of the rows that were unmatched when they were written. The tag of the side's log is the address up to which rows are in that index.
@@ -57,21 +51,20 @@ type joinFiles struct {
 	logs      [2]*joinfiles.Log
 	manifests [2][]byte // as last saved
 	outer     [2]bool
-	hasFlags  bool     // values begin with the byte for storehooks.Matched
+	hasFlags  bool     // values begin with the byte for Matched
 	trimmed   [2]int64 // the time index has no earlier entries
 }
 
-// openJoinFiles returns the partition's files. It first moves the rows there that an earlier version has left in Pebble.
+// openJoinFiles returns the partition's files.
 func (p *Partition) openJoinFiles() (*joinFiles, error) {
 	if p.joins != nil {
 		return p.joins, nil
 	}
 	f := &joinFiles{part: p, hasFlags: !p.desc.isTimeBuffer(), trimmed: [2]int64{math.MinInt64, math.MinInt64}}
-	oldPosition, err := f.load()
-	if err == nil && oldPosition != nil {
-		err = f.moveFromPebble(oldPosition)
+	if err := f.load(); err != nil {
+		return nil, err
 	}
-	if err != nil {
+	if err := f.moveFromPebble(); err != nil {
 		return nil, err
 	}
 	p.joins = f
@@ -86,41 +79,26 @@ func (p *Partition) retireJoinCaches() {
 	}
 }
 
-// load opens the logs. It returns the encoded position of an earlier version, if there is one.
-func (f *joinFiles) load() (oldPosition []byte, _ error) {
+// load opens the logs.
+func (f *joinFiles) load() error {
 	p := f.part
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if !p.held { // Pebble may be closed
-		return nil, p.fail(readJoinRows, errLeaseReleased)
+		return p.fail(readJoinRows, errLeaseReleased)
 	}
 	for side := range f.logs {
 		manifest, err := p.metadataRow(joinManifestKey+strconv.Itoa(side), readJoinRows)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		f.logs[side], err = p.db.joins.Open(joinLogName(p.prefix, side), manifest, f.guardWrite)
 		if err != nil {
-			return nil, f.wrap(readJoinRows, err)
+			return f.wrap(readJoinRows, err)
 		}
 		f.manifests[side] = f.logs[side].Manifest()
 	}
-	return p.metadataRow("", readPosition)
-}
-
-// moveFromPebble takes effect in one batch, so a crash leaves the partition in one format or the other.
-func (f *joinFiles) moveFromPebble(position []byte) error {
-	err := f.part.scan(rowKind, "", "", func(key, row []byte) (bool, error) { return true, f.restore(string(key), row) })
-	if err != nil {
-		return err
-	}
-	b := f.part.newBatch()
-	err = errors.Join(b.deleteRange(rowKind, "", ""), b.deleteRange(indexKind, "", ""),
-		b.delete(positionKind, ""), b.set(positionKind, joinPositionKey, position))
-	if err != nil {
-		return b.discard(err)
-	}
-	return f.save(b)
+	return nil
 }
 
 // guardWrite applies the rules of a batch to a file: it needs the lease, and nothing is written after a failure.
@@ -248,7 +226,7 @@ func (f *joinFiles) save(b *batch) error {
 }
 
 func (f *joinFiles) isMatched(value []byte) bool {
-	return f.hasFlags && value[0]&storehooks.Matched != 0
+	return f.hasFlags && value[0]&Matched != 0
 }
 
 // splitRow returns the value of an encoded row. If the row has headers, it also returns its bytes from those on.

@@ -10,21 +10,19 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
-
-	"github.com/weirstream/weir/internal/data/storehooks"
 )
 
-func openPairs(t *testing.T, db *DB, partition int32) *joinStore {
+func openPairs(t *testing.T, db *DB, partition int32) *Join {
 	p, err := db.Lease(pairs, partition)
 	require.NoError(t, err)
 	p.Follow([16]byte{1})
-	s, err := openJoinStore(p, discardLog{}, Wait{Quiet: [2]bool{true, true}}, start)
+	s, err := OpenJoin(p, discardLog{}, Wait{Quiet: [2]bool{true, true}}, start)
 	require.NoError(t, err)
 	return s
 }
 
 // writeJoinRow writes a row of 1,000 bytes whose timestamp is the commit number.
-func writeJoinRow(t *testing.T, s *joinStore, commit int64) {
+func writeJoinRow(t *testing.T, s *Join, commit int64) {
 	s.Select([]byte(strconv.FormatInt(commit, 10)))
 	require.NoError(t, s.Add(0, commit, nil, make([]byte, 1000), nil, false))
 	require.NoError(t, s.Flush(commit))
@@ -41,7 +39,7 @@ func TestJoinFilesAreSyncedOncePerFlush(t *testing.T) {
 		}
 		return nil
 	})))
-	var last *joinStore
+	var last *Join
 	for partition := range int32(20) {
 		last = openPairs(t, db, partition)
 		for commit := range int64(5) {
@@ -64,7 +62,7 @@ func TestJoinFilesAreCountedAndDeletedWithTheirPartition(t *testing.T) {
 		db := tempDB(t)
 		s, before := openPairs(t, db, 0), db.DiskBytes()
 		writeJoinRow(t, s, 1)
-		size, _ := storehooks.DiskBytes(db, pairs.Name, 0)
+		size, _ := db.PartitionDiskBytes(pairs.Name, 0)
 		require.InDelta(t, 1050, size, 50)
 		require.EqualValues(t, size, db.DiskBytes()-before)
 		s.part.Release()
@@ -126,7 +124,7 @@ func TestJoinPositionIsHiddenFromEarlierVersions(t *testing.T) {
 	p, err := db.Lease(pairs, 0)
 	require.NoError(t, err)
 	require.NoError(t, db.write(func(b pebbleBatch) error { return b.Set(p.key(positionKind, ""), want.encode(), nil) }))
-	require.NoError(t, storehooks.PrepareJoin(p, [2]bool{}))
+	require.NoError(t, p.PrepareJoin([2]bool{}))
 	got, _, err := p.Position()
 	require.NoError(t, err)
 	require.Equal(t, want, got)

@@ -91,10 +91,6 @@ func (p *Partition) indexKeyOf(sessions bool, key string, row []byte) (entry str
 		last, err := sessionEnd(key, row)
 		return orderKey(last, key), true, err
 	}
-	if p.desc.Kind == JoinKind {
-		side, _, err := splitBuffered(key)
-		return sideIndexKey(side, keys.DecodeTime(key[max(0, len(key)-12):]), key), err == nil, err
-	}
 	if p.desc.Kind == SlidingKind {
 		n := timeOffset(key)
 		if n == len(key) {

@@ -9,8 +9,6 @@ import (
 	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/weirstream/weir/internal/data/storehooks"
 )
 
 // Processing is the value of Descriptor.Kind for the state store of a custom processor, which holds its values, lists,
@@ -98,7 +96,7 @@ type Pieces struct {
 	counted     []*variable         // see Count
 	callHeaders *[]kgo.RecordHeader // see UseHeaders
 	deferred    int                 // number of timers that a bounded run left for the next run
-	usage       storehooks.Usage
+	usage       Usage
 
 	// State of the current processor call.
 	active    bool
@@ -145,7 +143,7 @@ func OpenPieces(p *Partition, log Changelog, declared []Declared) (*Pieces, erro
 			}
 		}
 	}
-	s.usage.Uncanceled = len(s.timersOf(WallTime, false))
+	s.usage.Uncanceled = len(s.TimersOf(WallTime, false))
 	s.kv.onLoad, s.kv.onCache, s.kv.onUncache = s.decodeLoaded, s.addToGroup, s.removeFromGroup
 	return s, s.kv.enableDeadlines(func(r *rowBase) (Deadline, bool) { return typedRow[cell](r).Value.deadline(r.Time) })
 }

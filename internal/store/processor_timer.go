@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/store/rowcodec"
 )
 
@@ -125,7 +124,7 @@ type timerCell struct {
 	period   int64 // ms; 0 for a one-shot timer
 	setAtEnd bool  // set by a timer callback at the end of a bounded run
 
-	// These are not stored; see storehooks.PassTimer.
+	// These are not stored; see Alarm.Pass.
 	isRepeated bool
 	passed     uint16
 	setAt      uint32 // the low bits of the wall clock
@@ -168,17 +167,28 @@ type Alarm struct {
 	Headers []kgo.RecordHeader // the correlation IDs and trace context of the call that set it
 }
 
+// A TimerStep says which timers of a processor fire, when its task moves from one deadline to the next. Times are in ms.
+type TimerStep struct {
+	At      int64 // timers up to this time fire
+	Horizon int64 // time is known to pass up to here without a record; at least At
+	// Periods is how many further periods up to Horizon a periodic timer fires for. If there are more, it skips to the last.
+	Periods int64
+	Skips   *int64 // counts those skips, unless nil
+	AtEnd   bool   // the input of a bounded run has ended, so no state expires
+	Last    bool   // with AtEnd: nothing upstream will send another record
+}
+
 // Ring returns the earliest timer that is due at or before now, in Unix milliseconds; ok is false if none was found. c
 // selects EventTime or WallTime timers. Pass the result to [Pieces.Take] before running the timer's callback.
 //
 // Ring also deletes up to limit state entries that expire before that timer; forgotten is the number deleted. See
 // [Pieces.Ending] for the behavior at the end of bounded input.
 func (s *Pieces) Ring(c Clock, now int64, limit int) (a Alarm, ok bool, forgotten int, err error) {
-	return s.RingStep(c, storehooks.TimerStep{At: now, Horizon: now}, limit)
+	return s.RingStep(c, TimerStep{At: now, Horizon: now}, limit)
 }
 
 // RingStep is like [Pieces.Ring], for a task that fires one deadline at a time.
-func (s *Pieces) RingStep(c Clock, step storehooks.TimerStep, limit int) (a Alarm, ok bool, forgotten int, err error) {
+func (s *Pieces) RingStep(c Clock, step TimerStep, limit int) (a Alarm, ok bool, forgotten int, err error) {
 	for forgotten < limit {
 		timer, at, err := s.Due(c, step.At)
 		if err != nil {
@@ -229,7 +239,7 @@ func (s *Pieces) alarmOf(timer *Row[cell]) (Alarm, error) {
 }
 
 // expiredBefore returns an entry that expires no later than the timer fires, or nil.
-func (s *Pieces) expiredBefore(c Clock, step storehooks.TimerStep, timer *Row[cell], at int64) (*Row[cell], error) {
+func (s *Pieces) expiredBefore(c Clock, step TimerStep, timer *Row[cell], at int64) (*Row[cell], error) {
 	if c != EventTime || s.ending || step.AtEnd {
 		return nil, nil
 	}
@@ -241,7 +251,7 @@ func (s *Pieces) expiredBefore(c Clock, step storehooks.TimerStep, timer *Row[ce
 }
 
 // nextFiring returns the time of a due timer, after the periods that it skips.
-func (a *timerCell) nextFiring(step storehooks.TimerStep, ending bool) int64 {
+func (a *timerCell) nextFiring(step TimerStep, ending bool) int64 {
 	if a.period == 0 || ending {
 		return a.at
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/internal/store/rowcodec"
 )
 
-// A timer stores the tracing headers of the call that set it. They follow the timer's other fields, where format 1 ignores
-// them; as row headers, format 1 would mistake them for the deadline.
+// A timer stores the tracing headers of the call that set it. They follow the timer's other fields, because the place
+// of a row's own headers holds the deadline.
 
 // maxTimerHeaders leaves room for all correlation IDs of an aggregate, and its trace context. The last ones are kept.
 const maxTimerHeaders = 18

@@ -5,29 +5,30 @@ import (
 	"maps"
 	"math"
 	"slices"
-
-	"github.com/weirstream/weir/internal/data/storehooks"
 )
 
-func init() {
-	storehooks.PassTimer = func(alarm any) (int, bool) {
-		set := alarm.(Alarm).row.Value.(*timerCell)
-		set.passed++
-		return int(set.passed), set.isRepeated
-	}
-	storehooks.UsageOf = func(pieces any) *storehooks.Usage { return &pieces.(*Pieces).usage }
-	storehooks.TimersOf = func(pieces, clock any, schedules bool) any {
-		if timers := pieces.(*Pieces).timersOf(clock.(Clock), schedules); timers != nil {
-			return timers.alarms
-		}
-		return nil
-	}
+// Usage is what the calls of a processor have done with its store since that was opened.
+type Usage struct {
+	TaskWrites int // to variables that all keys share
+	Uncanceled int // the declared wall-clock timers that no record has canceled for any key
 }
 
-// A timerList is some timers of a processor, by name.
-type timerList []*Timer
+// Usage returns counters that the store keeps up to date.
+func (s *Pieces) Usage() *Usage { return &s.usage }
 
-func (s *Pieces) timersOf(clock Clock, schedules bool) (timers timerList) {
+// Pass notes that a record of its key has reached an overdue timer. It returns the number of such records, and whether an earlier record
+// has set the timer to the time that it already had. The store forgets both when it evicts the row.
+func (a Alarm) Pass() (records int, isRepeated bool) {
+	set := a.row.Value.(*timerCell)
+	set.passed++
+	return int(set.passed), set.isRepeated
+}
+
+// A TimerList is some timers of a processor, by name.
+type TimerList []*Timer
+
+// TimersOf returns the per-key timers of a clock, or else its schedules. It returns nil if the processor declares none.
+func (s *Pieces) TimersOf(clock Clock, schedules bool) (timers TimerList) {
 	for _, name := range slices.Sorted(maps.Keys(s.declared)) {
 		if t, ok := s.declared[name].(*Timer); ok && t.clock == clock && t.taskScoped == schedules {
 			timers = append(timers, t)
@@ -36,7 +37,9 @@ func (s *Pieces) timersOf(clock Clock, schedules bool) (timers timerList) {
 	return timers
 }
 
-func (timers timerList) alarms(after, until int64) (found []Alarm) {
+// Alarms returns the timers that are set for the current key in a range of times, in the order in which they fire. It must be called during
+// a call of the processor.
+func (timers TimerList) Alarms(after, until int64) (found []Alarm) {
 	for _, t := range timers {
 		row := t.get("")
 		if row == nil {
@@ -49,7 +52,7 @@ func (timers timerList) alarms(after, until int64) (found []Alarm) {
 				break
 			}
 			if t.clock == WallTime && until != math.MaxInt64 {
-				a.At = set.nextFiring(storehooks.TimerStep{Horizon: until}, t.store.ending)
+				a.At = set.nextFiring(TimerStep{Horizon: until}, t.store.ending)
 			}
 			found = append(found, a)
 		}

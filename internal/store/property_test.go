@@ -35,13 +35,3 @@ func TestSessionAgainstModel(t *testing.T) {
 		"interrupted", "committed while closing", "evicted while closing", "purged", "log purgeable", "opened with segments", "run again",
 		"reached a closed session")
 }
-
-func TestBufferAgainstModel(t *testing.T) {
-	waits := []Wait{
-		{Reach: [2]int64{5, 5}}, {Reach: [2]int64{0, 20}, Grace: 7}, {Reach: [2]int64{30, 3}, Grace: 1}, {Reach: [2]int64{400, 200}},
-		{Reach: [2]int64{15, 20}, Quiet: [2]bool{true, true}}, {Reach: [2]int64{10, 15}, Grace: 5, Quiet: [2]bool{false, true}},
-		{Reach: [2]int64{0, 0}, Apart: true}, {Reach: [2]int64{10, 30}, Grace: 4, Apart: true},
-	}
-	runSeeds(t, 800, 150, func(seed uint64) subject { return newBufferSubject(waits[seed%uint64(len(waits))]) },
-		"interrupted", "committed while closing", "evicted while closing", "purged", "log purgeable", "opened with segments", "run again")
-}

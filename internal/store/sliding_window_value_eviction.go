@@ -3,16 +3,10 @@ package store
 import (
 	"fmt"
 	"slices"
-
-	"github.com/weirstream/weir/internal/data/storehooks"
 )
 
 // Evicting a key with many rows would reload all of them for its next record or window. While such a key is in use, only
 // the values of its rows are evicted, and they are read back one at a time.
-
-func init() {
-	storehooks.EvictSlidingValues = func(store any) any { return store.(interface{ evictValues() any }).evictValues() }
-}
 
 const (
 	// largeKeyRows is the number of rows above which a key in use is not evicted as a whole.
@@ -23,16 +17,10 @@ const (
 
 // valueEviction is the part of a Sliding store that evicts values.
 type valueEviction struct {
-	enabled  bool
 	uses     int64 // number of records and windows processed
 	evictAt  int64 // uses at the last Evict
 	reloaded int64 // bytes put back into the cache by reads since reloadAt
 	reloadAt int64 // a commit number
-}
-
-func (s *Sliding[V]) evictValues() any {
-	s.values.enabled = true
-	return storehooks.SlidingValues[*Row[V], V]{Read: s.readValue, Load: s.loadValue}
 }
 
 // use records that a record or window needs the key.
@@ -45,7 +33,7 @@ func (s *Sliding[V]) use(g *Times[V]) {
 // would cost far more than the work done since.
 func (s *Sliding[V]) staysCached(g *Times[V]) bool {
 	n := int64(len(g.Rows))
-	return s.values.enabled && n > largeKeyRows && (g.usedAt > s.values.evictAt || s.values.uses-g.usedAt < n/16)
+	return n > largeKeyRows && (g.usedAt > s.values.evictAt || s.values.uses-g.usedAt < n/16)
 }
 
 // noteValue records that a row of a key has its value in memory.
@@ -93,7 +81,7 @@ func (s *Sliding[V]) withoutValue(r *Row[V]) int32 {
 
 // loadRow decodes a row of a key that is being loaded. Only the first rows of a large key get their values.
 func (s *Sliding[V]) loadRow(g *Times[V], key string, encoded []byte) (*Row[V], error) {
-	if !s.values.enabled || s.wb.sizes.heapFactor == 0 || len(g.Rows) < largeKeyRows {
+	if s.wb.sizes.heapFactor == 0 || len(g.Rows) < largeKeyRows {
 		return typedResult[V](s.wb.load(key, encoded))
 	}
 	if !g.partial {
@@ -120,7 +108,8 @@ func (s *Sliding[V]) fetch(r *Row[V]) (stored *Row[V], err error) {
 	return stored, err
 }
 
-func (s *Sliding[V]) readValue(r *Row[V]) (v V, err error) {
+// ReadValue returns the value of a row, which may have been evicted. The caller must not change it.
+func (s *Sliding[V]) ReadValue(r *Row[V]) (v V, err error) {
 	if !r.status.has(valueEvicted) {
 		return r.Value, nil
 	}
@@ -138,7 +127,8 @@ func (s *Sliding[V]) readValue(r *Row[V]) (v V, err error) {
 	return stored.Value, nil
 }
 
-func (s *Sliding[V]) loadValue(r *Row[V]) error {
+// LoadValue makes the Value field of a row valid until the next eviction.
+func (s *Sliding[V]) LoadValue(r *Row[V]) error {
 	if !r.status.has(valueEvicted) {
 		return nil
 	}

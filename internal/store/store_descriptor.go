@@ -232,18 +232,7 @@ func (e mismatchError) Error() string { return string(e) }
 // IncompatibleState tells the engine that a restart cannot help.
 func (mismatchError) IncompatibleState() {}
 
-// Format is the data format version that an application records for its changelog and repartition topics. A release of
-// Weir must support this version to start on those topics. It increases when an earlier release would misread newly
-// written data. Lower versions can always be read.
-//
-//	1: the rows of each kind of store, and the records of repartition topics
-//	2: format 1 with extensions, listed in docs/reference/state-format.md
-//	3: format 2 with a mark on the row of a cumulative window that could not be merged
-//
-// This release supports format 3 but still records version 1, so that applications that use no extension can be rolled
-// back. An extension is written only where needed, and an earlier reader either ignores it or stops with an error;
-// docs/operations/upgrading-weir.md says what that means for each.
-//
-// Offset metadata and watermark records are versioned separately, because different releases exchange them during a
-// rolling upgrade.
+// Format is the data format that an application records for its changelog and repartition topics. Weir does not start on topics with a
+// higher one. The later state formats of docs/reference/state-format.md are extensions of this one: each is written only where it is
+// needed, and a reader that lacks it either ignores it or stops with an error. Offset metadata and watermark records have their own numbers.
 const Format = 1

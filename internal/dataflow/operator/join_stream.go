@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/join"
@@ -42,7 +41,7 @@ type JoinSpec[K, L, R, O any] struct {
 type Join[K, L, R, O any] struct {
 	base[K, L, joinRecord[L, R]]
 	closing
-	store            storehooks.JoinStore
+	store            *store.Join
 	rows             joinRowDecoder[joinRecord[L, R]]
 	window           join.Window
 	kind             join.Kind
@@ -86,7 +85,7 @@ func newJoin[K, L, R, O any](t *flow.Env, s JoinSpec[K, L, R, O], reach [2]int64
 		return nil, err
 	}
 	quiet := [2]bool{!s.Kind.Keeps(join.Left), !s.Kind.Keeps(join.Right)}
-	store, err := storehooks.OpenJoin(part, log, store.Wait{Reach: reach, Grace: s.Window.GraceMs(), Quiet: quiet}, progress)
+	rows, err := store.OpenJoin(part, log, store.Wait{Reach: reach, Grace: s.Window.GraceMs(), Quiet: quiet}, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -95,11 +94,11 @@ func newJoin[K, L, R, O any](t *flow.Env, s JoinSpec[K, L, R, O], reach [2]int64
 			Node: s.Node, Policy: s.Policy, Descriptor: s.Descriptor, Key: s.Key, Value: joinRecordSerde[L, R]{s.Left, s.Right},
 			Delay: s.Delay,
 		}},
-		closing: closing{store.(closingStore)}, store: store, window: s.Window, kind: s.Kind, next: s.Next,
+		closing: closing{rows}, store: rows, window: s.Window, kind: s.Kind, next: s.Next,
 		left: newJoinValues(s.Left), right: newJoinValues(s.Right),
 		outputLag: s.Window.HoldMs(s.Kind), step: 1, reportedDeadline: math.MaxInt64,
 	}
-	op.rows.store, op.rows.serde = store, op.Spec.Value
+	op.rows.store, op.rows.serde = rows, op.Spec.Value
 	op.joiner = joinerOnCopies(s.Joiner, op.left.copy, op.right.copy)
 	if s.Joiner.Where == nil && s.Policy != nil && s.Policy.Retry == 0 {
 		op.ownedPair = s.Joiner.Pair
@@ -248,7 +247,7 @@ func (op *Join[K, L, R, O]) emitMatches(c *flow.Context, k K, current join.Row) 
 
 // nextRow returns the next candidate for a match with its lag and encoded value. It returns nil at the end, or after
 // failing the task.
-func (op *Join[K, L, R, O]) nextRow(c *flow.Context) (r *storehooks.JoinRow, lag int64, value []byte) {
+func (op *Join[K, L, R, O]) nextRow(c *flow.Context) (r *store.JoinRow, lag int64, value []byte) {
 	r, err := op.store.Next()
 	if r != nil {
 		if lag, value, err = splitJoinRecord(r.Value); err != nil {
@@ -263,7 +262,7 @@ func (op *Join[K, L, R, O]) nextRow(c *flow.Context) (r *storehooks.JoinRow, lag
 }
 
 // emitPair joins the current record, which is on the given side, with a buffered row. It reports whether they match.
-func (op *Join[K, L, R, O]) emitPair(c *flow.Context, k K, side join.Side, r *storehooks.JoinRow, value []byte) bool {
+func (op *Join[K, L, R, O]) emitPair(c *flow.Context, k K, side join.Side, r *store.JoinRow, value []byte) bool {
 	left, right, owned := op.record.left, op.record.right, op.ownedPair != nil
 	var err error
 	if side == join.Left {
@@ -376,11 +375,11 @@ func (op *Join[K, L, R, O]) Fire(c *flow.Context, watermark int64, limit int) (b
 	if watermark != math.MaxInt64 {
 		watermark &^= op.step - 1
 	}
-	return op.store.Close(watermark, limit, func(r *storehooks.JoinRow) error { return op.emitUnmatched(c, r) })
+	return op.store.Close(watermark, limit, func(r *store.JoinRow) error { return op.emitUnmatched(c, r) })
 }
 
 // emitUnmatched emits the outer join result for a record that had no match.
-func (op *Join[K, L, R, O]) emitUnmatched(c *flow.Context, row *storehooks.JoinRow) error {
+func (op *Join[K, L, R, O]) emitUnmatched(c *flow.Context, row *store.JoinRow) error {
 	r, err := op.rows.decode(row)
 	if err != nil {
 		return err

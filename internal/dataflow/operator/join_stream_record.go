@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/data/remedy"
-	"github.com/weirstream/weir/internal/data/storehooks"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
 )
@@ -31,7 +31,7 @@ type joinRecordSerde[L, R any] struct {
 // Flags of an encoded joinRecord.
 const (
 	isRight        = 1
-	isMatched      = storehooks.Matched
+	isMatched      = store.Matched
 	knownJoinFlags = isRight | isMatched
 )
 
@@ -96,5 +96,5 @@ func (s joinRecordSerde[L, R]) Describe() string { return DescribeJoinBuffer(s.l
 
 // DescribeJoinBuffer returns the store descriptor's encoding name for a stream-stream join.
 func DescribeJoinBuffer(left, right any) string {
-	return storehooks.JoinEncoding + serde.Describe(left) + "," + serde.Describe(right) + ")"
+	return "join(" + serde.Describe(left) + "," + serde.Describe(right) + ")"
 }

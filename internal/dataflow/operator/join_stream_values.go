@@ -2,7 +2,7 @@ package operator
 
 import (
 	"github.com/weirstream/weir/internal/data/deepcopy"
-	"github.com/weirstream/weir/internal/data/storehooks"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -29,25 +29,25 @@ func (j *joinValues[V]) toKeep(v V) any {
 }
 
 // read returns the value of the store's current row, whose encoding is given. If owned is set, the caller may change it.
-func (j *joinValues[V]) read(store storehooks.JoinStore, r *storehooks.JoinRow, encoded []byte, owned bool) (v V, err error) {
+func (j *joinValues[V]) read(rows *store.Join, r *store.JoinRow, encoded []byte, owned bool) (v V, err error) {
 	mustCopy := owned && j.copy != nil
 	if kept, ok := r.Decoded.(*V); ok {
 		if mustCopy && !r.Used {
-			store.Keep(nil)
+			rows.Keep(nil)
 			return *kept, nil
 		}
 		if v = *kept; !r.Used {
-			store.Keep(kept)
+			rows.Keep(kept)
 		}
 	} else {
 		if v, err = j.serde.Decode(encoded); err != nil || j.cheap {
 			return v, err
 		}
 		if !r.Used {
-			store.Keep(nil)
+			rows.Keep(nil)
 			return v, nil
 		}
-		if !store.Keep(new(v)) {
+		if !rows.Keep(new(v)) {
 			return v, nil
 		}
 	}

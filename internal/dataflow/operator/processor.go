@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/callhooks"
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
@@ -121,7 +120,7 @@ type processor struct {
 	lastAtEnd        int64  // with Closes: the latest timer that the end of a bounded run has fired
 	hasWarned        bool   // see warnOfErased
 
-	eventTimers timerFinder
+	eventTimers store.TimerList
 	schedules   wallSchedules
 	batches     batchTimers
 }
@@ -143,7 +142,7 @@ func openProcessor(t *flow.Env, p Processor, typed typedProcessor) (*processor, 
 		op.UseHeaders(&p.Call.Headers)
 		p.Call.Resumed = progress.Closed
 	}
-	op.eventTimers, op.schedules = op.finderOf(store.EventTime, false), wallSchedules{op.finderOf(store.WallTime, true), math.MinInt64}
+	op.eventTimers, op.schedules = op.Pieces.TimersOf(store.EventTime, false), wallSchedules{op.Pieces.TimersOf(store.WallTime, true), math.MinInt64}
 	if p.MayBatch && t.Backfill == nil { // a side run fires no wall-clock timers
 		op.batches = newBatchTimers(op)
 	}
@@ -185,7 +184,7 @@ func (op *processor) push(c *flow.Context, process func() error) {
 	if !ok {
 		return
 	}
-	if op.batches.find != nil {
+	if op.batches.wall != nil {
 		if op.endBatches(c, key, now); c.Err != nil {
 			return
 		}
@@ -375,13 +374,13 @@ func (op *processor) NextResult() int64 { return op.NextDue(store.EventTime) }
 // Fire implements flow.Stateful. It fires event-time timers and expires state, in time order.
 func (op *processor) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
 	atEnd := watermark == math.MaxInt64
-	more, err := op.FireStep(c, storehooks.TimerStep{At: watermark, Horizon: watermark, AtEnd: atEnd, Last: atEnd}, limit)
+	more, err := op.FireStep(c, store.TimerStep{At: watermark, Horizon: watermark, AtEnd: atEnd, Last: atEnd}, limit)
 	op.ended = atEnd && !more
 	return more, err
 }
 
 // FireStep is Fire for a task that fires one deadline at a time.
-func (op *processor) FireStep(c *flow.Context, s storehooks.TimerStep, limit int) (bool, error) {
+func (op *processor) FireStep(c *flow.Context, s store.TimerStep, limit int) (bool, error) {
 	if s.Last {
 		op.Ending()
 	}
@@ -405,13 +404,13 @@ func (op *processor) WallDeadline() int64 { return op.NextWall() }
 
 // FireWall implements flow.Clocked.
 func (op *processor) FireWall(c *flow.Context, now int64, limit int) (bool, error) {
-	more, err := op.fireTimers(c, store.WallTime, storehooks.TimerStep{At: now, Horizon: now}, limit)
+	more, err := op.fireTimers(c, store.WallTime, store.TimerStep{At: now, Horizon: now}, limit)
 	op.wall = op.NextWall()
 	return more, err
 }
 
 // fireTimers fires up to about limit due timers of one clock, and reports whether more may be due.
-func (op *processor) fireTimers(c *flow.Context, by store.Clock, s storehooks.TimerStep, limit int) (bool, error) {
+func (op *processor) fireTimers(c *flow.Context, by store.Clock, s store.TimerStep, limit int) (bool, error) {
 	for limit > 0 {
 		a, ok, expired, err := op.Pieces.RingStep(by, s, limit)
 		if limit -= expired; err != nil || !ok {
@@ -430,7 +429,7 @@ func (op *processor) fireTimers(c *flow.Context, by store.Clock, s storehooks.Ti
 
 // fireTimer invokes the user's timer callback. The output of an event-time timer has the timer's time, and carries the
 // watermark just before that or the fired watermark, whichever is later.
-func (op *processor) fireTimer(c *flow.Context, by store.Clock, a store.Alarm, s storehooks.TimerStep) error {
+func (op *processor) fireTimer(c *flow.Context, by store.Clock, a store.Alarm, s store.TimerStep) error {
 	if err := op.typed.setKey(a.Key); err != nil {
 		return fmt.Errorf("operator %s: cannot decode state store key %q: %w", c.Env.Names[op.user.Node], a.Key, err)
 	}

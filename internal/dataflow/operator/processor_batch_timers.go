@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 )
@@ -21,8 +20,8 @@ import (
 // maxPassingRecords have written to such a map while a timer was overdue, no timer of the processor waits. That ends when records have
 // canceled each of its timers, which only a timeout has a use for.
 type batchTimers struct {
-	find  timerFinder         // nil if all timers are timeouts
-	usage []*storehooks.Usage // of the processor's own store, followed by the shared ones
+	wall  store.TimerList // nil if all timers are timeouts
+	usage []*store.Usage  // of the processor's own store, followed by the shared ones
 
 	taskWrites int // their sum at the last record that found an overdue timer
 	collected  int // how often it has grown since a record found none
@@ -32,9 +31,9 @@ type batchTimers struct {
 const maxPassingRecords = 32
 
 func newBatchTimers(op *processor) batchTimers {
-	b := batchTimers{find: op.finderOf(store.WallTime, false), usage: []*storehooks.Usage{storehooks.UsageOf(op.Pieces)}}
+	b := batchTimers{wall: op.Pieces.TimersOf(store.WallTime, false), usage: []*store.Usage{op.Pieces.Usage()}}
 	for _, s := range op.user.Shared {
-		b.usage = append(b.usage, storehooks.UsageOf(s.op.Pieces))
+		b.usage = append(b.usage, s.op.Pieces.Usage())
 	}
 	return b
 }
@@ -66,15 +65,15 @@ func (op *processor) endBatches(c *flow.Context, key []byte, now int64) {
 	}
 	b.countTaskWrites()
 	var ended []store.Alarm
-	overdue := op.findTimers(c, b.find, key, math.MinInt64, until)
+	overdue := op.findTimers(c, b.wall, key, math.MinInt64, until)
 	for i, a := range overdue {
 		isLater := a.At < c.Time && c.Time <= now // a time in the future does not tell when the record arrived
-		if records, isRepeated := storehooks.PassTimer(a); records > maxPassingRecords || isRepeated || isLater {
+		if records, isRepeated := a.Pass(); records > maxPassingRecords || isRepeated || isLater {
 			ended = overdue[:i+1]
 		}
 	}
 	for _, a := range ended {
-		due := op.findTimers(c, b.find, key, math.MinInt64, until) // a callback may have changed the other timers
+		due := op.findTimers(c, b.wall, key, math.MinInt64, until) // a callback may have changed the other timers
 		if i := slices.IndexFunc(due, func(d store.Alarm) bool { return d.Timer == a.Timer }); i >= 0 && c.Err == nil {
 			op.fireOutOfTurn(c, store.WallTime, due[i])
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 )
@@ -87,18 +86,10 @@ func (op *processor) warnOfErased(c *flow.Context, key []byte, held []store.Alar
 		"hint", "put SortByTime before the processor, so that records wait for the watermark too")
 }
 
-// A timerFinder is a result of storehooks.TimersOf.
-type timerFinder = func(after, until int64) []store.Alarm
-
-func (op *processor) finderOf(clock store.Clock, schedules bool) timerFinder {
-	find, _ := storehooks.TimersOf(op.Pieces, clock, schedules).(timerFinder)
-	return find
-}
-
-// findTimers uses a timerFinder outside of a call.
-func (op *processor) findTimers(c *flow.Context, find timerFinder, key []byte, after, until int64) []store.Alarm {
+// findTimers returns the Alarms of a key outside of a call.
+func (op *processor) findTimers(c *flow.Context, timers store.TimerList, key []byte, after, until int64) []store.Alarm {
 	op.Begin(key, c.Time, op.fired(c), false)
-	found := find(after, until)
+	found := timers.Alarms(after, until)
 	if !op.endCall(c) {
 		return nil
 	}
@@ -118,7 +109,7 @@ func (op *processor) tryBeforeTimers(c *flow.Context, key []byte, due []store.Al
 	ok := op.run(c, op.fired(c), process)
 	op.user.Call.IsTrial = false
 
-	kept := op.eventTimers(math.MinInt64, due[len(due)-1].At)
+	kept := op.eventTimers.Alarms(math.MinInt64, due[len(due)-1].At)
 	erased := slices.DeleteFunc(slices.Clone(due), func(a store.Alarm) bool { return isKept(a, kept) })
 	if op.user.HidesTimers && len(op.user.Call.sent) > 0 { // its output could fire a timer that the output of these would postpone
 		erased = due
@@ -148,11 +139,11 @@ func (op *processor) fireEarly(c *flow.Context, key []byte, erased []store.Alarm
 	}
 }
 
-// fireOutOfTurn fires a timer that a timerFinder has returned.
+// fireOutOfTurn fires a timer that a store.TimerList has returned.
 func (op *processor) fireOutOfTurn(c *flow.Context, by store.Clock, a store.Alarm) {
 	record := *c
 	c.Part, c.Via, c.Pair, c.Maker, c.Row = 0, 0, 0, 0, "" // the identity of a timer's output must not depend on what has made it fire
-	if err := op.fireTimer(c, by, a, storehooks.TimerStep{At: a.At, Horizon: a.At}); err != nil {
+	if err := op.fireTimer(c, by, a, store.TimerStep{At: a.At, Horizon: a.At}); err != nil {
 		c.Fail(err)
 	}
 	record.Err = c.Err

@@ -3,7 +3,6 @@ package operator
 import (
 	"math"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/store"
 )
 
@@ -11,7 +10,7 @@ import (
 //
 // A callback that sets its timer relative to the watermark is periodic, so it skips a gap by the rule for periods. Otherwise a timer of
 // one second would fire 31 million times for a timestamp that is a year ahead.
-func timerWatermark(a store.Alarm, s storehooks.TimerStep) (watermark int64, skips bool) {
+func timerWatermark(a store.Alarm, s store.TimerStep) (watermark int64, skips bool) {
 	switch period := max(a.At-a.Set, 1); {
 	case s.Last:
 		return math.MaxInt64, false

@@ -9,8 +9,8 @@ import (
 
 // wallSchedules lets the wall-clock schedules of a processor fire while its timers wait for lag. The store has one queue for both.
 type wallSchedules struct {
-	find timerFinder // nil if there are none
-	next int64       // a lower bound for the time of the next one
+	find store.TimerList // nil if there are none
+	next int64           // a lower bound for the time of the next one
 }
 
 // ScheduleDeadline implements flow.Clocked.

@@ -3,7 +3,6 @@ package operator
 import (
 	"fmt"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
@@ -17,7 +16,7 @@ import (
 type timeBuffer[K, V, S any] struct {
 	base[K, V, S]
 	closing
-	store            storehooks.JoinStore
+	store            *store.Join
 	rows             joinRowDecoder[S]
 	wait             store.Wait
 	keepsDecoded     bool   // decoding would cost more than an allocation
@@ -32,11 +31,11 @@ func (b *timeBuffer[K, V, S]) open(t *flow.Env, s Spec[K, V, S], grace int64) er
 		return err
 	}
 	b.Spec, b.wait, b.keepsDecoded = s, store.Wait{Grace: grace}, !serde.Total(s.Value)
-	if b.store, err = storehooks.OpenJoin(part, log, b.wait, progress); err != nil {
+	if b.store, err = store.OpenJoin(part, log, b.wait, progress); err != nil {
 		return err
 	}
 	b.rows = joinRowDecoder[S]{store: b.store, serde: s.Value}
-	b.closing, b.reportedDeadline = closing{b.store.(closingStore)}, b.store.NextVisit()
+	b.closing, b.reportedDeadline = closing{b.store}, b.store.NextVisit()
 	return nil
 }
 
@@ -75,7 +74,7 @@ func (b *timeBuffer[K, V, S]) add(c *flow.Context, key []byte, value S) (err err
 
 // release passes up to limit records that are due to visit, with their encoded keys, and reports whether more are due.
 func (b *timeBuffer[K, V, S]) release(watermark int64, limit int, visit func(key string, r *store.Row[S]) error) (more bool, err error) {
-	more, err = b.store.Close(watermark, limit, func(row *storehooks.JoinRow) error {
+	more, err = b.store.Close(watermark, limit, func(row *store.JoinRow) error {
 		r, err := b.rows.decode(row)
 		if err != nil {
 			return err

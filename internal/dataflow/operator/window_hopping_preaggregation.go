@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
@@ -16,7 +15,6 @@ type sliced[K, V, A any] struct {
 	base[K, V, A]
 	closing
 	store            *store.Slices[A]
-	complete         func(*store.Row[A]) error // see storehooks.ContainSlicePanics
 	fixed            window.Fixed
 	reportedDeadline int64 // earliest deadline reported to the task
 }
@@ -33,7 +31,6 @@ func Sliced[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Fixed) (flow.Pus
 	}
 	op := &sliced[K, V, A]{base: base[K, V, A]{Spec: s}, closing: closing{rows}, store: rows, fixed: w}
 	op.reportedDeadline = rows.Deadline()
-	op.complete = storehooks.ContainSlicePanics(rows).(func(*store.Row[A]) error)
 	op.initGuard()
 	t.Register(op)
 	push := op.push
@@ -99,7 +96,7 @@ func (op *sliced[K, V, A]) push(c *flow.Context, k K, v V) {
 // Fire implements flow.Stateful: it closes windows.
 func (op *sliced[K, V, A]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
 	more, err := op.store.Close(watermark, limit, func(r *store.Row[A]) error {
-		failure, err := computeResult(c, op.Policy, func() error { return op.complete(r) })
+		failure, err := computeResult(c, op.Policy, func() error { return op.store.Complete(r) })
 		if err != nil {
 			return err
 		}
@@ -126,7 +123,7 @@ func (op *sliced[K, V, A]) Each(f func(key any, w window.Span, value any) bool) 
 	all := func(f func(key string, r *store.Row[A]) bool) error {
 		var failure, failed error
 		err := op.store.All(func(key string, r *store.Row[A]) bool {
-			failure, failed = recovering(func() error { return op.complete(r) })
+			failure, failed = recovering(func() error { return op.store.Complete(r) })
 			return failed == nil && (failure != nil || f(key, r))
 		})
 		return errors.Join(err, failed)

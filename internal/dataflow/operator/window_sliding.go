@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
@@ -20,7 +19,6 @@ type sliding[K, V, P, A any] struct {
 	base[K, V, A]
 	closing
 	store  *store.Sliding[P]
-	values storehooks.SlidingValues[*store.Row[P], P]
 	window window.Slide
 	funcs  partialFuncs[V, P, A]
 	guard  *Guard[V, P] // nil for lists of values, which change only after the user function has returned
@@ -52,7 +50,7 @@ func Sliding[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Slide) (flow.Pu
 		op.guard = NewGuard[V](s.Policy, s.Value, false)
 	}
 	sums.weigh = func(g *store.Times[A], n int) { op.store.Weigh(g, n) }
-	sums.read = func(r *store.Row[A]) (A, error) { return op.values.Read(r) }
+	sums.read = func(r *store.Row[A]) (A, error) { return op.store.ReadValue(r) }
 	return op.open(t, s, w, partialFuncs[V, A, A]{value: s.Value, add: s.Fold.Add, sum: sums.sum, invalidate: sums.invalidate})
 }
 
@@ -68,7 +66,7 @@ func SlidingValues[K, V, A any](t *flow.Env, s Spec[K, V, A], value serde.Serde[
 		}
 		a, existed := none, false
 		for _, r := range rows {
-			values, err := op.values.Read(r)
+			values, err := op.store.ReadValue(r)
 			if err != nil {
 				return a, err
 			}
@@ -95,7 +93,6 @@ func (op *sliding[K, V, P, A]) open(t *flow.Env, s Spec[K, V, A], w window.Slide
 		return nil, err
 	}
 	op.base, op.closing, op.store, op.window, op.funcs = base[K, V, A]{Spec: s}, closing{rows}, rows, w, p
-	op.values = storehooks.EvictSlidingValues(rows).(storehooks.SlidingValues[*store.Row[P], P])
 	op.reportedDeadline, op.firstChanged = rows.Deadline(), map[*store.Times[P]]int64{}
 	t.Register(op)
 	return op.push, nil
@@ -127,7 +124,7 @@ func (op *sliding[K, V, P, A]) push(c *flow.Context, k K, v V) {
 	}
 	r := op.store.Find(g, c.Time, from, op.window.FirstOpen(fired))
 	if r != nil {
-		if err := op.values.Load(r); err != nil {
+		if err := op.store.LoadValue(r); err != nil {
 			c.Fail(err)
 			return
 		}

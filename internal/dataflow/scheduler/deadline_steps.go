@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -38,7 +38,7 @@ func (s *deadlineSteps) enabled() bool { return len(s.emitters) > 0 }
 
 // A timerOperator is a processor, which must know more about a step than where it ends.
 type timerOperator interface {
-	FireStep(c *flow.Context, s storehooks.TimerStep, limit int) (more bool, err error)
+	FireStep(c *flow.Context, s store.TimerStep, limit int) (more bool, err error)
 	HasTimerBy(ms int64) (bool, error)
 }
 
@@ -139,7 +139,7 @@ func (s *Scheduler) fireOperator(o *Operator, at, horizon int64, limit int) (mor
 	if !ok {
 		return s.fireResult(o.Fire(s.ctx, at, limit))
 	}
-	st := storehooks.TimerStep{At: at, AtEnd: horizon == watermark.Infinite}
+	st := store.TimerStep{At: at, AtEnd: horizon == watermark.Infinite}
 	for _, up := range upstream {
 		if !st.AtEnd || up.hasResultsLeft {
 			horizon = min(horizon, flow.Behind(up.nextResult(), o.delay+1))

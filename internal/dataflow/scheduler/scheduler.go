@@ -39,7 +39,7 @@ type Reader interface {
 	KeepsOrder() bool
 	// BeginDeadline announces the results of a deadline, which is a value of the task's watermark.
 	BeginDeadline(deadline int64)
-	// SkippedPeriods returns a counter for storehooks.TimerStep.Skips if the watermark jumps with the commits of other tasks, or else nil.
+	// SkippedPeriods returns a counter for store.TimerStep.Skips if the watermark jumps with the commits of other tasks, or else nil.
 	SkippedPeriods() *int64
 }
 

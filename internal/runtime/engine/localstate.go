@@ -11,7 +11,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/store"
 )
 
@@ -84,7 +83,7 @@ func (l *localState) repair(ctx context.Context, err error, beforeDiscard func()
 	for len(l.repairs) > 0 && now.Sub(l.repairs[0].at) > repairWindow {
 		l.repairs = l.repairs[1:]
 	}
-	earlier := slices.DeleteFunc(slices.Clone(l.repairs), func(r pastRepair) bool { return !storehooks.SharePartitions(r.failure, failure) })
+	earlier := slices.DeleteFunc(slices.Clone(l.repairs), func(r pastRepair) bool { return !r.failure.SharesPartitionsWith(failure) })
 	if len(earlier) >= maxRepairs {
 		return fmt.Errorf("%w; this is the third corruption within %v, so the disk is unreliable: move the state directory to "+
 			"another disk and restart the app, which restores state from the changelogs", failure, now.Sub(earlier[0].at).Round(time.Second))

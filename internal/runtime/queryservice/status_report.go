@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/describe"
@@ -84,7 +83,7 @@ func (v activityView) stores(db *store.DB, r worker.TaskReport) (list []activity
 		if n.Kind != graph.Stateful || !isOpen || v.hides(n) {
 			continue
 		}
-		if disk, ok := storehooks.DiskBytes(db, n.Store.Name, r.ID.Partition); ok {
+		if disk, ok := db.PartitionDiskBytes(n.Store.Name, r.ID.Partition); ok {
 			list = append(list, activity.Store{Name: n.Declared(), Size: activity.Size{Disk: disk, Cache: cached}})
 		}
 	}

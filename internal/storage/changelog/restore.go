@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/coalesce"
@@ -107,7 +106,7 @@ func (r *Restorer) Restore(ctx context.Context, stores []Store) error {
 		return err
 	}
 	for _, s := range stores { // here it delays only this task, and no transaction is open
-		if err := storehooks.DropStaleDeadlines(s.Part, func() bool { return ctx.Err() == nil }); err != nil {
+		if err := s.Part.DropStaleDeadlines(func() bool { return ctx.Err() == nil }); err != nil {
 			return err
 		}
 	}
@@ -164,7 +163,7 @@ func (r *Restorer) plan(ctx context.Context, stores []Store, starts, ends []int6
 		if err != nil {
 			return nil, err
 		}
-		if err := storehooks.PrepareJoin(s.Part, s.Outer); err != nil {
+		if err := s.Part.PrepareJoin(s.Outer); err != nil {
 			return nil, err
 		}
 		if j.next < j.end {

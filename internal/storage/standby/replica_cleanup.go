@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/internal/kafka/assignor"
@@ -126,7 +125,7 @@ func (k *Manager) cleanUp(ctx context.Context, t assignor.Task, c *replica, late
 		case !proceed():
 			return
 		case !n.ClosesRows():
-			err = storehooks.DropStaleDeadlines(s.Part, proceed)
+			err = s.Part.DropStaleDeadlines(proceed)
 		case commit != nil:
 			err = dropClosed(s.Part, n, scheduler.ClosedInAnyRelease(commit.offsets, sub, n), proceed)
 		}
@@ -143,12 +142,12 @@ func dropClosed(part *store.Partition, n *graph.Node, closed int64, proceed func
 	case closed == watermark.None:
 		return nil
 	case n.Rows.Keys == graph.JoinKeys:
-		return storehooks.DropClosedJoinRows(part, n.Rows.Wait, closed)
+		return part.DropClosedJoinRows(n.Rows.Wait, closed)
 	}
-	return storehooks.DropClosedWindows(part, func(ms int64) bool { return closesAt(n, ms) <= closed }, proceed)
+	return part.DropClosedWindows(func(ms int64) bool { return closesAt(n, ms) <= closed }, proceed)
 }
 
-// closesAt returns the watermark at which the last window closes that needs a row. ms is as in storehooks.DropClosedWindows.
+// closesAt returns the watermark at which the last window closes that needs a row. ms is as in Partition.DropClosedWindows.
 func closesAt(n *graph.Node, ms int64) int64 {
 	switch rows := &n.Rows; {
 	case rows.Keys == graph.SessionKeys:

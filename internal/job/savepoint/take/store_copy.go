@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weirstream/weir/internal/data/storehooks"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/changelog"
@@ -33,7 +32,7 @@ func openStoreCopy(t *taker, s *subject, dir string) (*storeCopy, error) {
 	if err != nil {
 		return nil, err
 	}
-	storehooks.OptimizeForScans(db)
+	db.OptimizeForScans()
 	c := &storeCopy{taker: t, db: db, stores: map[client.TopicPartition]changelog.Store{}}
 	c.restorer = &changelog.Restorer{
 		Options: t.consumerOptions(), Client: t.client, Log: command.WarningsOnly(t.job.Log),
