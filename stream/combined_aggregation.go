@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
@@ -59,15 +58,4 @@ func mergeKind(isExact bool) graph.MergeKind {
 		return graph.ExactMerge
 	}
 	return graph.InexactMerge
-}
-
-func init() {
-	planhooks.CoalesceChanges = func(top any, name string) { top.(*Topology).graph.CoalesceChanges(name) }
-	planhooks.NeverFails = func(top any, name string) { top.(*Topology).graph.NeverFails(name) }
-	planhooks.SingleWriter = func(top any, name string) { top.(*Topology).graph.SingleWriter(name) }
-	planhooks.MergeValues = func(top any, name string) { top.(*Topology).graph.MergeValues(name) }
-	planhooks.InitialRecord = func(top any, name, key string, value any) {
-		top.(*Topology).graph.SetInitialRecord(name, graph.InitialRecord{Key: key, Value: value})
-	}
-	planhooks.ForceCombining = func(top any, mode func() planhooks.Combining) { top.(*Topology).graph.ForcedCombining = mode }
 }

@@ -1,15 +1,11 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-func init() {
-	planhooks.FollowsClock = func(top any, name string) { top.(*Topology).graph.DeclareFollowsClock(name) }
-	planhooks.CorrectOwnKeys = BackfillOption{others: &graph.BackfillOptions{CorrectOwnKeys: true}}
-}
+func init() { graph.Of = func(top any) *graph.Graph { return top.(*Topology).graph } }
 
 // Locate sets the location of the operators and declarations that are added from now on, such as "job.sql:12". Errors, "streamrun
 // describe" and the console show it instead of the calling Go code, which an empty location selects again. For a location in a .sql

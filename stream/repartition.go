@@ -4,16 +4,11 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/serde"
 )
-
-func init() {
-	planhooks.Untimed = func(top any, name string) { top.(*Topology).graph.DeclareUntimed(name) }
-}
 
 // Repartition sends each record through the repartition topic called name to the task that owns its key. Event time,
 // watermarks and headers are preserved.

@@ -1,18 +1,10 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 )
-
-func init() {
-	planhooks.KeepUnchanged = func(top any) {
-		nodes := top.(*Topology).graph.Nodes
-		nodes[len(nodes)-1].AllUpdates = true
-	}
-}
 
 // Change is one change of a table row. Old is nil if the row was inserted, and New is nil if it was deleted or has expired.
 type Change[V any] struct {

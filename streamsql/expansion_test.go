@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/stream"
@@ -261,7 +261,7 @@ func TestNewTopicIsNotReducedBeforeADeployedStore(t *testing.T) {
 	require.False(t, slices.ContainsFunc(p.SQL[0].Reductions, isEnabled))
 }
 
-func isEnabled(r *planhooks.Reduction) bool { return r.Enabled.Load() }
+func isEnabled(r *graph.Reduction) bool { return r.Enabled.Load() }
 
 func TestTiesAmongElementsAreBrokenByTheWholeParent(t *testing.T) {
 	for _, query := range []string{

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/data/callhooks"
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -40,7 +40,7 @@ func addGuard[K, V any](top *stream.Topology, rows stream.Stream[K, V], name str
 	guarded := rows.Process(name, func(op *stream.Operator) *newestGuard[K, V] {
 		return &newestGuard[K, V]{newHistoryStore[K](op), newUnitCheck[K](op, name, finder)}
 	})
-	planhooks.Guard(top, name)
+	graph.Of(top).DeclareGuard(name)
 	for _, variable := range append(deletedVariables[:], unitsVariable) {
 		top.PlaceEntries(name+"."+variable, func(key K) K { return key })
 	}

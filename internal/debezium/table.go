@@ -5,16 +5,16 @@ import (
 	"errors"
 	"reflect"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/stream"
 )
 
 // Table implements its namesake in event/debezium.
 func Table[K, V any](top *stream.Topology, topic string, opts ...stream.SourceOption) stream.Table[K, V] {
 	var rows stream.Stream[K, V]
-	planhooks.Upserts(top, func() { rows = upserts[K, V](top, topic, opts) })
+	graph.Of(top).DeclareUpserts(func() { rows = upserts[K, V](top, topic, opts) })
 	table := rows.ToTable(topic)
-	planhooks.KeepGeneratedNames(top, 2) // SetHeaders and the guard
+	graph.Of(top).KeepGeneratedNames(2) // SetHeaders and the guard
 	return table
 }
 

@@ -51,7 +51,7 @@ type Context struct {
 	Env *Env
 }
 
-// InitialTime is the event time of an initial record; see planhooks.InitialRecord. The wall clock would be ahead of a backlog, and would
+// InitialTime is the event time of an initial record; see graph.Graph.SetInitialRecord. The wall clock would be ahead of a backlog, and would
 // stay the timestamp of the row.
 const InitialTime = 0
 

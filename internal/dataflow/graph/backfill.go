@@ -23,7 +23,7 @@ type BackfillOptions struct {
 	RepeatCalls  bool
 	CorrectSinks bool
 
-	CorrectOwnKeys bool // see planhooks.CorrectOwnKeys; CorrectSinks overrides it
+	CorrectOwnKeys bool // see Graph.CorrectOwnKeys; CorrectSinks overrides it
 }
 
 // With returns the options of both.
@@ -49,6 +49,14 @@ func (g *Graph) Backfill(b Backfill) {
 			b.subject())
 	default:
 		g.backfills = append(g.backfills, b)
+	}
+}
+
+// CorrectOwnKeys is like the option CorrectSinks for the backfill called name, but for a user who has not promised that the application is
+// the only writer of its sinks. The backfill deletes only keys that the application has written, and needs no Read on the sinks.
+func (g *Graph) CorrectOwnKeys(name string) {
+	if i := slices.IndexFunc(g.backfills, func(b Backfill) bool { return b.Name == name }); i >= 0 {
+		g.backfills[i].CorrectOwnKeys = true
 	}
 }
 

@@ -22,7 +22,7 @@ const (
 	InexactMerge             // the result may depend on the order or the grouping of the records
 	ExactMerge               // given Node.AnyOrder, it depends on neither
 	UnfailingMerge           // like ExactMerge, and no record or merge can fail
-	ValueMerge               // a processor that receives them as values; see planhooks.MergeValues
+	ValueMerge               // a processor that receives them as values; see Graph.MergeValues
 )
 
 // AddCombine adds an operator that folds records until the commit. Generated names stay as they are without it, because generated code
@@ -34,7 +34,8 @@ func (g *Graph) AddCombine(parent *Node) *Node {
 	return n
 }
 
-// CoalesceChanges implements planhooks.CoalesceChanges.
+// CoalesceChanges declares that the readers of the Changes of an aggregation need neither each intermediate row nor their order, so its
+// repartition can combine.
 func (g *Graph) CoalesceChanges(name string) {
 	g.declareAfterCheck(name, func(table *Node) {
 		table.coalescesChanges = true
@@ -48,7 +49,7 @@ func (g *Graph) CoalesceChanges(name string) {
 	})
 }
 
-// NeverFails implements planhooks.NeverFails.
+// NeverFails declares that an exact aggregation can neither fail to add nor to merge, so it can combine under any error policy.
 func (g *Graph) NeverFails(name string) {
 	g.declareAfterCheck(name, func(table *Node) {
 		if table.Merges == ExactMerge {
@@ -57,12 +58,14 @@ func (g *Graph) NeverFails(name string) {
 	})
 }
 
-// SingleWriter implements planhooks.SingleWriter.
+// SingleWriter declares that a ToTable receives all records of a key from one task, and that the last of them is the same for any order of
+// that task's input. The table then makes no task ordered.
 func (g *Graph) SingleWriter(name string) {
 	g.declareAfterCheck(name, func(table *Node) { table.AnyOrder = true })
 }
 
-// MergeValues implements planhooks.MergeValues.
+// MergeValues declares that the Combine directly before the repartition of a processor emits partial aggregates, one per accumulator, which
+// only a processor with the same name and signature understands. If the repartition cannot combine, every value passes.
 func (g *Graph) MergeValues(name string) {
 	g.declareAfterCheck(name, func(processor *Node) {
 		processor.Merges = ValueMerge

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
@@ -30,7 +29,7 @@ type Plan struct {
 	Dropped          []string             // stores ("name") and fields ("name:field") that may be abandoned
 	ResumeWatermarks map[string]time.Time // for tasks whose offsets have no metadata, by task ID such as "0_1", or AllTasks
 
-	ForcedCombining func() planhooks.Combining // nil except in tests
+	ForcedCombining func() flow.Combining // nil except in tests
 
 	subs       []*Sub // by node ID
 	codec      CodecFunc

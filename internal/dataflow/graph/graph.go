@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -31,7 +30,7 @@ type Graph struct {
 	Codec      CodecFunc
 	SQL        SQLFiles
 
-	ForcedCombining func() planhooks.Combining // nil except in tests
+	ForcedCombining func() flow.Combining // for tests; each empty buffer calls it, possibly on several goroutines at once
 
 	errs          []error
 	names         map[string]*Node
@@ -97,9 +96,9 @@ type Node struct {
 	Guards      bool  // a processor that only decides whether a record passes; see Graph.DeclareGuard
 	upserts     bool  // see Graph.DeclareUpserts
 	FromUpdates bool  // an Output that emits changed rows at each commit
-	AllUpdates  bool  // see planhooks.KeepUnchanged
+	AllUpdates  bool  // see Graph.KeepUnchanged
 	Combines    bool  // it folds records until the next commit; see Graph.AddCombine
-	catchesUp   bool  // see planhooks.FollowsClock
+	catchesUp   bool  // see Graph.DeclareFollowsClock
 	Regroups    bool  // it computes the groups of a table's rows
 	SetsPolicy  bool  // it does nothing but change the error policy
 
@@ -127,7 +126,7 @@ type Node struct {
 	Reader     *Reader
 	Redeclared *Reader  // set on an additional declaration of the parent's topic
 	Pattern    *Pattern // topic pattern; nil after Plan.Expand
-	untimed    bool     // see planhooks.Untimed
+	untimed    bool     // see Graph.DeclareUntimed
 
 	// Database sink.
 	Database *flow.Database
@@ -173,7 +172,7 @@ type Node struct {
 	Aggregates map[string]string // the functions of Summarize, by the encoded path of their field
 	Functions  []string          // the names of the user's functions, except for function literals
 
-	Reductions []*planhooks.Reduction // that can apply to its rows
+	Reductions []*Reduction // that can apply to its rows
 
 	Rows RowAccess // how savepoints read, convert and move the node's rows
 

@@ -2,7 +2,8 @@ package graph
 
 import "slices"
 
-// DeclareUntimed implements planhooks.Untimed.
+// DeclareUntimed declares that no operator downstream of a repartition topic judges its records by event time. The watermark of its reader
+// then ignores it, unless that has no other input.
 func (g *Graph) DeclareUntimed(repartition string) {
 	g.declareAfterCheck(repartition, func(sink *Node) { sink.Twin.untimed = true })
 }

@@ -4,15 +4,16 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-
-	"github.com/weirstream/weir/internal/data/planhooks"
 )
 
 // SQLFiles lists the files that were compiled into a topology.
-type SQLFiles []*planhooks.SQLFile
+type SQLFiles []*SQLFile
+
+// AddSQLFile notes the file from which some operators were compiled.
+func (g *Graph) AddSQLFile(file *SQLFile) { g.SQL = append(g.SQL, file) }
 
 // Statements returns the tables and views, each after those that it reads.
-func (files SQLFiles) Statements() (all []*planhooks.Statement) {
+func (files SQLFiles) Statements() (all []*Statement) {
 	for _, f := range files {
 		all = append(all, f.Statements...)
 	}
@@ -20,13 +21,13 @@ func (files SQLFiles) Statements() (all []*planhooks.Statement) {
 }
 
 // StatementOf returns the table or view that has a store, repartition topic or database sink. It returns nil for other nodes.
-func (files SQLFiles) StatementOf(n *Node) *planhooks.Statement {
+func (files SQLFiles) StatementOf(n *Node) *Statement {
 	if n.Kind != Stateful && n.Kind != RepartitionSink && n.Kind != Database {
 		return nil
 	}
 	name, _, _ := strings.Cut(n.Declared(), "-")
 	for _, f := range files {
-		i := slices.IndexFunc(f.Statements, func(s *planhooks.Statement) bool { return s.Name == name })
+		i := slices.IndexFunc(f.Statements, func(s *Statement) bool { return s.Name == name })
 		if i >= 0 && strings.HasPrefix(n.Where, f.Name+":") {
 			return f.Statements[i]
 		}
@@ -54,7 +55,7 @@ func (files SQLFiles) Dropped() (all []string) {
 }
 
 // reductionsOf returns the reductions that can apply to the rows of a store or repartition topic.
-func (files SQLFiles) reductionsOf(name string) (all []*planhooks.Reduction) {
+func (files SQLFiles) reductionsOf(name string) (all []*Reduction) {
 	for _, f := range files {
 		for _, r := range f.Reductions {
 			if slices.Contains(r.Holders, name) {

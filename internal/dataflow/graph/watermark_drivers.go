@@ -103,7 +103,8 @@ func (p *Plan) Feeds(n *Node, matches func(*Node) bool) bool {
 // DependsOnPastClock reports whether the results of n depend on when its wall-clock timers have fired, which no backfill can repeat.
 func (n *Node) DependsOnPastClock() bool { return n.HasWallClockTimers() && !n.catchesUp }
 
-// DeclareFollowsClock implements planhooks.FollowsClock.
+// DeclareFollowsClock declares that the wall-clock timers of a processor only bring its output up to date, however late they fire. A
+// backfill can then fill it. The timers wait during the side run, and fire in the new release.
 func (g *Graph) DeclareFollowsClock(processor string) {
 	g.declareAfterCheck(processor, func(n *Node) { n.catchesUp = true })
 }

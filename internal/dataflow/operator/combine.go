@@ -2,7 +2,6 @@ package operator
 
 import (
 	"github.com/weirstream/weir/internal/data/deepcopy"
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
 )
@@ -69,7 +68,7 @@ func Combine[K, V, A any](t *flow.Env, s CombineSpec[K, V, A]) flow.Push[K, V] {
 
 func (op *combiner[K, V, A]) push(c *flow.Context, k K, v V) {
 	b := op.buffer
-	if c.NullKey || b.mode() == planhooks.Off && op.EmitsPartials {
+	if c.NullKey || b.mode() == flow.Off && op.EmitsPartials {
 		op.Next(c, k, v)
 		return
 	}

@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/window"
 )
@@ -36,8 +35,8 @@ type foldBuffer struct {
 	at   func(i int) *fold
 	emit func(c *flow.Context, i int)
 
-	current planhooks.Combining // changes only while the buffer is empty
-	key     []byte              // scratch
+	current flow.Combining // changes only while the buffer is empty
+	key     []byte         // scratch
 }
 
 const (
@@ -58,13 +57,13 @@ func newFoldBuffer(t *flow.Env, node int32, rows any, target *flow.PartialTarget
 }
 
 // mode returns how to treat the current record.
-func (b *foldBuffer) mode() planhooks.Combining {
+func (b *foldBuffer) mode() flow.Combining {
 	switch {
 	case len(b.index) > 0:
 	case b.env.AtLeastOnce, b.partials != nil && !b.partials.isAllowed(b.env):
 		// Without transactions, output is visible before the commit. Holding it would add latency, and hide changes that a failed attempt
 		// has published.
-		b.current = planhooks.Off
+		b.current = flow.Off
 	case b.env.ForcedCombining != nil:
 		b.current = b.env.ForcedCombining()
 	default:
@@ -87,7 +86,7 @@ func (b *foldBuffer) needsOrigin(c *flow.Context, to *flow.Topic) bool {
 // rowOf returns the row for b.key, of which the first keyBytes are the record key.
 func (b *foldBuffer) rowOf(keyBytes int) (i int) {
 	key := unsafe.String(unsafe.SliceData(b.key), len(b.key)) // valid until added has emitted the row
-	if b.current == planhooks.Buffered {
+	if b.current == flow.Buffered {
 		var ok bool
 		if i, ok = b.find(b.key); ok {
 			return i
@@ -111,7 +110,7 @@ func (b *foldBuffer) added(c *flow.Context, i int, f *fold) {
 		f.headers = b.linked(f.headers, c.Headers, existed)
 	}
 	hasDoubled := f.records >= minSizedRecords && f.records&(f.records-1) == 0
-	if b.current != planhooks.Buffered || hasDoubled && deepcopy.HeapSize(b.rows.Index(i)) > maxFoldBytes {
+	if b.current != flow.Buffered || hasDoubled && deepcopy.HeapSize(b.rows.Index(i)) > maxFoldBytes {
 		b.emitRow(c, i)
 	}
 }
@@ -122,7 +121,7 @@ func (b *foldBuffer) emitRow(c *flow.Context, i int) {
 	if f.records == 0 {
 		return
 	}
-	if b.current == planhooks.Buffered {
+	if b.current == flow.Buffered {
 		b.bypass.folded(f.records)
 	}
 	before := *c

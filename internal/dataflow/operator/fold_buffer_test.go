@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
 )
@@ -14,20 +13,20 @@ import (
 func TestBypassChoosesTheSmallerFormUntilTheNextTrial(t *testing.T) {
 	for name, c := range map[string]struct {
 		trial
-		want planhooks.Combining
+		want flow.Combining
 	}{
-		"short trial":                {trial{100, 100, 9000, 1, 30}, planhooks.Buffered},
-		"keys repeat":                {trial{1000, 100, 9000, 1, 30}, planhooks.Buffered},
-		"large accumulators":         {trial{1000, 100, 90_000, 1, 30}, planhooks.Off},
-		"unique keys, large records": {trial{1000, 900, 27_000, 1, 300}, planhooks.Single},
-		"unique keys, small records": {trial{1000, 900, 27_000, 1, 20}, planhooks.Off},
+		"short trial":                {trial{100, 100, 9000, 1, 30}, flow.Buffered},
+		"keys repeat":                {trial{1000, 100, 9000, 1, 30}, flow.Buffered},
+		"large accumulators":         {trial{1000, 100, 90_000, 1, 30}, flow.Off},
+		"unique keys, large records": {trial{1000, 900, 27_000, 1, 300}, flow.Single},
+		"unique keys, small records": {trial{1000, 900, 27_000, 1, 20}, flow.Off},
 	} {
 		b := bypass{trial: c.trial}
 		for range bypassPerTrial * c.records {
 			b.decide()
 			require.Equal(t, c.want, b.next(), name)
 		}
-		require.Equal(t, planhooks.Buffered, b.next(), name)
+		require.Equal(t, flow.Buffered, b.next(), name)
 	}
 }
 

@@ -1,12 +1,12 @@
 package operator
 
-import "github.com/weirstream/weir/internal/data/planhooks"
+import "github.com/weirstream/weir/internal/dataflow/flow"
 
 // A bypass decides when a foldBuffer costs more than it saves: when few keys repeat within a commit, or when accumulators are larger than
 // the records that they replace. It judges by a trial, which it repeats, because the load changes.
 type bypass struct {
 	trial
-	chosen    planhooks.Combining
+	chosen    flow.Combining
 	remaining int64 // records until the next trial
 }
 
@@ -26,9 +26,9 @@ const (
 )
 
 // next returns the mode for the next record.
-func (b *bypass) next() planhooks.Combining {
+func (b *bypass) next() flow.Combining {
 	if b.remaining == 0 {
-		return planhooks.Buffered
+		return flow.Buffered
 	}
 	b.remaining--
 	return b.chosen
@@ -46,8 +46,8 @@ func (b *bypass) decide() {
 	recordBytes, fewRepeat := t.sampleBytes/max(t.samples, 1), 10*t.rows > 7*t.records
 	switch {
 	case fewRepeat && t.rowBytes < t.rows*recordBytes:
-		b.chosen, b.remaining = planhooks.Single, bypassPerTrial*t.records
+		b.chosen, b.remaining = flow.Single, bypassPerTrial*t.records
 	case fewRepeat, t.samples > 0 && t.rowBytes > t.records*recordBytes:
-		b.chosen, b.remaining = planhooks.Off, bypassPerTrial*t.records
+		b.chosen, b.remaining = flow.Off, bypassPerTrial*t.records
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/window"
@@ -83,7 +82,7 @@ func CombiningSink[K, V, A any](t *flow.Env, spec PartialSpec, raw *Sink[K, V], 
 	}
 	return func(c *flow.Context, k K, v V) {
 		i := -1
-		if !c.Deleted && !c.NullKey && s.mode() != planhooks.Off {
+		if !c.Deleted && !c.NullKey && s.mode() != flow.Off {
 			key, err := raw.Key.Append(s.key[:0], k)
 			if i = s.admit(c, key, err); i >= 0 && s.isSampled() {
 				s.value, _ = raw.Value.Append(s.value[:0], v)
@@ -129,7 +128,7 @@ func (s *partialSink) admit(c *flow.Context, key []byte, keyErr error) int {
 func (s *partialSink) isSampled() bool {
 	const oneIn = minTrialRecords / 4
 	s.seen++
-	return s.seen%oneIn == 0 && s.current == planhooks.Buffered
+	return s.seen%oneIn == 0 && s.current == flow.Buffered
 }
 
 // sample notes the size of the record whose value is in s.value.
@@ -160,7 +159,7 @@ func (s *partialSink) send(c *flow.Context, value []byte, err error) {
 		c.Fail(err)
 		return
 	}
-	if s.current == planhooks.Buffered {
+	if s.current == flow.Buffered {
 		s.rowBytes += int64(recordOverhead + len(s.partials.stamp) + len(c.RawKey) + len(value))
 	}
 	s.sink.Push(c, c.RawKey, value)

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/data/shape"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/store"
 )
 
@@ -67,7 +67,7 @@ type Inventory struct {
 	Outline *Outline `json:"outline,omitempty"`
 	// Statements holds the SQL tables and views of the last topology, by stored name. Earlier versions of Weir erase it. It is not part of
 	// Outline, which identifies a release.
-	Statements map[string]planhooks.Definition `json:"statements,omitempty"`
+	Statements map[string]graph.Definition `json:"statements,omitempty"`
 	// DeadLetters lists the dead-letter topics of the last topology, for streamrun status. Earlier versions of Weir erase it.
 	DeadLetters []string `json:"dead_letters,omitempty"`
 

@@ -4,17 +4,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// A planhooks.Reduction is in effect exactly if its mark follows the recorded signatures of its holders. It takes effect when they begin
+// A graph.Reduction is in effect exactly if its mark follows the recorded signatures of its holders. It takes effect when they begin
 // without rows: in a new view, or through a backfill. A release that could not read the reduced rows does not know the mark, and so finds
 // another signature.
 
 // holdersOf returns the topics that hold the rows of each reduction.
-func holdersOf(p *graph.Plan) (holders map[*planhooks.Reduction][]string) {
-	holders = map[*planhooks.Reduction][]string{}
+func holdersOf(p *graph.Plan) (holders map[*graph.Reduction][]string) {
+	holders = map[*graph.Reduction][]string{}
 	for topic, n := range nodesOf(p) {
 		for _, r := range n.Reductions {
 			holders[r] = append(holders[r], topic)
@@ -23,7 +22,7 @@ func holdersOf(p *graph.Plan) (holders map[*planhooks.Reduction][]string) {
 	return holders
 }
 
-func (t Topic) isReducedBy(r *planhooks.Reduction) bool { return strings.Contains(t.Signature, r.Mark) }
+func (t Topic) isReducedBy(r *graph.Reduction) bool { return strings.Contains(t.Signature, r.Mark) }
 
 // hasSignatureOf reports whether the recorded signature is that of a node, with any of its reductions.
 func (t Topic) hasSignatureOf(n *graph.Node) bool {
@@ -35,7 +34,7 @@ func (t Topic) hasSignatureOf(n *graph.Node) bool {
 }
 
 // markReductions adds the marks of the chosen reductions to the result of Of.
-func markReductions(p *graph.Plan, topics map[string]Topic, isChosen func(*planhooks.Reduction) bool) {
+func markReductions(p *graph.Plan, topics map[string]Topic, isChosen func(*graph.Reduction) bool) {
 	for name, n := range nodesOf(p) {
 		t := topics[name]
 		for _, r := range n.Reductions {
@@ -49,9 +48,9 @@ func markReductions(p *graph.Plan, topics map[string]Topic, isChosen func(*planh
 
 // chooseReductions marks the reductions that are in effect already, and those that no remaining row prevents.
 func (c *comparer) chooseReductions(topics map[string]Topic) {
-	holders, chosen := holdersOf(c.plan), map[*planhooks.Reduction]bool{}
-	var choose func(r *planhooks.Reduction) bool
-	choose = func(r *planhooks.Reduction) bool {
+	holders, chosen := holdersOf(c.plan), map[*graph.Reduction]bool{}
+	var choose func(r *graph.Reduction) bool
+	choose = func(r *graph.Reduction) bool {
 		if isChosen, isKnown := chosen[r]; isKnown {
 			return isChosen
 		}
@@ -59,7 +58,7 @@ func (c *comparer) chooseReductions(topics map[string]Topic) {
 		if kept := slices.DeleteFunc(slices.Clone(holders[r]), c.beginsWithoutRows); len(kept) > 0 {
 			chosen[r] = slices.ContainsFunc(kept, isReduced)
 		} else {
-			chosen[r] = !slices.ContainsFunc(r.Next, func(next *planhooks.Reduction) bool { return !choose(next) })
+			chosen[r] = !slices.ContainsFunc(r.Next, func(next *graph.Reduction) bool { return !choose(next) })
 		}
 		return chosen[r]
 	}

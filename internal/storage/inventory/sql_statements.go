@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
@@ -15,8 +14,8 @@ import (
 
 // A statement is a table or view of the topology, or of the stored state. Where is empty if the topology no longer has it.
 type statement struct {
-	planhooks.Statement
-	deployed planhooks.Definition // zero if it is new, or was recorded by a version of Weir without definitions
+	graph.Statement
+	deployed graph.Definition // zero if it is new, or was recorded by a version of Weir without definitions
 	stores   []*graph.Node
 }
 
@@ -38,7 +37,7 @@ type statements struct {
 }
 
 // definitionsOf returns the value of Inventory.Statements.
-func definitionsOf(p *graph.Plan) (definitions map[string]planhooks.Definition) {
+func definitionsOf(p *graph.Plan) (definitions map[string]graph.Definition) {
 	for _, s := range p.SQL.Statements() {
 		put(&definitions, s.StoredName, s.Definition)
 	}
@@ -52,7 +51,7 @@ func (inv *Inventory) EditedStatements(p *graph.Plan) (edited []string) {
 		return nil
 	}
 	editedViews := map[string]bool{}
-	isComputed := func(clause string) bool { return !strings.HasPrefix(clause, planhooks.OptionClause) }
+	isComputed := func(clause string) bool { return !strings.HasPrefix(clause, graph.OptionClause) }
 	for _, s := range p.SQL.Statements() {
 		deployed, isRecorded := inv.Statements[s.StoredName]
 		readsEdited := slices.ContainsFunc(s.Reads, func(name string) bool { return editedViews[name] })
@@ -64,7 +63,7 @@ func (inv *Inventory) EditedStatements(p *graph.Plan) (edited []string) {
 }
 
 func statementsOf(p *graph.Plan, stored *Inventory) (all statements) {
-	declared := map[*planhooks.Statement]*statement{}
+	declared := map[*graph.Statement]*statement{}
 	for _, s := range p.SQL.Statements() {
 		declared[s] = &statement{Statement: *s, deployed: stored.Statements[s.StoredName]}
 		all.list = append(all.list, declared[s])
@@ -114,7 +113,7 @@ func (all *statements) addOrphan(orphan *Change, stored *Inventory) {
 	}
 	s := all.find(func(s *statement) bool { return s.StoredName == name })
 	if s == nil {
-		s = &statement{Statement: planhooks.Statement{Name: name, StoredName: name}, deployed: deployed}
+		s = &statement{Statement: graph.Statement{Name: name, StoredName: name}, deployed: deployed}
 		s.Kind = cmp.Or(deployed.Kind, "view")
 		if suffix == "rows" || suffix == "serial" {
 			s.Kind = "table"

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/data/shape"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/store"
@@ -46,7 +45,7 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 // New returns the inventory of a topology that has committed offsets for all its inputs. ids holds the topic IDs.
 func New(p *graph.Plan, tasks []int32, ids map[string]string) *Inventory {
 	topics := Of(p, tasks)
-	markReductions(p, topics, func(*planhooks.Reduction) bool { return true })
+	markReductions(p, topics, func(*graph.Reduction) bool { return true })
 	return fromTopics(p, topics, ids)
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/sqlc-dev/oliphant/ast"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 )
 
@@ -46,7 +46,7 @@ func (b *binder) recordStatement(n *ast.Node) {
 
 func (t clauseTexts) addMessage(clause string, m protoreflect.Message) {
 	if option, ok := m.Interface().(*ast.DefElem); ok {
-		clause = planhooks.OptionClause + option.Defname
+		clause = graph.OptionClause + option.Defname
 	}
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/operator"
 	"github.com/weirstream/weir/streamsql/internal/plan"
@@ -20,7 +20,7 @@ func (j *Job) aggregate(n *plan.Aggregate) changes {
 	case n.NeedsProcessor():
 		j.emitEmptyRow(n)
 		if j.canCombine(n.Info()) {
-			planhooks.MergeValues(j.top, n.Name)
+			graph.Of(j.top).MergeValues(n.Name)
 		}
 		return settled(n, process(j, n.Info(), combined(j, n.Info(), operator.LocalGroup(n)), operator.NewGroup(n)))
 	case n.Windows == nil:
@@ -78,14 +78,14 @@ func (j *Job) windowTable(n *plan.Aggregate) stream.WindowedTable[string, accumu
 // emitEmptyRow starts an aggregate without GROUP BY with a change that has no rows.
 func (j *Job) emitEmptyRow(n *plan.Aggregate) {
 	if n.EmitsEmptyRow {
-		planhooks.InitialRecord(j.top, n.Name, "[]", change{})
+		graph.Of(j.top).SetInitialRecord(n.Name, graph.InitialRecord{Key: "[]", Value: change{}})
 	}
 }
 
 // allowCombining lets the engine combine the input of an aggregation. Its failures arise only when results are computed.
 func (j *Job) allowCombining(n *plan.Aggregate) {
-	planhooks.CoalesceChanges(j.top, n.Name)
-	planhooks.NeverFails(j.top, n.Name)
+	graph.Of(j.top).CoalesceChanges(n.Name)
+	graph.Of(j.top).NeverFails(n.Name)
 }
 
 func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }

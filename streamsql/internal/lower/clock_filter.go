@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 	"strings"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/streamsql/internal/operator"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 )
@@ -17,7 +17,7 @@ func (j *Job) clockFilter(n *plan.ClockFilter) changes {
 	if !in.HasKeyAlready(n.Owner) {
 		s = j.repartition(n.Info(), s.SelectKey(shortKeyOf), in, "input")
 	}
-	planhooks.FollowsClock(j.top, n.Name)
+	graph.Of(j.top).DeclareFollowsClock(n.Name)
 	return process(j, n.Info(), s, operator.NewClockFilter(n))
 }
 

@@ -6,13 +6,13 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 )
 
 // declareFile gives the topology what it needs for messages about the file.
 func (j *Job) declareFile(p *plan.Job) {
-	file := &planhooks.SQLFile{Warnings: p.Warnings(), SetLog: j.setLog}
+	file := &graph.SQLFile{Warnings: p.Warnings(), SetLog: j.setLog}
 	for _, s := range p.Statements {
 		file.Name = filepath.Base(s.At.File)
 		declared := j.statement(s)
@@ -27,13 +27,13 @@ func (j *Job) declareFile(p *plan.Job) {
 		}
 	}
 	j.declareReductions(p, file)
-	planhooks.AddSQLFile(j.top, file)
+	graph.Of(j.top).AddSQLFile(file)
 }
 
-func (j *Job) statement(s plan.Statement) *planhooks.Statement {
-	declared := &planhooks.Statement{
+func (j *Job) statement(s plan.Statement) *graph.Statement {
+	declared := &graph.Statement{
 		Name: s.Name, StoredName: s.Name, Where: fmt.Sprintf("%s:%d:%d", filepath.Base(s.At.File), s.At.Line, s.At.Column), Reads: s.Reads,
-		Definition: planhooks.Definition{Kind: "table", Serial: j.serial, Clauses: s.Clauses},
+		Definition: graph.Definition{Kind: "table", Serial: j.serial, Clauses: s.Clauses},
 	}
 	if s.View != nil {
 		declared.Kind, declared.Columns = "view", s.View.ColumnDigests()

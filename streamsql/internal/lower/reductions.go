@@ -1,7 +1,7 @@
 package lower
 
 import (
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 )
 
@@ -16,7 +16,7 @@ func (j *Job) declareHolder(name string, inputs ...plan.Input) {
 }
 
 // declareReductions adds the reductions of a plan to its file. Their order is part of the recorded signatures.
-func (j *Job) declareReductions(p *plan.Job, file *planhooks.SQLFile) {
+func (j *Job) declareReductions(p *plan.Job, file *graph.SQLFile) {
 	var inputs []plan.Input
 	for _, n := range p.Nodes {
 		inputs = append(inputs, n.Info().Inputs...)
@@ -31,9 +31,9 @@ func (j *Job) declareReductions(p *plan.Job, file *planhooks.SQLFile) {
 	}
 }
 
-func (j *Job) reduction(r *plan.Reduction) *planhooks.Reduction {
-	return memoized(&j.reductions, r, func() *planhooks.Reduction {
-		declared := &planhooks.Reduction{Mark: r.Mark, Enabled: &r.Enabled}
+func (j *Job) reduction(r *plan.Reduction) *graph.Reduction {
+	return memoized(&j.reductions, r, func() *graph.Reduction {
+		declared := &graph.Reduction{Mark: r.Mark, Enabled: &r.Enabled}
 		for _, next := range r.Next {
 			declared.Next = append(declared.Next, j.reduction(next))
 		}

@@ -1,7 +1,7 @@
 package lower
 
 import (
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/debezium"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/format"
@@ -22,7 +22,7 @@ func (j *Job) readRekeyed(t *plan.Table) (s changes) {
 	if j.serial { // see inOneTask; with another topic, a backfill can change the number of tasks
 		byKey, partitions, signature = t.Owner.Name+"-serial", 1, signature+"; serial"
 	}
-	planhooks.Upserts(j.top, func() {
+	graph.Of(j.top).DeclareUpserts(func() {
 		s = j.top.Stream(topic, stream.Watermarks(strategyOf(t)), stream.OnError(policyOf(t.Owner))).
 			Process(t.Owner.Name+"-upserts", func(*stream.Operator) operator.Upserts { return upserts }).
 			SelectKeyRecord(func(r stream.Record[*format.Key, change]) string { return r.Key.ID }).
@@ -30,7 +30,7 @@ func (j *Job) readRekeyed(t *plan.Table) (s changes) {
 		s = debezium.Newest(j.top, s, newest)
 	})
 	if j.serial && t.TimeColumn < 0 {
-		planhooks.Untimed(j.top, byKey)
+		graph.Of(j.top).DeclareUntimed(byKey)
 	}
 	j.declareName(t.Info(), byKey, signature)
 	j.declareStore(t.Info(), newest, signature)

@@ -1,8 +1,8 @@
 package lower
 
 import (
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/data/tablehooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 )
@@ -22,9 +22,9 @@ func (j *Job) inOneTask(t *plan.Table, s changes) changes {
 	}
 	name := t.Owner.Name + "-serial"
 	if j.keepsTransactions(t) {
-		planhooks.KeepGeneratedNames(j.top, 1) // each filter shares the number of the operator before it
+		graph.Of(j.top).KeepGeneratedNames(1) // each filter shares the number of the operator before it
 		s = s.FilterRecord(isNeededForTransaction).Repartition(name, stream.Partitions(1))
-		planhooks.KeepGeneratedNames(j.top, 1)
+		graph.Of(j.top).KeepGeneratedNames(1)
 		s = s.Filter(change.HasEffect)
 		j.top.AnyOrder(name)
 	} else {
@@ -32,7 +32,7 @@ func (j *Job) inOneTask(t *plan.Table, s changes) changes {
 	}
 	j.declareName(t.Info(), name, t.RowSignature())
 	if t.TimeColumn < 0 {
-		planhooks.Untimed(j.top, name)
+		graph.Of(j.top).DeclareUntimed(name)
 	}
 	return s
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
 	"github.com/weirstream/weir/internal/data/tablehooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -31,18 +31,18 @@ type capturedTables struct {
 var tableNames = []string{"a", "b", "c"}
 
 func newCapturedTables(t *testing.T) *capturedTables {
-	top, file := stream.New("job"), &planhooks.SQLFile{Name: "job.sql"}
+	top, file := stream.New("job"), &graph.SQLFile{Name: "job.sql"}
 	top.Locate("job.sql:1")
 	var all []stream.Stream[string, string]
 	for _, name := range tableNames {
 		all = append(all, top.Stream(stream.NewTopic(name, serde.String, serde.String)).Repartition(name+"-serial"))
 		top.AnyOrder(name + "-serial")
-		file.Statements = append(file.Statements, &planhooks.Statement{
-			Name: name, StoredName: name, CapturedTopic: name, Definition: planhooks.Definition{Kind: "table", Serial: true},
+		file.Statements = append(file.Statements, &graph.Statement{
+			Name: name, StoredName: name, CapturedTopic: name, Definition: graph.Definition{Kind: "table", Serial: true},
 		})
 	}
 	all[0].Merge(all[1:]...).To(out)
-	planhooks.AddSQLFile(top, file)
+	graph.Of(top).AddSQLFile(file)
 	c := &capturedTables{fixture: newFixture(t, top, 1), writers: map[string]*task.Task{}, offsets: map[string]int64{},
 		pending: map[string][]*kgo.Record{}}
 	c.now = 1_700_000_000_000

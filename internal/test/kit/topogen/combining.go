@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kit/model/batch"
@@ -27,9 +27,9 @@ func (c Combining) force(top *stream.Topology, seed uint64) {
 	var calls atomic.Int64
 	switch c {
 	case CombiningOff:
-		planhooks.ForceCombining(top, func() planhooks.Combining { return planhooks.Off })
+		graph.Of(top).ForcedCombining = func() flow.Combining { return flow.Off }
 	case CombiningSwitched:
-		planhooks.ForceCombining(top, func() planhooks.Combining { return planhooks.Combining(batch.Mix(int64(seed), calls.Add(1)) % 3) })
+		graph.Of(top).ForcedCombining = func() flow.Combining { return flow.Combining(batch.Mix(int64(seed), calls.Add(1)) % 3) }
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/stream"
@@ -17,7 +17,7 @@ import (
 
 // backfillLikeSQL declares what CALL backfill does.
 func (r release) backfillLikeSQL(name string, revision int) release {
-	return r.backfill(name, revision, planhooks.CorrectOwnKeys.(stream.BackfillOption))
+	return r.backfill(name, revision).and(func(top *stream.Topology) { graph.Of(top).CorrectOwnKeys(name) })
 }
 
 // sendToSinkAs writes the value 7 in a transaction, unless the ID is empty.

@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql"
@@ -36,7 +37,7 @@ type Job struct {
 	Backlog    bool // all input is in the topics before the job reads any
 	Unfinished bool // windows stay open after the last record
 
-	Combining func() planhooks.Combining // optional; see planhooks.ForceCombining
+	Combining func() flow.Combining // optional; see graph.Graph.ForcedCombining
 }
 
 // Compile returns the job's topology, or an [ErrRejected].
@@ -46,7 +47,7 @@ func (j Job) Compile() (*stream.Topology, error) {
 		return nil, fmt.Errorf("%w: %w", ErrRejected, err)
 	}
 	if j.Combining != nil {
-		planhooks.ForceCombining(top, j.Combining)
+		graph.Of(top).ForcedCombining = j.Combining
 	}
 	return top, nil
 }

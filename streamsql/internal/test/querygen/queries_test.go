@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/pgserver"
 	"github.com/weirstream/weir/internal/test/kit/tier"
@@ -83,15 +83,15 @@ func copyRow(t *testing.T, vary streamtest.Option) {
 	require.Equal(t, []string{`{"i":1}`}, rows)
 }
 
-func always(mode planhooks.Combining) func() planhooks.Combining {
-	return func() planhooks.Combining { return mode }
+func always(mode flow.Combining) func() flow.Combining {
+	return func() flow.Combining { return mode }
 }
 
 // switching lets each buffer choose another mode whenever it is empty.
-func switching(seed int) func() planhooks.Combining {
+func switching(seed int) func() flow.Combining {
 	var calls atomic.Uint64
-	return func() planhooks.Combining {
-		modes := []planhooks.Combining{planhooks.Buffered, planhooks.Single, planhooks.Off}
+	return func() flow.Combining {
+		modes := []flow.Combining{flow.Buffered, flow.Single, flow.Off}
 		return modes[rand.New(rand.NewPCG(uint64(seed), calls.Add(1))).IntN(len(modes))]
 	}
 }
@@ -105,12 +105,12 @@ func compareFinalRows(db *pgoracle.DB, q Query, seed int, vary streamtest.Option
 		return len(rows), db.Compare("result", rows)
 	}
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
-	q.Job.Combining = []func() planhooks.Combining{always(planhooks.Buffered), always(planhooks.Off), switching(seed)}[random.IntN(3)]
+	q.Job.Combining = []func() flow.Combining{always(flow.Buffered), always(flow.Off), switching(seed)}[random.IntN(3)]
 	if rows, err := run(vary); err != nil {
 		return rows, err
 	}
 	// Most variants commit too often for rows to share an accumulator.
-	q.Job.Combining = []func() planhooks.Combining{always(planhooks.Buffered), switching(seed)}[random.IntN(2)]
+	q.Job.Combining = []func() flow.Combining{always(flow.Buffered), switching(seed)}[random.IntN(2)]
 	return run(streamtest.CommitEvery(5 + random.IntN(60)))
 }
 

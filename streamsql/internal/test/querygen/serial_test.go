@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/data/planhooks"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/streamsql/internal/bind"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 	"github.com/weirstream/weir/streamsql/internal/test/pgoracle"
@@ -61,7 +61,7 @@ func waitsForTime(q Query) bool {
 
 // compareCommits runs a job with a commit for each record, and with one for several.
 func compareCommits(db *pgoracle.DB, q Query, seed int, layout ...streamtest.Option) error {
-	q.Job.Combining = always(planhooks.Buffered)
+	q.Job.Combining = always(flow.Buffered)
 	single, err := q.Job.Commits(1, layout...)
 	if err != nil {
 		return err

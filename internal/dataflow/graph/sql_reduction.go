@@ -1,4 +1,4 @@
-package planhooks
+package graph
 
 import "sync/atomic"
 

@@ -1,9 +1,6 @@
-package planhooks
+package graph
 
 import "log/slog"
-
-// AddSQLFile tells the topology about the file from which some of its operators were compiled.
-var AddSQLFile func(topology any, file *SQLFile)
 
 // A SQLFile holds what messages need in order to speak of tables and views instead of operators.
 type SQLFile struct {
