@@ -3,30 +3,18 @@ package fileimport
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
-	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 	"golang.org/x/text/transform"
 	"golang.org/x/text/unicode/norm"
-)
 
-var byteOrderMarks = []struct {
-	mark string
-	as   encoding.Encoding
-}{
-	{"\xef\xbb\xbf", unicode.UTF8BOM},
-	{"\xff\xfe\x00\x00", utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)},
-	{"\x00\x00\xfe\xff", utf32.UTF32(utf32.BigEndian, utf32.UseBOM)},
-	{"\xff\xfe", unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)},
-	{"\xfe\xff", unicode.UTF16(unicode.BigEndian, unicode.UseBOM)},
-}
+	"github.com/weirstream/weir/internal/data/remedy"
+)
 
 func decoderOf(name string) (encoding.Encoding, error) {
 	e, err := htmlindex.Get(name)
@@ -42,11 +30,14 @@ func toUTF8(r io.Reader, as string) io.Reader {
 	return transform.NewReader(toExactUTF8(r, as), normalizer{new(bool)})
 }
 
-// toExactUTF8 is toUTF8 without normalization.
+// toExactUTF8 is toUTF8 without normalization. A byte order mark takes precedence over the named encoding.
 func toExactUTF8(r io.Reader, as string) io.Reader {
-	in := bufio.NewReaderSize(r, 64<<10)
-	head, _ := in.Peek(4 << 10)
-	return normalizeNewlines(decodeCharset(in, head, as))
+	var decoder transform.Transformer = transform.Nop // the decoder of UTF-8 would replace invalid bytes silently
+	if e, err := decoderOf(as); err == nil && e != unicode.UTF8 {
+		decoder = e.NewDecoder()
+	}
+	// The check comes last, because BOMOverride passes everything after a UTF-8 mark through unchecked.
+	return transform.NewReader(normalizeNewlines(transform.NewReader(r, unicode.BOMOverride(decoder))), new(textChecker))
 }
 
 // A normalizer converts text to NFC, and notes whether that changes it.
@@ -60,24 +51,6 @@ func (n normalizer) Transform(dst, src []byte, atEOF bool) (written, read int, e
 	written, read, err = norm.NFC.Transform(dst, src, atEOF)
 	*n.changed = *n.changed || !bytes.Equal(dst[:written], src[:read])
 	return written, read, err
-}
-
-func decodeCharset(in io.Reader, head []byte, as string) io.Reader {
-	for _, m := range byteOrderMarks {
-		if bytes.HasPrefix(head, []byte(m.mark)) {
-			in = transform.NewReader(in, m.as.NewDecoder())
-			return transform.NewReader(in, &utf8Validator{line: 1})
-		}
-	}
-	switch e, _ := decoderOf(as); { // already validated by Parse
-	case as != "" && e != unicode.UTF8:
-		return transform.NewReader(in, e.NewDecoder())
-	case len(head) > 1 && head[0] != 0 && head[1] == 0: // an ASCII character in UTF-16 without a BOM
-		return transform.NewReader(in, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewDecoder())
-	case len(head) > 1 && head[0] == 0 && head[1] != 0:
-		return transform.NewReader(in, unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewDecoder())
-	}
-	return transform.NewReader(in, &utf8Validator{line: 1})
 }
 
 // normalizeNewlines converts CR-only line endings to LF. The line readers handle CRLF themselves.
@@ -102,70 +75,37 @@ func (r *crToLFReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// utf8Validator is a transformer that copies valid UTF-8 and fails on anything else.
-type utf8Validator struct{ line int }
-
-// Reset implements transform.Transformer.
-func (c *utf8Validator) Reset() { c.line = 1 }
-
-// Transform implements transform.Transformer.
-func (c *utf8Validator) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
-	n := min(len(dst), len(src))
-	good := src[:n]
-	if !utf8.Valid(good) {
-		good = good[:validPrefix(good)]
-	}
-	copy(dst, good)
-	c.line += bytes.Count(good, []byte("\n"))
-	rest := src[len(good):]
-	r, size := utf8.DecodeRune(rest)
-	switch {
-	case len(rest) == 0:
-	case r != utf8.RuneError || size > 1:
-		err = transform.ErrShortDst
-	case atEOF || utf8.FullRune(rest):
-		err = &invalidUTF8Error{line: c.line, word: wordAt(src, len(good))}
-	default:
-		err = transform.ErrShortSrc
-	}
-	return len(good), len(good), err
+// A textChecker copies valid UTF-8 without NUL characters, and reports anything else with its line. NUL is how UTF-16 and UTF-32 show
+// when they are read in a narrower encoding: each ASCII character has zero bytes there, which are valid UTF-8.
+type textChecker struct {
+	transform.NopResetter
+	newlines int
 }
 
-// validPrefix returns the length of the longest valid UTF-8 prefix of b.
-func validPrefix(b []byte) (n int) {
-	for n < len(b) {
-		r, size := utf8.DecodeRune(b[n:])
-		if r == utf8.RuneError && size <= 1 {
-			break
-		}
-		n += size
+// Transform implements transform.Transformer. It withholds the text before an error, so that no parser rejects that text first.
+func (c *textChecker) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
+	lineAt := func(i int) int { return 1 + c.newlines + bytes.Count(src[:i], []byte("\n")) }
+	if i := bytes.IndexByte(src, 0); i >= 0 {
+		return 0, 0, &charsetError{lineAt(i), "found a NUL character, so the file is probably in UTF-16 or UTF-32" + remedy.List(
+			"save the file as UTF-8 without NUL characters",
+			"for UTF-16 without a byte order mark, set ?encoding=utf-16le or ?encoding=utf-16be",
+		)}
 	}
-	return n
+	written, read, err = encoding.UTF8Validator.Transform(dst, src, atEOF)
+	if errors.Is(err, encoding.ErrInvalidUTF8) {
+		return 0, 0, &charsetError{lineAt(read), fmt.Sprintf("byte %#x is not valid UTF-8", src[read]) + remedy.List(
+			"set the file's encoding, for example ?encoding=windows-1252",
+			"save the file as UTF-8",
+		)}
+	}
+	c.newlines = lineAt(read) - 1
+	return written, read, err
 }
 
-// wordAt returns the field around text[at], for error messages.
-func wordAt(text []byte, at int) []byte {
-	const around, ends = 20, ",;\t|\r\n\"{}[]"
-	from, to := max(at-around, 0), min(at+around, len(text))
-	if i := bytes.LastIndexAny(text[from:at], ends); i >= 0 {
-		from += i + 1
-	}
-	for i, c := range text[at:to] {
-		if c < utf8.RuneSelf && strings.IndexByte(ends, c) >= 0 {
-			to = at + i
-			break
-		}
-	}
-	return bytes.Clone(text[from:to])
-}
-
-type invalidUTF8Error struct {
+// A charsetError means that a file is not in the encoding in which it is read.
+type charsetError struct {
 	line int
-	word []byte
+	text string
 }
 
-func (e *invalidUTF8Error) Error() string {
-	western, _ := charmap.Windows1252.NewDecoder().Bytes(e.word)
-	return fmt.Sprintf("line %d: %q is not UTF-8: set the file's encoding, for example ?encoding=windows-1252, which decodes it as %q",
-		e.line, e.word, western)
-}
+func (e *charsetError) Error() string { return fmt.Sprintf("line %d: %s", e.line, e.text) }

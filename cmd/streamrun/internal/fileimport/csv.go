@@ -27,8 +27,10 @@ type csvReader struct {
 func openCSV(text io.Reader, s Spec, known []string, notify func(string, ...any)) (*csvReader, error) {
 	in := bufio.NewReaderSize(text, headSize)
 	for range s.Skip {
-		if _, err := in.ReadString('\n'); err != nil {
+		if _, err := in.ReadString('\n'); errors.Is(err, io.EOF) {
 			return nil, fmt.Errorf("?skip=%d skips the entire file", s.Skip)
+		} else if err != nil {
+			return nil, err
 		}
 	}
 	head, err := in.Peek(headSize)

@@ -79,7 +79,7 @@ func TestEquivalentFilesYieldSameRecords(t *testing.T) {
 		{"byte-order mark and Windows", "s.csv", "\ufeff" + strings.ReplaceAll(salesCSV, "\n", "\r\n"), ""},
 		{"old Mac", "s.csv", strings.ReplaceAll(salesCSV, "\n", "\r"), ""},
 		{"UTF-16", "s.csv", utf16, ""},
-		{"UTF-16 without BOM", "s.csv", unmarked, ""},
+		{"UTF-16 without BOM", "s.csv", unmarked, "&encoding=utf-16be"},
 		{"Latin-1", "s.csv", latin, "&encoding=latin1"},
 		{"decomposed accents", "s.csv", with("ë", "e\u0308", "é", "e\u0301").Replace(salesCSV), ""},
 		{"semicolons", "s.csv", semicolons, ""},
@@ -122,9 +122,8 @@ func TestEquivalentFilesYieldSameRecords(t *testing.T) {
 func TestInvalidAndAmbiguousFileErrors(t *testing.T) {
 	with := func(old, new string) string { return strings.Replace(salesCSV, old, new, 1) }
 	for _, c := range []struct{ name, file, text, options, wantText string }{
-		{"code page", "s.csv", with("Zoë", "Zo\xeb"), "",
-			`line 2: "Zo\xeb" is not UTF-8: set the file's encoding, for example ?encoding=windows-1252, which decodes it as "Zoë"`},
-		{"code page in JSON", "s.json", "[\n{\"code\":\"Zo\xeb\"}]", "", `s.json: line 2: "Zo\xeb" is not UTF-8`},
+		{"code page", "s.csv", with("Zoë", "Zo\xeb"), "", "line 2: byte 0xeb is not valid UTF-8"},
+		{"code page in JSON", "s.json", "[\n{\"code\":\"Zo\xeb\"}]", "", "s.json: line 2: byte 0xeb is not valid UTF-8"},
 		{"mistyped key", "s.csv", salesCSV, "&key=codes", "line 1: column \"codes\" not found; available columns: code, at, " +
 			"name, units, price"},
 		{"mistyped time", "s.jsonl", salesJSON, "&time=when", "line 1: column \"when\" not found; available columns: code, at, " +

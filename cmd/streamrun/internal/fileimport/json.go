@@ -135,7 +135,7 @@ func (j *jsonValues) next() (row, error) {
 
 func (j *jsonValues) withLine(err error) error {
 	var s *jsontext.SyntacticError
-	var e *invalidUTF8Error
+	var e *charsetError
 	switch {
 	case errors.As(err, &e):
 		return e
