@@ -37,9 +37,6 @@ An interrupted deployment continues when the command is run again. The exit stat
 				return err
 			}
 			defer job.Close()
-			if err := checkSagaReplay(job.Job.Topology, o.ReplayOutputs); err != nil {
-				return err
-			}
 			return job.Command(cmd, deploy.Command, o, cmd.OutOrStdout())
 		},
 	}

@@ -43,9 +43,6 @@ restore has been run again. Sink topics and databases are not rolled back.
 				return err
 			}
 			defer job.Close()
-			if err := checkSagaReplay(job.Job.Topology, o.ReplayOutputs && o.Sources == ""); err != nil {
-				return err
-			}
 			return job.Command(cmd, restore.Command, o, cmd.OutOrStdout())
 		},
 	}

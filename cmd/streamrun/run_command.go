@@ -102,9 +102,6 @@ func deployAndSupervise(cmd *cobra.Command, s *supervise.Supervisor, job *cli.Jo
 	case o.Dir == "":
 		return cli.Failed(s.Run(cmd.Context()))
 	case o.Dest != "":
-		if err := checkSagaReplay(job.Job.Topology, o.ReplayOutputs); err != nil {
-			return err
-		}
 		o.LeaveTrash = true
 		if err := job.Command(cmd, deploy.Command, o, cmd.OutOrStdout()); err != nil {
 			return err

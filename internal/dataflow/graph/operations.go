@@ -168,8 +168,5 @@ func define(
 	return op
 }
 
-// OperationNamed returns the operation with a stored name, or nil if this version of Weir has none.
-func OperationNamed(name string) *Operation { return operations[name] }
-
 // Operations returns all operations, in no particular order.
 func Operations() []*Operation { return slices.Collect(maps.Values(operations)) }

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// ReportFailure is the environment variable that makes a job binary report the error that ends it as a Failure. Older binaries ignore it.
+// ReportFailure is the environment variable that makes a job binary report the error that ends it as a Failure.
 const ReportFailure = "WEIR_REPORT_FAILURE"
 
 // failurePrefix begins the line of standard error that holds a Failure as JSON.

@@ -117,8 +117,8 @@ func (d *deployment) checkStoppable(ctx context.Context) error {
 	if running, err := d.topics.HasMembers(ctx); err != nil || !running {
 		return err
 	}
-	return refusef("the running instances cannot be stopped by a deployment, because they run an older version of Weir, or "+
-		"have not recorded their release in the inventory topic%s",
+	return refusef("the running instances cannot be stopped by a deployment, because they have not recorded their release in "+
+		"the inventory topic%s",
 		remedy.List(inventory.AdoptRemedy, "stop them, wait until their sessions have timed out, and deploy again"))
 }
 

@@ -69,7 +69,7 @@ func (d *deployment) stop(ctx context.Context) error {
 	})
 	if errors.Is(err, inspect.ErrRunning) {
 		return fmt.Errorf("instances are still in consumer group %s after %v; a deployment cannot stop an instance that does "+
-			"not use the inventory topic, or whose version of Weir has no deploy command: stop such instances, and deploy again",
+			"not use the inventory topic: stop such instances, and deploy again",
 			d.job.Plan.App, inspect.DefaultGroupWait)
 	} else if err != nil {
 		return err

@@ -33,7 +33,7 @@ type Topology struct {
 type Sub struct {
 	ID        int32      `json:"id"`
 	Operators []Operator `json:"operators"` // parents before children
-	// Ordered lists the IDs of the operators for which the order of the task's records matters. An older job binary lists none.
+	// Ordered lists the IDs of the operators for which the order of the task's records matters.
 	Ordered []int `json:"ordered,omitempty"`
 }
 
@@ -50,7 +50,7 @@ type Operator struct {
 	Globals []int  `json:"global_tables,omitempty"` // IDs of the global tables used for lookups
 	Topic   string `json:"topic,omitempty"`         // topic that the operator reads or writes
 	Store   *Store `json:"store,omitempty"`
-	Saga    *Saga  `json:"saga,omitempty"` // see Topology.Sagas, which also covers older job binaries
+	Saga    *Saga  `json:"saga,omitempty"`
 	// Watermarks describes the watermark strategy of a source.
 	Watermarks string `json:"watermarks,omitempty"`
 	Errors     string `json:"errors,omitempty"`   // error policy; empty for the default, which is to fail
@@ -65,12 +65,12 @@ type Operator struct {
 	// sends none.
 	CombinesFor string `json:"combines_for,omitempty"`
 	NotCombined string `json:"not_combined,omitempty"`
-	// Timing is set for stores and for both ends of topics that carry a watermark, except by older job binaries.
+	// Timing is set for stores and for both ends of topics that carry a watermark.
 	Timing *Timing `json:"timing,omitempty"`
 	// Signature says how the data of a store or repartition topic is computed, if the topology declares that.
 	Signature string `json:"signature,omitempty"`
-	// Stated is zero in the description of an older job binary; use Properties.
-	Stated graph.Properties `json:"properties,omitzero"`
+	// Properties says what the operator does. It is zero in an outline, and for an operator that Restrict has hidden.
+	Properties graph.Properties `json:"properties,omitzero"`
 }
 
 // Declared returns the operator's name in the source code, which users see. Stored data keeps Name.
@@ -148,7 +148,7 @@ func (t *Topology) With(roles ...string) (names []string) {
 func (t *Topology) ServesEdits(topic string) bool {
 	return slices.ContainsFunc(t.Subs, func(s Sub) bool {
 		return slices.ContainsFunc(s.Operators, func(o Operator) bool {
-			return o.Topic == topic && o.Properties().Input == graph.TableEdits
+			return o.Topic == topic && o.Properties.Input == graph.TableEdits
 		})
 	})
 }
@@ -212,7 +212,7 @@ func Of(p *graph.Plan, guarantee string) *Topology {
 func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 	o := Operator{
 		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op.Name, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
-		LooksUp: n.LooksUp(), Timing: timing(p, n), Saga: sagaOf(n.Saga), Signature: n.Signature, Stated: n.Properties(),
+		LooksUp: n.LooksUp(), Timing: timing(p, n), Saga: sagaOf(n.Saga), Signature: n.Signature, Properties: n.Properties(),
 		Rekeyed: n.Kind == graph.Sink && n.NeedsRepartition(), Feedback: n.Feedback, AnyOrder: n.OrderWaived,
 		CombinesFor: combinesFor(p, n), NotCombined: n.NotCombined,
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Diagnose is the environment variable that, together with Request, makes a job binary check its cluster and report the result
-// in Job.Diagnosis. Its value is the time limit of each check, such as 15s. Older jobs ignore it.
+// in Job.Diagnosis. Its value is the time limit of each check, such as 15s.
 const Diagnose = "WEIR_DIAGNOSE"
 
 // Status is the outcome of a check, or the severity of a finding.

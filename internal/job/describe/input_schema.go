@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/data/fields"
 )
 
-// InputFormat describes the records that an application expects in an input topic. Older job binaries do not report it.
+// InputFormat describes the records that an application expects in an input topic.
 type InputFormat struct {
 	Key         *Shape `json:"key,omitempty"`
 	Value       *Shape `json:"value,omitempty"`

@@ -8,9 +8,7 @@ type Saga struct {
 	Steps   []string `json:"steps"`           // their IDs, in order
 	Pivot   string   `json:"pivot,omitempty"` // the ID of the pivot
 
-	// Set by Topology.Sagas.
-	Name     string `json:"-"` // as declared
-	Inferred bool   `json:"-"` // the job's version of Weir declares no sagas, so Steps and Pivot are not known
+	Name string `json:"-"` // as declared; set by Topology.Sagas
 }
 
 func sagaOf(d *sagadef.Definition) *Saga {
@@ -25,21 +23,15 @@ func sagaOf(d *sagadef.Definition) *Saga {
 }
 
 // Sagas lists the sagas of the topology.
-func (t *Topology) Sagas() []Saga {
-	var declared, inferred []Saga
+func (t *Topology) Sagas() (sagas []Saga) {
 	for _, sub := range t.Subs {
 		for _, o := range sub.Operators {
 			if o.Saga != nil {
 				s := *o.Saga
 				s.Name = o.Declared()
-				declared = append(declared, s)
-			} else if topic := inferReplyTopic(sub.Operators, o); topic != "" {
-				inferred = append(inferred, Saga{Name: o.Declared(), Replies: topic, Inferred: true})
+				sagas = append(sagas, s)
 			}
 		}
 	}
-	if len(declared) > 0 {
-		return declared
-	}
-	return inferred
+	return sagas
 }

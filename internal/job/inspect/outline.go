@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
-// ErrNoOutline is returned for an application with several sub-topologies that is stateless, or uses an earlier version of Weir.
+// ErrNoOutline is returned for an application with several sub-topologies whose inventory has no outline.
 var ErrNoOutline = errors.New("the brokers have no readable record of which topics its tasks read")
 
 // Outline returns what the brokers know of an application's topology: the inputs, stores and outputs of each sub-topology. It has no

@@ -2,7 +2,6 @@ package program
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/weirstream/weir/internal/job/describe"
@@ -12,11 +11,8 @@ import (
 func (p *Program) Diagnose(ctx context.Context, timeout time.Duration, env, args []string) (*describe.Diagnosis, error) {
 	limit := describeTimeout + time.Duration(len(describe.CheckNames))*timeout
 	job, err := p.describe(ctx, limit, args, append(env, describe.Diagnose+"="+timeout.String())...)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case job.Diagnosis == nil:
-		return nil, fmt.Errorf("job %s cannot check a cluster: it was built with Weir %s; rebuild it with a newer version", p.Name, job.Weir)
 	}
 	return job.Diagnosis, nil
 }

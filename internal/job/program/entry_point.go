@@ -7,7 +7,7 @@ import (
 )
 
 // checkEntryPoint verifies, without running the executable, that it can answer commands. Any other program would begin its ordinary
-// work, and with an earlier Weir that includes processing records.
+// work.
 //
 // The linker omits functions that a program never calls. It lists the others for stack traces, between zero bytes, in every executable
 // format, and also if they are inlined or the symbols are stripped.

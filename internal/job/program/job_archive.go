@@ -169,7 +169,10 @@ func verify(z *zip.Reader) (*Manifest, error) {
 		return nil, errNotJobPackage
 	}
 	if m.Format > describe.Format {
-		return nil, errNewer
+		return nil, describe.ErrNewer
+	}
+	if err := m.Job.Topology.CheckVersion(); err != nil {
+		return nil, err
 	}
 	sums, err := content(z, sumsName)
 	if err != nil {

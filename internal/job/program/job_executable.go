@@ -137,12 +137,8 @@ func Describe(ctx context.Context, path, name string, args []string) (*describe.
 // example to set the registry URL.
 func (p *Program) CheckSchemas(ctx context.Context, args ...string) (*describe.Schemas, error) {
 	job, err := p.describe(ctx, describeTimeout, args, describe.CheckSchemas+"=1")
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case job.Schemas == nil:
-		return nil, fmt.Errorf("job %s does not support schema checks: it was built with Weir %s, which is too old; rebuild it "+
-			"with a newer version", p.Name, job.Weir)
 	}
 	return job.Schemas, nil
 }
@@ -175,28 +171,18 @@ func (p *Program) describe(ctx context.Context, timeout time.Duration, args []st
 		return nil, fmt.Errorf("%s is not a Weir job or uses an incompatible Weir version; its main function must call stream.Main or "+
 			"stream.HandleCommands", name)
 	}
-	return &job, checkFormat(name, job.Format)
+	if err := job.Topology.CheckVersion(); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return &job, nil
 }
 
 // describeError explains why the binary has printed no description.
 func (p *Program) describeError(stderr string, exit error) error {
-	output, failure, isReported := command.CutFailure(stderr)
+	output, failure, _ := command.CutFailure(stderr)
 	if p.sql != nil && failure.Line > 0 {
 		return SourceError(fmt.Sprintf("%s:%d:%d: %s", p.sourceName(), failure.Line, failure.Column, failure.Message))
 	}
-	if err := p.olderSourceError(output); !isReported && err != nil {
-		return err
-	}
 	output, _, _ = strings.Cut(output, "\nUsage of ") // drop the usage text that package flag prints after an error
 	return fmt.Errorf("cannot get the job description from %s:\n%s", p.Name, cmp.Or(strings.TrimSpace(output+failure.Message), exit.Error()))
-}
-
-var errNewer = errors.New("the job was built with a newer Weir than this streamrun; upgrade streamrun, for example with " +
-	"go install ./cmd/streamrun in a current clone of Weir")
-
-func checkFormat(name string, format int) error {
-	if format > describe.Format {
-		return fmt.Errorf("%s: %w", name, errNewer)
-	}
-	return nil
 }

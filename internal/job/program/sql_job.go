@@ -127,18 +127,6 @@ func (p *Program) sourceName() string {
 	return p.sql.Name
 }
 
-// olderSourceError recognizes a mistake in the output of an older weir-sql, which reports no command.Failure. It returns nil for other
-// output.
-func (p *Program) olderSourceError(stderr string) error {
-	if p.sql == nil {
-		return nil
-	}
-	if mistake, ok := strings.CutPrefix(strings.TrimSpace(stderr), p.sql.Name+":"); ok {
-		return SourceError(p.sourceName() + ":" + mistake)
-	}
-	return nil
-}
-
 // findSQLCommand looks for the weir-sql of a platform next to this executable, and then on PATH.
 func findSQLCommand(platform string) (string, error) {
 	name, advice := sqlCommand, remedy.List(

@@ -22,7 +22,7 @@ type Instance struct {
 	Instance string `json:"instance"`
 	Error    string `json:"error,omitempty"` // why Tasks is empty
 	Tasks    []Task `json:"tasks"`
-	// Status is nil with an Error, and if this instance or the one that relays its report runs an older version.
+	// Status is nil with an Error.
 	Status *Status `json:"status,omitempty"`
 }
 

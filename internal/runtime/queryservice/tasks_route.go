@@ -105,8 +105,6 @@ func (t tasksRoute) fetch(ctx context.Context, m route.Member) (none activity.In
 	}
 	err = json.NewDecoder(http.MaxBytesReader(nil, response.Body, maxReportBytes)).Decode(&body)
 	switch {
-	case response.StatusCode == http.StatusNotFound:
-		return none, errors.New("it runs an older version of Weir, which does not report task activity; upgrade it to see its tasks")
 	case response.StatusCode != http.StatusOK:
 		return none, fmt.Errorf("%s responded with %s: %s", m.Address, response.Status, body.Error)
 	case err != nil:

@@ -80,7 +80,7 @@ func newDiagram(t *describe.Topology) *diagram {
 // connect adds an edge to a node from each of the nearest nodes upstream of o.
 func (d *diagram) connect(o describe.Operator, to *node, byID map[int]describe.Operator, seen map[int]bool, isLookup bool) {
 	for i, id := range slices.Concat(o.Parents, o.Globals) {
-		lookup := isLookup || i >= len(o.Parents) || (i > 0 && o.LooksUp && o.Properties().Input == graph.Lookup)
+		lookup := isLookup || i >= len(o.Parents) || (i > 0 && o.LooksUp && o.Properties.Input == graph.Lookup)
 		from := d.byOperator[id]
 		switch {
 		case seen[id]:

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
 
-const nameTheJob = "specify the job instead of the topic, built with this version of Weir, and put its own flags after --"
+const nameTheJob = "specify the job instead of the topic, and put its own flags after --"
 
 // encode returns the stored form of an edit. If the job could not decode that, it returns the text itself, and an error. job may be nil.
 func (c *Contents) encode(job *describe.Topology, part dlq.Part, text []byte) (dlq.Encoded, error) {
@@ -40,7 +40,7 @@ func checkSourceRecord(job *describe.Topology, l *dlq.Letter, part dlq.Part, tex
 		return nil
 	}
 	topic, _ := job.Topic(l.Destination())
-	types := cmp.Or(topic.Takes, &describe.InputFormat{}) // older job binaries report only the encodings
+	types := cmp.Or(topic.Takes, &describe.InputFormat{}) // nil unless the job declares it as a source
 	if part == dlq.Key {
 		return fileimport.CheckDecodable(topic.Key, types.Key, text)
 	}

@@ -42,7 +42,7 @@ func lookupsOf(top *describe.Topology, topic string) (isLookedUp, isTimeless boo
 					carriers = append(carriers, o.Topic)
 				}
 				// Behind a repartition topic, rows and lookups arrive in no fixed order, so a time column would not help.
-				isLookedUp = isLookedUp || i == 0 && looksUp && o.Properties().State == graph.LatestRows
+				isLookedUp = isLookedUp || i == 0 && looksUp && o.Properties.State == graph.LatestRows
 				isTimeless = isTimeless && (o.Kind != "source" || o.IsLookupOnly()) && (o.Store == nil || o.Store.TTL == 0)
 			}
 		}

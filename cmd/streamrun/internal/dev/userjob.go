@@ -234,7 +234,7 @@ func (s *session) jobSettings(address string) settings.Values {
 	return own
 }
 
-// printFinalMetrics summarizes the metrics file that the job wrote on exit. Older job binaries do not write one.
+// printFinalMetrics summarizes the metrics file that the job wrote on exit. A job that crashes, or has its own main function, writes none.
 func (s *session) printFinalMetrics(last string) error {
 	text, err := os.ReadFile(last)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -22,5 +22,5 @@
 //   - It cannot tell whether a closed window had records, or at which offset its result is.
 //   - For joins and processors it gives the watermark before which nothing is due. It does not list timers or buffered records.
 //   - For a store that reads a source directly, the key's task is right only if producers use the topic's declared partitioner.
-//   - The job must have the deployed topology, but may be built with a newer version of Weir than the instances.
+//   - The job must have the deployed topology.
 package explain

@@ -11,7 +11,7 @@ import (
 
 const maxErrors = 20
 
-// InstanceSummary is the status of an instance. Its figures are null if it is unreachable, or too old to report them.
+// InstanceSummary is the status of an instance. Its figures are null if it is unreachable.
 type InstanceSummary struct {
 	Instance       string             `json:"instance"`
 	StartedAt      string             `json:"started_at,omitempty"`

@@ -48,7 +48,7 @@ func TestOutputRateAcrossChangesOfTheGroup(t *testing.T) {
 		{"a has all tasks", group{wrote("a", "1", 110, 11800)}, new(100.0)},
 		{"no output for 10s", group{wrote("a", "1", 120, 11800)}, new(50.0)},
 		{"no output for 20s", group{wrote("a", "1", 130, 11800)}, new(0.0)},
-		{"b joins with an older release", group{wrote("a", "1", 140, 11800), {Instance: "b"}}, nil},
+		{"b joins, but is unreachable", group{wrote("a", "1", 140, 11800), {Instance: "b"}}, nil},
 		{"b leaves again", group{wrote("a", "1", 150, 12000)}, nil},
 		{"all stop", nil, nil},
 	} {

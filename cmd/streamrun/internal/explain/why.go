@@ -2,7 +2,6 @@ package explain
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -73,7 +72,7 @@ type store struct {
 
 // waitsForTime reports whether the watermark triggers results of the store, or closes its windows.
 func (s store) waitsForTime() bool {
-	return s.Properties().Watermark == graph.Fires || s.Store.Window != ""
+	return s.Properties.Watermark == graph.Fires || s.Store.Window != ""
 }
 
 func (s *Snapshot) stores() (list []store) {
@@ -114,20 +113,8 @@ func (s *Snapshot) Layout(name string) (tasks int32, topics []string, err error)
 	return tasks, slices.Compact(topics), err
 }
 
-// ErrOldJob is returned for a description that lacks describe.Timing.
-var ErrOldJob = errors.New("the job that you specified was built with a version of Weir that does not describe its " +
-	"watermarks" + remedy.List(
-	"rebuild it with a newer version, and specify that build, which you need not deploy",
-	"specify its Go package instead, if that uses a newer version",
-))
-
 // Why explains what delays the results that q selects.
 func Why(s *Snapshot, q Question) (*Report, error) {
-	for _, sub := range s.Topology.Subs {
-		if !s.Coverage.Outline && slices.ContainsFunc(sub.Readers(), func(o describe.Operator) bool { return o.Timing == nil }) {
-			return nil, ErrOldJob
-		}
-	}
 	s = s.indexed()
 	r := &Report{App: s.Topology.App, Notes: s.Coverage.Notes}
 	if q.Store != "" {
@@ -368,7 +355,7 @@ func (tr *trace) explainWindow(st store, t task, a Answer, w target) Answer {
 }
 
 // closedUpTo returns the window end up to which a store has emitted its results. The committed frontier stays right when a release
-// changes the grace period; older commits have only the task's watermark.
+// changes the grace period. Offsets without one have only the task's watermark.
 func closedUpTo(st store, t task) int64 {
 	hash := flow.StoreHash(st.Store.Name)
 	closed, found := watermark.None, false

@@ -234,9 +234,6 @@ func TestWhyRejectsInvalidQuestions(t *testing.T) {
 	require.ErrorContains(t, err, "available stores: shops, hourly, visits, latest")
 	_, err = explain.Why(&w.Snapshot, explain.Question{Store: "latest", Key: &explain.Key{}, Time: new(hour)})
 	require.ErrorContains(t, err, "TIME does not apply")
-	w.Topology.Subs[0].Operators[0].Timing = nil
-	_, err = explain.Why(&w.Snapshot, explain.Question{})
-	require.ErrorIs(t, err, explain.ErrOldJob)
 }
 
 func TestTaskListDoesNotBlameLookupTable(t *testing.T) {

@@ -10,13 +10,13 @@ import (
 // cells are.
 type column struct {
 	isText, isNumber bool
-	empty            bool // an empty cell preceded the first number
-	explicit         bool // the type was set with ?text= or ?number=
-	ambiguous        occurrence
+	empty            bool       // an empty cell preceded the first number
+	explicit         bool       // the type was set with ?text= or ?number=
+	ambiguous        occurrence // a number such as 1.10, which has made the column text
 }
 
 // parse converts a cell and updates the inferred type. ok is false if the cell must be omitted.
-func (c *column) parse(text string, line int, isNumeral func(string) bool) (v any, ok bool, err error) {
+func (c *column) parse(text string, line int) (v any, ok bool, err error) {
 	switch {
 	case c.isText:
 		return text, true, nil
@@ -25,10 +25,7 @@ func (c *column) parse(text string, line int, isNumeral func(string) bool) (v an
 	case text == "":
 		c.empty = true
 		return text, true, nil
-	case isNumeral(text):
-		if !isCanonical(text) {
-			c.ambiguous = first(c.ambiguous, occurrence{line, text})
-		}
+	case isCanonical(text):
 		if !c.isNumber {
 			if c.isNumber = true; c.empty {
 				return nil, false, errRescan

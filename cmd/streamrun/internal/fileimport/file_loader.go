@@ -73,7 +73,7 @@ func (l *Loader) open(ctx context.Context, topic describe.Topic, partitions int3
 	columns := columnTypes{} // shared by all files
 	for _, spec := range specs {
 		in, err := openInput(ctx, spec.File)
-		f := &file{spec: spec, topic: topic, in: in, coercer: newCoercer(spec, topic.Takes == nil), onRead: s.bar.add}
+		f := &file{spec: spec, topic: topic, in: in, coercer: newCoercer(spec), onRead: s.bar.add}
 		f.coercer.columns = columns
 		f.notify = func(format string, args ...any) {
 			s.bar.clear()

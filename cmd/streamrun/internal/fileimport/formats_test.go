@@ -206,20 +206,13 @@ func TestTimes(t *testing.T) {
 	require.Equal(t, time.Date(2025, 2, 1, 0, 0, 0, 0, time.UTC), records[0].Timestamp.UTC())
 }
 
-// The cases cover a job that accepts any type and an older job binary that does not report its types.
 func TestUntypedColumnInference(t *testing.T) {
 	file := writeTempFile(t, "s.csv", "code,n,v,w\n7,7,1.10,\n00417,0.5,1.20,3\n")
-	for _, c := range []struct {
-		takes         *describe.InputFormat
-		options, want string
-		wantText      string
-	}{
-		{&describe.InputFormat{}, "", `{"code":"7","n":7,"v":"1.10"}`, "column v is loaded as text because of 1.10 on line 2; " +
-			"override with ?number=v"},
-		{&describe.InputFormat{}, "?number=v&text=n", `{"code":"7","n":"7","v":1.10}`, ""},
-		{nil, "", `{"code":"7","n":7,"v":1.10}`, "column v is loaded as numbers, including 1.10 on line 2; override with ?text=v"},
+	for _, c := range []struct{ options, want, wantText string }{
+		{"", `{"code":"7","n":7,"v":"1.10"}`, "column v is loaded as text because of 1.10 on line 2; override with ?number=v"},
+		{"?number=v&text=n", `{"code":"7","n":"7","v":1.10}`, ""},
 	} {
-		records, notices, err := loadRecords(t, describe.Topic{Name: "in", Value: "json", Takes: c.takes}, file+c.options)
+		records, notices, err := loadRecords(t, describe.Topic{Name: "in", Value: "json", Takes: &describe.InputFormat{}}, file+c.options)
 		require.NoError(t, err)
 		require.Equal(t, c.want, string(records[0].Value))
 		require.Contains(t, notices, c.wantText)
@@ -250,11 +243,11 @@ func TestKeys(t *testing.T) {
 // Integers and floats get the right MessagePack types, even if the job does not report its field types.
 func TestMessagePack(t *testing.T) {
 	csv, jsonl := writeTempFile(t, "s.csv", salesCSV), writeTempFile(t, "s.jsonl", salesJSON)
-	old := describe.Topic{Name: "in", Value: "msgpack-map"}
+	untyped := describe.Topic{Name: "in", Value: "msgpack-map"}
 	for _, c := range []struct {
 		topic describe.Topic
 		file  string
-	}{{sales("msgpack-map"), csv}, {sales("msgpack-map"), jsonl}, {old, csv}, {old, jsonl}} {
+	}{{sales("msgpack-map"), csv}, {sales("msgpack-map"), jsonl}, {untyped, csv + "?number=price"}, {untyped, jsonl}} {
 		records, _, err := loadRecords(t, c.topic, c.file)
 		require.NoError(t, err)
 		r, err := (&msgpackRows{d: msgpack.NewDecoder(bytes.NewReader(records[0].Value))}).next()

@@ -204,12 +204,8 @@ func (f *file) notes() (list []string) {
 		add("converting strings to numbers where the job expects numbers, such as %q on line %d", q.text, q.line)
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.coercer.columns)) {
-		switch c := f.coercer.columns[name]; {
-		case c.explicit || c.ambiguous.line == 0:
-		case c.isText:
+		if c := f.coercer.columns[name]; c.ambiguous.line > 0 {
 			add("column %s is loaded as text because of %s on line %d; override with ?number=%s", name, c.ambiguous.text, c.ambiguous.line, name)
-		default:
-			add("column %s is loaded as numbers, including %s on line %d; override with ?text=%s", name, c.ambiguous.text, c.ambiguous.line, name)
 		}
 	}
 	return append(list, f.coercer.timeWarnings()...)

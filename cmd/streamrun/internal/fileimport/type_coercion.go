@@ -15,7 +15,6 @@ import (
 // A coercer converts values to the types that the job expects where that preserves their meaning, for example "3" to 3.
 type coercer struct {
 	spec        Spec
-	legacyJob   bool // the job binary is too old to report its input types
 	numbers     numberParser
 	columns     columnTypes
 	timeParsers map[string]*timeParser
@@ -24,9 +23,9 @@ type coercer struct {
 	quoted      occurrence // first string that was converted to a number
 }
 
-func newCoercer(s Spec, legacyJob bool) *coercer {
+func newCoercer(s Spec) *coercer {
 	return &coercer{
-		spec: s, legacyJob: legacyJob, numbers: numberParser{decimal: s.Decimal}, columns: columnTypes{},
+		spec: s, numbers: numberParser{decimal: s.Decimal}, columns: columnTypes{},
 		timeParsers: map[string]*timeParser{},
 	}
 }
@@ -162,11 +161,7 @@ func (f *coercer) untyped(text, name string) (any, error) {
 		}
 		return f.numbers.parse(text, f.line)
 	}
-	isNumeral := isCanonical
-	if f.legacyJob {
-		isNumeral = looksNumeric
-	}
-	v, ok, err := c.parse(text, f.line, isNumeral)
+	v, ok, err := c.parse(text, f.line)
 	if err == nil && !ok {
 		return absent{}, nil
 	}

@@ -27,9 +27,10 @@ func (c *Client) Descriptions(ctx context.Context) ([]describe.Running, error) {
 	if len(list) == 0 {
 		return nil, errors.New("the query port belongs to another application; check --at and queries-address")
 	}
-	list = slices.DeleteFunc(list, func(job describe.Running) bool { return job.Topology.Format > describe.Format })
+	unsupported := list[0].Topology.CheckVersion()
+	list = slices.DeleteFunc(list, func(job describe.Running) bool { return job.Topology.CheckVersion() != nil })
 	if len(list) == 0 {
-		return nil, errors.New("the instances run a newer Weir than this streamrun; upgrade streamrun")
+		return nil, unsupported
 	}
 	return list, nil
 }
@@ -80,10 +81,10 @@ func askEach[T any](ctx context.Context, c *Client, path string, parameters url.
 
 // missingRoute explains why a server with the query API lacks the route for a purpose.
 func (c *Client) missingRoute(purpose string) error {
-	if c.cfg.At == "" {
-		return fmt.Errorf("the instances run an older version of Weir, which does not %s; rebuild the job with a newer "+
-			"version, and deploy it", purpose)
+	server, setting := "an instance's address", "queries-address"
+	if c.cfg.At != "" {
+		server, setting = c.cfg.At, "--at"
 	}
-	return fmt.Errorf("the server at %s does not %s: it runs an older version of Weir, or it is App.QueryHandler instead of the port "+
-		"of Config.Queries; check that --at names that port, and if it does, upgrade the job's Weir", c.cfg.At, purpose)
+	return fmt.Errorf("the server at %s does not %s; check that %s names the port of Config.Queries, and not App.QueryHandler",
+		server, purpose, setting)
 }

@@ -14,7 +14,6 @@ type VariableQuery struct {
 	Key             *string // as the query API takes it; nil for all keys
 	Entry           *string // the key within a map; nil for all entries
 	After           string  // topic/partition/offset of a record that must be processed first; may be empty
-	Optional        bool    // if an instance refuses the query, as it does for a variable that it lacks, there are no further rows
 }
 
 // VariableRow is a row of a state variable, in JSON.
@@ -49,10 +48,8 @@ func (c *Client) Variable(ctx context.Context, q VariableQuery) iter.Seq2[Variab
 				Rows []VariableRow
 				Next string
 			}
-			if failure, err := client.queryWithRetries(ctx, path, p, &page); err != nil {
-				if !q.Optional || failure.Code != "refused" {
-					yield(VariableRow{}, err)
-				}
+			if _, err := client.queryWithRetries(ctx, path, p, &page); err != nil {
+				yield(VariableRow{}, err)
 				return
 			}
 			for _, r := range page.Rows {

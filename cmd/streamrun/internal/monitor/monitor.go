@@ -61,7 +61,7 @@ func failureIn(stderr string) string {
 	if _, failure, ok := command.CutFailure(stderr); ok {
 		return failure.Message
 	}
-	return strings.TrimPrefix(strings.TrimSpace(stderr), "error: ") // an older binary only prints its error
+	return strings.TrimSpace(stderr) // a panic, for example
 }
 
 // Monitor observes one application. It is safe for concurrent use.

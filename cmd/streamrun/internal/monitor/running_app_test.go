@@ -96,12 +96,12 @@ func TestStatelessServiceWithoutQueryPort(t *testing.T) {
 
 func TestMixedReleases(t *testing.T) {
 	w := newService(t)
-	earlierWeir := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	otherServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, `{"code": "path", "error": "unknown path"}`, http.StatusNotFound)
 	}))
-	defer earlierWeir.Close()
-	w.start("a", func(c *stream.Config) { c.QueriesAddress = earlierWeir.Listener.Addr().String() })
-	w.awaitWhyText("older version of Weir")
+	defer otherServer.Close()
+	w.start("a", func(c *stream.Config) { c.QueriesAddress = otherServer.Listener.Addr().String() })
+	w.awaitWhyText("check that queries-address names the port of Config.Queries")
 	w.start("b", nil)
 	w.release = "hourly-bounded"
 	w.start("c", nil)

@@ -97,14 +97,9 @@ func (d Definition) decode(key string, r get.VariableRow) (State, error) {
 	return s, nil
 }
 
-// rows iterates over the rows that q selects in the saga's store. An instance of an earlier release lacks the variables for further
-// tenants, and has no such sagas.
+// rows iterates over the rows that q selects in the saga's store.
 func (d Definition) rows(ctx context.Context, q get.VariableQuery) iter.Seq2[get.VariableRow, error] {
 	q.Store = d.Name
-	switch q.Variable {
-	case sagadef.TenantProgressVariable, sagadef.TenantDataVariable, sagadef.TenantStuckVariable:
-		q.Optional = true
-	}
 	return d.job.Queries.Variable(ctx, q)
 }
 

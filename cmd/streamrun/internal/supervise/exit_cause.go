@@ -3,15 +3,13 @@ package supervise
 import (
 	"cmp"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 )
 
-// goExitStatus is the exit status of a Go program that panics or has invalid flags. Jobs built with older versions of
-// Weir also use it for invalid settings and topologies.
+// goExitStatus is the exit status of a Go program that panics or has invalid flags.
 const goExitStatus = 2
 
 // runtimeFault matches the first line that the Go runtime prints when it terminates a program.
@@ -44,13 +42,7 @@ func (e *exitCause) observe(line string) lineKind {
 	if e.fault == "" && runtimeFault.MatchString(line) {
 		e.fault = e.last
 	}
-	switch {
-	case e.fault != "":
-		return ordinaryLine
-	case e.failure != "":
-		return failureLine
-	}
-	if _, ok := olderFailure(line); ok {
+	if e.fault == "" && e.failure != "" {
 		return failureLine
 	}
 	return ordinaryLine
@@ -63,21 +55,4 @@ func (e *exitCause) isConfigError(status int) bool {
 }
 
 // reason returns the runtime fault, the job's error or the last line of output, in that order of preference.
-func (e *exitCause) reason() string {
-	if text := cmp.Or(e.fault, e.failure); text != "" {
-		return text
-	}
-	if text, ok := olderFailure(e.last); ok {
-		return text
-	}
-	return e.last
-}
-
-// olderFailure extracts the error from the last line that an older job binary logs, which reports no command.Failure.
-func olderFailure(line string) (text string, ok bool) {
-	_, text, ok = strings.Cut(strings.TrimSpace(line), " level=ERROR msg=stopped error=")
-	if plain, err := strconv.Unquote(text); err == nil {
-		text = plain
-	}
-	return text, ok
-}
+func (e *exitCause) reason() string { return cmp.Or(e.fault, e.failure, e.last) }

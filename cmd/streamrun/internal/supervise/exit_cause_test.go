@@ -1,18 +1,13 @@
 package supervise
 
 import (
-	"errors"
-	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/weirstream/weir/internal/data/remedy"
 )
 
-// Configuration errors are distinguished from crashes, including for older job binaries that exit with status 2 for
-// both.
+// Configuration errors are distinguished from crashes, although invalid flags and panics have the same exit status.
 func TestExitCause(t *testing.T) {
 	for _, c := range []struct {
 		name, output string
@@ -21,15 +16,14 @@ func TestExitCause(t *testing.T) {
 		why          string
 	}{
 		{"settings", "weir-failure {\"message\": \"no brokers\"}\nany other wording\n", 78, true, "no brokers"},
-		{"settings, no report", "time=x level=ERROR msg=stopped error=\"no brokers: give -brokers\"\n", 78, true, "no brokers: give -brokers"},
-		{"settings, older binary", "time=x level=ERROR msg=stopped error=\"no brokers\"\n", 2, true, "no brokers"},
+		{"settings, no report", "no brokers: give -brokers\n", 78, true, "no brokers: give -brokers"},
 		{"invalid flag", "flag provided but not defined: -x\nUsage of job:\n", 2, true, "Usage of job:"},
 		{"a panic", "level=INFO msg=running\npanic: boom [recovered, repanicked]\n\ngoroutine 7 [running]:\nmain.f()\n\t/x.go:7\n",
 			2, false, "panic: boom [recovered, repanicked]"},
 		{"a race", "fatal error: concurrent map writes\n\ngoroutine 1 [running]:\n", 2, false, "fatal error: concurrent map writes"},
 		{"SIGQUIT", "SIGQUIT: quit\nPC=0x1 m=0 sigcode=0\n", 2, false, "SIGQUIT: quit"},
 		{"a panic that is logged", "time=x level=WARN msg=\"panic: boom\"\n", 2, true, `time=x level=WARN msg="panic: boom"`},
-		{"a failure", "time=x level=ERROR msg=stopped error=EOF\n", 1, false, "EOF"},
+		{"a failure", "weir-failure {\"message\": \"EOF\"}\ntime=x level=ERROR msg=stopped error=EOF\n", 1, false, "EOF"},
 		{"custom error output", "the disk is full\n", 1, false, "the disk is full"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -41,15 +35,4 @@ func TestExitCause(t *testing.T) {
 			require.Equal(t, c.why, e.reason())
 		})
 	}
-}
-
-// An older job logs an error of several lines as one, so that it stays the last line of output.
-func TestExitCauseRestoresOneLinePerRemedy(t *testing.T) {
-	var log strings.Builder
-	slog.New(slog.NewTextHandler(&log, nil)).Error("stopped", "error", errors.New("it failed"+remedy.List(`run "this"`, "run that")))
-	var e exitCause
-	for line := range strings.Lines(log.String()) {
-		e.observe(line)
-	}
-	require.Equal(t, "it failed; do one of these:\n  - run \"this\"\n  - run that", e.reason())
 }

@@ -45,9 +45,6 @@ func TestMain(m *testing.M) {
 			command.FailureOf(errors.New(failure)).Report(os.Stderr)
 			slog.New(slog.NewJSONHandler(os.Stderr, nil)).Error("stopped", "error", failure)
 			os.Exit(1)
-		case "by failure, as an older binary":
-			fmt.Fprintln(os.Stderr, `time=x level=ERROR msg=stopped error="lines, partition 0, offset 3: cannot decode \"x\""`)
-			os.Exit(1)
 		}
 	}
 	stop := make(chan os.Signal, 1)
@@ -99,13 +96,11 @@ func TestInvalidSettingsStopAllInstances(t *testing.T) {
 
 // The error is reported immediately and only once.
 func TestInteractiveModeDoesNotRestartFailedJob(t *testing.T) {
-	for _, exitMode := range []string{"by failure", "by failure, as an older binary"} {
-		s, out, errOut := newSupervisor(t, exitMode)
-		s.Interactive, s.Instances = true, s.Instances[:1]
-		require.EqualError(t, s.Run(t.Context()), "the job stopped:\n  "+failure)
-		require.Equal(t, 1, strings.Count(out.String(), "started"))
-		require.NotContains(t, errOut.String(), "cannot decode")
-	}
+	s, out, errOut := newSupervisor(t, "by failure")
+	s.Interactive, s.Instances = true, s.Instances[:1]
+	require.EqualError(t, s.Run(t.Context()), "the job stopped:\n  "+failure)
+	require.Equal(t, 1, strings.Count(out.String(), "started"))
+	require.NotContains(t, errOut.String(), "cannot decode")
 }
 
 func TestLogOfFailedJobIsForwardedWithoutTheReport(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/fuzztest"
 )
 
-// Messages as release 535911c writes them.
+// Messages as all releases write them.
 const (
 	goldenRequest = "84a3417070a3617070a8496e7374616e6365a26931a9506172746974696f6ed200000007a7526571756573748ca553746f7265a173a44b" +
 		"696e64cc05a34b6579c4016ba55069656365a170a446726f6dc40161a2546fc4017aa55374617274d3fffffffffffffffba3456e64d300" +

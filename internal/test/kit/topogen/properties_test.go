@@ -216,7 +216,7 @@ func (p *probe) checkValues(source int) {
 	require.True(p.t, p.Nodes[len(p.Nodes)-1].Counts(), "%s ignores values, but the model does not", path[1].Op)
 }
 
-// checkDescription checks the properties in the job description, and those that streamrun infers if an older job binary states none.
+// checkDescription checks the properties in the job description.
 func (p *probe) checkDescription() {
 	text, err := json.Marshal(describe.Of(p.plan, ""))
 	require.NoError(p.t, err)
@@ -224,20 +224,7 @@ func (p *probe) checkDescription() {
 	require.NoError(p.t, json.Unmarshal(text, &described))
 	for _, sub := range described.Subs {
 		for _, o := range sub.Operators {
-			want := p.plan.Nodes[o.ID].Properties()
-			require.Equal(p.t, want, o.Stated)
-			switch { // an older description has neither the timers of a processor nor the window of a join
-			case want.State == graph.UserState:
-				want.Watermark = graph.Fires
-			case want.Input == graph.Streams && want.State == graph.Buffer && want.Watermark == graph.Untimed:
-				want.Watermark = graph.Judges
-			}
-			if n := *p.plan.Nodes[o.ID]; n.AnyOrder { // nor does it say that a function commutes
-				n.AnyOrder = false
-				want.Order = n.Properties().Order
-			}
-			o.Stated = graph.Properties{}
-			require.Equal(p.t, want, o.Properties(), "inferred for %s", o.Op)
+			require.Equal(p.t, p.plan.Nodes[o.ID].Properties(), o.Properties)
 		}
 	}
 }

@@ -107,7 +107,7 @@ function shortTopic(top, topic) {
 const unmeasured = () => empty('Not measured', 'This needs a running instance with ', el('code', '--queries'), '.');
 
 const unreported = top => top.instance_statuses.some(status => !status.started_at) &&
-  el('p.more', 'Not every instance reports its status. That needs a reachable query port, and a current version of Weir on all instances.');
+  el('p.more', 'Not every instance reports its status. That needs a reachable query port on each.');
 
 export function instances(top) {
   if (!top.instance_statuses.length) return empty('No instance is running', 'If one keeps exiting, its log has the cause.');
