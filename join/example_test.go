@@ -7,27 +7,8 @@ import (
 	"github.com/weirstream/weir/join"
 )
 
-// Either record may come first, and the bound is included.
-func ExampleWithin() {
-	w := join.Within(10 * time.Minute)
-	order := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	for _, d := range []time.Duration{-10 * time.Minute, 10 * time.Minute, 11 * time.Minute} {
-		fmt.Println(d, w.Matches(order.UnixMilli(), order.Add(d).UnixMilli()))
-	}
-	// Output:
-	// -10m0s true
-	// 10m0s true
-	// 11m0s false
-}
-
-// A payment matches in the hour after its order, but not before it.
+// A payment matches an order of the hour before it, and the result has the time of the order.
 func ExampleBetween() {
-	w := join.Between(0, time.Hour)
-	order := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	for _, d := range []time.Duration{-time.Second, 30 * time.Minute} {
-		fmt.Println(d, w.Matches(order.UnixMilli(), order.Add(d).UnixMilli()))
-	}
-	// Output:
-	// -1s false
-	// 30m0s true
+	fmt.Println(join.Between(0, time.Hour).KeepTime(join.Left).Grace(time.Minute))
+	// Output: join before 0s after 1h0m0s keep left time grace 1m0s
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
@@ -80,25 +81,27 @@ func (c Cogrouped[K, A]) Aggregate[_ OnDemand](name string, zero func() A, opts 
 
 // Windowed assigns the records of each key to tumbling, hopping or calendar windows.
 func (c Cogrouped[K, A]) Windowed[_ OnDemand](w window.Fixed) CogroupedWindows[K, A] {
-	return CogroupedWindows[K, A]{c,
-		Windowed[K, operator.Contribution[A]]{h: mergeInputs(c, false), w: w, late: &lateOutlet[K, operator.Contribution[A]]{}}}
+	return CogroupedWindows[K, A]{c, Windowed[K, operator.Contribution[A]]{
+		h: mergeInputs(c, false), w: windowdef.Fixed(w), late: &lateOutlet[K, operator.Contribution[A]]{},
+	}}
 }
 
 // Sessions assigns the records of each key to session windows. Records from any input start or extend a session.
 func (c Cogrouped[K, A]) Sessions[_ OnDemand](w window.Session) CogroupedSessions[K, A] {
-	sessions := Sessions[K, operator.Contribution[A]]{h: mergeInputs(c, false), w: w, late: &lateOutlet[K, operator.Contribution[A]]{}}
-	return CogroupedSessions[K, A]{c, sessions}
+	return CogroupedSessions[K, A]{c, Sessions[K, operator.Contribution[A]]{
+		h: mergeInputs(c, false), w: windowdef.Session(w), late: &lateOutlet[K, operator.Contribution[A]]{},
+	}}
 }
 
 // Sliding assigns the records of each key to sliding windows, whose bounds are defined by the records of all inputs.
 func (c Cogrouped[K, A]) Sliding[_ OnDemand](w window.Slide) CogroupedSliding[K, A] {
-	return CogroupedSliding[K, A]{c, newSliding(mergeInputs(c, true), w)}
+	return CogroupedSliding[K, A]{c, newSliding(mergeInputs(c, true), windowdef.Slide(w))}
 }
 
 // Cumulative assigns the records of each key, from all input streams, to the cumulative windows w. These share a start
 // time and grow by a fixed step, as in a day-to-date total reported every hour.
 func (c Cogrouped[K, A]) Cumulative[_ OnDemand](w window.Growing) CogroupedCumulative[K, A] {
-	return CogroupedCumulative[K, A]{c, newCumulative(mergeInputs(c, true), w)}
+	return CogroupedCumulative[K, A]{c, newCumulative(mergeInputs(c, true), windowdef.Growing(w))}
 }
 
 // Forever assigns all records of a key, from all input streams, to one global window that never closes. The key's

@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
@@ -65,22 +66,22 @@ func (g Grouped[K, V]) Aggregate[A any](name string, zero func() A, add func(A, 
 
 // Windowed assigns the records of each key to tumbling, hopping or calendar windows.
 func (g Grouped[K, V]) Windowed[_ OnDemand](w window.Fixed) Windowed[K, V] {
-	return Windowed[K, V]{h: g.from, w: w, late: &lateOutlet[K, V]{}}
+	return Windowed[K, V]{h: g.from, w: windowdef.Fixed(w), late: &lateOutlet[K, V]{}}
 }
 
 // Cumulative assigns the records of each key to cumulative windows, which share a start and grow by a fixed step.
 func (g Grouped[K, V]) Cumulative[_ OnDemand](w window.Growing) Cumulative[K, V] {
-	return newCumulative(g.from, w)
+	return newCumulative(g.from, windowdef.Growing(w))
 }
 
 // Sliding assigns the records of each key to sliding windows, whose bounds follow the record timestamps.
 func (g Grouped[K, V]) Sliding[_ OnDemand](w window.Slide) Sliding[K, V] {
-	return newSliding(g.from, w)
+	return newSliding(g.from, windowdef.Slide(w))
 }
 
 // Sessions assigns the records of each key to session windows, which are separated by gaps of inactivity.
 func (g Grouped[K, V]) Sessions[_ OnDemand](w window.Session) Sessions[K, V] {
-	return Sessions[K, V]{h: g.from, w: w, late: &lateOutlet[K, V]{}}
+	return Sessions[K, V]{h: g.from, w: windowdef.Session(w), late: &lateOutlet[K, V]{}}
 }
 
 func countOf[V any]() operator.Fold[V, int64] {

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"github.com/weirstream/weir/internal/data/joindef"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/join"
 )
@@ -18,7 +19,7 @@ func (s Stream[K, V]) LeftJoinWhere[V2, R any](
 ) Stream[K, R] {
 	joiner := leftJoiner(f)
 	joiner.Where = where
-	out := joinStreams(s.h, other.h, name, join.LeftOuter, w, f, joiner)
+	out := joinStreams(s.h, other.h, name, joindef.LeftOuter, w, f, joiner)
 	requireFuncs(s.h.top, out.h.at.node, where)
 	return out
 }
@@ -31,7 +32,7 @@ func (s Stream[K, V]) LeftJoinWhere[V2, R any](
 func (s Stream[K, V]) OuterJoinWhere[V2, R any](
 	name string, other Stream[K, V2], w join.Window, where func(V, V2) bool, f func(*V, *V2) R,
 ) Stream[K, R] {
-	out := joinStreams(s.h, other.h, name, join.FullOuter, w, f, operator.Joiner[V, V2, R]{
+	out := joinStreams(s.h, other.h, name, joindef.FullOuter, w, f, operator.Joiner[V, V2, R]{
 		Pair:  func(l V, r V2) R { return f(&l, &r) },
 		Left:  func(l V) R { return f(&l, nil) },
 		Right: func(r V2) R { return f(nil, &r) },

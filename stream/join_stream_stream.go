@@ -3,6 +3,7 @@ package stream
 import (
 	"errors"
 
+	"github.com/weirstream/weir/internal/data/joindef"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -28,7 +29,7 @@ import (
 // as matched. In a self-join, a record matches itself if w includes zero; an inner self-join counts it as late only if it
 // is late on both sides.
 func (s Stream[K, V]) Join[V2, R any](name string, other Stream[K, V2], w join.Window, f func(V, V2) R) Stream[K, R] {
-	return joinStreams(s.h, other.h, name, join.Inner, w, f, operator.Joiner[V, V2, R]{Pair: f})
+	return joinStreams(s.h, other.h, name, joindef.Inner, w, f, operator.Joiner[V, V2, R]{Pair: f})
 }
 
 // LeftJoin is a windowed left join of two streams. It pairs records with the same key whose timestamps are within the
@@ -43,7 +44,7 @@ func (s Stream[K, V]) Join[V2, R any](name string, other Stream[K, V2], w join.W
 // their expiry, minus the join's watermark delay. A stored record that could be emitted unmatched is rewritten on its
 // first match.
 func (s Stream[K, V]) LeftJoin[V2, R any](name string, other Stream[K, V2], w join.Window, f func(V, *V2) R) Stream[K, R] {
-	return joinStreams(s.h, other.h, name, join.LeftOuter, w, f, operator.Joiner[V, V2, R]{
+	return joinStreams(s.h, other.h, name, joindef.LeftOuter, w, f, operator.Joiner[V, V2, R]{
 		Pair: func(l V, r V2) R { return f(l, &r) },
 		Left: func(l V) R { return f(l, nil) },
 	})
@@ -57,7 +58,7 @@ func (s Stream[K, V]) LeftJoin[V2, R any](name string, other Stream[K, V2], w jo
 // watermark passes the last timestamp that could match the record, plus the grace period. See [Stream.Join] for
 // partitioning and dropped records.
 func (s Stream[K, V]) OuterJoin[V2, R any](name string, other Stream[K, V2], w join.Window, f func(*V, *V2) R) Stream[K, R] {
-	return joinStreams(s.h, other.h, name, join.FullOuter, w, f, operator.Joiner[V, V2, R]{
+	return joinStreams(s.h, other.h, name, joindef.FullOuter, w, f, operator.Joiner[V, V2, R]{
 		Pair:  func(l V, r V2) R { return f(&l, &r) },
 		Left:  func(l V) R { return f(&l, nil) },
 		Right: func(r V2) R { return f(nil, &r) },
@@ -73,8 +74,9 @@ var errOuterForever = errors.New("an unmatched record is emitted when its window
 ))
 
 func joinStreams[K, L, R, O any](
-	left handle[K, L], right handle[K, R], name string, kind join.Kind, w join.Window, user any, f operator.Joiner[L, R, O],
+	left handle[K, L], right handle[K, R], name string, kind joindef.Kind, definition join.Window, user any, f operator.Joiner[L, R, O],
 ) Stream[K, O] {
+	w := joindef.Window(definition)
 	top := left.top
 	self := any(left.at) == any(right.at)
 	if right.top != top {
@@ -85,8 +87,8 @@ func joinStreams[K, L, R, O any](
 	n := joinNode(top, left.at.node, right.at.node, name, kind, w)
 	requireFuncs(top, n, user)
 	top.declareRows(n, graph.JoinKeys, top.keyRows(typeOf[K](), ""), top.valueRows(typeOf[L](), "left"), top.valueRows(typeOf[R](), "right"))
-	n.Rows.Wrapper, n.Rows.Wait = graph.JoinWrapper, joinWait(w, self && kind == join.Inner)
-	n.Rows.Outer = [2]bool{kind.Keeps(join.Left), kind.Keeps(join.Right)}
+	n.Rows.Wrapper, n.Rows.Wait = graph.JoinWrapper, joinWait(w, self && kind == joindef.Inner)
+	n.Rows.Outer = [2]bool{kind.Keeps(joindef.Left), kind.Keeps(joindef.Right)}
 	check := n.Check
 	n.Check = func(n *graph.Node) error {
 		return errors.Join(check(n), top.describeJoin(n, typeOf[K](), typeOf[L](), typeOf[R]()))
@@ -102,7 +104,7 @@ func joinStreams[K, L, R, O any](
 			Delay: t.Delays[n.ID], Next: next,
 		}, errors.Join(kerr, lerr, rerr, err)
 	}
-	if self && kind == join.Inner {
+	if self && kind == joindef.Inner {
 		attach(left.at, n, func(t *flow.Env) (flow.Push[K, L], error) {
 			s, err := spec(t)
 			if err != nil {
@@ -125,14 +127,16 @@ func joinStreams[K, L, R, O any](
 }
 
 // joinNode adds the node of a stream-stream join and sets the fields that do not depend on the record types.
-func joinNode(top *Topology, left, right *graph.Node, name string, kind join.Kind, w join.Window) *graph.Node {
-	op := map[join.Kind]*graph.Operation{join.Inner: graph.OpJoin, join.LeftOuter: graph.OpLeftJoin, join.FullOuter: graph.OpOuterJoin}[kind]
+func joinNode(top *Topology, left, right *graph.Node, name string, kind joindef.Kind, w joindef.Window) *graph.Node {
+	op := map[joindef.Kind]*graph.Operation{
+		joindef.Inner: graph.OpJoin, joindef.LeftOuter: graph.OpLeftJoin, joindef.FullOuter: graph.OpOuterJoin,
+	}[kind]
 	n := top.graph.Add(graph.Stateful, op, name, left, right)
 	err := w.Validate()
 	if name == "" {
 		err = errors.Join(graph.ValidName(name), err)
 	}
-	if w == join.Forever() && kind != join.Inner {
+	if w == joindef.Forever() && kind != joindef.Inner {
 		err = errors.Join(err, errOuterForever)
 	}
 	if err != nil {
@@ -174,8 +178,8 @@ func (top *Topology) describeJoin(n *graph.Node, keyType, left, right *goType) e
 }
 
 // joinWait returns how long a join buffers the records of each side. A self-join buffers a record once, for both sides.
-func joinWait(w join.Window, self bool) store.Wait {
-	left, right := w.ReachMs(join.Left), w.ReachMs(join.Right)
+func joinWait(w joindef.Window, self bool) store.Wait {
+	left, right := w.ReachMs(joindef.Left), w.ReachMs(joindef.Right)
 	if self {
 		left = max(left, right)
 	}

@@ -2,8 +2,8 @@ package stream
 
 import (
 	"github.com/weirstream/weir/internal/data/shape"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/window"
 )
 
 // keyRows returns the row type of keys of type t.
@@ -76,11 +76,11 @@ func recordShapes(n *graph.Node) {
 // windowKeysOf returns the row key format of the store for a window definition.
 func windowKeysOf(w any) graph.RowKeys {
 	switch w.(type) {
-	case window.Fixed, window.Growing:
+	case windowdef.Fixed, windowdef.Growing:
 		return graph.WindowKeys
-	case window.Session:
+	case windowdef.Session:
 		return graph.SessionKeys
-	case window.Slide:
+	case windowdef.Slide:
 		return graph.SlidingKeys
 	}
 	return graph.UndeclaredKeys
@@ -89,15 +89,15 @@ func windowKeysOf(w any) graph.RowKeys {
 // declareWindows notes by which windows the rows of store n close.
 func declareWindows(n *graph.Node, w any) {
 	switch w := w.(type) {
-	case window.Fixed:
+	case windowdef.Fixed:
 		n.Rows.Fixed = w
-	case window.Growing:
+	case windowdef.Growing:
 		if w.Validate() == nil {
 			n.Rows.Fixed, n.Rows.Growing = w.Steps(), &w
 		}
-	case window.Session:
+	case windowdef.Session:
 		n.Rows.Session = w
-	case window.Slide:
+	case windowdef.Slide:
 		n.Rows.Slide = w
 	}
 }

@@ -1,12 +1,12 @@
 package stream
 
 import (
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
-	"github.com/weirstream/weir/window"
 )
 
 // Cumulative is a grouped stream with cumulative windows, which share a start time and grow by a fixed step, such as a
@@ -21,11 +21,11 @@ import (
 // the period fail; see [ErrorPolicy]. A record that arrives after the previous window has closed is added to the total directly,
 // so only the record fails. Downstream of a repartition, which of the two happens can depend on commit timing.
 type Cumulative[K, V any] struct {
-	partialWindows[K, V, window.Growing]
+	partialWindows[K, V, windowdef.Growing]
 }
 
-func newCumulative[K, V any](h handle[K, V], w window.Growing) Cumulative[K, V] {
-	return Cumulative[K, V]{partialWindows[K, V, window.Growing]{h, w, &lateOutlet[K, V]{}, store.GrowingKind}}
+func newCumulative[K, V any](h handle[K, V], w windowdef.Growing) Cumulative[K, V] {
+	return Cumulative[K, V]{partialWindows[K, V, windowdef.Growing]{h, w, &lateOutlet[K, V]{}, store.GrowingKind}}
 }
 
 // Count counts the records of each key and window in the state store called name.

@@ -5,18 +5,18 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/state"
-	"github.com/weirstream/weir/window"
 )
 
 // Windowed is a grouped stream with tumbling, hopping or calendar windows, ready to be aggregated.
 type Windowed[K, V any] struct {
 	h    handle[K, V]
-	w    window.Fixed
+	w    windowdef.Fixed
 	late *lateOutlet[K, V]
 }
 
@@ -98,7 +98,7 @@ func addWindowStateful[K, A any, W windowDefinition[W]](
 }
 
 // opener creates the operator of a windowed aggregation for one task.
-type opener[K, V, A any] func(*flow.Env, operator.Spec[K, V, A], window.Fixed) (flow.Push[K, V], error)
+type opener[K, V, A any] func(*flow.Env, operator.Spec[K, V, A], windowdef.Fixed) (flow.Push[K, V], error)
 
 // aggregateWindows adds an aggregation over fixed windows. sliced creates the slice-based operator. It is nil for
 // aggregates that cannot be merged, which avoids compiling that operator for them.

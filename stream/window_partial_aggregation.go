@@ -4,12 +4,12 @@ import (
 	"errors"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
-	"github.com/weirstream/weir/window"
 )
 
 // partialWindows is a grouped stream with sliding or cumulative windows, whose results are assembled from partial
@@ -67,7 +67,7 @@ var errByWindowUnsupported = errors.New("ByWindow and Queried do not support sli
 
 // rejectByWindow makes Build fail if the rows of t are accessed, because its store has no row per window.
 func rejectByWindow[K, A any](t WindowedTable[K, A]) WindowedTable[K, A] {
-	placeholder := window.Tumbling(time.Millisecond) // ByWindow reads the definition before Build can fail
+	placeholder := windowdef.Tumbling(time.Millisecond) // ByWindow reads the definition before Build can fail
 	t.windows.fixed = &placeholder
 	n := t.out.node
 	check := n.Check

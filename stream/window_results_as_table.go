@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
@@ -133,8 +134,8 @@ func keepRows[K, V any](t WindowedTable[K, V], from *tableOutlets[K, V], o RowsO
 
 // windowSpec is the window definition of a windowed table. Only one field is set.
 type windowSpec struct {
-	fixed   *window.Fixed
-	session *window.Session
+	fixed   *windowdef.Fixed
+	session *windowdef.Session
 }
 
 // grace returns a copy with the grace period extended by d, or with no grace period if d is 0.

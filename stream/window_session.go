@@ -3,18 +3,18 @@ package stream
 import (
 	"errors"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/state"
-	"github.com/weirstream/weir/window"
 )
 
 // Sessions is a grouped stream with session windows, ready to be aggregated.
 type Sessions[K, V any] struct {
 	h    handle[K, V]
-	w    window.Session
+	w    windowdef.Session
 	late *lateOutlet[K, V]
 }
 

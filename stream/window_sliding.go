@@ -1,12 +1,12 @@
 package stream
 
 import (
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
-	"github.com/weirstream/weir/window"
 )
 
 // Sliding is a grouped stream with sliding windows, ready to be aggregated. The windows have a fixed size, and their
@@ -16,11 +16,11 @@ import (
 // Intermediate results ([WindowedTable.Updates]) cost more than final ones ([WindowedTable.Final]), because each commit
 // visits all open windows of every changed key.
 type Sliding[K, V any] struct {
-	partialWindows[K, V, window.Slide]
+	partialWindows[K, V, windowdef.Slide]
 }
 
-func newSliding[K, V any](h handle[K, V], w window.Slide) Sliding[K, V] {
-	return Sliding[K, V]{partialWindows[K, V, window.Slide]{h, w, &lateOutlet[K, V]{}, store.SlidingKind}}
+func newSliding[K, V any](h handle[K, V], w windowdef.Slide) Sliding[K, V] {
+	return Sliding[K, V]{partialWindows[K, V, windowdef.Slide]{h, w, &lateOutlet[K, V]{}, store.SlidingKind}}
 }
 
 // Count counts the records of each key and window in the state store called name.

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -47,8 +48,8 @@ var byWindowTopologies = map[string]func() *stream.Topology{
 		rows := stream.ByWindow(tumblingSums(top.Stream(other), "sums", 5))
 		w := window.Tumbling(millis(10))
 		top.Stream(in).SelectKeyRecord(func(r number) windowKey {
-			start := w.First(r.Time.UnixMilli())
-			return windowKey{Key: r.Key, Span: window.Millis(start, w.EndOf(start))}
+			start := windowdef.Fixed(w).First(r.Time.UnixMilli())
+			return windowKey{Key: r.Key, Span: window.Millis(start, windowdef.Fixed(w).EndOf(start))}
 		}).Repartition("by-window", stream.PlacedBy(stream.InnerKey)).LeftJoinTable(rows, leftOf).To(windowWords)
 		return top
 	},

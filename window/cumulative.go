@@ -1,9 +1,9 @@
 package window
 
 import (
-	"errors"
-	"fmt"
 	"time"
+
+	"github.com/weirstream/weir/internal/data/windowdef"
 )
 
 // Growing defines cumulative windows, like Flink's CUMULATE. Each period, such as a day, has one window per step, such
@@ -11,71 +11,22 @@ import (
 // with [Cumulative]; the zero value is invalid.
 //
 // A Growing is immutable and safe for concurrent use.
-type Growing struct {
-	period     Fixed
-	step       int64 // ms
-	fractional fractionalFlags
-}
+type Growing windowdef.Growing
 
 // Cumulative returns windows that grow by step within each period, which must come from [Tumbling] or [Calendar]. For
 // example, Cumulative(time.Hour, Calendar(Day, zone)) gives a day-to-date total every hour. A tumbling period must be a
 // multiple of step; in a calendar period, the last step may be shorter. The offset and grace period are taken from
 // period.
 func Cumulative(step time.Duration, period Fixed) Growing {
-	return Growing{period: period, step: step.Milliseconds(), fractional: fractionalFlags(0).with(fractionalAdvance, step)}
+	return Growing(windowdef.Cumulative(step, windowdef.Fixed(period)))
 }
-
-// Steps returns non-overlapping windows that each cover one increment of the cumulative windows. For a day-to-date
-// total that grows every hour, these are the individual hours. Each closes together with the cumulative window that has
-// the same end.
-func (g Growing) Steps() Fixed {
-	steps := g.period
-	if g.period.calendar {
-		steps.step = g.step
-		return steps
-	}
-	steps = Tumbling(duration(g.step)).Offset(duration(g.period.offset))
-	steps.grace = g.period.grace
-	return steps
-}
-
-// Start returns the common start time of all cumulative windows that contain the timestamp ts, such as midnight for
-// day-to-date windows. Both times are in Unix milliseconds.
-func (g Growing) Start(ts int64) int64 { return g.period.Last(ts) }
 
 // Grace sets the grace period: each window accepts out-of-order records until the watermark is d past its end. d must
 // be whole milliseconds.
-func (g Growing) Grace(d time.Duration) Growing {
-	g.period = g.period.Grace(d)
-	return g
-}
+func (g Growing) Grace(d time.Duration) Growing { return Growing(windowdef.Growing(g).Grace(d)) }
 
-// GraceMs returns how many milliseconds a window stays open after its end to accept out-of-order records, as set by
-// [Growing.Grace].
-func (g Growing) GraceMs() int64 { return g.period.grace }
+// Validate returns all problems with the definition as one joined error, or nil. Topology.Build reports the same problems.
+func (g Growing) Validate() error { return windowdef.Growing(g).Validate() }
 
-// Validate returns all problems with the window definition as one joined error, or nil. An invalid definition must not
-// be used.
-func (g Growing) Validate() error {
-	errs := []error{g.period.Validate()}
-	if g.step <= 0 {
-		errs = append(errs, fmt.Errorf("window: step %v must be at least one millisecond", duration(g.step)))
-	}
-	if g.fractional&fractionalAdvance != 0 {
-		errs = append(errs, errors.New("window: step is not a whole number of milliseconds"))
-	}
-	switch {
-	case g.period.calendar || errs[0] != nil || g.step <= 0:
-	case g.period.size != g.period.advance:
-		errs = append(errs, fmt.Errorf("window: cumulative windows need a tumbling or calendar period, but the windows of %v overlap", g.period))
-	case g.period.size%g.step != 0:
-		errs = append(errs, fmt.Errorf("window: size %v is not a multiple of step %v", duration(g.period.size), duration(g.step)))
-	}
-	return errors.Join(errs...)
-}
-
-// String returns a description such as "cumulative 1h0m0s in tumbling 24h0m0s grace 30s". Equal descriptions mean equal
-// windows. The format is stable because it is stored with the state.
-func (g Growing) String() string {
-	return fmt.Sprintf("cumulative %v in %v", duration(g.step), g.period)
-}
+// String returns a description such as "cumulative 1h0m0s in tumbling 24h0m0s grace 30s".
+func (g Growing) String() string { return windowdef.Growing(g).String() }

@@ -1,12 +1,8 @@
 // Package window defines event-time windows: fixed (tumbling, hopping and calendar), session, cumulative and sliding.
 //
-// The author of a job defines windows with [Tumbling], [Hopping], [Calendar], [Gap], [Cumulative] or [Sliding], and refines them with
+// A job defines windows with [Tumbling], [Hopping], [Calendar], [Gap], [Cumulative] or [Sliding], and refines them with
 // Grace or [Fixed.Offset]. A definition such as Tumbling(time.Minute).Grace(5*time.Second) is an immutable value. Each result has the
 // [Span] of its window, and a [Key] combines that with the key of the records.
-//
-// The methods of a definition that take or return an int64, such as [Fixed.First] and [Session.ClosesAt], are exported for the engine.
-// It calls them to assign timestamps to windows and to find when a window closes. They stay compatible, like the rest of Weir's API.
-// Their timestamps are in Unix milliseconds and may be negative.
 //
 // # Semantics
 //

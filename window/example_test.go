@@ -7,59 +7,18 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-
-func clock(ms int64) string { return time.UnixMilli(ms).UTC().Format("15:04:05.999") }
-
-// A record belongs to one tumbling window, which closes when the watermark reaches its end plus the grace period.
 func ExampleTumbling() {
-	w := window.Tumbling(10 * time.Minute).Grace(time.Minute)
-	start := w.First(noon.Add(7 * time.Minute).UnixMilli())
-	fmt.Println(clock(start), "to", clock(w.EndOf(start)), "closes at", clock(w.ClosesAt(start)))
-	// Output: 12:00:00 to 12:10:00 closes at 12:11:00
+	fmt.Println(window.Tumbling(time.Hour).Offset(15 * time.Minute).Grace(time.Minute))
+	// Output: tumbling 1h0m0s offset 15m0s grace 1m0s
 }
 
-// Hopping windows overlap, so a record at 12:07 belongs to two of them.
-func ExampleHopping() {
-	w := window.Hopping(10*time.Minute, 5*time.Minute)
-	at := noon.Add(7 * time.Minute).UnixMilli()
-	for start := w.First(at); start <= w.Last(at); start = w.Next(start) {
-		fmt.Println(clock(start), "to", clock(w.EndOf(start)))
-	}
-	// Output:
-	// 12:00:00 to 12:10:00
-	// 12:05:00 to 12:15:00
-}
-
-// A calendar day starts at midnight in its time zone.
-func ExampleCalendar() {
-	w := window.Calendar(window.Day, time.FixedZone("JST", 9*60*60))
-	start := w.First(noon.UnixMilli())
-	fmt.Println(window.Millis(start, w.EndOf(start)))
-	// Output: [2025-12-31T15:00:00Z, 2026-01-01T15:00:00Z)
-}
-
-// A record exactly one gap after the last still joins the session, so the session closes a millisecond later.
-func ExampleGap() {
-	w, last := window.Gap(5*time.Minute), noon.UnixMilli()
-	fmt.Println("12:05 joins:", w.Touches(last, last, noon.Add(5*time.Minute).UnixMilli()))
-	fmt.Println("closes at", clock(w.ClosesAt(last)))
-	// Output:
-	// 12:05 joins: true
-	// closes at 12:05:00.001
-}
-
-// Each record ends a sliding window, which includes both of its bounds.
-func ExampleSliding() {
-	w := window.Sliding(10 * time.Minute)
-	fmt.Println(w.EndingAt(noon.UnixMilli()))
-	// Output: [2026-01-01T11:50:00Z, 2026-01-01T12:00:00.001Z)
-}
-
-// Cumulative windows share the start of their period. The first that contains 12:25 ends with that record's step.
 func ExampleCumulative() {
-	w := window.Cumulative(10*time.Minute, window.Tumbling(time.Hour))
-	at := noon.Add(25 * time.Minute).UnixMilli()
-	fmt.Println(clock(w.Start(at)), "to", clock(w.Steps().EndOf(w.Steps().First(at))))
-	// Output: 12:00:00 to 12:30:00
+	dayToDate := window.Cumulative(time.Hour, window.Calendar(window.Day, time.UTC))
+	fmt.Println(dayToDate)
+	// Output: cumulative 1h0m0s in calendar day UTC
+}
+
+func ExampleFixed_Validate() {
+	fmt.Println(window.Hopping(time.Minute, time.Hour).Validate())
+	// Output: window: advance 1h0m0s is greater than size 1m0s, so records between two windows would be lost
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // keysOf returns n unsorted eight-byte keys.
@@ -36,7 +36,7 @@ func benchDB(b *testing.B) *DB {
 func benchWindow(b *testing.B) *Window[int64] {
 	p, err := benchDB(b).Lease(Descriptor{Name: "bench", Kind: "window"}, 0)
 	require.NoError(b, err)
-	s, err := OpenWindow(p, discardLog{}, serde.Int64, window.Tumbling(time.Minute), start)
+	s, err := OpenWindow(p, discardLog{}, serde.Int64, windowdef.Tumbling(time.Minute), start)
 	require.NoError(b, err)
 	return s
 }
@@ -211,7 +211,7 @@ func BenchmarkClose(b *testing.B) {
 func BenchmarkSessionGrows(b *testing.B) {
 	p, err := benchDB(b).Lease(Descriptor{Name: "bench", Kind: "session"}, 0)
 	require.NoError(b, err)
-	s, err := OpenSession(p, discardLog{}, serde.Int64, window.Gap(time.Minute), start)
+	s, err := OpenSession(p, discardLog{}, serde.Int64, windowdef.Gap(time.Minute), start)
 	require.NoError(b, err)
 	testKeys := keysOf(10_000)
 	b.ReportAllocs()

@@ -7,11 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/internal/store/rowcodec"
 	"github.com/weirstream/weir/internal/test/kit/fuzztest"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // fuzzChangelog restores one record into an empty store and reads it back, through a view if there is a layout, and with read.
@@ -61,7 +61,7 @@ func FuzzKeyValueChangelog(f *testing.F) {
 }
 
 func FuzzWindowChangelog(f *testing.F) {
-	w := window.Tumbling(time.Second)
+	w := windowdef.Tumbling(time.Second)
 	fuzzChangelog(f, Descriptor{Name: "s", Kind: "window"}, RowsByWindow(w), keys.EncodeTime(0)+"k", seedRow, func(p *Partition) error {
 		s, err := OpenWindow(p, discardLog{}, serde.String, w, nothingClosed)
 		if err == nil {
@@ -75,7 +75,7 @@ func FuzzWindowChangelog(f *testing.F) {
 }
 
 func FuzzSessionChangelog(f *testing.F) {
-	w, row := window.Gap(time.Second), string([]byte{rowcodec.Version, rowcodec.HasLast, 2, 2, 'v'})
+	w, row := windowdef.Gap(time.Second), string([]byte{rowcodec.Version, rowcodec.HasLast, 2, 2, 'v'})
 	fuzzChangelog(f, Descriptor{Name: "s", Kind: "session"}, RowsBySession(w), "\x01k"+keys.EncodeTime(0), row, func(p *Partition) error {
 		s, err := OpenSession(p, discardLog{}, serde.String, w, nothingClosed)
 		if err == nil {
@@ -90,7 +90,7 @@ func FuzzSessionChangelog(f *testing.F) {
 
 func FuzzSlidingChangelog(f *testing.F) {
 	fuzzChangelog(f, Descriptor{Name: "s", Kind: SlidingKind}, nil, "\x01k"+keys.EncodeTime(0), seedRow, func(p *Partition) error {
-		s, err := OpenSliding(p, discardLog{}, serde.String, window.Sliding(time.Second), nothingClosed)
+		s, err := OpenSliding(p, discardLog{}, serde.String, windowdef.Sliding(time.Second), nothingClosed)
 		if err == nil {
 			_, err = s.Close(math.MaxInt64, 10, func(*Times[string], int64) (bool, error) { return true, nil })
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // start is the progress of a store that has closed nothing.
@@ -69,8 +69,8 @@ type storeKind struct {
 }
 
 var (
-	tenMs   = window.Tumbling(10 * time.Millisecond)
-	gap5Ms  = window.Gap(5 * time.Millisecond)
+	tenMs   = windowdef.Tumbling(10 * time.Millisecond)
+	gap5Ms  = windowdef.Gap(5 * time.Millisecond)
 	wait5Ms = Wait{Reach: [2]int64{5, 5}}
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // Slices is the state store for overlapping (hopping) windows with mergeable aggregates. It keeps one partial aggregate
@@ -38,7 +38,7 @@ const BySlices = ", by slices"
 //
 // The windows must overlap, and their size must be a multiple of their advance. The store's key format also requires
 // size <= advance*advance, both in milliseconds: windows that advance by 100 ms can be up to 10 s long.
-func Sliceable(w window.Fixed) bool {
+func Sliceable(w windowdef.Fixed) bool {
 	n, advance := w.Overlap()
 	return n > 1 && n <= advance
 }
@@ -50,7 +50,7 @@ func Sliceable(w window.Fixed) bool {
 // zero creates an empty aggregate, and merge combines two aggregates. merge may modify and return its first argument,
 // but must not modify the second.
 func OpenSlices[V any](
-	p *Partition, log Changelog, value serde.Serde[V], w window.Fixed, zero func() V, merge func(a, b V) V, at Progress,
+	p *Partition, log Changelog, value serde.Serde[V], w windowdef.Fixed, zero func() V, merge func(a, b V) V, at Progress,
 ) (*Slices[V], error) {
 	s := &Slices[V]{zero: zero, merge: merge, from: math.MinInt64}
 	s.wb.sliced = true

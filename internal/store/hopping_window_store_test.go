@@ -14,8 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // A part is one record's contribution to a window. Parts are merged in slice order, then in arrival order.
@@ -32,7 +32,7 @@ func TestSlicesAgainstWindows(t *testing.T) {
 	defer func() { require.NoError(t, db.Close()) }()
 	p, err := db.Lease(Descriptor{Name: "slices", Kind: "window"}, 0)
 	require.NoError(t, err)
-	w := window.Hopping(50*time.Millisecond, 10*time.Millisecond).Grace(7 * time.Millisecond)
+	w := windowdef.Hopping(50*time.Millisecond, 10*time.Millisecond).Grace(7 * time.Millisecond)
 	s, err := OpenSlices(p, discardLog{}, serde.String, w, func() string { return "" }, func(a, b string) string { return a + b },
 		Progress{Closed: math.MinInt64})
 	require.NoError(t, err)
@@ -85,7 +85,7 @@ func TestSlicesAgainstWindows(t *testing.T) {
 }
 
 // closeSlices closes the due windows a few rows at a time, compares them with the model and removes them from it.
-func closeSlices(t *testing.T, s *Slices[string], w window.Fixed, watermark int64, whole map[int64][]part) {
+func closeSlices(t *testing.T, s *Slices[string], w windowdef.Fixed, watermark int64, whole map[int64][]part) {
 	got, want := map[int64][]string{}, map[int64][]string{}
 	for more := true; more; {
 		var err error

@@ -122,7 +122,8 @@ type joinRow struct {
 	isCached bool
 }
 
-// OpenJoin opens the store of a restored partition. at is the progress that the last commit saved; rows that had closed by then are deleted.
+// OpenJoin opens the store of a restored partition. at is the progress that the last commit saved; rows that had closed by then are
+// deleted.
 func OpenJoin(p *Partition, log Changelog, w Wait, at Progress) (*Join, error) {
 	files, err := p.openJoinFiles()
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // Deleted rows retain no memory.
@@ -182,7 +182,7 @@ func TestSegmentsAreClosedOneByOne(t *testing.T) {
 // The changelog can be purged even if the store is always reopened before its newest rows close.
 func TestNeededFromAdvancesAcrossReopens(t *testing.T) {
 	const wait = 400
-	w := window.Tumbling(10 * time.Millisecond).Grace(wait * time.Millisecond)
+	w := windowdef.Tumbling(10 * time.Millisecond).Grace(wait * time.Millisecond)
 	db := tempDB(t)
 	var p *Partition
 	var s *Window[string]

@@ -6,10 +6,10 @@ import (
 	"math"
 	"math/rand/v2"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/internal/store/rowcodec"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 func (s *sessionSubject) advance(r *rand.Rand, to int64) error {
@@ -62,7 +62,7 @@ func (s *sessionSubject) ended() error {
 
 // next returns the row key of the session to be closed next, if any is due,
 // after closing the markers that are due before it.
-func (m *sessionModel) next(w window.Session, deferred map[string]bool) string {
+func (m *sessionModel) next(w windowdef.Session, deferred map[string]bool) string {
 	for {
 		first, k, prefix := "", "", ""
 		for rowKey, row := range m.rows {
@@ -103,7 +103,7 @@ func (m *sessionModel) markerDue(prefix string, deferred map[string]bool) {
 }
 
 // mark notes in the model that a session of a key has closed.
-func (m *sessionModel) mark(w window.Session, prefix string, last int64, deferred map[string]bool) {
+func (m *sessionModel) mark(w windowdef.Session, prefix string, last int64, deferred map[string]bool) {
 	for p := range deferred {
 		delete(m.markers, p)
 		delete(deferred, p)

@@ -10,16 +10,16 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // sessionSubject drives a Session store like the session operator and mirrors it in a map. It also tracks the emitted
 // updates.
 type sessionSubject struct {
 	*Session[string]
-	w           window.Session
+	w           windowdef.Session
 	live, saved sessionModel
 	ops         int
 	reached     int // records that reached a closed session
@@ -42,7 +42,7 @@ type marker struct {
 	due int64 // the marker closes like a session with this end
 }
 
-func newSessionSubject(w window.Session) *sessionSubject {
+func newSessionSubject(w windowdef.Session) *sessionSubject {
 	s := &sessionSubject{w: w, live: sessionModel{
 		rows: map[string]modelRow{}, emitted: map[string]string{}, markers: map[string]marker{},
 		watermark: -40, closedTo: math.MinInt64, latest: math.MinInt64,

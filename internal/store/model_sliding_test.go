@@ -10,16 +10,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/window"
 )
 
 func TestSlidingAgainstModel(t *testing.T) {
-	kinds := []window.Slide{
-		window.Sliding(5 * time.Millisecond),
-		window.Sliding(20 * time.Millisecond).Grace(3 * time.Millisecond),
-		window.Sliding(8 * time.Millisecond).Grace(20 * time.Millisecond),
+	kinds := []windowdef.Slide{
+		windowdef.Sliding(5 * time.Millisecond),
+		windowdef.Sliding(20 * time.Millisecond).Grace(3 * time.Millisecond),
+		windowdef.Sliding(8 * time.Millisecond).Grace(20 * time.Millisecond),
 	}
 	runSeeds(t, 400, 150, func(seed uint64) subject { return newSlidingSubject(kinds[seed%uint64(len(kinds))]) },
 		"interrupted", "committed while closing", "evicted while closing", "purged", "log purgeable", "opened with segments", "run again")
@@ -28,7 +29,7 @@ func TestSlidingAgainstModel(t *testing.T) {
 // slidingSubject drives a Sliding store like its operator and mirrors it in a map.
 type slidingSubject struct {
 	*Sliding[string]
-	w           window.Slide
+	w           windowdef.Slide
 	live, saved slidingModel
 	ops         int
 }
@@ -42,7 +43,7 @@ type slidingModel struct {
 	over      bool   // a bounded run has ended
 }
 
-func newSlidingSubject(w window.Slide) *slidingSubject {
+func newSlidingSubject(w windowdef.Slide) *slidingSubject {
 	s := &slidingSubject{w: w, live: slidingModel{rows: map[string]modelRow{}, watermark: -40, closedTo: math.MinInt64}}
 	s.save()
 	return s
@@ -106,7 +107,7 @@ func (s *slidingSubject) change(r *rand.Rand) error {
 func (s *slidingSubject) windowRows(last int64, prefix string) map[string]string {
 	rows := map[string]string{}
 	for k, m := range s.live.rows {
-		if k[:timeOffset(k)] == prefix && s.w.EndingAt(last).Contains(m.start) && m.last <= last {
+		if k[:timeOffset(k)] == prefix && window.Millis(s.w.EndingAt(last)).Contains(m.start) && m.last <= last {
 			rows[k] = m.String()
 		}
 	}

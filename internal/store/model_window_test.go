@@ -7,15 +7,15 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // windowSubject drives a Window store and mirrors it in a map.
 type windowSubject struct {
 	*Window[string]
-	w           window.Fixed
+	w           windowdef.Fixed
 	live, saved windowModel
 	ops         int
 	changed     map[string]bool // rows changed since the last flush
@@ -31,7 +31,7 @@ type windowModel struct {
 	over      bool  // a bounded run has ended
 }
 
-func newWindowSubject(w window.Fixed) *windowSubject {
+func newWindowSubject(w windowdef.Fixed) *windowSubject {
 	m := windowModel{rows: map[string]modelRow{}, watermark: -40, closedTo: math.MinInt64, latest: math.MinInt64}
 	s := &windowSubject{w: w, live: m}
 	s.save()

@@ -1,7 +1,7 @@
 package store
 
-// PartitionDiskBytes estimates the size of a store partition in the files of the database. ok is false if the partition is not leased, or the
-// database has failed. It may read from the disk, and is safe for concurrent use.
+// PartitionDiskBytes estimates the size of a store partition in the files of the database. ok is false if the partition is not leased, or
+// the database has failed. It may read from the disk, and is safe for concurrent use.
 func (d *DB) PartitionDiskBytes(store string, partition int32) (n int64, ok bool) {
 	view := d.View(store, partition)
 	if view == nil {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/window"
+	"github.com/weirstream/weir/internal/data/windowdef"
 )
 
 func TestKeyValueAgainstModel(t *testing.T) {
@@ -16,20 +16,20 @@ func TestExpiryAgainstModel(t *testing.T) {
 }
 
 func TestWindowAgainstModel(t *testing.T) {
-	kinds := []window.Fixed{
-		window.Tumbling(10 * time.Millisecond).Grace(5 * time.Millisecond),
-		window.Hopping(20*time.Millisecond, 7*time.Millisecond),
-		window.Tumbling(30 * time.Millisecond).Offset(-4 * time.Millisecond).Grace(25 * time.Millisecond),
+	kinds := []windowdef.Fixed{
+		windowdef.Tumbling(10 * time.Millisecond).Grace(5 * time.Millisecond),
+		windowdef.Hopping(20*time.Millisecond, 7*time.Millisecond),
+		windowdef.Tumbling(30 * time.Millisecond).Offset(-4 * time.Millisecond).Grace(25 * time.Millisecond),
 	}
 	runSeeds(t, 300, 150, func(seed uint64) subject { return newWindowSubject(kinds[seed%uint64(len(kinds))]) },
 		"interrupted", "committed while closing", "evicted while closing", "purged", "log purgeable", "opened with segments", "run again")
 }
 
 func TestSessionAgainstModel(t *testing.T) {
-	kinds := []window.Session{
-		window.Gap(5 * time.Millisecond),
-		window.Gap(3 * time.Millisecond).Grace(12 * time.Millisecond),
-		window.Gap(8 * time.Millisecond).Grace(20 * time.Millisecond),
+	kinds := []windowdef.Session{
+		windowdef.Gap(5 * time.Millisecond),
+		windowdef.Gap(3 * time.Millisecond).Grace(12 * time.Millisecond),
+		windowdef.Gap(8 * time.Millisecond).Grace(20 * time.Millisecond),
 	}
 	runSeeds(t, 400, 150, func(seed uint64) subject { return newSessionSubject(kinds[seed%uint64(len(kinds))]) },
 		"interrupted", "committed while closing", "evicted while closing", "purged", "log purgeable", "opened with segments", "run again",

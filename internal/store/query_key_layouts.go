@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/internal/store/rowcodec"
 	"github.com/weirstream/weir/serde"
@@ -28,10 +29,10 @@ type Layout interface {
 func RowsByKey(ttl int64) Layout { return plainRows{ttl: ttl} }
 
 // RowsByWindow returns the row format that queries need to read a store of the fixed-size windows defined by w.
-func RowsByWindow(w window.Fixed) Layout { return windowRows{fixed: w} }
+func RowsByWindow(w windowdef.Fixed) Layout { return windowRows{fixed: w} }
 
 // RowsBySession returns the row format that queries need to read a store of the session windows defined by w.
-func RowsBySession(w window.Session) Layout { return sessionRows{window: w} }
+func RowsBySession(w windowdef.Session) Layout { return sessionRows{window: w} }
 
 // plainRows is the Layout whose row key is the record key.
 type plainRows struct {
@@ -52,7 +53,7 @@ func (plainRows) match(s *Selection, it *viewIterator, r *Selected) (bool, strin
 // windowRows is the Layout window start ‖ key.
 type windowRows struct {
 	storedRows
-	fixed window.Fixed
+	fixed windowdef.Fixed
 }
 
 func (windowRows) lowerBound(s *Selection) string { return keys.EncodeTime(s.Start) + s.firstKey() }
@@ -93,7 +94,7 @@ func (s *Selection) isPast(key string) bool {
 // sessionRows is the Layout uvarint(len) ‖ key ‖ session start.
 type sessionRows struct {
 	storedRows
-	window window.Session
+	window windowdef.Session
 }
 
 func (sessionRows) lowerBound(s *Selection) string {

@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // Deleted rows do not come back in scans.
@@ -105,7 +105,7 @@ func TestC51C72_ReplayRestoresCommittedState(t *testing.T) {
 func TestRestoredWindowsStillClose(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	log := &fakeLog{r: rand.New(rand.NewPCG(1, 1))}
-	w := window.Tumbling(10 * time.Millisecond)
+	w := windowdef.Tumbling(10 * time.Millisecond)
 	db := openDB(t, fs)
 	s, err := OpenWindow(lease(t, db, "window"), log, serde.String, w, start)
 	require.NoError(t, err)
@@ -182,7 +182,7 @@ func TestSessionCanReuseClosedRowKey(t *testing.T) {
 func TestCloseResumesAtMaxWatermark(t *testing.T) {
 	db := tempDB(t)
 	p := lease(t, db, "window")
-	w := window.Hopping(20*time.Millisecond, 10*time.Millisecond).Grace(time.Hour)
+	w := windowdef.Hopping(20*time.Millisecond, 10*time.Millisecond).Grace(time.Hour)
 	log := &fakeLog{r: rand.New(rand.NewPCG(1, 1))}
 	s, err := OpenWindow(p, log, serde.String, w, start)
 	require.NoError(t, err)

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
-	"github.com/weirstream/weir/window"
 )
 
 // ClosedAt reports whether a session whose last record has the given timestamp is already closed in this store.
@@ -115,7 +115,7 @@ func (s *Session[V]) forget(r *Row[V]) {
 }
 
 // openFrom returns a lower bound for the order keys of sessions that are still open at the watermark.
-func openFrom(w window.Session, watermark int64) string {
+func openFrom(w windowdef.Session, watermark int64) string {
 	wait := w.ClosesAt(0) - 1 // gap and grace
 	switch {
 	case watermark == math.MaxInt64:

@@ -3,8 +3,8 @@ package store
 import (
 	"math"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
-	"github.com/weirstream/weir/window"
 )
 
 // A record that would merge with a closed session is late, even if a session of its own would still be open. To detect
@@ -43,7 +43,7 @@ func (s *Session[V]) updateMarker(closed *Row[V]) {
 }
 
 // markerEnd returns the latest end of a session opened next to one that ended at last: two gaps later.
-func markerEnd(w window.Session, last int64) int64 {
+func markerEnd(w windowdef.Session, last int64) int64 {
 	if gap := w.GapMs(); last <= math.MaxInt64-2*gap {
 		return last + 2*gap
 	}

@@ -7,9 +7,9 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // A Session is the state store for session windows. Rows are sorted by record key and session start time, so the
@@ -22,7 +22,7 @@ import (
 // its next record.
 type Session[V any] struct {
 	Writeback[V]
-	window window.Session
+	window windowdef.Session
 
 	keys    map[string]*Sessions[V]
 	peak    mapPeak        // of keys
@@ -56,7 +56,7 @@ type Sessions[V any] struct {
 // OpenSession opens the state store for the session windows defined by w. p is the store partition, already restored
 // from its changelog. log receives the store's changes, and value serializes its values. at records which windows had
 // closed by the last commit; rows that only those windows needed are deleted.
-func OpenSession[V any](p *Partition, log Changelog, value serde.Serde[V], w window.Session, at Progress) (*Session[V], error) {
+func OpenSession[V any](p *Partition, log Changelog, value serde.Serde[V], w windowdef.Session, at Progress) (*Session[V], error) {
 	s := &Session[V]{
 		window: w, keys: map[string]*Sessions[V]{}, closedTo: at.Closed, lastClosed: at.After,
 		index: indexTrimmer{threshold: defaultTrimThreshold},

@@ -7,9 +7,9 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // A Sliding is the state store for sliding window aggregations. It keeps one row per record key and timestamp, and
@@ -30,7 +30,7 @@ import (
 //   - With Updates, each commit steps through the open windows of a changed key, without reading their values.
 type Sliding[V any] struct {
 	Writeback[V]
-	window window.Slide
+	window windowdef.Slide
 
 	keys    map[string]*Times[V]
 	peak    mapPeak // of keys
@@ -87,7 +87,7 @@ const SlidingKind = "sliding"
 // OpenSliding opens the state store for the sliding windows defined by w. p is the store partition, already restored
 // from its changelog. log receives the store's changes, and value serializes its values. at records which windows had
 // closed by the last commit; rows that only those windows needed are deleted.
-func OpenSliding[V any](p *Partition, log Changelog, value serde.Serde[V], w window.Slide, at Progress) (*Sliding[V], error) {
+func OpenSliding[V any](p *Partition, log Changelog, value serde.Serde[V], w windowdef.Slide, at Progress) (*Sliding[V], error) {
 	s := &Sliding[V]{
 		window: w, keys: map[string]*Times[V]{}, due: newWindowSchedule[V](),
 		closedTo: at.Closed, index: indexTrimmer{threshold: defaultTrimThreshold}, trimmed: math.MinInt64,

@@ -234,5 +234,6 @@ func (mismatchError) IncompatibleState() {}
 
 // Format is the data format that an application records for its changelog and repartition topics. Weir does not start on topics with a
 // higher one. The later state formats of docs/reference/state-format.md are extensions of this one: each is written only where it is
-// needed, and a reader that lacks it either ignores it or stops with an error. Offset metadata and watermark records have their own numbers.
+// needed, and a reader that lacks it either ignores it or stops with an error. Offset metadata and watermark records have their own
+// numbers.
 const Format = 1

@@ -6,16 +6,16 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // A Window is the state store for fixed-size windows, with one row per window and record key. Each row key begins with
 // the window's start time, so a closed window can be removed with a single range deletion.
 type Window[V any] struct {
 	Writeback[V]
-	fixed window.Fixed
+	fixed windowdef.Fixed
 
 	panes  map[int64]*pane[V]
 	starts []int64  // pane start times, ascending
@@ -42,12 +42,12 @@ type pane[V any] struct {
 // OpenWindow opens the state store for the fixed-size windows defined by w. p is the store partition, already restored
 // from its changelog. log receives the store's changes, and value serializes its values. at records which windows had
 // closed by the last commit; rows that only those windows needed are deleted.
-func OpenWindow[V any](p *Partition, log Changelog, value serde.Serde[V], w window.Fixed, at Progress) (*Window[V], error) {
+func OpenWindow[V any](p *Partition, log Changelog, value serde.Serde[V], w windowdef.Fixed, at Progress) (*Window[V], error) {
 	s := &Window[V]{}
 	return s, s.init(p, log, value, w, at)
 }
 
-func (s *Window[V]) init(p *Partition, log Changelog, value serde.Serde[V], w window.Fixed, at Progress) error {
+func (s *Window[V]) init(p *Partition, log Changelog, value serde.Serde[V], w windowdef.Fixed, at Progress) error {
 	if err := openWriteback(&s.Writeback, p, log, value); err != nil {
 		return err
 	}
@@ -157,9 +157,6 @@ func (s *Window[V]) Upsert(start int64, key []byte) (*Row[V], bool, error) {
 
 // Key returns the encoded record key of row r: its storage key without the window start time prefix.
 func (s *Window[V]) Key(r *Row[V]) string { return r.key[8:] }
-
-// StartOf returns the start time, in Unix milliseconds, of the window that row r belongs to.
-func (s *Window[V]) StartOf(r *Row[V]) int64 { return r.Start }
 
 // Forget cancels the insertion of r, a row that Upsert has just created. The row must not have been marked as changed
 // with Touch.

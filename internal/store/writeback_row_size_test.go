@@ -7,14 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // The slices encode to a few bytes, like a quantile sketch of one number.
 func TestCacheSizeCountsHeapThatTheEncodingDoesNotShow(t *testing.T) {
 	const rows, capacity = 500, 256
-	s, err := OpenWindow(lease(t, tempDB(t), "window"), discardLog{}, serde.JSON[[]int64](), window.Tumbling(time.Hour), nothingClosed)
+	s, err := OpenWindow(lease(t, tempDB(t), "window"), discardLog{}, serde.JSON[[]int64](), windowdef.Tumbling(time.Hour), nothingClosed)
 	require.NoError(t, err)
 	for i := range rows {
 		r, _, err := s.Upsert(0, fmt.Append(nil, i))

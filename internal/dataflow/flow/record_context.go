@@ -51,8 +51,8 @@ type Context struct {
 	Env *Env
 }
 
-// InitialTime is the event time of an initial record; see graph.Graph.SetInitialRecord. The wall clock would be ahead of a backlog, and would
-// stay the timestamp of the row.
+// InitialTime is the event time of an initial record; see graph.Graph.SetInitialRecord. The wall clock would be ahead of a backlog, and
+// would stay the timestamp of the row.
 const InitialTime = 0
 
 // Drop counts a record dropped at node for reason r.

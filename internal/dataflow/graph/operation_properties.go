@@ -1,6 +1,8 @@
 package graph
 
-import "github.com/weirstream/weir/join"
+import (
+	"github.com/weirstream/weir/internal/data/joindef"
+)
 
 // Properties say what an operator does. The planner, the inventory and the tools decide by them, never by the name of an operation.
 //
@@ -177,7 +179,7 @@ func (op *Operation) orderWith(o Options) OrderUse {
 // SessionKind is the descriptor kind of a store of session windows. The string is stored.
 const SessionKind = "session"
 
-var foreverWindow = join.Forever().String()
+var foreverWindow = joindef.Forever().String()
 
 // Properties returns what the operator does. Those of a processor are complete after Build.
 func (n *Node) Properties() Properties {

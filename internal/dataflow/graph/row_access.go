@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/shape"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/window"
 )
 
 // RowAccess declares how savepoints read, convert and move the rows of a store, or the records of a repartition topic. It is
@@ -25,10 +25,10 @@ type RowAccess struct {
 	Values []*RowType
 
 	// The windows of a store that closes by time, with their grace period. Keys selects the field.
-	Fixed   window.Fixed    // WindowKeys: the windows or, for cumulative windows, their steps
-	Growing *window.Growing // nil unless the windows are cumulative
-	Session window.Session
-	Slide   window.Slide
+	Fixed   windowdef.Fixed    // WindowKeys: the windows or, for cumulative windows, their steps
+	Growing *windowdef.Growing // nil unless the windows are cumulative
+	Session windowdef.Session
+	Slide   windowdef.Slide
 	Wait    store.Wait
 	Outer   [2]bool // the sides of a stream-stream join that emit their unmatched records
 

@@ -3,9 +3,9 @@ package graph
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/watermark"
-	"github.com/weirstream/weir/window"
 )
 
 // WatermarkReaders describes what follows the watermark records of a repartition topic, in its reader and further downstream.
@@ -18,7 +18,7 @@ type WatermarkReaders struct {
 
 // delayedWindows close when the watermark of the topic has passed their end by delay ms.
 type delayedWindows struct {
-	window.Fixed
+	windowdef.Fixed
 	delay int64
 }
 

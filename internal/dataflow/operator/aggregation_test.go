@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
@@ -39,11 +40,11 @@ func newAggregation(t *testing.T, spec Spec[string, int64, int64], build builder
 }
 
 func tumbling10(t *flow.Env, s Spec[string, int64, int64]) (flow.Push[string, int64], error) {
-	return Windowed(t, s, window.Tumbling(10*time.Millisecond).Grace(5*time.Millisecond))
+	return Windowed(t, s, windowdef.Tumbling(10*time.Millisecond).Grace(5*time.Millisecond))
 }
 
 func gap5(t *flow.Env, s Spec[string, int64, int64]) (flow.Push[string, int64], error) {
-	return Session(t, s, window.Gap(5*time.Millisecond).Grace(3*time.Millisecond))
+	return Session(t, s, windowdef.Gap(5*time.Millisecond).Grace(3*time.Millisecond))
 }
 
 // pushAt pushes a record with event time ms.

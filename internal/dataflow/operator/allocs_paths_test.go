@@ -10,12 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/joindef"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/watermark"
-	"github.com/weirstream/weir/window"
 )
 
 type (
@@ -29,13 +29,13 @@ var hotPaths = map[string]hotPath{
 	"repartition sink": {reads(func(c *benchTask) (bytesPush, error) { return mapToSink(c, true), nil }), 2},
 	"count":            {reads(func(c *benchTask) (bytesPush, error) { return Aggregate(c.task, counting()) }), 2},
 	"windowed": {reads(func(c *benchTask) (bytesPush, error) {
-		return Windowed(c.task, counting(), window.Tumbling(10*time.Second))
+		return Windowed(c.task, counting(), windowdef.Tumbling(10*time.Second))
 	}), 2},
 	"slices": {reads(func(c *benchTask) (bytesPush, error) {
-		return Sliced(c.task, counting(), window.Hopping(time.Minute, time.Second))
+		return Sliced(c.task, counting(), windowdef.Hopping(time.Minute, time.Second))
 	}), 2},
 	"session": {reads(func(c *benchTask) (bytesPush, error) {
-		return Session(c.task, counting(), window.Gap(10*time.Second))
+		return Session(c.task, counting(), windowdef.Gap(10*time.Second))
 	}), 2},
 	"table join":         {lookups, 3}, // one is the joiner's copy of the row
 	"stream join":        {joins, 5.5}, // the joiner copies both values of a match
@@ -99,7 +99,7 @@ func joins(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
 	op, err := NewJoin(c.task, JoinSpec[[]byte, []byte, []byte, []byte]{
 		Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "pairs", Kind: store.JoinKind, Value: "join(bytes,bytes)"},
 		Key: serde.Bytes, Left: serde.Bytes, Right: serde.Bytes,
-		Window: join.Within(time.Second), Joiner: Joiner[[]byte, []byte, []byte]{Pair: func(l, _ []byte) []byte { return l }},
+		Window: joindef.Within(time.Second), Joiner: Joiner[[]byte, []byte, []byte]{Pair: func(l, _ []byte) []byte { return l }},
 		Next: func(*flow.Context, []byte, []byte) {},
 	})
 	require.NoError(t, err)

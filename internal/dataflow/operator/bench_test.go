@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
@@ -139,7 +140,7 @@ func BenchmarkWindowedCount(b *testing.B) {
 				Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "counts"}, Key: serde.Bytes, Value: serde.Int64,
 				Fold:    Fold[[]byte, int64]{Add: func(n int64, _ []byte, _ int64, _ bool) int64 { return n + 1 }},
 				Updates: func(*flow.Context, []byte, int64) {},
-			}, window.Tumbling(10*time.Second).Grace(5*time.Second))
+			}, windowdef.Tumbling(10*time.Second).Grace(5*time.Second))
 			require.NoError(b, err)
 			benchCounts(b, c, push, keys)
 		})

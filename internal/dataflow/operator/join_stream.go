@@ -5,9 +5,9 @@ import (
 	"math"
 	"math/bits"
 
+	"github.com/weirstream/weir/internal/data/joindef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/window"
 )
@@ -29,8 +29,8 @@ type JoinSpec[K, L, R, O any] struct {
 	Key        serde.Serde[K]
 	Left       serde.Serde[L]
 	Right      serde.Serde[R]
-	Window     join.Window
-	Kind       join.Kind
+	Window     joindef.Window
+	Kind       joindef.Kind
 	Joiner     Joiner[L, R, O]
 	Delay      int64 // lag of the input watermark behind the task's, in ms
 	Next       flow.Push[K, O]
@@ -43,8 +43,8 @@ type Join[K, L, R, O any] struct {
 	closing
 	store            *store.Join
 	rows             joinRowDecoder[joinRecord[L, R]]
-	window           join.Window
-	kind             join.Kind
+	window           joindef.Window
+	kind             joindef.Kind
 	joiner           Joiner[L, R, O] // passes copies to the user's functions
 	ownedPair        func(L, R) O    // the user's Pair; nil if a match may call user functions more than once
 	left             joinValues[L]
@@ -63,13 +63,13 @@ type Join[K, L, R, O any] struct {
 
 // NewJoin creates a task's stream-stream join. Feed it with PushLeft and PushRight.
 func NewJoin[K, L, R, O any](t *flow.Env, s JoinSpec[K, L, R, O]) (*Join[K, L, R, O], error) {
-	return newJoin(t, s, [2]int64{s.Window.ReachMs(join.Left), s.Window.ReachMs(join.Right)})
+	return newJoin(t, s, [2]int64{s.Window.ReachMs(joindef.Left), s.Window.ReachMs(joindef.Right)})
 }
 
 // NewSelfJoin creates a task's inner join of a stream with itself. Each record is buffered once, on the left side. L and R must be
 // the same type; a single type parameter would compile the join a second time for every join of two streams.
 func NewSelfJoin[K, L, R, O any](t *flow.Env, s JoinSpec[K, L, R, O]) (flow.Push[K, L], error) {
-	reach := max(s.Window.ReachMs(join.Left), s.Window.ReachMs(join.Right))
+	reach := max(s.Window.ReachMs(joindef.Left), s.Window.ReachMs(joindef.Right))
 	op, err := newJoin(t, s, [2]int64{reach, reach})
 	if err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func newJoin[K, L, R, O any](t *flow.Env, s JoinSpec[K, L, R, O], reach [2]int64
 	if err != nil {
 		return nil, err
 	}
-	quiet := [2]bool{!s.Kind.Keeps(join.Left), !s.Kind.Keeps(join.Right)}
+	quiet := [2]bool{!s.Kind.Keeps(joindef.Left), !s.Kind.Keeps(joindef.Right)}
 	rows, err := store.OpenJoin(part, log, store.Wait{Reach: reach, Grace: s.Window.GraceMs(), Quiet: quiet}, progress)
 	if err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func newJoin[K, L, R, O any](t *flow.Env, s JoinSpec[K, L, R, O], reach [2]int64
 	if s.Joiner.Where == nil && s.Policy != nil && s.Policy.Retry == 0 {
 		op.ownedPair = s.Joiner.Pair
 	}
-	if s.Kind == join.Inner { // expiry can be batched: it emits nothing, and watermarks decide matches
+	if s.Kind == joindef.Inner { // expiry can be batched: it emits nothing, and watermarks decide matches
 		op.step = 1 << bits.Len64(uint64(max(reach[0], reach[1])/64))
 	}
 	t.Register(op)
@@ -117,11 +117,11 @@ func (op *Join[K, L, R, O]) PushLeft(c *flow.Context, k K, v L) {
 
 // PushRight processes a record of the right stream.
 func (op *Join[K, L, R, O]) PushRight(c *flow.Context, k K, v R) {
-	op.push(c, k, joinRecord[L, R]{right: v, side: join.Right})
+	op.push(c, k, joinRecord[L, R]{right: v, side: joindef.Right})
 }
 
 func (op *Join[K, L, R, O]) push(c *flow.Context, k K, w joinRecord[L, R]) {
-	current := join.Row{Side: w.side, Time: c.Time, Carried: c.Carried}
+	current := joindef.Row{Side: w.side, Time: c.Time, Carried: c.Carried}
 	if !op.admit(c, k, w, op.window.Late(current) || op.expiredInTask(c, current)) {
 		return
 	}
@@ -139,8 +139,8 @@ func (op *Join[K, L, R, O]) push(c *flow.Context, k K, w joinRecord[L, R]) {
 
 // pushSelf processes a record as both left and right input.
 func (op *Join[K, L, R, O]) pushSelf(c *flow.Context, k K, w joinRecord[L, R]) {
-	left := join.Row{Side: join.Left, Time: c.Time, Carried: c.Carried}
-	right := join.Row{Side: join.Right, Time: c.Time, Carried: c.Carried}
+	left := joindef.Row{Side: joindef.Left, Time: c.Time, Carried: c.Carried}
+	right := joindef.Row{Side: joindef.Right, Time: c.Time, Carried: c.Carried}
 	lateLeft := op.window.Late(left) || op.expiredInTask(c, left)
 	lateRight := op.window.Late(right) || op.expiredInTask(c, right)
 	if !op.admit(c, k, w, lateLeft && lateRight) {
@@ -164,7 +164,7 @@ func (op *Join[K, L, R, O]) pushSelf(c *flow.Context, k K, w joinRecord[L, R]) {
 
 // replay emits the one pair that failed for a redriven record, which is already buffered. The record is late if the
 // other record of the pair has expired.
-func (op *Join[K, L, R, O]) replay(c *flow.Context, k K, sides ...join.Row) {
+func (op *Join[K, L, R, O]) replay(c *flow.Context, k K, sides ...joindef.Row) {
 	for _, current := range sides {
 		if op.emitMatches(c, k, current) || c.Err != nil {
 			return
@@ -174,14 +174,14 @@ func (op *Join[K, L, R, O]) replay(c *flow.Context, k K, sides ...join.Row) {
 }
 
 // pairID returns the Context.Pair of a match with other, the nth buffered record with its timestamp. It is never 0.
-func pairID(c *flow.Context, other join.Row, nth int) uint64 {
+func pairID(c *flow.Context, other joindef.Row, nth int) uint64 {
 	id := flow.PartOf(flow.PartOf(c.Part, 0)^c.Via, int(other.Side))
 	return flow.PartOf(flow.PartOf(id, 0)^uint64(other.Time), nth) | 1<<63
 }
 
 // expiredInTask reports whether a record's join window has closed in this task. That precedes its carried watermark
 // only after an input was idle.
-func (op *Join[K, L, R, O]) expiredInTask(c *flow.Context, current join.Row) bool {
+func (op *Join[K, L, R, O]) expiredInTask(c *flow.Context, current joindef.Row) bool {
 	return op.window.OverAt(current.Side, current.Time) <= op.fired(c) || op.store.ClosedAt(int(current.Side), current.Time)
 }
 
@@ -208,11 +208,11 @@ func (op *Join[K, L, R, O]) admit(c *flow.Context, k K, w joinRecord[L, R], late
 }
 
 // emitMatches joins the current record with each buffered match, in event-time order, and reports whether there was one.
-func (op *Join[K, L, R, O]) emitMatches(c *flow.Context, k K, current join.Row) (found bool) {
+func (op *Join[K, L, R, O]) emitMatches(c *flow.Context, k K, current joindef.Row) (found bool) {
 	lo, hi := op.window.Range(current.Side, current.Time)
 	side := current.Side.Other()
 	if op.self {
-		side = join.Left
+		side = joindef.Left
 	}
 	if op.store.Seek(int(side), lo, hi); !op.store.More() {
 		return false
@@ -227,17 +227,17 @@ func (op *Join[K, L, R, O]) emitMatches(c *flow.Context, k K, current join.Row) 
 		if nth++; r.Time != previous {
 			previous, nth = r.Time, 0
 		}
-		other := join.Row{Side: current.Side.Other(), Time: r.Time, Carried: r.Time - lag}
+		other := joindef.Row{Side: current.Side.Other(), Time: r.Time, Carried: r.Time - lag}
 		if c.Pair = pairID(c, other, nth); replays && c.Pair != c.Route().Site.Pair {
 			continue
 		}
 		if op.window.Late(other) || !op.window.Meet(current, other) {
 			continue
 		}
-		if c.Headers = headers; current.Side == join.Right {
+		if c.Headers = headers; current.Side == joindef.Right {
 			c.Headers = op.store.Headers()
 		}
-		_, c.Carried = join.Pair(current, other, op.outputLag)
+		_, c.Carried = joindef.Pair(current, other, op.outputLag)
 		c.Time, c.Window = op.window.PairTime(current, other), window.Span{}
 		found = op.emitPair(c, k, current.Side, r, value) || found
 	}
@@ -262,10 +262,10 @@ func (op *Join[K, L, R, O]) nextRow(c *flow.Context) (r *store.JoinRow, lag int6
 }
 
 // emitPair joins the current record, which is on the given side, with a buffered row. It reports whether they match.
-func (op *Join[K, L, R, O]) emitPair(c *flow.Context, k K, side join.Side, r *store.JoinRow, value []byte) bool {
+func (op *Join[K, L, R, O]) emitPair(c *flow.Context, k K, side joindef.Side, r *store.JoinRow, value []byte) bool {
 	left, right, owned := op.record.left, op.record.right, op.ownedPair != nil
 	var err error
-	if side == join.Left {
+	if side == joindef.Left {
 		right, err = op.right.read(op.store, r, value, owned)
 	} else {
 		left, err = op.left.read(op.store, r, value, owned)
@@ -291,7 +291,7 @@ func (op *Join[K, L, R, O]) emitPair(c *flow.Context, k K, side join.Side, r *st
 	if owned {
 		// A record with one match is unlikely to get many more, so its value is not worth a copy.
 		pair, op.given = op.ownedPair, op.matches == 1 && !op.self && !op.store.More()
-		if !op.given && side == join.Left {
+		if !op.given && side == joindef.Left {
 			left = op.left.copy.Of(left)
 		} else if !op.given {
 			right = op.right.copy.Of(right)
@@ -318,15 +318,15 @@ func (op *Join[K, L, R, O]) pair(c *flow.Context, f func(L, R) O, left L, right 
 }
 
 // buffer stores the current record until its join window closes.
-func (op *Join[K, L, R, O]) buffer(c *flow.Context, current join.Row) {
+func (op *Join[K, L, R, O]) buffer(c *flow.Context, current joindef.Row) {
 	headers, used := c.Headers, op.matches > 0 && !op.given
-	if current.Side == join.Right && !op.kind.Keeps(join.Right) { // a pair has the headers of the left record
+	if current.Side == joindef.Right && !op.kind.Keeps(joindef.Right) { // a pair has the headers of the left record
 		headers = nil
 	}
 	var decoded any
 	switch {
 	case op.given:
-	case current.Side == join.Left:
+	case current.Side == joindef.Left:
 		decoded = op.left.toKeep(op.record.left)
 	default:
 		decoded = op.right.toKeep(op.record.right)
@@ -353,7 +353,7 @@ func (op *Join[K, L, R, O]) roundUpToStep(w int64) int64 {
 // nothing, and so raise the deadline, without a call to Fire.
 func (op *Join[K, L, R, O]) Deadline() int64 {
 	op.reportedDeadline = op.roundUpToStep(op.closing.Deadline())
-	if op.window == join.Forever() { // the infinite watermark at the end of a bounded run must not expire its rows
+	if op.window == joindef.Forever() { // the infinite watermark at the end of a bounded run must not expire its rows
 		return math.MaxInt64
 	}
 	return op.reportedDeadline
@@ -361,7 +361,7 @@ func (op *Join[K, L, R, O]) Deadline() int64 {
 
 // NextResult implements flow.Stateful.
 func (op *Join[K, L, R, O]) NextResult() int64 {
-	if op.kind == join.Inner {
+	if op.kind == joindef.Inner {
 		return math.MaxInt64
 	}
 	return op.store.NextVisit()
@@ -369,7 +369,7 @@ func (op *Join[K, L, R, O]) NextResult() int64 {
 
 // Fire implements flow.Stateful. It expires buffered records and emits the unmatched ones of an outer side.
 func (op *Join[K, L, R, O]) Fire(c *flow.Context, watermark int64, limit int) (bool, error) {
-	if op.window == join.Forever() {
+	if op.window == joindef.Forever() {
 		return false, nil
 	}
 	if watermark != math.MaxInt64 {
@@ -393,7 +393,7 @@ func (op *Join[K, L, R, O]) emitUnmatched(c *flow.Context, row *store.JoinRow) e
 	carried := op.window.Alone(r.Value.side, r.Start, op.outputLag)
 	unmatched := func(c *flow.Context, k K, w joinRecord[L, R]) {
 		o, ok := call(c, op.Policy, op.Spec.Node, func(w *joinRecord[L, R]) O {
-			if w.side == join.Left {
+			if w.side == joindef.Left {
 				return op.joiner.Left(w.left)
 			}
 			return op.joiner.Right(w.right)
@@ -417,7 +417,7 @@ func (op *Join[K, L, R, O]) Resume() int64 { return op.store.Resume() }
 func (op *Join[K, L, R, O]) Each(f func(key any, w window.Span, value any) bool) error {
 	span := func(r *store.Row[joinRecord[L, R]]) window.Span { return window.Millis(r.Start, r.Start+1) }
 	return op.each(op.rows.all, func(key any, w window.Span, value any) bool {
-		if buffered := value.(joinRecord[L, R]); buffered.side == join.Right {
+		if buffered := value.(joinRecord[L, R]); buffered.side == joindef.Right {
 			return f(key, w, buffered.right)
 		} else {
 			return f(key, w, buffered.left)

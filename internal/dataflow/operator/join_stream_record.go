@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/data/joindef"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -16,7 +16,7 @@ type joinRecord[L, R any] struct {
 	left    L
 	right   R
 	lag     int64 // event time minus carried watermark, in ms
-	side    join.Side
+	side    joindef.Side
 	matched bool // tracked only for an outer side
 }
 
@@ -38,7 +38,7 @@ const (
 // Append implements serde.Serde.
 func (s joinRecordSerde[L, R]) Append(dst []byte, w joinRecord[L, R]) ([]byte, error) {
 	flags := byte(0)
-	if w.side == join.Right {
+	if w.side == joindef.Right {
 		flags |= isRight
 	}
 	if w.matched {
@@ -46,7 +46,7 @@ func (s joinRecordSerde[L, R]) Append(dst []byte, w joinRecord[L, R]) ([]byte, e
 	}
 	out := binary.AppendVarint(append(dst, flags), w.lag)
 	var err error
-	if w.side == join.Right {
+	if w.side == joindef.Right {
 		out, err = s.right.Append(out, w.right)
 	} else {
 		out, err = s.left.Append(out, w.left)
@@ -65,7 +65,7 @@ func (s joinRecordSerde[L, R]) Decode(src []byte) (w joinRecord[L, R], err error
 	}
 	w.lag, w.matched = lag, src[0]&isMatched != 0
 	if src[0]&isRight != 0 {
-		w.side = join.Right
+		w.side = joindef.Right
 		w.right, err = s.right.Decode(value)
 	} else {
 		w.left, err = s.left.Decode(value)

@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // A partialSender marks the records that a foldBuffer emits to a repartition sink as partial aggregates.
@@ -38,7 +38,7 @@ func (s *partialSender) end(c *flow.Context) {
 // A PartialSpec describes the aggregation for which a repartition sink combines.
 type PartialSpec struct {
 	Target  *flow.PartialTarget
-	Windows *window.Fixed // nil if it has none
+	Windows *windowdef.Fixed // nil if it has none
 	// Atomic says that a failed Add leaves the accumulator unchanged. The record is then sent as it is, because a partial sum can overflow
 	// although the total does not.
 	Atomic bool

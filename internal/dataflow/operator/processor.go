@@ -142,7 +142,8 @@ func openProcessor(t *flow.Env, p Processor, typed typedProcessor) (*processor, 
 		op.UseHeaders(&p.Call.Headers)
 		p.Call.Resumed = progress.Closed
 	}
-	op.eventTimers, op.schedules = op.Pieces.TimersOf(store.EventTime, false), wallSchedules{op.Pieces.TimersOf(store.WallTime, true), math.MinInt64}
+	op.eventTimers = op.Pieces.TimersOf(store.EventTime, false)
+	op.schedules = wallSchedules{op.Pieces.TimersOf(store.WallTime, true), math.MinInt64}
 	if p.MayBatch && t.Backfill == nil { // a side run fires no wall-clock timers
 		op.batches = newBatchTimers(op)
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // fixtureWithStore returns a fixture whose stores are opened by open.
@@ -147,7 +147,7 @@ func TestUndecodableRowFailsTask(t *testing.T) {
 // A record's later windows are not touched once an earlier one has failed.
 func TestUndecodableRowSkipsLaterWindows(t *testing.T) {
 	a, decodes := withUndecodableRow(t, "window", func(t *flow.Env, s Spec[string, int64, int64]) (flow.Push[string, int64], error) {
-		return Windowed(t, s, window.Hopping(10*time.Millisecond, 5*time.Millisecond))
+		return Windowed(t, s, windowdef.Hopping(10*time.Millisecond, 5*time.Millisecond))
 	})
 	a.pushAt(3, "k", 1) // in [-5,5) and [0,10)
 	require.ErrorContains(t, a.ctx.Err, "forgotten")

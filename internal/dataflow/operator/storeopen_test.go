@@ -8,14 +8,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/joindef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
 )
 
 var oneSecondJoin = JoinSpec[string, int64, int64, int64]{
-	Node: node, Left: serde.Int64, Right: serde.Int64, Window: join.Within(time.Second),
+	Node: node, Left: serde.Int64, Right: serde.Int64, Window: joindef.Within(time.Second),
 }
 
 // openers opens each stateful operator that kinds does not cover.

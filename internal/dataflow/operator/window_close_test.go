@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/window"
 )
@@ -177,7 +178,7 @@ func TestLateRecords(t *testing.T) {
 // A record that is late for only some windows is counted for those, but is not sent to the late output.
 func TestPartlyLate(t *testing.T) {
 	a := newAggregation(t, sums("window"), func(t *flow.Env, s Spec[string, int64, int64]) (flow.Push[string, int64], error) {
-		return Windowed(t, s, window.Hopping(10*time.Millisecond, 4*time.Millisecond))
+		return Windowed(t, s, windowdef.Hopping(10*time.Millisecond, 4*time.Millisecond))
 	})
 	a.ctx.Carried = 14
 	a.pushAt(13, "k", 1) // in [4,14), [8,18) and [12,22)

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
@@ -17,8 +18,8 @@ type cumulative[K, V, P, A any] struct {
 	base[K, V, A]
 	closing
 	store  *store.Window[P]
-	window window.Growing
-	steps  window.Fixed
+	window windowdef.Growing
+	steps  windowdef.Fixed
 	funcs  stepFuncs[V, P, A]
 
 	copy               deepcopy.Func[A] // copies a total that later steps will modify
@@ -54,7 +55,7 @@ type stepFuncs[V, P, A any] struct {
 }
 
 // Cumulative creates a task's cumulative window operator for a mergeable aggregate.
-func Cumulative[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Growing) (flow.Push[K, V], error) {
+func Cumulative[K, V, A any](t *flow.Env, s Spec[K, V, A], w windowdef.Growing) (flow.Push[K, V], error) {
 	merge := mergeStored(t, s)
 	return openCumulative(t, s, w, stepFuncs[V, A, A]{
 		value: s.Value,
@@ -69,7 +70,7 @@ func Cumulative[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Growing) (fl
 	})
 }
 
-func openCumulative[K, V, P, A any](t *flow.Env, s Spec[K, V, A], w window.Growing, p stepFuncs[V, P, A]) (flow.Push[K, V], error) {
+func openCumulative[K, V, P, A any](t *flow.Env, s Spec[K, V, A], w windowdef.Growing, p stepFuncs[V, P, A]) (flow.Push[K, V], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
 		return nil, err

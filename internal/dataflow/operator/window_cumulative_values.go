@@ -7,9 +7,9 @@ import (
 
 	"github.com/weirstream/weir/internal/data/lenprefix"
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 // An unfolded is the state of one step for a non-mergeable aggregate. Its values are buffered until the earlier windows
@@ -25,7 +25,7 @@ type unfolded[V, A any] struct {
 
 // CumulativeValues is like Cumulative for a non-mergeable aggregate. The aggregate must not use event times, which are
 // not buffered.
-func CumulativeValues[K, V, A any](t *flow.Env, s Spec[K, V, A], value serde.Serde[V], w window.Growing) (flow.Push[K, V], error) {
+func CumulativeValues[K, V, A any](t *flow.Env, s Spec[K, V, A], value serde.Serde[V], w windowdef.Growing) (flow.Push[K, V], error) {
 	var none A
 	s.Fold.Add = addingCopies(s.Fold.Add)
 	folded := func(p unfolded[V, A]) unfolded[V, A] {

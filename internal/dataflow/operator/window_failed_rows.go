@@ -3,6 +3,7 @@ package operator
 import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
@@ -37,7 +38,7 @@ func (m windowMarks) selected(c *flow.Context, touch bool) *[]kgo.RecordHeader {
 }
 
 //go:noinline
-func fixedMarks[A any](store *store.Window[A], fixed window.Fixed) windowMarks {
+func fixedMarks[A any](store *store.Window[A], fixed windowdef.Fixed) windowMarks {
 	return func(w window.Span, key []byte, touch bool) (*[]kgo.RecordHeader, error) {
 		r, err := store.Get(w.StartMs(), key)
 		if r == nil || fixed.EndOf(r.Start) != w.EndMs() {

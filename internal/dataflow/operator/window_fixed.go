@@ -2,6 +2,7 @@ package operator
 
 import (
 	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
@@ -12,7 +13,7 @@ type windowed[K, V, A any] struct {
 	base[K, V, A]
 	closing
 	store            *store.Window[A]
-	fixed            window.Fixed
+	fixed            windowdef.Fixed
 	reportedDeadline int64 // earliest deadline reported to the task
 
 	copyValue deepcopy.Func[V]  // for records in several windows
@@ -27,7 +28,7 @@ type stagedWindow[A any] struct {
 }
 
 // Windowed creates a task's operator for a tumbling or hopping window aggregation.
-func Windowed[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Fixed) (flow.Push[K, V], error) {
+func Windowed[K, V, A any](t *flow.Env, s Spec[K, V, A], w windowdef.Fixed) (flow.Push[K, V], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
 		return nil, err

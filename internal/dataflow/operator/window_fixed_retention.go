@@ -3,6 +3,7 @@ package operator
 import (
 	"math"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
@@ -64,12 +65,12 @@ func ignoreRow[A any](*store.Row[A]) error { return nil }
 type retainedWindows[K, A any] struct {
 	retention[K, A]
 	store *store.Window[A]
-	fixed window.Fixed
+	fixed windowdef.Fixed
 }
 
 // KeepFixed creates a task's operator that retains window results until the grace period of w ends. Its input is the
 // changes of an aggregation with a shorter grace period.
-func KeepFixed[K, A any](t *flow.Env, s Spec[K, A, A], w window.Fixed) (flow.Push[K, Change[A]], error) {
+func KeepFixed[K, A any](t *flow.Env, s Spec[K, A, A], w windowdef.Fixed) (flow.Push[K, Change[A]], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
@@ -15,12 +16,12 @@ type sliced[K, V, A any] struct {
 	base[K, V, A]
 	closing
 	store            *store.Slices[A]
-	fixed            window.Fixed
+	fixed            windowdef.Fixed
 	reportedDeadline int64 // earliest deadline reported to the task
 }
 
 // Sliced creates a task's operator that aggregates hopping windows by slices.
-func Sliced[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Fixed) (flow.Push[K, V], error) {
+func Sliced[K, V, A any](t *flow.Env, s Spec[K, V, A], w windowdef.Fixed) (flow.Push[K, V], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
 		return nil, err

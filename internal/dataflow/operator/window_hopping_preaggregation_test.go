@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
@@ -15,7 +16,7 @@ import (
 // BenchmarkHopping compares per-window and sliced counting at several overlap factors, including flushes and window
 // closing.
 func BenchmarkHopping(b *testing.B) {
-	kinds := map[string]func(*flow.Env, Spec[[]byte, []byte, int64], window.Fixed) (flow.Push[[]byte, []byte], error){
+	kinds := map[string]func(*flow.Env, Spec[[]byte, []byte, int64], windowdef.Fixed) (flow.Push[[]byte, []byte], error){
 		"whole": Windowed[[]byte, []byte, int64], "slices": Sliced[[]byte, []byte, int64],
 	}
 	for _, overlap := range []string{"6", "60"} {
@@ -31,7 +32,7 @@ func BenchmarkHopping(b *testing.B) {
 						Zero:  func() int64 { return 0 },
 					},
 					Final: func(*flow.Context, []byte, int64) {},
-				}, window.Hopping(time.Minute, advance).Grace(5*time.Second))
+				}, windowdef.Hopping(time.Minute, advance).Grace(5*time.Second))
 				require.NoError(b, err)
 				benchCounts(b, c, push, 1_000)
 			})
@@ -40,18 +41,19 @@ func BenchmarkHopping(b *testing.B) {
 }
 
 func TestSliceable(t *testing.T) {
-	require.True(t, store.Sliceable(window.Hopping(time.Minute, time.Second)))
-	require.False(t, store.Sliceable(window.Tumbling(time.Minute)), "nothing overlaps")
-	require.False(t, store.Sliceable(window.Hopping(10*time.Second, 4*time.Second)), "slices would differ in length")
-	require.False(t, store.Sliceable(window.Hopping(20*time.Millisecond, 4*time.Millisecond)), "the overlap factor exceeds the advance in ms")
-	require.False(t, store.Sliceable(window.Calendar(window.Day, time.UTC)))
+	require.True(t, store.Sliceable(windowdef.Hopping(time.Minute, time.Second)))
+	require.False(t, store.Sliceable(windowdef.Tumbling(time.Minute)), "nothing overlaps")
+	require.False(t, store.Sliceable(windowdef.Hopping(10*time.Second, 4*time.Second)), "slices would differ in length")
+	require.False(t, store.Sliceable(windowdef.Hopping(20*time.Millisecond, 4*time.Millisecond)),
+		"the overlap factor exceeds the advance in ms")
+	require.False(t, store.Sliceable(windowdef.Calendar(windowdef.Day, time.UTC)))
 }
 
 // Records with a null key or value are dropped, and the first valid record counts in all of its windows.
 func TestSlicedRecordsWithoutKeyOrValue(t *testing.T) {
 	spec := sums("slices")
 	spec.Fold.Zero = func() int64 { return 0 }
-	w := window.Hopping(10*time.Millisecond, 5*time.Millisecond)
+	w := windowdef.Hopping(10*time.Millisecond, 5*time.Millisecond)
 	require.True(t, store.Sliceable(w))
 	a := newAggregation(t, spec, func(t *flow.Env, s Spec[string, int64, int64]) (flow.Push[string, int64], error) {
 		s.Updates = nil

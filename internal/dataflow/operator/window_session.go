@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
@@ -15,12 +16,12 @@ type session[K, V, A any] struct {
 	base[K, V, A]
 	closing
 	store            *store.Session[A]
-	window           window.Session
+	window           windowdef.Session
 	reportedDeadline int64 // earliest deadline reported to the task
 }
 
 // Session creates a task's operator for a session window aggregation.
-func Session[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Session) (flow.Push[K, V], error) {
+func Session[K, V, A any](t *flow.Env, s Spec[K, V, A], w windowdef.Session) (flow.Push[K, V], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
 		return nil, err

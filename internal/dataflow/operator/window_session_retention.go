@@ -3,6 +3,7 @@ package operator
 import (
 	"math"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
@@ -12,11 +13,11 @@ import (
 type retainedSessions[K, A any] struct {
 	retention[K, A]
 	store  *store.Session[A]
-	window window.Session
+	window windowdef.Session
 }
 
 // KeepSessions creates a task's operator that retains session results after they close; see KeepFixed.
-func KeepSessions[K, A any](t *flow.Env, s Spec[K, A, A], w window.Session) (flow.Push[K, Change[A]], error) {
+func KeepSessions[K, A any](t *flow.Env, s Spec[K, A, A], w windowdef.Session) (flow.Push[K, Change[A]], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
@@ -19,7 +20,7 @@ type sliding[K, V, P, A any] struct {
 	base[K, V, A]
 	closing
 	store  *store.Sliding[P]
-	window window.Slide
+	window windowdef.Slide
 	funcs  partialFuncs[V, P, A]
 	guard  *Guard[V, P] // nil for lists of values, which change only after the user function has returned
 
@@ -43,7 +44,7 @@ type partialFuncs[V, P, A any] struct {
 }
 
 // Sliding creates a task's sliding window operator for a mergeable aggregate.
-func Sliding[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Slide) (flow.Push[K, V], error) {
+func Sliding[K, V, A any](t *flow.Env, s Spec[K, V, A], w windowdef.Slide) (flow.Push[K, V], error) {
 	op := &sliding[K, V, A, A]{}
 	sums := twoStacks[A]{merge: mergeStored(t, s), zero: s.Fold.Zero, copy: deepcopy.ForStored[A](s.Value)}
 	if !s.Fold.IgnoresValue {
@@ -56,7 +57,7 @@ func Sliding[K, V, A any](t *flow.Env, s Spec[K, V, A], w window.Slide) (flow.Pu
 
 // SlidingValues is like Sliding for a non-mergeable aggregate. It stores the raw values and folds them again for each
 // window.
-func SlidingValues[K, V, A any](t *flow.Env, s Spec[K, V, A], value serde.Serde[V], w window.Slide) (flow.Push[K, V], error) {
+func SlidingValues[K, V, A any](t *flow.Env, s Spec[K, V, A], value serde.Serde[V], w windowdef.Slide) (flow.Push[K, V], error) {
 	var none A
 	s.Fold.Add = addingCopies(s.Fold.Add)
 	op := &sliding[K, V, []V, A]{}
@@ -83,7 +84,7 @@ func SlidingValues[K, V, A any](t *flow.Env, s Spec[K, V, A], value serde.Serde[
 	return op.open(t, s, w, partialFuncs[V, []V, A]{value: List(value), add: add, sum: sum})
 }
 
-func (op *sliding[K, V, P, A]) open(t *flow.Env, s Spec[K, V, A], w window.Slide, p partialFuncs[V, P, A]) (flow.Push[K, V], error) {
+func (op *sliding[K, V, P, A]) open(t *flow.Env, s Spec[K, V, A], w windowdef.Slide, p partialFuncs[V, P, A]) (flow.Push[K, V], error) {
 	part, log, progress, err := t.Store(int(s.Node), s.Descriptor)
 	if err != nil {
 		return nil, err
@@ -257,7 +258,7 @@ func (op *sliding[K, V, P, A]) Fire(c *flow.Context, watermark int64, limit int)
 			return true, nil
 		}
 		c.Operator = op.Spec.Node
-		key, w := op.store.Key(g), op.window.EndingAt(last)
+		key, w := op.store.Key(g), window.Millis(op.window.EndingAt(last))
 		failure, err := op.total(c, g, rows, complete, w)
 		if err == nil && !upToDate {
 			err = op.emitUpdate(c, key, &op.out, w, watermark, failure)
@@ -323,7 +324,7 @@ func (op *sliding[K, V, P, A]) emitUpdates(c *flow.Context, of *store.Times[P], 
 			return false
 		}
 		if g.New || op.dirty[next] <= last && (complete || op.isDirty(rows)) {
-			w := op.window.EndingAt(last)
+			w := window.Millis(op.window.EndingAt(last))
 			var failure error
 			if failure, err = op.total(c, g, rows, complete, w); err == nil {
 				err = op.emitUpdate(c, op.store.Key(g), &op.out, w, watermark, failure)
@@ -360,7 +361,7 @@ func (op *sliding[K, V, P, A]) Each(f func(key any, w window.Span, value any) bo
 			op.store.Windows(of, func(g *store.Times[P], last int64) bool {
 				if rows, complete := op.rowsIn(g, last); len(rows) > 0 {
 					var failure error
-					failure, failed = op.total(nil, g, rows, complete, op.window.EndingAt(last))
+					failure, failed = op.total(nil, g, rows, complete, window.Millis(op.window.EndingAt(last)))
 					more = failed == nil && (failure != nil || f(op.store.Key(of), &store.Row[A]{Value: op.out.Value, Last: last}))
 				}
 				return more
@@ -369,5 +370,5 @@ func (op *sliding[K, V, P, A]) Each(f func(key any, w window.Span, value any) bo
 		})
 		return errors.Join(err, failed)
 	}
-	return op.each(all, f, func(r *store.Row[A]) window.Span { return op.window.EndingAt(r.Last) })
+	return op.each(all, f, func(r *store.Row[A]) window.Span { return window.Millis(op.window.EndingAt(r.Last)) })
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
@@ -21,16 +22,16 @@ import (
 func BenchmarkWindows(b *testing.B) {
 	kinds := map[string]func(*flow.Env, Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error){
 		"tumbling": func(t *flow.Env, s Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error) {
-			return Windowed(t, s, window.Tumbling(time.Minute).Grace(5*time.Second))
+			return Windowed(t, s, windowdef.Tumbling(time.Minute).Grace(5*time.Second))
 		},
 		"sliding": func(t *flow.Env, s Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error) {
-			return Sliding(t, s, window.Sliding(time.Minute).Grace(5*time.Second))
+			return Sliding(t, s, windowdef.Sliding(time.Minute).Grace(5*time.Second))
 		},
 		"hopping": func(t *flow.Env, s Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error) {
-			return Sliced(t, s, window.Hopping(time.Minute, 10*time.Second).Grace(5*time.Second))
+			return Sliced(t, s, windowdef.Hopping(time.Minute, 10*time.Second).Grace(5*time.Second))
 		},
 		"cumulative": func(t *flow.Env, s Spec[[]byte, []byte, int64]) (flow.Push[[]byte, []byte], error) {
-			return Cumulative(t, s, window.Cumulative(10*time.Second, window.Tumbling(time.Minute)).Grace(5*time.Second))
+			return Cumulative(t, s, windowdef.Cumulative(10*time.Second, windowdef.Tumbling(time.Minute)).Grace(5*time.Second))
 		},
 	}
 	for _, keys := range []int{1_000, 250_000} {
@@ -55,7 +56,7 @@ func BenchmarkWindows(b *testing.B) {
 
 // sliding10 makes the operator for windows of 10 ms.
 func sliding10(t *flow.Env, s Spec[string, int64, int64]) (flow.Push[string, int64], error) {
-	return Sliding(t, s, window.Sliding(10*time.Millisecond).Grace(3*time.Millisecond))
+	return Sliding(t, s, windowdef.Sliding(10*time.Millisecond).Grace(3*time.Millisecond))
 }
 
 // slide removes the rows that precede w, as the store does, and appends new ones.
@@ -195,7 +196,7 @@ func TestSlidingFailures(t *testing.T) {
 	for name, build := range map[string]builder{
 		"merged": sliding10,
 		"values": func(t *flow.Env, s Spec[string, int64, int64]) (flow.Push[string, int64], error) {
-			return SlidingValues(t, s, serde.Int64, window.Sliding(10*time.Millisecond).Grace(3*time.Millisecond))
+			return SlidingValues(t, s, serde.Int64, windowdef.Sliding(10*time.Millisecond).Grace(3*time.Millisecond))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

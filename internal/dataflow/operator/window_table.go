@@ -3,6 +3,7 @@ package operator
 import (
 	"fmt"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
@@ -54,7 +55,7 @@ func ByWindowView[K, V any](t *flow.Env, node int, keys serde.Serde[K], s Visibi
 // fixedView returns a constructor for views of a tumbling or hopping window store.
 //
 //go:noinline
-func fixedView[A any](store *store.Window[A], w window.Fixed, now func(*flow.Context) int64) func(Visibility) WindowView[A] {
+func fixedView[A any](store *store.Window[A], w windowdef.Fixed, now func(*flow.Context) int64) func(Visibility) WindowView[A] {
 	return func(s Visibility) WindowView[A] {
 		return func(c *flow.Context, span window.Span, key []byte) Entry[A] {
 			start := span.StartMs()
@@ -74,7 +75,7 @@ func fixedView[A any](store *store.Window[A], w window.Fixed, now func(*flow.Con
 }
 
 // sessionView returns a constructor for views of a session store.
-func sessionView[A any](store *store.Session[A], w window.Session, now func(*flow.Context) int64) func(Visibility) WindowView[A] {
+func sessionView[A any](store *store.Session[A], w windowdef.Session, now func(*flow.Context) int64) func(Visibility) WindowView[A] {
 	return func(s Visibility) WindowView[A] {
 		return func(c *flow.Context, span window.Span, key []byte) Entry[A] {
 			last := span.EndMs() - 1

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/assignor"
@@ -26,7 +27,6 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/window"
 )
 
 const changelogTopic = "app-counts-changelog"
@@ -137,7 +137,7 @@ func TestReplicaAppliesOnlyCommittedRecords(t *testing.T) {
 func windowFixture(t *testing.T, grace time.Duration, committed checkpoint.Meta) *fixture {
 	s := fixtureOf(t, &graph.Node{
 		Name: "counts", Op: graph.OpCount, Store: &store.Descriptor{Name: "counts", Kind: "window", Window: "10ms"}, Grace: grace.Milliseconds(),
-		Rows: graph.RowAccess{Keys: graph.WindowKeys, Fixed: window.Tumbling(10 * time.Millisecond).Grace(grace)},
+		Rows: graph.RowAccess{Keys: graph.WindowKeys, Fixed: windowdef.Tumbling(10 * time.Millisecond).Grace(grace)},
 	}, committed)
 	var rows []*kgo.Record
 	for i := range uint64(10) {

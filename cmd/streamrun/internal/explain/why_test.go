@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cmd/streamrun/internal/explain"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/join"
@@ -170,7 +171,7 @@ func TestWhySessionClosesAfterItsLastRecord(t *testing.T) {
 	w.flow(4*hour, 2*hour)
 	key := &explain.Key{Text: "r1", Rows: []explain.Row{{Window: window.Millis(hour, 2*hour+1), Value: "x"}}}
 	a := w.why(t, explain.Question{Store: "visits", Key: key, Time: new(hour + minute)})
-	require.Equal(t, activity.Time(window.Gap(30*time.Minute).ClosesAt(2*hour)), a.ClosesAt)
+	require.Equal(t, activity.Time(windowdef.Gap(30*time.Minute).ClosesAt(2*hour)), a.ClosesAt)
 	require.Equal(t, explain.Closed, w.why(t, explain.Question{Store: "visits", Key: key, Time: new(minute)}).Cause)
 }
 

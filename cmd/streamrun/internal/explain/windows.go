@@ -6,6 +6,7 @@ import (
 	"time"
 	_ "time/tzdata" // the job may use a zone that the operator's machine lacks
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/window"
 )
 
@@ -30,10 +31,11 @@ func parseWindows(description string) (w windows, err error) {
 	case "cumulative":
 		step := d.duration()
 		d.next()
-		g := window.Cumulative(step, d.fixed())
+		g := windowdef.Cumulative(step, d.fixed())
 		w.at = func(ms int64) window.Span { return window.Millis(g.Start(ms), g.Steps().EndOf(g.Steps().Last(ms))) }
 	case "sliding":
-		w.at = window.Sliding(d.duration()).EndingAt
+		s := windowdef.Sliding(d.duration())
+		w.at = func(ms int64) window.Span { return window.Millis(s.EndingAt(ms)) }
 	case "session":
 		d.next()
 		w.gap = d.duration().Milliseconds()
@@ -70,20 +72,20 @@ func (d *words) duration() time.Duration {
 	return v
 }
 
-func (d *words) fixed() (f window.Fixed) {
+func (d *words) fixed() (f windowdef.Fixed) {
 	switch d.next() {
 	case "tumbling":
-		f = window.Tumbling(d.duration())
+		f = windowdef.Tumbling(d.duration())
 	case "hopping":
 		size := d.duration()
 		d.next()
-		f = window.Hopping(size, d.duration())
+		f = windowdef.Hopping(size, d.duration())
 	default:
-		name, unit := d.next(), window.Day
-		for unit <= window.Year && unit.String() != name {
+		name, unit := d.next(), windowdef.Day
+		for unit <= windowdef.Year && unit.String() != name {
 			unit++
 		}
-		f = window.Calendar(unit, d.zone())
+		f = windowdef.Calendar(unit, d.zone())
 	}
 	if d.next() == "offset" {
 		f = f.Offset(d.duration())

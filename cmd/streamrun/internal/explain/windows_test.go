@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/window"
 )
 
@@ -14,11 +15,11 @@ func TestParseWindowsAgreesWithDefinition(t *testing.T) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	require.NoError(t, err)
 	r := rand.New(rand.NewPCG(1, 2))
-	for _, f := range []window.Fixed{
-		window.Tumbling(time.Hour), window.Tumbling(1500 * time.Millisecond).Offset(time.Second).Grace(time.Minute),
-		window.Hopping(time.Hour, 7*time.Minute).Offset(time.Minute), window.Calendar(window.Day, berlin).Offset(-2 * time.Hour),
-		window.Calendar(window.Week, time.UTC).Grace(time.Hour), window.Calendar(window.Quarter, time.FixedZone("my zone", -9000)),
-		window.Calendar(window.Year, time.FixedZone("", 3600)).Offset(time.Hour),
+	for _, f := range []windowdef.Fixed{
+		windowdef.Tumbling(time.Hour), windowdef.Tumbling(1500 * time.Millisecond).Offset(time.Second).Grace(time.Minute),
+		windowdef.Hopping(time.Hour, 7*time.Minute).Offset(time.Minute), windowdef.Calendar(windowdef.Day, berlin).Offset(-2 * time.Hour),
+		windowdef.Calendar(windowdef.Week, time.UTC).Grace(time.Hour), windowdef.Calendar(windowdef.Quarter, time.FixedZone("my zone", -9000)),
+		windowdef.Calendar(windowdef.Year, time.FixedZone("", 3600)).Offset(time.Hour),
 	} {
 		w, err := parseWindows(f.String())
 		require.NoError(t, err)
@@ -31,10 +32,10 @@ func TestParseWindowsAgreesWithDefinition(t *testing.T) {
 
 func TestParseWindowsOfOtherKinds(t *testing.T) {
 	for description, want := range map[string]window.Span{
-		window.Cumulative(time.Second, window.Tumbling(time.Minute)).Grace(time.Hour).String(): window.Millis(60_000, 63_000),
-		window.Cumulative(time.Hour, window.Calendar(window.Day, time.UTC)).String():           window.Millis(0, 3_600_000),
-		window.Sliding(time.Second).Grace(time.Minute).String():                                window.Millis(61_500, 62_501),
-		window.Gap(time.Minute).String():                                                       window.Millis(62_500, 62_501),
+		windowdef.Cumulative(time.Second, windowdef.Tumbling(time.Minute)).Grace(time.Hour).String(): window.Millis(60_000, 63_000),
+		windowdef.Cumulative(time.Hour, windowdef.Calendar(windowdef.Day, time.UTC)).String():        window.Millis(0, 3_600_000),
+		windowdef.Sliding(time.Second).Grace(time.Minute).String():                                   window.Millis(61_500, 62_501),
+		windowdef.Gap(time.Minute).String():                                                          window.Millis(62_500, 62_501),
 	} {
 		w, err := parseWindows(description)
 		require.NoError(t, err)

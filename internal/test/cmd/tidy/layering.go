@@ -13,7 +13,7 @@ var layers = map[string][]string{
 	"watermark":  {},
 	"serde":      {"window"},
 	"state":      {},
-	"join":       {"window"},
+	"join":       {},
 	"aggregate":  {},
 	"checkpoint": {"watermark"},
 	"internal":   {"serde", "window", "watermark", "state", "join", "checkpoint"},
@@ -38,12 +38,14 @@ var sharedInternals = map[string][]string{
 	"internal/data/callhooks":   {"event", "streamsql"},
 	"internal/data/connecttype": {"event", "registry", "streamsql"},
 	"internal/data/fields":      {"serde", "registry", "event"},
+	"internal/data/joindef":     {"join"},
 	"internal/data/lenprefix":   {"serde"},
 	"internal/data/nullkeys":    {"bridge"},
 	"internal/data/remedy":      {"serde", "registry", "event", "bridge"},
 	"internal/data/sagadef":     {"event"},
 	"internal/data/serdehooks":  {"serde", "event"},
 	"internal/data/tablehooks":  {"streamsql"},
+	"internal/data/windowdef":   {"window"},
 	"internal/dataflow/graph":   {"event", "streamsql"},
 	"internal/debezium":         {"event", "streamsql"},
 	"internal/store":            {"state", "streamsql"},
@@ -71,7 +73,7 @@ var harnesses = []string{
 var testOnly = append([]string{"internal/dataflow/task/tasktest"}, harnesses...)
 
 // pure lists the packages that must be deterministic: no I/O, clocks or goroutines.
-var pure = []string{"window", "watermark", "serde", "join", "aggregate"}
+var pure = []string{"window", "watermark", "serde", "join", "aggregate", "internal/data/windowdef", "internal/data/joindef"}
 
 // effects lists the I/O packages that pure packages must not import, including their subpackages.
 var effects = []string{
@@ -119,7 +121,9 @@ func mayImport(from, to string) bool {
 	return slices.Contains(layers[top(from)], top(to))
 }
 
-func isPure(f *file) bool { return slices.Contains(pure, top(f.path)) }
+func isPure(f *file) bool {
+	return slices.ContainsFunc(pure, func(dir string) bool { return within(f.path, dir) })
+}
 
 // within says whether an import path or a directory is the given one or lies below it.
 func within(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }

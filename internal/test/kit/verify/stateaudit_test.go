@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/window"
 )
 
 // A fixture is a changelog and database contents that are consistent with it.
@@ -44,7 +44,7 @@ func keyValue() fixture {
 
 // windows has one open window and a leftover row of a closed window.
 func windows() fixture {
-	w := window.Tumbling(10_000_000_000) // 10 s
+	w := windowdef.Tumbling(10_000_000_000) // 10 s
 	key := func(start int64, k string) string {
 		return string(binary.BigEndian.AppendUint64(nil, uint64(start)^1<<63)) + k
 	}
@@ -66,7 +66,7 @@ func steps() fixture {
 
 // sliding has expired and live rows of 5 s sliding windows. One live row was late for some of its windows.
 func sliding() fixture {
-	w := window.Sliding(5 * time.Second)
+	w := windowdef.Sliding(5 * time.Second)
 	key := func(k string, times ...int64) string {
 		b := append(binary.AppendUvarint(nil, uint64(len(k))), k...)
 		for _, ms := range times {

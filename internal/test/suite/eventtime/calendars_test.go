@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/test/kit/java"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/window"
@@ -43,11 +44,11 @@ func TestCalendarWindowsMatchJavaTime(t *testing.T) {
 		for _, minutes := range lengths(t, fields[4:]) {
 			end := start + minutes*60_000
 			for _, ts := range []int64{start, start + (end-start)/2, end - 1} {
-				require.Equal(t, start, f.First(ts), "%s: the start of the window that holds %v", name, time.UnixMilli(ts).UTC())
-				require.Equal(t, start, f.Last(ts), name)
+				require.Equal(t, start, windowdef.Fixed(f).First(ts), "%s: the start of the window that holds %v", name, time.UnixMilli(ts).UTC())
+				require.Equal(t, start, windowdef.Fixed(f).Last(ts), name)
 			}
-			require.Equal(t, end, f.EndOf(start), "%s: the end of the window from %v on", name, time.UnixMilli(start).UTC())
-			require.Equal(t, end, f.Next(start), name)
+			require.Equal(t, end, windowdef.Fixed(f).EndOf(start), "%s: the end of the window from %v on", name, time.UnixMilli(start).UTC())
+			require.Equal(t, end, windowdef.Fixed(f).Next(start), name)
 			start = end
 		}
 		require.Greater(t, time.UnixMilli(start).Sub(at), 3640*24*time.Hour, "%s: ten years", name)

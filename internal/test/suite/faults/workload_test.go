@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/test/kit/verify/oracle"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -59,7 +60,7 @@ func withWindow(s stream.Stream[string, oracle.Chain]) stream.Stream[string, str
 }
 
 // closes maps each windowed store to the function that computes its closing times.
-var closes = map[string]func(int64) int64{"views": views.ClosesAt, "visits": visits.ClosesAt}
+var closes = map[string]func(int64) int64{"views": windowdef.Fixed(views).ClosesAt, "visits": windowdef.Session(visits).ClosesAt}
 
 // input generates n records. Some users stay on one partition and others span all. Most records are within the
 // out-of-order bound; some are late.

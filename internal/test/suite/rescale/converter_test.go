@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
@@ -111,7 +112,7 @@ func TestCapWatermarkLowersEachStoreByItsLag(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []int64{1000, 1000, 1000}, []int64{m.Partition, m.Task, m.Fired})
 	require.Len(t, m.Frontiers, 2)
-	for name, want := range map[string]int64{"chained-first": 1000, "chained": 1000 - tumbling.GraceMs()} {
+	for name, want := range map[string]int64{"chained-first": 1000, "chained": 1000 - windowdef.Fixed(tumbling).GraceMs()} {
 		committed := []checkpoint.Offset{{Topic: "a", Meta: m}}
 		require.Equal(t, want, task.CommittedProgress(committed, p.SubOf(source), nodeNamed(p, graph.Stateful, name)).Closed, name)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/test/kit/verify/oracle"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -48,7 +49,7 @@ func chainsJob(rng *rand.Rand, n int) job {
 	}
 	return job{
 		top: top, sources: map[string]int32{in.Name: int32(parts)}, sinks: sinks, input: chainRecords(in, events),
-		closes: map[string]func(int64) int64{"views": views.ClosesAt, "visits": visits.ClosesAt},
+		closes: map[string]func(int64) int64{"views": windowdef.Fixed(views).ClosesAt, "visits": windowdef.Session(visits).ClosesAt},
 		check:  func(got map[string]oracle.History) error { return checkChains(events, t, got) },
 	}
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/joindef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/proc"
-	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -38,7 +38,7 @@ func BenchmarkSkew(b *testing.B) {
 		name string
 		of   func(int64) string
 	}{{"distinct", func(ms int64) string { return strconv.FormatInt(ms, 10) }}, {"one", oneKey}} {
-		for _, kind := range []join.Kind{join.Inner, join.LeftOuter} {
+		for _, kind := range []joindef.Kind{joindef.Inner, joindef.LeftOuter} {
 			b.Run(fmt.Sprintf("%v-join/keys=%s", kind, keys.name), func(b *testing.B) {
 				measure(b, 16<<20, 2000, func(r *runner) { runJoin(r, kind, n, keys.of, serde.String) })
 			})
@@ -82,7 +82,7 @@ func benchJoin[V any](b *testing.B, values serde.Serde[V], newValue func(int) V,
 		random, pairs := rand.New(rand.NewPCG(1, 2)), 0
 		op, err := operator.NewJoin(r.task, operator.JoinSpec[int64, V, V, V]{
 			Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "pairs", Kind: store.JoinKind, Value: "join(v,v)"},
-			Key: serde.Int64, Left: values, Right: values, Window: join.Within(10 * time.Second).Grace(5 * time.Second),
+			Key: serde.Int64, Left: values, Right: values, Window: joindef.Within(10 * time.Second).Grace(5 * time.Second),
 			Joiner: operator.Joiner[V, V, V]{Pair: func(left, _ V) V { return left }},
 			Next:   func(*flow.Context, int64, V) { pairs++ },
 		})

@@ -10,13 +10,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/joindef"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
-	"github.com/weirstream/weir/window"
 )
 
 // Each test writes 6 MB under one key, with a cache of 2 MiB.
@@ -44,10 +44,10 @@ func (r *runner) requireLinear(decoded, perRecord int) {
 }
 
 // runJoin buffers n left records, then sends a right record for every second one. It checks and counts the results.
-func runJoin(r *runner, kind join.Kind, n int64, key func(ms int64) string, values serde.Serde[string]) (pairs, unmatched int64) {
+func runJoin(r *runner, kind joindef.Kind, n int64, key func(ms int64) string, values serde.Serde[string]) (pairs, unmatched int64) {
 	op, err := operator.NewJoin(r.task, operator.JoinSpec[string, string, string, bool]{
 		Policy: &flow.Policy{}, Descriptor: store.Descriptor{Name: "pairs", Kind: store.JoinKind, Value: "join(v,v)"}, Kind: kind,
-		Key: serde.String, Left: values, Right: values, Window: join.Between(0, 0).Grace(time.Hour),
+		Key: serde.String, Left: values, Right: values, Window: joindef.Between(0, 0).Grace(time.Hour),
 		Joiner: operator.Joiner[string, string, bool]{
 			Pair: func(left, right string) bool { pairs++; return left == right },
 			Left: func(left string) bool { unmatched++; return timeOf(left) == 2*unmatched-1 },
@@ -74,7 +74,7 @@ func runJoin(r *runner, kind join.Kind, n int64, key func(ms int64) string, valu
 func oneKey(int64) string { return "hot" }
 
 func TestJoinOfHotKeyDecodesOnlyResults(t *testing.T) {
-	for _, kind := range []join.Kind{join.Inner, join.LeftOuter} {
+	for _, kind := range []joindef.Kind{joindef.Inner, joindef.LeftOuter} {
 		t.Run(kind.String(), func(t *testing.T) {
 			r, decoded := newRunner(t, budget, commitEvery), 0
 			pairs, unmatched := runJoin(r, kind, records, oneKey, counted{&decoded})
@@ -105,7 +105,7 @@ func runSliding(r *runner, n int64, key func(ms int64) string, values serde.Serd
 				r.Fatalf("the window that ends at %d ms spans %s, want %s", c.Time, a[:16], want)
 			}
 		},
-	}, window.Sliding(time.Duration(size)*time.Millisecond).Grace(time.Duration(n/2)*time.Millisecond))
+	}, windowdef.Sliding(time.Duration(size)*time.Millisecond).Grace(time.Duration(n/2)*time.Millisecond))
 	require.NoError(r, err)
 	for ms := range n {
 		push(r.at(ms), key(ms), fmt.Sprintf("%08d%08d", ms, ms)+padding)
@@ -191,7 +191,7 @@ func TestSessionsOfHotKeyAreNotReloaded(t *testing.T) {
 			require.Equal(t, 10*results, timeOf(v))
 			results++
 		},
-	}, window.Gap(time.Millisecond).Grace(time.Hour))
+	}, windowdef.Gap(time.Millisecond).Grace(time.Hour))
 	require.NoError(t, err)
 	for i := range int64(records) {
 		push(r.at(10*i), "hot", valueAt(10*i))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/aggregate"
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/test/cmd/chaos/job"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/serde"
@@ -43,7 +44,9 @@ var Job = job.Job{
 	Outputs: []job.Topic{
 		{Name: balances.Name, Partitions: partitions}, {Name: revenue.Name, Partitions: partitions}, {Name: counts.Name, Partitions: partitions},
 	},
-	Closes:  map[string]func(int64) int64{"sums": windows.ClosesAt, "paid": func(ms int64) int64 { return ms + paidWithin + maxDelay + 1 }},
+	Closes: map[string]func(int64) int64{
+		"sums": windowdef.Fixed(windows).ClosesAt, "paid": func(ms int64) int64 { return ms + paidWithin + maxDelay + 1 },
+	},
 	Records: 1_200_000, LiveRows: shops,
 	Source: newSource, Oracle: newOracle,
 }

@@ -5,6 +5,7 @@ package smoke
 import (
 	"time"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/test/cmd/chaos/job"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -57,7 +58,7 @@ var Job = job.Job{
 		{Name: finals.Name, Partitions: partitions}, {Name: sizes.Name, Partitions: partitions},
 	},
 	Tasks:    2 * partitions,
-	Closes:   map[string]func(int64) int64{"daily": day.ClosesAt, "hopping": hopping.ClosesAt},
+	Closes:   map[string]func(int64) int64{"daily": windowdef.Fixed(day).ClosesAt, "hopping": windowdef.Fixed(hopping).ClosesAt},
 	Bounded:  true,
 	Records:  450_000,
 	LiveRows: 60_000,

@@ -5,6 +5,7 @@ package views
 import (
 	"time"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/test/cmd/chaos/job"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -61,7 +62,7 @@ var Job = job.Job{
 		{Name: sessionsName, Partitions: partitions}, {Name: lateName, Partitions: partitions},
 	},
 	Tasks:    2 * partitions,
-	Closes:   map[string]func(int64) int64{viewsStore: views.ClosesAt, visitsStore: visits.ClosesAt},
+	Closes:   map[string]func(int64) int64{viewsStore: windowdef.Fixed(views).ClosesAt, visitsStore: windowdef.Session(visits).ClosesAt},
 	Records:  1_200_000,
 	LiveRows: 500_000,
 	Source:   func(seed uint64, records int64) job.Source { return newGenerator(seed, records) },

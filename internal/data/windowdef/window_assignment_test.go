@@ -1,4 +1,4 @@
-package window_test
+package windowdef_test
 
 import (
 	"math"
@@ -9,13 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/window"
 )
 
 const ms = time.Millisecond
 
 // spans lists the windows of ts in the way the engine does.
-func spans(f window.Fixed, ts int64) (all []window.Span) {
+func spans(f windowdef.Fixed, ts int64) (all []window.Span) {
 	for start := f.First(ts); start <= ts; start = f.Next(start) {
 		all = append(all, window.Millis(start, f.EndOf(start)))
 	}
@@ -24,11 +25,11 @@ func spans(f window.Fixed, ts int64) (all []window.Span) {
 
 // A negative timestamp belongs to the window that contains it, not to the next one.
 func TestNegativeTimestamps(t *testing.T) {
-	ten := window.Tumbling(10 * ms)
+	ten := windowdef.Tumbling(10 * ms)
 	for _, c := range []struct{ ts, start int64 }{{-11, -20}, {-10, -10}, {-1, -10}, {0, 0}, {9, 0}, {10, 10}} {
 		require.Equal(t, []window.Span{window.Millis(c.start, c.start+10)}, spans(ten, c.ts), "ts %d", c.ts)
 	}
-	require.Equal(t, []window.Span{window.Millis(-10, 0), window.Millis(-5, 5)}, spans(window.Hopping(10*ms, 5*ms), -1))
+	require.Equal(t, []window.Span{window.Millis(-10, 0), window.Millis(-5, 5)}, spans(windowdef.Hopping(10*ms, 5*ms), -1))
 }
 
 func TestOffset(t *testing.T) {
@@ -39,9 +40,9 @@ func TestOffset(t *testing.T) {
 		{3 * ms, 2, -7}, {3 * ms, 3, 3}, {3 * ms, 12, 3}, {3 * ms, 13, 13}, {3 * ms, -8, -17},
 		{-7 * ms, 2, -7}, {23 * ms, 2, -7}, {-7 * ms, 3, 3}, {10 * ms, 9, 0}, {-10 * ms, 9, 0},
 	} {
-		require.Equal(t, c.start, window.Tumbling(10*ms).Offset(c.offset).First(c.ts), "%+v", c)
+		require.Equal(t, c.start, windowdef.Tumbling(10*ms).Offset(c.offset).First(c.ts), "%+v", c)
 	}
-	require.Equal(t, window.Tumbling(10*ms).Offset(3*ms), window.Tumbling(10*ms).Offset(-7*ms), "equal windows are equal values")
+	require.Equal(t, windowdef.Tumbling(10*ms).Offset(3*ms), windowdef.Tumbling(10*ms).Offset(-7*ms), "equal windows are equal values")
 }
 
 // model lists the windows of ts by brute force, using arithmetic that cannot overflow.
@@ -78,7 +79,7 @@ func TestAssignmentMatchesDefinition(t *testing.T) {
 		advance := rapid.OneOf(rapid.Int64Range(1, size), rapid.Just(size)).Draw(t, "advance")
 		offset := rapid.Int64Range(-200, 200).Draw(t, "offset")
 		ts := drawTime(t)
-		f := window.Hopping(time.Duration(size)*ms, time.Duration(advance)*ms).Offset(time.Duration(offset) * ms)
+		f := windowdef.Hopping(time.Duration(size)*ms, time.Duration(advance)*ms).Offset(time.Duration(offset) * ms)
 		require.NoError(t, f.Validate())
 
 		want := model(size, advance, offset, ts)
@@ -94,7 +95,7 @@ func TestAssignmentMatchesDefinition(t *testing.T) {
 func TestAssignmentAtInt64Limits(t *testing.T) {
 	for _, shape := range [][3]int64{{10, 10, 0}, {10, 10, 3}, {25, 10, 7}, {30, 10, 1}, {7, 1, 0}} {
 		size, advance, offset := shape[0], shape[1], shape[2]
-		f := window.Hopping(time.Duration(size)*ms, time.Duration(advance)*ms).Offset(time.Duration(offset) * ms)
+		f := windowdef.Hopping(time.Duration(size)*ms, time.Duration(advance)*ms).Offset(time.Duration(offset) * ms)
 		for i := range int64(70) {
 			for _, ts := range []int64{math.MinInt64 + i, math.MaxInt64 - 1 - i} {
 				want := model(size, advance, offset, ts)
@@ -113,11 +114,11 @@ func TestHoppingWindowsPerRecord(t *testing.T) {
 		advance := rapid.Int64Range(1, 50).Draw(t, "advance")
 		times := rapid.Int64Range(1, 20).Draw(t, "times")
 		ts := rapid.Int64Range(-1e15, 1e15).Draw(t, "ts")
-		f := window.Hopping(time.Duration(times*advance)*ms, time.Duration(advance)*ms)
+		f := windowdef.Hopping(time.Duration(times*advance)*ms, time.Duration(advance)*ms)
 		require.Len(t, spans(f, ts), int(times), "size is %d advances", times)
 
 		// Growing the size by 1 ms adds a window for exactly one timestamp per advance.
-		longer := window.Hopping(time.Duration(times*advance+1)*ms, time.Duration(advance)*ms)
+		longer := windowdef.Hopping(time.Duration(times*advance+1)*ms, time.Duration(advance)*ms)
 		more := 0
 		for at := ts; at < ts+advance; at++ {
 			more += len(spans(longer, at)) - int(times)
@@ -129,7 +130,7 @@ func TestHoppingWindowsPerRecord(t *testing.T) {
 }
 
 func TestClosing(t *testing.T) {
-	f := window.Hopping(10*ms, 5*ms).Offset(3 * ms).Grace(7 * ms)
+	f := windowdef.Hopping(10*ms, 5*ms).Offset(3 * ms).Grace(7 * ms)
 	require.Equal(t, int64(7), f.GraceMs())
 	require.Equal(t, int64(13), f.EndOf(3))
 	require.Equal(t, int64(20), f.ClosesAt(3))
@@ -156,11 +157,11 @@ func BenchmarkFirst(b *testing.B) {
 	require.NoError(b, err)
 	for _, c := range []struct {
 		name string
-		f    window.Fixed
+		f    windowdef.Fixed
 	}{
-		{"tumbling", window.Tumbling(time.Minute).Offset(3 * time.Second)},
-		{"hopping", window.Hopping(time.Minute, 10*time.Second)},
-		{"calendar", window.Calendar(window.Day, berlin)},
+		{"tumbling", windowdef.Tumbling(time.Minute).Offset(3 * time.Second)},
+		{"hopping", windowdef.Hopping(time.Minute, 10*time.Second)},
+		{"calendar", windowdef.Calendar(windowdef.Day, berlin)},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			b.ReportAllocs()

@@ -1,4 +1,4 @@
-package window_test
+package windowdef_test
 
 import (
 	"testing"
@@ -7,11 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/window"
 )
 
 // cumulativeSpans lists the cumulative windows of ts the way the engine does.
-func cumulativeSpans(g window.Growing, ts int64) (all []window.Span) {
+func cumulativeSpans(g windowdef.Growing, ts int64) (all []window.Span) {
 	steps, start := g.Steps(), g.Start(ts)
 	for step := steps.First(ts); g.Start(step) == start; step = steps.Next(step) {
 		all = append(all, window.Millis(start, steps.EndOf(step)))
@@ -37,7 +38,7 @@ func TestCumulativeMatchesDefinition(t *testing.T) {
 			}
 		}
 		d := func(n int64) time.Duration { return time.Duration(n) * ms }
-		g := window.Cumulative(d(step), window.Tumbling(d(n*step)).Offset(d(offset))).Grace(5 * ms)
+		g := windowdef.Cumulative(d(step), windowdef.Tumbling(d(n*step)).Offset(d(offset))).Grace(5 * ms)
 		require.NoError(t, g.Validate())
 		require.Equal(t, want, cumulativeSpans(g, ts))
 		require.Equal(t, want[0].EndMs()+5, g.Steps().ClosesAt(g.Steps().First(ts)))
@@ -46,7 +47,7 @@ func TestCumulativeMatchesDefinition(t *testing.T) {
 
 // The last step ends with the day, even on days with a daylight saving transition.
 func TestCumulativeDays(t *testing.T) {
-	g := window.Cumulative(6*time.Hour, window.Calendar(window.Day, zone(t, "Europe/Berlin")))
+	g := windowdef.Cumulative(6*time.Hour, windowdef.Calendar(windowdef.Day, zone(t, "Europe/Berlin")))
 	require.NoError(t, g.Validate())
 	require.Equal(t, []window.Span{
 		span(t, "2026-03-28T23:00:00Z", "2026-03-29T05:00:00Z"), span(t, "2026-03-28T23:00:00Z", "2026-03-29T11:00:00Z"),
@@ -58,18 +59,18 @@ func TestCumulativeDays(t *testing.T) {
 }
 
 func TestCumulativeDescriptions(t *testing.T) {
-	day := window.Tumbling(24 * time.Hour)
-	require.Equal(t, "cumulative 1h0m0s in tumbling 24h0m0s grace 5s", window.Cumulative(time.Hour, day).Grace(5*time.Second).String())
+	day := windowdef.Tumbling(24 * time.Hour)
+	require.Equal(t, "cumulative 1h0m0s in tumbling 24h0m0s grace 5s", windowdef.Cumulative(time.Hour, day).Grace(5*time.Second).String())
 	for _, c := range []struct {
-		g    window.Growing
+		g    windowdef.Growing
 		want string
 	}{
-		{window.Cumulative(0, day), "step 0s must be"},
-		{window.Cumulative(ms+1, day), "step is not a whole"},
-		{window.Cumulative(7*time.Hour, day), "not a multiple of step 7h0m0s"},
-		{window.Cumulative(time.Hour, window.Hopping(24*time.Hour, time.Hour)), "overlap"},
-		{window.Cumulative(time.Hour, window.Tumbling(0)), "size 0s"},
-		{window.Growing{}, "step 0s"},
+		{windowdef.Cumulative(0, day), "step 0s must be"},
+		{windowdef.Cumulative(ms+1, day), "step is not a whole"},
+		{windowdef.Cumulative(7*time.Hour, day), "not a multiple of step 7h0m0s"},
+		{windowdef.Cumulative(time.Hour, windowdef.Hopping(24*time.Hour, time.Hour)), "overlap"},
+		{windowdef.Cumulative(time.Hour, windowdef.Tumbling(0)), "size 0s"},
+		{windowdef.Growing{}, "step 0s"},
 	} {
 		require.ErrorContains(t, c.g.Validate(), c.want)
 		require.NotPanics(t, func() { c.g.Steps().First(5); c.g.Start(5) })

@@ -1,4 +1,4 @@
-package join
+package joindef
 
 // Row is the join metadata of a record: its side, its event time and its carried watermark (the watermark of its source
 // partition when it was read). Times are in Unix milliseconds.

@@ -1,4 +1,4 @@
-package window_test
+package windowdef_test
 
 import (
 	"cmp"
@@ -12,14 +12,15 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/window"
 )
 
 // counter is a minimal windowed count that exercises every rule of this package. It emits when a window closes, and
 // uses the highest timestamp seen as its watermark.
 type counter struct {
-	fixed     window.Fixed
-	session   window.Session
+	fixed     windowdef.Fixed
+	session   windowdef.Session
 	sessions  bool
 	watermark int64
 	open      []count
@@ -53,13 +54,13 @@ func newCounter(t *testing.T, d *datadriven.TestData) *counter {
 	for _, arg := range d.CmdArgs {
 		switch d := func(i int) time.Duration { return parseDuration(t, arg.Vals[i]) }; arg.Key {
 		case "tumbling":
-			c.fixed = window.Tumbling(d(0))
+			c.fixed = windowdef.Tumbling(d(0))
 		case "hopping":
-			c.fixed = window.Hopping(d(0), d(1))
+			c.fixed = windowdef.Hopping(d(0), d(1))
 		case "day":
-			c.fixed = window.Calendar(window.Day, zone(t, arg.Vals[0]))
+			c.fixed = windowdef.Calendar(windowdef.Day, zone(t, arg.Vals[0]))
 		case "gap":
-			c.session, c.sessions = window.Gap(d(0)), true
+			c.session, c.sessions = windowdef.Gap(d(0)), true
 		case "grace":
 			grace = d(0)
 		case "offset":

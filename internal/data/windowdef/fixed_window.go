@@ -1,12 +1,8 @@
-package window
+package windowdef
 
 import "time"
 
-// Fixed defines windows whose bounds do not depend on the data. Create one with [Tumbling], [Hopping] or [Calendar];
-// the zero value is invalid.
-//
-// A Fixed is immutable and safe for concurrent use. It is comparable with ==, but calendar windows are equal only if
-// they share the same *time.Location, so compare their String results instead.
+// Fixed implements window.Fixed.
 type Fixed struct {
 	size     int64 // ms; 0 for a calendar
 	advance  int64 // ms from one start to the next; 0 for a calendar
@@ -39,15 +35,12 @@ func (c fractionalFlags) with(bit fractionalFlags, d time.Duration) fractionalFl
 	return c | bit
 }
 
-// Tumbling returns adjacent, non-overlapping windows that start at multiples of size since the Unix epoch. size must be
-// a positive whole number of milliseconds.
+// Tumbling implements window.Tumbling.
 func Tumbling(size time.Duration) Fixed {
 	return Hopping(size, size)
 }
 
-// Hopping returns overlapping windows of the given size that start at multiples of advance since the Unix epoch. Each
-// record falls into about size/advance windows. Both must be positive whole numbers of milliseconds, and advance must
-// not exceed size. Hopping(d, d) equals Tumbling(d).
+// Hopping implements window.Hopping.
 func Hopping(size, advance time.Duration) Fixed {
 	f := Fixed{size: size.Milliseconds(), advance: advance.Milliseconds()}
 	f.fractional = f.fractional.with(fractionalSize, size).with(fractionalAdvance, advance)
@@ -57,19 +50,12 @@ func Hopping(size, advance time.Duration) Fixed {
 	return f
 }
 
-// Calendar returns windows that follow the days, weeks, months, quarters or years of a time zone. Their length varies:
-// a day with a daylight saving transition has 23 or 25 hours. A day starts at the first instant at or after local
-// midnight, and ends when the next day starts.
-//
-// Use time.UTC or time.LoadLocation for zone. [Fixed.Validate] rejects time.Local, which would make results depend on
-// the machine.
+// Calendar implements window.Calendar.
 func Calendar(unit Unit, zone *time.Location) Fixed {
 	return Fixed{unit: unit, zone: zone, calendar: true}
 }
 
-// Offset shifts the start of every window by d, which must be whole milliseconds and may be negative. For calendar
-// windows, d is wall-clock time from local midnight: Calendar(Day, zone).Offset(6*time.Hour) starts each day at 06:00
-// local time.
+// Offset implements window.Fixed.Offset.
 func (f Fixed) Offset(d time.Duration) Fixed {
 	f.fractional = f.fractional.with(fractionalOffset, d)
 	f.offset = d.Milliseconds()
@@ -79,8 +65,7 @@ func (f Fixed) Offset(d time.Duration) Fixed {
 	return f
 }
 
-// Grace sets the grace period: each window stays open for d after the watermark reaches its end. d must be whole
-// milliseconds. The default is zero.
+// Grace implements window.Fixed.Grace.
 func (f Fixed) Grace(d time.Duration) Fixed {
 	f.fractional = f.fractional.with(fractionalGrace, d)
 	f.grace = d.Milliseconds()

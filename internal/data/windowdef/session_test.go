@@ -1,4 +1,4 @@
-package window_test
+package windowdef_test
 
 import (
 	"math"
@@ -10,18 +10,18 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/weirstream/weir/window"
+	"github.com/weirstream/weir/internal/data/windowdef"
 )
 
 func TestSessionTouches(t *testing.T) {
-	s := window.Gap(5 * ms)
+	s := windowdef.Gap(5 * ms)
 	for ts, want := range map[int64]bool{-6: false, -5: true, 0: true, 3: true, 7: true, 12: true, 13: false} {
 		require.Equal(t, want, s.Touches(0, 7, ts), "%d", ts)
 	}
 }
 
 func TestSessionTouchesAtInt64Limits(t *testing.T) {
-	s := window.Gap(5 * ms)
+	s := windowdef.Gap(5 * ms)
 	require.True(t, s.Touches(math.MaxInt64-9, math.MaxInt64-2, math.MaxInt64-1))
 	require.False(t, s.Touches(math.MaxInt64-9, math.MaxInt64-2, math.MaxInt64-15))
 	require.True(t, s.Touches(math.MinInt64+2, math.MinInt64+9, math.MinInt64))
@@ -42,7 +42,7 @@ func TestSessionTouchesMatchesDefinition(t *testing.T) {
 			return d.CmpAbs(big.NewInt(gap)) <= 0
 		}
 		want := near(first) || near(last) || first <= ts && ts <= last
-		require.Equal(t, want, window.Gap(time.Duration(gap)*ms).Touches(first, last, ts))
+		require.Equal(t, want, windowdef.Gap(time.Duration(gap)*ms).Touches(first, last, ts))
 	})
 }
 
@@ -51,7 +51,7 @@ func TestSessionMergingMatchesSorting(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		gap := rapid.Int64Range(1, 10).Draw(t, "gap")
 		times := rapid.SliceOfN(rapid.Int64Range(-100, 100), 1, 40).Draw(t, "times")
-		s := window.Gap(time.Duration(gap) * ms)
+		s := windowdef.Gap(time.Duration(gap) * ms)
 
 		var merged [][2]int64
 		for _, ts := range times {
@@ -83,7 +83,7 @@ func TestSessionMergingMatchesSorting(t *testing.T) {
 // watermark or after it could touch it.
 func TestSessionClosesWhenNoRecordCanJoin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := window.Gap(time.Duration(rapid.Int64Range(1, 20).Draw(t, "gap")) * ms)
+		s := windowdef.Gap(time.Duration(rapid.Int64Range(1, 20).Draw(t, "gap")) * ms)
 		last := rapid.Int64Range(-50, 50).Draw(t, "last")
 		watermark := rapid.Int64Range(-50, 100).Draw(t, "watermark")
 		touchable := false
@@ -95,7 +95,7 @@ func TestSessionClosesWhenNoRecordCanJoin(t *testing.T) {
 }
 
 func TestSessionClosing(t *testing.T) {
-	s := window.Gap(10 * ms).Grace(5 * ms)
+	s := windowdef.Gap(10 * ms).Grace(5 * ms)
 	require.Equal(t, int64(10), s.GapMs())
 	require.Equal(t, int64(5), s.GraceMs())
 	require.Equal(t, int64(116), s.ClosesAt(100))
@@ -112,19 +112,19 @@ func TestSessionClosing(t *testing.T) {
 }
 
 func TestSessionValidateAndString(t *testing.T) {
-	require.Equal(t, "session gap 30m0s", window.Gap(30*time.Minute).String())
-	require.Equal(t, "session gap 30m0s grace 1s", window.Gap(30*time.Minute).Grace(time.Second).String())
+	require.Equal(t, "session gap 30m0s", windowdef.Gap(30*time.Minute).String())
+	require.Equal(t, "session gap 30m0s grace 1s", windowdef.Gap(30*time.Minute).Grace(time.Second).String())
 	for _, c := range []struct {
-		s    window.Session
+		s    windowdef.Session
 		want []string
 	}{
-		{window.Gap(time.Second), nil},
-		{window.Gap(time.Second).Grace(time.Second), nil},
-		{window.Session{}, []string{"gap 0s"}},
-		{window.Gap(-ms), []string{"gap -1ms"}},
-		{window.Gap(ms + 1), []string{"gap is not a whole"}},
-		{window.Gap(ms).Grace(ms + 1), []string{"grace is not a whole"}},
-		{window.Gap(ms + 1).Grace(-ms), []string{"grace period -1ms is negative", "gap is not a whole"}},
+		{windowdef.Gap(time.Second), nil},
+		{windowdef.Gap(time.Second).Grace(time.Second), nil},
+		{windowdef.Session{}, []string{"gap 0s"}},
+		{windowdef.Gap(-ms), []string{"gap -1ms"}},
+		{windowdef.Gap(ms + 1), []string{"gap is not a whole"}},
+		{windowdef.Gap(ms).Grace(ms + 1), []string{"grace is not a whole"}},
+		{windowdef.Gap(ms + 1).Grace(-ms), []string{"grace period -1ms is negative", "gap is not a whole"}},
 	} {
 		requireErrors(t, c.s.Validate(), c.want, c.s.String())
 	}

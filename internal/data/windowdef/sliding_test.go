@@ -1,4 +1,4 @@
-package window_test
+package windowdef_test
 
 import (
 	"fmt"
@@ -10,21 +10,22 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/window"
 )
 
 // slidingSpans lists the windows for the given timestamps the way the engine does.
-func slidingSpans(s window.Slide, times []int64) (all []window.Span) {
+func slidingSpans(s windowdef.Slide, times []int64) (all []window.Span) {
 	ends := map[int64]bool{}
 	for _, ts := range times {
 		with, after := s.Ends(ts)
 		ends[with] = true
-		if slices.ContainsFunc(times, s.EndingAt(after).Contains) {
+		if slices.ContainsFunc(times, window.Millis(s.EndingAt(after)).Contains) {
 			ends[after] = true
 		}
 	}
 	for last := range ends {
-		all = append(all, s.EndingAt(last))
+		all = append(all, window.Millis(s.EndingAt(last)))
 	}
 	slices.SortFunc(all, func(a, b window.Span) int { return int(a.StartMs() - b.StartMs()) })
 	return all
@@ -52,7 +53,7 @@ func TestSlidingMatchesDefinition(t *testing.T) {
 			}
 			before = fmt.Sprint(held)
 		}
-		got := slidingSpans(window.Sliding(time.Duration(size)*ms), times)
+		got := slidingSpans(windowdef.Sliding(time.Duration(size)*ms), times)
 		require.Equal(t, want, got)
 		for set, n := range sets {
 			require.Equal(t, 1, n, "%s is in one window only", set)
@@ -67,7 +68,7 @@ func TestSlidingMatchesDefinition(t *testing.T) {
 }
 
 func TestSlidingCloses(t *testing.T) {
-	s := window.Sliding(10 * ms).Grace(3 * ms)
+	s := windowdef.Sliding(10 * ms).Grace(3 * ms)
 	require.EqualValues(t, 3, s.GraceMs())
 	require.EqualValues(t, 24, s.ClosesAt(20))
 	require.EqualValues(t, 20, s.FirstOpen(23), "the window that ends at 20 is open at 23")
@@ -78,26 +79,26 @@ func TestSlidingCloses(t *testing.T) {
 }
 
 func TestSlidingAtInt64Limits(t *testing.T) {
-	s := window.Sliding(10 * ms).Grace(3 * ms)
+	s := windowdef.Sliding(10 * ms).Grace(3 * ms)
 	_, after := s.Ends(math.MaxInt64 - 5)
 	require.EqualValues(t, math.MaxInt64, after)
 	require.EqualValues(t, math.MaxInt64, s.ClosesAt(math.MaxInt64-2))
 	require.EqualValues(t, math.MinInt64, s.FirstOpen(math.MinInt64))
-	require.Equal(t, window.Millis(math.MinInt64, math.MinInt64+3), s.EndingAt(math.MinInt64+2))
-	require.Equal(t, window.Millis(math.MaxInt64-11, math.MaxInt64), s.EndingAt(math.MaxInt64-1))
+	require.Equal(t, window.Millis(math.MinInt64, math.MinInt64+3), window.Millis(s.EndingAt(math.MinInt64+2)))
+	require.Equal(t, window.Millis(math.MaxInt64-11, math.MaxInt64), window.Millis(s.EndingAt(math.MaxInt64-1)))
 }
 
 func TestSlidingDescriptions(t *testing.T) {
-	require.Equal(t, "sliding 1m0s grace 5s", window.Sliding(time.Minute).Grace(5*time.Second).String())
-	require.Equal(t, "sliding 10ms", window.Sliding(10*ms).String())
+	require.Equal(t, "sliding 1m0s grace 5s", windowdef.Sliding(time.Minute).Grace(5*time.Second).String())
+	require.Equal(t, "sliding 10ms", windowdef.Sliding(10*ms).String())
 	for _, c := range []struct {
-		s    window.Slide
+		s    windowdef.Slide
 		want []string
 	}{
-		{window.Sliding(ms), nil},
-		{window.Slide{}, []string{"size 0s"}},
-		{window.Sliding(-ms).Grace(-ms), []string{"size -1ms", "grace period -1ms"}},
-		{window.Sliding(ms + 1).Grace(1), []string{"size of sliding windows is not a whole", "grace is not a whole"}},
+		{windowdef.Sliding(ms), nil},
+		{windowdef.Slide{}, []string{"size 0s"}},
+		{windowdef.Sliding(-ms).Grace(-ms), []string{"size -1ms", "grace period -1ms"}},
+		{windowdef.Sliding(ms + 1).Grace(1), []string{"size of sliding windows is not a whole", "grace is not a whole"}},
 	} {
 		requireErrors(t, c.s.Validate(), c.want, c.s.String())
 	}

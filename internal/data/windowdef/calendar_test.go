@@ -1,4 +1,4 @@
-package window_test
+package windowdef_test
 
 import (
 	"math"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/window"
 )
 
@@ -34,7 +35,7 @@ func instant(t testing.TB, text string) time.Time {
 
 // Days follow local time across daylight saving transitions, and close according to their actual length.
 func TestDaysAcrossDaylightSaving(t *testing.T) {
-	berlin := window.Calendar(window.Day, zone(t, "Europe/Berlin"))
+	berlin := windowdef.Calendar(windowdef.Day, zone(t, "Europe/Berlin"))
 	short := span(t, "2026-03-28T23:00:00Z", "2026-03-29T22:00:00Z")
 	long := span(t, "2026-10-24T22:00:00Z", "2026-10-25T23:00:00Z")
 	require.Equal(t, 23*time.Hour, short.End().Sub(short.Start()))
@@ -51,7 +52,7 @@ func TestDaysAcrossDaylightSaving(t *testing.T) {
 	require.Equal(t, short.EndMs()+3_600_000, berlin.Grace(time.Hour).ClosesAt(short.StartMs()))
 	require.Equal(t, long.EndMs(), berlin.ClosesAt(long.StartMs()))
 
-	kolkata := window.Calendar(window.Day, zone(t, "Asia/Kolkata"))
+	kolkata := windowdef.Calendar(windowdef.Day, zone(t, "Asia/Kolkata"))
 	require.Equal(t, []window.Span{span(t, "2026-03-28T18:30:00Z", "2026-03-29T18:30:00Z")},
 		spans(kolkata, instant(t, "2026-03-29T18:29:59.999Z").UnixMilli()))
 }
@@ -59,22 +60,24 @@ func TestDaysAcrossDaylightSaving(t *testing.T) {
 func TestCalendarUnits(t *testing.T) {
 	berlin := zone(t, "Europe/Berlin")
 	for _, c := range []struct {
-		f              window.Fixed
+		f              windowdef.Fixed
 		at, start, end string
 	}{
-		{window.Calendar(window.Week, berlin), "2026-03-29T12:00:00+02:00", "2026-03-23T00:00:00+01:00", "2026-03-30T00:00:00+02:00"},
-		{window.Calendar(window.Week, time.UTC), "1969-12-28T23:59:59Z", "1969-12-22T00:00:00Z", "1969-12-29T00:00:00Z"},
-		{window.Calendar(window.Week, time.UTC), "1970-01-01T00:00:00Z", "1969-12-29T00:00:00Z", "1970-01-05T00:00:00Z"},
-		{window.Calendar(window.Week, time.UTC).Offset(-24 * time.Hour), "2026-03-29T00:00:00Z", "2026-03-29T00:00:00Z", "2026-04-05T00:00:00Z"},
-		{window.Calendar(window.Month, berlin), "2026-03-31T23:59:59+02:00", "2026-03-01T00:00:00+01:00", "2026-04-01T00:00:00+02:00"},
-		{window.Calendar(window.Month, time.UTC), "2024-02-29T00:00:00Z", "2024-02-01T00:00:00Z", "2024-03-01T00:00:00Z"},
-		{window.Calendar(window.Month, time.UTC), "1969-12-31T23:59:59Z", "1969-12-01T00:00:00Z", "1970-01-01T00:00:00Z"},
-		{window.Calendar(window.Quarter, berlin), "2026-06-30T23:59:59+02:00", "2026-04-01T00:00:00+02:00", "2026-07-01T00:00:00+02:00"},
-		{window.Calendar(window.Quarter, berlin), "2026-12-31T00:00:00+01:00", "2026-10-01T00:00:00+02:00", "2027-01-01T00:00:00+01:00"},
-		{window.Calendar(window.Year, berlin), "2026-12-31T23:30:00Z", "2027-01-01T00:00:00+01:00", "2028-01-01T00:00:00+01:00"},
-		{window.Calendar(window.Day, berlin).Offset(6 * time.Hour),
+		{windowdef.Calendar(windowdef.Week, berlin), "2026-03-29T12:00:00+02:00", "2026-03-23T00:00:00+01:00", "2026-03-30T00:00:00+02:00"},
+		{windowdef.Calendar(windowdef.Week, time.UTC), "1969-12-28T23:59:59Z", "1969-12-22T00:00:00Z", "1969-12-29T00:00:00Z"},
+		{windowdef.Calendar(windowdef.Week, time.UTC), "1970-01-01T00:00:00Z", "1969-12-29T00:00:00Z", "1970-01-05T00:00:00Z"},
+		{windowdef.Calendar(windowdef.Week, time.UTC).Offset(-24 * time.Hour),
+			"2026-03-29T00:00:00Z", "2026-03-29T00:00:00Z", "2026-04-05T00:00:00Z"},
+		{windowdef.Calendar(windowdef.Month, berlin), "2026-03-31T23:59:59+02:00", "2026-03-01T00:00:00+01:00", "2026-04-01T00:00:00+02:00"},
+		{windowdef.Calendar(windowdef.Month, time.UTC), "2024-02-29T00:00:00Z", "2024-02-01T00:00:00Z", "2024-03-01T00:00:00Z"},
+		{windowdef.Calendar(windowdef.Month, time.UTC), "1969-12-31T23:59:59Z", "1969-12-01T00:00:00Z", "1970-01-01T00:00:00Z"},
+		{windowdef.Calendar(windowdef.Quarter, berlin), "2026-06-30T23:59:59+02:00", "2026-04-01T00:00:00+02:00", "2026-07-01T00:00:00+02:00"},
+		{windowdef.Calendar(windowdef.Quarter, berlin), "2026-12-31T00:00:00+01:00", "2026-10-01T00:00:00+02:00", "2027-01-01T00:00:00+01:00"},
+		{windowdef.Calendar(windowdef.Year, berlin), "2026-12-31T23:30:00Z", "2027-01-01T00:00:00+01:00", "2028-01-01T00:00:00+01:00"},
+		{windowdef.Calendar(windowdef.Day, berlin).Offset(6 * time.Hour),
 			"2026-03-29T05:59:59+02:00", "2026-03-28T06:00:00+01:00", "2026-03-29T06:00:00+02:00"},
-		{window.Calendar(window.Day, time.FixedZone("far", 90*3600)), "2026-01-01T00:00:00Z", "2025-12-31T06:00:00Z", "2026-01-01T06:00:00Z"},
+		{windowdef.Calendar(windowdef.Day, time.FixedZone("far", 90*3600)),
+			"2026-01-01T00:00:00Z", "2025-12-31T06:00:00Z", "2026-01-01T06:00:00Z"},
 	} {
 		require.Equal(t, []window.Span{span(t, c.start, c.end)}, spans(c.f, instant(t, c.at).UnixMilli()), "%v at %s", c.f, c.at)
 	}
@@ -96,7 +99,7 @@ func TestZoneTransitionsAtMidnight(t *testing.T) {
 		{"Pacific/Apia", "2011-12-30T09:59:59Z", "2011-12-29T10:00:00Z", "2011-12-30T10:00:00Z"},
 		{"Pacific/Apia", "2011-12-30T10:00:00Z", "2011-12-30T10:00:00Z", "2011-12-31T10:00:00Z"},
 	} {
-		f := window.Calendar(window.Day, zone(t, c.zone))
+		f := windowdef.Calendar(windowdef.Day, zone(t, c.zone))
 		require.Equal(t, []window.Span{span(t, c.start, c.end)}, spans(f, instant(t, c.at).UnixMilli()), "%+v", c)
 	}
 }
@@ -122,7 +125,7 @@ func earliest(loc *time.Location, reading time.Time) int64 {
 func TestDaysAroundClockChangesMatchClock(t *testing.T) {
 	for _, name := range oddZones {
 		loc := zone(t, name)
-		f := window.Calendar(window.Day, loc)
+		f := windowdef.Calendar(windowdef.Day, loc)
 		_, change := time.Date(1980, 1, 1, 0, 0, 0, 0, loc).ZoneBounds()
 		for ; !change.IsZero() && change.Year() < 2028; _, change = change.ZoneBounds() {
 			y, m, d := change.UTC().Date()
@@ -148,7 +151,7 @@ func TestDaysAroundClockChangesMatchClock(t *testing.T) {
 func TestLastDayOfFutureLeapYears(t *testing.T) {
 	for _, name := range oddZones {
 		loc := zone(t, name)
-		f := window.Calendar(window.Day, loc)
+		f := windowdef.Calendar(windowdef.Day, loc)
 		for _, year := range []int{2040, 2096, 3000, 12000} {
 			for day := 28; day < 35; day++ {
 				start, end := time.Date(year, 12, day, 0, 0, 0, 0, loc), time.Date(year, 12, day+1, 0, 0, 0, 0, loc)
@@ -165,9 +168,9 @@ func TestCalendarWindowsPartitionTime(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		loc, err := time.LoadLocation(rapid.SampledFrom(oddZones).Draw(t, "zone"))
 		require.NoError(t, err)
-		unit := window.Unit(rapid.IntRange(int(window.Day), int(window.Year)).Draw(t, "unit"))
+		unit := windowdef.Unit(rapid.IntRange(int(windowdef.Day), int(windowdef.Year)).Draw(t, "unit"))
 		offset := rapid.IntRange(-50, 50).Draw(t, "hours")
-		f := window.Calendar(unit, loc).Offset(time.Duration(offset) * time.Hour)
+		f := windowdef.Calendar(unit, loc).Offset(time.Duration(offset) * time.Hour)
 		ts := rapid.OneOf(rapid.Int64Range(0, 2e12), rapid.Int64Range(-8e15, 8e15)).Draw(t, "ts")
 
 		start, end := f.First(ts), f.Next(f.First(ts))
@@ -184,7 +187,7 @@ func TestCalendarWindowsPartitionTime(t *testing.T) {
 }
 
 func TestCalendarHasNoWindowsOutOfRange(t *testing.T) {
-	f := window.Calendar(window.Year, zone(t, "Europe/Berlin")).Grace(time.Hour)
+	f := windowdef.Calendar(windowdef.Year, zone(t, "Europe/Berlin")).Grace(time.Hour)
 	for _, ts := range []int64{math.MinInt64, math.MinInt64 + 1, -1 << 60, 1 << 60, math.MaxInt64 - 1} {
 		require.Empty(t, spans(f, ts), "%d", ts)
 		require.Greater(t, f.Last(ts), ts)
@@ -196,7 +199,7 @@ func TestCalendarHasNoWindowsOutOfRange(t *testing.T) {
 func TestCalendarUpperLimit(t *testing.T) {
 	const dayMs = 24 * 60 * 60 * 1000
 	const last = 100_000_000 * dayMs
-	days := window.Calendar(window.Day, time.UTC)
+	days := windowdef.Calendar(windowdef.Day, time.UTC)
 	require.Equal(t, []window.Span{window.Millis(last-dayMs, last)}, spans(days, last-1))
 	require.Equal(t, []window.Span{window.Millis(last, last+dayMs)}, spans(days, last))
 	require.Empty(t, spans(days, last+1))

@@ -1,4 +1,4 @@
-package window
+package windowdef
 
 import (
 	"fmt"
@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Unit is the length of a [Calendar] window.
+// Unit implements window.Unit.
 type Unit uint8
 
 // Calendar units. Weeks start on Monday, and quarters on the first of January, April, July and October.
