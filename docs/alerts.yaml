@@ -122,7 +122,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.app }} processed {{ $value }} records out of order, so a replay may give other results"
-          description: "Raise order-wait above the time that records take to reach Kafka. Check the producers' clocks, and that weir_repartition_format is 2."
+          description: "Raise order-wait above the time that records take to reach Kafka. Check the producers' clocks."
       - alert: WeirWatermarkInFuture
         expr: min by (app, task, topic) (weir_input_watermark_delay_seconds) < -86400
         labels: {severity: page}

@@ -34,12 +34,10 @@ type Config struct {
 	FetchMaxBytes      int32         // maximum bytes per partition in one fetch; default: 1 MiB
 	StateRetention     time.Duration // how long local state is kept after its task moves to another instance; default: 1 h
 
-	// RepartitionFormat is the highest format, 1 or 2, in which the app writes its repartition topics. Format 2 keeps the event-time
-	// order of a backlog across them, and lets aggregates combine. The instances use the lowest setting among them, so a rolling restart
-	// can change it. The default is 2.
+	// RepartitionFormat has no effect: the app always writes its repartition topics in format 2. The value 1 logs a warning.
 	RepartitionFormat int
-	// OrderWait extends that order to live input: where order matters, a record waits until the wall clock has passed its event time by
-	// OrderWait. Set it to the longest time that records take to reach Kafka. It needs format 2. By default, live records do not wait.
+	// OrderWait extends the event-time order of a backlog to live input: where order matters, a record waits until the wall clock has passed
+	// its event time by OrderWait. Set it to the longest time that records take to reach Kafka. By default, live records do not wait.
 	OrderWait time.Duration
 
 	// InternalTopicConfig overrides topic configs, such as segment.bytes, of the internal topics that the app creates.

@@ -62,11 +62,12 @@ func (s spans) linkedOrders(span tracetest.SpanStub) (list [][]string) {
 //
 //weir:race
 func TestTraces(t *testing.T) {
-	t.Run("records", func(t *testing.T) { testTraces(t, 1) })
-	t.Run("partial aggregates", func(t *testing.T) { testTraces(t, 2) })
+	t.Run("records", func(t *testing.T) { testTraces(t, stream.AtLeastOnce) })
+	t.Run("partial aggregates", func(t *testing.T) { testTraces(t, stream.ExactlyOnce) })
 }
 
-func testTraces(t *testing.T, format int) {
+// Aggregates combine records only in transactions.
+func testTraces(t *testing.T, guarantee stream.Guarantee) {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	for _, topic := range []string{"orders", "per-hour", "dead"} {
 		kafkatest.CreateTopic(t, addrs, topic, 1, nil)
@@ -90,7 +91,7 @@ func testTraces(t *testing.T, format int) {
 	top.Stream(stream.NewTopic("orders", serde.String, serde.JSON[string]()), stream.OnError(stream.DeadLetter("dead"))).
 		GroupBy("by-customer", stream.Identity).Windowed(window.Tumbling(time.Hour)).Count("counts").Final().
 		MapRecord(func(r stream.Record[string, int64]) int64 { return r.Value }).To(perHour)
-	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Tracer: provider, RepartitionFormat: format})
+	app, err := top.Build(stream.Config{Brokers: addrs, StateDir: t.TempDir(), Workers: 1, Tracer: provider, Guarantee: guarantee})
 	require.NoError(t, err)
 	require.NoError(t, app.RunUntilEnd(t.Context()))
 

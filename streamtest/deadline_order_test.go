@@ -181,7 +181,7 @@ func TestWindowsWaitForTheLastResultsOfAGlobalWindow(t *testing.T) {
 
 func TestScheduleFiresForEveryPeriodBehindAnOrderedTopic(t *testing.T) {
 	top := pulseJob(func(_ *stream.Topology, s pulses) pulses { return s.Repartition("moved") }, scheduledGapDetector)
-	d := streamtest.New(t, top, streamtest.Partitions(1), streamtest.RepartitionFormat(2))
+	d := streamtest.New(t, top, streamtest.Partitions(1))
 	sendPulses(d, "a", 0)
 	d.Advance(time.UnixMilli(13))
 	require.Equal(t, []string{"a0", "gap 3", "tick 4", "tick 8", "tick 12"}, d.Values(pulseTopic("out")))
@@ -191,11 +191,11 @@ func TestScheduleFiresForEveryPeriodBehindAnOrderedTopic(t *testing.T) {
 	require.EqualValues(t, 1, d.OutOfOrder())
 }
 
-func TestMergedRecordsDoNotOvertakeMapAsyncInFormat2(t *testing.T) {
+func TestMergedRecordsDoNotOvertakeMapAsync(t *testing.T) {
 	top := stream.New("pulses")
 	top.Stream(pulseTopic("in")).MapAsync(4, func(_ context.Context, v string) (string, error) { return v, nil }).
 		Merge(top.Stream(pulseTopic("other"))).To(pulseTopic("out"))
-	d := streamtest.New(t, top, streamtest.Partitions(1), streamtest.RepartitionFormat(2))
+	d := streamtest.New(t, top, streamtest.Partitions(1))
 	var want []string
 	d.Backlog(func() {
 		for ms := range int64(20) {
@@ -224,7 +224,7 @@ func TestTimerThatFollowsTheWatermarkSkipsLikeASchedule(t *testing.T) {
 		{sortPulses, []string{"a0", "3", "6", "9", "12"}, 0},
 		{func(_ *stream.Topology, s pulses) pulses { return s.Repartition("moved") }, []string{"a0", "3", "6", "9", "12"}, 1},
 	} {
-		d := streamtest.New(t, pulseJob(c.upstream, rearming), streamtest.Partitions(1), streamtest.RepartitionFormat(2))
+		d := streamtest.New(t, pulseJob(c.upstream, rearming), streamtest.Partitions(1))
 		sendPulses(d, "a", 0)
 		d.Advance(time.UnixMilli(10))
 		d.Advance(time.UnixMilli(40_000))

@@ -78,6 +78,9 @@ func New(t testing.TB, top *stream.Topology, opts ...Option) *Driver {
 	if err := d.opts.validate(); err != nil {
 		t.Fatalf("streamtest: %v", err)
 	}
+	if d.opts.format == 1 {
+		d.log.Warn("option RepartitionFormat(1) has no effect, because Weir always writes format 2; remove it")
+	}
 	if d.opts.observer != nil {
 		d.opts.observer.drivers = append(d.opts.observer.drivers, d)
 	}

@@ -17,7 +17,7 @@ type options struct {
 	missing           map[string]bool
 	maxBytes          int32
 	workers           int
-	format            int // of repartition topics
+	format            int // see RepartitionFormat
 	commitEvery       int
 	crashEvery        int
 	cache             int64 // bytes; -1: no limit
@@ -38,7 +38,7 @@ func defaults() options {
 	return options{
 		partitions: 1, partitionOf: map[string]int32{}, missing: map[string]bool{}, workers: 1, commitEvery: 1, cache: -1,
 		clock: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), seed: 1,
-		cases: 100, format: repartition.OrderedFormat,
+		cases: 100, format: repartition.Format,
 	}
 }
 
@@ -59,8 +59,7 @@ func Partitions(n int, topics ...string) Option {
 // transactions. The default is 1.
 func Workers(n int) Option { return func(o *options) { o.workers = n } }
 
-// RepartitionFormat simulates [stream.Config.RepartitionFormat]. With 2, the default, a [Driver.Backlog] keeps its order
-// across repartition topics.
+// RepartitionFormat has no effect, like [stream.Config.RepartitionFormat]. The value 1 logs a warning.
 func RepartitionFormat(format int) Option { return func(o *options) { o.format = format } }
 
 // CommitEvery commits every n steps instead of after each one. A step is a call to Send, SendRecord, SendBytes, Advance

@@ -12,7 +12,7 @@ func (o *options) validate() error {
 	if o.workers < 1 {
 		return fmt.Errorf("option Workers(%d): at least one worker is required", o.workers)
 	}
-	if o.format < 1 || o.format > repartition.OrderedFormat {
+	if o.format < 1 || o.format > repartition.Format {
 		return fmt.Errorf("option RepartitionFormat(%d): the format must be 1 or 2", o.format)
 	}
 	fewest := o.partitions

@@ -29,7 +29,7 @@ func TestRemedyForARekeyedSinkRestoresTheOrder(t *testing.T) {
 		require.NoError(t, description.Of(plan, "").Text(&text))
 		require.Equal(t, !hasRemedy, strings.Contains(text.String(), "add a Repartition before it"))
 
-		d := streamtest.New(t, top, streamtest.Partitions(3), streamtest.RepartitionFormat(2))
+		d := streamtest.New(t, top, streamtest.Partitions(3))
 		d.Backlog(func() {
 			for ms := range int64(30) {
 				d.Send(pulseTopic("in"), fmt.Sprint(ms), fmt.Sprintf("%02d", ms), time.UnixMilli(ms))

@@ -69,7 +69,7 @@ func TestBacklogKeepsItsOrderAcrossRepartitions(t *testing.T) {
 	for name := range replayLookups {
 		t.Run(name, func(t *testing.T) {
 			streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
-				d := streamtest.New(t, replayLookup(name), streamtest.Partitions(3), streamtest.RepartitionFormat(2), vary)
+				d := streamtest.New(t, replayLookup(name), streamtest.Partitions(3), vary)
 				var want []string
 				d.Backlog(func() { want = sendLookups(d) })
 				require.ElementsMatch(t, want, d.Values(replayResults))
@@ -81,7 +81,7 @@ func TestBacklogKeepsItsOrderAcrossRepartitions(t *testing.T) {
 
 func TestSavepointDuringABacklogKeepsItsOrder(t *testing.T) {
 	for name := range replayLookups {
-		d := streamtest.New(t, replayLookup(name), streamtest.Partitions(3), streamtest.RepartitionFormat(2), streamtest.CommitEvery(10))
+		d := streamtest.New(t, replayLookup(name), streamtest.Partitions(3), streamtest.CommitEvery(10))
 		var want []string
 		d.Backlog(func() { want = sendLookups(d) })
 		d.Restore(replayLookup(name))
@@ -91,7 +91,7 @@ func TestSavepointDuringABacklogKeepsItsOrder(t *testing.T) {
 
 func TestReplayEqualsTheLiveRunUnlessRecordsAreOutOfOrder(t *testing.T) {
 	const job = "reduced table"
-	live := streamtest.New(t, replayLookup(job), streamtest.Partitions(3), streamtest.RepartitionFormat(2))
+	live := streamtest.New(t, replayLookup(job), streamtest.Partitions(3))
 	want := sendLookups(live)
 	require.ElementsMatch(t, want, live.Values(replayResults))
 	require.ElementsMatch(t, want, live.Replay(replayLookup(job)).Values(replayResults))
@@ -104,17 +104,28 @@ func TestReplayEqualsTheLiveRunUnlessRecordsAreOutOfOrder(t *testing.T) {
 	require.EqualValues(t, 1, live.OutOfOrder())
 }
 
-func TestFormat1CountsEveryRepartitionedRecord(t *testing.T) {
-	d := streamtest.New(t, replayLookup("re-keyed stream"), streamtest.RepartitionFormat(1))
-	orders := len(sendLookups(d))
-	require.EqualValues(t, orders, d.OutOfOrder())
+// A logRecorder keeps what a driver writes to the test log.
+type logRecorder struct {
+	testing.TB
+	lines []string
+}
+
+func (r *logRecorder) Log(args ...any) { r.lines = append(r.lines, fmt.Sprint(args...)) }
+
+func TestRepartitionFormat1OnlyLogsAWarning(t *testing.T) {
+	log := &logRecorder{TB: t}
+	d := streamtest.New(log, replayLookup("re-keyed stream"), streamtest.RepartitionFormat(1))
+	require.Len(t, log.lines, 1)
+	require.Contains(t, log.lines[0], "RepartitionFormat(1) has no effect")
+	d.Backlog(func() { sendLookups(d) })
+	require.Zero(t, d.OutOfOrder())
 }
 
 func TestBoundedRunLeavesTheOrderOfTheNextIntact(t *testing.T) {
 	top := stream.New("replay")
 	top.Stream(replayOrders).Process("gaps", newGapDetector).SelectKey(func(string) string { return "all" }).Repartition("all").
 		To(replayResults)
-	d := streamtest.New(t, top, streamtest.Partitions(2), streamtest.RepartitionFormat(2))
+	d := streamtest.New(t, top, streamtest.Partitions(2))
 	for run := range int64(2) {
 		d.Backlog(func() {
 			for p := range 2 {

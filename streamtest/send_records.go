@@ -9,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/operator"
-	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -85,10 +84,8 @@ func (d *Driver) Backlog(send func()) {
 	d.inBacklog = true
 	send()
 	d.inBacklog = false
-	if d.opts.format >= repartition.OrderedFormat {
-		for _, w := range d.workers {
-			w.beginBacklog()
-		}
+	for _, w := range d.workers {
+		w.beginBacklog()
 	}
 	if d.bounded && !wasBounded {
 		d.runToEnd()

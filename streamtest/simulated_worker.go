@@ -48,7 +48,7 @@ func (w *worker) openTask(id task.ID) error {
 		Lease:      func(n *graph.Node) (*store.Partition, error) { return d.lease(n, id.Partition) },
 		Partitions: partitions, Committed: offsets, Ends: ends, CloseStep: d.opts.closeStep, Starts: d.restored.Starts(),
 		Life: w.ctx, Async: d.executor, Globals: d.globalsByNode(), Log: d.log, Launch: w.launch, Random: d.callRng.Uint64,
-		ExactBackoff: true, Order: task.OrderConfig{Format: func() int { return d.opts.format }, SimulatedClock: true},
+		ExactBackoff: true, Order: task.OrderConfig{SimulatedClock: true},
 	})
 	w.tasks = append(w.tasks, t)
 	if err != nil {

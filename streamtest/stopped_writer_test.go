@@ -33,15 +33,15 @@ func (w replyWaiter) Process(ctx *stream.Context[string], r stream.Record[string
 
 func TestWallTimerWaitsForAStoppedWriter(t *testing.T) {
 	in, out := pulseTopic("in"), pulseTopic("out")
-	for _, c := range []struct{ format, hops int }{{1, 1}, {1, 2}, {2, 1}, {2, 2}} {
-		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+	for _, hops := range []int{1, 2} {
+		t.Run(fmt.Sprint(hops, " hops"), func(t *testing.T) {
 			top := stream.New("requests")
 			s := top.Stream(in)
-			for hop := range c.hops {
+			for hop := range hops {
 				s = s.Repartition(fmt.Sprint("hop-", hop))
 			}
 			s.Process("wait", newReplyWaiter).To(out)
-			d := streamtest.New(t, top, streamtest.Partitions(1), streamtest.RepartitionFormat(c.format))
+			d := streamtest.New(t, top, streamtest.Partitions(1))
 			var log strings.Builder
 			streamtest.CaptureLog(d, &log)
 

@@ -92,9 +92,9 @@ func arg(t *testing.T, d *datadriven.TestData, key string, def int64) int64 {
 	return parseMark(t, text)
 }
 
-// newPartitionScript: "record T", "record T at NOW" and "restore W".
+// newPartitionScript: "record T" and "restore W".
 func newPartitionScript(t *testing.T, d *datadriven.TestData) func(event) string {
-	s := watermark.Bounded(time.Duration(arg(t, d, "bound", 0)) * ms).MaxAhead(time.Duration(arg(t, d, "max-ahead", 0)) * ms)
+	s := watermark.Bounded(time.Duration(arg(t, d, "bound", 0)) * ms)
 	p := watermark.NewPartition(s, arg(t, d, "committed", watermark.None))
 	return func(e event) string {
 		if e.has("restore") {
@@ -102,9 +102,6 @@ func newPartitionScript(t *testing.T, d *datadriven.TestData) func(event) string
 			return "watermark " + showMark(p.Watermark())
 		}
 		ts := e.after("record")
-		if e.has("at") && p.TooFarAhead(ts, e.after("at")) {
-			return "too far ahead, watermark " + showMark(p.Watermark())
-		}
 		carries := showMark(p.Watermark())
 		p.Observe(ts)
 		return fmt.Sprintf("carries %s, watermark %s", carries, showMark(p.Watermark()))

@@ -5,13 +5,12 @@ type Partition struct {
 	watermark int64
 	high      int64 // watermark + bound; at least None + bound, so that subtracting bound cannot overflow
 	bound     int64
-	ahead     int64 // 0: no limit
 }
 
 // NewPartition returns a watermark tracker for one source partition, using the strategy s, which must be valid.
 // committed is the initial watermark: the last one committed for the partition, or [None] if there is none.
 func NewPartition(s Strategy, committed int64) *Partition {
-	p := &Partition{bound: s.BoundMs(), ahead: s.MaxAheadMs()}
+	p := &Partition{bound: s.BoundMs()}
 	p.Restore(committed)
 	return p
 }
@@ -30,14 +29,6 @@ func (p *Partition) Observe(ts int64) {
 // and no watermark restored.
 func (p *Partition) Watermark() int64 {
 	return p.watermark
-}
-
-// TooFarAhead reports whether ts is further ahead of the wall-clock time nowMs than [Strategy.MaxAhead] allows. Such a
-// timestamp must not be passed to Observe.
-//
-// Deprecated: The engine does not call it. Set [Strategy.MaxAhead] on a source, which then passes such records to its error policy.
-func (p *Partition) TooFarAhead(ts, nowMs int64) bool {
-	return p.ahead > 0 && ts > satAdd(nowMs, p.ahead)
 }
 
 // Restore sets the watermark to w, even if that moves it backward. Call Restore with the last committed watermark after

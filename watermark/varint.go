@@ -1,12 +1,6 @@
 package watermark
 
-import (
-	"encoding/binary"
-	"errors"
-)
-
-// errMalformed reports a truncated or non-minimal varint.
-var errMalformed = errors.New("malformed varint: the data is truncated or corrupt")
+import "encoding/binary"
 
 // reader consumes numbers from b. After a malformed number, bad is set and all reads return zero.
 type reader struct {
@@ -22,22 +16,6 @@ func (r *reader) uvarint() uint64 {
 		return 0
 	}
 	r.b = r.b[n:]
-	return v
-}
-
-// varint reads a signed number in its shortest form.
-func (r *reader) varint() int64 {
-	return unzigzag(r.uvarint())
-}
-
-// byte reads one byte.
-func (r *reader) byte() byte {
-	if r.bad || len(r.b) == 0 {
-		r.bad = true
-		return 0
-	}
-	v := r.b[0]
-	r.b = r.b[1:]
 	return v
 }
 

@@ -19,14 +19,13 @@ import (
 )
 
 const (
-	weirOrdered   = "weir-format-2"
-	weirUnordered = "weir-format-1"
-	weirBase      = "weir-base"
-	kstreams      = "kstreams"
-	kstreamsIdle  = "kstreams-idle" // waits for empty partitions
+	weirOrdered  = "weir-format-2"
+	weirBase     = "weir-base"
+	kstreams     = "kstreams"
+	kstreamsIdle = "kstreams-idle" // waits for empty partitions
 )
 
-var allSystems = []string{weirOrdered, weirUnordered, weirBase, kstreams, kstreamsIdle}
+var allSystems = []string{weirOrdered, weirBase, kstreams, kstreamsIdle}
 
 func isJava(system string) bool { return system == kstreams || system == kstreamsIdle }
 
@@ -49,9 +48,7 @@ func (b *bench) build(ctx context.Context) (err error) {
 	return err
 }
 
-var settingsOf = map[string][]string{
-	weirOrdered: {"-repartition-format", "2"}, weirUnordered: {"-repartition-format", "1"}, kstreamsIdle: {"max.task.idle.ms=5000"},
-}
+var settingsOf = map[string][]string{kstreamsIdle: {"max.task.idle.ms=5000"}}
 
 // command returns the process of a run. Weir exits at the end of its input, and Kafka Streams does not.
 func (b *bench) command(system, job, id, stateDir string) *exec.Cmd {

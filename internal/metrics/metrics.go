@@ -231,7 +231,7 @@ func (w *Worker) Drops() map[string]int64 {
 	return out
 }
 
-// ObserveFormat records the negotiated format of repartition topics.
+// ObserveFormat records the format of repartition topics.
 func (w *Worker) ObserveFormat(format int) { w.Format.WithLabelValues(w.name).Set(float64(format)) }
 
 // ObserveSpill records the bytes that the worker's scratch file holds now, and all that were written to it.

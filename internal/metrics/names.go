@@ -23,11 +23,10 @@ var All = []Metric{
 	{"records_dropped_total", "counter", []string{"operator", "reason"},
 		"Records dropped, by operator and reason. A late record counts once for each window that it missed."},
 	{"records_out_of_order_total", "counter", []string{"task"},
-		"Records and deadlines that a replay may process in another order, in tasks where order matters. Under repartition format 1, " +
-			"every repartitioned record of such a task counts."},
+		"Records and deadlines that a replay may process in another order, in tasks where order matters."},
 	{"lookup_misses_total", "counter", []string{"operator"}, "Records for which a table lookup found no row."},
 	{"order_wait_seconds", "gauge", nil, "The setting OrderWait; 0 if it is unset."},
-	{"repartition_format", "gauge", []string{"worker"}, "The format in which a worker writes repartition topics, as negotiated in the group."},
+	{"repartition_format", "gauge", []string{"worker"}, "The format in which a worker writes repartition topics. It is always 2."},
 	{"spilled_bytes_total", "counter", nil, "Bytes written to scratch files, for records that wait for a slower upstream task."},
 	{"spill_file_bytes", "gauge", []string{"worker"}, "Size of the records that wait in a worker's scratch file."},
 	{"dead_letters_total", "counter", []string{"topic"}, "Records committed to a dead-letter topic."},

@@ -14,8 +14,7 @@ import (
 // The record alone decides how its reader identifies it: by that hash if it has one, and otherwise by its offset. No upgrade or release
 // can thus change the identity of a record that is in flight, pending or in a dead letter.
 //
-// Version 4587dafa goes by the offset regardless, so writers send no identity while it is in the group. After a downgrade, it forwards
-// the header like any other, also to all outputs of a FlatMap. The header therefore names the one repartition in which it is valid.
+// The header names the one repartition in which it is valid, because a stored record can have one that was forwarded from another.
 
 // IdentityHeader is the optional second header of a data record in a repartition topic. Its value is the name of the repartition, a
 // space, and the identity in hexadecimal.
@@ -25,9 +24,6 @@ const identityBytes = 16
 
 // WithIdentity returns the headers with which a repartition sink that has a Carrier sends the current record.
 func (c *Context) WithIdentity(sink *IdempotencyScheme) []kgo.RecordHeader {
-	if omits := c.Env.CallScope().OmitsIdentities; omits != nil && omits() {
-		return c.Headers
-	}
 	from, id, ok := c.origin(sink)
 	if c.CarriedIdentity() != "" {
 		from = "" // it has the name of the application, on which the ID of a saga must not depend

@@ -7,9 +7,6 @@ import "context"
 type CallScope struct {
 	Life  context.Context // canceled when the scope ends
 	Calls map[int32]any   // the calls of each Durable, by node
-
-	// OmitsIdentities reports whether a member of the worker's group would ignore an IdentityHeader. It is nil without a group.
-	OmitsIdentities func() bool
 }
 
 // NewCallScope returns a scope without calls that ends with life.

@@ -77,8 +77,7 @@ type PartialMerger struct {
 
 // Partials holds what the operators of a task need to send and receive partial aggregates.
 type Partials struct {
-	Allowed func() bool // reports whether every member of the group can read them; nil means false
-	Dropped []string    // the stores whose partial aggregates are discarded
+	Dropped []string // the stores whose partial aggregates are discarded
 	Mergers map[PartialID]PartialMerger
 
 	Sending []byte // the encoded PartialStamp of the record on its way to a sink, or nil

@@ -10,7 +10,7 @@ import (
 const (
 	// CarriedHeader is the first header of a data record. It holds the record's carried watermark.
 	CarriedHeader = "w"
-	// StampedHeader replaces CarriedHeader in format 2. It holds a repartition.Stamp or a PartialStamp before the carried watermark.
+	// StampedHeader replaces CarriedHeader if a repartition.Stamp or a PartialStamp precedes the carried watermark.
 	StampedHeader = "w2"
 	// ControlHeader is the only header of a watermark record.
 	ControlHeader = "weir.control"

@@ -60,7 +60,7 @@ func newFoldBuffer(t *flow.Env, node int32, rows any, target *flow.PartialTarget
 func (b *foldBuffer) mode() flow.Combining {
 	switch {
 	case len(b.index) > 0:
-	case b.env.AtLeastOnce, b.partials != nil && !b.partials.isAllowed(b.env):
+	case b.env.AtLeastOnce, b.partials != nil && b.partials.target.Failed.Load():
 		// Without transactions, output is visible before the commit. Holding it would add latency, and hide changes that a failed attempt
 		// has published.
 		b.current = flow.Off

@@ -15,10 +15,6 @@ type partialSender struct {
 	stamp  []byte
 }
 
-func (s *partialSender) isAllowed(t *flow.Env) bool {
-	return t.Partials.Allowed != nil && t.Partials.Allowed() && !s.target.Failed.Load()
-}
-
 func (s *partialSender) begin(c *flow.Context, records int64) {
 	s.stamp = flow.PartialStamp{PartialID: s.target.ID, Records: records}.Append(s.stamp[:0])
 	c.Env.Partials.Sending = s.stamp

@@ -41,6 +41,6 @@ func TestCoarseReportTellsAReaderTheSame(t *testing.T) {
 			require.True(t, p.Watermark <= exact[i].Watermark && p.Order <= exact[i].Order, "a writer promises more than it can keep")
 		}
 		require.Equal(t, read(exact), read(coarse))
-		require.Less(t, len(ProgressRecord{Writers: coarse}.Append(nil, OrderedFormat)), 130+3*int(writers)/8)
+		require.Less(t, len(ProgressRecord{Writers: coarse}.Append(nil)), 130+3*int(writers)/8)
 	}
 }

@@ -25,14 +25,14 @@ var someProgress = []Progress{
 
 func TestStoredBytes(t *testing.T) {
 	require.Equal(t, "00030a14", hex.EncodeToString(Stamp{Writer: 3, Order: 105, Watermark: 90}.Append(nil, 100)))
-	require.Equal(t, "02000c02"+"071400020001"+"00280a0100", hex.EncodeToString(ProgressRecord{Writers: someProgress[:3]}.Append(nil, 2)))
-	require.Equal(t, "02010c01"+"07140000", hex.EncodeToString(ProgressRecord{Repeated, someProgress[:1]}.Append(nil, 2)))
-	require.Equal(t, "0202", hex.EncodeToString(ProgressRecord{Occasion: Request}.Append(nil, 2)))
+	require.Equal(t, "02000c02"+"071400020001"+"00280a0100", hex.EncodeToString(ProgressRecord{Writers: someProgress[:3]}.Append(nil)))
+	require.Equal(t, "02010c01"+"07140000", hex.EncodeToString(ProgressRecord{Repeated, someProgress[:1]}.Append(nil)))
+	require.Equal(t, "0202", hex.EncodeToString(ProgressRecord{Occasion: Request}.Append(nil)))
 	require.Equal(t, "020406080a0c0e", hex.EncodeToString([]byte(Position{1, Rank{2, 3, 4}, 5, 6, 7}.Encode())))
 }
 
 func TestProgressRoundTrip(t *testing.T) {
-	value := ProgressRecord{Writers: someProgress}.Append(nil, OrderedFormat)
+	value := ProgressRecord{Writers: someProgress}.Append(nil)
 	got, err := ParseProgress(value, nil)
 	require.NoError(t, err)
 	require.ElementsMatch(t, someProgress, got.Writers)
@@ -40,8 +40,8 @@ func TestProgressRoundTrip(t *testing.T) {
 		_, err = ParseProgress(value[:n], nil)
 		require.Error(t, err, "%d bytes", n)
 	}
-	_, err = watermark.ParseControl(value)
-	require.ErrorContains(t, err, "newer version", "a reader of format 1 must stop")
+	_, err = ParseProgress([]byte{Format + 1}, nil)
+	require.ErrorContains(t, err, "watermark record has version 3")
 }
 
 func TestSizesWith1024Writers(t *testing.T) {
@@ -49,7 +49,7 @@ func TestSizesWith1024Writers(t *testing.T) {
 	for w := range int32(1024) {
 		entries = append(entries, Unordered(watermark.Progress{Task: w, Tasks: 1024, Watermark: 1e12}))
 	}
-	value := ProgressRecord{Writers: entries}.Append(nil, OrderedFormat)
+	value := ProgressRecord{Writers: entries}.Append(nil)
 	require.Less(t, len(value), 160)
 	got, err := ParseProgress(value, nil)
 	require.NoError(t, err)
@@ -66,15 +66,16 @@ func TestSizesWith1024Writers(t *testing.T) {
 
 // Whatever decodes must survive another round trip, and nothing may panic.
 func FuzzFormat2(f *testing.F) {
-	f.Add(ProgressRecord{Writers: someProgress}.Append(nil, OrderedFormat))
+	f.Add([]byte(firstFormatRecord))
+	f.Add(ProgressRecord{Writers: someProgress}.Append(nil))
 	f.Add(Stamp{Writer: 1, Order: watermark.None, Watermark: watermark.None}.Append(nil, 7))
 	f.Add([]byte(Start.Encode()))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if record, err := ParseProgress(b, nil); err == nil && len(record.Writers) > 0 && IsOrderedProgress(b) {
+		if record, err := ParseProgress(b, nil); err == nil && len(record.Writers) > 0 && b[0] == Format {
 			entries := record.Writers
 			slices.SortFunc(entries, func(a, b Progress) int { return cmp.Compare(a.Task, b.Task) })
 			entries = slices.CompactFunc(entries, func(a, b Progress) bool { return a.Task == b.Task })
-			again, err := ParseProgress(ProgressRecord{Writers: entries}.Append(nil, OrderedFormat), nil)
+			again, err := ParseProgress(ProgressRecord{Writers: entries}.Append(nil), nil)
 			require.NoError(t, err)
 			require.ElementsMatch(t, entries, again.Writers)
 		}

@@ -8,9 +8,9 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// A Lag is the value of a watermark record's header, in both formats. It tells wall-clock timers whether a record that cancels one may
+// A Lag is the value of a watermark record's header. It tells wall-clock timers whether a record that cancels one may
 // still be upstream. It is a list of uvarints: the writers in Behind, and then lagBase plus the time by which ProcessedUntil precedes the
-// record's timestamp. A reader that does not know the last item takes it for a writer that does not exist.
+// record's timestamp.
 type Lag struct {
 	// Behind lists the writers that have a startup backlog or more than a second of lag, or have stopped. So has one whose own writers have.
 	Behind []int32

@@ -17,7 +17,7 @@ import (
 //   - A record below the cut has missed its place. Its writer had said not to wait for it.
 //   - A record below the last one of its lane comes from a writer that has restarted under at-least-once. Its lane is emptied first,
 //     together with all lower ranks, which also puts it below the cut.
-//   - A record of format 1 could be from any writer, so all lanes are emptied first.
+//   - A record without a stamp could be from any writer, so all lanes are emptied first.
 type Lanes struct {
 	queues  laneQueues
 	writers *Writers
@@ -33,7 +33,7 @@ type Lanes struct {
 	decoder entryDecoder
 }
 
-// UnknownWriter is the Rank.Writer of a record of format 1.
+// UnknownWriter is the Rank.Writer of a record without a stamp.
 const UnknownWriter = -1
 
 // NewLanes returns empty lanes that wait for no writer; see Writers.AwaitAll.
@@ -45,7 +45,7 @@ func NewLanes(pool *spill.Pool, topic string, partition int32, writers *Writers,
 }
 
 // Add copies the next data record of the log into its lane, or skips it if it was processed before the last commit. If taken is false, the
-// reader must not read on until Next has returned the record. Either way, r is left in format 1.
+// reader must not read on until Next has returned the record. Either way, r loses its stamp.
 func (l *Lanes) Add(r *kgo.Record) (taken bool, err error) {
 	if !IsStamped(r) {
 		l.refused, l.hasRefused = Rank{r.Timestamp.UnixMilli(), UnknownWriter, r.Offset}, true

@@ -69,7 +69,7 @@ func TestParseProgressReusesItsBuffer(t *testing.T) {
 	for i := range entries {
 		entries[i].Task, entries[i].Tasks = int32(i), int32(len(entries))
 	}
-	value := ProgressRecord{Writers: entries}.Append(nil, OrderedFormat)
+	value := ProgressRecord{Writers: entries}.Append(nil)
 	var record ProgressRecord
 	require.Zero(t, testing.AllocsPerRun(10, func() { record, _ = ParseProgress(value, record.Writers) }))
 	require.Equal(t, entries, record.Writers)

@@ -19,12 +19,12 @@ import (
 // A logEntry is a data record, or a report of its writer.
 type logEntry struct {
 	Rank
-	isReport, isFormat1 bool
+	isReport, isUnstamped bool
 }
 
 func (e logEntry) record() *kgo.Record {
 	var stamp []byte
-	if !e.isFormat1 {
+	if !e.isUnstamped {
 		stamp = Stamp{Writer: e.Writer, Order: e.Time, Watermark: e.Time - 1}.Append(nil, e.Time)
 	}
 	key, value := flow.FirstHeader(nil, stamp, e.Time, e.Time-1)
@@ -34,7 +34,7 @@ func (e logEntry) record() *kgo.Record {
 	}
 }
 
-// randomLog interleaves writers in runs, as commits do. If disorderly, they also restart lower, claim to have caught up, or use format 1.
+// randomLog interleaves writers in runs, as commits do. If disorderly, they also restart lower, claim to have caught up, or omit stamps.
 func randomLog(rng *rand.Rand, writers int32, disorderly bool) (log []logEntry) {
 	times := make([]int64, writers)
 	add := func(e logEntry) {
@@ -48,7 +48,7 @@ func randomLog(rng *rand.Rand, writers int32, disorderly bool) (log []logEntry) 
 		}
 		for range rng.IntN(12) {
 			times[w] += rng.Int64N(3)
-			add(logEntry{Rank: Rank{Time: times[w], Writer: w}, isFormat1: disorderly && rng.IntN(100) == 0})
+			add(logEntry{Rank: Rank{Time: times[w], Writer: w}, isUnstamped: disorderly && rng.IntN(100) == 0})
 		}
 		report := logEntry{Rank: Rank{Time: times[w], Writer: w}, isReport: true}
 		if disorderly && rng.IntN(4) == 0 {

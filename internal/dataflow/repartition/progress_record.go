@@ -19,7 +19,7 @@ type Progress struct {
 	Final int64
 }
 
-// Unordered returns the progress that an entry of format 1 stands for.
+// Unordered returns the progress of a writer for which no record waits.
 func Unordered(p watermark.Progress) Progress {
 	unordered := Progress{Progress: p, Order: watermark.Infinite, CaughtUp: true}
 	if p.Watermark == watermark.Infinite {
@@ -33,12 +33,12 @@ type Occasion byte
 
 // The occasions. Their values are stored.
 const (
-	Changed  Occasion = iota // also every record of format 1
-	Repeated                 // the worker's last record said the same
-	Request                  // a reader asks all writers to report; the record lists none
+	Changed  Occasion = iota
+	Repeated          // the worker's last record said the same
+	Request           // a reader asks all writers to report; the record lists none
 )
 
-// A ProgressRecord is the content of a watermark record. In format 2, its value is
+// A ProgressRecord is the content of a watermark record. Its value is
 //
 //	version    byte
 //	occasion   byte; a Request ends here
@@ -70,12 +70,9 @@ type group struct {
 	others []byte
 }
 
-// Append encodes the record in the given format. Unless it is a Request, it must have writers, sorted by task.
-func (r ProgressRecord) Append(dst []byte, format int) []byte {
-	if format < OrderedFormat {
-		return watermark.AppendControl(dst, watermarks(r.Writers))
-	}
-	dst = append(dst, OrderedFormat, byte(r.Occasion))
+// Append encodes the record. Unless it is a Request, it must have writers, sorted by task.
+func (r ProgressRecord) Append(dst []byte) []byte {
+	dst = append(dst, Format, byte(r.Occasion))
 	if r.Occasion == Request {
 		return dst
 	}
@@ -86,15 +83,6 @@ func (r ProgressRecord) Append(dst []byte, format int) []byte {
 		dst = g.append(dst)
 	}
 	return dst
-}
-
-// watermarks returns the part of the entries that both formats have.
-func watermarks(entries []Progress) []watermark.Progress {
-	list := make([]watermark.Progress, len(entries))
-	for i, p := range entries {
-		list[i] = p.Progress
-	}
-	return list
 }
 
 func groupEqual(entries []Progress) (groups []*group) {
@@ -141,32 +129,35 @@ func (g *group) append(dst []byte) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(g.others))), g.others...)
 }
 
-// IsOrderedProgress reports whether the value of a watermark record has format 2.
-func IsOrderedProgress(value []byte) bool { return len(value) > 0 && value[0] == OrderedFormat }
-
-// ParseProgress decodes the value of a watermark record of either format. The result uses the memory of buffer, which may be nil.
+// ParseProgress decodes the value of a watermark record. The result uses the memory of buffer, which may be nil.
 func ParseProgress(value []byte, buffer []Progress) (r ProgressRecord, err error) {
 	r.Writers = buffer[:0]
-	if !IsOrderedProgress(value) {
-		list, err := watermark.ParseControl(value)
-		for _, p := range list {
-			r.Writers = append(r.Writers, Unordered(p))
-		}
-		return r, err
-	}
-	d := flow.Reader{Rest: value[1:]}
-	if r.Occasion = Occasion(d.Byte()); r.Occasion != Request {
-		tasks := d.Uvarint()
-		d.Short = d.Short || tasks > maxWriters || r.Occasion > Request
-		for groups := d.Uvarint(); groups > 0 && !d.Short; groups-- {
-			r.Writers = readGroup(&d, tasks, r.Writers)
-		}
+	d := flow.Reader{Rest: value}
+	switch version := d.Byte(); {
+	case version == firstFormat:
+		r.Writers = readFirstFormat(&d, r.Writers)
+	case version == Format:
+		r.read(&d)
+	case !d.Short:
+		return ProgressRecord{}, fmt.Errorf("watermark record has version %d, which this program cannot read; a newer version of Weir wrote "+
+			"to this topic, so run the job with the newer version", version)
 	}
 	if d.Short || len(d.Rest) > 0 {
 		return ProgressRecord{}, fmt.Errorf("the progress record is corrupt, or a newer version of Weir wrote it: %.40x; "+
 			"if Weir was downgraded, run the newer version again; otherwise check that only this application writes to the topic", value)
 	}
 	return r, nil
+}
+
+// read decodes all that follows the version, or sets d.Short.
+func (r *ProgressRecord) read(d *flow.Reader) {
+	if r.Occasion = Occasion(d.Byte()); r.Occasion != Request {
+		tasks := d.Uvarint()
+		d.Short = d.Short || tasks > maxWriters || r.Occasion > Request
+		for groups := d.Uvarint(); groups > 0 && !d.Short; groups-- {
+			r.Writers = readGroup(d, tasks, r.Writers)
+		}
+	}
 }
 
 // readGroup appends the entries of one group, or sets d.Short.

@@ -36,7 +36,7 @@ func IsStamped(r *kgo.Record) bool {
 	return len(r.Headers) > 0 && r.Headers[0].Key == flow.StampedHeader && !flow.IsPartial(r.Headers)
 }
 
-// parseStamp returns the stamp of a record for which IsStamped holds, and the header that it would have in format 1.
+// parseStamp returns the stamp of a record for which IsStamped holds, and the header that it would have without one.
 func parseStamp(r *kgo.Record) (Stamp, kgo.RecordHeader, error) {
 	d, ms := flow.Reader{Rest: r.Headers[0].Value}, r.Timestamp.UnixMilli()
 	flags, writer := d.Byte(), d.Uvarint()
@@ -52,8 +52,8 @@ func parseStamp(r *kgo.Record) (Stamp, kgo.RecordHeader, error) {
 	return s, kgo.RecordHeader{Key: flow.CarriedHeader, Value: d.Rest}, nil
 }
 
-// ToFormat1 removes the stamp of a data record. It leaves other records unchanged, and a corrupt stamp for the reader to report.
-func ToFormat1(r *kgo.Record) {
+// RemoveStamp removes the stamp of a data record. It leaves other records unchanged, and a corrupt stamp for the reader to report.
+func RemoveStamp(r *kgo.Record) {
 	if IsStamped(r) {
 		_, r.Headers[0], _ = parseStamp(r)
 	}

@@ -16,9 +16,7 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 	t.clock = nowMs
 	t.scheduler.SetClock(nowMs)
 	t.tickMeter(nowMs)
-	if t.order.tick(nowMs) {
-		t.mustCommit = true // the format decides the version of the offset metadata
-	}
+	t.order.tick(nowMs)
 	if t.cfg.Pacer != nil {
 		t.followPacer()
 		return

@@ -93,7 +93,7 @@ func (o *inputOrder) awaitOtherSources(h *head) bool {
 	latestDue := flow.Shift(h.orderTime(), -o.deadlines.bound)
 	for _, in := range o.laned {
 		w := in.Watermark()
-		if in.Input == h.in || in.lookupOnly || in.Idle() || !in.waitsForWriters() || w >= min(latestDue, in.lanes.Watermark()) {
+		if in.Input == h.in || in.lookupOnly || in.Idle() || !in.isOrdered || w >= min(latestDue, in.lanes.Watermark()) {
 			continue
 		}
 		if writer, isAwaited := in.lanes.Holder(w+1, h.orderTime()); isAwaited {
@@ -125,7 +125,7 @@ func (o *inputOrder) undecidedBy(deadline int64) *repartitionInput {
 		return nil
 	}
 	for _, in := range o.laned {
-		if !in.lookupOnly && !in.Idle() && in.waitsForWriters() && in.Watermark() < deadline {
+		if !in.lookupOnly && !in.Idle() && in.isOrdered && in.Watermark() < deadline {
 			return in
 		}
 	}

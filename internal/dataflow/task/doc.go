@@ -66,7 +66,7 @@
 // # When a record waits
 //
 // Each input offers a head: its next record, or the lowest time that this can still have. The task takes the earliest head, and waits if
-// that is not a record yet; see inputOrder. A tie goes to a table that is looked up, and then to the first input. In format 2, an ordered
+// that is not a record yet; see inputOrder. A tie goes to a table that is looked up, and then to the first input. An ordered
 // repartition topic is one input per writer, a lane, whose records keep the order time that they had there. A source record has its event
 // time, unless the records behind it show that to be too high; see timeCheck. So a record waits for:
 //

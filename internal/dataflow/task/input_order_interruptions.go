@@ -10,9 +10,7 @@ import (
 // forgets what a task that opens would not know. It waits for new end offsets of its sources, and for a new report from each writer.
 
 // spansTasks reports whether the task reads or writes a topic whose order is kept.
-func (o *inputOrder) spansTasks() bool {
-	return o.format >= repartition.OrderedFormat && (o.stamps || len(o.laned) > 0)
-}
+func (o *inputOrder) spansTasks() bool { return o.matters && (o.stamps || len(o.laned) > 0) }
 
 // NoteInterruption tells the task that the job may have stood still until the given wall-clock time. Call it before Tick.
 func (t *Task) NoteInterruption(until int64) {

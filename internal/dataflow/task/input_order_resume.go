@@ -14,12 +14,14 @@ func (t *opener) openOrder() error {
 	feedsTable := func(in *Input) bool { return nodes[in.node].FeedsTable }
 	tables := slices.DeleteFunc(slices.Clone(t.inputs), func(in *Input) bool { return !feedsTable(in) })
 	others := slices.DeleteFunc(slices.Clone(t.inputs), feedsTable)
-	*o = inputOrder{cfg: t.cfg.Order, inputSet: &t.inputSet, byPriority: append(tables, others...), matters: t.sub.Ordered, format: 1}
+	*o = inputOrder{cfg: t.cfg.Order, inputSet: &t.inputSet, byPriority: append(tables, others...), matters: t.sub.Ordered}
 	o.deadlines = newDeadlineOrder(t.cfg.Plan, t.sub, t.scheduler, t.Env)
 	if o.matters {
 		o.wait = o.cfg.Wait
 	}
 	o.stamps, o.transactions = t.sub.WritesOrdered(), newSourceTransactions(t.Task)
+	hasOneSource := len(o.inputs) == 1 && len(o.repartitions) == 0
+	o.isTracked = o.matters && (!hasOneSource || o.stamps)
 	o.ctx, o.openedAt, o.interruptedAt = &t.ctx, t.clock, watermark.None
 	o.tick(t.clock)
 	t.ctx.Order, t.ctx.Others = watermark.None, watermark.None
@@ -31,8 +33,7 @@ func (t *opener) openOrder() error {
 		in.writers.Forget(current, t.clock)
 	}
 	for priority, in := range o.byPriority {
-		metadata := t.cfg.Committed[in.index].Meta.Order
-		at, err := repartition.ParsePosition(metadata)
+		at, err := repartition.ParsePosition(t.cfg.Committed[in.index].Meta.Order)
 		if err != nil {
 			return fmt.Errorf("task %v: %s, partition %d: %w", t.ID, in.Topic, in.Partition, err)
 		}
@@ -40,7 +41,6 @@ func (t *opener) openOrder() error {
 		in.isWaived = nodes[in.node].OrderWaived
 		o.resume(in, at)
 		t.ctx.Order = max(t.ctx.Order, at.Order, in.orderTime)
-		t.mustCommit = t.mustCommit || metadata != "" && o.format < repartition.OrderedFormat // so that a downgrade can follow
 	}
 	if o.highest != nil && t.ctx.Order > o.highest.orderTime {
 		o.deadlines.firedAt = t.ctx.Order
@@ -57,7 +57,7 @@ func (o *inputOrder) resume(in *Input, at repartition.Position) {
 	o.deadlines.passed = min(o.deadlines.passed, at.Passed)
 }
 
-// metadata returns checkpoint.Meta.Order for an input. Under format 1, it is empty unless a restart could not do without it.
+// metadata returns checkpoint.Meta.Order for an input. It is empty if the task tracks no order, and has no records in lanes.
 func (o *inputOrder) metadata(in *Input, taskTime int64) string {
 	hasEnded := o.deadlines.scheduler.Fired() == watermark.Infinite
 	at := in.kind.orderPosition(hasEnded)
@@ -66,7 +66,7 @@ func (o *inputOrder) metadata(in *Input, taskTime int64) string {
 		// The end of a bounded run has fired deadlines far beyond the input. The next run must not give their times to its records.
 		at.Order = watermark.None
 	}
-	if (o.format < repartition.OrderedFormat || !o.isTracked) && at.Read == 0 {
+	if !o.isTracked && at.Read == 0 {
 		return ""
 	}
 	return at.Encode()

@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/watermark"
@@ -79,7 +78,6 @@ func (t *opener) openEnv() {
 	}
 	env.Globals, env.AtLeastOnce, env.ExactBackoff = cfg.Globals, cfg.AtLeastOnce, cfg.ExactBackoff
 	env.ForcedCombining, env.Partials.Dropped = cfg.Plan.ForcedCombining, cfg.Plan.Dropped
-	env.Partials.Allowed = func() bool { return t.order.negotiated >= repartition.OrderedFormat }
 	env.Groupings = cfg.Plan.Groupings(sub, cfg.History, cfg.Revisions)
 	env.InitialPush = map[int]any{}
 	if s := cfg.Plan.Slice; s != nil {

@@ -72,7 +72,7 @@ func (r *reporter) progress(sink *graph.Node, tasks int32) repartition.Progress 
 	t := r.task
 	w, isIdle := t.scheduler.Sink(sink.ID).Progress()
 	p := repartition.Unordered(watermark.Progress{Task: t.ID.Partition, Tasks: tasks, Watermark: w, Idle: isIdle && !r.isWithdrawn})
-	if !sink.Ordered || t.order.format < repartition.OrderedFormat {
+	if !sink.Ordered {
 		return p
 	}
 	if p.Watermark == watermark.Infinite {
@@ -116,7 +116,7 @@ func (r *reporter) nextOrderTime() int64 {
 		// Under OrderConfig.Wait, reports never stop, and one may arrive just before every commit. What the writers have promised also
 		// holds for the records that are still unread.
 		if h.isUnknown() && in.lanes != nil && t.order.wait > 0 {
-			if promised, state := in.lanes.Next(in.next, in.waitsForWriters()); state == repartition.Awaited {
+			if promised, state := in.lanes.Next(in.next, in.isOrdered); state == repartition.Awaited {
 				h.Rank = promised
 			}
 		}

@@ -22,8 +22,8 @@ type repartitionInput struct {
 	order *inputOrder
 
 	writers   *repartition.Writers
-	lanes     *repartition.Lanes // nil until the task or a writer uses format 2
-	isOrdered bool               // see graph.Node.Ordered
+	lanes     *repartition.Lanes // nil unless the topic is ordered, or has records from when it was
+	isOrdered bool               // records wait for an empty lane; see graph.Node.Ordered
 	fromLanes int64              // the number of records that were processed from lanes
 	isCapped  bool               // the task has a lower watermark than the input; see followLanes
 
@@ -112,19 +112,14 @@ func (in *repartitionInput) head() (repartition.Rank, repartition.State) {
 	case in.lanes.Len() == 0 && (in.awaitsFetch() || in.canReadOn()):
 		return unknownRank, repartition.Awaited
 	}
-	return in.lanes.Next(in.next, in.waitsForWriters())
-}
-
-// waitsForWriters reports whether records wait for an empty lane.
-func (in *repartitionInput) waitsForWriters() bool {
-	return in.isOrdered && in.order.format >= repartition.OrderedFormat
+	return in.lanes.Next(in.next, in.isOrdered)
 }
 
 func (in *repartitionInput) canReadOn() bool {
 	return in.lanes != nil && in.Queued() > 0 && !in.lanes.HasRefused()
 }
 
-func (in *repartitionInput) hasUnknownEnd() bool { return in.waitsForWriters() && in.writers.AnyLags() }
+func (in *repartitionInput) hasUnknownEnd() bool { return in.isOrdered && in.writers.AnyLags() }
 
 func (in *repartitionInput) unprocessed() int { return in.Queued() + in.lanes.Len() }
 
@@ -156,7 +151,7 @@ func (in *repartitionInput) orderPosition(hasEnded bool) (at repartition.Positio
 func (in *repartitionInput) resumeOrder(at repartition.Position) {
 	in.rereadEpoch = at.ReadEpoch
 	switch {
-	case in.waitsForWriters():
+	case in.isOrdered:
 		in.openLanes(at)
 		in.writers.AwaitAll()
 	case at.Read > 0 && !in.staysInQueue:
@@ -172,11 +167,6 @@ func (in *repartitionInput) openLanes(at repartition.Position) {
 	}
 	in.lanes = repartition.NewLanes(o.cfg.Spill, in.Topic, in.Partition, in.writers, at)
 	o.laned = append(o.laned, in)
-}
-
-// needsLanes reports whether a record shows that its writer keeps the order.
-func (in *repartitionInput) needsLanes(r *kgo.Record) bool {
-	return repartition.IsStamped(r) || in.isOrdered && flow.IsWatermarkRecord(r.Headers) && repartition.IsOrderedProgress(r.Value)
 }
 
 // process takes the step that inputOrder has chosen.
@@ -197,7 +187,7 @@ func (in *repartitionInput) process(t *Task, h *head) error {
 
 // processQueued processes the first queued record.
 func (in *repartitionInput) processQueued(t *Task, h *head) error {
-	if in.lanes == nil && !in.staysInQueue && in.needsLanes(in.peek()) {
+	if in.lanes == nil && !in.staysInQueue && repartition.IsStamped(in.peek()) {
 		in.openLanes(repartition.Start)
 		return nil
 	}
@@ -223,7 +213,7 @@ func (in *repartitionInput) deliver(t *Task, h *head, r *kgo.Record) bool {
 	if !t.beginRecord(h) {
 		return false
 	}
-	if in.order.deadlines.protectsTimers && in.waitsForWriters() && h.Writer != repartition.UnknownWriter && in.lanes != nil {
+	if in.order.deadlines.protectsTimers && in.isOrdered && h.Writer != repartition.UnknownWriter {
 		t.ctx.Others = in.otherSources(h.Writer)
 	}
 	_, ok := t.read(in.Input, r)

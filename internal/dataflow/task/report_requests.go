@@ -21,7 +21,7 @@ const requestInterval = 6 * MaxWatermarkInterval
 //
 // If the partition is empty, all writers have yet to open. They would take a request for a sign that they have run, and lost their offsets.
 func (r *reportedTopic) requester(nowMs int64) *Task {
-	if len(r.readers) == 0 || !r.schedule.isSparing(r.readers[0].order.negotiated) {
+	if len(r.readers) == 0 || !r.schedule.isSparing() {
 		return nil
 	}
 	patience := r.schedule.urgentInterval(r.readers[0].cfg.Partitions(r.name))
@@ -40,7 +40,7 @@ func (r *reportedTopic) sendRequest(requester *Task, nowMs int64, out Output) er
 	}
 	requester.MarkWatermarkSent()
 	request := repartition.ProgressRecord{Occasion: repartition.Request}
-	return r.broadcast(request.Append(nil, repartition.OrderedFormat), nil, nowMs, out)
+	return r.broadcast(request.Append(nil), nil, nowMs, out)
 }
 
 // listeningInput returns the input for the reportListener, or nil. With more than one, it would answer each request repeatedly.

@@ -15,7 +15,7 @@ const (
 	MinWatermarkInterval = 200  // when a reader can act on a change
 	MaxWatermarkInterval = 5000 // when nothing has changed
 
-	// A report costs a batch and a transaction marker in each partition, so in format 2, the intervals grow with their number.
+	// A report costs a batch and a transaction marker in each partition, so the intervals grow with their number.
 	urgentPerPartition = 4
 	lazyPerPartition   = 100
 
@@ -46,10 +46,8 @@ func newReportSchedule(p *graph.Plan, sink *graph.Node, minInterval int64) repor
 	}
 }
 
-// isSparing reports whether the schedule leaves out what readers do not need. Those of format 1 cannot ask for it.
-func (s *reportSchedule) isSparing(format int) bool {
-	return format >= repartition.OrderedFormat && s.minInterval > 0
-}
+// isSparing reports whether the schedule leaves out what readers do not need.
+func (s *reportSchedule) isSparing() bool { return s.minInterval > 0 }
 
 func (s *reportSchedule) urgentInterval(partitions int32) int64 {
 	return min(max(s.minInterval, urgentPerPartition*int64(partitions)), MaxWatermarkInterval)
@@ -61,7 +59,7 @@ func (s *reportSchedule) isDue(next report, partitions int32, nowMs int64) bool 
 
 // interval returns how long after the last report the next one is due.
 func (s *reportSchedule) interval(next report, partitions int32, nowMs int64) int64 {
-	isSparing := s.isSparing(next.format)
+	isSparing := s.isSparing()
 	if !isSparing {
 		partitions = 0
 	}
@@ -104,7 +102,7 @@ func (s *reportSchedule) hasNewWriter(next report) bool {
 
 // repeats reports whether nothing has changed since the last report.
 func (s *reportSchedule) repeats(next report) bool {
-	return next.format == s.last.format && slices.Equal(next.lag.Behind, s.last.lag.Behind) && slices.Equal(next.tasks, s.last.tasks)
+	return slices.Equal(next.lag.Behind, s.last.lag.Behind) && slices.Equal(next.tasks, s.last.tasks)
 }
 
 // isUrgent reports whether a reader may be able to act on a change.
@@ -118,7 +116,7 @@ func (s *reportSchedule) isUrgent(next report) bool {
 		}
 		return a == b
 	}
-	return next.format != s.last.format || !slices.Equal(next.lag.Behind, s.last.lag.Behind) ||
+	return !slices.Equal(next.lag.Behind, s.last.lag.Behind) ||
 		!slices.EqualFunc(next.tasks, s.last.tasks, isEquivalent) ||
 		!slices.EqualFunc(next.extremes(), s.last.extremes(), func(a, b int64) bool { return !s.readers.Distinguish(a, b) })
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/watermark"
 )
@@ -21,7 +20,7 @@ func (f *watermarkFeed) mayHaveEnded(committed []checkpoint.Offset) bool {
 		return in.lanes == nil || committed[in.index].Meta.Partition != watermark.Infinite
 	}
 	// Feedback topics and pending calls have no order, and the input could be waiting for them.
-	isOrdered := f.order.format >= repartition.OrderedFormat && !f.hasFeedback && f.scheduler.PendingCalls() == 0
+	isOrdered := f.order.matters && !f.hasFeedback && f.scheduler.PendingCalls() == 0
 	if !isOrdered || slices.ContainsFunc(f.order.repartitions, wasOpen) {
 		return false
 	}

@@ -1,7 +1,5 @@
 package task
 
-import "github.com/weirstream/weir/internal/dataflow/repartition"
-
 // A schedulerReader implements scheduler.Reader.
 type schedulerReader struct{ t *Task }
 
@@ -9,7 +7,7 @@ func (r schedulerReader) HasRecord() bool { return r.t.chooseInput(&head{}) || r
 
 func (r schedulerReader) Consumed() int64 { return r.t.consumed() }
 
-func (r schedulerReader) KeepsOrder() bool { return r.t.order.format >= repartition.OrderedFormat }
+func (r schedulerReader) KeepsOrder() bool { return r.t.order.matters }
 
 // BeginDeadline gives the results of a deadline their order time.
 func (r schedulerReader) BeginDeadline(deadline int64) {

@@ -33,7 +33,7 @@ func (s *stamper) open(t *Task) {
 // stamp implements flow.Env.Stamp. It goes by the record's context, not by the task, which has moved on while the record was in MapAsync.
 func (s *stamper) stamp(c *flow.Context, node int32) []byte {
 	sink := s.sinks[node]
-	if sink == nil || s.task.order.format < repartition.OrderedFormat {
+	if sink == nil {
 		return nil
 	}
 	sink.last = max(sink.last, c.Order)

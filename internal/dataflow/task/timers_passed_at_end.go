@@ -23,7 +23,7 @@ type endOrderCheck struct {
 // observe must be called in a bounded run before a data record is processed.
 func (e *endOrderCheck) observe(from *Input, r *kgo.Record) error {
 	in, ok := from.kind.(*repartitionInput)
-	if !ok || !in.followsDeadlines || !in.waitsForWriters() || len(r.Headers) == 0 {
+	if !ok || !in.followsDeadlines || !in.isOrdered || len(r.Headers) == 0 {
 		return nil
 	}
 	_, carried, err := watermark.ParseCarried(r.Headers[0].Value, r.Timestamp.UnixMilli())

@@ -30,9 +30,8 @@ type reportedTopic struct {
 
 // A report is the content of a watermark record.
 type report struct {
-	format int
-	tasks  []repartition.Progress
-	lag    repartition.Lag
+	tasks []repartition.Progress
+	lag   repartition.Lag
 }
 
 // NewWatermarkWriter returns a writer that sends changes at most once per minInterval ms. With 0, it sends each change in the commit that
@@ -113,7 +112,7 @@ func (r *reportedTopic) nextReport(upstream func(topic string) int32, nowMs int6
 		return next, false
 	}
 	first, tasks := r.writers[0], upstream(r.name)
-	next = report{format: first.order.negotiated, tasks: make([]repartition.Progress, len(r.writers))}
+	next = report{tasks: make([]repartition.Progress, len(r.writers))}
 	next.lag.ProcessedUntil = math.MaxInt64
 	for i, t := range r.writers {
 		next.tasks[i] = t.reporter.progress(r.sink, tasks)
@@ -124,10 +123,7 @@ func (r *reportedTopic) nextReport(upstream func(topic string) int32, nowMs int6
 }
 
 func (r *reportedTopic) sendReport(next report, nowMs int64, out Output) error {
-	record := repartition.ProgressRecord{Writers: next.tasks}
-	if next.format >= repartition.OrderedFormat {
-		record.Writers = repartition.Coarsen(next.tasks)
-	}
+	record := repartition.ProgressRecord{Writers: repartition.Coarsen(next.tasks)}
 	if r.schedule.repeats(next) {
 		record.Occasion = repartition.Repeated
 	}
@@ -135,7 +131,7 @@ func (r *reportedTopic) sendReport(next report, nowMs int64, out Output) error {
 		t.MarkWatermarkSent()
 	}
 	r.schedule.sent(next, nowMs)
-	return r.broadcast(record.Append(nil, next.format), next.lag.Append(nil, max(nowMs, 0)), nowMs, out)
+	return r.broadcast(record.Append(nil), next.lag.Append(nil, max(nowMs, 0)), nowMs, out)
 }
 
 func (r *reportedTopic) broadcast(value, header []byte, nowMs int64, out Output) error {

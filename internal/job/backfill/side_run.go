@@ -18,7 +18,6 @@ import (
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/kafka/topicio"
@@ -140,8 +139,7 @@ func (r *Run) keyedTopics() []string {
 
 // isOrdered reports whether the side run writes ordered topics.
 func (r *Run) isOrdered() bool {
-	return r.job.RepartitionFormat >= repartition.OrderedFormat &&
-		slices.ContainsFunc(r.slice.Nodes, func(n *graph.Node) bool { return n.Ordered })
+	return slices.ContainsFunc(r.slice.Nodes, func(n *graph.Node) bool { return n.Ordered })
 }
 
 // Record returns the entry for the application's inventory, which must be there before Start creates any topic.

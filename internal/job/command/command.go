@@ -38,7 +38,6 @@ type Job struct {
 	TransactionTimeout  time.Duration
 	Replication         int16 // -1 selects the brokers' default
 	InternalTopicConfig map[string]string
-	RepartitionFormat   int // of a side run
 	OrderWait           time.Duration
 
 	FS vfs.FS // for scratch databases; nil selects the default

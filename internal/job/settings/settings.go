@@ -60,7 +60,7 @@ var general = []Setting{
 		Help: "processing `guarantee`: exactly_once or at_least_once"},
 	{Name: "commit-interval", Kind: Duration, Default: "100ms", Help: "`duration` between commits under load"},
 	{Name: "repartition-format", Kind: Choice, Choices: []string{"1", "2"}, Default: "2",
-		Help: "highest `format` to write to repartition topics; 2 keeps the event-time order of a backlog"},
+		Help: "has no effect: repartition topics are always written in `format` 2"},
 	{Name: "order-wait", Kind: Duration,
 		Help: "`duration` that live records wait for earlier ones where order matters (default: no wait)"},
 	{Name: "workers", Kind: Number, Help: "`number` of worker goroutines that run the tasks (default: one per CPU core, at most 4)"},

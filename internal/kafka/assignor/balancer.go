@@ -38,8 +38,6 @@ type Config struct {
 	// Address is the host:port on which the instance serves interactive queries, or empty. Other instances read it with
 	// ParseMemberInfo. It does not affect assignment.
 	Address string
-	// RepartitionFormat is the highest format of repartition topics that the member lets the group write. 0 means 1.
-	RepartitionFormat int
 }
 
 // Balancer implements kgo.GroupBalancer for exactly one client. Owned is safe for concurrent use.
@@ -53,11 +51,8 @@ type Balancer struct {
 	attempt   int64
 	followUps int // consecutive assignments that announced a follow-up rebalance
 
-	omitsOptional bool // see sentStores
-
-	wasAssigned bool      // an assignment has been adopted
-	joinBegan   time.Time // of the latest join
-	assignedAt  time.Time
+	joinBegan  time.Time // of the latest join
+	assignedAt time.Time
 }
 
 var _ kgo.GroupBalancer = (*Balancer)(nil)
@@ -86,8 +81,7 @@ func (b *Balancer) AssignedAt() time.Time {
 // Partitions returns the partitions that the tasks read, by topic.
 func (b *Balancer) Partitions(tasks ...Task) map[string][]int32 { return b.layout.partitions(tasks) }
 
-// OnAssigned must be called from kgo.OnPartitionsAssigned. It forces a rejoin to negotiate the repartition format or the store
-// list again, and in two cases where a withheld task would otherwise wait:
+// OnAssigned must be called from kgo.OnPartitionsAssigned. It forces a rejoin in two cases where a withheld task would otherwise wait:
 //
 //   - A static member restarted after a task was revoked but before it rejoined. The broker replays the assignment
 //     without starting a rebalance.
@@ -144,7 +138,7 @@ func (b *Balancer) JoinGroupMetadata(_ []string, current map[string][]int32, gen
 	b.now.Store(&now)
 
 	d := memberData{instance: b.cfg.Instance, fingerprint: b.layout.fingerprint, generation: now.Generation, attempt: b.attempt, warm: warm,
-		copying: copying, address: b.cfg.Address, stores: b.sentStores(), aliases: b.layout.aliases, format: b.cfg.RepartitionFormat}
+		copying: copying, address: b.cfg.Address, stores: b.layout.stores, aliases: b.layout.aliases}
 	for _, g := range kept {
 		d.owned = append(d.owned, g.Task)
 	}
@@ -174,7 +168,6 @@ func (b *Balancer) ParseSyncAssignment(assignment []byte) (map[string][]int32, e
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err == nil {
-		b.adoptStores(&d)
 		err = b.check(d)
 	}
 	if err != nil {
@@ -246,9 +239,7 @@ func (b *Balancer) adopt(d shareData) {
 			next.Releasing = append(next.Releasing, g)
 		}
 	}
-	format, renegotiate := b.adoptFormat(d.formats)
-	next.RepartitionFormat = format
-	next.Rejoin = (d.rejoin || renegotiate) && !lost
+	next.Rejoin = d.rejoin && !lost
 	next.Copies, next.Awaited = d.copies, d.awaited
 	if b.followUps++; !d.followUp {
 		b.followUps = 0

@@ -65,19 +65,19 @@ func TestMoveTakesTwoGenerations(t *testing.T) {
 	a := s.add(topologyOf(2), false)
 	s.round(s.members)
 	first := a.b.Owned()
-	require.Equal(t, Ownership{Seq: 1, Generation: 1, RepartitionFormat: 1, Tasks: []Grant{{Task{0, 0}, 1}, {Task{0, 1}, 1}}}, first)
+	require.Equal(t, Ownership{Seq: 1, Generation: 1, Tasks: []Grant{{Task{0, 0}, 1}, {Task{0, 1}, 1}}}, first)
 	require.Equal(t, map[string][]int32{"in": {0, 1}}, a.current)
 
 	b := s.add(topologyOf(2), false)
 	s.round(s.members)
 	own := a.b.Owned()
-	require.Equal(t, Ownership{Seq: 2, Generation: 2, RepartitionFormat: 1, Tasks: first.Tasks[:1], Releasing: first.Tasks[1:]}, own)
+	require.Equal(t, Ownership{Seq: 2, Generation: 2, Tasks: first.Tasks[:1], Releasing: first.Tasks[1:]}, own)
 	require.True(t, own.Holds(first.Tasks[1]) && own.MayCommit(2), "a revoked task may still commit")
 	require.Empty(t, b.b.Owned().Tasks)
 	require.True(t, a.waiting && !b.waiting)
 
 	s.round(s.members)
-	require.Equal(t, Ownership{Seq: 4, Generation: 3, RepartitionFormat: 1, Tasks: first.Tasks[:1]}, a.b.Owned(),
+	require.Equal(t, Ownership{Seq: 4, Generation: 3, Tasks: first.Tasks[:1]}, a.b.Owned(),
 		"one change at the join, one at the sync")
 	require.Equal(t, []Task{{0, 1}}, grants(b.b.Owned()))
 	require.False(t, a.b.Owned().Holds(first.Tasks[1]) || a.waiting || b.waiting)

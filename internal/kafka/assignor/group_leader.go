@@ -36,9 +36,8 @@ func (l *leader) Balance(map[string]int32) kgo.IntoSyncAssignment {
 			verdicts[i] = wrongTopology
 		}
 	}
-	group.stores = l.agreeOnStores(parsed, verdicts)
+	group.stores = l.agreeOn(parsed, verdicts, l.layout.stores, l.layout.storesOf)
 	group.aliases = l.agreeOn(parsed, verdicts, l.layout.aliases, func(d memberData) string { return d.aliases })
-	group.formats.group = negotiate(parsed, verdicts)
 	foreign := group.fingerprint != l.layout.fingerprint
 	planned := make([]Member, len(l.members))
 	for i, m := range l.members {
@@ -130,9 +129,6 @@ func (l *leader) write(plan Assignment, planned []Member, parsed []memberData, v
 			verdict: verdicts[i], generation: l.generation, fingerprint: group.fingerprint, stores: group.stores, aliases: group.aliases,
 			tasks: share.Tasks, release: share.Release, rejoin: share.Rejoin,
 			copies: share.Copies, awaited: share.Awaited, followUp: len(plan.Withheld) > 0,
-		}
-		if verdicts[i] == accepted && parsed[i].format > 1 {
-			d.formats = formats{group: group.formats.group, offered: parsed[i].format}
 		}
 		switch {
 		case verdicts[i] != accepted:

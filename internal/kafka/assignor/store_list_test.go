@@ -40,6 +40,7 @@ func TestReplayedAssignmentChecksStores(t *testing.T) {
 	require.Equal(t, &TopologyError{Own: "stores 0:y", Group: "stores 0:x"}, restarted.b.Owned().Err)
 }
 
+// The broker keeps the metadata of a stopped static member until its session ends, and that can lack the list.
 func TestMemberWithoutStoreListJoins(t *testing.T) {
 	s := &script{t: t}
 	current, earlier := s.add(withStores("x"), false), s.add(withStores("x"), false)
@@ -78,24 +79,16 @@ func withOptionalGuard() []SubTopology {
 	return topology
 }
 
-// A member without optional stores compares the lists as earlier versions do.
-func TestMemberWithAnOptionalStoreJoinsGroupsWithAndWithoutIt(t *testing.T) {
-	for _, stores := range [][]string{{"x"}, {"guard", "x"}} {
-		for leaders := range 1 << 4 {
-			s := &script{t: t}
-			earlier := s.add(withStores(stores...), false)
-			s.round(s.members)
-			current := s.add(withOptionalGuard(), false)
-			for round := range 4 {
-				first := leaders >> round & 1
-				s.round([]*simMember{s.members[first], s.members[1-first]})
-				require.NoError(t, earlier.b.Owned().Err)
-				require.NoError(t, current.b.Owned().Err)
-			}
-			require.Len(t, current.b.Owned().Tasks, 2)
-			require.Len(t, earlier.b.Owned().Tasks, 2)
-		}
-	}
+// A member of 610407de keeps sending the short list once its group has agreed on that.
+func TestLeaderAcceptsAMemberWithoutTheOptionalStore(t *testing.T) {
+	s := &script{t: t}
+	full, short := s.add(withOptionalGuard(), false), s.add(withStores("x"), false)
+	s.round(s.members)
+	require.Len(t, full.b.Owned().Tasks, 2)
+	share, err := parseShare(short.stored)
+	require.NoError(t, err)
+	require.Equal(t, accepted, share.verdict)
+	require.Len(t, share.tasks, 2)
 }
 
 func TestOptionalStoreExcusesNoOtherDifference(t *testing.T) {
@@ -110,12 +103,12 @@ func TestOptionalStoreExcusesNoOtherDifference(t *testing.T) {
 	}
 }
 
-func TestReplayedAssignmentMayLackAnOptionalStore(t *testing.T) {
+// A leader of 610407de names the short list if any member sends that.
+func TestAssignmentMayLackAnOptionalStore(t *testing.T) {
 	s := &script{t: t}
 	earlier := s.add(withStores("x"), true)
 	s.round(s.members)
 	restarted := s.add(withOptionalGuard(), false)
 	restarted.replay(t, earlier.stored)
 	require.Len(t, restarted.b.Owned().Tasks, 4)
-	require.Equal(t, "0:x", restarted.b.sentStores())
 }

@@ -14,14 +14,12 @@ type Ownership struct {
 	// Generation is the latest generation in which the member is known to own the tasks, or -1 before the first
 	// assignment.
 	Generation int32
-	// Rejoin is true if a withheld task or a changed format needs this member to rejoin and the client would not do so itself. See
+	// Rejoin is true if a withheld task needs this member to rejoin and the client would not do so itself. See
 	// Balancer.OnAssigned.
 	Rejoin bool
 	// Copies lists the tasks whose state the instance must replicate, sorted. Awaited is the subset of warm-up
 	// replicas: the instance must rejoin when they have caught up, so that the tasks move to it.
 	Copies, Awaited []Task
-	// RepartitionFormat is the format of repartition topics that all members accept, or 0 without an assignment.
-	RepartitionFormat int
 	// Err is the reason why the latest assignment was unusable, such as a *TopologyError, or nil.
 	Err error
 }

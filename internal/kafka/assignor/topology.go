@@ -144,8 +144,8 @@ func Fingerprint(topology []SubTopology) string {
 }
 
 // storeList returns the state stores of each sub-topology, as in "0:balances 1:". Members with different stores must not share a
-// group: each store would miss the records that the other members process. The list is not part of Fingerprint, because versions
-// of Weir that do not send it must be able to join.
+// group: each store would miss the records that the other members process. The list is not part of Fingerprint, because a topology
+// can have two lists; see hasStores.
 func storeList(topology []SubTopology) string {
 	var subs []string
 	for _, sub := range slices.SortedFunc(slices.Values(topology), func(a, b SubTopology) int { return cmp.Compare(a.ID, b.ID) }) {

@@ -31,7 +31,6 @@ type shareData struct {
 	followUp    bool   // a follow-up rebalance is needed
 	stores      string // of the group's topology; empty if unknown
 	aliases     string // likewise
-	formats     formats
 }
 
 // Section tags in an assignment.
@@ -54,10 +53,7 @@ func (d shareData) sections() (list []section) {
 	if d.aliases != "" {
 		list = append(list, section{aliasesTag, []byte(d.aliases)})
 	}
-	if f := d.formats; f != (formats{}) {
-		list = append(list, section{formatTag, appendNumber(appendNumber(nil, int64(f.group)), int64(f.offered))})
-	}
-	return list
+	return append(list, section{formatTag, []byte{highestFormat, highestFormat}})
 }
 
 func (d shareData) encode() []byte {
@@ -100,11 +96,6 @@ func parseShare(assignment []byte) (shareData, error) {
 	sections := r.sections()
 	if body, has := sections[copiesTag]; has {
 		r.within(body, func(r *wireReader) { d.copies, d.awaited = r.tasks(), r.tasks() })
-	}
-	if body, has := sections[formatTag]; has {
-		r.within(body, func(r *wireReader) {
-			d.formats = formats{group: int(r.number(math.MaxInt32)), offered: int(r.number(math.MaxInt32))}
-		})
 	}
 	_, d.followUp = sections[followUpTag]
 	d.stores, d.aliases = sections[storesTag], sections[aliasesTag]

@@ -21,9 +21,8 @@ type memberData struct {
 	partitions  map[string][]int32 // partitions of the owned tasks
 	copying     *ReplicaStatus     // nil if the instance cannot host replicas
 	address     string             // interactive query address, or empty
-	stores      string             // see storeList; empty if the member's version does not send it
+	stores      string             // see storeList; empty if unknown
 	aliases     string             // see Config.Aliases; empty likewise
-	format      int                // see Config.RepartitionFormat; not sent unless it is above 1
 }
 
 // Section tags in member metadata.
@@ -34,6 +33,10 @@ const (
 	aliasesTag = 4 // field aliases; in an assignment, those of the group
 	formatTag  = 5 // repartition format; in an assignment, that of the group and then that of the member
 )
+
+// highestFormat stands for repartition format 2 with record identities. This package never reads the section that holds it. But during a
+// rolling upgrade, the group has members that do, and they would fall back to format 1 if any member or the leader omitted it.
+const highestFormat = 3
 
 // sections returns the optional tagged fields.
 func (d memberData) sections() (list []section) {
@@ -51,10 +54,7 @@ func (d memberData) sections() (list []section) {
 	if d.aliases != "" {
 		list = append(list, section{aliasesTag, []byte(d.aliases)})
 	}
-	if d.format > 1 {
-		list = append(list, section{formatTag, appendNumber(nil, int64(d.format))})
-	}
-	return list
+	return append(list, section{formatTag, []byte{highestFormat}})
 }
 
 // encode returns the metadata for JoinGroup; topics are those the member subscribes to.
@@ -109,9 +109,6 @@ func parseMember(metadata []byte) (memberData, error) {
 		r.within(body, func(r *wireReader) {
 			d.copying.Zone, d.copying.Standbys, d.copying.Ready = r.text(), int(r.number(math.MaxInt32)), r.tasks()
 		})
-	}
-	if body, has := sections[formatTag]; has {
-		r.within(body, func(r *wireReader) { d.format = int(r.number(math.MaxInt32)) })
 	}
 	if err := r.finish(); err != nil {
 		return memberData{partitions: d.partitions}, fmt.Errorf("assign: invalid user data in member metadata: %w", err)

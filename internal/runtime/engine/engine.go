@@ -53,7 +53,6 @@ type Config struct {
 	TransactionTimeout time.Duration
 	StateRetention     time.Duration
 	OrderWait          time.Duration
-	RepartitionFormat  int
 	Workers            int
 	MemoryLimit        int64
 	FetchMaxBytes      int32

@@ -13,8 +13,7 @@ func (e *Engine) newTopicManager() *topics.Manager {
 	k := &topics.Manager{
 		Client: e.client, Admin: e.admin, Catalog: e.catalog, Plan: e.cfg.Plan, Log: e.cfg.Log, Release: e.release(),
 		Replication: e.cfg.Replication, Overrides: e.cfg.InternalTopicConfig, Instance: e.cfg.Instance, SessionTimeout: e.cfg.SessionTimeout,
-		Inventory:       &inventory.Log{Topic: inventory.TopicOf(e.cfg.Plan.App), Options: e.clientOptions()},
-		OmitsIdentities: e.cfg.RepartitionFormat == 1,
+		Inventory: &inventory.Log{Topic: inventory.TopicOf(e.cfg.Plan.App), Options: e.clientOptions()},
 	}
 	if e.local.db != nil {
 		k.Fit = e.local.db.Fit

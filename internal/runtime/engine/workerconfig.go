@@ -17,9 +17,7 @@ import (
 func (e *Engine) workerConfig(i int, end func(string, int32) int64) worker.Config {
 	c, workers := e.cfg, int64(e.cfg.Workers)
 	var read []string
-	balance := assignor.Config{
-		Instance: c.Instance, Address: e.queries.Address(), Aliases: inventory.AliasesOf(c.Plan), RepartitionFormat: c.RepartitionFormat,
-	}
+	balance := assignor.Config{Instance: c.Instance, Address: e.queries.Address(), Aliases: inventory.AliasesOf(c.Plan)}
 	for s, sub := range c.Plan.Subs {
 		a := assignor.SubTopology{ID: sub.ID, Partitions: e.layout.Tasks[s], Counts: map[string]int32{}, Stateful: len(sub.Stores) > 0}
 		for _, n := range sub.Stores {

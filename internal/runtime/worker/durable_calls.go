@@ -22,7 +22,6 @@ func (m *taskManager) callScope(g assignor.Grant) *flow.CallScope {
 	if !ok {
 		life, cancel := context.WithCancel(m.session.ctx)
 		calls = ownedCalls{flow.NewCallScope(life), g.Since, cancel}
-		calls.scope.OmitsIdentities = func() bool { return !m.sendsIdentities }
 		m.calls[task.ID(g.Task)] = calls
 	}
 	return calls.scope

@@ -12,7 +12,7 @@ func (m *taskManager) limitInputs(t *task.Task, pause *inventory.Pause) {
 		return
 	}
 	// With its sources held, a writer's last report tells its readers not to wait for it, so that they empty their lanes.
-	releasesReaders := pause.Covers(t.ID.Sub) && pause.Drain && m.isOrdered()
+	releasesReaders := pause.Covers(t.ID.Sub) && pause.Drain
 	holdsSources := pause.Holds(t.ID.Sub) || releasesReaders
 	t.SetLimits(func(in *task.Input) task.Limit {
 		limit := task.NoLimit

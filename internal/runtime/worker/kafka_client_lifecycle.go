@@ -35,7 +35,6 @@ func (w *Worker) setSession(s *session) {
 func (w *Worker) runSession(ctx context.Context) error {
 	var cl *client.Client
 	balance := w.cfg.Balance
-	balance.RepartitionFormat = w.cfg.offeredFormat()
 	balance.Releases = func() { w.revocations.close(cl) }
 	balancer, err := assignor.New(balance)
 	if err != nil {

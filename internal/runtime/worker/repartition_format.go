@@ -18,7 +18,7 @@ func (c *Config) laneBytes() int64 { return c.QueueBytes / 2 }
 func (c *Config) newLanePool() *spill.Pool {
 	pool := spill.NewPool(c.SpillDir, c.laneBytes())
 	pool.WrapFile(c.WrapSpillFile)
-	if c.Balance.RepartitionFormat < repartition.OrderedFormat || !slices.ContainsFunc(c.Plan.Subs, (*graph.Sub).WritesOrdered) {
+	if !slices.ContainsFunc(c.Plan.Subs, (*graph.Sub).WritesOrdered) {
 		return pool // no record waits in a lane
 	}
 	if err := pool.ProbeFile(); err != nil && c.LogOnce.first(warnNoScratchFile, "", "") {
@@ -35,39 +35,11 @@ func (m *taskManager) closeLanes() {
 	m.cfg.Metrics.ObserveSpill(0, m.lanes.SpilledTotal())
 }
 
-// identifiedFormat is format 2 with flow.IdentityHeader. It exists only in the negotiation, because readers of format 2 accept it.
-const identifiedFormat = repartition.OrderedFormat + 1
-
-// offeredFormat returns the format that the worker offers to its group.
-func (c *Config) offeredFormat() int {
-	if c.Balance.RepartitionFormat == repartition.OrderedFormat && len(c.Plan.IdentityCarriers()) > 0 {
-		return identifiedFormat
-	}
-	return c.Balance.RepartitionFormat
-}
-
-// isOrdered reports whether the group has agreed on a format that keeps the order of records.
-func (m *taskManager) isOrdered() bool { return m.format >= repartition.OrderedFormat }
-
-// adoptFormat applies the repartition format of a valid assignment. There must be no uncommitted work.
-func (m *taskManager) adoptFormat(owned assignor.Ownership) {
-	m.sendsIdentities = owned.RepartitionFormat >= identifiedFormat
-	owned.RepartitionFormat = min(owned.RepartitionFormat, repartition.OrderedFormat)
-	wasOrdered, offered := m.isOrdered(), m.cfg.Balance.RepartitionFormat
-	if owned.RepartitionFormat != m.format && offered > 1 {
-		message := "the group has agreed on the repartition format"
-		if owned.RepartitionFormat < offered {
-			message = "the repartition format is lower than configured until all instances run with the same setting"
-		}
-		m.cfg.Log.Info(message, "worker", m.cfg.Client.Instance, "format", owned.RepartitionFormat)
-	}
-	m.format = owned.RepartitionFormat
-	m.cfg.Metrics.ObserveFormat(m.format)
-	// A reader that has just opened waits for a new report from each of its writers.
-	if owned.Generation != m.generation && (wasOrdered || m.isOrdered()) {
-		m.owesProgress = true
-	}
-	m.generation = owned.Generation
+// noteGeneration makes progress records due after a rebalance, because a reader that has just opened waits for a report from each writer.
+func (m *taskManager) noteGeneration(generation int32) {
+	m.owesProgress = m.owesProgress || generation != m.generation
+	m.generation = generation
+	m.cfg.Metrics.ObserveFormat(repartition.Format)
 }
 
 // renewProgress makes progress records due if the group has rebalanced since the last call.
@@ -75,7 +47,7 @@ func (m *taskManager) adoptFormat(owned assignor.Ownership) {
 // A writer that a drain has suspended sends none, not even the periodic ones, so a reader that reopens would wait until the drain fails.
 // Such a writer is resumed with its sources still held. The caller commits its report, and suspends it again.
 func (w *Worker) renewProgress(pause *inventory.Pause) {
-	isDraining := pause != nil && pause.Drain && w.tasks.isOrdered()
+	isDraining := pause != nil && pause.Drain
 	if !isDraining {
 		w.progressRenewed = time.Now()
 	}
@@ -106,9 +78,7 @@ func (m *taskManager) noteGrants(grants []assignor.Grant) {
 }
 
 func (m *taskManager) orderConfig(g assignor.Grant) task.OrderConfig {
-	return task.OrderConfig{
-		Format: func() int { return m.format }, Wait: m.cfg.OrderWait.Milliseconds(), Spill: m.lanes, AssignedAt: m.assignedAt[g],
-	}
+	return task.OrderConfig{Wait: m.cfg.OrderWait.Milliseconds(), Spill: m.lanes, AssignedAt: m.assignedAt[g]}
 }
 
 // countOutOfOrder updates the metric. It warns only where no record should be out of order: live ones race by default.

@@ -38,20 +38,18 @@ type taskManager struct {
 	calls    map[task.ID]ownedCalls // unlike assigned, it is kept while tasks are reopened
 
 	assignedAt   map[assignor.Grant]int64 // see task.OrderConfig; also kept
-	generation   int32                    // of the assignment that adoptFormat last applied
+	generation   int32                    // of the last valid assignment
 	owesProgress bool                     // see renewProgress
 
 	// These fields persist across sessions.
-	format          int  // of repartition topics; 0 before the first assignment
-	sendsIdentities bool // the group has agreed on identifiedFormat
-	lanes           *spill.Pool
-	alignment       writerAlignment
-	rereads         rereads
-	starting        startQueue
-	idleSince       time.Time                 // when processing paused to allow a rebalance; zero during processing
-	retries         map[task.ID]*flow.Backoff // backoff state of tasks with transient errors
-	failed          map[task.ID]bool          // tasks with fatal errors; nil until startDrain
-	drained         func()                    // ends the drain; see Worker.drainAfterFailure
+	lanes     *spill.Pool
+	alignment writerAlignment
+	rereads   rereads
+	starting  startQueue
+	idleSince time.Time                 // when processing paused to allow a rebalance; zero during processing
+	retries   map[task.ID]*flow.Backoff // backoff state of tasks with transient errors
+	failed    map[task.ID]bool          // tasks with fatal errors; nil until startDrain
+	drained   func()                    // ends the drain; see Worker.drainAfterFailure
 }
 
 func newTaskManager(cfg *Config, status *status, waker *waker, pause *atomic.Bool) *taskManager {
@@ -127,7 +125,7 @@ func (m *taskManager) reconcile(ctx context.Context) error {
 		m.status.assignment.Store(nil)
 	} else {
 		m.status.assignment.Store(&want)
-		m.adoptFormat(owned)
+		m.noteGeneration(owned.Generation)
 	}
 	m.noteGrants(owned.Tasks)
 	var revoked []task.ID

@@ -18,7 +18,7 @@ type Control struct {
 	// History tells which dead letters the restores and backfills have made obsolete.
 	History flow.History `json:"history,omitempty"`
 	// Identities tells a restore how the last release derives its idempotency keys and command IDs; see graph.Plan.IdentityPaths.
-	// Earlier versions of Weir erase it, and so does repartition format 1.
+	// It is nil if that is unknown.
 	Identities map[string][]string `json:"identities,omitempty"`
 	// Pause is set while a savepoint is being taken. It remains if that process is killed, and then has no further effect.
 	Pause *Pause `json:"pause,omitempty"`

@@ -32,8 +32,6 @@ type Manager struct {
 	Overrides   map[string]string // the user's topic configs, which CheckOverrides has accepted
 	Captured    []string          // sources that the job creates itself, with one partition
 
-	OmitsIdentities bool // the instance writes repartition format 1; see inventory.Control.Identities
-
 	// These describe the instance that calls Prepare.
 	Instance       string
 	SessionTimeout time.Duration

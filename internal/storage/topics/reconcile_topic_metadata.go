@@ -87,9 +87,6 @@ func (k *Manager) recordTopology(l *Layout, facts inventory.Facts) inventoryChan
 		c.Next.RecordAccepted(k.Release)
 		c.Next.RecordStart(k.Release)
 		c.Next.Identities = k.Plan.IdentityPaths()
-		if k.OmitsIdentities {
-			c.Next.Identities = nil
-		}
 		k.beginHistory(has, c.Next, facts)
 		return c.Next, c.StartErr()
 	}

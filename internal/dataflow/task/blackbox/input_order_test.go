@@ -48,7 +48,6 @@ func withRow(value string, row *string) string {
 // A laneFixture plays the two writers of a task that runs a silenceAlarm, and looks up its output in the table right.
 type laneFixture struct {
 	*fixture
-	format  int
 	topic   string
 	log     []*kgo.Record
 	reader  *task.Task
@@ -58,8 +57,7 @@ type laneFixture struct {
 func newLaneFixture(t *testing.T) *laneFixture {
 	top := stream.New("app")
 	top.Stream(left).Repartition("spread").Process("alarm", newSilenceAlarm).LeftJoinTable(top.Table(right), withRow).To(out)
-	f := &laneFixture{fixture: newFixture(t, top, 2), format: 2, topic: "app-spread-repartition"}
-	f.order.Format = func() int { return f.format }
+	f := &laneFixture{fixture: newFixture(t, top, 2), topic: "app-spread-repartition"}
 	f.reader = f.open(1, 0)
 	return f
 }
@@ -95,7 +93,7 @@ func (f *laneFixture) report(writer int32, order, w int64) {
 
 func (f *laneFixture) deliverProgress(writer int32, w int64, p repartition.Progress) {
 	p.Task, p.Tasks, p.Watermark = writer, 2, w
-	value := repartition.ProgressRecord{Writers: []repartition.Progress{p}}.Append(nil, 2)
+	value := repartition.ProgressRecord{Writers: []repartition.Progress{p}}.Append(nil)
 	f.deliver(&kgo.Record{Value: value, Timestamp: time.UnixMilli(f.now), Headers: []kgo.RecordHeader{{Key: flow.ControlHeader}}})
 }
 
@@ -133,17 +131,20 @@ func TestReaderWaitsForItsSlowestWriterAcrossARestart(t *testing.T) {
 	require.EqualValues(t, 1, f.reader.TakeOutOfOrder())
 }
 
-func TestFormat1EmptiesTheLanesAndCommitsOldMetadata(t *testing.T) {
+func TestRecordWithoutAStampEmptiesTheLanes(t *testing.T) {
 	f := newLaneFixture(t)
 	f.write(0, 20, 0)
-	f.write(1, 10, 0)
-	f.format = 1
+	require.Empty(t, f.values("out"))
+	key, value := flow.FirstHeader(nil, nil, 10, 0)
+	headers := []kgo.RecordHeader{{Key: key, Value: value}}
+	f.deliver(&kgo.Record{Key: []byte("k"), Value: []byte("10"), Timestamp: time.UnixMilli(10), Headers: headers})
+	require.Equal(t, []string{"20", "10"}, f.values("out"))
+	require.EqualValues(t, 1, f.reader.TakeOutOfOrder())
+
 	f.restart()
-	require.NotEmpty(t, f.offsets[0].Meta.Order)
-	require.Equal(t, []string{"10", "20"}, f.values("out"))
-	for _, o := range commit(t, f.reader, 1) {
-		require.Empty(t, o.Meta.Order, o.Topic)
-	}
+	f.report(0, caughtUp, 0)
+	f.report(1, caughtUp, 0)
+	require.Empty(t, f.values("out"))
 }
 
 func TestRecordWaitsUntilEmptyLanesHaveDecidedADeadline(t *testing.T) {
@@ -325,7 +326,7 @@ func TestUnreadReportDoesNotHoldBackProgress(t *testing.T) {
 	top := stream.New("app")
 	top.Stream(left).Repartition("spread").Repartition("again").To(out)
 	f := &laneFixture{fixture: newFixture(t, top, 2), topic: "app-spread-repartition"}
-	f.order = task.OrderConfig{Format: func() int { return 2 }, Wait: 1000}
+	f.order = task.OrderConfig{Wait: 1000}
 	f.reader = f.open(1, 0)
 	f.report(0, 500, 0)
 	f.report(1, 600, 0)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -103,7 +104,7 @@ func TestBadRecordsOfInternalTopicsStopTheTask(t *testing.T) {
 			"partition 0, offset 7, key \"k\": the record was not written by this application"},
 		"number of tasks": {
 			&kgo.Record{Topic: "app-again-repartition", Offset: 8, Headers: control,
-				Value: watermark.AppendControl(nil, []watermark.Progress{{Task: 0, Tasks: 3}})},
+				Value: reportOf(watermark.Progress{Task: 0, Tasks: 3})},
 			"app-again-repartition, partition 0, offset 8: invalid watermark record (expecting 2 upstream tasks): " +
 				"watermark: upstream task 0 reports a task count of 3",
 		},
@@ -113,7 +114,7 @@ func TestBadRecordsOfInternalTopicsStopTheTask(t *testing.T) {
 			f := newFixture(t, top, 2)
 			tk := f.open(1, 0)
 			tk.Add("app-again-repartition", []*kgo.Record{c.rec}, 9)
-			_, err := tk.Step(1)
+			_, err := tk.Step(2)
 			require.ErrorContains(t, err, c.want)
 		})
 	}
@@ -150,9 +151,13 @@ func TestOffsetsNameAllInputsOrNone(t *testing.T) {
 	require.Empty(t, commit(t, tk, 1))
 	tk.Add("left", []*kgo.Record{rec("left", 0, 10)}, 1)
 	run(t, tk)
+	orderAt := func(ms int64) string {
+		return repartition.Position{Cut: repartition.Rank{Time: ms}, Order: 10, Passed: watermark.Infinite}.Encode()
+	}
+	none := watermark.None
 	require.Equal(t, []checkpoint.Offset{
-		{Topic: "left", Offset: 1, Meta: checkpoint.Meta{Partition: 10, Task: watermark.None, Fired: watermark.None}},
-		{Topic: "right", Meta: checkpoint.NoMeta},
+		{Topic: "left", Offset: 1, Meta: checkpoint.Meta{Partition: 10, Task: none, Fired: none, Order: orderAt(10)}},
+		{Topic: "right", Meta: checkpoint.Meta{Partition: none, Task: none, Fired: none, Order: orderAt(none)}},
 	}, commit(t, tk, 2))
 	require.Empty(t, commit(t, tk, 3))
 	tk.MarkWatermarkSent()

@@ -32,7 +32,6 @@ func newPairFixture(t *testing.T) *pairFixture {
 
 func newPairFixtureOf(t *testing.T, top *stream.Topology) *pairFixture {
 	f := &pairFixture{fixture: newFixture(t, top, 2)}
-	f.order.Format = func() int { return 2 }
 	f.start(0)
 	f.start(1)
 	return f
@@ -135,7 +134,6 @@ func TestOnlyAWatermarkThatClosesSomethingIsUrgent(t *testing.T) {
 		top := stream.New("app")
 		c.downstream(top.Stream(left).Repartition("again")).To(out)
 		f := newFixture(t, top, 100)
-		f.order.Format = func() int { return 2 }
 		tasks, reports := []*task.Task{f.open(0, 0)}, task.NewWatermarkWriter(f.plan, func(string) int32 { return 100 }, 200)
 		var reported []int64
 		for w := range int64(11) {
@@ -176,7 +174,6 @@ func TestWindowClosesPromptlyBesideAnIdleWriter(t *testing.T) {
 	top.Stream(left, stream.Watermarks(watermark.Bounded(0).Idle(time.Minute))).Repartition("again").
 		GroupByKey().Windowed(window.Tumbling(time.Second)).Count("counts").Queried()
 	f := newFixture(t, top, 100)
-	f.order.Format = func() int { return 2 }
 	idle, active := f.open(0, 0), f.open(0, 1)
 	for range 2 {
 		f.now += 60_000
@@ -217,7 +214,6 @@ func TestWriterThatFallsBehindReportsPromptlyToManyPartitions(t *testing.T) {
 	top := stream.New("app")
 	top.Stream(left).Repartition("again").To(out)
 	f := newFixture(t, top, 1000)
-	f.order.Format = func() int { return 2 }
 	writer := f.open(0, 0)
 	tasks, reports := []*task.Task{writer}, task.NewWatermarkWriter(f.plan, func(string) int32 { return 1000 }, 200)
 	require.NoError(t, reports.Write(tasks, f.now, f))

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -25,13 +26,22 @@ func openReader(t *testing.T, topics ...string) (tk *task.Task, report func(...w
 	in := tk.InputList()[0]
 	return tk, func(entries ...watermark.Progress) int64 {
 		r := &kgo.Record{
-			Topic: in.Topic, Offset: in.Position(), Value: watermark.AppendControl(nil, entries),
+			Topic: in.Topic, Offset: in.Position(), Value: reportOf(entries...),
 			Headers: []kgo.RecordHeader{{Key: flow.ControlHeader}},
 		}
 		tk.Add(in.Topic, []*kgo.Record{r}, r.Offset+1)
 		run(t, tk)
 		return tk.Watermark()
 	}
+}
+
+// reportOf returns the value of a watermark record in which the writers keep no order.
+func reportOf(entries ...watermark.Progress) []byte {
+	var record repartition.ProgressRecord
+	for _, p := range entries {
+		record.Writers = append(record.Writers, repartition.Unordered(p))
+	}
+	return record.Append(nil)
 }
 
 func activeAt(task int32, w int64) watermark.Progress {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -41,8 +42,12 @@ func (f *fixture) takeWatermarks(topic string) []watermark.Progress {
 			next = 0
 		}
 		require.Equal(f.t, next, r.Partition)
-		ps, err := watermark.ParseControl(r.Value)
+		record, err := repartition.ParseProgress(r.Value, nil)
 		require.NoError(f.t, err)
+		var ps []watermark.Progress
+		for _, p := range record.Writers {
+			ps = append(ps, p.Progress)
+		}
 		require.True(f.t, next == 0 || len(ps) == len(last))
 		next, last = next+1, ps
 	}
@@ -85,12 +90,14 @@ func TestWatermarkRecords(t *testing.T) {
 	require.Equal(t, []watermark.Progress{{Task: 1, Tasks: 2, Watermark: 70}}, f.takeWatermarks("app-results-repartition"),
 		"the grace period delays the watermark by 30 ms")
 
+	const newWriterInterval = 2 * 4 // ms, for two partitions
 	tasks = []*task.Task{one, two, reader}
+	f.now += newWriterInterval
 	require.Equal(t, []watermark.Progress{{Task: 0, Tasks: 2, Watermark: none}, {Task: 1, Tasks: 2, Watermark: 100}},
-		write(againTopic), "a new task is reported immediately")
+		write(againTopic), "a new task does not wait for the minimum interval")
 	f.takeWatermarks("app-results-repartition")
 
-	f.now += 999 - task.MinWatermarkInterval
+	f.now += 999 - task.MinWatermarkInterval - newWriterInterval
 	require.Nil(t, write(againTopic))
 	f.now++
 	require.Len(t, write(againTopic), 2, "an idle timeout has passed since the first report")

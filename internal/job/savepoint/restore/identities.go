@@ -109,8 +109,6 @@ func (r *restore) identityChange(ctx context.Context, n *graph.Node) (string, er
 		return "they contain the application ID", nil
 	case slices.ContainsFunc(identity.ByOffset, r.hasOtherOffsets):
 		return "its input has other offsets than it had", nil
-	case isRepartitioned && r.job.RepartitionFormat == 1:
-		return "repartition format 1 identifies records by their offsets, which a restore changes", nil
 	}
 	for _, release := range r.releasesOf(n) {
 		if isRepartitioned && release.Identities == nil {

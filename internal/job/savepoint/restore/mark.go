@@ -189,9 +189,7 @@ func (r *restore) commit(ctx context.Context) error {
 		done := *inv.Restoring
 		done.Created = slices.Sorted(maps.Values(ids))
 		restored.Control = inventory.Control{Generation: inv.Generation, Restored: &done, History: r.history(inv.History)}
-		if r.job.RepartitionFormat != 1 {
-			restored.Identities = r.plan.IdentityPaths()
-		}
+		restored.Identities = r.plan.IdentityPaths()
 		restored.FilledDatabases = inv.FilledDatabases
 		if r.opts.Holder != "" {
 			if !inv.IsHeldBy(r.opts.Holder) {

@@ -54,7 +54,7 @@ func (c *Converter) convertInFlight(rec Record) (out Record, to targets, err err
 	// some of its keys have higher numbers, so their records rank later.
 	if writersChange && !isSplit(r.Plan.Writer(n), c.saved.Topic.Writers, r.Layout.Tasks(r.Plan.Writer(n))) {
 		rec.Headers = slices.Clone(rec.Headers)
-		repartition.ToFormat1(&kgo.Record{Headers: rec.Headers})
+		repartition.RemoveStamp(&kgo.Record{Headers: rec.Headers})
 	}
 	switch {
 	case isPartial && erasing != nil:

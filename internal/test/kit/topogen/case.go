@@ -30,7 +30,6 @@ type Conditions struct {
 	Workers       int           // 0 is the same as 1
 	Commits       time.Duration // the commit interval; 0 is the default
 	Seed          uint64        // for the remaining choices of a run
-	Format        int           // the repartition format; 0 is the default
 	Combining     Combining
 
 	// For an Ordered job.

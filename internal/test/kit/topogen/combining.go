@@ -41,7 +41,7 @@ func GenerateCombining(seed uint64) Case {
 	for attempt := range uint64(1 << 16) {
 		c := generate(seed<<16+seed+attempt, pairs, (*generator).chooseConditions)
 		plan, err := hooks.PlanOf(c.Final().Topology(), "")
-		if err == nil && c.Format != 1 && slices.ContainsFunc(plan.Nodes, func(n *graph.Node) bool { return n.Combined != nil }) {
+		if err == nil && slices.ContainsFunc(plan.Nodes, func(n *graph.Node) bool { return n.Combined != nil }) {
 			return c
 		}
 	}

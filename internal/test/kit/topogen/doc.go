@@ -11,7 +11,7 @@
 // A new operator needs an Op and a rule in package batch, a case in the builder, and parameters in randomNode.
 //
 // The conditions that must not matter are: transactional, aborted, compacted and undecodable input; a backlog or live input; brokers at
-// different distances; both transaction protocols; both repartition formats; commit intervals from 2 ms to 3 s; short queues; a crash;
+// different distances; both transaction protocols; commit intervals from 2 ms to 3 s; short queues; a crash;
 // and an inserted Repartition, MapDurable or topic. Combining is on, off, or switched at random between commits. Results that are due
 // must appear within a bounded simulated time.
 //
@@ -22,7 +22,7 @@
 //
 //	WEIR_CASES=10000 go test ./internal/test/kit/topogen -run TestOrdered -v
 //
-// These jobs use format 2 of repartition topics, and have folds, re-keyed lookups, and timers that each record resets. Package batch
+// These jobs have folds, re-keyed lookups, and timers that each record resets. Package batch
 // sorts the whole input of each task, and so computes the result of a replay.
 //
 // Package batch cannot compute every sink. It cannot compute some results at the end of a bounded run, the changes of foreign-key joins

@@ -74,7 +74,7 @@ func (g *generator) chooseConditions(seed uint64) {
 		Live: !g.GoesIdle() && g.oneIn(3), Transactional: g.oneIn(2), Aborted: g.oneIn(4), Compacted: g.oneIn(4), Skipped: g.oneIn(4),
 		Distant: g.oneIn(3), Crash: g.oneIn(4), Workers: pick(g.rng, 1, 1, 2), Seed: seed,
 		Commits: time.Millisecond * pick[time.Duration](g.rng, 2, 10, 100, 100, 500, 3000), Kafka3: seed%3 == 0, ShortQueues: seed%5 < 2,
-		Format: min(2, 1+int(batch.Mix(int64(seed), 1)%4)), Combining: Combining(batch.Mix(int64(seed), 2) % 3),
+		Combining: Combining(batch.Mix(int64(seed), 2) % 3),
 	}
 	if g.Compacted = g.Compacted && !g.Live; g.oneIn(4) || g.Ending == batch.Advance && g.oneIn(2) {
 		g.skew = week

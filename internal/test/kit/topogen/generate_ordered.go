@@ -31,7 +31,7 @@ func GenerateOrderedLive(seed uint64) Case {
 
 func (g *generator) chooseOrdered(seed uint64) {
 	g.chooseConditions(seed)
-	g.Ordered, g.Format, g.Live = true, 2, false
+	g.Ordered, g.Live = true, false
 	if g.GoesIdle() && !g.oneIn(4) { // an idle timeout leaves no deadline ordered
 		g.Ending = batch.Heartbeat
 	}

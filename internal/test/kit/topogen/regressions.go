@@ -26,7 +26,7 @@ var Regressions = map[string]Case{
 				{Source: 2, Key: "a", Time: 1076, Payload: 665},
 			},
 		},
-		Conditions: Conditions{Transactional: true, Format: 2},
+		Conditions: Conditions{Transactional: true},
 	},
 	"the last results of a global window rank after the deadlines before them": {
 		Job: batch.Job{
@@ -48,7 +48,6 @@ var Regressions = map[string]Case{
 				{Key: "b", Time: 1157, Payload: 378},
 			},
 		},
-		Conditions: Conditions{Format: 2},
 	},
 	"a row that the last record of a bounded run writes in the past expires": {Job: batch.Job{
 		Partitions: 2, Ending: "bounded", Ordered: true,
@@ -159,7 +158,7 @@ var Regressions = map[string]Case{
 			{Op: "deduplicate", In: []int{2}, A: 4},
 		},
 		Records: []batch.Input{{Key: "e", Time: 1005}, {Key: "c", Time: 1005}},
-	}, Conditions: Conditions{Format: 2}},
+	}},
 	"the stamp of an update does not make the next update late": {Job: batch.Job{
 		Partitions: 1, Ending: "heartbeat", Ordered: true,
 		Nodes: []batch.Node{
@@ -169,7 +168,7 @@ var Regressions = map[string]Case{
 			{Op: "sort-by-time", In: []int{2}},
 		},
 		Records: []batch.Input{{Key: "a", Time: 1001}, {Key: "b", Time: 1004}},
-	}, Conditions: Conditions{Format: 2}},
+	}},
 	"a table update is not late for a window of its task": {Job: batch.Job{
 		Partitions: 1, Ending: "idle",
 		Nodes: []batch.Node{

@@ -44,10 +44,7 @@ func (c Case) smaller() iter.Seq[Case] {
 
 func (c Case) simplifications() (changes []func(*Case)) {
 	add := func(change func(*Case)) { changes = append(changes, change) }
-	add(func(s *Case) { s.Conditions = Conditions{Format: s.Format} })
-	if !c.Ordered {
-		add(func(s *Case) { s.Format = 0 })
-	}
+	add(func(s *Case) { s.Conditions = Conditions{} })
 	for i := len(c.Nodes) - 1; i >= 0; i-- {
 		if c.Consumers(i) == nil {
 			add(func(s *Case) { s.remove(i, -1) })

@@ -117,9 +117,6 @@ func options(c Case) []streamtest.Option {
 		streamtest.Partitions(c.Partitions), streamtest.Workers(max(c.Workers, 1)), streamtest.Seed(c.Seed),
 		streamtest.Clock(time.UnixMilli(batch.LoadTime)), streamtest.CommitEvery(1 + int(c.Commits/(50*time.Millisecond))),
 	}
-	if c.Format > 0 {
-		opts = append(opts, streamtest.RepartitionFormat(c.Format))
-	}
 	if c.Transactional || c.Aborted {
 		opts = append(opts, streamtest.TransactionalInput())
 	}

@@ -50,10 +50,10 @@ func TestPlannerCombinesOnlyWhereNothingObservesIt(t *testing.T) {
 	}
 }
 
-func TestBacklogIsCombinedOnlyInTransactionsOfFormat2(t *testing.T) {
+func TestBacklogIsCombinedOnlyInTransactions(t *testing.T) {
 	const records, keys = 5000, 2
 	for name, cfg := range map[string]stream.Config{
-		"default": {}, "format 1": {RepartitionFormat: 1}, "at least once": {Guarantee: stream.AtLeastOnce},
+		"default": {}, "at least once": {Guarantee: stream.AtLeastOnce},
 	} {
 		t.Run(name, kafkatest.Simulated(func(t *testing.T) {
 			c, sent := newCluster(t), &traffic{}

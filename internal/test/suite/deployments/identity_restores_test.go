@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/event/saga"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
-	"github.com/weirstream/weir/internal/test/kit/apptest"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
@@ -57,30 +59,44 @@ func viaFinals(s chargeInput) chargeInput {
 		MapRecord(func(r stream.Record[string, int64]) int64 { return r.Value }).Repartition("a")
 }
 
+// forgetIdentities leaves the inventory as a job does that identifies records by their offsets.
+func (a *agency) forgetIdentities() {
+	log := inventory.Log{Topic: inventory.TopicOf(app), Options: []kgo.Opt{kgo.SeedBrokers(a.addrs...), kgo.Dialer(kafkatest.Dial)}}
+	_, _, err := log.Update(a.t.Context(), func(inv *inventory.Inventory) (*inventory.Inventory, error) {
+		next := *inv
+		next.Identities = nil
+		return &next, nil
+	})
+	require.NoError(a.t, err)
+}
+
 func TestRestoreKeepsIdempotencyKeysOrNeedsConsent(t *testing.T) {
 	for name, c := range map[string]struct {
 		before, after func(chargeInput) chargeInput
-		format        int
+		isUnrecorded  bool // the inventory lacks the identities
 		fork, refusal string
 	}{
 		"repartitions":    {before: viaTwoTopics, after: viaTwoTopics},
 		"final results":   {before: viaFinals, after: viaFinals},
 		"updates":         {before: viaUpdates, after: viaUpdates, refusal: "depends on other records"},
 		"new repartition": {before: stream.Identity[chargeInput], after: viaTwoTopics, refusal: "had another EventID, Repartition"},
-		"format 1":        {before: viaTwoTopics, after: viaTwoTopics, format: 1, refusal: "by their offsets"},
+		"unknown":         {before: viaTwoTopics, after: viaTwoTopics, isUnrecorded: true, refusal: "by their offsets"},
 		"fork":            {before: viaTwoTopics, after: viaTwoTopics, fork: "copy", refusal: "application ID"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulateAgency(t, func(t *testing.T, a *agency) {
 				var log keyLog
 				before, after := log.chargeAfter(c.before), log.chargeAfter(c.after)
-				a.run = apptest.Start(t, a.build(before, func(cfg *stream.Config) { cfg.RepartitionFormat = c.format }).Run)
+				a.start(before)
 				pay := func(minute int) []string {
 					a.send("in", minute, "ann=1", "bob=2", "cat=3", "dan=4")
 					<-time.After(10 * time.Second)
 					return log.take()
 				}
 				pay(0)
+				if c.isUnrecorded {
+					a.forgetIdentities()
+				}
 				o := restore.Options{Savepoint: a.savepoint(before), ReplayOutputs: true}
 				first := pay(10)
 				require.Len(t, first, 4)
@@ -98,7 +114,7 @@ func TestRestoreKeepsIdempotencyKeysOrNeedsConsent(t *testing.T) {
 				a.settle()
 				second := log.take()
 				require.Len(t, second, 4)
-				require.Equal(t, c.refusal == "", slices.Equal(first, second))
+				require.Equal(t, c.refusal == "" || c.isUnrecorded, slices.Equal(first, second))
 			})
 		})
 	}

@@ -93,7 +93,7 @@ func newFixture(t *testing.T) *fixture {
 	log := &apptest.Log{}
 	log.ShowOnFailure(t)
 	f.config = stream.Config{
-		Brokers: f.addrs, Client: []kgo.Opt{kgo.Dialer(kafkatest.Dial)}, Workers: 1, RepartitionFormat: 2, StateDir: t.TempDir(),
+		Brokers: f.addrs, Client: []kgo.Opt{kgo.Dialer(kafkatest.Dial)}, Workers: 1, StateDir: t.TempDir(),
 		Logger: log.Logger(), Metrics: f.metrics, OnError: stream.DeadLetter("failed"),
 	}
 	return f

@@ -3,7 +3,6 @@ package lanes
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"slices"
 	"sync/atomic"
@@ -14,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/spill"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/internal/runtime/hooks"
@@ -132,26 +130,6 @@ func TestRedriveIntoOrderedTopic(t *testing.T) {
 	})
 }
 
-func TestReturnToFormat1EmptiesLanes(t *testing.T) {
-	kafkatest.Simulate(t, func(t *testing.T) {
-		f := newFixture(t)
-		f.startSkewed().Stop()
-		f.config.RepartitionFormat = 1
-		f.start()
-		f.awaitOutput(150)
-		kafkatest.Eventually(t, deadline, func() error { // also of a source without new records
-			for _, o := range kafkatest.CommittedOffsets(t, f.addrs, app).Sorted() {
-				if meta, err := checkpoint.DecodeMeta(o.Metadata); err != nil || meta.Order != "" {
-					return fmt.Errorf("an earlier version cannot read the metadata of %s, partition %d (%v)", o.Topic, o.Partition, err)
-				}
-			}
-			return nil
-		})
-		f.stopAt.Store(0)
-		f.requireEachOnce(200)
-	})
-}
-
 func TestOrderWaitOrdersLiveLookup(t *testing.T) {
 	kafkatest.Simulate(t, func(t *testing.T) {
 		f := newFixture(t)
@@ -162,10 +140,7 @@ func TestOrderWaitOrdersLiveLookup(t *testing.T) {
 		}
 		rekey("in").JoinTable(rekey("rows").ToTable("table"), func(_, row string) string { return row }).
 			To(stream.NewTopic("out", serde.String, serde.String))
-		f.config.RepartitionFormat, f.config.OrderWait = 1, 3*time.Second
-		_, err := top.Build(f.config)
-		require.ErrorContains(t, err, "remove one of the two settings")
-		f.config.RepartitionFormat = 0
+		f.config.OrderWait = 3 * time.Second
 		built, err := top.Build(f.config)
 		require.NoError(t, err)
 		apptest.Start(t, built.Run)

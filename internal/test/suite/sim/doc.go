@@ -36,8 +36,7 @@
 //   - With other live input, the output must equal the model's, or weir_records_out_of_order_total must be above zero.
 //
 // That counter may rise in any run that has feedback topics, MapDurable, idle timeouts, a changed partition count, or a timer that
-// reads the watermark in a long gap. The tests continue after a failure, and print totals. -sim.for 10m limits their time. With
-// -sim.format 1, they fail.
+// reads the watermark in a long gap. The tests continue after a failure, and print totals. -sim.for 10m limits their time.
 //
 // # Disturbances
 //

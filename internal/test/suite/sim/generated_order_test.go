@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -23,8 +22,6 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/topogen"
 	"github.com/weirstream/weir/serde"
 )
-
-var format = flag.Int("sim.format", 0, "repartition format of all generated cases; with 1, the tests of order must fail")
 
 // TestOrderedBacklog runs jobs that depend on the order across partitions, on input that is complete when they start.
 func TestOrderedBacklog(t *testing.T) {

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -292,10 +291,7 @@ func (r *caseRun) launch(a topogen.App, index int, disk *vfs.MemFS, run func(*st
 	}
 	cfg := stream.Config{
 		Brokers: r.broker.ListenAddrs(), Instance: fmt.Sprint("p", index), StateDir: a.Name, Workers: max(r.Workers, 1), MemoryLimit: 16 << 20,
-		CommitInterval: r.Commits, Logger: r.log.Logger().With("app", a.Name, "on", index), RepartitionFormat: cmp.Or(*format, r.Format),
-	}
-	if cfg.RepartitionFormat != 1 {
-		cfg.OrderWait = r.OrderWait
+		CommitInterval: r.Commits, Logger: r.log.Logger().With("app", a.Name, "on", index), OrderWait: r.OrderWait,
 	}
 	if r.Ordered {
 		cfg.Metrics = r.counters.newRegistry()

@@ -98,7 +98,7 @@ func runInChild(t *testing.T, from, end, delays uint64) (out string, reached uin
 	// Disabling the timeout lets the runtime detect deadlocks. GOMAXPROCS=1 minimizes nondeterminism.
 	c := exec.CommandContext(t.Context(), self, "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=0", "-test.failfast",
 		fmt.Sprint("-sim.seed=", from), fmt.Sprint("-sim.log=", *log),
-		fmt.Sprint("-sim.delays=", delays), fmt.Sprint("-sim.shrink=", *shrink), fmt.Sprint("-sim.format=", *format))
+		fmt.Sprint("-sim.delays=", delays), fmt.Sprint("-sim.shrink=", *shrink))
 	c.Env = append(os.Environ(), childEnv+"=1", "GOMAXPROCS=1", fmt.Sprint(tier.CasesEnv, "=", end-from))
 	text, err := c.CombinedOutput()
 	reached = from
