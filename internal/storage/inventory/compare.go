@@ -153,12 +153,7 @@ func (c *comparer) compareTopic(name string, t Topic, partitions int32) {
 		c.compareContents(&change, &t, stored)
 	}
 	isDeployed := len(c.stored.Inputs) > 0 || c.stored.Outline != nil || c.facts.Stateless
-	switch {
-	case c.mayBeAbsent(change.Node):
-		if !stored.isTracked() {
-			t.Partitions = 0
-		}
-	case t.Role != DatabaseLog && isDeployed && (!recorded || stored.Unused != nil):
+	if t.Role != DatabaseLog && isDeployed && (!recorded || stored.Unused != nil) {
 		c.stopFor(&change, "%s is not part of the deployed version", change.subject())
 	}
 	if len(change.Migrate) == 0 { // the fields of a new type hold the old values, so a rollback must not drop them
@@ -350,7 +345,7 @@ func (c *comparer) compareStructure(p *graph.Plan) {
 			}
 		}
 	}
-	if len(c.stops) == 0 && c.stored.Structure != "" && !hasStructure(p, c.stored.Structure) {
+	if len(c.stops) == 0 && c.stored.Structure != "" && c.stored.Structure != StructureOf(p) {
 		c.stopFirst(otherTasks)
 	}
 	if len(c.stops) == 0 && c.stored.Aliases != "" && c.stored.Aliases != c.Next.Aliases {

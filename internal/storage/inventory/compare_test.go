@@ -107,7 +107,7 @@ func TestNewWindowFieldDoesNotHoldUpAnUpgrade(t *testing.T) {
 	stored.Outline = nil
 	c := storing[noted]().compare(t, stored, Facts{})
 	require.NoError(t, c.StartErr())
-	require.Empty(t, c.Exclusive)
+	require.Equal(t, StopFirst, c.Verdict)
 }
 
 func TestCompareVerdicts(t *testing.T) {

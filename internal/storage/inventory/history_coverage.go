@@ -96,6 +96,14 @@ func (c *comparer) hasGap(store *Change) bool {
 		slices.ContainsFunc(c.plan.RecordSources(store.Node), func(source *graph.Node) bool { return c.hasMissed(store, source.Topic) })
 }
 
+// mayBeAbsent reports whether n is an optional store upstream of a deployed table, which stays correct if the store has a gap.
+func (c *comparer) mayBeAbsent(n *graph.Node) bool {
+	return n.IsOptional() && slices.ContainsFunc(c.plan.SubOf(n).Stores, func(table *graph.Node) bool {
+		_, isDeployed := c.deployed(table)
+		return isDeployed && slices.Contains(table.Parents, n)
+	})
+}
+
 // hasMissed reports whether the application has read a topic without a store. Offsets outlive both the releases that have committed
 // them and their stores, and a source is not read again for a new consumer.
 func (c *comparer) hasMissed(store *Change, topic string) bool {

@@ -106,9 +106,7 @@ func (o *Outline) Continuing(earlier *Outline) *Outline {
 // hasTasksOf reports whether the sub-topologies of p have the same stores and inputs. The topics of a pattern may come and go.
 func (o *Outline) hasTasksOf(p *graph.Plan) bool {
 	return slices.EqualFunc(o.Subs, p.Subs, func(was SubOutline, is *graph.Sub) bool {
-		hasMoved := func(n *graph.Node) bool {
-			return !n.IsOptional() && !slices.Contains(was.Changelogs, p.ChangelogTopic(n))
-		}
+		hasMoved := func(n *graph.Node) bool { return !slices.Contains(was.Changelogs, p.ChangelogTopic(n)) }
 		return !slices.ContainsFunc(is.Stores, hasMoved) && (p.ReadsPattern(is) || slices.Equal(was.Inputs, sourceTopics(p, is)))
 	})
 }

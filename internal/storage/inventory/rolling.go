@@ -58,10 +58,9 @@ func (c *comparer) stopFor(topic *Change, format string, args ...any) {
 	c.stops = append(c.stops, stop{reason: fmt.Sprintf(format, args...), statement: topic.statement})
 }
 
-// excludeDeployed is stopFor for a difference that the consumer group would accept. A version of Weir without outlines has other
-// fields in Weir's own types, which must not keep an unchanged job from rolling.
+// excludeDeployed is stopFor for a difference that the consumer group would accept.
 func (c *comparer) excludeDeployed(topic *Change, format string, args ...any) {
-	c.stops = append(c.stops, stop{fmt.Sprintf(format, args...), topic.statement, c.stored.Outline != nil})
+	c.stops = append(c.stops, stop{reason: fmt.Sprintf(format, args...), statement: topic.statement, isExclusive: true})
 }
 
 // reportStops sets Reasons and Exclusive. A restore stops the application in any case.

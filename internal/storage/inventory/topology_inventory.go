@@ -123,10 +123,6 @@ func restoredInputs(p *graph.Plan) []string {
 // StructureOf returns a hash of what the members of a group must agree on: the inputs and stores of each sub-topology.
 // It leaves out topics that match a pattern, which instances agree on while they run.
 func StructureOf(p *graph.Plan) string {
-	return structureWithout(p, func(*graph.Node) bool { return false })
-}
-
-func structureWithout(p *graph.Plan, omits func(store *graph.Node) bool) string {
 	var lines []string
 	for _, s := range p.Subs {
 		for _, n := range s.Sources {
@@ -135,9 +131,7 @@ func structureWithout(p *graph.Plan, omits func(store *graph.Node) bool) string 
 			}
 		}
 		for _, n := range s.Stores {
-			if !omits(n) {
-				lines = append(lines, fmt.Sprintln(s.ID, "stores", n.Name))
-			}
+			lines = append(lines, fmt.Sprintln(s.ID, "stores", n.Name))
 		}
 	}
 	slices.Sort(lines)
