@@ -90,7 +90,7 @@ func (d *deployment) run(ctx context.Context) (_ *inventory.Deployment, err erro
 	if err := tables.Await(ctx); err != nil {
 		return nil, err
 	}
-	if err := tables.RefuseEmptied(ctx, d.staleTables()); err != nil {
+	if err := d.refuseEmptiedTables(ctx, tables); err != nil {
 		return nil, err
 	}
 	if err := d.retry(ctx, func() error { return d.topics.CreateInventory(ctx) }); err != nil {
@@ -126,6 +126,21 @@ func (d *deployment) staleTables() []inventory.StaleTable {
 		return nil
 	}
 	return d.comparison.StaleTables
+}
+
+// refuseEmptiedTables refuses a backfill that is to refill an empty table, but cannot write to it.
+func (d *deployment) refuseEmptiedTables(ctx context.Context, tables database.ViewCheck) error {
+	for _, t := range d.staleTables() {
+		if !t.IsRequested {
+			continue
+		}
+		if isEmptied, err := tables.HasLostRows(ctx, t.Sink); err != nil {
+			return err
+		} else if isEmptied {
+			return &inventory.RefusedError{Err: t.Refusal("lacks the results that were written to it")}
+		}
+	}
+	return nil
 }
 
 // newRecord continues an interrupted deployment of the same release, so that its ID stays valid.

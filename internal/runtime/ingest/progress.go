@@ -78,7 +78,7 @@ func (p Progress) EditedStatements(ctx context.Context) ([]string, error) {
 	if isDenied(err) {
 		return nil, nil
 	}
-	return deployed.EditedStatements(p.Plan), err
+	return inventory.EditedStatements(deployed, p.Plan), err
 }
 
 func isDenied(err error) bool {

@@ -57,25 +57,17 @@ func (c ViewCheck) Table(ctx context.Context, n *graph.Node) error {
 	return n.Database.CheckRows(ctx, w)
 }
 
-// RefuseEmptied refuses a backfill that is to refill an empty table, but cannot write to it. It follows Await.
-func (c ViewCheck) RefuseEmptied(ctx context.Context, tables []inventory.StaleTable) error {
-	for _, t := range tables {
-		if !t.IsRequested || t.Sink.Database.Losses == nil {
-			continue
-		}
-		var loss tablehooks.Loss
-		err := RetryOutages(ctx, c.Log, t.Sink, func() (err error) {
-			loss, err = findLoss(ctx, c.Plan, t.Sink)
-			return classify(err)
-		})
-		if err != nil {
-			return err
-		}
-		if loss != tablehooks.NoLoss {
-			return &inventory.RefusedError{Err: t.Refusal("lacks the results that were written to it")}
-		}
+// HasLostRows reports whether the table of a sink lacks rows that were written to it. It follows Await.
+func (c ViewCheck) HasLostRows(ctx context.Context, sink *graph.Node) (bool, error) {
+	if sink.Database.Losses == nil {
+		return false, nil
 	}
-	return nil
+	var loss tablehooks.Loss
+	err := RetryOutages(ctx, c.Log, sink, func() (err error) {
+		loss, err = findLoss(ctx, c.Plan, sink)
+		return classify(err)
+	})
+	return loss != tablehooks.NoLoss, err
 }
 
 // hasAny reports whether one of some topics exists.

@@ -36,7 +36,7 @@ func (c *comparer) usableNodes() map[int]bool {
 	usable := map[int]bool{}
 	for _, n := range c.plan.Nodes {
 		_, ok := c.deployed(n)
-		usable[n.ID] = ok && (n.IsSink() || !c.entryOf(n).isRedefined(n))
+		usable[n.ID] = ok && (n.IsSink() || !c.entryOf(n).IsRedefined(n))
 	}
 	return usable
 }
@@ -69,7 +69,7 @@ func (c *comparer) entryOf(n *graph.Node) Topic {
 func (c *comparer) deployed(n *graph.Node) (revision int, ok bool) {
 	switch {
 	case n.IsSink():
-		return c.stored.Outline.sink(sinkKey(n))
+		return c.stored.Outline.Sink(SinkKey(n))
 	case n.Kind == graph.Stateful || n.Kind == graph.RepartitionSink:
 		if t := c.entryOf(n); t.Role != "" && t.Unused == nil {
 			return t.Revision, true
@@ -103,7 +103,7 @@ func (c *comparer) selectBackfill() {
 	}
 	outline := c.stored.Outline
 	c.Backfill = c.plan.Select(pending, existing, func(n *graph.Node) bool {
-		return outline != nil && outline.Timing[timingKey(n)] == c.plan.Timing(n)
+		return outline != nil && outline.Timing[TimingKey(n)] == c.plan.Timing(n)
 	})
 	c.Backfill.Skipped = c.skippedWindows()
 	c.Variants = append(c.Variants, Variant{Plan: c.plan.WithoutBackfills, advice: NoBackfillRemedy})
@@ -260,7 +260,7 @@ func (c *comparer) sinksOfOtherWindows(s *graph.Selection, store *graph.Node) []
 func (c *comparer) checkHeldUpdates(store *graph.Node) {
 	const problem = "%s delays the updates of a table, and a backfill would not hold back the same ones"
 	switch unfilled := c.Backfill.Unfilled(store); {
-	case len(stampOf(store).Timers) == 0 || !c.plan.FoldsUpdates(store) || len(unfilled) == 0:
+	case len(StampOf(store).Timers) == 0 || !c.plan.FoldsUpdates(store) || len(unfilled) == 0:
 	case len(unfilled) == 1 && unfilled[0] == store:
 		c.refuseBackfill(problem, c.SubjectOf(store)).Advise(c.backfillRemedy(store).For("to fill it too"))
 	default:

@@ -20,7 +20,7 @@ func (c *comparer) compareOffsets(p *graph.Plan, tasks []int32) {
 	}
 	c.Next.Adopted = nil
 	for _, s := range p.Subs {
-		inputs, byTask := sourceTopics(p, s), make([][]checkpoint.Offset, tasks[s.ID])
+		inputs, byTask := SourceTopics(p, s), make([][]checkpoint.Offset, tasks[s.ID])
 		for _, o := range c.facts.Offsets {
 			if o.Offset >= 0 && int(o.Partition) < len(byTask) && slices.Contains(inputs, o.Topic) {
 				byTask[o.Partition] = append(byTask[o.Partition], o)
@@ -75,7 +75,7 @@ func (c *comparer) knowsWatermark(p *graph.Plan, s *graph.Sub, task string, offs
 	}
 	// A task without input never commits, so a job can run indefinitely on offsets that an earlier version of Weir accepted.
 	position := fmt.Sprintf("%s/%d@%d", offsets[0].Topic, partition, offsets[0].Offset)
-	if c.stored.Topics[p.ChangelogTopic(s.Stores[i])].isTracked() && !slices.Contains(c.stored.Adopted, position) {
+	if isTracked(c.stored.Topics[p.ChangelogTopic(s.Stores[i])]) && !slices.Contains(c.stored.Adopted, position) {
 		return false
 	}
 	c.Next.Adopted = append(c.Next.Adopted, position)
@@ -89,7 +89,7 @@ func (c *comparer) knowsWatermark(p *graph.Plan, s *graph.Sub, task string, offs
 func (c *comparer) compareGrace(topic string, n *graph.Node, byTask [][]checkpoint.Offset) {
 	stored := c.stored.Topics[topic]
 	i := slices.IndexFunc(c.Changes, func(change Change) bool { return change.Stored == topic })
-	if i < 0 || c.Changes[i].Action == Backfilled || !stored.isTracked() || stored.Grace == n.Grace || n.Store.Window == "" {
+	if i < 0 || c.Changes[i].Action == Backfilled || !isTracked(stored) || stored.Grace == n.Grace || n.Store.Window == "" {
 		return
 	}
 	change, was, is := &c.Changes[i], time.Duration(stored.Grace)*time.Millisecond, time.Duration(n.Grace)*time.Millisecond

@@ -18,8 +18,8 @@ import (
 // task count of each sub-topology. It is a pure function; plan, doctor, startup and restore all decide by it.
 func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparison {
 	c := newComparer(p.App, stored, f)
-	c.plan, c.nodes, c.drops = p, nodesOf(p), slices.Concat(p.Dropped, f.Drop)
-	c.statements, c.Next.Statements = statementsOf(p, c.stored), definitionsOf(p)
+	c.plan, c.nodes, c.drops = p, NodesOf(p), slices.Concat(p.Dropped, f.Drop)
+	c.statements, c.Next.Statements = statementsOf(p, c.stored), DefinitionsOf(p)
 	c.Next.DeadLetters, c.language = p.DeadLetterTopics(), p.Language()
 	c.selectBackfill()
 	want := Of(p, tasks)
@@ -43,7 +43,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *Inventory, f Facts) *Comparis
 	if !f.Savepoint {
 		c.Next.Edits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.stored.Edits, p.EditTopics()))))
 		c.Next.Aliases = AliasesOf(p)
-		c.Next.releaseReservations()
+		c.Next.ReleaseReservations()
 		c.checkRestoreMark()
 		c.compareStructure(p)
 		c.compareFilledSinks()
@@ -69,11 +69,11 @@ type comparer struct {
 
 func newComparer(app string, stored *Inventory, f Facts) *comparer {
 	f.App = cmp.Or(f.App, app)
-	c := &comparer{app: app, stored: stored.clone(), facts: f}
+	c := &comparer{app: app, stored: stored.Clone(), facts: f}
 	c.Changes, c.historyLossOf = []Change{}, c.historyLoss
 	c.StoredKeyOf = func(store *graph.Node) string { return c.entryOf(store).Key }
-	if c.Next = stored.clone(); f.Savepoint {
-		c.Next = (*Inventory)(nil).clone()
+	if c.Next = stored.Clone(); f.Savepoint {
+		c.Next = (*Inventory)(nil).Clone()
 	}
 	return c
 }
@@ -202,9 +202,9 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 	if stored.Format <= store.Format && c.compareSignature(change, stored) {
 		return
 	}
-	cause, _ := t.encodingProblem(change, stored)
+	cause, _ := encodingProblem(*t, change, stored)
 	mismatch := cause != ""
-	if empty && mismatch && c.facts.Savepoint && t.Role == stored.Role && stored.placesLike(*t) {
+	if empty && mismatch && c.facts.Savepoint && t.Role == stored.Role && stored.PlacesLike(*t) {
 		change.Action, change.Stored = StartsEmpty, ""
 		return
 	}
@@ -216,8 +216,8 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 		change.note("converted by Migrate at %s", m.Where)
 		c.Restores = append(c.Restores, fmt.Sprintf("%s holds values of the old type of the Migrate call at %s", change.subject(), m.Where))
 	}
-	stored = t.migrated(stored, change.Migrate)
-	if cause, remedies := t.encodingProblem(change, stored); cause != "" {
+	stored = migrated(*t, stored, change.Migrate)
+	if cause, remedies := encodingProblem(*t, change, stored); cause != "" {
 		change.refuse("%s", cause).Advise(remedies...)
 	} else if !empty {
 		change.compareKeys(*t, stored)
@@ -234,7 +234,7 @@ func (c *comparer) compareContents(change *Change, t *Topic, stored Topic) {
 		change.note("unused since %s, so it lacks the records processed since", stored.Unused.Format(unusedLayout))
 	}
 	c.compareWriters(change, *t, stored)
-	t.carryOver(stored, empty)
+	carryOver(t, stored, empty)
 	c.trackDropped(change, t)
 }
 
@@ -266,7 +266,7 @@ func (c *comparer) compareOrphans() {
 		c.statements.addOrphan(&change, c.stored)
 		// Earlier versions of Weir abandoned stores without asking, and may not have run long enough to set Unused. If the topology
 		// adds no store in return, it may be the very one that has been running.
-		abandonedEarlier := t.Unused != nil || !t.isTracked() && !addsStore
+		abandonedEarlier := t.Unused != nil || !isTracked(t) && !addsStore
 		switch {
 		case c.dropped(&change, ""), c.droppedWithStatement(&change):
 			change.Action = Dropped
@@ -325,12 +325,12 @@ func (c *comparer) checkRestoreMark() {
 func (c *comparer) compareStructure(p *graph.Plan) {
 	const otherTasks = "the sub-topologies have other inputs or stores, or another order"
 	if c.stored.Inputs == nil { // the deployed version has yet to commit all its offsets
-		if was := c.stored.Outline; was != nil && len(c.stops) == 0 && !was.hasTasksOf(p) {
+		if was := c.stored.Outline; was != nil && len(c.stops) == 0 && !hasTasksOf(was, p) {
 			c.stopFirst(otherTasks)
 		}
 		return
 	}
-	inputs, external := inputsOf(p), func(topic string) bool { return c.nodes[topic] == nil && c.stored.Topics[topic].Role == "" }
+	inputs, external := InputsOf(p), func(topic string) bool { return c.nodes[topic] == nil && c.stored.Topics[topic].Role == "" }
 	for _, n := range p.Nodes {
 		if n.Kind == graph.Source && !n.Matched && !c.stored.Knows(n.Topic) {
 			c.stopFirst("topic %s is a new input", n.Topic)

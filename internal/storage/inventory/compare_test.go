@@ -92,7 +92,7 @@ func fromNow(_ *graph.Graph, n *graph.Node) {
 
 // rewrittenByEarlierWeir removes the fields that releases up to 535911c do not know.
 func rewrittenByEarlierWeir(inv *Inventory) *Inventory {
-	inv = inv.clone()
+	inv = inv.Clone()
 	inv.Structure, inv.Aliases, inv.Adopted = "", "", nil
 	for name, t := range inv.Topics {
 		t.Partitions, t.Grace, t.Shapes, t.KeyShapes, t.Coverage, t.Stamp = 0, 0, nil, nil, nil, nil

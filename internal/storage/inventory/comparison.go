@@ -197,7 +197,7 @@ func (c *Comparison) RequireStop(reason string) {
 
 // Restored returns the inventory to write after a savepoint was restored for the topology p. ids holds the new topic IDs.
 func (c *Comparison) Restored(p *graph.Plan, ids map[string]string) *Inventory {
-	inv := fromTopics(p, maps.Clone(c.Next.Topics), ids)
+	inv := FromTopics(p, maps.Clone(c.Next.Topics), ids)
 	inv.Outline = c.Next.Outline
 	return inv
 }

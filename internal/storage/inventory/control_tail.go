@@ -93,7 +93,7 @@ func (t *Tail) SetPause(ctx context.Context, change func(*Pause) *Pause) error {
 		if current == nil {
 			return nil, errNoInventory
 		}
-		next := current.clone()
+		next := current.Clone()
 		next.Pause = change(current.Pause)
 		return next, nil
 	})
@@ -103,7 +103,7 @@ func (t *Tail) SetPause(ctx context.Context, change func(*Pause) *Pause) error {
 // its own result, and must then leave it alone.
 func (t *Tail) SetControl(ctx context.Context, change func(*Control) error) error {
 	return t.update(ctx, func(current *Inventory) (*Inventory, error) {
-		next := current.clone()
+		next := current.Clone()
 		return next, change(&next.Control)
 	})
 }
@@ -119,7 +119,7 @@ func (t *Tail) update(ctx context.Context, apply func(*Inventory) (*Inventory, e
 		return err
 	}
 	// Rewriting a record with a newer layout would drop fields.
-	if text, err := json.Marshal(t.inv.clone()); err == nil {
+	if text, err := json.Marshal(t.inv.Clone()); err == nil {
 		if _, err := decode(t.log.Topic, text); err != nil {
 			return err
 		}

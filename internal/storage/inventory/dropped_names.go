@@ -42,16 +42,16 @@ func readsDropped(reader, stored shape.Shape) bool {
 
 // compareVariables refuses a state variable or timer that returns to its old rows. A schedule has none that matter.
 func (c *comparer) compareVariables(change *Change, t, stored Topic) {
-	for _, name := range t.variables() {
-		isLeftOut := c.facts.Savepoint && slices.Contains(c.facts.Drop, dropEntry(change.Name, name))
+	for _, name := range variablesOf(t) {
+		isLeftOut := c.facts.Savepoint && slices.Contains(c.facts.Drop, DropEntry(change.Name, name))
 		if stored.Pieces[name].Dropped && !isLeftOut {
 			c.refuseReturn(change, stored.Pieces[name].Kind+" "+name+" was dropped and is back", remedy.NewName.With())
 		}
 	}
 }
 
-// variables lists the state variables and timers that the writer of a processor's entry has declared. The entry must have a stamp.
-func (t Topic) variables() []string {
+// variablesOf lists the state variables and timers that the writer of a processor's entry has declared. The entry must have a stamp.
+func variablesOf(t Topic) []string {
 	return slices.Concat(slices.Sorted(maps.Keys(t.Shapes)), t.Stamp.Timers)
 }
 

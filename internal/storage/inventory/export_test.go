@@ -6,7 +6,7 @@ import (
 )
 
 // Reconcile compares entries that no plan produced. It returns the next inventory, and the refusal.
-func (inv *Inventory) Reconcile(want map[string]Topic, ids map[string]string) (*Inventory, error) {
+func Reconcile(inv *Inventory, want map[string]Topic, ids map[string]string) (*Inventory, error) {
 	facts := Facts{IDs: map[string]string{}}
 	maps.Copy(facts.IDs, ids)
 	c := newComparer("", inv, facts)

@@ -107,13 +107,13 @@ func (c *comparer) noteAdditions(name string, t, stored Topic) {
 	}
 	for _, piece := range slices.Sorted(maps.Keys(t.Pieces)) {
 		if was, had := stored.Pieces[piece]; !had || (was.Dropped && !t.Pieces[piece].Dropped) {
-			c.Added = append(c.Added, dropEntry(name, piece))
+			c.Added = append(c.Added, DropEntry(name, piece))
 		}
 	}
 	for _, part := range slices.Sorted(maps.Keys(stored.Shapes)) {
 		for _, d := range shape.Compare(stored.Shapes[part].Present(), t.Shapes[part].Present()) {
 			if d.Change == shape.Added {
-				c.Added = append(c.Added, dropEntry(name, shape.Join(part, d.Path)))
+				c.Added = append(c.Added, DropEntry(name, shape.Join(part, d.Path)))
 			}
 		}
 	}
@@ -127,21 +127,22 @@ func (c *comparer) dropped(change *Change, field string) bool {
 	}
 	applied := len(c.AppliedDrops)
 	for _, name := range names {
-		if entry := dropEntry(name, field); slices.Contains(c.drops, entry) {
+		if entry := DropEntry(name, field); slices.Contains(c.drops, entry) {
 			c.AppliedDrops = append(c.AppliedDrops, entry)
 		}
 	}
 	return len(c.AppliedDrops) > applied
 }
 
-func dropEntry(name, field string) string { return strings.TrimSuffix(name+":"+field, ":") }
+// DropEntry names a store, or one of its fields, in the form of graph.Plan.Dropped.
+func DropEntry(name, field string) string { return strings.TrimSuffix(name+":"+field, ":") }
 
 func dropRemedy(name, field string) remedy.Remedy {
 	call := remedy.DroppedCall.With(name)
 	if field != "" {
 		call = remedy.DroppedFieldCall.With(name, field)
 	}
-	return remedy.Drop.With(call, dropEntry(name, field))
+	return remedy.Drop.With(call, DropEntry(name, field))
 }
 
 func renameRemedy(from, to string) remedy.Remedy {

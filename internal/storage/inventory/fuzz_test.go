@@ -16,7 +16,7 @@ func FuzzInventory(f *testing.F) {
 		if err != nil {
 			return
 		}
-		inv, _ = inv.Reconcile(want, map[string]string{"t": "id"})
+		inv, _ = Reconcile(inv, want, map[string]string{"t": "id"})
 		inv, _, _ = inv.RecordUsage(want, nil, func(string) bool { return false }, time.Unix(0, 0))
 		require.Equal(t, []string{"t"}, inv.Names())
 	}, []byte(`{"layout":1,"topics":null}`), []byte(`{"layout":1,"read":3,"inputs":["in"],"topics":{"t":{"id":"id","format":1,`+

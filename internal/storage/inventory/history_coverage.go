@@ -22,15 +22,15 @@ type Coverage struct {
 	Oldest int64 `json:"oldest"` // it includes no earlier record, except for late ones
 }
 
-// coverage returns the entry's coverage, or what an unknown one counts as.
-func (t Topic) coverage() Coverage {
+// AssumedCoverage returns the entry's coverage, or what an unknown one counts as.
+func (t Topic) AssumedCoverage() Coverage {
 	return *cmp.Or(t.Coverage, &Coverage{watermark.None, watermark.None})
 }
 
 // Starts returns Coverage.Start by the name of the store, for those that lack earlier input. inv may be nil.
 func (inv *Inventory) Starts() (starts map[string]int64) {
-	for _, t := range inv.clone().Topics {
-		if start := t.coverage().Start; start != watermark.None {
+	for _, t := range inv.Clone().Topics {
+		if start := t.AssumedCoverage().Start; start != watermark.None {
 			put(&starts, t.Store, start)
 		}
 	}
@@ -56,7 +56,7 @@ func (c *comparer) compareHistories() {
 		}
 		next := c.Next.Topics[change.Topic]
 		next.Coverage, next.Sources = c.coverageOf(change), c.sourcesOf(change)
-		c.Next.Topics[change.Topic], change.Start = next, next.Coverage.describe()
+		c.Next.Topics[change.Topic], change.Start = next, describeCoverage(next.Coverage)
 		c.compareNewSources(change)
 		c.compareExpiredSources(change)
 		if c.hasGap(change) && !c.mayBeAbsent(change.Node) && c.holdsData(change, change) && !c.dropped(change, "") {
@@ -70,7 +70,7 @@ func (c *comparer) compareHistories() {
 	}
 }
 
-func (v *Coverage) describe() string {
+func describeCoverage(v *Coverage) string {
 	switch {
 	case v == nil:
 		return "unknown"
@@ -129,11 +129,11 @@ func (c *comparer) coverageOf(store *Change) *Coverage {
 	switch {
 	case store.Action == Backfilled:
 		oldest, _ := sourceStarts(c.Backfill, n)
-		return &Coverage{c.Backfill.InputStart(n), oldest}
+		return &Coverage{Start: c.Backfill.InputStart(n), Oldest: oldest}
 	case c.isNew(store):
-		return &Coverage{c.plan.InputStart(n, c.begins), c.position(n).Oldest}
+		return &Coverage{Start: c.plan.InputStart(n, c.begins), Oldest: c.position(n).Oldest}
 	case c.hasGap(store):
-		return &Coverage{c.plan.InputStart(n, c.begins), stored.coverage().Oldest}
+		return &Coverage{Start: c.plan.InputStart(n, c.begins), Oldest: stored.AssumedCoverage().Oldest}
 	}
 	return stored.Coverage
 }
@@ -141,7 +141,7 @@ func (c *comparer) coverageOf(store *Change) *Coverage {
 // begins returns the event time from which a store receives all records of its sources.
 func (c *comparer) begins(n *graph.Node) int64 {
 	store := c.changeOf(n)
-	switch start := c.storedEntry(store).coverage().Start; {
+	switch start := c.storedEntry(store).AssumedCoverage().Start; {
 	case store.Action == Backfilled:
 		return c.Backfill.InputStart(n)
 	case c.isNew(store) || c.hasGap(store):
@@ -159,7 +159,7 @@ func (c *comparer) position(store *graph.Node) Coverage {
 		isRead := false
 		for _, o := range c.facts.Positions {
 			if o.Topic == source.Topic && o.Offset > 0 && o.Meta.Partition != watermark.None {
-				at.Start = max(at.Start, flow.Shift(o.Meta.Partition, c.stored.Outline.boundOf(source)+1))
+				at.Start = max(at.Start, flow.Shift(o.Meta.Partition, c.stored.Outline.BoundOf(source)+1))
 				at.Oldest, isRead = min(at.Oldest, o.Meta.Partition), true
 			}
 		}

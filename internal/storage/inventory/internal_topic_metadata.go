@@ -98,7 +98,7 @@ type Topic struct {
 	Key   string `json:"key,omitempty"` // encodings
 	Value string `json:"value,omitempty"`
 
-	Signature string `json:"signature,omitempty"` // see signatureOf and markReductions
+	Signature string `json:"signature,omitempty"` // see SignatureOf and MarkReductions
 
 	// The fields of the stored types, by graph.StoredType.Part.
 	Shapes    map[string]shape.Shape `json:"shapes,omitempty"`
@@ -122,7 +122,7 @@ type Topic struct {
 }
 
 // isTracked reports whether a version of Weir that refuses to abandon state wrote the entry of a changelog.
-func (t Topic) isTracked() bool { return t.Partitions > 0 }
+func isTracked(t Topic) bool { return t.Partitions > 0 }
 
 // Piece describes a state variable of a processor.
 type Piece struct {
@@ -138,8 +138,8 @@ const (
 	DatabaseLog = "database-log"
 )
 
-// clone returns a copy whose topics can be changed.
-func (inv *Inventory) clone() *Inventory {
+// Clone returns a copy whose topics can be changed.
+func (inv *Inventory) Clone() *Inventory {
 	if inv == nil {
 		return &Inventory{Layout: layout, Topics: map[string]Topic{}}
 	}
@@ -160,27 +160,27 @@ func (inv *Inventory) equal(other *Inventory) bool {
 
 // SameTopics reports whether two inventories, which may be nil, have the same entries and sinks.
 func (inv *Inventory) SameTopics(other *Inventory) bool {
-	a, b := inv.clone(), other.clone()
+	a, b := inv.Clone(), other.Clone()
 	return reflect.DeepEqual(a.Topics, b.Topics) && reflect.DeepEqual(a.Outline, b.Outline)
 }
 
 // Match returns a copy of the inventory with Matched set to topics.
 func (inv *Inventory) Match(topics []string) *Inventory {
-	next := inv.clone()
+	next := inv.Clone()
 	next.Matched = slices.Sorted(slices.Values(topics))
 	return next
 }
 
 // Reserve returns a copy of the inventory in which topics are reserved, unless they are in use.
 func (inv *Inventory) Reserve(topics []string) *Inventory {
-	next := inv.clone()
+	next := inv.Clone()
 	next.Reserved = slices.Compact(slices.Sorted(slices.Values(slices.Concat(next.Reserved, topics))))
-	next.releaseReservations()
+	next.ReleaseReservations()
 	return next
 }
 
-// releaseReservations removes the reservations of the topics that have an entry.
-func (inv *Inventory) releaseReservations() {
+// ReleaseReservations removes the reservations of the topics that have an entry.
+func (inv *Inventory) ReleaseReservations() {
 	inv.Reserved = slices.DeleteFunc(slices.Clone(inv.Reserved), func(topic string) bool {
 		return inv.Topics[topic].Role != "" || slices.Contains(inv.Edits, topic)
 	})
@@ -219,8 +219,8 @@ func decode(topic string, value []byte) (*Inventory, error) {
 
 var errNoLayout = errors.New("the internal-topic metadata record has no format version")
 
-// descriptor converts a changelog entry to a state store descriptor.
-func (t Topic) descriptor() store.Descriptor {
+// descriptorOf converts a changelog entry to a state store descriptor.
+func descriptorOf(t Topic) store.Descriptor {
 	d := store.Descriptor{Name: t.Store, Kind: t.Kind, Window: t.Window, Key: t.Key, Value: t.Value, Pieces: map[string]store.Piece{}}
 	for name, p := range t.Pieces {
 		d.Pieces[name] = store.Piece{Kind: p.Kind, Encoding: p.Encoding}

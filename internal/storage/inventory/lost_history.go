@@ -31,7 +31,7 @@ func (c *comparer) lostHistory(s *graph.Selection, n *graph.Node) (before int64,
 		return 0, false
 	}
 	store, start := c.changeOf(n), s.InputStart(n)
-	stored := c.storedEntry(store).coverage()
+	stored := c.storedEntry(store).AssumedCoverage()
 	if _, before = sourceStarts(s, n); start > stored.Start { // a window is skipped even if its source is read whole
 		before = max(before, millis(s.Since))
 	}
@@ -118,7 +118,7 @@ func (c *Comparison) HistoryRemedy() []remedy.Remedy {
 func (c *comparer) skippedWindows() (skipped map[int]int64) {
 	skipped = map[int]int64{}
 	for _, n := range c.Backfill.Nodes(c.Backfill.Existing) {
-		if start := c.entryOf(n).coverage().Start; start != watermark.None {
+		if start := c.entryOf(n).AssumedCoverage().Start; start != watermark.None {
 			if closed, ok := n.LastPartialClose(start); ok {
 				skipped[n.ID] = closed - n.Grace
 			}

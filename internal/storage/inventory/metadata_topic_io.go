@@ -64,7 +64,7 @@ func (l *Log) Read(ctx context.Context) (inv *Inventory, end int64, stale string
 func (l *Log) write(ctx context.Context, inv *Inventory, end int64, by string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	inv = inv.clone()
+	inv = inv.Clone()
 	inv.Layout, inv.Read, inv.By = layoutOf(inv), end, by
 	value, err := json.Marshal(inv)
 	if err != nil {

@@ -46,7 +46,7 @@ func TestOneTopologyWins(t *testing.T) {
 			for i := range 8 {
 				g.Go(func() {
 					_, _, err := log.Update(t.Context(), func(has *inventory.Inventory) (*inventory.Inventory, error) {
-						return has.Reconcile(counts(windows[i%2]), map[string]string{"app-counts-changelog": "1", "app-by-repartition": "2"})
+						return inventory.Reconcile(has, counts(windows[i%2]), map[string]string{"app-counts-changelog": "1", "app-by-repartition": "2"})
 					})
 					if err != nil {
 						mu.Lock()

@@ -67,7 +67,7 @@ func fitOf(m graph.Migration, t, stored Topic) fit {
 	switch {
 	case recorded && shape.SameRecorded(was, m.From):
 		return exact
-	case !recorded && stored.Shapes == nil && stored.mayHaveEncoding(m.Part, m.From.Encoding):
+	case !recorded && stored.Shapes == nil && mayHaveEncoding(stored, m.Part, m.From.Encoding):
 		return readable
 	case !recorded || was.Encoding != m.From.Encoding || shape.SameRecorded(was, is):
 		return notNeeded
@@ -97,7 +97,7 @@ func lacksRemovedField(stored, from, to shape.Shape) bool {
 }
 
 // mayHaveEncoding reports whether a part can have the encoding, for an entry that was recorded without shapes.
-func (t Topic) mayHaveEncoding(part, encoding string) bool {
+func mayHaveEncoding(t Topic, part, encoding string) bool {
 	if p, ok := t.Pieces[part]; ok {
 		return strings.Contains(p.Encoding, encoding)
 	}

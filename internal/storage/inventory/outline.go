@@ -12,9 +12,9 @@ import (
 // An Outline holds what the next release must know of a topology to drain it, to save its state and to tell what is new.
 type Outline struct {
 	Subs []SubOutline `json:"sub_topologies"` // by ID
-	// Sinks holds the revision of each sink's last backfill, or 0, by sinkKey.
+	// Sinks holds the revision of each sink's last backfill, or 0, by SinkKey.
 	Sinks map[string]int `json:"sinks,omitempty"`
-	// Timing holds graph.Plan.Timing by timingKey.
+	// Timing holds graph.Plan.Timing by TimingKey.
 	Timing map[string]string `json:"timing,omitempty"`
 	// Bounds holds the watermark bound of each source topic, in ms.
 	Bounds map[string]int64 `json:"bounds,omitempty"`
@@ -25,14 +25,14 @@ type SubOutline struct {
 	Inputs       []string `json:"inputs"`
 	Changelogs   []string `json:"changelogs,omitempty"`
 	Repartitions []string `json:"repartitions,omitempty"` // those that it writes
-	Sinks        []string `json:"sinks,omitempty"`        // see sinkKey
+	Sinks        []string `json:"sinks,omitempty"`        // see SinkKey
 }
 
 // OutlineOf returns the outline of a plan whose patterns are expanded.
 func OutlineOf(p *graph.Plan) *Outline {
 	o := &Outline{}
 	for _, s := range p.Subs {
-		sub := SubOutline{Inputs: sourceTopics(p, s)}
+		sub := SubOutline{Inputs: SourceTopics(p, s)}
 		for _, n := range s.Stores {
 			sub.Changelogs = append(sub.Changelogs, p.ChangelogTopic(n))
 		}
@@ -42,23 +42,23 @@ func OutlineOf(p *graph.Plan) *Outline {
 		o.Subs = append(o.Subs, sub)
 	}
 	for _, n := range p.Nodes {
-		if key := timingKey(n); key != "" {
+		if key := TimingKey(n); key != "" {
 			put(&o.Timing, key, p.Timing(n))
 		}
 		if n.Kind == graph.Source {
 			put(&o.Bounds, n.Topic, n.Reader.Strategy.BoundMs())
 		}
 		if n.IsSink() {
-			put(&o.Sinks, sinkKey(n), n.Backfill.Revision)
+			put(&o.Sinks, SinkKey(n), n.Backfill.Revision)
 			sub := &o.Subs[p.SubOf(n).ID]
-			sub.Sinks = append(sub.Sinks, sinkKey(n))
+			sub.Sinks = append(sub.Sinks, SinkKey(n))
 		}
 	}
 	return o
 }
 
-// timingKey identifies a source, store or repartition sink across releases. It is empty for other nodes.
-func timingKey(n *graph.Node) string {
+// TimingKey identifies a source, store or repartition sink across releases. It is empty for other nodes.
+func TimingKey(n *graph.Node) string {
 	switch n.Kind {
 	case graph.Source:
 		return "topic " + n.Topic
@@ -68,24 +68,24 @@ func timingKey(n *graph.Node) string {
 	return ""
 }
 
-// sinkKey identifies a sink across releases: by its topic, or by a key that no topic can have. All uses of Route count as one sink.
-func sinkKey(n *graph.Node) string {
+// SinkKey identifies a sink across releases: by its topic, or by a key that no topic can have. All uses of Route count as one sink.
+func SinkKey(n *graph.Node) string {
 	if n.Kind == graph.Database {
 		return "into " + n.Name
 	}
 	return cmp.Or(n.Topic, "(route)")
 }
 
-// sink returns the revision of a sink, and whether the topology has it. o may be nil.
-func (o *Outline) sink(key string) (revision int, ok bool) {
+// Sink returns the revision of a sink, and whether the topology has it. o may be nil.
+func (o *Outline) Sink(key string) (revision int, ok bool) {
 	if o != nil {
 		revision, ok = o.Sinks[key]
 	}
 	return revision, ok
 }
 
-// boundOf returns the watermark bound with which a source was read, or its present one if that is unknown. o may be nil.
-func (o *Outline) boundOf(source *graph.Node) int64 {
+// BoundOf returns the watermark bound with which a source was read, or its present one if that is unknown. o may be nil.
+func (o *Outline) BoundOf(source *graph.Node) int64 {
 	if o != nil {
 		if ms, ok := o.Bounds[source.Topic]; ok {
 			return ms
@@ -97,17 +97,17 @@ func (o *Outline) boundOf(source *graph.Node) int64 {
 // Continuing raises the revisions of the sinks to those of an earlier outline, which may be nil, and returns o.
 func (o *Outline) Continuing(earlier *Outline) *Outline {
 	for key, declared := range o.Sinks {
-		stored, _ := earlier.sink(key)
+		stored, _ := earlier.Sink(key)
 		o.Sinks[key] = max(declared, stored)
 	}
 	return o
 }
 
 // hasTasksOf reports whether the sub-topologies of p have the same stores and inputs. The topics of a pattern may come and go.
-func (o *Outline) hasTasksOf(p *graph.Plan) bool {
+func hasTasksOf(o *Outline, p *graph.Plan) bool {
 	return slices.EqualFunc(o.Subs, p.Subs, func(was SubOutline, is *graph.Sub) bool {
 		hasMoved := func(n *graph.Node) bool { return !slices.Contains(was.Changelogs, p.ChangelogTopic(n)) }
-		return !slices.ContainsFunc(is.Stores, hasMoved) && (p.ReadsPattern(is) || slices.Equal(was.Inputs, sourceTopics(p, is)))
+		return !slices.ContainsFunc(is.Stores, hasMoved) && (p.ReadsPattern(is) || slices.Equal(was.Inputs, SourceTopics(p, is)))
 	})
 }
 
@@ -139,7 +139,7 @@ func (o *Outline) FeedsAnyOf(topic string, other *Outline) bool {
 		return true
 	}
 	isShared := func(name string) bool {
-		_, isSink := other.sink(name)
+		_, isSink := other.Sink(name)
 		return isSink || other.InputsOf(name) != nil
 	}
 	seen := make([]bool, len(o.Subs))

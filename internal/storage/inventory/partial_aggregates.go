@@ -69,7 +69,7 @@ func (c *comparer) continuesRows(name string) bool {
 		return len(store.Migrate) == 0
 	}
 	t, stored := c.Next.Topics[store.Topic], c.stored.Topics[store.Stored]
-	return reflect.DeepEqual(t.Shapes, stored.Shapes) && stored.Stamp != nil && t.Stamp.continues(stored.Stamp)
+	return reflect.DeepEqual(t.Shapes, stored.Shapes) && stored.Stamp != nil && continues(t.Stamp, stored.Stamp)
 }
 
 // requireDrained refuses to leave partial aggregates for a store in a topic. A deployment or a backfill drains the topic itself.

@@ -19,12 +19,12 @@ func placementOf(n *graph.Node) (placed, hash string) {
 func (t Topic) IsPlacedAs(n *graph.Node) bool {
 	var next Topic
 	next.Placed, next.Hash = placementOf(n)
-	return t.placesLike(next)
+	return t.PlacesLike(next)
 }
 
-// placesLike reports whether next keeps the partitioner of the stored entry t. A version that records no hash has no FNV-1a, but may use
+// PlacesLike reports whether next keeps the partitioner of the stored entry t. A version that records no hash has no FNV-1a, but may use
 // either of the others. After a rollback, it also drops the hash from the entries that it does not use.
-func (t Topic) placesLike(next Topic) bool {
+func (t Topic) PlacesLike(next Topic) bool {
 	if t.Hash == "" || next.Hash == "" {
 		return t.Placed == next.Placed && (next.Hash != flow.FNV1a.Hash() || t.Unused != nil)
 	}
@@ -43,7 +43,7 @@ func feedsState(p *graph.Plan, sink *graph.Node) bool {
 }
 
 // partitionerName describes the partitioner of a repartition topic for messages.
-func (t Topic) partitionerName() string {
+func partitionerName(t Topic) string {
 	switch {
 	case t.Placed != "":
 		return fmt.Sprintf("the partitioner %q", t.Placed)

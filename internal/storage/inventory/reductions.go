@@ -11,10 +11,10 @@ import (
 // without rows: in a new view, or through a backfill. A release that could not read the reduced rows does not know the mark, and so finds
 // another signature.
 
-// holdersOf returns the topics that hold the rows of each reduction.
-func holdersOf(p *graph.Plan) (holders map[*graph.Reduction][]string) {
+// HoldersOf returns the topics that hold the rows of each reduction.
+func HoldersOf(p *graph.Plan) (holders map[*graph.Reduction][]string) {
 	holders = map[*graph.Reduction][]string{}
-	for topic, n := range nodesOf(p) {
+	for topic, n := range NodesOf(p) {
 		for _, r := range n.Reductions {
 			holders[r] = append(holders[r], topic)
 		}
@@ -22,20 +22,21 @@ func holdersOf(p *graph.Plan) (holders map[*graph.Reduction][]string) {
 	return holders
 }
 
-func (t Topic) isReducedBy(r *graph.Reduction) bool { return strings.Contains(t.Signature, r.Mark) }
+// IsReducedBy reports whether the topic holds the rows of a reduction in their reduced form.
+func (t Topic) IsReducedBy(r *graph.Reduction) bool { return strings.Contains(t.Signature, r.Mark) }
 
-// hasSignatureOf reports whether the recorded signature is that of a node, with any of its reductions.
-func (t Topic) hasSignatureOf(n *graph.Node) bool {
-	marks, matches := strings.CutPrefix(t.Signature, signatureOf(n))
+// HasSignatureOf reports whether the recorded signature is that of a node, with any of its reductions.
+func (t Topic) HasSignatureOf(n *graph.Node) bool {
+	marks, matches := strings.CutPrefix(t.Signature, SignatureOf(n))
 	for _, r := range n.Reductions {
 		marks = strings.TrimPrefix(marks, r.Mark)
 	}
 	return matches && marks == ""
 }
 
-// markReductions adds the marks of the chosen reductions to the result of Of.
-func markReductions(p *graph.Plan, topics map[string]Topic, isChosen func(*graph.Reduction) bool) {
-	for name, n := range nodesOf(p) {
+// MarkReductions adds the marks of the chosen reductions to the result of Of.
+func MarkReductions(p *graph.Plan, topics map[string]Topic, isChosen func(*graph.Reduction) bool) {
+	for name, n := range NodesOf(p) {
 		t := topics[name]
 		for _, r := range n.Reductions {
 			if isChosen(r) {
@@ -48,13 +49,13 @@ func markReductions(p *graph.Plan, topics map[string]Topic, isChosen func(*graph
 
 // chooseReductions marks the reductions that are in effect already, and those that no remaining row prevents.
 func (c *comparer) chooseReductions(topics map[string]Topic) {
-	holders, chosen := holdersOf(c.plan), map[*graph.Reduction]bool{}
+	holders, chosen := HoldersOf(c.plan), map[*graph.Reduction]bool{}
 	var choose func(r *graph.Reduction) bool
 	choose = func(r *graph.Reduction) bool {
 		if isChosen, isKnown := chosen[r]; isKnown {
 			return isChosen
 		}
-		isReduced := func(topic string) bool { return c.stored.Topics[c.storedName(topic)].isReducedBy(r) }
+		isReduced := func(topic string) bool { return c.stored.Topics[c.storedName(topic)].IsReducedBy(r) }
 		if kept := slices.DeleteFunc(slices.Clone(holders[r]), c.beginsWithoutRows); len(kept) > 0 {
 			chosen[r] = slices.ContainsFunc(kept, isReduced)
 		} else {
@@ -62,7 +63,7 @@ func (c *comparer) chooseReductions(topics map[string]Topic) {
 		}
 		return chosen[r]
 	}
-	markReductions(c.plan, topics, choose)
+	MarkReductions(c.plan, topics, choose)
 }
 
 // beginsWithoutRows reports whether the topology can run only if a topic keeps none of the deployed release's rows.
@@ -73,7 +74,7 @@ func (c *comparer) beginsWithoutRows(topic string) bool {
 	case c.Backfill != nil && c.Backfill.Replaces(n):
 		return true
 	case isRecorded:
-		return stored.isRedefined(n)
+		return stored.IsRedefined(n)
 	}
 	// A release without an inventory may have written it.
 	return c.facts.IDs[from] == "" || c.facts.Empty[from] || slices.Contains(c.stored.Reserved, from)
@@ -82,8 +83,8 @@ func (c *comparer) beginsWithoutRows(topic string) bool {
 // EnableReductions makes the operators of p write the rows that inv records. Without an inventory, they keep whole values, because
 // their next start could not tell what they have written.
 func (inv *Inventory) EnableReductions(p *graph.Plan) {
-	for r, topics := range holdersOf(p) {
-		isReduced := func(topic string) bool { return inv != nil && inv.Topics[topic].isReducedBy(r) }
+	for r, topics := range HoldersOf(p) {
+		isReduced := func(topic string) bool { return inv != nil && inv.Topics[topic].IsReducedBy(r) }
 		r.Enabled.Store(slices.ContainsFunc(topics, isReduced))
 	}
 }

@@ -35,9 +35,9 @@ func (c *comparer) compareWriters(change *Change, t, stored Topic) {
 	case t.Signature != stored.Signature:
 		differs("it has another signature")
 	case t.Stamp == nil || stored.Stamp == nil:
-	case change.Node.IsProcessor() && !slices.Equal(t.variables(), stored.variables()):
+	case change.Node.IsProcessor() && !slices.Equal(variablesOf(t), variablesOf(stored)):
 		differs("it has other state variables or timers")
-	case !t.Stamp.continues(stored.Stamp):
+	case !continues(t.Stamp, stored.Stamp):
 		differs("it is computed in another way")
 	}
 }
@@ -84,7 +84,7 @@ func (c *comparer) compareFilledSinks() {
 		return
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.stored.Outline.Sinks)) {
-		if _, stays := c.Next.Outline.sink(key); !stays && c.stored.Outline.Sinks[key] > 0 {
+		if _, stays := c.Next.Outline.Sink(key); !stays && c.stored.Outline.Sinks[key] > 0 {
 			c.stopFirst("the backfilled sink %s is removed", key)
 		}
 	}

@@ -55,7 +55,7 @@ func (e sqlEdits) isAltered(part *Change) bool {
 	if part.Node == nil {
 		return e.wasInUse(part)
 	}
-	return !e.wasInUse(part) || e.storedEntry(part).isRedefined(part.Node)
+	return !e.wasInUse(part) || e.storedEntry(part).IsRedefined(part.Node)
 }
 
 // difference continues the subject of a statement whose topics do not simply continue.

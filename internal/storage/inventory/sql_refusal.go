@@ -47,7 +47,7 @@ func (r *sqlRefusal) needsCall(part *Change) bool {
 		return false
 	}
 	stored := r.stored.Topics[part.Stored]
-	return part.Node == nil || part.Action == Incomplete || (stored.Format <= store.Format && stored.isRedefined(part.Node))
+	return part.Node == nil || part.Action == Incomplete || (stored.Format <= store.Format && stored.IsRedefined(part.Node))
 }
 
 // add notes the calls that a statement needs, and returns the reason, or "".
@@ -154,6 +154,6 @@ func (r *sqlRefusal) renames() (calls remedy.All) {
 
 func (r *sqlRefusal) hadStore(s *statement, suffix string, like *graph.Node) bool {
 	return slices.ContainsFunc(r.parts[s], func(part *Change) bool {
-		return part.Name == s.Name+suffix && r.stored.Topics[part.Stored].hasSignatureOf(like)
+		return part.Name == s.Name+suffix && r.stored.Topics[part.Stored].HasSignatureOf(like)
 	})
 }

@@ -36,8 +36,8 @@ type statements struct {
 	byPart map[string]*statement // by Change.Name
 }
 
-// definitionsOf returns the value of Inventory.Statements.
-func definitionsOf(p *graph.Plan) (definitions map[string]graph.Definition) {
+// DefinitionsOf returns the value of Inventory.Statements.
+func DefinitionsOf(p *graph.Plan) (definitions map[string]graph.Definition) {
 	for _, s := range p.SQL.Statements() {
 		put(&definitions, s.StoredName, s.Definition)
 	}
@@ -46,7 +46,7 @@ func definitionsOf(p *graph.Plan) (definitions map[string]graph.Definition) {
 
 // EditedStatements returns the tables and views of p that are new or differ from the recorded ones in more than their options, and the
 // views that read such a view. It returns none if inv is nil or has no definitions.
-func (inv *Inventory) EditedStatements(p *graph.Plan) (edited []string) {
+func EditedStatements(inv *Inventory, p *graph.Plan) (edited []string) {
 	if inv == nil || inv.Statements == nil {
 		return nil
 	}

@@ -27,7 +27,7 @@ type Stamp struct {
 	Aggregates map[string]string `json:"aggregates,omitempty"` // see graph.Node
 }
 
-func stampOf(n *graph.Node) *Stamp {
+func StampOf(n *graph.Node) *Stamp {
 	s := &Stamp{Op: n.Op.Name, Sides: n.JoinSides(), Aggregates: n.Aggregates}
 	if n.Signature == "" { // otherwise that tells the inputs apart
 		s.Branches, s.FirstBranch = n.JoinBranches()
@@ -42,15 +42,15 @@ func stampOf(n *graph.Node) *Stamp {
 		s.Order = ranking.Order
 	}
 	for _, name := range slices.Sorted(maps.Keys(n.Store.Pieces)) {
-		if isTimer(n.Store.Pieces[name].Kind) {
+		if IsTimer(n.Store.Pieces[name].Kind) {
 			s.Timers = append(s.Timers, name)
 		}
 	}
 	return s
 }
 
-// isTimer reports whether a kind of state variable holds deadlines that the processor has set. A schedule does not: it starts itself.
-func isTimer(kind string) bool { return kind == "timer" || kind == "wall-timer" }
+// IsTimer reports whether a kind of state variable holds deadlines that the processor has set. A schedule does not: it starts itself.
+func IsTimer(kind string) bool { return kind == "timer" || kind == "wall-timer" }
 
 // compareOperation refuses to continue rows that another operation has computed, unless a migration converts them. compareViews
 // judges views, which can be wrong without holding rows.
@@ -68,13 +68,13 @@ func (c *Change) migratesRows() bool {
 }
 
 // continues reports whether s computes rows as was does, as far as both say.
-func (s *Stamp) continues(was *Stamp) bool {
+func continues(s, was *Stamp) bool {
 	sameLineage := s.Lineage == was.Lineage || s.Lineage == "" || was.Lineage == ""
-	return s.Op == was.Op && s.Order == was.Order && sameLineage && s.exchangedSides(was) == "" && s.changedAggregate(was) == ""
+	return s.Op == was.Op && s.Order == was.Order && sameLineage && exchangedSides(s, was) == "" && changedAggregate(s, was) == ""
 }
 
 // exchangedSides says how the inputs of a join have changed places, or returns "". The types do not show that if both have the same one.
-func (s *Stamp) exchangedSides(was *Stamp) string {
+func exchangedSides(s, was *Stamp) string {
 	for _, names := range [][2][]string{{s.Sides, was.Sides}, {s.Branches, was.Branches}} {
 		switch now, before := names[0], names[1]; {
 		case len(before) != 2 || before[0] == before[1]:
@@ -95,14 +95,14 @@ func (c *Change) compareSides(t, stored Topic) {
 	if stored.Stamp == nil || len(stored.Stamp.Sides) != 2 {
 		return
 	}
-	if exchange := t.Stamp.exchangedSides(stored.Stamp); exchange != "" {
+	if exchange := exchangedSides(t.Stamp, stored.Stamp); exchange != "" {
 		c.refuse("%s: %s, so stored records would be joined with their own stream instead of the join's other input",
 			c.subject(), exchange).Advise(revertRemedy, emptyRemedy)
 	}
 }
 
 // changedAggregate describes a field that another function of Summarize has computed, or returns "".
-func (s *Stamp) changedAggregate(was *Stamp) string {
+func changedAggregate(s, was *Stamp) string {
 	for _, path := range slices.Sorted(maps.Keys(s.Aggregates)) {
 		if before, ok := was.Aggregates[path]; ok && before != s.Aggregates[path] {
 			return fmt.Sprintf("%s is now %s but was %s", strings.TrimSpace("the aggregate "+path), s.Aggregates[path], before)
@@ -116,7 +116,7 @@ func (c *Change) compareAggregates(t, stored Topic) {
 	if stored.Stamp == nil || len(stored.Stamp.Aggregates) == 0 || len(c.Migrate) > 0 {
 		return
 	}
-	if change := t.Stamp.changedAggregate(stored.Stamp); change != "" {
+	if change := changedAggregate(t.Stamp, stored.Stamp); change != "" {
 		p := c.refuse("%s: %s, so the stored rows would mean something else", c.subject(), change)
 		p.Advise(revertRemedy)
 		if !c.Node.IsView() { // which cannot start empty
@@ -161,7 +161,7 @@ func lastTimers(t, stored Topic) (names []string) {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(stored.Pieces)) {
-		if isTimer(stored.Pieces[name].Kind) {
+		if IsTimer(stored.Pieces[name].Kind) {
 			names = append(names, name)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // withoutStamps returns the inventory as release 5542c78c writes it.
 func withoutStamps(inv *Inventory) *Inventory {
-	inv = inv.clone()
+	inv = inv.Clone()
 	for name, t := range inv.Topics {
 		t.Stamp = nil
 		inv.Topics[name] = t

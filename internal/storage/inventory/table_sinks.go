@@ -52,7 +52,7 @@ func (c *comparer) checkStaleTable(sink *graph.Node) {
 		view := c.statements.of(store)
 		if view != nil && strings.HasPrefix(view.Where, sink.Where+":") && slices.Contains(s.Unfilled(store), sink) {
 			table.IsRequested = s.Since.IsZero()
-			isEdited = isEdited || !s.Existing[store.ID] || c.entryOf(store).isRedefined(store)
+			isEdited = isEdited || !s.Existing[store.ID] || c.entryOf(store).IsRedefined(store)
 		}
 	}
 	if table.IsRequested && isEdited {
@@ -69,7 +69,7 @@ func (o *Outline) RefillRemedy(sink *graph.Node) remedy.Remedy {
 	if !sink.HoldsTable() {
 		return remedy.NewTable.With()
 	}
-	revision, _ := o.sink(sinkKey(sink))
+	revision, _ := o.Sink(SinkKey(sink))
 	return remedy.Backfill.With(remedy.BackfillCall.With(sink.Declared(), max(revision, sink.Backfill.Revision)+1))
 }
 

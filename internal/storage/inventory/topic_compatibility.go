@@ -38,7 +38,7 @@ func LostOffsetsRemedies(others ...string) []string {
 }
 
 // encodingProblem returns why the topology's use of a topic conflicts with the stored entry, or "".
-func (t Topic) encodingProblem(c *Change, stored Topic) (cause string, remedies []remedy.Remedy) {
+func encodingProblem(t Topic, c *Change, stored Topic) (cause string, remedies []remedy.Remedy) {
 	switch name := c.Stored; {
 	case stored.Format > store.Format:
 		cause = fmt.Sprintf("topic %s was written by a newer version of Weir (format %d; this version supports up to %d)",
@@ -54,7 +54,7 @@ func (t Topic) encodingProblem(c *Change, stored Topic) (cause string, remedies 
 		remedies = append(remedies, remedy.Otherf("let the previous version drain the topic and rename the operator"))
 	case t.Role == DatabaseLog:
 	case t.Role == Changelog:
-		if diff := t.descriptor().Mismatch(stored.descriptor()); diff != "" {
+		if diff := descriptorOf(t).Mismatch(descriptorOf(stored)); diff != "" {
 			keep := revertRemedy
 			if t.Kind == stored.Kind && t.Window == stored.Window && t.Key == stored.Key {
 				keep = migrateRemedy
@@ -66,9 +66,9 @@ func (t Topic) encodingProblem(c *Change, stored Topic) (cause string, remedies 
 		cause = fmt.Sprintf("repartition topic %s has key and value encodings %q and %q, but the topology uses %q and %q, so "+
 			"unprocessed records would be misread", name, stored.Key, stored.Value, t.Key, t.Value)
 		remedies = append(remedies, migrateRemedy)
-	case !stored.placesLike(t):
+	case !stored.PlacesLike(t):
 		cause = fmt.Sprintf("the keys of repartition topic %s were partitioned by %s, but are now partitioned by %s, so records "+
-			"would not reach their state", name, stored.partitionerName(), t.partitionerName())
+			"would not reach their state", name, partitionerName(stored), partitionerName(t))
 		remedies = append(remedies, revertRemedy, remedy.StartAllEmpty.With().For("to start with empty state"))
 	case t.Writers > 0 && t.Writers < stored.Writers:
 		cause = fmt.Sprintf("repartition topic %s was written by %d tasks reading %v, but is now written by %d tasks reading %v, "+
@@ -79,7 +79,7 @@ func (t Topic) encodingProblem(c *Change, stored Topic) (cause string, remedies 
 }
 
 // migrated returns the stored entry as it will be once the migrations have converted its values for t.
-func (t Topic) migrated(stored Topic, migrations []graph.Migration) Topic {
+func migrated(t, stored Topic, migrations []graph.Migration) Topic {
 	stored.Shapes, stored.Pieces = maps.Clone(stored.Shapes), maps.Clone(stored.Pieces)
 	for _, m := range migrations {
 		delete(stored.Shapes, m.Part)
@@ -87,7 +87,7 @@ func (t Topic) migrated(stored Topic, migrations []graph.Migration) Topic {
 		_, isVariable := t.Pieces[m.Part]
 		for name, was := range stored.Pieces {
 			if is, ok := t.Pieces[name]; ok && (name == m.Part || !isVariable) {
-				stored.Pieces[name] = Piece{was.Kind, is.Encoding, was.Dropped}
+				stored.Pieces[name] = Piece{Kind: was.Kind, Encoding: is.Encoding, Dropped: was.Dropped}
 			}
 		}
 	}
@@ -95,7 +95,7 @@ func (t Topic) migrated(stored Topic, migrations []graph.Migration) Topic {
 }
 
 // carryOver copies the fields of the stored entry that outlive a topology change. empty says that the topic has no data.
-func (t *Topic) carryOver(stored Topic, empty bool) {
+func carryOver(t *Topic, stored Topic, empty bool) {
 	t.Unused, t.Missed, t.Revision = stored.Unused, stored.Missed, max(t.Revision, stored.Revision)
 	if !empty && t.Shapes != nil {
 		shapes := map[string]shape.Shape{}

@@ -39,11 +39,11 @@ func TestReconcileTopologyChanges(t *testing.T) {
 		}, ids, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			has, err := (*inventory.Inventory)(nil).Reconcile(counts("1h"), ids)
+			has, err := inventory.Reconcile(nil, counts("1h"), ids)
 			require.NoError(t, err)
 			want := counts("1h")
 			test.change(want)
-			next, err := has.Reconcile(want, test.ids)
+			next, err := inventory.Reconcile(has, want, test.ids)
 			if test.want != "" {
 				require.ErrorContains(t, err, test.want)
 				return
@@ -74,14 +74,14 @@ func TestReconcileStateVariables(t *testing.T) {
 	ids := map[string]string{"log": "1"}
 	list, value := map[string]inventory.Piece{"a": {Kind: "list", Encoding: "int64"}},
 		map[string]inventory.Piece{"b": {Kind: "value", Encoding: "json"}}
-	has, err := (*inventory.Inventory)(nil).Reconcile(of(list), ids)
+	has, err := inventory.Reconcile(nil, of(list), ids)
 	require.NoError(t, err)
-	has, err = has.Reconcile(of(value), ids)
+	has, err = inventory.Reconcile(has, of(value), ids)
 	require.NoError(t, err)
 	both := maps.Clone(list)
 	maps.Copy(both, value)
 	require.Equal(t, both, has.Topics["log"].Pieces)
-	_, err = has.Reconcile(of(map[string]inventory.Piece{"a": {Kind: "value", Encoding: "int64"}}), ids)
+	_, err = inventory.Reconcile(has, of(map[string]inventory.Piece{"a": {Kind: "value", Encoding: "int64"}}), ids)
 	require.ErrorContains(t, err, `store p is incompatible with its changelog log: kind of a is now "value" but was "list"`)
 }
 
@@ -91,25 +91,25 @@ func TestReconcileDatabaseLog(t *testing.T) {
 		return map[string]inventory.Topic{"log": {Format: 1, Role: role, Store: "rows", Key: key, Value: value}}
 	}
 	ids := map[string]string{"log": "1"}
-	has, err := (*inventory.Inventory)(nil).Reconcile(of(inventory.DatabaseLog, "string", "json"), ids)
+	has, err := inventory.Reconcile(nil, of(inventory.DatabaseLog, "string", "json"), ids)
 	require.NoError(t, err)
-	_, err = has.Reconcile(of(inventory.DatabaseLog, "string", "json"), ids)
+	_, err = inventory.Reconcile(has, of(inventory.DatabaseLog, "string", "json"), ids)
 	require.NoError(t, err)
-	_, err = has.Reconcile(of(inventory.DatabaseLog, "string", "int64"), ids)
+	_, err = inventory.Reconcile(has, of(inventory.DatabaseLog, "string", "int64"), ids)
 	require.ErrorContains(t, err,
 		`database sink rows: changelog topic log has key and value encodings "string" and "json", but the topology uses`)
-	_, err = has.Reconcile(of(inventory.Changelog, "string", "json"), ids)
+	_, err = inventory.Reconcile(has, of(inventory.Changelog, "string", "json"), ids)
 	require.ErrorContains(t, err, "topic log is now the changelog of rows, but was previously a database-log")
 }
 
 func TestReconcileRejectsNewerFormat(t *testing.T) {
 	want := counts("1h")
-	has, err := (*inventory.Inventory)(nil).Reconcile(want, nil)
+	has, err := inventory.Reconcile(nil, want, nil)
 	require.NoError(t, err)
 	newer := has.Topics["app-counts-changelog"]
 	newer.Format, newer.ID = 99, "1"
 	has.Topics["app-counts-changelog"] = newer
-	_, err = has.Reconcile(want, map[string]string{"app-counts-changelog": "1"})
+	_, err = inventory.Reconcile(has, want, map[string]string{"app-counts-changelog": "1"})
 	require.ErrorContains(t, err, "topic app-counts-changelog was written by a newer version of Weir (format 99; this version "+
 		"supports up to 1)")
 }
@@ -119,15 +119,15 @@ func TestReconcileRejectsNewerFormat(t *testing.T) {
 func TestReconcileTopicMissingFromMetadata(t *testing.T) {
 	const log = "app-counts-changelog"
 	by := map[string]string{"app-by-repartition": "2"}
-	has, err := (*inventory.Inventory)(nil).Reconcile(counts("1h"), map[string]string{log: "1", "app-by-repartition": "2"})
+	has, err := inventory.Reconcile(nil, counts("1h"), map[string]string{log: "1", "app-by-repartition": "2"})
 	require.NoError(t, err)
-	next, err := has.Reconcile(counts("20m"), by)
+	next, err := inventory.Reconcile(has, counts("20m"), by)
 	require.NoError(t, err)
 	by[log] = "1"
-	_, err = next.Reconcile(counts("20m"), by)
+	_, err = inventory.Reconcile(next, counts("20m"), by)
 	require.ErrorContains(t, err, "store counts is incompatible")
 	by[log] = "3"
-	next, err = next.Reconcile(counts("20m"), by)
+	next, err = inventory.Reconcile(next, counts("20m"), by)
 	require.NoError(t, err)
 	require.Equal(t, "20m", next.Topics[log].Window)
 }

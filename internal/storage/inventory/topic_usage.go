@@ -13,7 +13,7 @@ import (
 func (inv *Inventory) RecordUsage(
 	want map[string]Topic, inputs []string, exists func(topic string) bool, now time.Time,
 ) (next *Inventory, unused, reused []string) {
-	next = inv.clone()
+	next = inv.Clone()
 	if inputs != nil {
 		next.setInputs(slices.Sorted(slices.Values(inputs)))
 	}
@@ -50,7 +50,7 @@ func (inv *Inventory) UsageDiffers(want map[string]Topic) bool {
 // WithoutFormerInputs returns a copy without the inputs that p does not read. It must precede the RecordUsage that marks the stores which
 // p drops, because an unused store whose topic is listed counts as having missed records.
 func (inv *Inventory) WithoutFormerInputs(p *graph.Plan) *Inventory {
-	next, read := inv.clone(), inputsOf(p)
+	next, read := inv.Clone(), InputsOf(p)
 	next.setInputs(slices.DeleteFunc(slices.Clone(next.Inputs), func(topic string) bool { return !slices.Contains(read, topic) }))
 	return next
 }

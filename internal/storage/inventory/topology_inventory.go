@@ -20,7 +20,7 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 		for _, n := range s.Stores {
 			t := Topic{
 				Format: store.Format, Role: Changelog, Store: n.Name, Kind: n.Store.Kind, Window: n.Store.Window, Key: n.Store.Key,
-				Value: n.Store.Value, Partitions: tasks[i], Grace: n.Grace, Stamp: stampOf(n), Revision: n.Backfill.Revision,
+				Value: n.Store.Value, Partitions: tasks[i], Grace: n.Grace, Stamp: StampOf(n), Revision: n.Backfill.Revision,
 			}
 			for name, piece := range n.Store.Pieces {
 				put(&t.Pieces, name, Piece{Kind: piece.Kind, Encoding: piece.Encoding})
@@ -31,7 +31,7 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 			topics[p.ChangelogTopic(n)] = Topic{Format: store.Format, Role: DatabaseLog, Store: n.Name, Key: n.Key, Value: n.Value}.withTypes(n)
 		}
 		for _, n := range s.Repartitions {
-			t := Topic{Format: store.Format, Role: Repartition, Key: n.Key, Value: n.Value, From: sourceTopics(p, s), Partials: partialsOf(p, n)}
+			t := Topic{Format: store.Format, Role: Repartition, Key: n.Key, Value: n.Value, From: SourceTopics(p, s), Partials: partialsOf(p, n)}
 			if !p.ReadsPattern(s) {
 				t.Writers = tasks[i]
 			}
@@ -45,19 +45,19 @@ func Of(p *graph.Plan, tasks []int32) map[string]Topic {
 // New returns the inventory of a topology that has committed offsets for all its inputs. ids holds the topic IDs.
 func New(p *graph.Plan, tasks []int32, ids map[string]string) *Inventory {
 	topics := Of(p, tasks)
-	markReductions(p, topics, func(*graph.Reduction) bool { return true })
-	return fromTopics(p, topics, ids)
+	MarkReductions(p, topics, func(*graph.Reduction) bool { return true })
+	return FromTopics(p, topics, ids)
 }
 
-// fromTopics is like New for the given entries, which it modifies.
-func fromTopics(p *graph.Plan, topics map[string]Topic, ids map[string]string) *Inventory {
+// FromTopics is like New for the given entries, which it modifies.
+func FromTopics(p *graph.Plan, topics map[string]Topic, ids map[string]string) *Inventory {
 	for name, t := range topics {
 		t.ID, t.Unused, t.Missed = ids[name], nil, nil
 		topics[name] = t
 	}
 	return &Inventory{
 		Layout: layout, Topics: topics, Inputs: restoredInputs(p), Structure: StructureOf(p), Aliases: AliasesOf(p), Outline: OutlineOf(p),
-		Statements: definitionsOf(p), DeadLetters: p.DeadLetterTopics(),
+		Statements: DefinitionsOf(p), DeadLetters: p.DeadLetterTopics(),
 	}
 }
 
@@ -70,7 +70,7 @@ func (t Topic) withTypes(n *graph.Node) Topic {
 			put(&t.KeyShapes, typ.Part, typ.Shape)
 		}
 	}
-	t.Signature = signatureOf(n)
+	t.Signature = SignatureOf(n)
 	t.ExactShapes = len(t.Shapes)+len(t.KeyShapes) > 0
 	return t
 }
@@ -82,8 +82,8 @@ func put[V any](m *map[string]V, key string, value V) {
 	(*m)[key] = value
 }
 
-// nodesOf returns the operator that writes each internal topic.
-func nodesOf(p *graph.Plan) map[string]*graph.Node {
+// NodesOf returns the operator that writes each internal topic.
+func NodesOf(p *graph.Plan) map[string]*graph.Node {
 	nodes := map[string]*graph.Node{}
 	for _, s := range p.Subs {
 		for _, n := range slices.Concat(s.Stores, s.Databases) {
@@ -96,8 +96,8 @@ func nodesOf(p *graph.Plan) map[string]*graph.Node {
 	return nodes
 }
 
-// sourceTopics lists the topics that a sub-topology reads.
-func sourceTopics(p *graph.Plan, s *graph.Sub) (names []string) {
+// SourceTopics lists the topics that a sub-topology reads.
+func SourceTopics(p *graph.Plan, s *graph.Sub) (names []string) {
 	for _, n := range s.Sources {
 		names = append(names, p.TopicOf(n))
 	}
@@ -105,11 +105,11 @@ func sourceTopics(p *graph.Plan, s *graph.Sub) (names []string) {
 	return slices.Compact(names)
 }
 
-// inputsOf lists the topics that a topology reads.
-func inputsOf(p *graph.Plan) []string {
+// InputsOf lists the topics that a topology reads.
+func InputsOf(p *graph.Plan) []string {
 	inputs := []string{}
 	for _, s := range p.Subs {
-		inputs = append(inputs, sourceTopics(p, s)...)
+		inputs = append(inputs, SourceTopics(p, s)...)
 	}
 	slices.Sort(inputs)
 	return inputs
@@ -117,7 +117,7 @@ func inputsOf(p *graph.Plan) []string {
 
 // restoredInputs lists the topics for which a restore commits offsets. It deletes those of editable tables instead.
 func restoredInputs(p *graph.Plan) []string {
-	return slices.DeleteFunc(inputsOf(p), func(topic string) bool { return slices.Contains(p.EditTopics(), topic) })
+	return slices.DeleteFunc(InputsOf(p), func(topic string) bool { return slices.Contains(p.EditTopics(), topic) })
 }
 
 // StructureOf returns a hash of what the members of a group must agree on: the inputs and stores of each sub-topology.
@@ -141,10 +141,10 @@ func StructureOf(p *graph.Plan) string {
 // AliasesOf lists the field aliases of all stored values, on which the members of a group must agree too. It is never empty.
 func AliasesOf(p *graph.Plan) string {
 	var list []string
-	for _, n := range nodesOf(p) {
+	for _, n := range NodesOf(p) {
 		for _, typ := range n.Types {
 			for _, alias := range typ.Shape.Aliases() {
-				list = append(list, dropEntry(n.Name, shape.Join(typ.Part, alias)))
+				list = append(list, DropEntry(n.Name, shape.Join(typ.Part, alias)))
 			}
 		}
 	}

@@ -121,16 +121,16 @@ func (c *comparer) interruption(view *Change) string {
 		return "starts empty"
 	}
 	stored := c.storedEntry(view)
-	if stored.isRedefined(view.Node) {
-		return stored.redefinition(view)
+	if stored.IsRedefined(view.Node) {
+		return redefinition(stored, view)
 	}
-	switch is, was := stampOf(view.Node), stored.Stamp; {
+	switch is, was := StampOf(view.Node), stored.Stamp; {
 	case was == nil:
 	case is.Op != was.Op && (view.Node.Rows.ForeignJoin != nil || !view.migratesRows()): // a migration cannot add or remove rows
 		return fmt.Sprintf("is now computed by %s but was by %s", is.Op, was.Op)
 	case is.Order != was.Order:
 		return fmt.Sprintf("now keeps the %s but kept the %s", cmp.Or(is.Order, "aggregate"), cmp.Or(was.Order, "aggregate"))
-	case view.Node.Derived && (was.Lineage == "" || !stored.hasSignatureOf(view.Node)): // Derived or Signature is new
+	case view.Node.Derived && (was.Lineage == "" || !stored.HasSignatureOf(view.Node)): // Derived or Signature is new
 	case is.Lineage != was.Lineage:
 		return fmt.Sprintf("is now derived from %s but was from %s", is.Lineage, was.Lineage)
 	}
@@ -189,8 +189,8 @@ func (c *comparer) compareDerivedTable(table *Change) {
 	switch {
 	case c.isDiscarded(table):
 		return
-	case stored.isRedefined(n):
-		cause, keep = stored.redefinition(table)+", so it ", remedy.Revert.With()
+	case stored.IsRedefined(n):
+		cause, keep = redefinition(stored, table)+", so it ", remedy.Revert.With()
 	case !c.isNew(table) && stored.Unused == nil:
 		return
 	}
@@ -202,7 +202,7 @@ func (c *comparer) compareDerivedTable(table *Change) {
 		}
 	}
 	for _, source := range c.plan.Upstream(n) {
-		lacksRows := c.hasMissed(table, source.Topic) || (stored.isRedefined(n) && c.hasRead(source.Topic))
+		lacksRows := c.hasMissed(table, source.Topic) || (stored.IsRedefined(n) && c.hasRead(source.Topic))
 		if source.Kind == graph.Source && !source.ServesEdits() && lacksRows {
 			table.refuseIncomplete("%s %swould lack the rows that the application has already read from topic %s",
 				table.subject(), cause, source.Topic).Advise(fill, keep)
