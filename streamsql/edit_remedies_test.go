@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 var (
@@ -31,9 +32,9 @@ func inventoryOf(t *testing.T, sql string) *inventory.Inventory {
 }
 
 // compare returns what "streamrun plan" prints for a release, if all stores and internal topics hold data.
-func compare(t *testing.T, stored *inventory.Inventory, sql string) (inventory.Verdict, string) {
+func compare(t *testing.T, stored *inventory.Inventory, sql string) (releasecheck.Verdict, string) {
 	p, tasks := planOf(t, sql)
-	c := inventory.Compare(p, tasks, stored, inventory.Facts{})
+	c := releasecheck.Compare(p, tasks, stored, releasecheck.Facts{})
 	var text strings.Builder
 	c.WriteText(&text)
 	require.NotRegexp(t, internalName, text.String())
@@ -57,13 +58,13 @@ func TestPrintedCallsAreAcceptedBetweenAnyTwoReleases(t *testing.T) {
 		for _, stored := range []*inventory.Inventory{recorded, released} {
 			for _, after := range releases {
 				verdict, refusal := compare(t, stored, after)
-				if verdict != inventory.Refused {
+				if verdict != releasecheck.Refused {
 					continue
 				}
 				calls := printedCalls.FindAllString(refusal, -1)
 				require.Len(t, calls, 1, refusal)
 				verdict, text := compare(t, stored, after+calls[0])
-				require.NotEqual(t, inventory.Refused, verdict, "%s\n%s\n%s\n%s", before, after, refusal, text)
+				require.NotEqual(t, releasecheck.Refused, verdict, "%s\n%s\n%s\n%s", before, after, refusal, text)
 			}
 		}
 	}
@@ -73,7 +74,7 @@ func TestRefusalRecognizesARename(t *testing.T) {
 	stored, release := inventoryOf(t, deployed), strings.ReplaceAll(deployed, "totals", "sums")
 	_, refusal := compare(t, stored, release)
 	verdict, text := compare(t, stored, release+printedCalls.FindString(refusal))
-	require.Equal(t, inventory.Rolling, verdict, refusal)
+	require.Equal(t, releasecheck.Rolling, verdict, refusal)
 	require.Regexp(t, `sums +view +renamed .* stored as totals\n`, text)
 }
 
@@ -90,7 +91,7 @@ func TestOtherWindowsNeedANewTopic(t *testing.T) {
 	_, refusal := compare(t, stored, release)
 	require.Contains(t, refusal, "write to an empty topic instead of out")
 	verdict, _ := compare(t, stored, strings.Replace(release, "'out'", "'new'", 1)+printedCalls.FindString(refusal))
-	require.Equal(t, inventory.NeedsBackfill, verdict)
+	require.Equal(t, releasecheck.NeedsBackfill, verdict)
 }
 
 func TestPlanWarnsOfMixedRows(t *testing.T) {
@@ -99,11 +100,11 @@ func TestPlanWarnsOfMixedRows(t *testing.T) {
 	} {
 		stored, release := inventoryOf(t, deployed), strings.Replace(deployed, "total, sold FROM", columns+" FROM", 1)
 		verdict, text := compare(t, stored, release)
-		require.Equal(t, inventory.Rolling, verdict)
+		require.Equal(t, releasecheck.Rolling, verdict)
 		if want != "" {
 			require.Contains(t, position.ReplaceAllString(text, ""), "the columns of view v have other "+want+",")
 			verdict, text = compare(t, stored, release+printedCalls.FindString(text))
-			require.Equal(t, inventory.NeedsBackfill, verdict)
+			require.Equal(t, releasecheck.NeedsBackfill, verdict)
 		}
 		require.NotContains(t, text, "will mix")
 		stored.Statements = nil
@@ -114,7 +115,7 @@ func TestPlanWarnsOfMixedRows(t *testing.T) {
 
 func TestDroppingAViewInUseKeepsItsState(t *testing.T) {
 	verdict, text := compare(t, inventoryOf(t, deployed), deployed+`CALL dropped('v')`)
-	require.Equal(t, inventory.Rolling, verdict)
+	require.Equal(t, releasecheck.Rolling, verdict)
 	require.Contains(t, text, "CALL dropped('v') has no effect")
 }
 

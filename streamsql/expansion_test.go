@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql"
 	"github.com/weirstream/weir/streamsql/internal/bind"
@@ -201,29 +202,29 @@ func TestDeployedExpansionContinuesOnItsWholeDocuments(t *testing.T) {
 
 func TestRecordedSignaturesDecideWhichRowsAreReduced(t *testing.T) {
 	const deployed = documents + shopTotals
-	isReduced := func(stored *inventory.Inventory, sql string, facts inventory.Facts) (inventory.Verdict, bool) {
+	isReduced := func(stored *inventory.Inventory, sql string, facts releasecheck.Facts) (releasecheck.Verdict, bool) {
 		p, tasks := planOf(t, sql)
-		c := inventory.Compare(p, tasks, stored, facts)
+		c := releasecheck.Compare(p, tasks, stored, facts)
 		c.Next.EnableReductions(p)
 		return c.Verdict, slices.ContainsFunc(p.SQL[0].Reductions, isEnabled)
 	}
 	whole, reduced := inventoryOfTopology(t, withoutReductions(t, deployed)), inventoryOf(t, deployed)
-	unrecorded := inventory.Facts{IDs: map[string]string{}}
+	unrecorded := releasecheck.Facts{IDs: map[string]string{}}
 	for _, topic := range whole.Names() {
 		unrecorded.IDs[topic] = topic
 	}
 	for name, c := range map[string]struct {
 		stored  *inventory.Inventory
 		sql     string
-		facts   inventory.Facts
-		verdict inventory.Verdict
+		facts   releasecheck.Facts
+		verdict releasecheck.Verdict
 		reduces bool
 	}{
-		"first start":          {sql: deployed, verdict: inventory.Rolling, reduces: true},
-		"restart":              {stored: reduced, sql: deployed, verdict: inventory.Rolling, reduces: true},
-		"upgrade":              {stored: whole, sql: deployed, verdict: inventory.Rolling},
-		"without an inventory": {sql: deployed, facts: unrecorded, verdict: inventory.Rolling},
-		"backfill":             {stored: whole, sql: deployed + `CALL backfill('v', 1)`, verdict: inventory.NeedsBackfill, reduces: true},
+		"first start":          {sql: deployed, verdict: releasecheck.Rolling, reduces: true},
+		"restart":              {stored: reduced, sql: deployed, verdict: releasecheck.Rolling, reduces: true},
+		"upgrade":              {stored: whole, sql: deployed, verdict: releasecheck.Rolling},
+		"without an inventory": {sql: deployed, facts: unrecorded, verdict: releasecheck.Rolling},
+		"backfill":             {stored: whole, sql: deployed + `CALL backfill('v', 1)`, verdict: releasecheck.NeedsBackfill, reduces: true},
 	} {
 		verdict, reduces := isReduced(c.stored, c.sql, c.facts)
 		require.Equal(t, c.verdict, verdict, name)
@@ -232,8 +233,8 @@ func TestRecordedSignaturesDecideWhichRowsAreReduced(t *testing.T) {
 
 	p, err := hooks.PlanOf(withoutReductions(t, deployed), "")
 	require.NoError(t, err)
-	older := inventory.Compare(p, slices.Repeat([]int32{1}, len(p.Subs)), reduced, inventory.Facts{})
-	require.Equal(t, inventory.Refused, older.Verdict, "a version without reductions would misread the rows")
+	older := releasecheck.Compare(p, slices.Repeat([]int32{1}, len(p.Subs)), reduced, releasecheck.Facts{})
+	require.Equal(t, releasecheck.Refused, older.Verdict, "a version without reductions would misread the rows")
 }
 
 func TestOtherPartOfAReducedDocumentNeedsABackfill(t *testing.T) {
@@ -241,11 +242,11 @@ func TestOtherPartOfAReducedDocumentNeedsABackfill(t *testing.T) {
 	for _, expression := range []string{`doc->>'city'`, `doc`} {
 		release := strings.Replace(deployed, `doc->>'shop'`, expression, 1)
 		verdict, _ := compare(t, inventoryOfTopology(t, withoutReductions(t, deployed)), release)
-		require.Equal(t, inventory.Rolling, verdict, "whole documents have every part")
+		require.Equal(t, releasecheck.Rolling, verdict, "whole documents have every part")
 		verdict, refusal := compare(t, inventoryOf(t, deployed), release)
-		require.Equal(t, inventory.Refused, verdict)
+		require.Equal(t, releasecheck.Refused, verdict)
 		verdict, _ = compare(t, inventoryOf(t, deployed), release+printedCalls.FindString(refusal))
-		require.Equal(t, inventory.NeedsBackfill, verdict)
+		require.Equal(t, releasecheck.NeedsBackfill, verdict)
 	}
 }
 
@@ -254,7 +255,7 @@ func TestNewTopicIsNotReducedBeforeADeployedStore(t *testing.T) {
 	const deployed = documents + `CREATE VIEW lines AS SELECT doc, e` + cartLines + `UNION ALL SELECT doc, doc->'first' FROM carts;` +
 		view + `SELECT doc->>'shop' FROM lines JOIN events t ON t.n = (e->>'item')::int`
 	p, tasks := planOf(t, strings.NewReplacer("VIEW lines", "VIEW parts", "FROM lines", "FROM parts").Replace(deployed))
-	c := inventory.Compare(p, tasks, inventoryOfTopology(t, withoutReductions(t, deployed)), inventory.Facts{})
+	c := releasecheck.Compare(p, tasks, inventoryOfTopology(t, withoutReductions(t, deployed)), releasecheck.Facts{})
 	require.NoError(t, c.Err())
 	c.Next.EnableReductions(p)
 	require.Len(t, p.SQL[0].Reductions, 2)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
@@ -40,9 +41,9 @@ func (f editedFile) String() (text string) {
 	return text
 }
 
-func (f editedFile) compare(t *testing.T, stored *inventory.Inventory) *inventory.Comparison {
+func (f editedFile) compare(t *testing.T, stored *inventory.Inventory) *releasecheck.Comparison {
 	p, tasks := planOf(t, f.String())
-	return inventory.Compare(p, tasks, stored, inventory.Facts{})
+	return releasecheck.Compare(p, tasks, stored, releasecheck.Facts{})
 }
 
 func (f *editedFile) add(calls ...remedy.Remedy) {
@@ -61,7 +62,7 @@ func TestRemediesOfOrdinaryEditsInAnyOrder(t *testing.T) {
 			stored, next, i := inventoryOf(t, running.String()), running, rng.IntN(len(ordinaryEdits))
 			next.versions[i] = (next.versions[i] + 1) % len(ordinaryEdits[i])
 			refusal := next.compare(t, stored)
-			require.Equal(t, inventory.Refused, refusal.Verdict, "%v\n%v", running, next)
+			require.Equal(t, releasecheck.Refused, refusal.Verdict, "%v\n%v", running, next)
 			require.NotRegexp(t, internalName, refusal.Err().Error())
 			choices := refusal.Refusals[len(refusal.Refusals)-1].Remedies
 			chosen := choices[rng.IntN(len(choices))]

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 const windowSums = view + `SELECT sum(n) FROM ` + seconds + ` GROUP BY window_start EMIT ON WINDOW CLOSE;`
@@ -49,11 +49,11 @@ func TestConnectingTablesReopensNoWindow(t *testing.T) {
 func TestSerialTableGainsAColumnOnceDrained(t *testing.T) {
 	stored, release := inventoryOf(t, serial+deployed), serial+strings.Replace(deployed, "(k text, n int)", "(note text, k text, n int)", 1)
 	verdict, text := compare(t, stored, release)
-	require.Equal(t, inventory.StopFirst, verdict, text)
+	require.Equal(t, releasecheck.StopFirst, verdict, text)
 	require.Contains(t, text, "must be drained")
 
 	p, tasks := planOf(t, release)
-	c := inventory.Compare(p, tasks, stored, inventory.Facts{Unprocessed: map[string]bool{"shop-sales-serial-repartition": true}})
+	c := releasecheck.Compare(p, tasks, stored, releasecheck.Facts{Unprocessed: map[string]bool{"shop-sales-serial-repartition": true}})
 	require.Contains(t, strings.Join(c.Problems, ""), `start the previous version, and run "streamrun deploy"`)
 }
 
@@ -76,7 +76,7 @@ func TestChangeOfConsistencyAsksForNewNamesFirst(t *testing.T) {
 			release := after + strings.Replace(query, "v WITH (topic = 'out')", "w WITH (topic = 'new')", 1) + `CALL backfill('w', 1);`
 			_, refusal = compare(t, stored, release)
 			verdict, text := compare(t, stored, release+printedCalls.FindString(refusal))
-			require.Equal(t, inventory.NeedsBackfill, verdict, refusal+text)
+			require.Equal(t, releasecheck.NeedsBackfill, verdict, refusal+text)
 		}
 	}
 }

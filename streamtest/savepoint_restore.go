@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -132,7 +133,7 @@ func (r *restore) saveOffsets() error {
 func (r *restore) compare() error {
 	old := r.d.layout
 	stored := cmp.Or(r.d.restored, inventory.New(old.plan, old.taskCounts(), nil))
-	facts := inventory.Facts{Savepoint: true, Positions: r.rows.Offsets, Partitions: map[string]int32{}, Empty: map[string]bool{}}
+	facts := releasecheck.Facts{Savepoint: true, Positions: r.rows.Offsets, Partitions: map[string]int32{}, Empty: map[string]bool{}}
 	for _, n := range old.plan.Nodes {
 		topic := old.savedTopic(n)
 		if topic == "" {
@@ -142,12 +143,12 @@ func (r *restore) compare() error {
 		facts.Partitions[topic] = old.internal[topic].Partitions
 		facts.Empty[topic] = !slices.ContainsFunc(r.records[topic], func(rec rows.Record) bool { return !rec.IsWatermark() })
 	}
-	comparison := inventory.Compare(r.plan, r.layout.taskCounts(), stored, facts)
+	comparison := releasecheck.Compare(r.plan, r.layout.taskCounts(), stored, facts)
 	for _, c := range comparison.Changes {
 		if c.Topic != "" && c.Stored != "" && c.Role != inventory.DatabaseLog {
 			r.rows.Saved[c.Topic] = rows.Saved{Topic: stored.Topics[c.Stored], Partitions: c.FromPartitions, Migrate: c.Migrate, Erase: c.Erase}
 		}
-		if c.Action == inventory.Orphaned && c.Role == inventory.Repartition && !facts.Empty[c.Stored] {
+		if c.Action == releasecheck.Orphaned && c.Role == inventory.Repartition && !facts.Empty[c.Stored] {
 			return fmt.Errorf("the job no longer has repartition %s, which has unprocessed records; %w", c.Name, rows.ErrNotDrained)
 		}
 	}

@@ -16,14 +16,14 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
 
 // checker finds the obstacles to a backfill that only the brokers know of.
 type checker struct {
 	*topics.Manager
-	comparison *inventory.Comparison
+	comparison *releasecheck.Comparison
 	selection  *graph.Selection
 	committed  kadm.OffsetResponses
 	expired    []expiredSource
@@ -34,7 +34,7 @@ type checker struct {
 
 // Check refuses the backfill of a comparison, if it has one, unless its input is complete and its sinks are empty. Once the side run has
 // begun, those do not matter: it has written to the sinks, and stops by itself if records are deleted before it has read them.
-func Check(ctx context.Context, k *topics.Manager, c *inventory.Comparison) error {
+func Check(ctx context.Context, k *topics.Manager, c *releasecheck.Comparison) error {
 	if c.Backfill == nil {
 		return nil
 	}
@@ -43,7 +43,7 @@ func Check(ctx context.Context, k *topics.Manager, c *inventory.Comparison) erro
 
 // CompleteRefusal adds to a refused comparison what the next attempt would be refused for: the obstacles to its backfill, and to those
 // that it proposes. A failed request only leaves the refusal less complete.
-func CompleteRefusal(ctx context.Context, k *topics.Manager, c *inventory.Comparison) {
+func CompleteRefusal(ctx context.Context, k *topics.Manager, c *releasecheck.Comparison) {
 	for _, offer := range c.Offers {
 		assumed := c.Assuming(offer)
 		switch ch := newChecker(k, assumed); {
@@ -68,7 +68,7 @@ func CanReplay(k *topics.Manager, s *graph.Selection) bool {
 	})
 }
 
-func newChecker(k *topics.Manager, c *inventory.Comparison) *checker {
+func newChecker(k *topics.Manager, c *releasecheck.Comparison) *checker {
 	return &checker{Manager: k, comparison: c, selection: c.Backfill}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
 
@@ -95,7 +96,7 @@ func (c *compactedPast) starts(ctx context.Context) (map[client.TopicPartition]i
 // currentRowsRemedy is empty unless only lookups need the past.
 func (c *compactedPast) currentRowsRemedy() []remedy.Remedy {
 	if tables, s := c.selection.WithCurrentRows(c.source); !s.Runs[c.source.ID] || s.NeedsOnlyLatest(c.source) {
-		return inventory.CurrentRowsRemedy(tables)
+		return releasecheck.CurrentRowsRemedy(tables)
 	}
 	return nil
 }
@@ -106,7 +107,7 @@ func (c *compactedPast) remedies() []remedy.Remedy {
 	if len(list) == 0 {
 		list = append(list, remedy.DeriveFromTable.With())
 	}
-	return append(list, inventory.NoBackfillRemedy)
+	return append(list, releasecheck.NoBackfillRemedy)
 }
 
 func describeLoss(p client.TopicPartition, offset int64) string {

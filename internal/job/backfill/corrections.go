@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/kafka/txn"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/store"
 )
@@ -21,7 +21,7 @@ import (
 const correctionMemory = 32 << 20
 
 // hasKeysOf reports whether the deployed release has a table, with the keys encoded as in a sink.
-func hasKeysOf(c *inventory.Comparison, table, sink *graph.Node) bool {
+func hasKeysOf(c *releasecheck.Comparison, table, sink *graph.Node) bool {
 	return c.Backfill.Existing[table.ID] && c.StoredKeyOf(table) == sink.Key
 }
 

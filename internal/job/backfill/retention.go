@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // An expiredSource has lost records that the side run would read.
@@ -61,10 +61,10 @@ func (ch *checker) checkRetained(ctx context.Context, n *graph.Node) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	if tables, s := ch.selection.WithCurrentRows(n); !s.Runs[n.ID] && inventory.CurrentRowsRemedy(tables) != nil { // only lookups need it
+	if tables, s := ch.selection.WithCurrentRows(n); !s.Runs[n.ID] && releasecheck.CurrentRowsRemedy(tables) != nil { // only lookups need it
 		ch.refuse(n, fmt.Sprintf("topic %s has deleted old records, and now starts in %s", n.Topic, lost[0]),
-			slices.Insert(inventory.CurrentRowsRemedy(tables), 0, inventory.NoBackfillRemedy)...)
-		ch.need(inventory.CurrentRowsRemedy(tables)...)
+			slices.Insert(releasecheck.CurrentRowsRemedy(tables), 0, releasecheck.NoBackfillRemedy)...)
+		ch.need(releasecheck.CurrentRowsRemedy(tables)...)
 		return nil
 	}
 	whole, err := ch.wholeSince(ctx, n, starts)
@@ -107,7 +107,7 @@ func (ch *checker) refuseExpired() {
 			strings.Join(e.partitions, ", ")))
 		helps = helps && !e.whole.IsZero() && ch.selection.WithSince(since).StartOf(e.node).Equal(since)
 	}
-	remedies := []remedy.Remedy{inventory.NoBackfillRemedy}
+	remedies := []remedy.Remedy{releasecheck.NoBackfillRemedy}
 	if helps {
 		remedies = append(remedies, ch.comparison.SinceRemedy(since))
 		ch.need(ch.comparison.SinceRemedy(since))

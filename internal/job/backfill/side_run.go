@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/store"
 )
@@ -30,7 +31,7 @@ import (
 type Run struct {
 	job        *command.Job
 	topics     *topics.Manager // of the application, with the plan of the new release
-	comparison *inventory.Comparison
+	comparison *releasecheck.Comparison
 	selection  *graph.Selection
 	slice      *graph.Plan
 	layout     *topics.Layout // of the slice
@@ -54,7 +55,7 @@ type Run struct {
 
 // keyOf identifies what the side run of a comparison computes. It stays the same if only functions change, so that a side run can continue
 // after one was fixed.
-func keyOf(p *graph.Plan, c *inventory.Comparison) string {
+func keyOf(p *graph.Plan, c *releasecheck.Comparison) string {
 	s := c.Backfill
 	identity, entries := []any{s.Since.UnixMilli()}, inventory.Of(p, make([]int32, len(p.Subs)))
 	for _, n := range s.Nodes(s.Runs) {
@@ -78,7 +79,7 @@ func keyOf(p *graph.Plan, c *inventory.Comparison) string {
 }
 
 // HasBegun reports whether the inventory records a side run for the backfill of a comparison.
-func HasBegun(p *graph.Plan, c *inventory.Comparison) bool {
+func HasBegun(p *graph.Plan, c *releasecheck.Comparison) bool {
 	return c.Backfill != nil && c.Next.SideRun != nil && c.Next.SideRun.Key == keyOf(p, c)
 }
 
@@ -94,7 +95,7 @@ func isOfSideRun(app, transactionalID string) bool {
 }
 
 // New plans the side run for a comparison that k has made.
-func New(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.Comparison) (*Run, error) {
+func New(ctx context.Context, job *command.Job, k *topics.Manager, c *releasecheck.Comparison) (*Run, error) {
 	whole, err := k.SourceLayout(ctx)
 	if err != nil {
 		return nil, err

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/job/sagacheck"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/sys/errclass"
@@ -36,7 +37,7 @@ type Options struct {
 type Report struct {
 	App       string `json:"app"`
 	Savepoint string `json:"savepoint,omitempty"`
-	*inventory.Comparison
+	*releasecheck.Comparison
 
 	FixedSources []string `json:"fixed_sources,omitempty"` // the job stops if one of these topics gains partitions
 }
@@ -46,7 +47,7 @@ func (r Report) WriteText(w io.Writer) {
 	r.Comparison.WriteText(w)
 	var views []string
 	for _, c := range r.Changes { // the functions of a store with a signature are compared
-		if c.Node != nil && c.Node.IsView() && c.Node.Signature == "" && (c.Action == inventory.Kept || c.Action == inventory.Renamed) {
+		if c.Node != nil && c.Node.IsView() && c.Node.Signature == "" && (c.Action == releasecheck.Kept || c.Action == releasecheck.Renamed) {
 			views = append(views, c.Name)
 		}
 	}
@@ -126,10 +127,10 @@ func Compare(ctx context.Context, job *command.Job, from string) (r Report, err 
 	if err != nil {
 		return r, err
 	}
-	r.Savepoint, r.Comparison = sp.Manifest.ID, inventory.Compare(plan, layout.Tasks, sp.Manifest.Inventory, facts)
+	r.Savepoint, r.Comparison = sp.Manifest.ID, releasecheck.Compare(plan, layout.Tasks, sp.Manifest.Inventory, facts)
 	r.FixedSources = layout.FixedSources(plan)
 	sagas, err := sagacheck.Saved(ctx, plan, sp, r.Comparison)
-	if err == nil && k != nil && r.Verdict != inventory.Refused {
+	if err == nil && k != nil && r.Verdict != releasecheck.Refused {
 		err = checkTombstones(ctx, job, k, sp, r.Comparison)
 	}
 	r.Warnings = append(r.Warnings, sagas.Warnings...)
@@ -146,7 +147,7 @@ func CompareWithKafka(ctx context.Context, k *topics.Manager) (r Report, err err
 	if r.Comparison, err = k.Compare(ctx); err != nil {
 		return r, err
 	}
-	if r.Verdict == inventory.Refused {
+	if r.Verdict == releasecheck.Refused {
 		backfill.CompleteRefusal(ctx, k, r.Comparison)
 		return r, nil
 	}

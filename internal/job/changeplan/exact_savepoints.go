@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/job/backfill"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
@@ -21,10 +22,10 @@ import (
 // Only the user knows when the fault began, so it offers up to two: that of the last deployment, which is the likely cause, and the oldest
 // one that can be restored. It looks under dest or, if that is empty, where the last deployment has put its savepoint. A failed request
 // only leaves the refusal less complete.
-func OfferSavepoints(ctx context.Context, k *topics.Manager, c *inventory.Comparison, dest string) {
+func OfferSavepoints(ctx context.Context, k *topics.Manager, c *releasecheck.Comparison, dest string) {
 	lacksInput := func(p remedy.Problem) bool {
 		isSubject := func(n *graph.Node) bool { return n.Kind == graph.Source && n.Declared() == p.Subject }
-		return slices.ContainsFunc(p.Remedies, inventory.NoBackfillRemedy.Matches) && slices.ContainsFunc(k.Plan.Nodes, isSubject)
+		return slices.ContainsFunc(p.Remedies, releasecheck.NoBackfillRemedy.Matches) && slices.ContainsFunc(k.Plan.Nodes, isSubject)
 	}
 	last := cmp.Or(c.Next.Deployed, &inventory.Deployment{})
 	if backup := cmp.Or(last.UndoneBackup, last.Backup); dest == "" && backup != "" {
@@ -65,13 +66,13 @@ func isExact(ctx context.Context, k *topics.Manager, due *graph.Selection, locat
 	if err != nil {
 		return false
 	}
-	c := inventory.Compare(k.Plan.WithoutBackfills(), layout.Tasks, sp.Manifest.Inventory, facts)
-	return c.Verdict != inventory.Refused && !slices.ContainsFunc(c.Changes, func(store inventory.Change) bool {
+	c := releasecheck.Compare(k.Plan.WithoutBackfills(), layout.Tasks, sp.Manifest.Inventory, facts)
+	return c.Verdict != releasecheck.Refused && !slices.ContainsFunc(c.Changes, func(store releasecheck.Change) bool {
 		if store.Role != inventory.Changelog || store.Node == nil {
 			return false
 		}
 		n := k.Plan.Nodes[store.Node.ID]
 		undoesBackfill := !due.Filled[n.ID] && n.Backfill.Revision > c.Next.Topics[store.Topic].Revision
-		return store.Action == inventory.StartsEmpty || undoesBackfill
+		return store.Action == releasecheck.StartsEmpty || undoesBackfill
 	})
 }

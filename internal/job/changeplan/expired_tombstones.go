@@ -7,13 +7,13 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/savepoint/tombstones"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
 
 // checkTombstones refuses a savepoint whose restore would bring back deleted rows, as the restore itself does.
-func checkTombstones(ctx context.Context, job *command.Job, k *topics.Manager, sp *savepoint.Savepoint, c *inventory.Comparison) error {
+func checkTombstones(ctx context.Context, job *command.Job, k *topics.Manager, sp *savepoint.Savepoint, c *releasecheck.Comparison) error {
 	brokers, err := k.Admin.BrokerMetadata(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot read the cluster ID: %w", err)

@@ -6,13 +6,13 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
 
 // CheckInFlight refuses a backfill if the application is stopped with records in flight. The side run could never reach its position.
-func CheckInFlight(ctx context.Context, job *command.Job, k *topics.Manager, c *inventory.Comparison) error {
-	if c.Verdict != inventory.NeedsBackfill {
+func CheckInFlight(ctx context.Context, job *command.Job, k *topics.Manager, c *releasecheck.Comparison) error {
+	if c.Verdict != releasecheck.NeedsBackfill {
 		return nil
 	}
 	if running, err := k.HasMembers(ctx); err != nil || running {
@@ -22,7 +22,7 @@ func CheckInFlight(ctx context.Context, job *command.Job, k *topics.Manager, c *
 }
 
 // RefuseInFlight is CheckInFlight for an application that is known to have stopped.
-func RefuseInFlight(ctx context.Context, job *command.Job, c *inventory.Comparison) error {
+func RefuseInFlight(ctx context.Context, job *command.Job, c *releasecheck.Comparison) error {
 	found, err := take.FindInFlight(ctx, job)
 	if found != "" {
 		cause := "cannot backfill: the application is stopped, and " + found

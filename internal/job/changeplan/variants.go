@@ -3,7 +3,7 @@ package changeplan
 import (
 	"context"
 
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
 
@@ -12,11 +12,11 @@ const maxVariants = 16
 
 // CheckVariants adds to the remedies of a refusal what the next attempt would be refused for. A failed request only leaves the refusal
 // less complete.
-func CheckVariants(ctx context.Context, k *topics.Manager, c *inventory.Comparison) {
+func CheckVariants(ctx context.Context, k *topics.Manager, c *releasecheck.Comparison) {
 	checkVariants(ctx, k, c, new(maxVariants))
 }
 
-func checkVariants(ctx context.Context, k *topics.Manager, c *inventory.Comparison, left *int, known ...*inventory.Comparison) {
+func checkVariants(ctx context.Context, k *topics.Manager, c *releasecheck.Comparison, left *int, known ...*releasecheck.Comparison) {
 	known = append(known, c)
 	for _, v := range c.Variants {
 		if !c.Advises(v) || *left == 0 {

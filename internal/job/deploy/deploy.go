@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/sink/database"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
@@ -33,9 +34,9 @@ type deployment struct {
 
 	// Set by plan.
 	control    inventory.Control
-	deployed   *inventory.Outline    // nil if the deployed release has not recorded one
-	undone     *inventory.Deployment // what a rollback undoes
-	comparison *inventory.Comparison // nil if a savepoint is restored
+	deployed   *inventory.Outline       // nil if the deployed release has not recorded one
+	undone     *inventory.Deployment    // what a rollback undoes
+	comparison *releasecheck.Comparison // nil if a savepoint is restored
 	sagas      sagacheck.Checker
 
 	// Set while the lease is held.
@@ -121,7 +122,7 @@ func (d *deployment) run(ctx context.Context) (_ *inventory.Deployment, err erro
 	return &done, nil
 }
 
-func (d *deployment) staleTables() []inventory.StaleTable {
+func (d *deployment) staleTables() []releasecheck.StaleTable {
 	if d.comparison == nil {
 		return nil
 	}
@@ -228,20 +229,20 @@ func (d *deployment) replace(ctx context.Context) (handover string, _ error) {
 
 // mustStop includes every rollback, so that no instance of the release that it undoes can deploy itself again.
 func (d *deployment) mustStop() bool {
-	return d.comparison.Verdict != inventory.Rolling || d.undone != nil
+	return d.comparison.Verdict != releasecheck.Rolling || d.undone != nil
 }
 
 // mustRewrite includes a rollback that drops state or revisions, because the older release cannot declare that when it starts.
 func (d *deployment) mustRewrite() bool {
 	c := d.comparison
-	return c.Verdict == inventory.NeedsRestore || c.Verdict == inventory.NeedsBackfill ||
+	return c.Verdict == releasecheck.NeedsRestore || c.Verdict == releasecheck.NeedsBackfill ||
 		d.undone != nil && len(c.AppliedDrops)+len(d.undoneRevisions())+len(d.undoneCorrections()) > 0
 }
 
 // mustDrain reports whether records in flight would be counted twice, misplaced, misread, or missed by a store or sink that stays.
 func (d *deployment) mustDrain() bool {
-	return d.comparison.Backfill != nil || slices.ContainsFunc(d.comparison.Changes, func(c inventory.Change) bool {
-		return c.Action == inventory.Rekeyed || c.MustDrain ||
+	return d.comparison.Backfill != nil || slices.ContainsFunc(d.comparison.Changes, func(c releasecheck.Change) bool {
+		return c.Action == releasecheck.Rekeyed || c.MustDrain ||
 			c.Role == inventory.Repartition && c.Topic == "" && d.deployed.FeedsAnyOf(c.Stored, d.comparison.Next.Outline)
 	})
 }

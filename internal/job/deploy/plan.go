@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
 
@@ -73,7 +74,7 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 	c, verdict := d.control, d.comparison.Verdict
 	// The verdict changes only when the first instance of the last deployment starts.
 	isLast := c.Deployed != nil && (c.Deployed.Release == d.job.Release || slices.Contains(c.Deployed.Resumes, d.job.Release))
-	if d.undone == nil && d.isKnown() && (verdict == inventory.Rolling || verdict == inventory.StopFirst && isLast) {
+	if d.undone == nil && d.isKnown() && (verdict == releasecheck.Rolling || verdict == releasecheck.StopFirst && isLast) {
 		fmt.Fprintf(d.job.Out, "Release %s is already deployed.\n", d.job.Release)
 		return false, nil
 	}
@@ -84,7 +85,7 @@ func (d *deployment) compare(ctx context.Context) (needed bool, err error) {
 	if err := changeplan.CheckInFlight(ctx, d.quietJob(), d.topics, d.comparison); err != nil {
 		return false, err
 	}
-	switch refused := d.comparison.Verdict == inventory.Refused; {
+	switch refused := d.comparison.Verdict == releasecheck.Refused; {
 	case refused && d.undone != nil:
 		return false, fmt.Errorf("%w\nOr, %s", d.comparison.Err(), remedy.ReplayOutputs.In(remedy.Go, ""))
 	case refused:

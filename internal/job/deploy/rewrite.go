@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 )
 
@@ -49,7 +50,7 @@ func (d *deployment) stopAndSave(ctx context.Context) (location string, _ error)
 // confirmPlan compares again, now that the state is at rest. A store may have got its first rows or an edit, a saga may have
 // reached a removed step, or another release may have started.
 func (d *deployment) confirmPlan(ctx context.Context) error {
-	var now *inventory.Comparison
+	var now *releasecheck.Comparison
 	if err := d.retry(ctx, func() (err error) { now, err = d.topics.Compare(ctx); return err }); err != nil {
 		return err
 	}
@@ -99,7 +100,7 @@ func (d *deployment) cut(ctx context.Context) (*savepoint.Savepoint, error) {
 	opts := d.takeOptions()
 	opts.Drain, opts.Handover = d.mustDrain(), &savepoint.Handover{Backup: d.lease.current().Backup}
 	for _, c := range d.comparison.Changes {
-		isReplaced := c.Topic == "" || c.Action == inventory.Backfilled
+		isReplaced := c.Topic == "" || c.Action == releasecheck.Backfilled
 		if isReplaced {
 			replaced = append(replaced, c.Stored)
 		}
@@ -143,16 +144,16 @@ func hasQueuedEdits(m *savepoint.Manifest) bool {
 
 // staysInPlace reports whether the deployment amounts to a restart for a store: its rows stay as they are, and its task still reads the
 // topic that has placed them, whose offsets say which windows it has closed.
-func (d *deployment) staysInPlace(store inventory.Change) bool {
-	if store.Action != inventory.Kept && store.Action != inventory.Renamed {
+func (d *deployment) staysInPlace(store releasecheck.Change) bool {
+	if store.Action != releasecheck.Kept && store.Action != releasecheck.Renamed {
 		return false
 	}
 	if d.undone != nil && !store.Erase.IsZero() { // the next release may add the same names again
 		return false
 	}
 	plan, join := d.topics.Plan, store.Node.Rows.ForeignJoin
-	renumbered := join != nil && slices.ContainsFunc(d.comparison.Changes, func(c inventory.Change) bool {
-		return c.Action == inventory.Rekeyed && c.Node.Rows.ForeignJoin == join
+	renumbered := join != nil && slices.ContainsFunc(d.comparison.Changes, func(c releasecheck.Change) bool {
+		return c.Action == releasecheck.Rekeyed && c.Node.Rows.ForeignJoin == join
 	})
 	source, _, _ := plan.KeySource(store.Node)
 	return !renumbered && slices.Contains(d.deployed.InputsOf(store.Stored), plan.TopicOf(source))

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // checkRollback refuses a rollback that cannot keep the present state. The code of an older binary cannot follow the remedies of the
@@ -67,8 +68,9 @@ func (d *deployment) lostState() (entries, causes []string) {
 	c := d.comparison
 	for _, entry := range c.Added {
 		store, field, _ := strings.Cut(entry, ":")
-		i := slices.IndexFunc(c.Changes, func(change inventory.Change) bool {
-			return change.Role == inventory.Changelog && change.Node != nil && change.Node.Name == store && change.Action != inventory.Backfilled
+		i := slices.IndexFunc(c.Changes, func(change releasecheck.Change) bool {
+			isStore := change.Role == inventory.Changelog && change.Node != nil && change.Node.Name == store
+			return isStore && change.Action != releasecheck.Backfilled
 		})
 		if i < 0 || slices.Contains(d.job.Plan.Dropped, entry) {
 			continue
@@ -107,5 +109,5 @@ func (d *deployment) acceptsDrops(ctx context.Context, drops []string) bool {
 	plan := *d.topics.Plan
 	plan.Dropped = slices.Concat(plan.Dropped, drops)
 	report, err := changeplan.CompareWithKafka(ctx, d.topics.For(&plan))
-	return err == nil && report.Verdict != inventory.Refused
+	return err == nil && report.Verdict != releasecheck.Refused
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
@@ -25,8 +25,8 @@ type Checker struct {
 
 // Check refuses a comparison if open sagas cannot follow the release. Further calls for the same release read only the new records, so
 // that they add little to the time for which a deployment stops the application.
-func (ch *Checker) Check(ctx context.Context, k *topics.Manager, c *inventory.Comparison) error {
-	if c.Verdict == inventory.Refused { // the rows may be unreadable
+func (ch *Checker) Check(ctx context.Context, k *topics.Manager, c *releasecheck.Comparison) error {
+	if c.Verdict == releasecheck.Refused { // the rows may be unreadable
 		return nil
 	}
 	if ch.stores == nil {
@@ -49,7 +49,7 @@ func (ch *Checker) Check(ctx context.Context, k *topics.Manager, c *inventory.Co
 	return nil
 }
 
-func (ch *Checker) catchUp(ctx context.Context, k *topics.Manager, change inventory.Change) (s *store, err error) {
+func (ch *Checker) catchUp(ctx context.Context, k *topics.Manager, change releasecheck.Change) (s *store, err error) {
 	if s = ch.stores[change.Stored]; s == nil {
 		if s, err = newStore(change.Node); err != nil {
 			return nil, err
@@ -86,8 +86,8 @@ type Findings struct {
 }
 
 // Saved checks the sagas of a savepoint. c must compare the release with that savepoint.
-func Saved(ctx context.Context, p *graph.Plan, sp *savepoint.Savepoint, c *inventory.Comparison) (found Findings, _ error) {
-	if c.Verdict == inventory.Refused {
+func Saved(ctx context.Context, p *graph.Plan, sp *savepoint.Savepoint, c *releasecheck.Comparison) (found Findings, _ error) {
+	if c.Verdict == releasecheck.Refused {
 		return found, nil
 	}
 	for _, change := range storedSagas(c) {
@@ -110,9 +110,9 @@ func Saved(ctx context.Context, p *graph.Plan, sp *savepoint.Savepoint, c *inven
 }
 
 // storedSagas returns the saga stores whose rows the release takes over.
-func storedSagas(c *inventory.Comparison) (list []inventory.Change) {
+func storedSagas(c *releasecheck.Comparison) (list []releasecheck.Change) {
 	for _, change := range c.Changes {
-		if change.Node != nil && change.Node.Saga != nil && change.Stored != "" && change.Action != inventory.Dropped {
+		if change.Node != nil && change.Node.Saga != nil && change.Stored != "" && change.Action != releasecheck.Dropped {
 			list = append(list, change)
 		}
 	}

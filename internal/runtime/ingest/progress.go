@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // Progress implements tablehooks.Progress. It starts no producer, which would fence the active instance.
@@ -78,7 +79,7 @@ func (p Progress) EditedStatements(ctx context.Context) ([]string, error) {
 	if isDenied(err) {
 		return nil, nil
 	}
-	return inventory.EditedStatements(deployed, p.Plan), err
+	return releasecheck.EditedStatements(deployed, p.Plan), err
 }
 
 func isDenied(err error) bool {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/topicname"
 )
@@ -103,14 +104,6 @@ func (o *Outline) Continuing(earlier *Outline) *Outline {
 	return o
 }
 
-// hasTasksOf reports whether the sub-topologies of p have the same stores and inputs. The topics of a pattern may come and go.
-func hasTasksOf(o *Outline, p *graph.Plan) bool {
-	return slices.EqualFunc(o.Subs, p.Subs, func(was SubOutline, is *graph.Sub) bool {
-		hasMoved := func(n *graph.Node) bool { return !slices.Contains(was.Changelogs, p.ChangelogTopic(n)) }
-		return !slices.ContainsFunc(is.Stores, hasMoved) && (p.ReadsPattern(is) || slices.Equal(was.Inputs, SourceTopics(p, is)))
-	})
-}
-
 // Reads reports whether a topic is an input. o may be nil.
 func (o *Outline) Reads(topic string) bool {
 	return o != nil && slices.ContainsFunc(o.Subs, func(sub SubOutline) bool { return slices.Contains(sub.Inputs, topic) })
@@ -155,4 +148,13 @@ func (o *Outline) FeedsAnyOf(topic string, other *Outline) bool {
 		}
 	}
 	return false
+}
+
+// RefillRemedy says how to give the database table of a view all its rows. o may be nil.
+func (o *Outline) RefillRemedy(sink *graph.Node) remedy.Remedy {
+	if !sink.HoldsTable() {
+		return remedy.NewTable.With()
+	}
+	revision, _ := o.Sink(SinkKey(sink))
+	return remedy.Backfill.With(remedy.BackfillCall.With(sink.Declared(), max(revision, sink.Backfill.Revision)+1))
 }

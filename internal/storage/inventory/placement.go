@@ -1,8 +1,6 @@
 package inventory
 
 import (
-	"fmt"
-
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
@@ -29,26 +27,4 @@ func (t Topic) PlacesLike(next Topic) bool {
 		return t.Placed == next.Placed && (next.Hash != flow.FNV1a.Hash() || t.Unused != nil)
 	}
 	return t.Hash == next.Hash
-}
-
-// feedsState reports whether the records of a repartition topic reach a store or a database sink in the tasks that read it. Otherwise its
-// hash may change, as when its records only look up a table whose producers place the rows.
-func feedsState(p *graph.Plan, sink *graph.Node) bool {
-	for _, n := range p.SubOf(sink.Twin).Reached(sink.Twin, nil) {
-		if n.Kind == graph.Stateful || n.Kind == graph.Database {
-			return true
-		}
-	}
-	return false
-}
-
-// partitionerName describes the partitioner of a repartition topic for messages.
-func partitionerName(t Topic) string {
-	switch {
-	case t.Placed != "":
-		return fmt.Sprintf("the partitioner %q", t.Placed)
-	case t.Hash != "":
-		return "the hash " + t.Hash
-	}
-	return "the hash murmur2 or crc32"
 }

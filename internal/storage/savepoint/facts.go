@@ -6,12 +6,13 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
-// Facts describes the saved data for inventory.Compare. Changelogs that a handover leaves in place count as having rows.
-func (s *Savepoint) Facts(ctx context.Context) (inventory.Facts, error) {
+// Facts describes the saved data for releasecheck.Compare. Changelogs that a handover leaves in place count as having rows.
+func (s *Savepoint) Facts(ctx context.Context) (releasecheck.Facts, error) {
 	m := s.Manifest
-	facts := inventory.Facts{
+	facts := releasecheck.Facts{
 		App: m.App, Savepoint: true,
 		Partitions: map[string]int32{}, Bytes: map[string]int64{}, Empty: map[string]bool{}, Unprocessed: map[string]bool{},
 	}

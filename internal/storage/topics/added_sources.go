@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // addedSources lists the source topics that the deployed release is known not to read.
@@ -31,8 +32,8 @@ func (k *Manager) addedSources(has *inventory.Inventory) (added []string) {
 }
 
 // gatherLosses sets f.Losses. An added source begins at its first record, or at the offsets that an earlier release has left.
-func (k *Manager) gatherLosses(ctx context.Context, added []string, f *inventory.Facts) error {
-	f.Losses = map[string]inventory.Loss{}
+func (k *Manager) gatherLosses(ctx context.Context, added []string, f *releasecheck.Facts) error {
+	f.Losses = map[string]releasecheck.Loss{}
 	for _, topic := range added {
 		left := slices.DeleteFunc(slices.Clone(f.Positions), func(o checkpoint.Offset) bool { return o.Topic != topic || o.Offset < 0 })
 		var err error
@@ -43,34 +44,34 @@ func (k *Manager) gatherLosses(ctx context.Context, added []string, f *inventory
 	return nil
 }
 
-func (k *Manager) lossOf(ctx context.Context, topic string, left []checkpoint.Offset) (inventory.Loss, error) {
+func (k *Manager) lossOf(ctx context.Context, topic string, left []checkpoint.Offset) (releasecheck.Loss, error) {
 	if k.WillCreate(topic) {
-		return inventory.NoLoss, nil
+		return releasecheck.NoLoss, nil
 	}
 	starts, err := topicio.List(ctx, k.Client, topicio.LogStart, topic)
 	if err != nil {
-		return inventory.NoLoss, err
+		return releasecheck.NoLoss, err
 	}
 	for p, start := range starts {
 		switch {
 		case len(left) == 0 && start > 0:
-			return inventory.LostStart, nil
+			return releasecheck.LostStart, nil
 		case slices.ContainsFunc(left, func(o checkpoint.Offset) bool { return o.Partition == p.Partition && o.Offset < start }):
-			return inventory.LostUnread, nil
+			return releasecheck.LostUnread, nil
 		}
 	}
 	configs, _ := k.Catalog.Configs(topic) // without the permission, nothing is known of compaction
 	if len(left) == 0 || !strings.Contains(configs["cleanup.policy"], "compact") {
-		return inventory.NoLoss, nil
+		return releasecheck.NoLoss, nil
 	}
 	overdue, err := k.Overdue(ctx, topic, k.Catalog.DeleteRetention(topic))
 	if err != nil {
-		return inventory.NoLoss, err
+		return releasecheck.NoLoss, err
 	}
 	if gap, err := topicio.FindMissing(ctx, k.Inventory.Options, overdue); err != nil || gap == nil {
-		return inventory.NoLoss, err
+		return releasecheck.NoLoss, err
 	}
-	return inventory.LostTombstones, nil
+	return releasecheck.LostTombstones, nil
 }
 
 // Overdue returns the unread offsets of a topic that precede its first record younger than retention.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // A topology that cannot run beside the deployed one must not be recorded in the inventory while the group may still reject it: the
@@ -22,7 +23,7 @@ type admission struct {
 	turn chan struct{} // guards the fields below; see lock
 
 	layout *Layout // nil if no update is waiting
-	facts  inventory.Facts
+	facts  releasecheck.Facts
 	marked bool // MarkUsage has succeeded
 }
 
@@ -34,8 +35,8 @@ func (a *admission) lock() (unlock func()) {
 }
 
 // mayBeRejected reports whether the group may have members that the topology cannot join.
-func (k *Manager) mayBeRejected(ctx context.Context, verdict inventory.Verdict) (bool, error) {
-	if verdict != inventory.StopFirst {
+func (k *Manager) mayBeRejected(ctx context.Context, verdict releasecheck.Verdict) (bool, error) {
+	if verdict != releasecheck.StopFirst {
 		return false, nil
 	}
 	running, err := k.HasMembers(ctx)
@@ -46,7 +47,7 @@ func (k *Manager) mayBeRejected(ctx context.Context, verdict inventory.Verdict) 
 }
 
 // reserveTopics is reconcileInventory for a topology that the group may reject. An application reset must still find its topics.
-func (k *Manager) reserveTopics(ctx context.Context, l *Layout, facts inventory.Facts, missing []topicSpec) error {
+func (k *Manager) reserveTopics(ctx context.Context, l *Layout, facts releasecheck.Facts, missing []topicSpec) error {
 	var names []string
 	for _, w := range missing {
 		names = append(names, w.name)

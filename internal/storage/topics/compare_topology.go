@@ -15,10 +15,11 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // Compare compares the topology, whose patterns must be expanded, with the application's state in Kafka. It changes nothing.
-func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
+func (k *Manager) Compare(ctx context.Context) (*releasecheck.Comparison, error) {
 	l, err := k.SourceLayout(ctx)
 	if err != nil {
 		return nil, err
@@ -28,7 +29,7 @@ func (k *Manager) Compare(ctx context.Context) (*inventory.Comparison, error) {
 		return nil, err
 	}
 	c, _, err := k.decide(ctx, l, has, true)
-	if err != nil || c.Verdict != inventory.NeedsRestore {
+	if err != nil || c.Verdict != releasecheck.NeedsRestore {
 		return c, err
 	}
 	// Show what that restore does, which may resize repartition topics that a start would keep.
@@ -51,12 +52,12 @@ func (k *Manager) For(p *graph.Plan) *Manager {
 // decide compares the topology with the state in Kafka, for plans, deployments, the doctor and startup. all is as for gatherFacts.
 func (k *Manager) decide(
 	ctx context.Context, l *Layout, has *inventory.Inventory, all bool,
-) (*inventory.Comparison, inventory.Facts, error) {
+) (*releasecheck.Comparison, releasecheck.Facts, error) {
 	facts, err := k.gatherFacts(ctx, l, has, all)
 	if err != nil {
 		return nil, facts, err
 	}
-	c := inventory.Compare(k.Plan, l.Tasks, has, facts)
+	c := releasecheck.Compare(k.Plan, l.Tasks, has, facts)
 	l.Added = k.added(has)
 	err = CheckReplacedInputs(ctx, k.Client, k.Plan, l, false)
 	if refused, ok := errors.AsType[*inventory.RefusedError](err); ok {
@@ -78,9 +79,9 @@ func (k *Manager) ReadInventory(ctx context.Context) (has *inventory.Inventory, 
 	return has, err
 }
 
-// gatherFacts reads what inventory.Compare needs from the brokers. Unless all is set, it leaves out what cannot change whether
+// gatherFacts reads what releasecheck.Compare needs from the brokers. Unless all is set, it leaves out what cannot change whether
 // the topology may start, and the partition counts, which Prepare checks along with the topic configs.
-func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inventory, all bool) (f inventory.Facts, err error) {
+func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inventory, all bool) (f releasecheck.Facts, err error) {
 	// Positions are read first: another instance of this topology creates its topics before it commits, so they cannot count as new.
 	if err := k.gatherProgress(ctx, l, has, k.HasMembers, &f); err != nil {
 		return f, err
@@ -100,7 +101,7 @@ func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inv
 	if f.Empty, err = k.emptyUnrecorded(ctx, has, f.IDs); err != nil {
 		return f, err
 	}
-	changes := inventory.Compare(k.Plan, l.Tasks, has, f).Changes
+	changes := releasecheck.Compare(k.Plan, l.Tasks, has, f).Changes
 	var inputs []string // of refused views
 	for _, change := range changes {
 		if len(change.Problems) > 0 {
@@ -120,9 +121,9 @@ func (k *Manager) gatherFacts(ctx context.Context, l *Layout, has *inventory.Inv
 
 // gatherUndrained finds unprocessed records in the topics that the topology keeps, but needs drained.
 func (k *Manager) gatherUndrained(
-	ctx context.Context, l *Layout, has *inventory.Inventory, isRunning func(context.Context) (bool, error), f *inventory.Facts,
+	ctx context.Context, l *Layout, has *inventory.Inventory, isRunning func(context.Context) (bool, error), f *releasecheck.Facts,
 ) error {
-	for _, change := range inventory.Compare(k.Plan, l.Tasks, has, *f).Changes { // depends on f.Empty, so an earlier result would not do
+	for _, change := range releasecheck.Compare(k.Plan, l.Tasks, has, *f).Changes { // depends on f.Empty, so an earlier result would not do
 		if !change.MustDrain {
 			continue
 		}
@@ -145,7 +146,7 @@ func (k *Manager) emptyUnrecorded(ctx context.Context, has *inventory.Inventory,
 		if len(recorded) == 0 || slices.Contains(recorded, name) {
 			continue
 		}
-		if empty[name], err = k.isEmpty(ctx, inventory.Change{Topic: name, Stored: name}); err != nil {
+		if empty[name], err = k.isEmpty(ctx, releasecheck.Change{Topic: name, Stored: name}); err != nil {
 			return nil, fmt.Errorf("cannot check whether internal topic %s holds data: %w", name, err)
 		}
 	}
@@ -164,7 +165,7 @@ func (k *Manager) topicIDs(l *Layout) map[string]string {
 }
 
 // gatherOffsets reads the committed offsets of the tasks whose stores emit as the watermark advances.
-func (k *Manager) gatherOffsets(ctx context.Context, l *Layout, f *inventory.Facts) error {
+func (k *Manager) gatherOffsets(ctx context.Context, l *Layout, f *releasecheck.Facts) error {
 	parts := map[string][]int32{}
 	f.Ends = map[string][]int64{}
 	for _, s := range k.Plan.Subs {
@@ -221,7 +222,7 @@ func (k *Manager) endOffsets(ctx context.Context, topic string) ([]int64, error)
 }
 
 // gatherSizes reads the partition counts of internal topics and, if the brokers allow it, their sizes.
-func (k *Manager) gatherSizes(ctx context.Context, names []string, f *inventory.Facts) {
+func (k *Manager) gatherSizes(ctx context.Context, names []string, f *releasecheck.Facts) {
 	f.Partitions, f.Bytes = map[string]int32{}, map[string]int64{}
 	var set kadm.TopicsSet
 	for _, name := range names {
@@ -248,7 +249,7 @@ func (k *Manager) gatherSizes(ctx context.Context, names []string, f *inventory.
 }
 
 // isEmpty reports whether a topic has no data that a task would read.
-func (k *Manager) isEmpty(ctx context.Context, change inventory.Change) (bool, error) {
+func (k *Manager) isEmpty(ctx context.Context, change releasecheck.Change) (bool, error) {
 	topic := change.Stored
 	bounds, err := topicio.Bounds(ctx, k.Client, topicio.HighWatermark, topic)
 	switch {

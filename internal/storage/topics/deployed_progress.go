@@ -13,12 +13,13 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // gatherProgress reads how far the deployed release has come, if the topology adds or removes something for which that matters.
 // isRunning reports whether that release may still process records.
 func (k *Manager) gatherProgress(
-	ctx context.Context, l *Layout, has *inventory.Inventory, isRunning func(context.Context) (bool, error), f *inventory.Facts,
+	ctx context.Context, l *Layout, has *inventory.Inventory, isRunning func(context.Context) (bool, error), f *releasecheck.Facts,
 ) (err error) {
 	want, deployed := inventory.Of(k.Plan, l.Tasks), 0
 	f.Unprocessed = map[string]bool{}
@@ -71,7 +72,7 @@ func (k *Manager) groupOffsets(ctx context.Context) (list []checkpoint.Offset, _
 // An application that may not keep an inventory must be able to restart with the Backfill calls that it began with. For it, a backfill
 // is due only if its store is new, or the instance has run it with a lower revision. That does not apply to a deployment, which writes an
 // inventory.
-func (k *Manager) gatherUnrecorded(ctx context.Context, has *inventory.Inventory, deploys bool, f *inventory.Facts) {
+func (k *Manager) gatherUnrecorded(ctx context.Context, has *inventory.Inventory, deploys bool, f *releasecheck.Facts) {
 	if len(has.Names()) > 0 || len(f.Positions) == 0 {
 		return
 	}

@@ -9,11 +9,12 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // beginHistory gives a new application its own first epoch. It may follow a reset, and then reads both the records that had failed and
 // their redriven copies.
-func (k *Manager) beginHistory(has, next *inventory.Inventory, facts inventory.Facts) {
+func (k *Manager) beginHistory(has, next *inventory.Inventory, facts releasecheck.Facts) {
 	isRecorded := has != nil && (len(has.Topics) > 0 || has.Outline != nil || len(has.History) > 0) // a deployment alone records none
 	isNew := k.mayFollowReset || (len(next.Topics) > 0 && len(facts.Positions) == 0)
 	if isNew && !isRecorded && len(k.Plan.DeadLetterTopics()) > 0 {

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/data/remedy"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
@@ -62,7 +62,7 @@ func (k *Manager) isInventoryReadOnly(ctx context.Context) bool {
 
 // awaitOldMembers repeats compareAtStartup while the topology must not run beside the members of the group. A member that has stopped or
 // crashed looks like one that runs until its session times out. Members of this topology record it, which also ends the wait.
-func (k *Manager) awaitOldMembers(ctx context.Context, l *Layout) (inventory.Facts, *inventory.Comparison, error) {
+func (k *Manager) awaitOldMembers(ctx context.Context, l *Layout) (releasecheck.Facts, *releasecheck.Comparison, error) {
 	deadline := time.Now().Add(3 * k.SessionTimeout) // the deployed release may have a longer one, or still be shutting down
 	haveLeft := false
 	for first := true; ; first = false {

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/sys/errclass"
 )
 
@@ -154,7 +154,7 @@ func (k *Manager) inspectTopology(ctx context.Context, l *Layout) (problems []Pr
 		}
 	}
 	c, _, err := k.decide(ctx, l, has, false)
-	if err == nil && c.Verdict != inventory.Refused {
+	if err == nil && c.Verdict != releasecheck.Refused {
 		err = k.CheckInputs(ctx, l, c)
 	}
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
@@ -44,7 +45,7 @@ type Manager struct {
 	Fit       func(store store.Descriptor, changelog [16]byte) error
 
 	current         *inventory.Inventory
-	resume          []checkpoint.Offset // see inventory.Comparison
+	resume          []checkpoint.Offset // see releasecheck.Comparison
 	inventoryDenied bool                // the inventory is inaccessible, and a warning was logged
 	mayFollowReset  bool                // see detectReset
 	warned          map[Problem]bool
@@ -111,7 +112,9 @@ func (k *Manager) prepareInternal(ctx context.Context, layout *Layout) error {
 }
 
 // recordAndCreate records topics in the inventory before it creates them, so that a crash cannot leave an untracked topic.
-func (k *Manager) recordAndCreate(ctx context.Context, l *Layout, v inventory.Verdict, facts inventory.Facts, missing []topicSpec) error {
+func (k *Manager) recordAndCreate(
+	ctx context.Context, l *Layout, v releasecheck.Verdict, facts releasecheck.Facts, missing []topicSpec,
+) error {
 	undecided, err := k.mayBeRejected(ctx, v)
 	switch {
 	case err != nil:

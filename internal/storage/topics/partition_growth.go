@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // A GrowthError reports that the partition count of a topic no longer matches the layout.
@@ -20,7 +20,7 @@ type GrowthError struct {
 }
 
 // rescaleRemedy says how to move the state to another partition count. Only a restore can split a job that has records in flight.
-const rescaleRemedy = inventory.DeployRemedy + ", which moves the rows to their new partitions (if the job has stopped with " +
+const rescaleRemedy = releasecheck.DeployRemedy + ", which moves the rows to their new partitions (if the job has stopped with " +
 	`unprocessed records in its repartition topics, run "streamrun savepoint take" and then "streamrun restore")`
 
 func (e *GrowthError) Error() string {

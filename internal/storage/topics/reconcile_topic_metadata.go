@@ -9,13 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // checkTopology compares the topology with the inventory, the committed offsets and the local state. It changes nothing in Kafka,
 // and returns the verdict and the facts for reconcileInventory.
-func (k *Manager) checkTopology(ctx context.Context, l *Layout) (inventory.Verdict, inventory.Facts, error) {
+func (k *Manager) checkTopology(ctx context.Context, l *Layout) (releasecheck.Verdict, releasecheck.Facts, error) {
 	if k.Inventory == nil {
-		return inventory.Rolling, inventory.Facts{}, nil
+		return releasecheck.Rolling, releasecheck.Facts{}, nil
 	}
 	facts, c, err := k.awaitOldMembers(ctx, l)
 	if err == nil {
@@ -35,7 +36,7 @@ func (k *Manager) checkTopology(ctx context.Context, l *Layout) (inventory.Verdi
 // compareAtStartup compares the topology with the inventory. The facts are read later than the inventory, so they may include rows
 // that another instance of this topology has written since it recorded itself. A refusal therefore stands only if the entries of the
 // inventory are still the same.
-func (k *Manager) compareAtStartup(ctx context.Context, l *Layout) (facts inventory.Facts, c *inventory.Comparison, _ error) {
+func (k *Manager) compareAtStartup(ctx context.Context, l *Layout) (facts releasecheck.Facts, c *releasecheck.Comparison, _ error) {
 	var has *inventory.Inventory
 	for {
 		latest, err := k.readableInventory(ctx)
@@ -65,7 +66,7 @@ func (k *Manager) readableInventory(ctx context.Context) (*inventory.Inventory, 
 }
 
 // reconcileInventory records the topology's internal topics.
-func (k *Manager) reconcileInventory(ctx context.Context, l *Layout, facts inventory.Facts) error {
+func (k *Manager) reconcileInventory(ctx context.Context, l *Layout, facts releasecheck.Facts) error {
 	return k.updateAtStartup(ctx, l, k.recordTopology(l, facts))
 }
 
@@ -74,13 +75,13 @@ type inventoryChange = func(*inventory.Inventory) (*inventory.Inventory, error)
 
 // recordTopology returns the change that records the topology. It compares again, because another instance may have written the
 // inventory since checkTopology.
-func (k *Manager) recordTopology(l *Layout, facts inventory.Facts) inventoryChange {
+func (k *Manager) recordTopology(l *Layout, facts releasecheck.Facts) inventoryChange {
 	facts.IDs = k.topicIDs(l)
 	return func(has *inventory.Inventory) (*inventory.Inventory, error) {
 		if has.MustWait(k.Release) {
 			return nil, inventory.ErrMustWait
 		}
-		c := inventory.Compare(k.Plan, l.Tasks, has, facts)
+		c := releasecheck.Compare(k.Plan, l.Tasks, has, facts)
 		if len(c.Exclusive) > 0 {
 			c.Next.OutdateOthers(k.Release)
 		}

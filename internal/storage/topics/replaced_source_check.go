@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // CheckReplacedInputs rejects a topology in which the existing state of a task is fed only by partitions that were never read. That
@@ -64,7 +65,7 @@ func checkStateHasInput(ctx context.Context, cl *kgo.Client, plan *graph.Plan, c
 			return &inventory.RefusedError{Err: remedy.NewProblem(fmt.Sprintf("only a restore can keep the watermark of the stateful "+
 				"operator that reads topic %s: all of its inputs are new, but changelog %s already holds state", inputs[0], changelog),
 				"to keep the state, "+remedy.RenameRepartition.In(plan.Language()),
-				"to keep it after another change, "+inventory.DeployRemedy,
+				"to keep it after another change, "+releasecheck.DeployRemedy,
 				"to start with empty state, "+remedy.StartEmpty.In(plan.Language()),
 			)}
 		}

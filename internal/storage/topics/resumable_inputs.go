@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/resume"
 )
 
@@ -21,14 +21,14 @@ func (l *Layout) ResumeChecker(p *graph.Plan, logs resume.Logs) resume.Checker {
 }
 
 // CheckInputs adds to a comparison the first input whose task would fail to start. Inputs that the release adds are left to Compare.
-func (k *Manager) CheckInputs(ctx context.Context, l *Layout, c *inventory.Comparison) error {
+func (k *Manager) CheckInputs(ctx context.Context, l *Layout, c *releasecheck.Comparison) error {
 	logs, err := k.readLogs(ctx, c)
 	if err != nil {
 		return err
 	}
 	checker := l.ResumeChecker(k.Plan, logs)
 	checker.Added = k.added(c.Next)
-	restores := c.Verdict == inventory.NeedsRestore || c.Verdict == inventory.NeedsBackfill
+	restores := c.Verdict == releasecheck.NeedsRestore || c.Verdict == releasecheck.NeedsBackfill
 	for _, in := range logs.inputs(k, l) {
 		if checker.Added[in.Topic] {
 			continue
@@ -54,7 +54,7 @@ type listedLogs struct {
 	ends      map[client.TopicPartition]int64 // from after the offsets, which a running job may have moved beyond bounds
 }
 
-func (k *Manager) readLogs(ctx context.Context, c *inventory.Comparison) (logs listedLogs, err error) {
+func (k *Manager) readLogs(ctx context.Context, c *releasecheck.Comparison) (logs listedLogs, err error) {
 	var names []string
 	for _, change := range c.Changes {
 		if change.Topic != "" && change.Stored != "" {

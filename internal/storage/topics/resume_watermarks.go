@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // commitWatermarks commits the operator's watermarks with the offsets that had no metadata, so that every instance finds them.
@@ -34,7 +34,7 @@ func (k *Manager) commitWatermarks(ctx context.Context, l *Layout, resume []chec
 	resp, err := k.Admin.CommitOffsets(ctx, k.Plan.App, offsets)
 	if err = errors.Join(err, resp.Error()); err != nil {
 		facts, ferr := k.gatherFacts(ctx, l, k.current, false)
-		if ferr == nil && len(inventory.Compare(k.Plan, l.Tasks, k.current, facts).Resume) == 0 { // another instance was first
+		if ferr == nil && len(releasecheck.Compare(k.Plan, l.Tasks, k.current, facts).Resume) == 0 { // another instance was first
 			return nil
 		}
 		return fmt.Errorf("cannot commit the watermarks of resume-watermark to consumer group %s; stop all of its members first: %w",

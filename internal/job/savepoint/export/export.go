@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 )
 
@@ -82,13 +83,13 @@ func findStore(p *graph.Plan, name string) (*graph.Node, error) {
 // converterOf returns a converter that drops the closed rows of store n and migrates the others, and the store's saved topic.
 func converterOf(p *graph.Plan, n *graph.Node, m *savepoint.Manifest) (*rows.Converter, string, error) {
 	// Partition counts are left unknown: rows are exported from where they are.
-	comparison := inventory.Compare(p, make([]int32, len(p.Subs)), m.Inventory, inventory.Facts{App: m.App, Savepoint: true})
-	change := comparison.Changes[slices.IndexFunc(comparison.Changes, func(c inventory.Change) bool { return c.Node == n })]
+	comparison := releasecheck.Compare(p, make([]int32, len(p.Subs)), m.Inventory, releasecheck.Facts{App: m.App, Savepoint: true})
+	change := comparison.Changes[slices.IndexFunc(comparison.Changes, func(c releasecheck.Change) bool { return c.Node == n })]
 	saved, ok := m.Topic(change.Stored)
 	if !ok {
 		return nil, "", fmt.Errorf("savepoint %s of application %s has no store %s", m.ID, m.App, n.Declared())
 	}
-	if change.Action == inventory.Incompatible {
+	if change.Action == releasecheck.Incompatible {
 		return nil, "", fmt.Errorf("this release cannot read the saved rows; export them with the release that took the savepoint:\n%s",
 			strings.Join(change.Problems, "\n"))
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 )
 
@@ -46,7 +47,7 @@ func (r *restore) compareTopology(ctx context.Context) error {
 		t, _ := r.manifest.Topic(name)
 		facts.Empty[name] = slices.Equal(r.target.starts[name], t.Ends)
 	}
-	r.comparison = inventory.Compare(r.plan, r.layout.Tasks, r.manifest.Inventory, facts)
+	r.comparison = releasecheck.Compare(r.plan, r.layout.Tasks, r.manifest.Inventory, facts)
 	r.checkDrops()
 	for _, problem := range r.comparison.Problems {
 		r.report.refuse("%s", problem)
@@ -67,8 +68,8 @@ func (r *restore) storedName(topic string) string {
 	return ""
 }
 
-func (r *restore) isDropped(c inventory.Change) bool {
-	return c.Action == inventory.Dropped || c.Node != nil && slices.ContainsFunc(r.opts.Drop, c.Node.HasName)
+func (r *restore) isDropped(c releasecheck.Change) bool {
+	return c.Action == releasecheck.Dropped || c.Node != nil && slices.ContainsFunc(r.opts.Drop, c.Node.HasName)
 }
 
 // planCopies selects the saved topics whose records are written.
@@ -79,7 +80,7 @@ func (r *restore) planCopies(ctx context.Context) error {
 			continue
 		}
 		copied := &topicCopy{name: c.Name, topic: c.Topic, files: r.manifest.FilesOf(t.Name), inPlace: r.manifest.IsInPlace(t.Name)}
-		if copied.inPlace && c.Action != inventory.Kept && c.Action != inventory.Renamed {
+		if copied.inPlace && c.Action != releasecheck.Kept && c.Action != releasecheck.Renamed {
 			r.report.refuse("store %s would be %s, but the savepoint lacks its rows, because it holds only what a deployment was about "+
 				"to change; use the release that was being deployed", c.Name, c.Action)
 		}
@@ -187,7 +188,7 @@ func (r *restore) convert(ctx context.Context, c *topicCopy, readers int, progre
 	return err
 }
 
-func (r *restore) describeChange(c inventory.Change) string {
+func (r *restore) describeChange(c releasecheck.Change) string {
 	text := fmt.Sprintf("%s (%s): %v", c.Name, c.Role, c.Action)
 	if r.isDropped(c) {
 		return fmt.Sprintf("%s (%s): dropped", c.Name, c.Role)

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 )
 
@@ -37,7 +38,7 @@ func (r *restore) planInPlace(ctx context.Context) error {
 	}
 	for _, change := range r.comparison.Changes {
 		i := slices.IndexFunc(r.copies, func(c *topicCopy) bool { return c.topic == change.Topic })
-		if i < 0 || change.Role != inventory.Changelog || change.Action != inventory.Kept && change.Action != inventory.Renamed {
+		if i < 0 || change.Role != inventory.Changelog || change.Action != releasecheck.Kept && change.Action != releasecheck.Renamed {
 			continue
 		}
 		c := r.copies[i]
@@ -62,14 +63,14 @@ func (r *restore) planInPlace(ctx context.Context) error {
 
 // changesState reports whether the restore converts or drops the contents of a topic.
 func (r *restore) changesState() bool {
-	return len(r.opts.Drop) > 0 || slices.ContainsFunc(r.comparison.Changes, func(c inventory.Change) bool {
-		return c.Action == inventory.Migrated || c.Action == inventory.Rekeyed || c.Action == inventory.Dropped
+	return len(r.opts.Drop) > 0 || slices.ContainsFunc(r.comparison.Changes, func(c releasecheck.Change) bool {
+		return c.Action == releasecheck.Migrated || c.Action == releasecheck.Rekeyed || c.Action == releasecheck.Dropped
 	})
 }
 
 // keepsEventTime reports whether the restore commits the saved watermarks for every input of a store's task, and whether they
 // are those of the store's former inputs. The offsets of other topics do not say which windows the store has closed.
-func (r *restore) keepsEventTime(store inventory.Change) bool {
+func (r *restore) keepsEventTime(store releasecheck.Change) bool {
 	sub, former := r.plan.SubOf(store.Node), r.formerInputs[store.Stored]
 	for _, in := range r.inputs {
 		if r.plan.SubOf(in.node) != sub {

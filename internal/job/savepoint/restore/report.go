@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // A report collects what the operator must know before a restore.
@@ -89,7 +89,7 @@ func (r *restore) printPlan() {
 	changes := slices.Clone(r.comparison.Changes)
 	for i, c := range changes {
 		if r.isDropped(c) {
-			changes[i].Action = inventory.Dropped
+			changes[i].Action = releasecheck.Dropped
 		}
 	}
 	for _, c := range r.comparison.ByStatement(changes) {

@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
@@ -47,7 +48,7 @@ type restore struct {
 	plan       *graph.Plan // with patterns expanded
 	layout     *topics.Layout
 	target     target
-	comparison *inventory.Comparison
+	comparison *releasecheck.Comparison
 	given      map[client.TopicPartition]position // by the operator
 	inputs     []*input
 	kept       []checkpoint.Offset // of former sources

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // A Record is a record of a changelog or repartition topic.
@@ -30,7 +31,7 @@ type Saved struct {
 	Topic      inventory.Topic
 	Partitions int32
 	Migrate    []graph.Migration // the migrations that apply to its values
-	Erase      inventory.Erasure
+	Erase      releasecheck.Erasure
 	// CheckPlacement requests a check that each row is in the partition of its key even if the count stays the same.
 	CheckPlacement bool
 }

@@ -11,13 +11,13 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/topicio"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 )
 
 // A store is a restored state store in which the tombstones of a source delete rows.
 type store struct {
-	inventory.Change
+	releasecheck.Change
 	files    []savepoint.File
 	inFlight bool // saved records on their way to the store may add rows that files lacks
 	absent   absentKeys

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
@@ -26,9 +26,9 @@ import (
 // A Checker compares a savepoint with the present contents of a job's source topics.
 type Checker struct {
 	Saved   *savepoint.Savepoint
-	Topics  *topics.Manager    // its catalog holds the sources
-	Options []kgo.Opt          // of the consumers
-	Changes []inventory.Change // of the stores that are restored
+	Topics  *topics.Manager       // its catalog holds the sources
+	Options []kgo.Opt             // of the consumers
+	Changes []releasecheck.Change // of the stores that are restored
 }
 
 // A Source is a source topic and the position at which the job would resume it.

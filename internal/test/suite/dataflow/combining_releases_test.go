@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/stream"
@@ -88,7 +89,7 @@ func TestReleaseThatCannotMergeNeedsDrainedTopic(t *testing.T) {
 }
 
 func TestReleasesRollOnlyIfBothMergeThePartials(t *testing.T) {
-	verdict := func(was, is func(*stream.Topology, amounts), wasRecorded bool) inventory.Verdict {
+	verdict := func(was, is func(*stream.Topology, amounts), wasRecorded bool) releasecheck.Verdict {
 		before, err := hooks.PlanOf(job(was), "")
 		require.NoError(t, err)
 		after, err := hooks.PlanOf(job(is), "")
@@ -98,14 +99,14 @@ func TestReleasesRollOnlyIfBothMergeThePartials(t *testing.T) {
 			topic.Partials = nil
 			stored.Topics[repartition] = topic
 		}
-		return inventory.Compare(after, []int32{1, 1}, stored, inventory.Facts{}).Verdict
+		return releasecheck.Compare(after, []int32{1, 1}, stored, releasecheck.Facts{}).Verdict
 	}
 	skipping := func(top *stream.Topology, s amounts) { summed(top, s.OnError(stream.Skip())) }
-	require.Equal(t, inventory.Rolling, verdict(summed, summed, false), "an upgrade of Weir")
-	require.Equal(t, inventory.Rolling, verdict(summed, skipping, true))
-	require.Equal(t, inventory.Rolling, verdict(skipping, summed, true))
-	require.Equal(t, inventory.StopFirst, verdict(summed, folded, true))
-	require.Equal(t, inventory.StopFirst, verdict(folded, summed, true))
+	require.Equal(t, releasecheck.Rolling, verdict(summed, summed, false), "an upgrade of Weir")
+	require.Equal(t, releasecheck.Rolling, verdict(summed, skipping, true))
+	require.Equal(t, releasecheck.Rolling, verdict(skipping, summed, true))
+	require.Equal(t, releasecheck.StopFirst, verdict(summed, folded, true))
+	require.Equal(t, releasecheck.StopFirst, verdict(folded, summed, true))
 }
 
 func TestSavepointWithPartialsInFlight(t *testing.T) {

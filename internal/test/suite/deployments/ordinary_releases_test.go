@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
@@ -210,7 +210,7 @@ func (s *service) lengthenRetention() {
 	}
 	s.code.retention *= 7
 	next, passed := s.nextRelease(), len(s.read("unique"))
-	require.Equal(s.t, inventory.Rolling, s.compare(next).Verdict)
+	require.Equal(s.t, releasecheck.Rolling, s.compare(next).Verdict)
 	s.deploy(next)
 	s.send("in", minute, sale)
 	s.settle()

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/resume"
 	"github.com/weirstream/weir/stream"
 )
@@ -20,22 +20,22 @@ func TestPlanDoctorAndStartAgreeOnInputs(t *testing.T) {
 	for name, c := range map[string]struct {
 		damage  func(w *world) error
 		fault   resume.Fault
-		verdict inventory.Verdict
+		verdict releasecheck.Verdict
 	}{
 		"retention": {func(w *world) error {
 			w.send("in", 1, "ann=10")
 			w.deleteRecords("in")
 			return nil
-		}, resume.BelowStart, inventory.Refused},
+		}, resume.BelowStart, releasecheck.Refused},
 		"beyond the end": {func(w *world) error {
 			offsets := kadm.Offsets{}
 			offsets.AddOffset("in", 0, 1000, -1)
 			return w.admin.CommitAllOffsets(w.t.Context(), app, offsets)
-		}, resume.BeyondEnd, inventory.Refused},
+		}, resume.BeyondEnd, releasecheck.Refused},
 		"expired offsets": {func(w *world) error {
 			_, err := w.admin.DeleteGroup(w.t.Context(), app)
 			return err
-		}, resume.LostOffset, inventory.NeedsRestore},
+		}, resume.LostOffset, releasecheck.NeedsRestore},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, w *world) {

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -73,16 +74,16 @@ func (g generated) with(change func(generated)) generated {
 	return g
 }
 
-func (g generated) compare(t *testing.T, deployed generated, empty ...string) *inventory.Comparison {
+func (g generated) compare(t *testing.T, deployed generated, empty ...string) *releasecheck.Comparison {
 	was, err := hooks.PlanOf(deployed.Topology, "")
 	require.NoError(t, err)
 	is, err := hooks.PlanOf(g.Topology, "")
 	require.NoError(t, err)
-	facts, tasks := inventory.Facts{Empty: map[string]bool{}}, []int32{1, 1}
+	facts, tasks := releasecheck.Facts{Empty: map[string]bool{}}, []int32{1, 1}
 	for _, topic := range empty {
 		facts.Empty["app-"+topic] = true
 	}
-	return inventory.Compare(is, tasks, inventory.New(was, tasks, nil), facts)
+	return releasecheck.Compare(is, tasks, inventory.New(was, tasks, nil), facts)
 }
 
 func TestSignedAndDerivedStoresDecideTheVerdict(t *testing.T) {
@@ -94,11 +95,11 @@ func TestSignedAndDerivedStoresDecideTheVerdict(t *testing.T) {
 	filtered := func(g generated) { g.derive(g.changes.Filter(func(int64) bool { return true }), "more") }
 	signMore := func(g generated) { g.Signature("more", "m") }
 	long, nothing := strings.Repeat("é", 3000), []string{"sums-changelog", "rows-changelog", "by-key-repartition"}
-	const refused, rolling, stop = inventory.Refused, inventory.Rolling, inventory.StopFirst
+	const refused, rolling, stop = releasecheck.Refused, releasecheck.Rolling, releasecheck.StopFirst
 	for name, c := range map[string]struct {
 		was, is generated
 		empty   []string
-		verdict inventory.Verdict
+		verdict releasecheck.Verdict
 		text    string
 	}{
 		"same":              {base(), base(), nil, rolling, ""},
@@ -145,7 +146,7 @@ func TestBackfillOfDerivedStoresReadsTheChangelog(t *testing.T) {
 	next.derive(next.sums, "more")
 	next.Backfill("sums", 1)
 	c := next.compare(t, generate("sums", "a"))
-	require.Equal(t, inventory.NeedsBackfill, c.Verdict, c.Problems)
+	require.Equal(t, releasecheck.NeedsBackfill, c.Verdict, c.Problems)
 	names := func(nodes []*graph.Node) (list []string) {
 		for _, n := range nodes {
 			list = append(list, n.Name)

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -22,8 +23,8 @@ func TestNewTableMissesNothingOfAnInputThatASavepointHasNotRead(t *testing.T) {
 	after, err := hooks.PlanOf(is, "")
 	require.NoError(t, err)
 	compare := func(isSavepoint bool, offset int64) error {
-		facts := inventory.Facts{Savepoint: isSavepoint, Positions: []checkpoint.Offset{{Topic: rows.Name, Offset: offset}}}
-		return inventory.Compare(after, []int32{1}, inventory.New(before, []int32{1}, nil), facts).Err()
+		facts := releasecheck.Facts{Savepoint: isSavepoint, Positions: []checkpoint.Offset{{Topic: rows.Name, Offset: offset}}}
+		return releasecheck.Compare(after, []int32{1}, inventory.New(before, []int32{1}, nil), facts).Err()
 	}
 	require.NoError(t, compare(true, 0))
 	require.ErrorContains(t, compare(true, 1), "store rows")

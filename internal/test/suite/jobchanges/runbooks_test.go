@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
@@ -37,7 +38,7 @@ func TestRenamedStoreKeepsItsState(t *testing.T) {
 	var report changeplan.Report
 	require.NoError(t, json.Unmarshal([]byte(b.streamrun(0, "store-declared", "plan", b.job, "--json")), &report))
 	change := report.Changes[0]
-	require.Equal(t, []any{"account-balances", inventory.Renamed, b.name + "-balances-changelog"},
+	require.Equal(t, []any{"account-balances", releasecheck.Renamed, b.name + "-balances-changelog"},
 		[]any{change.Name, change.Action, change.Stored})
 	require.Positive(t, change.Bytes)
 
@@ -59,7 +60,7 @@ func TestRenamedFieldKeepsItsValue(t *testing.T) {
 	require.Contains(t, b.refused("field-migrated"), "streamrun deploy")
 
 	for i, version := range []string{"field-tagged", "field-dropped"} {
-		b.streamrun([]inventory.Verdict{inventory.Rolling, inventory.StopFirst}[i].ExitCode(), version, "plan", b.job)
+		b.streamrun([]releasecheck.Verdict{releasecheck.Rolling, releasecheck.StopFirst}[i].ExitCode(), version, "plan", b.job)
 		b.transact()
 		b.run(version)
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
@@ -22,7 +23,7 @@ func TestUpcastAllowsRenamedFieldInStore(t *testing.T) {
 	type earlier struct{ Amount int64 }
 	stored := inventory.New(planOf(t, tableOf(serde.JSON[earlier]())), []int32{1}, map[string]string{"app-rows-changelog": "id"})
 	problems := func(values serde.Serde[payment]) []string {
-		return inventory.Compare(planOf(t, tableOf(values)), []int32{1}, stored, inventory.Facts{}).Problems
+		return releasecheck.Compare(planOf(t, tableOf(values)), []int32{1}, stored, releasecheck.Facts{}).Problems
 	}
 	require.NotEmpty(t, problems(serde.JSON[payment]()))
 	require.Empty(t, problems(serde.Upcast(serde.JSON[payment](), func([]byte) (int, error) { return 1, nil })))

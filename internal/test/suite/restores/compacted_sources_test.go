@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
@@ -183,7 +183,7 @@ func (m *members) requireRefused(saved string, texts ...string) {
 	m.refused(options{Savepoint: saved}, texts...)
 	_, dryErr := m.try(options{Savepoint: saved})
 	planned, err := m.plan(saved)
-	require.Equal(m.t, command.Exit(inventory.Refused.ExitCode()), err, planned)
+	require.Equal(m.t, command.Exit(releasecheck.Refused.ExitCode()), err, planned)
 	for _, text := range texts {
 		require.ErrorContains(m.t, dryErr, text)
 		require.Contains(m.t, planned, text)
@@ -194,7 +194,7 @@ func (m *members) requireRefused(saved string, texts ...string) {
 func (m *members) requireRestored(saved string, rows ...string) string {
 	m.t.Helper()
 	planned, err := m.plan(saved)
-	require.Equal(m.t, command.Exit(inventory.NeedsRestore.ExitCode()), err, planned)
+	require.Equal(m.t, command.Exit(releasecheck.NeedsRestore.ExitCode()), err, planned)
 	out := m.restore(options{Savepoint: saved})
 	m.requireRows(rows...)
 	return out

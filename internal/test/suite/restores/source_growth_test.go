@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 )
 
 // repartitionedWorld has processed two hours with 3 tasks, and all its state follows a repartition topic without a configured count.
@@ -48,7 +48,7 @@ func (w *world) restoreWithTasks(o options, tasks int) {
 	w.requirePlanned(w.plan(o.Savepoint), tasks)
 	w.restore(o)
 	restored := w.plan("")
-	require.Equal(w.t, inventory.Rolling, restored.Verdict)
+	require.Equal(w.t, releasecheck.Rolling, restored.Verdict)
 	w.requirePlanned(restored, tasks)
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/job/changeplan"
-	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
@@ -78,7 +78,7 @@ func (r *debeziumRollout) stop(p, remaining *streamruntest.Process) {
 func (r *debeziumRollout) requireRollingPlan() {
 	plan, err := changeplan.Compare(r.t.Context(), commandJob(r.t, r.addrs, credits.Topology(), io.Discard), "")
 	require.NoError(r.t, err)
-	require.Equal(r.t, inventory.Rolling, plan.Verdict, "%v %v", plan.Reasons, plan.Problems)
+	require.Equal(r.t, releasecheck.Rolling, plan.Verdict, "%v %v", plan.Reasons, plan.Problems)
 }
 
 func (r *debeziumRollout) raiseCredits(running *streamruntest.Process) {

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/serde"
@@ -183,7 +184,7 @@ func TestFirstStoreOfAJobNeedsAStop(t *testing.T) {
 	require.NoError(t, err)
 	job := &command.Job{Plan: plan, Client: []kgo.Opt{kgo.SeedBrokers(b.addrs...)}, Out: t.Output(), Log: slog.New(slog.DiscardHandler)}
 	for range 2 { // the second attempt finds the topics of the first
-		require.Equal(t, command.Exit(inventory.StopFirst.ExitCode()), changeplan.Run(t.Context(), job, changeplan.Options{}))
+		require.Equal(t, command.Exit(releasecheck.StopFirst.ExitCode()), changeplan.Run(t.Context(), job, changeplan.Options{}))
 		require.ErrorAs(t, b.start(plainTotals, "b").Wait(), new(*assignor.TopologyError))
 		require.Empty(t, inventoryOf(t, b.addrs, "shop").Topics, "the deployed release could not take a savepoint")
 	}

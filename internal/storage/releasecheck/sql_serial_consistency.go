@@ -1,0 +1,37 @@
+package releasecheck
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/dataflow/graph"
+)
+
+// In a SQL file with serial consistency, the whole rows of each table pass one repartition topic, and connected views share a task. An edit
+// can therefore affect tables and views that it would leave alone under eventual consistency.
+
+func (all *statements) isSerial(n *graph.Node) bool {
+	s := all.of(n)
+	return s != nil && s.Serial
+}
+
+// drainSerialTable accepts other columns in the topic of a table once that is drained. The stores of its views have their own signatures.
+func (c *comparer) drainSerialTable(topic *Change) {
+	c.excludeDeployed(topic, "%s has other columns", topic.subject())
+	topic.MustDrain = true
+	if c.facts.Unprocessed[topic.Stored] && c.Backfill == nil {
+		topic.refuse("%s has unprocessed rows with other columns", topic.subject())
+	} else {
+		topic.note("must be drained")
+	}
+}
+
+// needNewNames lists the views that change their consistency while rows wait for the watermark. checkContinuity would refuse to fill them.
+func (r *sqlRefusal) needNewNames() (titles []string) {
+	waits := func(n *graph.Node) bool { return n.ResumesFromWatermark() && r.wasInUse(r.changeOf(n)) }
+	for _, s := range r.statements.list {
+		if s.Serial != s.deployed.Serial && slices.ContainsFunc(s.stores, waits) {
+			titles = append(titles, s.title())
+		}
+	}
+	return titles
+}
