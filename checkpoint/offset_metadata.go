@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 // Offset is the committed position of one input partition of a task.
@@ -19,7 +19,7 @@ type Offset struct {
 	Epoch int32
 }
 
-// Meta is the metadata stored with a committed offset. Watermarks are in Unix milliseconds, or watermark.None.
+// Meta is the metadata stored with a committed offset. Watermarks are in Unix milliseconds, or eventtime.None.
 type Meta struct {
 	Partition int64 // the input partition's watermark
 	Task      int64 // the task's watermark
@@ -49,7 +49,7 @@ type StoreProgress struct {
 }
 
 // NoMeta is the metadata of a partition without a committed offset.
-var NoMeta = Meta{Partition: watermark.None, Task: watermark.None, Fired: watermark.None}
+var NoMeta = Meta{Partition: eventtime.None, Task: eventtime.None, Fired: eventtime.None}
 
 // MaxMeta is the maximum size of offset metadata in bytes: the broker default of offset.metadata.max.bytes.
 const MaxMeta = 4096

@@ -7,14 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 func TestMetaRoundTrip(t *testing.T) {
 	for _, m := range []Meta{
 		NoMeta,
 		{Partition: -1, Task: 0, Fired: 1, Idle: true},
-		{Partition: math.MaxInt64, Task: math.MinInt64 + 1, Fired: watermark.None},
+		{Partition: math.MaxInt64, Task: math.MinInt64 + 1, Fired: eventtime.None},
 		{Partition: 5, Task: 9, Fired: 7, Stores: []StoreProgress{{"counts", 3, "\x80\x00after\xff"}, {"", -8, ""}}},
 		{Topic: [16]byte{1, 15: 2}, Partitions: math.MaxInt32},
 	} {

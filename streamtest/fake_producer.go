@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A producer is one worker's transactional producer. It implements task.Output.
@@ -74,7 +74,7 @@ func (p *producer) SendCarried(
 ) {
 	name, first := flow.FirstHeader(nil, stamp, ms, carried)
 	all := append([]kgo.RecordHeader{{Key: name, Value: first}}, headers...)
-	p.Send(t, partition, key, value, watermark.KafkaTime(ms), all)
+	p.Send(t, partition, key, value, eventtime.KafkaTime(ms), all)
 }
 
 // End implements task.Output.

@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/inspect"
-	"github.com/weirstream/weir/watermark"
 )
 
 func lagCommand() *cobra.Command {
@@ -199,7 +199,7 @@ func tasksJSON(a *cli.Connection, app *inspect.App) (any, error) {
 	tasks := []taskStatus{}
 	for _, t := range app.List(a.Topology) {
 		s := taskStatus{Task: t.Task.String(), Worker: t.Owner.Worker, Host: t.Owner.Host, Lag: t.Lag, HeldBy: t.Holding}
-		if t.Watermark != watermark.None {
+		if t.Watermark != eventtime.None {
 			s.Watermark = &t.Watermark
 		}
 		tasks = append(tasks, s)

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/watermark"
 )
 
 func TestStatusShowsFutureWatermarks(t *testing.T) {
@@ -19,7 +19,7 @@ func TestStatusShowsFutureWatermarks(t *testing.T) {
 	addrs := kafkatest.Fake(t, kfake.SeedTopics(3, topics...)).ListenAddrs()
 	future := time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)
 	var offsets kadm.Offsets
-	for p, w := range []int64{time.Now().UnixMilli(), future.UnixMilli(), watermark.None} {
+	for p, w := range []int64{time.Now().UnixMilli(), future.UnixMilli(), eventtime.None} {
 		meta, err := checkpoint.Meta{Partition: w, Task: w, Fired: w}.Encode()
 		require.NoError(t, err)
 		for _, topic := range topics {

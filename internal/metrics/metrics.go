@@ -9,9 +9,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/task"
-	"github.com/weirstream/weir/watermark"
 )
 
 // App holds the metrics of one application. Applications can share a registry, because the app label distinguishes
@@ -268,7 +268,7 @@ func (w *Worker) Observe(tasks []*task.Task) {
 				idle = 1
 			}
 			w.Idle.WithLabelValues(t.ID.String(), in.Topic).Set(idle)
-			if at := in.Watermark(); at != watermark.None && at != watermark.Infinite {
+			if at := in.Watermark(); at != eventtime.None && at != eventtime.Infinite {
 				w.Delay.WithLabelValues(t.ID.String(), in.Topic).Set(time.Since(time.UnixMilli(at)).Seconds())
 			}
 			w.Lag.WithLabelValues(in.Topic, strconv.Itoa(int(in.Partition))).Set(float64(max(in.End()-in.Position(), 0)))
@@ -368,7 +368,7 @@ func (a *App) Forget(topic string) {
 
 // setTime sets a gauge to a watermark in seconds, unless the watermark is unset or infinite.
 func setTime(g *prometheus.GaugeVec, ms int64, labels ...string) {
-	if ms != watermark.None && ms != watermark.Infinite {
+	if ms != eventtime.None && ms != eventtime.Infinite {
 		g.WithLabelValues(labels...).Set(float64(ms) / 1000)
 	}
 }

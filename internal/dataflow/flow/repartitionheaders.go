@@ -3,7 +3,7 @@ package flow
 import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 // Header keys in repartition topics. They are part of the stored format.
@@ -19,9 +19,9 @@ const (
 // FirstHeader returns the key and value of the first header of a data record, and appends the value to dst. stamp may be nil.
 func FirstHeader(dst, stamp []byte, ms, carried int64) (key string, value []byte) {
 	if stamp == nil {
-		return CarriedHeader, watermark.AppendCarried(dst, ms, carried)
+		return CarriedHeader, eventtime.AppendCarried(dst, ms, carried)
 	}
-	return StampedHeader, watermark.AppendCarried(append(dst, stamp...), ms, carried)
+	return StampedHeader, eventtime.AppendCarried(append(dst, stamp...), ms, carried)
 }
 
 // IsWatermarkRecord reports whether a record of a repartition topic with these headers is a watermark record.

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A Slice relates the plan of a side run to the plan that it was cut from.
@@ -27,7 +27,7 @@ func (s *Selection) Slice(app string, layout *Layout, copyReader func(table *Nod
 	p := &Plan{App: app, Names: slices.Clone(whole.Names), subs: make([]*Sub, len(whole.Nodes))}
 	p.Slice = &Slice{Whole: whole, Starts: map[string]int64{}, Tables: map[int]*Node{}}
 	for _, n := range filter(s.Nodes(s.Runs), (*Node).IsHistory) {
-		if start := s.InputStart(n); start != watermark.None {
+		if start := s.InputStart(n); start != eventtime.None {
 			p.Slice.Starts[n.Name] = start
 		}
 	}

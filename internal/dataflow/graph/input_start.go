@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // IsHistory reports whether the rows of n summarize past records. Those of other stores follow from the present rows of a topic or table.
@@ -26,7 +26,7 @@ func (p *Plan) RecordSources(store *Node) []*Node {
 	return filter(closure([]*Node{store}, p.recordSuppliers), func(n *Node) bool { return n.Kind == Source })
 }
 
-// InputStart returns the event time from which the input of a store is complete, or watermark.None if all of it is. begins returns the
+// InputStart returns the event time from which the input of a store is complete, or eventtime.None if all of it is. begins returns the
 // time from which a store receives records. Windows upstream withhold results beyond their own start.
 func (p *Plan) InputStart(store *Node, begins func(*Node) int64) int64 {
 	known := map[*Node]int64{}
@@ -45,7 +45,7 @@ func (p *Plan) InputStart(store *Node, begins func(*Node) int64) int64 {
 
 // PartialUntil returns the first event time that shares no window of n with a record before start.
 func (n *Node) PartialUntil(start int64) int64 {
-	if start == watermark.None {
+	if start == eventtime.None {
 		return start
 	}
 	if closed, ok := n.LastPartialClose(start); ok {
@@ -81,7 +81,7 @@ func (s *Selection) Sources(store *Node) []*Node {
 // InputStart is Plan.InputStart for a store of the side run.
 func (s *Selection) InputStart(store *Node) int64 {
 	if s.Since.IsZero() {
-		return watermark.None
+		return eventtime.None
 	}
 	startsAtSince := func(source *Node) bool { return s.StartOf(source).Equal(s.Since) }
 	return s.plan.InputStart(store, func(n *Node) int64 {
@@ -89,6 +89,6 @@ func (s *Selection) InputStart(store *Node) int64 {
 		if s.Runs[n.ID] && (hasBounds || slices.ContainsFunc(s.Sources(n), startsAtSince)) {
 			return s.Since.UnixMilli()
 		}
-		return watermark.None
+		return eventtime.None
 	})
 }

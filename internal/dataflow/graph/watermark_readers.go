@@ -3,9 +3,9 @@ package graph
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // WatermarkReaders describes what follows the watermark records of a repartition topic, in its reader and further downstream.
@@ -63,7 +63,7 @@ func (r WatermarkReaders) Distinguish(a, b int64) bool {
 	switch {
 	case a == b:
 		return false
-	case r.anyTime || min(a, b) == watermark.None || max(a, b) == watermark.Infinite:
+	case r.anyTime || min(a, b) == eventtime.None || max(a, b) == eventtime.Infinite:
 		return r.UseEventTime()
 	}
 	return slices.ContainsFunc(r.windows, func(w delayedWindows) bool {

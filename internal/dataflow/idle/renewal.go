@@ -2,7 +2,7 @@
 // repartition topic.
 package idle
 
-import "github.com/weirstream/weir/watermark"
+import "github.com/weirstream/weir/internal/data/eventtime"
 
 // A Renewal decides when a watermark may ignore its idle inputs. Its owner knows which inputs those are. Times are in wall-clock ms.
 //
@@ -16,11 +16,11 @@ import "github.com/weirstream/weir/watermark"
 // time instead of adding up.
 type Renewal struct {
 	active int
-	wokeAt int64 // when the renewal began; watermark.None if there is none
+	wokeAt int64 // when the renewal began; eventtime.None if there is none
 }
 
 // NewRenewal returns the state in which that many inputs are active, and no renewal is in progress.
-func NewRenewal(active int) Renewal { return Renewal{active: active, wokeAt: watermark.None} }
+func NewRenewal(active int) Renewal { return Renewal{active: active, wokeAt: eventtime.None} }
 
 // Change notes that an active input has become idle, or an idle one active. It reports whether that has begun or ended a renewal, which
 // concerns all inputs.
@@ -45,10 +45,10 @@ func (r *Renewal) Change(isIdle bool, now int64) (concernsAll bool) {
 func (r *Renewal) Begin(now int64) { r.wokeAt = now }
 
 // End lets the watermark ignore the idle inputs.
-func (r *Renewal) End() { r.wokeAt = watermark.None }
+func (r *Renewal) End() { r.wokeAt = eventtime.None }
 
 // InProgress reports whether a renewal has begun and not ended.
-func (r *Renewal) InProgress() bool { return r.wokeAt != watermark.None }
+func (r *Renewal) InProgress() bool { return r.wokeAt != eventtime.None }
 
 // AllIdle reports whether no input is active.
 func (r *Renewal) AllIdle() bool { return r.active == 0 }

@@ -10,12 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/joindef"
 	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/watermark"
 )
 
 type (
@@ -123,7 +123,7 @@ func joins(t testing.TB, c *benchTask, recs []*kgo.Record) func() {
 // repartitioned reads records as another task wrote them.
 func repartitioned(_ testing.TB, c *benchTask, recs []*kgo.Record) func() {
 	for _, r := range recs {
-		r.Headers = []kgo.RecordHeader{{Key: flow.CarriedHeader, Value: watermark.AppendCarried(nil, 5_000, 4_000)}}
+		r.Headers = []kgo.RecordHeader{{Key: flow.CarriedHeader, Value: eventtime.AppendCarried(nil, 5_000, 4_000)}}
 	}
 	source := &RepartitionSource[[]byte, []byte]{
 		Key: serde.Bytes, Value: serde.Bytes, Raw: true, Next: func(*flow.Context, []byte, []byte) {},

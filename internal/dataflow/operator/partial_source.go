@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 var (
@@ -60,7 +60,7 @@ func unreadablePartialPolicy(c *flow.Context) *flow.Policy {
 
 func (s *partialSource) readPartial(c *flow.Context, rec *kgo.Record) (ms int64, forwarded bool, err error) {
 	stamp, header, ok := flow.ParsePartial(rec.Headers)
-	ms, carried, err := watermark.ParseCarried(header, c.Time)
+	ms, carried, err := eventtime.ParseCarried(header, c.Time)
 	if !ok || err != nil || c.NullKey || c.Deleted {
 		return 0, false, errCorruptPartial
 	}

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // WithDecodePolicy applies an error policy to the records of a RepartitionSource whose key or value a serde encoded but cannot decode.
@@ -55,6 +55,6 @@ func hasCarriedWatermark(rec *kgo.Record) bool {
 	if len(rec.Headers) == 0 || rec.Headers[0].Key != flow.CarriedHeader {
 		return false
 	}
-	_, _, err := watermark.ParseCarried(rec.Headers[0].Value, rec.Timestamp.UnixMilli())
+	_, _, err := eventtime.ParseCarried(rec.Headers[0].Value, rec.Timestamp.UnixMilli())
 	return err == nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
@@ -57,14 +58,14 @@ func (s *Source[K, V]) TimeOf(rec *kgo.Record) (ms int64) {
 		ms = s.peekTime(rec)
 	}
 	if s.Now != nil && s.tooFarAhead(ms, s.Now) {
-		return watermark.None
+		return eventtime.None
 	}
 	return ms
 }
 
 // peekTime decodes a record and returns its event time, or None. A panic recurs in Read, which can name the operator.
 func (s *Source[K, V]) peekTime(rec *kgo.Record) (ms int64) {
-	ms = watermark.None
+	ms = eventtime.None
 	defer func() { _ = recover() }()
 	k, v := &s.peekedKey, &s.peekedValue
 	s.peeked, k.err, v.err = nil, nil, nil
@@ -80,7 +81,7 @@ func (s *Source[K, V]) peekTime(rec *kgo.Record) (ms int64) {
 	switch {
 	case k.err != nil || v.err != nil:
 		if flow.IsTransient(cmp.Or(k.err, v.err)) {
-			ms = watermark.None + 1
+			ms = eventtime.None + 1
 		}
 	case s.Time == nil || rec.Value == nil:
 		ms = kafkaTime(rec)
@@ -96,7 +97,7 @@ func (s *Source[K, V]) peekTime(rec *kgo.Record) (ms int64) {
 func kafkaTime(rec *kgo.Record) int64 {
 	ms := rec.Timestamp.UnixMilli()
 	if isOutOfRange(ms) || ms == noTimestamp && rec.Timestamp.Equal(time.UnixMilli(noTimestamp)) {
-		return watermark.None
+		return eventtime.None
 	}
 	return ms
 }
@@ -137,7 +138,7 @@ func (s *Source[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	}
 	s.Next(c, k, v)
 	if s.Time != nil && rec.Value == nil { // its Kafka timestamp is not on the time scale of the values
-		return watermark.None, true
+		return eventtime.None, true
 	}
 	return ms, true
 }
@@ -242,7 +243,7 @@ func (s *RepartitionSource[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64,
 		c.Reject(stopPolicy, s.Node, flow.Undecodable, errors.New("the record was not written by this application"), 1)
 		return 0, false
 	}
-	ms, carried, err := watermark.ParseCarried(rec.Headers[0].Value, c.Time)
+	ms, carried, err := eventtime.ParseCarried(rec.Headers[0].Value, c.Time)
 	if err != nil {
 		c.Reject(stopPolicy, s.Node, flow.Undecodable, err, 1)
 		return 0, false

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/watermark"
@@ -159,7 +160,7 @@ func TestRepartitionSource(t *testing.T) {
 	var list []read
 	s := &RepartitionSource[int64, int64]{Node: node, Key: even{}, Value: even{}, Next: collectReads(&list)}
 	carried := func(ms, mark int64) []kgo.RecordHeader {
-		return append([]kgo.RecordHeader{{Key: flow.CarriedHeader, Value: watermark.AppendCarried(nil, ms, mark)}}, header("a", "1")...)
+		return append([]kgo.RecordHeader{{Key: flow.CarriedHeader, Value: eventtime.AppendCarried(nil, ms, mark)}}, header("a", "1")...)
 	}
 	rec := &kgo.Record{Key: []byte{2}, Value: []byte{4}, Timestamp: at(7), Headers: carried(7, 3)}
 	ms, moves := s.Read(&r.ctx, rec)

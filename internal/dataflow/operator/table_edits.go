@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // An Edit is the JSON value of a record in an edits topic. The record's key is the row's. Keys and values have the store's encoding.
@@ -150,7 +150,7 @@ func editTime(e Edit, tableTime, written int64) int64 {
 	switch {
 	case e.Time != nil:
 		return *e.Time
-	case tableTime != watermark.None:
+	case tableTime != eventtime.None:
 		return tableTime
 	}
 	return written
@@ -158,8 +158,8 @@ func editTime(e Edit, tableTime, written int64) int64 {
 
 // currentRow implements editTarget. ms is the later of the row's time and the watermark.
 func (op *aggregate[K, V, A]) currentRow(c *flow.Context, key []byte) (value *[]byte, ms int64, err error) {
-	if ms = op.fired(c); ms == watermark.Infinite {
-		ms = watermark.None
+	if ms = op.fired(c); ms == eventtime.Infinite {
+		ms = eventtime.None
 	}
 	r, err := op.store.Get(key)
 	if err != nil || !op.isLive(c, r, r != nil) {

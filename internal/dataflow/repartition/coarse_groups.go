@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 // Coarsen returns a copy of entries in which most writers report the same, so that a progress record takes about one bit for each.
@@ -19,7 +19,7 @@ func Coarsen(entries []Progress) []Progress {
 	}
 	coarse, classes := slices.Clone(entries), map[class][]*Progress{}
 	for i, p := range coarse {
-		c := class{p.flags(), p.Watermark == watermark.Infinite}
+		c := class{p.flags(), p.Watermark == eventtime.Infinite}
 		classes[c] = append(classes[c], &coarse[i])
 	}
 	for _, members := range classes {
@@ -36,7 +36,7 @@ func withoutExtremes(members []*Progress) []*Progress {
 }
 
 func equalize(members []*Progress) {
-	w, order, final := watermark.Infinite, watermark.Infinite, watermark.None
+	w, order, final := eventtime.Infinite, eventtime.Infinite, eventtime.None
 	for _, p := range members {
 		w, order, final = min(w, p.Watermark), min(order, p.Order), max(final, p.Final)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 func TestCoarseReportTellsAReaderTheSame(t *testing.T) {
@@ -16,7 +16,7 @@ func TestCoarseReportTellsAReaderTheSame(t *testing.T) {
 		awaited   Rank
 	}
 	read := func(entries []Progress) view {
-		up, lanes := watermark.NewUpstreams(len(entries), watermark.None), NewLanes(nil, "t", 0, newWriters(int32(len(entries))), Start)
+		up, lanes := eventtime.NewUpstreams(len(entries), eventtime.None), NewLanes(nil, "t", 0, newWriters(int32(len(entries))), Start)
 		for _, p := range entries {
 			require.NoError(t, up.Hear(p.Progress))
 			lanes.writers.applyToOrder(p, true)
@@ -30,7 +30,7 @@ func TestCoarseReportTellsAReaderTheSame(t *testing.T) {
 		writers, idleShare := int32(1)<<rng.IntN(11), rng.IntN(3)
 		var exact []Progress
 		for w := range writers {
-			p := Unordered(watermark.Progress{Task: w, Tasks: writers, Watermark: rng.Int64N(1e12), Idle: rng.IntN(2) < idleShare})
+			p := Unordered(eventtime.Progress{Task: w, Tasks: writers, Watermark: rng.Int64N(1e12), Idle: rng.IntN(2) < idleShare})
 			if !p.Idle && rng.IntN(2) == 0 {
 				p.Order, p.CaughtUp = rng.Int64N(1e12), false
 			}

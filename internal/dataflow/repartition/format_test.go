@@ -11,16 +11,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 var someProgress = []Progress{
-	{Progress: watermark.Progress{Task: 0, Tasks: 12, Watermark: 10, Idle: true}, Order: watermark.Infinite, CaughtUp: true},
-	{Progress: watermark.Progress{Task: 1, Tasks: 12, Watermark: 20}, Order: 25},
-	{Progress: watermark.Progress{Task: 9, Tasks: 12, Watermark: 10, Idle: true}, Order: watermark.Infinite, CaughtUp: true},
-	{Progress: watermark.Progress{Task: 10, Tasks: 12, Watermark: watermark.None}, Order: 3},
-	{Progress: watermark.Progress{Task: 11, Tasks: 12, Watermark: watermark.Infinite}, Order: watermark.Infinite, Final: 30},
+	{Progress: eventtime.Progress{Task: 0, Tasks: 12, Watermark: 10, Idle: true}, Order: eventtime.Infinite, CaughtUp: true},
+	{Progress: eventtime.Progress{Task: 1, Tasks: 12, Watermark: 20}, Order: 25},
+	{Progress: eventtime.Progress{Task: 9, Tasks: 12, Watermark: 10, Idle: true}, Order: eventtime.Infinite, CaughtUp: true},
+	{Progress: eventtime.Progress{Task: 10, Tasks: 12, Watermark: eventtime.None}, Order: 3},
+	{Progress: eventtime.Progress{Task: 11, Tasks: 12, Watermark: eventtime.Infinite}, Order: eventtime.Infinite, Final: 30},
 }
 
 func TestStoredBytes(t *testing.T) {
@@ -47,7 +47,7 @@ func TestProgressRoundTrip(t *testing.T) {
 func TestSizesWith1024Writers(t *testing.T) {
 	var entries []Progress
 	for w := range int32(1024) {
-		entries = append(entries, Unordered(watermark.Progress{Task: w, Tasks: 1024, Watermark: 1e12}))
+		entries = append(entries, Unordered(eventtime.Progress{Task: w, Tasks: 1024, Watermark: 1e12}))
 	}
 	value := ProgressRecord{Writers: entries}.Append(nil)
 	require.Less(t, len(value), 160)
@@ -55,7 +55,7 @@ func TestSizesWith1024Writers(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, entries, got.Writers)
 
-	meta := checkpoint.Meta{Order: Position{1e12, Rank{1e12, 1023, 1e12}, 1e12, watermark.Infinite, 1000}.Encode()}
+	meta := checkpoint.Meta{Order: Position{1e12, Rank{1e12, 1023, 1e12}, 1e12, eventtime.Infinite, 1000}.Encode()}
 	text, err := meta.Encode()
 	require.NoError(t, err)
 	require.Less(t, len(text), 100)
@@ -68,7 +68,7 @@ func TestSizesWith1024Writers(t *testing.T) {
 func FuzzFormat2(f *testing.F) {
 	f.Add([]byte(firstFormatRecord))
 	f.Add(ProgressRecord{Writers: someProgress}.Append(nil))
-	f.Add(Stamp{Writer: 1, Order: watermark.None, Watermark: watermark.None}.Append(nil, 7))
+	f.Add(Stamp{Writer: 1, Order: eventtime.None, Watermark: eventtime.None}.Append(nil, 7))
 	f.Add([]byte(Start.Encode()))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if record, err := ParseProgress(b, nil); err == nil && len(record.Writers) > 0 && b[0] == Format {

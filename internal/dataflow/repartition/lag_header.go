@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A Lag is the value of a watermark record's header. It tells wall-clock timers whether a record that cancels one may
@@ -26,14 +26,14 @@ func (l Lag) Append(dst []byte, timestamp int64) []byte {
 	for _, writer := range l.Behind {
 		dst = binary.AppendUvarint(dst, uint64(writer))
 	}
-	if l.ProcessedUntil == watermark.None || l.ProcessedUntil >= timestamp && len(l.Behind) == 0 {
+	if l.ProcessedUntil == eventtime.None || l.ProcessedUntil >= timestamp && len(l.Behind) == 0 {
 		return dst
 	}
 	return binary.AppendUvarint(dst, lagBase+uint64(timestamp-min(l.ProcessedUntil, timestamp)))
 }
 
 func parseLag(list []byte, timestamp int64) (Lag, error) {
-	l := Lag{ProcessedUntil: watermark.None}
+	l := Lag{ProcessedUntil: eventtime.None}
 	for len(list) > 0 {
 		item, n := binary.Uvarint(list)
 		switch {

@@ -1,8 +1,8 @@
 package repartition
 
 import (
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/spill"
-	"github.com/weirstream/weir/watermark"
 )
 
 // laneQueues holds the records of all lanes, and finds the lowest of their heads. A job has a lane for each pair of a writer and a reader,
@@ -35,7 +35,7 @@ const (
 )
 
 func newLaneQueues(pool *spill.Pool, writers int32) laneQueues {
-	s := laneQueues{pool: pool, highest: watermark.None}
+	s := laneQueues{pool: pool, highest: eventtime.None}
 	if writers >= manyWriters {
 		s.shift = sharedLeafShift
 	}
@@ -105,7 +105,7 @@ func (s *laneQueues) release(q *laneQueue) {
 }
 
 func (s *laneQueues) updateLeaf(writer int32) {
-	leaf, order, w := writer>>s.shift, watermark.Infinite, watermark.Infinite
+	leaf, order, w := writer>>s.shift, eventtime.Infinite, eventtime.Infinite
 	for _, q := range s.byWriter[leaf<<s.shift : min(int(leaf+1)<<s.shift, len(s.byWriter))] {
 		if q != nil {
 			order, w = min(order, q.head.order), min(w, q.head.watermark)

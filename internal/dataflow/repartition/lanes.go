@@ -3,8 +3,8 @@ package repartition
 import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/spill"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Lanes merges the records of the writers of one partition by Rank. The reader passes it the log in order, through Add and
@@ -110,7 +110,7 @@ func (l *Lanes) Next(read int64, waits bool) (Rank, State) {
 	case l.IsFull():
 		waits = false
 	}
-	next, state := Rank{Time: watermark.Infinite}, Exhausted
+	next, state := Rank{Time: eventtime.Infinite}, Exhausted
 	if l.queues.len > 0 {
 		next, state = l.queues.lowest(), InLane
 	}
@@ -188,7 +188,7 @@ func (l *Lanes) Len() int {
 // Watermark returns the lowest watermark in the stamps of the lanes' first records. The partition's watermark must not exceed it.
 func (l *Lanes) Watermark() int64 { return l.queues.watermarks.min() }
 
-// LowestOrder returns the lowest order time in the lanes, or watermark.Infinite.
+// LowestOrder returns the lowest order time in the lanes, or eventtime.Infinite.
 func (l *Lanes) LowestOrder() int64 { return l.queues.orders.min() }
 
 // Oldest returns the lowest offset in the lanes, which must not all be empty, and the leader epoch of that record.

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/spill"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A logEntry is a data record, or a report of its writer.
@@ -52,18 +52,18 @@ func randomLog(rng *rand.Rand, writers int32, disorderly bool) (log []logEntry) 
 		}
 		report := logEntry{Rank: Rank{Time: times[w], Writer: w}, isReport: true}
 		if disorderly && rng.IntN(4) == 0 {
-			report.Time = watermark.Infinite
+			report.Time = eventtime.Infinite
 		}
 		add(report)
 	}
 	for w := range writers {
-		add(logEntry{Rank: Rank{Time: watermark.Infinite, Writer: w}, isReport: true})
+		add(logEntry{Rank: Rank{Time: eventtime.Infinite, Writer: w}, isReport: true})
 	}
 	return log
 }
 
 func newWriters(n int32) *Writers {
-	return NewWriters(WritersConfig{Count: n, Watermark: watermark.None})
+	return NewWriters(WritersConfig{Count: n, Watermark: eventtime.None})
 }
 
 // A reader drives Lanes as a task does.
@@ -101,13 +101,13 @@ func (r *reader) restart() {
 func (r *reader) readOn() {
 	if r.read == int64(len(r.log)) { // writers repeat their reports
 		for w := range r.writers {
-			r.lanes.writers.applyToOrder(Unordered(watermark.Progress{Task: w}), true)
+			r.lanes.writers.applyToOrder(Unordered(eventtime.Progress{Task: w}), true)
 		}
 		return
 	}
 	e := r.log[r.read]
 	if e.isReport {
-		r.lanes.writers.applyToOrder(Progress{Progress: watermark.Progress{Task: e.Writer}, Order: e.Time}, true)
+		r.lanes.writers.applyToOrder(Progress{Progress: eventtime.Progress{Task: e.Writer}, Order: e.Time}, true)
 	} else if taken, err := r.lanes.Add(e.record()); !taken || err != nil {
 		require.NoError(r.t, err)
 		return
@@ -184,7 +184,7 @@ func TestLaneKeepsNullsAndHeadersOfAnUnexpectedWriter(t *testing.T) {
 		got, err := lanes.Peek(9)
 		require.NoError(t, err)
 		require.Equal(t, r, got)
-		require.Equal(t, kgo.RecordHeader{Key: flow.CarriedHeader, Value: watermark.AppendCarried(nil, 5, 4)}, got.Headers[0])
+		require.Equal(t, kgo.RecordHeader{Key: flow.CarriedHeader, Value: eventtime.AppendCarried(nil, 5, 4)}, got.Headers[0])
 		require.NoError(t, lanes.Pop(9))
 	}
 }
@@ -204,7 +204,7 @@ func TestReportFromBeforeAnOutageReleasesOnlyTheRecordsBeforeIt(t *testing.T) {
 	}
 	add(10)
 	requireNext(10, Awaited)
-	lanes.writers.applyToOrder(Unordered(watermark.Progress{}), false)
+	lanes.writers.applyToOrder(Unordered(eventtime.Progress{}), false)
 	add(20)
 	requireNext(10, InLane)
 	require.NoError(t, lanes.Pop(1))
@@ -214,10 +214,10 @@ func TestReportFromBeforeAnOutageReleasesOnlyTheRecordsBeforeIt(t *testing.T) {
 func TestOnlyACurrentReportEndsTheWaitForAWriter(t *testing.T) {
 	lanes := NewLanes(spill.NewPool("", 0), "topic", 0, newWriters(1), Start)
 	lanes.writers.AwaitAll()
-	lanes.writers.applyToOrder(Unordered(watermark.Progress{}), false)
+	lanes.writers.applyToOrder(Unordered(eventtime.Progress{}), false)
 	_, state := lanes.Next(1, true)
 	require.Equal(t, Awaited, state)
-	lanes.writers.applyToOrder(Unordered(watermark.Progress{}), true)
+	lanes.writers.applyToOrder(Unordered(eventtime.Progress{}), true)
 	_, state = lanes.Next(2, true)
 	require.Equal(t, Exhausted, state)
 }

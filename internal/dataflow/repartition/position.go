@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A Rank is the place of a record in the order of one input.
@@ -32,13 +32,13 @@ type Position struct {
 
 	// These belong to the task, and are the same in all its inputs.
 	Order  int64 // its order time
-	Passed int64 // the lowest deadline that a record has passed without waiting for a silent writer, or watermark.Infinite
+	Passed int64 // the lowest deadline that a record has passed without waiting for a silent writer, or eventtime.Infinite
 
 	ReadEpoch int32 // the leader epoch of the record before Read, for the detection of log truncation
 }
 
 // Start is the position of an input that has committed none.
-var Start = Position{Cut: Rank{Time: watermark.None, Offset: -1}, Order: watermark.None, Passed: watermark.Infinite}
+var Start = Position{Cut: Rank{Time: eventtime.None, Offset: -1}, Order: eventtime.None, Passed: eventtime.Infinite}
 
 // Encode returns the value of checkpoint.Meta.Order.
 func (p Position) Encode() string {

@@ -4,14 +4,14 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Progress is one writer's entry in a progress record.
 type Progress struct {
-	watermark.Progress
-	// Order is the lowest order time that the writer expects to send, or watermark.Infinite if readers should not wait for it.
+	eventtime.Progress
+	// Order is the lowest order time that the writer expects to send, or eventtime.Infinite if readers should not wait for it.
 	Order int64
 	// CaughtUp means that the writer has no backlog, so that its watermark may not move for any length of time.
 	CaughtUp bool
@@ -20,10 +20,10 @@ type Progress struct {
 }
 
 // Unordered returns the progress of a writer for which no record waits.
-func Unordered(p watermark.Progress) Progress {
-	unordered := Progress{Progress: p, Order: watermark.Infinite, CaughtUp: true}
-	if p.Watermark == watermark.Infinite {
-		unordered.Final = watermark.None
+func Unordered(p eventtime.Progress) Progress {
+	unordered := Progress{Progress: p, Order: eventtime.Infinite, CaughtUp: true}
+	if p.Watermark == eventtime.Infinite {
+		unordered.Final = eventtime.None
 	}
 	return unordered
 }
@@ -110,7 +110,7 @@ func (p Progress) flags() (flags byte) {
 	if p.CaughtUp {
 		flags |= flagCaughtUp
 	}
-	if p.Order == watermark.Infinite {
+	if p.Order == eventtime.Infinite {
 		flags |= flagNoOrder
 	}
 	return flags
@@ -119,7 +119,7 @@ func (p Progress) flags() (flags byte) {
 func (g *group) append(dst []byte) []byte {
 	p, flags := g.first, g.first.flags()
 	dst = binary.AppendVarint(append(dst, flags), p.Watermark)
-	if p.Watermark == watermark.Infinite {
+	if p.Watermark == eventtime.Infinite {
 		dst = binary.AppendVarint(dst, p.Final)
 	}
 	if flags&flagNoOrder == 0 {
@@ -163,9 +163,9 @@ func (r *ProgressRecord) read(d *flow.Reader) {
 // readGroup appends the entries of one group, or sets d.Short.
 func readGroup(d *flow.Reader, tasks uint64, entries []Progress) []Progress {
 	flags := d.Byte()
-	p := Progress{Order: watermark.Infinite, CaughtUp: flags&flagCaughtUp != 0}
+	p := Progress{Order: eventtime.Infinite, CaughtUp: flags&flagCaughtUp != 0}
 	p.Tasks, p.Idle, p.Watermark = int32(tasks), flags&flagIdle != 0, d.Varint()
-	if p.Watermark == watermark.Infinite {
+	if p.Watermark == eventtime.Infinite {
 		p.Final = d.Varint()
 	}
 	if flags&flagNoOrder == 0 {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A Stamp is what a data record of an ordered topic tells about its writer. It is encoded as
@@ -26,7 +26,7 @@ type Stamp struct {
 
 // Append encodes the stamp of a record with the event time ms.
 func (s Stamp) Append(dst []byte, ms int64) []byte {
-	ms = watermark.KafkaTime(ms)
+	ms = eventtime.KafkaTime(ms)
 	dst = binary.AppendUvarint(append(dst, 0), uint64(s.Writer))
 	return binary.AppendVarint(binary.AppendVarint(dst, s.Order-ms), ms-s.Watermark)
 }
@@ -45,7 +45,7 @@ func parseStamp(r *kgo.Record) (Stamp, kgo.RecordHeader, error) {
 	case flags != 0:
 		return s, r.Headers[0], fmt.Errorf("header %s has the unknown flags %#x; run the newer version of Weir that wrote it",
 			flow.StampedHeader, flags)
-	case d.Short || writer >= maxWriters || s.Order == watermark.Infinite:
+	case d.Short || writer >= maxWriters || s.Order == eventtime.Infinite:
 		return s, r.Headers[0], fmt.Errorf("header %s is corrupt: %.40x; only this application may write to the topic",
 			flow.StampedHeader, r.Headers[0].Value)
 	}

@@ -1,8 +1,8 @@
 package repartition
 
 import (
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Versions up to c6150998 write repartition format 1, and so do 4587dafa and 610407de on request. Its data records are those of an
@@ -28,7 +28,7 @@ const (
 func readFirstFormat(d *flow.Reader, entries []Progress) []Progress {
 	for n := d.Uvarint(); n > 0 && !d.Short; n-- {
 		task, tasks, flags := d.Uvarint(), d.Uvarint(), d.Byte()
-		p := watermark.Progress{Task: int32(task), Tasks: int32(tasks), Watermark: watermark.None, Idle: flags&firstFlagIdle != 0}
+		p := eventtime.Progress{Task: int32(task), Tasks: int32(tasks), Watermark: eventtime.None, Idle: flags&firstFlagIdle != 0}
 		if flags&firstFlagNone == 0 {
 			p.Watermark = d.Varint()
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 const firstFormatRecord = "\x01\x03" + "\x00\x03\x00\xd0\x0f" + "\x01\x03\x03" + "\x02\x03\x01\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01"
@@ -15,9 +15,9 @@ func TestWatermarkRecordOfFormat1(t *testing.T) {
 	got, err := ParseProgress([]byte(firstFormatRecord), nil)
 	require.NoError(t, err)
 	require.Equal(t, ProgressRecord{Writers: []Progress{
-		Unordered(watermark.Progress{Task: 0, Tasks: 3, Watermark: 1000}),
-		Unordered(watermark.Progress{Task: 1, Tasks: 3, Watermark: watermark.None, Idle: true}),
-		Unordered(watermark.Progress{Task: 2, Tasks: 3, Watermark: watermark.Infinite, Idle: true}),
+		Unordered(eventtime.Progress{Task: 0, Tasks: 3, Watermark: 1000}),
+		Unordered(eventtime.Progress{Task: 1, Tasks: 3, Watermark: eventtime.None, Idle: true}),
+		Unordered(eventtime.Progress{Task: 2, Tasks: 3, Watermark: eventtime.Infinite, Idle: true}),
 	}}, got)
 }
 

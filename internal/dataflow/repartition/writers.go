@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/idle"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Writers is all that the reader of one partition knows about the tasks that write to it. It changes when the reader applies a watermark
@@ -25,7 +25,7 @@ type Writers struct {
 	cfg WritersConfig
 
 	status     []status
-	watermarks *watermark.Upstreams
+	watermarks *eventtime.Upstreams
 	order      *orderColumn // nil unless the reader has lanes
 	timers     *timerColumn // nil unless the job has wall-clock timers
 
@@ -34,7 +34,7 @@ type Writers struct {
 
 	// A task that opens cannot know whether a renewal was in progress, so its first watermark record begins one.
 	renewal idle.Renewal
-	// clock is the timestamp of the last watermark record, or watermark.None. On the reader's own clock, a renewal could end while the
+	// clock is the timestamp of the last watermark record, or eventtime.None. On the reader's own clock, a renewal could end while the
 	// reports of the other writers are still unread. The writer that woke sends a record when the time is up.
 	clock int64
 }
@@ -92,8 +92,8 @@ type WritersConfig struct {
 func NewWriters(cfg WritersConfig) *Writers {
 	n := int(cfg.Count)
 	return &Writers{
-		cfg: cfg, status: make([]status, n), watermarks: watermark.NewUpstreams(n, cfg.Watermark), renewal: idle.NewRenewal(n),
-		clock: watermark.None,
+		cfg: cfg, status: make([]status, n), watermarks: eventtime.NewUpstreams(n, cfg.Watermark), renewal: idle.NewRenewal(n),
+		clock: eventtime.None,
 	}
 }
 
@@ -149,7 +149,7 @@ func (w *Writers) applyReport(r *kgo.Record, entries []Progress) error {
 		return err
 	}
 	if r.Offset < w.cfg.RunStart {
-		entries = slices.DeleteFunc(entries, func(p Progress) bool { return p.Watermark == watermark.Infinite })
+		entries = slices.DeleteFunc(entries, func(p Progress) bool { return p.Watermark == eventtime.Infinite })
 	}
 	if err := w.applyToWatermark(entries, r.Timestamp.UnixMilli()); err != nil {
 		return err

@@ -3,7 +3,7 @@ package repartition
 import (
 	"slices"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 // An orderColumn is what Writers knows about the records to come.
@@ -28,17 +28,17 @@ type promise struct {
 
 // trackOrder adds the column, in which no writer is awaited.
 func (w *Writers) trackOrder(queues *laneQueues, cut *Rank) {
-	none := promise{from: watermark.Infinite, watermark: watermark.None, silentTo: watermark.None}
+	none := promise{from: eventtime.Infinite, watermark: eventtime.None, silentTo: eventtime.None}
 	w.order = &orderColumn{
 		promises: slices.Repeat([]promise{none}, len(w.status)), queues: queues, awaited: minTree(nil).grown(len(w.status)),
-		cut: cut, final: watermark.None, keptUpTo: watermark.None,
+		cut: cut, final: eventtime.None, keptUpTo: eventtime.None,
 	}
 }
 
 // AwaitAll assumes that each writer has a backlog, until it reports. The reader must have lanes.
 func (w *Writers) AwaitAll() {
 	for writer := range w.cfg.Count {
-		w.expect(writer, watermark.None, false)
+		w.expect(writer, eventtime.None, false)
 	}
 }
 
@@ -52,16 +52,16 @@ func (w *Writers) applyToOrder(p Progress, isCurrent bool) {
 	next := &o.promises[p.Task]
 	next.watermark = max(next.watermark, p.Watermark)
 	switch {
-	case p.Watermark == watermark.Infinite:
+	case p.Watermark == eventtime.Infinite:
 		o.final = max(o.final, p.Final)
-		w.expect(p.Task, watermark.Infinite, true)
+		w.expect(p.Task, eventtime.Infinite, true)
 	case isCurrent && w.isImport(p):
-		w.expect(p.Task, watermark.Infinite, true)
+		w.expect(p.Task, eventtime.Infinite, true)
 	case isCurrent:
 		if w.expect(p.Task, p.Order, p.CaughtUp); o.lagging == 0 {
 			o.keptUpTo = max(o.keptUpTo, p.Watermark)
 		}
-	case p.Order != watermark.Infinite:
+	case p.Order != eventtime.Infinite:
 		w.expect(p.Task, p.Order, false)
 		if p.CaughtUp {
 			next.silentTo = p.Order
@@ -79,7 +79,7 @@ const ImportAge = 60_000
 // itself, unless its partition has had no recent record to compare with.
 func (w *Writers) isImport(p Progress) bool {
 	reached := max(w.order.cut.Time, w.order.keptUpTo)
-	isOld := p.Order != watermark.None && reached > w.clock-ImportAge && p.Order < min(reached, w.clock)-ImportAge
+	isOld := p.Order != eventtime.None && reached > w.clock-ImportAge && p.Order < min(reached, w.clock)-ImportAge
 	return isOld && !w.cfg.AwaitsImports && w.isLive()
 }
 
@@ -117,14 +117,14 @@ func (w *Writers) updateAwaited(writer int32) {
 	case o.queues.isEmpty(writer):
 		o.awaited.set(writer, o.promises[writer].from)
 	default:
-		o.awaited.set(writer, watermark.Infinite)
+		o.awaited.set(writer, eventtime.Infinite)
 	}
 }
 
 // awaitedBy returns the writer with an empty lane that may send the lowest order time, and that time, unless it is above until.
 func (w *Writers) awaitedBy(until int64) (writer int32, from int64, ok bool) {
 	from = w.order.awaited.min()
-	if from > until || from == watermark.Infinite {
+	if from > until || from == eventtime.Infinite {
 		return 0, 0, false
 	}
 	return w.order.awaited.lowest(), from, true

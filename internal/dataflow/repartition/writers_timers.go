@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 // A timerColumn tracks up to when each writer has processed its input; see Lag. Times are those of the writers' clocks.
@@ -39,7 +39,7 @@ func (w *Writers) TrackTimers(end, tolerance int64, position func() int64) {
 	if w.cfg.Count == 0 {
 		return
 	}
-	none := slices.Repeat([]int64{watermark.None}, len(w.status))
+	none := slices.Repeat([]int64{eventtime.None}, len(w.status))
 	w.timers = &timerColumn{certain: none, presumed: slices.Clone(none), tolerance: tolerance, position: position, backlogEnd: end}
 	w.timers.reached = w.timers.lowest()
 	for writer := range w.status {
@@ -75,7 +75,7 @@ func (w *Writers) applyToTimers(r *kgo.Record, entries []Progress) error {
 
 // apply applies the report of one writer, and returns whether that shows it to be beyond its startup backlog.
 func (t *timerColumn) apply(writer int32, lag Lag, writtenAt int64) bool {
-	isBehind, hasTime := slices.Contains(lag.Behind, writer), lag.ProcessedUntil != watermark.None
+	isBehind, hasTime := slices.Contains(lag.Behind, writer), lag.ProcessedUntil != eventtime.None
 	switch {
 	case hasTime:
 		t.certain[writer] = lag.ProcessedUntil

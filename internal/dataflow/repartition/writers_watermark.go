@@ -1,6 +1,6 @@
 package repartition
 
-import "github.com/weirstream/weir/watermark"
+import "github.com/weirstream/weir/internal/data/eventtime"
 
 // Watermark returns the minimum over the writers that count. It ignores the records in lanes; see Lanes.Watermark.
 func (w *Writers) Watermark() int64 { return w.watermarks.Watermark() }
@@ -14,7 +14,7 @@ func (w *Writers) AnyIdle() bool { return w.renewal.Active() < len(w.status) }
 // applyToWatermark applies the entries of one watermark record. They describe one instant, so all writers that are active again rejoin
 // the minimum before any watermark moves.
 func (w *Writers) applyToWatermark(entries []Progress, writtenAt int64) error {
-	if w.clock == watermark.None {
+	if w.clock == eventtime.None {
 		w.renewal.Begin(writtenAt)
 	}
 	w.clock = writtenAt
@@ -22,7 +22,7 @@ func (w *Writers) applyToWatermark(entries []Progress, writtenAt int64) error {
 		if p.Idle {
 			continue
 		}
-		p.Watermark = watermark.None
+		p.Watermark = eventtime.None
 		if err := w.setWatermark(p.Progress); err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func (w *Writers) applyToWatermark(entries []Progress, writtenAt int64) error {
 	return nil
 }
 
-func (w *Writers) setWatermark(p watermark.Progress) error {
+func (w *Writers) setWatermark(p eventtime.Progress) error {
 	if w.cfg.CountVaries && p.Tasks > w.cfg.Count { // the task count shrank because a matched topic was deleted
 		if p.Task >= w.cfg.Count {
 			return nil
@@ -59,12 +59,12 @@ func (w *Writers) setWatermark(p watermark.Progress) error {
 // applyRenewal tells the watermark which writers to ignore now.
 func (w *Writers) applyRenewal() {
 	for writer := range w.cfg.Count {
-		w.raiseWatermark(writer, watermark.None)
+		w.raiseWatermark(writer, eventtime.None)
 	}
 }
 
 func (w *Writers) raiseWatermark(writer int32, to int64) {
-	p := watermark.Progress{Task: writer, Tasks: w.cfg.Count, Watermark: to, Idle: w.ignores(writer)}
+	p := eventtime.Progress{Task: writer, Tasks: w.cfg.Count, Watermark: to, Idle: w.ignores(writer)}
 	_ = w.watermarks.Hear(p) // it fails only for an invalid task number
 }
 

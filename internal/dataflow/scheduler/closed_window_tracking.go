@@ -2,10 +2,10 @@ package scheduler
 
 import (
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Changelogs have no tombstones for closed windows, so only the offset metadata tells which restored rows were emitted.
@@ -15,7 +15,7 @@ import (
 // A frontier is a checkpoint.Frontier converted to watermarks of the operator's input, under the current grace period.
 type frontier struct {
 	store.Progress
-	target int64 // where an interrupted closing ends; watermark.None if there is none
+	target int64 // where an interrupted closing ends; eventtime.None if there is none
 }
 
 // interruptedAt returns a store's position in a closing that the commit interrupted.
@@ -37,7 +37,7 @@ func committedFrontier(committed []checkpoint.Offset, n *graph.Node) (latest fro
 				continue
 			}
 			at, _ := interruptedAt(o.Meta, n)
-			f := frontier{store.Progress{Closed: flow.Shift(c.Closed, n.FrontierLag()), After: at.After}, watermark.None}
+			f := frontier{store.Progress{Closed: flow.Shift(c.Closed, n.FrontierLag()), After: at.After}, eventtime.None}
 			if c.Target > c.Closed {
 				f.target = flow.Shift(c.Target, n.FrontierLag())
 			}
@@ -54,19 +54,19 @@ func committedFrontier(committed []checkpoint.Offset, n *graph.Node) (latest fro
 func resumeFrontier(committed []checkpoint.Offset, n *graph.Node, fired int64) frontier {
 	switch f, ok := committedFrontier(committed, n); {
 	case n.CheckedFor() > 0 && ok:
-		return frontier{f.Progress, watermark.None}
+		return frontier{f.Progress, eventtime.None}
 	case n.CheckedFor() > 0:
-		return frontier{store.Progress{Closed: watermark.None}, watermark.None}
+		return frontier{store.Progress{Closed: eventtime.None}, eventtime.None}
 	case ok:
 		return f
 	}
 	for _, o := range committed {
 		if at, ok := interruptedAt(o.Meta, n); ok {
 			at.Closed = max(at.Closed, fired)
-			return frontier{at, watermark.None}
+			return frontier{at, eventtime.None}
 		}
 	}
-	return frontier{store.Progress{Closed: fired}, watermark.None}
+	return frontier{store.Progress{Closed: fired}, eventtime.None}
 }
 
 // skipPartialWindows makes the windows that begin before the input of a store count as closed, so that they are never emitted. Operators
@@ -101,7 +101,7 @@ func committedFired(committed []checkpoint.Offset, sub *graph.Sub, stage int, fi
 
 // CommittedProgress returns how far a store had closed according to the committed offsets of its task.
 func CommittedProgress(committed []checkpoint.Offset, sub *graph.Sub, n *graph.Node) store.Progress {
-	stage, fired := sub.Stages[n.ID], watermark.None
+	stage, fired := sub.Stages[n.ID], eventtime.None
 	for _, o := range committed {
 		if sub.TopicStages[o.Topic] == stage {
 			fired = max(fired, o.Meta.Fired)
@@ -121,7 +121,7 @@ func (s *Scheduler) trackFrontiers() {
 			untracked = append(untracked, o.node.Name)
 		default:
 			s.tracked = append(s.tracked, o)
-			if _, ok := committedFrontier(s.cfg.Committed, o.node); ok || o.watermark() == watermark.None {
+			if _, ok := committedFrontier(s.cfg.Committed, o.node); ok || o.watermark() == eventtime.None {
 				continue
 			}
 			s.mustCommit = true
@@ -133,7 +133,7 @@ func (s *Scheduler) trackFrontiers() {
 	for _, o := range s.ops { // last, so that they take no window's place
 		if o.node.CheckedFor() > 0 && len(s.tracked) < checkpoint.MaxFrontiers {
 			s.tracked = append(s.tracked, o)
-			s.mustCommit = s.mustCommit || o.resumed.Closed == watermark.None && o.watermark() != watermark.None
+			s.mustCommit = s.mustCommit || o.resumed.Closed == eventtime.None && o.watermark() != eventtime.None
 		}
 	}
 	if len(missing) > 0 {
@@ -156,7 +156,7 @@ func (s *Scheduler) frontiers() []checkpoint.Frontier {
 		closed := max(o.resumed.Closed, o.Progress().Closed, flow.Behind(min(o.stage.fired, o.limit.fired(), at), o.delay))
 		target := closed
 		// Until a limited store begins to close, upstream operators may still add calls that lower its limit.
-		if s.InStep() && (o.limit == nil || o.Resume() != watermark.None) {
+		if s.InStep() && (o.limit == nil || o.Resume() != eventtime.None) {
 			target = max(closed, o.resumed.target, flow.Behind(min(at, s.steps.current.until), o.delay))
 		}
 		lag := o.node.FrontierLag()
@@ -174,5 +174,5 @@ func (o *Operator) closingAt(s step) (at int64, due bool) {
 		return flow.Behind(s.until, o.delay), o == s.only
 	}
 	at, resume := flow.Behind(min(o.reach(), s.until), o.delay), o.Resume()
-	return max(at, resume, o.resumed.target), resume != watermark.None || o.resumed.target > at || dueAt(o.Deadline(), at)
+	return max(at, resume, o.resumed.target), resume != eventtime.None || o.resumed.target > at || dueAt(o.Deadline(), at)
 }

@@ -2,8 +2,8 @@ package scheduler
 
 import (
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A summary is compared between commits to detect whether event time has moved.
@@ -58,7 +58,7 @@ func (s *Scheduler) Checkpoint(offsets []checkpoint.Offset) {
 		m.Partition, m.Idle, m.Task = in.Watermark(), in.Idle(), s.commitWatermark(st)
 		m.Fired, m.Frontiers, m.Stores = min(st.fired, m.Task), frontiers, interrupted
 		if s.IsEndUndecided() && !in.isSource() { // another restart must leave the end undecided too
-			m.Partition = watermark.Infinite
+			m.Partition = eventtime.Infinite
 		}
 	}
 }
@@ -67,13 +67,13 @@ func (s *Scheduler) Checkpoint(offsets []checkpoint.Offset) {
 // time of the last closed or closing window is committed instead, so that a later run can open new windows.
 func (s *Scheduler) commitWatermark(st *stage) int64 {
 	if s.untimed {
-		return watermark.None
+		return eventtime.None
 	}
 	w := st.merge.Watermark()
-	if w != watermark.Infinite {
+	if w != eventtime.Infinite {
 		return w
 	}
-	w = watermark.None
+	w = eventtime.None
 	for _, in := range s.inputs {
 		if in.isSource() && in.stage == st.number {
 			w = max(w, in.Watermark())
@@ -83,10 +83,10 @@ func (s *Scheduler) commitWatermark(st *stage) int64 {
 		if o.stage != st {
 			continue
 		}
-		if c := o.Progress().Closed; c != watermark.None {
+		if c := o.Progress().Closed; c != eventtime.None {
 			w = max(w, ahead(c, o.delay))
 		}
-		if r := o.Resume(); r != watermark.None {
+		if r := o.Resume(); r != eventtime.None {
 			w = max(w, ahead(r, o.delay))
 		}
 	}

@@ -4,10 +4,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Suppose that SortByTime holds records of the times 0 and 10, and that each sets a timer downstream for 3 later. If the watermark jumps
@@ -24,7 +24,7 @@ type step struct {
 }
 
 // wholeStep fires all that is due.
-var wholeStep = step{until: watermark.Infinite}
+var wholeStep = step{until: eventtime.Infinite}
 
 // deadlineSteps is what a task needs to fire in steps.
 type deadlineSteps struct {
@@ -93,12 +93,12 @@ func (s *Scheduler) chooseStep() (err error) {
 	if !s.steps.enabled() {
 		return nil
 	}
-	highest := watermark.None
+	highest := eventtime.None
 	for _, st := range s.stages {
 		highest = max(highest, st.merge.Watermark())
 	}
 	switch {
-	case highest == watermark.Infinite:
+	case highest == eventtime.Infinite:
 		if !s.InStep() || s.steps.current.only == nil {
 			s.steps.current, err = s.nextStepAtEnd()
 		}
@@ -125,11 +125,11 @@ func (s *Scheduler) raiseFired(w int64) {
 // fireOperator fires o at the watermark at, on the way to horizon. Both are watermarks of its input.
 func (s *Scheduler) fireOperator(o *Operator, at, horizon int64, limit int) (more bool, err error) {
 	s.mustCommit = true
-	if horizon == watermark.Infinite { // results without a time of their own must not rank before the deadlines that their stamps pass
+	if horizon == eventtime.Infinite { // results without a time of their own must not rank before the deadlines that their stamps pass
 		s.cfg.Reader.BeginDeadline(s.fired)
 	}
 	upstream, isEmitter := s.steps.upstream[o]
-	if !isEmitter || at == watermark.Infinite {
+	if !isEmitter || at == eventtime.Infinite {
 		return s.fireResult(o.Fire(s.ctx, at, limit))
 	}
 	if dueAt(o.NextResult(), at) {
@@ -139,13 +139,13 @@ func (s *Scheduler) fireOperator(o *Operator, at, horizon int64, limit int) (mor
 	if !ok {
 		return s.fireResult(o.Fire(s.ctx, at, limit))
 	}
-	st := store.TimerStep{At: at, AtEnd: horizon == watermark.Infinite}
+	st := store.TimerStep{At: at, AtEnd: horizon == eventtime.Infinite}
 	for _, up := range upstream {
 		if !st.AtEnd || up.hasResultsLeft {
 			horizon = min(horizon, flow.Behind(up.nextResult(), o.delay+1))
 		}
 	}
-	st.Horizon, st.Last = max(at, horizon), horizon == watermark.Infinite
+	st.Horizon, st.Last = max(at, horizon), horizon == eventtime.Infinite
 	st.Skips = s.cfg.Reader.SkippedPeriods()
 	if st.Skips != nil || len(upstream) > 0 {
 		st.Periods = maxPeriods

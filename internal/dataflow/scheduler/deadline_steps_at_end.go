@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/watermark"
 )
 
 // The infinite watermark of a bounded run is not time that passes: it expires no row, and a later run continues where the last window
@@ -24,7 +24,7 @@ type resultChecker interface {
 // nextStepAtEnd returns the next step once a stage has an infinite watermark. After the last result, that is a whole step.
 func (s *Scheduler) nextStepAtEnd() (step, error) {
 	for _, o := range s.ops {
-		if at := o.Resume(); at != watermark.None {
+		if at := o.Resume(); at != eventtime.None {
 			return step{until: ahead(at, o.delay), only: o}, nil
 		}
 	}
@@ -58,7 +58,7 @@ func (s *deadlineSteps) checkResults(o *Operator) (bool, error) {
 	switch {
 	case o.nextResult() == math.MaxInt64:
 		return false, nil
-	case o.reach() != watermark.Infinite:
+	case o.reach() != eventtime.Infinite:
 		return true, nil
 	case o.node.Properties().Watermark != graph.Fires:
 		return false, nil
@@ -76,7 +76,7 @@ func (s *deadlineSteps) awaitsResults(o *Operator) bool {
 // wait for all of them. The last result of a global window has the time of its key's latest record.
 func (s *deadlineSteps) emitsOutOfTime(o *Operator) bool {
 	switch {
-	case o.reach() != watermark.Infinite:
+	case o.reach() != eventtime.Infinite:
 		return false
 	case o.node.Triggered:
 		return o.hasResultsLeft || s.awaitsResults(o)
@@ -87,7 +87,7 @@ func (s *deadlineSteps) emitsOutOfTime(o *Operator) bool {
 // endIsDue reports whether the end of the input has yet to pass the buffering operators. It cannot wait in their queues like another
 // watermark, because their records may add steps.
 func (s *Scheduler) endIsDue() bool {
-	return len(s.buffering) > 0 && s.steps.enabled() && s.merge.Watermark() == watermark.Infinite && s.fired != watermark.Infinite
+	return len(s.buffering) > 0 && s.steps.enabled() && s.merge.Watermark() == eventtime.Infinite && s.fired != eventtime.Infinite
 }
 
 // linkTimers finds the processors that depend on order, and get the records of each source without waiting for a deadline.

@@ -3,8 +3,8 @@ package scheduler
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/watermark"
 )
 
 // An idleClock advances event time with the wall clock while all inputs are idle, if all their strategies enable that. Event time cannot
@@ -24,10 +24,10 @@ func (c *idleClock) advance(first *stage, now int64) {
 	}
 	switch {
 	case !advances || !readsSource:
-		c.since = watermark.None
-	case c.since == watermark.None:
+		c.since = eventtime.None
+	case c.since == eventtime.None:
 		c.since, c.from = now, first.merge.Watermark()
-	case c.from != watermark.None && c.from != watermark.Infinite && first.Idle() && !slices.ContainsFunc(first.inputs, (*input).Held):
+	case c.from != eventtime.None && c.from != eventtime.Infinite && first.Idle() && !slices.ContainsFunc(first.inputs, (*input).Held):
 		first.merge.Advance(c.from + now - c.since)
 	}
 }
@@ -71,7 +71,7 @@ func (s *Scheduler) linkClockDriven() {
 
 // awaitsClock reports whether the wall clock may make the operator emit a result without a further input record.
 func (o *Operator) awaitsClock() bool {
-	if o.stage.merge.Watermark() == watermark.None { // the clock has nothing to start from
+	if o.stage.merge.Watermark() == eventtime.None { // the clock has nothing to start from
 		return false
 	}
 	if _, pending := o.limit.progress(); pending || slices.ContainsFunc(o.flushFirst, (*Operator).hasUnflushed) {

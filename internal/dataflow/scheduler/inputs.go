@@ -3,8 +3,8 @@ package scheduler
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/watermark"
 )
 
 // An Input is a partition that the task reads.
@@ -70,7 +70,7 @@ func (u Update) SetWatermark(i int, w int64) {
 	in := u.s.inputs[i]
 	w = min(max(w, in.floor), in.ceiling)
 	for _, st := range u.s.stages[in.stage:] {
-		if in.floor == watermark.None {
+		if in.floor == eventtime.None {
 			st.merge.Set(i, w)
 		} else {
 			st.merge.Set(i, max(w, st.floor))

@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/watermark"
 )
 
 // An Operator is a stateful or buffering operator together with its scheduling data.
@@ -63,7 +63,7 @@ func (s *Scheduler) Link() []*Operator {
 		id := stateful.Node()
 		o := s.byNode[id]
 		if o == nil { // it has no store
-			o = &Operator{node: s.plan.Nodes[id], resumed: frontier{target: watermark.None}}
+			o = &Operator{node: s.plan.Nodes[id], resumed: frontier{target: eventtime.None}}
 			s.byNode[id] = o
 		}
 		o.Stateful, o.stage, o.delay = stateful, s.stageOf(id), s.sub.Delays[id]

@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A Config holds the dependencies and the starting position of a scheduler.
@@ -101,7 +101,7 @@ func New(cfg Config) *Scheduler {
 	env := cfg.Context.Env
 	s := &Scheduler{cfg: cfg, plan: cfg.Plan, sub: cfg.Plan.Subs[env.Sub], env: env, ctx: cfg.Context, byNode: map[int]*Operator{}}
 	s.untimed, s.wall.s = s.plan.IsUntimed(s.sub), s
-	s.idleClock = idleClock{isEnabled: s.plan.FollowsClock(s.sub), since: watermark.None}
+	s.idleClock = idleClock{isEnabled: s.plan.FollowsClock(s.sub), since: eventtime.None}
 	for i, n := range cfg.Inputs {
 		s.inputs = append(s.inputs, &input{node: n, stage: s.sub.Stages[n.ID], idleTimeout: s.plan.IdleTimeout(n)})
 		if len(cfg.Committed[i].Meta.Stores) > 0 {
@@ -167,5 +167,5 @@ func (s *Scheduler) Deadline() int64 { return s.deadline }
 
 // Done reports whether a bounded run of the task is over.
 func (s *Scheduler) Done() bool {
-	return s.Watermark() == watermark.Infinite && !s.Due() && s.PendingCalls() == 0
+	return s.Watermark() == eventtime.Infinite && !s.Due() && s.PendingCalls() == 0
 }

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A Sink is the event-time progress of a repartition sink, which the task passes on to the readers of its topic.
@@ -33,7 +33,7 @@ func (k *Sink) WatermarkAt(fired int64) int64 {
 // event time will make it send a record. Wall-clock timers do not count, since a periodic one would hold back the readers for good.
 func (k *Sink) Progress() (w int64, isIdle bool) {
 	if k.s.IsEndUndecided() {
-		return watermark.None, false
+		return eventtime.None, false
 	}
 	_, pending := k.limit.progress()
 	isIdle = !pending && k.stage.Idle() && !k.s.EventTimeDue() && !slices.ContainsFunc(k.clockDriven, (*Operator).awaitsClock)
@@ -49,7 +49,7 @@ func (k *Sink) Lag() (processedUntil int64, isBehind bool) {
 	processedUntil = math.MaxInt64
 	for _, in := range k.feeds {
 		if in.CatchingUp() {
-			return watermark.None, true
+			return eventtime.None, true
 		}
 		if k.cancels && in.cancelsDownstream {
 			processedUntil = min(processedUntil, in.ProcessedUntil(true))

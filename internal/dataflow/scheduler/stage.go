@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/idle"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A stage is the event-time progress of some of a task's operators. A task has several only if it reads a feedback topic;
@@ -13,7 +13,7 @@ import (
 type stage struct {
 	number   int
 	inputs   []*input         // all those of the task
-	merge    *watermark.Merge // of the inputs of this and earlier stages; the others are set aside
+	merge    *eventtime.Merge // of the inputs of this and earlier stages; the others are set aside
 	fired    int64            // everything due at this watermark has been closed
 	deadline int64            // the watermark at which something is due
 	floor    int64            // see Update.LoadBounds
@@ -73,16 +73,16 @@ func (s *Scheduler) openStages() {
 	s.stages = append(s.stages, &s.stage)
 	s.early = s.stages[:s.sub.LastStage]
 	for number, st := range s.stages {
-		at, fired := watermark.None, watermark.None
+		at, fired := eventtime.None, eventtime.None
 		for i, in := range s.inputs {
 			if m := s.cfg.Committed[i].Meta; in.stage == number {
 				at, fired = max(at, m.Task), max(fired, m.Fired)
 			}
 		}
 		at, fired = s.lowerToSlowestTable(at, fired)
-		st.number, st.merge, st.fired = number, watermark.NewMerge(len(s.inputs), at), committedFired(s.cfg.Committed, s.sub, number, fired)
+		st.number, st.merge, st.fired = number, eventtime.NewMerge(len(s.inputs), at), committedFired(s.cfg.Committed, s.sub, number, fired)
 		st.inputs, st.firedAtCommit = s.inputs, st.fired
-		st.floor, st.isIdle = watermark.None, make([]bool, len(s.inputs))
+		st.floor, st.isIdle = eventtime.None, make([]bool, len(s.inputs))
 		driving := 0
 		for i, in := range s.inputs {
 			if st.follows(in) {
@@ -90,7 +90,7 @@ func (s *Scheduler) openStages() {
 			}
 			if in.stage > number { // not even the end of a bounded run waits for it
 				st.merge.SetAside(i)
-				st.merge.Set(i, watermark.Infinite)
+				st.merge.Set(i, eventtime.Infinite)
 			}
 		}
 		st.renewal = idle.NewRenewal(driving) // none is in progress: each input begins with a timeout of its own

@@ -3,7 +3,7 @@ package scheduler
 import (
 	"time"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 // Due timers fire before the next record. If a round of wall-clock timers takes longer than their period, some are always
@@ -42,7 +42,7 @@ func (w *wallShare) charge(s *Scheduler, began int64) {
 	if w.spent += now - began; w.spent < maxWallTurn {
 		return
 	}
-	if s.merge.Watermark() == watermark.Infinite && w.lastDue == 0 { // otherwise the run would never end
+	if s.merge.Watermark() == eventtime.Infinite && w.lastDue == 0 { // otherwise the run would never end
 		w.lastDue = s.clock
 	}
 	w.inputUntil, w.spent = now+w.spent, 0

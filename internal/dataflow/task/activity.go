@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 const (
@@ -183,7 +183,7 @@ func (t *Task) Activity() Activity {
 	}
 	for _, in := range t.sources {
 		// A restored watermark may be higher than that of every record since.
-		if by := in.movedBy; by.Time != watermark.None && flow.Behind(by.Time, in.strategy.BoundMs()) == in.Watermark() {
+		if by := in.movedBy; by.Time != eventtime.None && flow.Behind(by.Time, in.strategy.BoundMs()) == in.Watermark() {
 			a.Inputs[in.index].MovedBy = &by
 		}
 	}

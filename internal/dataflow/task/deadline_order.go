@@ -3,11 +3,11 @@ package task
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A deadlineOrder makes windows and timers fire between the same records in every run, in a task with lanes.
@@ -45,7 +45,7 @@ type deadlineOrder struct {
 func newDeadlineOrder(plan *graph.Plan, sub *graph.Sub, s *scheduler.Scheduler, env *flow.Env) deadlineOrder {
 	return deadlineOrder{
 		scheduler: s, matter: sub.OrderedDeadlines || sub.FeedsOrderedDeadlines, bound: sub.Bound,
-		areDownstream: sub.FeedsOrderedDeadlines, areBuffered: s.Buffers(), passed: watermark.Infinite, firedAt: watermark.Infinite,
+		areDownstream: sub.FeedsOrderedDeadlines, areBuffered: s.Buffers(), passed: eventtime.Infinite, firedAt: eventtime.Infinite,
 		followsClock: slices.ContainsFunc(sub.Sources, plan.MovedByClock), hidesIdle: slices.ContainsFunc(sub.Sources, plan.HidesIdleness),
 		env: env, hasProcessor: slices.ContainsFunc(sub.Stores, (*graph.Node).IsProcessor),
 		protectsTimers: slices.ContainsFunc(sub.Stores, (*graph.Node).ProtectsDueTimers),
@@ -58,7 +58,7 @@ func (d *deadlineOrder) orderTime(deadline int64) int64 { return flow.Shift(dead
 // latestForDeadline limits the order time of a deadline that fires now. That matters only if a wrong time has moved a watermark ahead of
 // the order; see timeCheck.
 func (o *inputOrder) latestForDeadline(deadline int64) int64 {
-	latest := watermark.Infinite
+	latest := eventtime.Infinite
 	for _, in := range o.sources {
 		if !in.lookupOnly && in.Watermark() >= deadline && !o.cfg.SimulatedClock { // see Advance
 			latest = min(latest, in.orderTime)
@@ -73,7 +73,7 @@ func (o *inputOrder) latestForDeadline(deadline int64) int64 {
 // awaitDeadline replaces the record h by the writer that it must wait for, if there is one.
 func (o *inputOrder) awaitDeadline(h *head) {
 	d := &o.deadlines
-	nextStep, sendsRecords := min(d.scheduler.Watermark(), watermark.Infinite-1)+1, !h.in.lookupOnly
+	nextStep, sendsRecords := min(d.scheduler.Watermark(), eventtime.Infinite-1)+1, !h.in.lookupOnly
 	if d.protectsTimers && sendsRecords && h.in.Internal && o.awaitOtherSources(h) {
 		return
 	}
@@ -109,19 +109,19 @@ func (o *inputOrder) awaitOtherSources(h *head) bool {
 func (o *inputOrder) await(h *head, deadline, patience int64) (passes int64) {
 	in := o.undecidedBy(deadline)
 	if in == nil {
-		return watermark.Infinite
+		return eventtime.Infinite
 	}
 	writer, isAwaited := in.lanes.Holder(deadline, flow.Shift(h.orderTime(), patience))
 	if !isAwaited {
 		return deadline
 	}
 	h.in, h.Writer, h.state = in.Input, writer, repartition.Awaited
-	return watermark.Infinite
+	return eventtime.Infinite
 }
 
 // undecidedBy returns an input whose empty lanes hold back a deadline, unless something else does too.
 func (o *inputOrder) undecidedBy(deadline int64) *repartitionInput {
-	if deadline == watermark.Infinite || deadline > o.highestPossibleWatermark() || deadline > o.watermarkCap() {
+	if deadline == eventtime.Infinite || deadline > o.highestPossibleWatermark() || deadline > o.watermarkCap() {
 		return nil
 	}
 	for _, in := range o.laned {
@@ -134,7 +134,7 @@ func (o *inputOrder) undecidedBy(deadline int64) *repartitionInput {
 
 // highestPossibleWatermark returns the task's watermark without its empty lanes.
 func (o *inputOrder) highestPossibleWatermark() int64 {
-	w := watermark.Infinite
+	w := eventtime.Infinite
 	for _, in := range o.sources {
 		if !in.lookupOnly && !in.done && !in.Idle() {
 			w = min(w, in.Watermark())
@@ -154,7 +154,7 @@ func (o *inputOrder) highestPossibleWatermark() int64 {
 
 // watermarkCap returns the highest watermark whose deadlines come before all remaining rows of the tables that are only looked up.
 func (o *inputOrder) watermarkCap() int64 {
-	next := watermark.Infinite
+	next := eventtime.Infinite
 	if !o.deadlines.matter {
 		return next
 	}
@@ -180,21 +180,21 @@ func (o *inputOrder) undecidedResults() int64 {
 			return at
 		}
 	}
-	return watermark.Infinite
+	return eventtime.Infinite
 }
 
 // decidePassed counts a record that has turned out to be ahead of a deadline, whether or not that still exists. If it took an idle
 // timeout or the wall clock to reach the deadline, a replay would not have fired it first either.
 func (o *inputOrder) decidePassed() {
 	switch d := &o.deadlines; {
-	case d.passed == watermark.Infinite:
+	case d.passed == eventtime.Infinite:
 	case d.scheduler.Watermark() >= d.passed:
 		if !o.isMovedByClock() && !d.hidesIdle {
 			o.outOfOrder++
 		}
-		d.passed = watermark.Infinite
+		d.passed = eventtime.Infinite
 	case o.highestPossibleWatermark() < d.passed:
-		d.passed = watermark.Infinite
+		d.passed = eventtime.Infinite
 	}
 }
 
@@ -207,9 +207,9 @@ func (o *inputOrder) isMovedByClock() bool {
 
 // finalWatermark returns the highest finite watermark that any input has had. It therefore holds back none of them.
 func (o *inputOrder) finalWatermark() int64 {
-	final := watermark.None
+	final := eventtime.None
 	for _, in := range o.inputs {
-		if w := in.Watermark(); w != watermark.Infinite && !in.lookupOnly {
+		if w := in.Watermark(); w != eventtime.Infinite && !in.lookupOnly {
 			final = max(final, w)
 		}
 	}

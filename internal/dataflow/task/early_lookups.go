@@ -3,9 +3,9 @@ package task
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A warning needs minEarlyLookups early lookups, and one in earlyLookupsOneIn of all since the task opened.
@@ -59,7 +59,7 @@ func (c *earlyLookupCheck) followBacklog() (remains bool) {
 			c.ends[i] = in.end
 		}
 		if c.ends[i] == unknownEnd || in.Position() < c.ends[i] {
-			hasStopped := in.done || in.Held() || in.Watermark() == watermark.Infinite
+			hasStopped := in.done || in.Held() || in.Watermark() == eventtime.Infinite
 			remains = remains || !hasStopped
 		}
 	}

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"reflect"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
 
@@ -53,7 +53,7 @@ func ownerOfInitialRecord(cfg *Config, store *graph.Node) (partition int32, _ er
 func (r initialRecords) push(c *flow.Context) error {
 	for i := len(r) - 1; i >= 0 && c.Err == nil; i-- {
 		n := r[i]
-		c.Time, c.Carried = flow.InitialTime, watermark.None
+		c.Time, c.Carried = flow.InitialTime, eventtime.None
 		arguments := []reflect.Value{reflect.ValueOf(c), reflect.ValueOf(n.Initial.Key), reflect.ValueOf(n.Initial.Value)}
 		reflect.ValueOf(c.Env.InitialPush[n.ID]).Call(arguments)
 	}

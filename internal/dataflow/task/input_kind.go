@@ -1,9 +1,9 @@
 package task
 
 import (
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
-	"github.com/weirstream/weir/watermark"
 )
 
 // An inputKind is a *sourceInput or a *repartitionInput. Code that concerns only one kind uses its list in inputSet instead.
@@ -31,4 +31,4 @@ type inputKind interface {
 }
 
 // unknownRank is the head of an input of whose next record nothing is known.
-var unknownRank = repartition.Rank{Time: watermark.None, Writer: repartition.UnknownWriter}
+var unknownRank = repartition.Rank{Time: eventtime.None, Writer: repartition.UnknownWriter}

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
-	"github.com/weirstream/weir/watermark"
 )
 
 // openOrder resumes the order of the inputs from the last commit.
@@ -22,9 +22,9 @@ func (t *opener) openOrder() error {
 	o.stamps, o.transactions = t.sub.WritesOrdered(), newSourceTransactions(t.Task)
 	hasOneSource := len(o.inputs) == 1 && len(o.repartitions) == 0
 	o.isTracked = o.matters && (!hasOneSource || o.stamps)
-	o.ctx, o.openedAt, o.interruptedAt = &t.ctx, t.clock, watermark.None
+	o.ctx, o.openedAt, o.interruptedAt = &t.ctx, t.clock, eventtime.None
 	o.tick(t.clock)
-	t.ctx.Order, t.ctx.Others = watermark.None, watermark.None
+	t.ctx.Order, t.ctx.Others = eventtime.None, eventtime.None
 	for _, in := range t.repartitions {
 		current := repartition.Since{Time: o.cfg.AssignedAt}
 		if t.cfg.Ends != nil {
@@ -51,7 +51,7 @@ func (t *opener) openOrder() error {
 // resume must be called for the inputs in the order of their priorities.
 func (o *inputOrder) resume(in *Input, at repartition.Position) {
 	in.kind.resumeOrder(at)
-	if o.highest == nil || in.orderTime >= o.highest.orderTime && in.orderTime != watermark.None {
+	if o.highest == nil || in.orderTime >= o.highest.orderTime && in.orderTime != eventtime.None {
 		o.highest = in
 	}
 	o.deadlines.passed = min(o.deadlines.passed, at.Passed)
@@ -59,12 +59,12 @@ func (o *inputOrder) resume(in *Input, at repartition.Position) {
 
 // metadata returns checkpoint.Meta.Order for an input. It is empty if the task tracks no order, and has no records in lanes.
 func (o *inputOrder) metadata(in *Input, taskTime int64) string {
-	hasEnded := o.deadlines.scheduler.Fired() == watermark.Infinite
+	hasEnded := o.deadlines.scheduler.Fired() == eventtime.Infinite
 	at := in.kind.orderPosition(hasEnded)
 	at.Order, at.Passed = taskTime, o.deadlines.passed
 	if hasEnded && at.Read == 0 {
 		// The end of a bounded run has fired deadlines far beyond the input. The next run must not give their times to its records.
-		at.Order = watermark.None
+		at.Order = eventtime.None
 	}
 	if !o.isTracked && at.Read == 0 {
 		return ""

@@ -1,8 +1,8 @@
 package task
 
 import (
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/watermark"
 )
 
 // An inputSet is the inputs of a task. Each list is in the order of Inputs.
@@ -100,7 +100,7 @@ func (s *inputSet) consumed() (n int64) {
 // watermark until a record arrives.
 func (s *inputSet) EmptyInputs() (list []*Input) {
 	for _, in := range s.sources {
-		if in.stallsWatermark() && in.Watermark() == watermark.None {
+		if in.stallsWatermark() && in.Watermark() == eventtime.None {
 			list = append(list, in.Input)
 		}
 	}
@@ -111,7 +111,7 @@ func (s *inputSet) EmptyInputs() (list []*Input) {
 // task's watermark until another record arrives.
 func (s *inputSet) StalledInputs(ms int64) (list []*Input) {
 	for _, in := range s.sources {
-		if w := in.Watermark(); in.stallsWatermark() && in.Queued() == 0 && w != watermark.None && w < ms {
+		if w := in.Watermark(); in.stallsWatermark() && in.Queued() == 0 && w != eventtime.None && w < ms {
 			list = append(list, in.Input)
 		}
 	}

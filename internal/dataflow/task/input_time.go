@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // time returns the time by which the next record is ordered, which is None if it goes first. known is false if that depends
@@ -16,7 +16,7 @@ func (in *Input) time() (ms int64, known bool) {
 	if !in.timed {
 		in.timed, in.ms = true, in.timeOf(r)
 	}
-	if in.untimedTombstones && r.Value == nil && in.ms != watermark.None {
+	if in.untimedTombstones && r.Value == nil && in.ms != eventtime.None {
 		return in.tombstoneTime()
 	}
 	return in.ms, true
@@ -26,7 +26,7 @@ func (in *Input) time() (ms int64, known bool) {
 // their writer, which says nothing about the records that follow them.
 func (in *Input) timeOf(r *kgo.Record) int64 {
 	if r.Attrs.IsControl() || in.Internal && flow.IsWatermarkRecord(r.Headers) {
-		return watermark.None
+		return eventtime.None
 	}
 	return in.source.TimeOf(r)
 }
@@ -54,7 +54,7 @@ func (in *Input) tombstoneTime() (ms int64, known bool) {
 			if ahead.offset = r.Offset; r.Value == nil {
 				continue
 			}
-			if ahead.ms = in.timeOf(r); ahead.ms != watermark.None {
+			if ahead.ms = in.timeOf(r); ahead.ms != eventtime.None {
 				ahead.found = true
 				break
 			}
@@ -66,7 +66,7 @@ func (in *Input) tombstoneTime() (ms int64, known bool) {
 	case in.fetched >= in.end || in.done:
 		return in.ms, true
 	default: // a full queue must move on, or nothing more would be fetched
-		return watermark.None, !in.looksAhead()
+		return eventtime.None, !in.looksAhead()
 	}
 }
 

@@ -3,8 +3,8 @@ package task
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // maxLag is how long, in ms, a task may take for the records that it knows of, and still count as caught up.
@@ -50,7 +50,7 @@ type importDetector struct {
 
 const maxImportLead = 16
 
-var noImport = importDetector{oldBefore: watermark.None}
+var noImport = importDetector{oldBefore: eventtime.None}
 
 // caughtUp notes that the task keeps up with a source.
 func (d *importDetector) caughtUp(in *sourceInput) {

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/watermark"
 )
 
 // New opens the task's stores and builds its operators. The caller must close the task even if New fails.
@@ -33,7 +33,7 @@ func New(cfg Config) (*Task, error) {
 	}
 	t.earlyLookups = newEarlyLookupChecks(t)
 	t.stamper.open(t)
-	t.reporter = reporter{task: t, promised: watermark.None}
+	t.reporter = reporter{task: t, promised: eventtime.None}
 	t.reporter.beginBacklog()
 	t.feed = watermarkFeed{order: &t.order, scheduler: t.scheduler, hasFeedback: t.sub.LastStage > 0}
 	t.consumedAtCommit = t.consumed()
@@ -115,7 +115,7 @@ func (t *opener) openInput(i int, committed int64) scheduler.Input {
 		in.backlogEnd = t.cfg.Ends[i]
 	}
 	if t.awaitsBacklog && !t.cfg.Order.SimulatedClock { // a simulated clock moves only while there is no lag
-		in.arrivals = &arrivals{processed: watermark.None}
+		in.arrivals = &arrivals{processed: eventtime.None}
 	}
 	if !in.Internal {
 		kind := newSourceInput(in, &t.order, &t.cfg)

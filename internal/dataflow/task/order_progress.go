@@ -3,10 +3,10 @@ package task
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
-	"github.com/weirstream/weir/watermark"
 )
 
 // OrderTime returns the highest order time of the records and deadlines that the task has processed.
@@ -71,11 +71,11 @@ func (r *reporter) addLag(sink *graph.Node, to *repartition.Lag) {
 func (r *reporter) progress(sink *graph.Node, tasks int32) repartition.Progress {
 	t := r.task
 	w, isIdle := t.scheduler.Sink(sink.ID).Progress()
-	p := repartition.Unordered(watermark.Progress{Task: t.ID.Partition, Tasks: tasks, Watermark: w, Idle: isIdle && !r.isWithdrawn})
+	p := repartition.Unordered(eventtime.Progress{Task: t.ID.Partition, Tasks: tasks, Watermark: w, Idle: isIdle && !r.isWithdrawn})
 	if !sink.Ordered {
 		return p
 	}
-	if p.Watermark == watermark.Infinite {
+	if p.Watermark == eventtime.Infinite {
 		p.Final = flow.Behind(t.order.finalWatermark(), t.sub.Delays[sink.ID])
 		return p
 	}
@@ -83,16 +83,16 @@ func (r *reporter) progress(sink *graph.Node, tasks int32) repartition.Progress 
 	if p.CaughtUp && t.order.wait == 0 {
 		return p
 	}
-	if p.Order = r.nextOrderTime(); p.Order == watermark.Infinite && !p.CaughtUp {
+	if p.Order = r.nextOrderTime(); p.Order == eventtime.Infinite && !p.CaughtUp {
 		p.Order = t.OrderTime()
 	}
-	if t.order.wait > 0 && p.Order != watermark.Infinite {
+	if t.order.wait > 0 && p.Order != eventtime.Infinite {
 		r.promised = max(r.promised, p.Order)
 	}
 	// Readers would take an old time for that of the backlog, and pass it as an import.
 	isOld := p.Order < t.clock-repartition.ImportAge/2
 	if isOld && t.passesImports() && (p.Order <= r.backlogFrom || r.isWithdrawn) {
-		p.Order = watermark.None
+		p.Order = eventtime.None
 	}
 	return p
 }

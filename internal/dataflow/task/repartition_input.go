@@ -7,12 +7,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/internal/dataflow/spill"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A repartitionInput is a partition of a repartition topic. Its watermark and its idleness are those of its writers. Without lanes, it
@@ -82,7 +82,7 @@ func (in *repartitionInput) Quiet() bool { return in.writers.Idle() }
 
 func (in *repartitionInput) CatchingUp() bool {
 	writers, end := in.writers.StartupBacklog()
-	return (writers > 0 || in.Position() < max(end, in.backlogEnd)) && in.Watermark() != watermark.Infinite
+	return (writers > 0 || in.Position() < max(end, in.backlogEnd)) && in.Watermark() != eventtime.Infinite
 }
 
 func (in *repartitionInput) Backlog() scheduler.Backlog {
@@ -91,7 +91,7 @@ func (in *repartitionInput) Backlog() scheduler.Backlog {
 }
 
 func (in *repartitionInput) ProcessedUntil(isStrict bool) int64 {
-	if in.Watermark() == watermark.Infinite {
+	if in.Watermark() == eventtime.Infinite {
 		return math.MaxInt64
 	}
 	until := in.writers.ProcessedUntil()
@@ -217,7 +217,7 @@ func (in *repartitionInput) deliver(t *Task, h *head, r *kgo.Record) bool {
 		t.ctx.Others = in.otherSources(h.Writer)
 	}
 	_, ok := t.read(in.Input, r)
-	t.ctx.Others = watermark.None
+	t.ctx.Others = eventtime.None
 	if ok && in.order.isTracked {
 		bypassedLanes := h.state == repartition.InLog
 		in.order.processed(h, bypassedLanes)
@@ -227,7 +227,7 @@ func (in *repartitionInput) deliver(t *Task, h *head, r *kgo.Record) bool {
 
 // otherSources returns flow.Context.Others for the next record of a writer. Its stamp covers the sources that were merged upstream.
 func (in *repartitionInput) otherSources(writer int32) int64 {
-	w := watermark.Infinite
+	w := eventtime.Infinite
 	if !in.hasOnePath {
 		w = in.lanes.Stamped(writer)
 	}

@@ -4,10 +4,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Intervals between watermark records, in wall-clock ms.
@@ -108,7 +108,7 @@ func (s *reportSchedule) repeats(next report) bool {
 // isUrgent reports whether a reader may be able to act on a change.
 func (s *reportSchedule) isUrgent(next report) bool {
 	isEquivalent := func(a, b repartition.Progress) bool {
-		if a.Order == watermark.Infinite && a.Watermark != watermark.Infinite { // no reader waits for this writer in particular
+		if a.Order == eventtime.Infinite && a.Watermark != eventtime.Infinite { // no reader waits for this writer in particular
 			a.Watermark = b.Watermark
 		}
 		if !s.readers.UseEventTime() {
@@ -123,7 +123,7 @@ func (s *reportSchedule) isUrgent(next report) bool {
 
 // extremes returns the watermarks that can become a reader's: the lowest, and the lowest active one or else the highest.
 func (r report) extremes() []int64 {
-	lowest, highest := watermark.Infinite, watermark.None
+	lowest, highest := eventtime.Infinite, eventtime.None
 	for _, p := range r.tasks {
 		lowest, highest = min(lowest, p.Watermark), max(highest, p.Watermark)
 	}
@@ -131,7 +131,7 @@ func (r report) extremes() []int64 {
 }
 
 func (r report) lowestActive() int64 {
-	lowest := watermark.Infinite
+	lowest := eventtime.Infinite
 	for _, p := range r.tasks {
 		if !p.Idle {
 			lowest = min(lowest, p.Watermark)
@@ -141,7 +141,7 @@ func (r report) lowestActive() int64 {
 }
 
 func (r report) lowestOrder() int64 {
-	lowest := watermark.Infinite
+	lowest := eventtime.Infinite
 	for _, p := range r.tasks {
 		lowest = min(lowest, p.Order)
 	}

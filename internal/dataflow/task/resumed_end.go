@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
-	"github.com/weirstream/weir/watermark"
 )
 
 // At the end of a bounded run, a task commits the time of its last closed window as its watermark. That is where a later run continues.
@@ -17,7 +17,7 @@ import (
 // mayHaveEnded reports whether the last commit may have been taken at the end of a bounded run.
 func (f *watermarkFeed) mayHaveEnded(committed []checkpoint.Offset) bool {
 	wasOpen := func(in *repartitionInput) bool {
-		return in.lanes == nil || committed[in.index].Meta.Partition != watermark.Infinite
+		return in.lanes == nil || committed[in.index].Meta.Partition != eventtime.Infinite
 	}
 	// Feedback topics and pending calls have no order, and the input could be waiting for them.
 	isOrdered := f.order.matters && !f.hasFeedback && f.scheduler.PendingCalls() == 0
@@ -34,13 +34,13 @@ func (f *watermarkFeed) inputContinues() bool {
 	}
 	return slices.ContainsFunc(f.order.repartitions, func(in *repartitionInput) bool {
 		w := in.Watermark()
-		return in.lanes.Len() > 0 || in.lanes.HasRefused() || w != watermark.Infinite && w > f.scheduler.Watermark()
+		return in.lanes.Len() > 0 || in.lanes.HasRefused() || w != eventtime.Infinite && w > f.scheduler.Watermark()
 	})
 }
 
 // canDecideEnd reports whether decideEnd would let the task continue.
 func (f *watermarkFeed) canDecideEnd() bool {
-	isOpen := func(in *repartitionInput) bool { return in.Watermark() != watermark.Infinite }
+	isOpen := func(in *repartitionInput) bool { return in.Watermark() != eventtime.Infinite }
 	return f.scheduler.IsEndUndecided() && (f.inputContinues() || !slices.ContainsFunc(f.order.laned, isOpen))
 }
 
@@ -51,7 +51,7 @@ func (f *watermarkFeed) decideEnd(u scheduler.Update) {
 	}
 	if !f.inputContinues() && (f.endsAtOnce() || f.hasFiredFinal()) {
 		for _, in := range f.order.laned {
-			u.SetWatermark(in.index, watermark.Infinite)
+			u.SetWatermark(in.index, eventtime.Infinite)
 		}
 	}
 	u.DecideEnd()

@@ -3,6 +3,7 @@ package task
 import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
@@ -16,8 +17,8 @@ type sourceInput struct {
 	order *inputOrder
 
 	strategy watermark.Strategy
-	own      *watermark.Partition
-	idleness *watermark.Idleness
+	own      *eventtime.Partition
+	idleness *eventtime.Idleness
 	received bool  // a record with an event time was processed since the last idleness check
 	listedAt int64 // at this wall-clock time, the partition had no records beyond Input.end
 
@@ -30,8 +31,8 @@ type sourceInput struct {
 func newSourceInput(in *Input, order *inputOrder, cfg *Config) *sourceInput {
 	strategy := cfg.Plan.Nodes[in.node].Reader.Strategy
 	source := &sourceInput{
-		Input: in, order: order, strategy: strategy, own: watermark.NewPartition(strategy, cfg.Committed[in.index].Meta.Partition),
-		idleness: watermark.NewIdleness(strategy, cfg.Now()), listedAt: watermark.None, movedBy: Mover{Time: watermark.None},
+		Input: in, order: order, strategy: strategy, own: eventtime.NewPartition(strategy, cfg.Committed[in.index].Meta.Partition),
+		idleness: eventtime.NewIdleness(strategy, cfg.Now()), listedAt: eventtime.None, movedBy: Mover{Time: eventtime.None},
 	}
 	source.times = timeCheck{in: source, decidedAt: -1, openVoteAt: -1}
 	return source
@@ -42,7 +43,7 @@ func (in *sourceInput) Idle() bool       { return in.next >= in.end && in.Quiet(
 func (in *sourceInput) Quiet() bool      { return in.idleness.Idle() }
 
 func (in *sourceInput) CatchingUp() bool {
-	return in.next < in.backlogEnd && !in.done && in.Watermark() != watermark.Infinite
+	return in.next < in.backlogEnd && !in.done && in.Watermark() != eventtime.Infinite
 }
 
 func (in *sourceInput) Backlog() scheduler.Backlog {
@@ -103,7 +104,7 @@ func (in *sourceInput) placeFirst(ms int64) (int64, repartition.State) {
 	mayFall := !isFinal && in.times.isAheadOfClock(ms) || in.endsInTombstones()
 	switch {
 	case in.awaitsEvidence:
-		return watermark.None, repartition.Awaited
+		return eventtime.None, repartition.Awaited
 	case in.waitsForClock() && mayFall && in.promised() < ms && ms <= in.order.horizon:
 		return in.promised(), repartition.Awaited
 	}
@@ -124,7 +125,7 @@ func (in *sourceInput) isEndOutdated() bool {
 }
 
 func (in *sourceInput) hasUnknownEnd() bool {
-	awaitsFirstListing := in.waitsForClock() && in.listedAt == watermark.None && !in.Held()
+	awaitsFirstListing := in.waitsForClock() && in.listedAt == eventtime.None && !in.Held()
 	return awaitsFirstListing || in.isEndOutdated()
 }
 
@@ -166,13 +167,13 @@ func (in *sourceInput) deliver(t *Task, h *head, r *kgo.Record) bool {
 	if !ok {
 		return false
 	}
-	if ms != watermark.None {
+	if ms != eventtime.None {
 		in.observe(t.Env, r.Offset, ms)
 	}
 	if in.order.isTracked {
 		// A replay would find this record behind the last tombstone, and give that its earlier time; see tombstoneTime.
-		movesTombstone := in.untimedTombstones && r.Value != nil && h.Time != watermark.None && h.orderTime() > in.highestEventTime()
-		contradictsVote := ms != watermark.None && in.times.contradictsVote(r, ms)
+		movesTombstone := in.untimedTombstones && r.Value != nil && h.Time != eventtime.None && h.orderTime() > in.highestEventTime()
+		contradictsVote := ms != eventtime.None && in.times.contradictsVote(r, ms)
 		in.order.processed(h, movesTombstone || contradictsVote)
 	}
 	return true

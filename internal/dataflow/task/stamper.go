@@ -1,10 +1,10 @@
 package task
 
 import (
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A stamper makes the stamps of the records that a task sends to ordered topics.
@@ -45,7 +45,7 @@ func (s *stamper) stamp(c *flow.Context, node int32) []byte {
 	// A record can carry less, as the last result of a global window does. But if its stamp were below what a commit may have reported
 	// before it, the reader's timers would depend on whether there was such a commit.
 	w := sink.WatermarkAt(c.FiredAt(node))
-	if w == watermark.Infinite { // only a report can end a bounded run
+	if w == eventtime.Infinite { // only a report can end a bounded run
 		w = c.Carried
 	}
 	s.buf = repartition.Stamp{Writer: s.task.ID.Partition, Order: sink.last, Watermark: w}.Append(s.buf[:0], c.Time)

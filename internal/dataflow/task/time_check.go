@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A timeCheck keeps an event time that is too high from moving the other records of its source partition.
@@ -68,12 +68,12 @@ func (c *timeCheck) place(ms int64) (at int64, isFinal bool) {
 	written, earliest := r.Timestamp.UnixMilli(), flow.Shift(ms, -maxClockSkew)
 	v := believed
 	switch {
-	case ms <= watermark.None+1 || in.untimedTombstones && r.Value == nil:
+	case ms <= eventtime.None+1 || in.untimedTombstones && r.Value == nil:
 		return ms, true
 	case written < earliest:
 		if v = c.compareWithWitness(written, earliest); v == wrong {
 			// The next record may have taken longer to reach Kafka, and must keep its place too.
-			if next := in.timeOf(in.queue[in.first+1]); next != watermark.None {
+			if next := in.timeOf(in.queue[in.first+1]); next != eventtime.None {
 				written = min(written, next)
 			}
 		}
@@ -151,7 +151,7 @@ func (c *timeCheck) compareWithWitness(written, earliest int64) verdict {
 // because it is behind any clock.
 func (c *timeCheck) isWitness(ms, written int64) bool {
 	recent := written
-	if c.in.orderTime != watermark.None {
+	if c.in.orderTime != eventtime.None {
 		recent = min(recent, c.in.orderTime)
 	}
 	return flow.Shift(recent, -repartition.ImportAge) <= ms && ms <= flow.Shift(written, maxClockSkew)

@@ -1,8 +1,8 @@
 package task
 
 import (
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A timeVote decides whether a jump in the times of a partition is wrong. Each following record is against it if it falls into the gap,
@@ -40,8 +40,8 @@ const (
 
 // newTimeVote begins the vote on a jump from the time before, which may be None, to ms.
 func newTimeVote(before, ms, bound int64) timeVote {
-	v := timeVote{majority: plainMajority, until: flow.Shift(flow.Shift(ms, -maxClockSkew), -bound), score: -1, resumesAt: watermark.None}
-	if before == watermark.None {
+	v := timeVote{majority: plainMajority, until: flow.Shift(flow.Shift(ms, -maxClockSkew), -bound), score: -1, resumesAt: eventtime.None}
+	if before == eventtime.None {
 		v.majority = clearMajority
 		v.from, v.resumesBy, v.confirmedAt = flow.Shift(ms, -firstGap), v.until, flow.Shift(ms, firstGap)
 		return v
@@ -57,11 +57,11 @@ func (v *timeVote) isInGap(at int64) bool { return v.from <= at && at < v.until 
 func (v *timeVote) add(at int64) verdict {
 	if !v.isInGap(at) {
 		v.score -= v.weight
-	} else if v.score++; v.resumesAt == watermark.None {
+	} else if v.score++; v.resumesAt == eventtime.None {
 		v.resumesAt = at
 	}
 	switch {
-	case v.resumesAt > v.resumesBy, v.score <= -maxWrongBatch, v.resumesAt == watermark.None && at >= v.confirmedAt:
+	case v.resumesAt > v.resumesBy, v.score <= -maxWrongBatch, v.resumesAt == eventtime.None && at >= v.confirmedAt:
 		return believed
 	case v.score >= v.lead:
 		return wrong

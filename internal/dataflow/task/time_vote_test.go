@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 func TestTimeVote(t *testing.T) {
@@ -21,12 +21,12 @@ func TestTimeVote(t *testing.T) {
 		"within the bound":             {60_000, 300_000, n(100, 61_000), false},
 		"beyond the bound":             {60_000, 200_000, n(5, 61_000), true},
 		"a batch ahead":                {60_000, 0, slices.Concat(n(40, jumpTo), n(50, 61_000)), true},
-		"the first record":             {watermark.None, 0, n(9, 61_000), true},
+		"the first record":             {eventtime.None, 0, n(9, 61_000), true},
 		"a few late records":           {60_000, 0, n(20, 61_000, 61_000, jumpTo, jumpTo), false},
 		"a slow clock after a silence": {60_000, 0, n(100, 270_000), false},
-		"a slow clock from the start":  {watermark.None, 0, n(50, 270_000, 270_000, 270_000, jumpTo), false},
+		"a slow clock from the start":  {eventtime.None, 0, n(50, 270_000, 270_000, 270_000, jumpTo), false},
 		"an import":                    {60_000, 0, n(100, 1000), false},
-		"an import after first ones":   {watermark.None, 0, slices.Concat(n(25, jumpTo), n(100, 1000)), false},
+		"an import after first ones":   {eventtime.None, 0, slices.Concat(n(25, jumpTo), n(100, 1000)), false},
 	} {
 		v, got := newTimeVote(c.before, jumpTo, c.bound), undecided
 		for i := 0; i < len(c.next) && got == undecided; i++ {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 // An endOrderCheck finds out whether the end of a bounded run has made results overtake a timer.
@@ -26,7 +26,7 @@ func (e *endOrderCheck) observe(from *Input, r *kgo.Record) error {
 	if !ok || !in.followsDeadlines || !in.isOrdered || len(r.Headers) == 0 {
 		return nil
 	}
-	_, carried, err := watermark.ParseCarried(r.Headers[0].Value, r.Timestamp.UnixMilli())
+	_, carried, err := eventtime.ParseCarried(r.Headers[0].Value, r.Timestamp.UnixMilli())
 	if err != nil || (e.hasPassed && carried <= e.carried) {
 		return nil // the source reports a corrupt header
 	}
@@ -39,7 +39,7 @@ func (e *endOrderCheck) observe(from *Input, r *kgo.Record) error {
 
 // conclude counts one record as out of order, if the input has ended and any of its last results has passed a timer.
 func (e *endOrderCheck) conclude(o *inputOrder) {
-	isOpen := func(in *repartitionInput) bool { return !in.lookupOnly && in.Watermark() != watermark.Infinite }
+	isOpen := func(in *repartitionInput) bool { return !in.lookupOnly && in.Watermark() != eventtime.Infinite }
 	if !e.hasPassed || slices.ContainsFunc(o.laned, isOpen) {
 		return
 	}

@@ -3,8 +3,8 @@ package task
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A watermarkFeed decides which watermark of each input the scheduler gets, and so which deadlines fire before the next record. For an
@@ -41,7 +41,7 @@ func (f *watermarkFeed) mayWithhold() bool {
 func (f *watermarkFeed) checkEndOfInput(u scheduler.Update, in *Input) {
 	if in.limit.endsBefore(in.next) && !in.done {
 		in.done = true
-		u.SetWatermark(in.index, watermark.Infinite)
+		u.SetWatermark(in.index, eventtime.Infinite)
 	}
 }
 
@@ -56,10 +56,10 @@ func (f *watermarkFeed) followLanes(u scheduler.Update) {
 	limit := f.order.watermarkCap()
 	for _, in := range f.order.laned {
 		w, wasCapped := in.Watermark(), in.isCapped
-		if w == watermark.Infinite && !in.lookupOnly && !f.mayEnd() {
+		if w == eventtime.Infinite && !in.lookupOnly && !f.mayEnd() {
 			w = f.order.finalWatermark()
 		}
-		if w != watermark.Infinite && !in.lookupOnly {
+		if w != eventtime.Infinite && !in.lookupOnly {
 			w = min(w, limit)
 		}
 		in.isCapped = w < in.Watermark()
@@ -80,16 +80,16 @@ func (f *watermarkFeed) mayEnd() bool {
 
 func (f *watermarkFeed) endsAtOnce() bool {
 	d := &f.order.deadlines
-	return !d.matter && !d.expire || f.hasFeedback || f.scheduler.Watermark() == watermark.Infinite
+	return !d.matter && !d.expire || f.hasFeedback || f.scheduler.Watermark() == eventtime.Infinite
 }
 
 func (f *watermarkFeed) hasFiredFinal() bool {
-	isOpen := func(in *Input) bool { return !in.done && in.Watermark() != watermark.Infinite }
+	isOpen := func(in *Input) bool { return !in.done && in.Watermark() != eventtime.Infinite }
 	return !slices.ContainsFunc(f.order.inputs, isOpen) && f.scheduler.Fired() >= f.order.finalWatermark()
 }
 
 // hasEndToPass reports whether followLanes has withheld an infinite watermark that it would now pass on.
 func (f *watermarkFeed) hasEndToPass() bool {
-	isWithheld := func(in *repartitionInput) bool { return in.isCapped && in.Watermark() == watermark.Infinite }
+	isWithheld := func(in *repartitionInput) bool { return in.isCapped && in.Watermark() == eventtime.Infinite }
 	return slices.ContainsFunc(f.order.laned, isWithheld) && f.mayEnd() || f.canDecideEnd()
 }

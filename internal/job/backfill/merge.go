@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -16,7 +17,6 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
-	"github.com/weirstream/weir/watermark"
 )
 
 // ErrMismatch reports that the side run is not where the application has stopped. Another cut may succeed.
@@ -128,7 +128,7 @@ func (g *merger) checkFrontiers() error {
 			want, isTracked := frontierOf(g.whole, g.live, n, p)
 			got, ok := frontierOf(g.slice, g.reached, n, p)
 			want.Closed, got.Closed = max(want.Closed, initial), max(got.Closed, initial)
-			if isTracked && got.Closed != want.Closed && (ok || want.Closed > watermark.None) {
+			if isTracked && got.Closed != want.Closed && (ok || want.Closed > eventtime.None) {
 				return fmt.Errorf("%w: partition %d of store %s has closed its windows up to event time %d ms in the backfill, but up to "+
 					"%d ms in the deployed release; deploy again",
 					ErrMismatch, p, n.Declared(), got.Closed, want.Closed)
@@ -148,9 +148,9 @@ func sharesFrontier(s *graph.Selection, n *graph.Node) bool {
 func initialFrontier(s *graph.Selection, store *graph.Node) int64 {
 	frontier, ok := s.Skipped[store.ID]
 	if !ok {
-		frontier = watermark.None
+		frontier = eventtime.None
 	}
-	if start := s.InputStart(store); start != watermark.None {
+	if start := s.InputStart(store); start != eventtime.None {
 		if partial, ok := store.LastPartialClose(start); ok {
 			frontier = max(frontier, partial-store.Grace)
 		}

@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/watermark"
 )
 
 // App is the status of an application, derived from its consumer group and committed offsets.
@@ -204,17 +204,17 @@ func (a *App) Owners() map[assignor.Task]Member {
 	return owners
 }
 
-// Watermark returns the lowest committed watermark of all tasks, or watermark.None if nothing is committed. It leaves out idle tasks that
+// Watermark returns the lowest committed watermark of all tasks, or eventtime.None if nothing is committed. It leaves out idle tasks that
 // never had a record, because they hold nothing back.
 func (a *App) Watermark() int64 {
-	low, found := watermark.Infinite, false
+	low, found := eventtime.Infinite, false
 	for _, in := range a.Inputs {
-		if !in.Meta.Idle || in.Meta.Task != watermark.None {
+		if !in.Meta.Idle || in.Meta.Task != eventtime.None {
 			low, found = min(low, in.Meta.Task), true
 		}
 	}
 	if !found {
-		return watermark.None
+		return eventtime.None
 	}
 	return low
 }

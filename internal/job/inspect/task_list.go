@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/kafka/assignor"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Task holds the owner, lag and watermark of a task.
@@ -31,13 +31,13 @@ func (a *App) List(t *describe.Topology) (list []Task) {
 				}
 				task := byPartition[in.Partition]
 				if task == nil {
-					task = &Task{Task: assignor.Task{Sub: s.ID, Partition: in.Partition}, Watermark: watermark.None}
+					task = &Task{Task: assignor.Task{Sub: s.ID, Partition: in.Partition}, Watermark: eventtime.None}
 					byPartition[in.Partition] = task
 				}
 				task.Lag += in.Lag
 				task.Watermark = max(task.Watermark, in.Meta.Task)
 				idle := in.Meta.Idle && (reader.Timing == nil || !reader.Timing.NeverIdle)
-				holds := !idle && in.Meta.Partition != watermark.Infinite && !reader.IsLookupOnly()
+				holds := !idle && in.Meta.Partition != eventtime.Infinite && !reader.IsLookupOnly()
 				if holds && (task.Holding == nil || in.Meta.Partition < task.Holding.Meta.Partition) {
 					task.Holding = &in
 				}

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/job/describe"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Idle inputs never hold back a task's watermark. An input without records does, unless it is idle.
@@ -21,10 +21,10 @@ func TestListFindsInputThatLimitsWatermark(t *testing.T) {
 	}{
 		{input("left", 5, false), input("right", 7, false), "left"},
 		{input("left", 5, true), input("right", 7, false), "right"},
-		{input("left", 5, false), input("right", watermark.None, false), "right"},
-		{input("left", 5, false), input("right", watermark.None, true), "left"},
+		{input("left", 5, false), input("right", eventtime.None, false), "right"},
+		{input("left", 5, false), input("right", eventtime.None, true), "left"},
 		{input("left", 5, true), input("right", 7, true), ""},
-		{input("left", watermark.Infinite, false), input("right", 7, true), ""},
+		{input("left", eventtime.Infinite, false), input("right", 7, true), ""},
 	} {
 		app := App{Inputs: []Input{c.left, c.right}}
 		list := app.List(&describe.Topology{Subs: []describe.Sub{{Operators: []describe.Operator{
@@ -43,11 +43,11 @@ func TestAppWatermarkIgnoresIdleTasksWithoutRecords(t *testing.T) {
 	lowest := func(inputs ...Input) int64 { return (&App{Inputs: inputs}).Watermark() }
 	active := func(at int64) Input { return Input{Meta: checkpoint.Meta{Task: at}} }
 	idle := func(at int64) Input { return Input{Meta: checkpoint.Meta{Task: at, Idle: true}} }
-	require.EqualValues(t, 7, lowest(active(7), idle(watermark.None)))
+	require.EqualValues(t, 7, lowest(active(7), idle(eventtime.None)))
 	require.EqualValues(t, 5, lowest(active(7), idle(5)))
-	require.Equal(t, watermark.None, lowest(active(7), active(watermark.None)))
-	require.Equal(t, watermark.None, lowest(idle(watermark.None)))
-	require.Equal(t, watermark.None, lowest())
+	require.Equal(t, eventtime.None, lowest(active(7), active(eventtime.None)))
+	require.Equal(t, eventtime.None, lowest(idle(eventtime.None)))
+	require.Equal(t, eventtime.None, lowest())
 }
 
 func TestListOfAnOutlinePassesOverATableThatTheWatermarkIgnores(t *testing.T) {

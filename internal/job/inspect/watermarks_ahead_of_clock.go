@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/watermark"
 )
 
 // FutureInputs returns the source partitions whose committed watermark is far ahead of now. Repartition topics are left
@@ -13,7 +13,7 @@ import (
 func (a *App) FutureInputs(now time.Time) (list []Input) {
 	for _, in := range a.Inputs {
 		internal := strings.HasPrefix(in.Topic, a.Name+"-") && strings.HasSuffix(in.Topic, "-repartition")
-		if w := in.Meta.Partition; !internal && w != watermark.Infinite && w > now.UnixMilli()+flow.FarAhead {
+		if w := in.Meta.Partition; !internal && w != eventtime.Infinite && w > now.UnixMilli()+flow.FarAhead {
 			list = append(list, in)
 		}
 	}

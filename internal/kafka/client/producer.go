@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Outputs is the producer interface through which a worker's tasks write records.
@@ -98,7 +98,7 @@ func (o *Outputs) SendCarried(
 	h := out.headers.take(1 + len(headers))
 	h[0] = kgo.RecordHeader{Key: name, Value: out.copy(first)}
 	out.keepHeaders(h[1:], headers)
-	out.send(t, partition, key, value, watermark.KafkaTime(ms), h)
+	out.send(t, partition, key, value, eventtime.KafkaTime(ms), h)
 }
 
 // End implements task.Output.

@@ -3,7 +3,7 @@ package activity
 import (
 	"time"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 // Path is the route on the query port.
@@ -108,12 +108,12 @@ type Late struct {
 	DroppedAt string  `json:"dropped_at"`
 }
 
-// Time formats Unix milliseconds as the query API does. It returns "" for watermark.None and "end" for watermark.Infinite.
+// Time formats Unix milliseconds as the query API does. It returns "" for eventtime.None and "end" for eventtime.Infinite.
 func Time(ms int64) string {
 	switch ms {
-	case watermark.None:
+	case eventtime.None:
 		return ""
-	case watermark.Infinite:
+	case eventtime.Infinite:
 		return "end"
 	}
 	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
@@ -16,7 +17,6 @@ import (
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/watermark"
 )
 
 // activeProgress is the committed progress of an active task. It determines whether a standby replica is fresh enough.
@@ -87,7 +87,7 @@ func (s *Service) progressOf(ctx context.Context, n *graph.Node, t assignor.Task
 	if err != nil {
 		return f, err
 	}
-	at := watermark.None
+	at := eventtime.None
 	var offsets []checkpoint.Offset
 	for _, partitions := range committed {
 		for _, o := range partitions {

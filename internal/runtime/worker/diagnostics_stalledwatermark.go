@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/task"
-	"github.com/weirstream/weir/watermark"
 )
 
 // minStallLagMs is how far a partition's watermark must lag behind other partitions before a stall is logged.
@@ -21,16 +21,16 @@ func (d *diagnostics) warnOfStalled(running []*task.Task) {
 		if d.warnedStalled || !d.cfg.Plan.FeedsWindows(sub) {
 			continue
 		}
-		ahead := watermark.None
+		ahead := eventtime.None
 		for _, t := range running {
 			for _, in := range t.InputList() {
-				if t.ID.Sub == sub.ID && !in.Internal && in.Watermark() != watermark.Infinite {
+				if t.ID.Sub == sub.ID && !in.Internal && in.Watermark() != eventtime.Infinite {
 					ahead = max(ahead, in.Watermark())
 				}
 			}
 		}
 		for _, t := range running {
-			if t.ID.Sub != sub.ID || ahead == watermark.None {
+			if t.ID.Sub != sub.ID || ahead == eventtime.None {
 				continue
 			}
 			for _, in := range t.StalledInputs(ahead - minStallLagMs) {

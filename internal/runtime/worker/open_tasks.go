@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
@@ -18,7 +19,6 @@ import (
 	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/watermark"
 )
 
 // openResult is the outcome of opening a task in the background: its restored stores and start offsets, or an error.
@@ -197,9 +197,9 @@ func failureLevel(d time.Duration) slog.Level {
 // formatWatermark formats a watermark for log messages.
 func formatWatermark(ms int64) string {
 	switch ms {
-	case watermark.None:
+	case eventtime.None:
 		return "none"
-	case watermark.Infinite:
+	case eventtime.Infinite:
 		return "end"
 	}
 	return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano)

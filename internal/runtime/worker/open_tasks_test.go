@@ -9,12 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 func TestFormatWatermark(t *testing.T) {
-	require.Equal(t, "none", formatWatermark(watermark.None))
-	require.Equal(t, "end", formatWatermark(watermark.Infinite))
+	require.Equal(t, "none", formatWatermark(eventtime.None))
+	require.Equal(t, "end", formatWatermark(eventtime.Infinite))
 	require.Equal(t, "2013-01-01T05:00:00.25Z", formatWatermark(1357016400250))
 }
 

@@ -9,13 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/resume"
 	"github.com/weirstream/weir/internal/sys/coalesce"
-	"github.com/weirstream/weir/watermark"
 )
 
 // startOffsets determines where a task resumes each input, and detects lost offsets and lost records. The goroutines that open tasks
@@ -76,7 +76,7 @@ func (s *startOffsets) resolve(ctx context.Context, id task.ID, o *openResult) e
 		}
 		switch {
 		case checked.IsRecreated(): // read the new topic from its start, but keep the task's watermark
-			at.Offset, at.Epoch, at.Meta.Partition, at.Meta.Partitions = start, -1, watermark.None, 0
+			at.Offset, at.Epoch, at.Meta.Partition, at.Meta.Partitions = start, -1, eventtime.None, 0
 			at.Meta.Order = ""
 			o.needsCommit = true
 		case at.Offset < 0:

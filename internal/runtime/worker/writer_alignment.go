@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
-	"github.com/weirstream/weir/watermark"
 )
 
 // writerAlignment makes a worker step and fetch its writers of ordered topics with the lowest order time first. Readers must keep whatever
@@ -128,7 +128,7 @@ func (a *writerAlignment) release() {
 // An openingWriter may turn out to be the slowest.
 type openingWriter struct{}
 
-func (openingWriter) OrderTime() int64 { return watermark.None }
+func (openingWriter) OrderTime() int64 { return eventtime.None }
 func (openingWriter) hasBacklog() bool { return true }
 
 type taskProgress struct{ *task.Task }

@@ -3,10 +3,10 @@ package inventory
 import (
 	"cmp"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
-// Coverage says which part of its input a history (see graph.Node.IsHistory) has received. Both times are in ms, and watermark.None for
+// Coverage says which part of its input a history (see graph.Node.IsHistory) has received. Both times are in ms, and eventtime.None for
 // a store that has received all. They differ if the partitions of its sources were not equally far when it began, or if it has a gap.
 //
 // Versions of Weir that do not know coverage erase it. The store then counts as having all its input.
@@ -17,13 +17,13 @@ type Coverage struct {
 
 // AssumedCoverage returns the entry's coverage, or what an unknown one counts as.
 func (t Topic) AssumedCoverage() Coverage {
-	return *cmp.Or(t.Coverage, &Coverage{watermark.None, watermark.None})
+	return *cmp.Or(t.Coverage, &Coverage{eventtime.None, eventtime.None})
 }
 
 // Starts returns Coverage.Start by the name of the store, for those that lack earlier input. inv may be nil.
 func (inv *Inventory) Starts() (starts map[string]int64) {
 	for _, t := range inv.Clone().Topics {
-		if start := t.AssumedCoverage().Start; start != watermark.None {
+		if start := t.AssumedCoverage().Start; start != eventtime.None {
 			put(&starts, t.Store, start)
 		}
 	}

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/storage/inventory"
-	"github.com/weirstream/weir/watermark"
 )
 
 // compareOffsets checks that the committed offsets tell each task which windows it has closed.
@@ -47,7 +47,7 @@ func (c *comparer) compareOffsets(p *graph.Plan, tasks []int32) {
 }
 
 // hasMeta reports whether Weir committed the offset.
-func hasMeta(o checkpoint.Offset) bool { return o.Meta.Partitions > 0 || o.Meta.Task != watermark.None }
+func hasMeta(o checkpoint.Offset) bool { return o.Meta.Partitions > 0 || o.Meta.Task != eventtime.None }
 
 // knowsWatermark reports whether a task can resume: it has a committed or supplied watermark, or needs none.
 func (c *comparer) knowsWatermark(p *graph.Plan, s *graph.Sub, task string, offsets []checkpoint.Offset) bool {
@@ -103,7 +103,7 @@ func (c *comparer) compareGrace(topic string, n *graph.Node, byTask [][]checkpoi
 		resumes := slices.ContainsFunc(c.Resume, func(r checkpoint.Offset) bool {
 			return len(offsets) > 0 && r.Topic == offsets[0].Topic && r.Partition == offsets[0].Partition
 		})
-		closed := resumes || slices.ContainsFunc(offsets, func(o checkpoint.Offset) bool { return o.Meta.Fired != watermark.None })
+		closed := resumes || slices.ContainsFunc(offsets, func(o checkpoint.Offset) bool { return o.Meta.Fired != eventtime.None })
 		if closed && !slices.ContainsFunc(offsets, hasFrontier) {
 			change.Action = Incompatible
 			change.refuse("%s: the grace period is now %v but was %v, and partition %d has not committed which windows it has closed, so "+

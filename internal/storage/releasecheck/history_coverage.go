@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/storage/inventory"
-	"github.com/weirstream/weir/watermark"
 )
 
 // compareHistories records the coverage of each history, and refuses one that returns with a gap. It follows compareViews.
@@ -40,7 +40,7 @@ func describeCoverage(v *inventory.Coverage) string {
 	switch {
 	case v == nil:
 		return "unknown"
-	case max(v.Start, v.Oldest) == watermark.None:
+	case max(v.Start, v.Oldest) == eventtime.None:
 		return "first record"
 	}
 	return formatTime(max(v.Start, v.Oldest))
@@ -51,7 +51,7 @@ func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.R
 // millis converts the start of a source, which is zero for its first record.
 func millis(t time.Time) int64 {
 	if t.IsZero() {
-		return watermark.None
+		return eventtime.None
 	}
 	return t.UnixMilli()
 }
@@ -120,11 +120,11 @@ func (c *comparer) begins(n *graph.Node) int64 {
 // position returns the coverage of a store that begins at the committed offsets. A watermark would not do for its start: the fastest
 // partition has passed it, and each has read records up to its bound ahead.
 func (c *comparer) position(store *graph.Node) inventory.Coverage {
-	at := inventory.Coverage{Start: watermark.None, Oldest: math.MaxInt64}
+	at := inventory.Coverage{Start: eventtime.None, Oldest: math.MaxInt64}
 	for _, source := range c.plan.RecordSources(store) {
 		isRead := false
 		for _, o := range c.facts.Positions {
-			if o.Topic == source.Topic && o.Offset > 0 && o.Meta.Partition != watermark.None {
+			if o.Topic == source.Topic && o.Offset > 0 && o.Meta.Partition != eventtime.None {
 				at.Start = max(at.Start, flow.Shift(o.Meta.Partition, c.stored.Outline.BoundOf(source)+1))
 				at.Oldest, isRead = min(at.Oldest, o.Meta.Partition), true
 			}

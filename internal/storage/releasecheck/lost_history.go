@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/watermark"
 )
 
 // sourceStarts returns the earliest and the latest time from which a side run reads the sources of a store.
@@ -19,7 +19,7 @@ func sourceStarts(s *graph.Selection, store *graph.Node) (earliest, latest int64
 		starts = append(starts, millis(s.StartOf(source)))
 	}
 	if len(starts) == 0 {
-		return watermark.None, watermark.None
+		return eventtime.None, eventtime.None
 	}
 	return slices.Min(starts), slices.Max(starts)
 }
@@ -118,7 +118,7 @@ func (c *Comparison) HistoryRemedy() []remedy.Remedy {
 func (c *comparer) skippedWindows() (skipped map[int]int64) {
 	skipped = map[int]int64{}
 	for _, n := range c.Backfill.Nodes(c.Backfill.Existing) {
-		if start := c.entryOf(n).AssumedCoverage().Start; start != watermark.None {
+		if start := c.entryOf(n).AssumedCoverage().Start; start != eventtime.None {
 			if closed, ok := n.LastPartialClose(start); ok {
 				skipped[n.ID] = closed - n.Grace
 			}

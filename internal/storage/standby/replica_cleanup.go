@@ -12,12 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/sleep"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Closed windows, sessions and join rows get no tombstones, so a replica deletes them itself. It deletes only rows that the task would
@@ -139,7 +139,7 @@ func (k *Manager) cleanUp(ctx context.Context, t assignor.Task, c *replica, late
 // dropClosed deletes the rows of a store that close at a watermark or before.
 func dropClosed(part *store.Partition, n *graph.Node, closed int64, proceed func() bool) error {
 	switch {
-	case closed == watermark.None:
+	case closed == eventtime.None:
 		return nil
 	case n.Rows.Keys == graph.JoinKeys:
 		return part.DropClosedJoinRows(n.Rows.Wait, closed)

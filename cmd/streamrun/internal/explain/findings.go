@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/internal/storage/inventory"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A Cause classifies a Finding. The values appear in JSON.
@@ -74,9 +74,9 @@ func finding(c Cause, advice, format string, args ...any) Finding {
 // timeText formats an event time for a sentence.
 func timeText(ms int64) string {
 	switch ms {
-	case watermark.None:
+	case eventtime.None:
 		return "none"
-	case watermark.Infinite:
+	case eventtime.Infinite:
 		return "the end of time"
 	}
 	return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano)
@@ -84,7 +84,7 @@ func timeText(ms int64) string {
 
 // progressText completes a sentence about a task.
 func progressText(at int64) string {
-	if at == watermark.None {
+	if at == eventtime.None {
 		return "has no watermark yet"
 	}
 	return "is at " + timeText(at)
@@ -174,10 +174,10 @@ func (s *Snapshot) undelivered(in input) (f Finding, found bool) {
 const recent = 60_000
 
 // explainSource explains why a source partition that is read to its end holds the watermark back. need is the watermark that
-// it must reach, or watermark.None.
+// it must reach, or eventtime.None.
 func (s *Snapshot) explainSource(in input, need int64) Finding {
 	send := "Send it records"
-	if need != watermark.None {
+	if need != eventtime.None {
 		send = fmt.Sprintf("Send it a record with event time %s or later", timeText(flow.Shift(need, in.timing.Bound)))
 	}
 	language, bound := s.Topology.Language(), goDuration(in.timing.Bound)
@@ -193,18 +193,18 @@ func (s *Snapshot) explainSource(in input, need int64) Finding {
 	}
 	newest := flow.Shift(in.Meta.Partition, in.timing.Bound)
 	switch {
-	case newest == watermark.None && in.High > in.Earlier.High:
+	case newest == eventtime.None && in.High > in.Earlier.High:
 		return finding(Advancing, "Wait for the next commit.", "Held by %v, which has just received its first records.", in)
-	case newest == watermark.None && in.High > 0:
+	case newest == eventtime.None && in.High > 0:
 		return finding(PartitionEmpty, advice, "Held by %v: the job has read no valid record from it, and %s.", in, timeout)
-	case newest == watermark.None:
+	case newest == eventtime.None:
 		return finding(PartitionEmpty, advice, "Held by %v: it is empty, and %s.", in, timeout)
-	case in.High <= in.Earlier.High && newest != watermark.Infinite && newest > s.Now.UnixMilli()+recent:
+	case in.High <= in.Earlier.High && newest != eventtime.Infinite && newest > s.Now.UnixMilli()+recent:
 		return finding(PartitionQuiet, "If that event time is wrong, set "+remedy.MaxAheadOfSource.In(language)+", and lower the "+
 			"watermark: streamrun savepoint take --drain, and streamrun restore --watermark TIME. Otherwise: "+advice,
 			"Held by %v: it is read to its end, and %s. Its newest event time, %s, is ahead of the clock, so records with the "+
 				"current time may be late.", in, timeout, timeText(newest))
-	case in.High > in.Earlier.High || newest > s.Now.UnixMilli()-recent && need == watermark.None:
+	case in.High > in.Earlier.High || newest > s.Now.UnixMilli()-recent && need == eventtime.None:
 		return finding(Advancing, "Nothing to do: windows close as newer records arrive.",
 			"The slowest input is %v, which is receiving records. Its newest event time is %s.", in, timeText(newest))
 	}
@@ -246,7 +246,7 @@ func (s *Snapshot) allIdle(topics []string) Finding {
 // aheadOfClock reports a source partition whose watermark makes its new records late.
 func (s *Snapshot) aheadOfClock(in input) (f Finding, found bool) {
 	w := in.Meta.Partition
-	if in.isInternal() || in.timing.LookupOnly || w == watermark.Infinite || w <= s.Now.UnixMilli()+max(flow.FarAhead, in.timing.MaxAhead) {
+	if in.isInternal() || in.timing.LookupOnly || w == eventtime.Infinite || w <= s.Now.UnixMilli()+max(flow.FarAhead, in.timing.MaxAhead) {
 		return f, false
 	}
 	return finding(AheadOfClock, "Set "+remedy.MaxAheadOfSource.In(s.Topology.Language())+". Then lower the watermark and keep the state: "+

@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/internal/storage/inventory"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Snapshot is the state of an application at one time.
@@ -142,7 +142,7 @@ func (t task) holder(stage int) (lowest input, ok bool) {
 
 // watermarks returns the committed watermark of a stage, and the one up to which it has emitted its results.
 func (t task) watermarks(stage int) (at, fired int64) {
-	at, fired = watermark.None, watermark.None
+	at, fired = eventtime.None, eventtime.None
 	for _, in := range t.inputs {
 		if in.timing.Stage == stage {
 			at, fired = max(at, in.Meta.Task), max(fired, in.Meta.Fired)
@@ -161,5 +161,5 @@ func (t task) lastStage() (stage int) {
 // followsClock reports whether a task whose inputs are all idle advances with the wall clock.
 func (t task) followsClock(stage int) bool {
 	at, _ := t.watermarks(stage)
-	return at != watermark.None && !slices.ContainsFunc(t.clockInputs(0), func(in input) bool { return !in.timing.Advances || !in.isIdle() })
+	return at != eventtime.None && !slices.ContainsFunc(t.clockInputs(0), func(in input) bool { return !in.timing.Advances || !in.isIdle() })
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/query/activity"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Limits of a Summary.
@@ -142,7 +142,7 @@ func Top(s *Snapshot) *Summary {
 	}
 	sum.addInstances(s)
 	sum.addOutputs(s)
-	lowest, lowestActive := watermark.Infinite, watermark.Infinite
+	lowest, lowestActive := eventtime.Infinite, eventtime.Infinite
 	for _, sub := range s.Topology.Subs {
 		tasks, first := s.tasks(sub), len(sum.Tasks)
 		var rate *float64
@@ -161,7 +161,7 @@ func Top(s *Snapshot) *Summary {
 			}
 			if at, _ := t.watermarks(t.lastStage()); one.HeldBy != "" {
 				lowest, lowestActive = min(lowest, at), min(lowestActive, at)
-			} else if at != watermark.None { // an idle task that never had a record holds nothing back
+			} else if at != eventtime.None { // an idle task that never had a record holds nothing back
 				lowest = min(lowest, at)
 			}
 		}
@@ -177,7 +177,7 @@ func Top(s *Snapshot) *Summary {
 	if s.Coverage.Restricted {
 		sum.forgetStateSizes()
 	}
-	if lowest != watermark.Infinite {
+	if lowest != eventtime.Infinite {
 		sum.Watermark, sum.Delay = activity.Time(lowest), s.delay(lowest)
 	}
 	sum.Worst = worstTasks(sum.Tasks, activity.Time(lowestActive))
@@ -192,7 +192,7 @@ func Top(s *Snapshot) *Summary {
 
 // delay returns the seconds by which a watermark is behind the clock, or nil if it is not a time. It is negative for one that is ahead.
 func (s *Snapshot) delay(ms int64) *float64 {
-	if ms == watermark.None || ms == watermark.Infinite {
+	if ms == eventtime.None || ms == eventtime.Infinite {
 		return nil
 	}
 	return new((float64(s.Now.UnixMilli()) - float64(ms)) / 1000)
@@ -306,7 +306,7 @@ func (sum *Summary) addTopics(s *Snapshot, tasks []task) {
 	}
 	for _, first := range tasks[0].inputs {
 		topic := TopicSummary{Topic: first.Topic, Reader: first.reader.ID, Idle: true, LookupOnly: first.timing.LookupOnly}
-		lowest, highest, records := watermark.Infinite, watermark.None, int64(0)
+		lowest, highest, records := eventtime.Infinite, eventtime.None, int64(0)
 		keys := map[keyID]KeyShare{}
 		for _, t := range tasks {
 			at := slices.IndexFunc(t.inputs, func(in input) bool { return in.Topic == first.Topic })

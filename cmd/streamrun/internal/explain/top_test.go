@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/explain"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/watermark"
 )
@@ -64,7 +65,7 @@ func TestWatermarkDelayIsMeasuredAgainstTheClock(t *testing.T) {
 		require.Equal(t, map[string]*float64{"tx": new(1.5), byRegion: new(1.5)}[topic.Topic], topic.Delay, topic.Topic)
 	}
 
-	w.flow(watermark.Infinite, watermark.Infinite)
+	w.flow(eventtime.Infinite, eventtime.Infinite)
 	require.Nil(t, explain.Top(&w.Snapshot).Tasks[0].Delay)
 }
 

@@ -3,10 +3,10 @@ package explain
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/query/activity"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A Step is one input partition on the path from a store to the cause of its delay.
@@ -42,7 +42,7 @@ func step(t task, in input) Step {
 }
 
 // followWatermark follows the lowest input that is neither idle nor lookup-only to a source partition. need is the watermark
-// that the stage must reach, or watermark.None.
+// that the stage must reach, or eventtime.None.
 func (tr *trace) followWatermark(t task, stage int, need int64) {
 	// A path cannot return to a stage, so it is shorter than the number of partitions. The limit guards against an invalid description.
 	for range len(tr.Partitions) {
@@ -73,7 +73,7 @@ func (tr *trace) followWatermark(t task, stage int, need int64) {
 			return
 		case !ok:
 			slowest = writers[0]
-		case need != watermark.None && sent >= need:
+		case need != eventtime.None && sent >= need:
 			tr.add(finding(Advancing, "Wait for the next commit.", "The watermark is on its way through %v.", in), true)
 			return
 		}

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/query/activity"
-	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
 
@@ -216,7 +216,7 @@ func (s *Snapshot) explainStore(st store, q Question) (Answer, error) {
 		return tr.explainKey(st, t, q, a)
 	}
 	a.Summary = fmt.Sprintf("%s has no watermark yet in task %v.", st.Declared(), t.id)
-	if at != watermark.None {
+	if at != eventtime.None {
 		a.Summary = fmt.Sprintf("%s is at watermark %s in its slowest task, %v.", st.Declared(), timeText(at), t.id)
 	}
 	for _, other := range tasks { // a task that has just stopped is not yet the slowest
@@ -224,7 +224,7 @@ func (s *Snapshot) explainStore(st store, q Question) (Answer, error) {
 			break
 		}
 	}
-	tr.followWatermark(t, stage, watermark.None)
+	tr.followWatermark(t, stage, eventtime.None)
 	return tr.finish(a), nil
 }
 
@@ -286,7 +286,7 @@ func (tr *trace) explainKey(st store, t task, q Question, a Answer) (Answer, err
 		span, row = pickWindow(w, q)
 	}
 	if span.IsZero() {
-		need := watermark.None
+		need := eventtime.None
 		a.Summary = fmt.Sprintf("%s %s belongs to task %v, which %s.", st.Declared(), q.Key.Text, t.id, progressText(at))
 		if q.Time != nil {
 			need = flow.Shift(*q.Time, timing.Grace+timing.Delay)
@@ -296,7 +296,7 @@ func (tr *trace) explainKey(st store, t task, q Question, a Answer) (Answer, err
 			tr.add(finding(NoRow, "To ask about a closed window, add a TIME. "+noRowRemedy, "The key has no open window."), true)
 		}
 		if at >= need {
-			need = watermark.None
+			need = eventtime.None
 		}
 		tr.followWatermark(t, timing.Stage, need)
 		return tr.finish(a), nil
@@ -358,7 +358,7 @@ func (tr *trace) explainWindow(st store, t task, a Answer, w target) Answer {
 // changes the grace period. Offsets without one have only the task's watermark.
 func closedUpTo(st store, t task) int64 {
 	hash := flow.StoreHash(st.Store.Name)
-	closed, found := watermark.None, false
+	closed, found := eventtime.None, false
 	for _, in := range t.inputs {
 		for _, f := range in.Meta.Frontiers {
 			if f.Store == hash {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cmd/streamrun/internal/explain"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/query/activity"
@@ -63,7 +64,7 @@ func TestWhyExplainsWindowInEachSituation(t *testing.T) {
 		{"quiet before its idle timeout", idle, func(*world) {}, []string{"partition_quiet"}, "tx/1", "after 1m0s", "wait for the idle timeout"},
 		{"all quiet", bounded, func(w *world) { w.flow(2*hour+9*minute, 2*hour) }, []string{"partition_quiet"}, "tx/1", "", "AdvanceWhenIdle"},
 		{"empty", bounded, func(w *world) {
-			w.flow(4*hour, watermark.None)
+			w.flow(4*hour, eventtime.None)
 			*w.at("tx", 1) = explain.Partition{Topic: "tx", Partition: 1, Meta: checkpoint.NoMeta}
 		}, []string{"partition_empty"}, "tx/1", "it is empty", "Idle(30*time.Second))."},
 		{"idle partition is passed over", idle, func(w *world) {

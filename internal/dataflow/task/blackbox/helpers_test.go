@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
@@ -17,7 +18,6 @@ import (
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/watermark"
 )
 
 var (
@@ -89,7 +89,7 @@ func (f *fixture) SendCarried(
 ) {
 	name, first := flow.FirstHeader(nil, stamp, ms, carried)
 	mark := kgo.RecordHeader{Key: name, Value: first}
-	f.Send(t, partition, key, value, watermark.KafkaTime(ms), append([]kgo.RecordHeader{mark}, headers...))
+	f.Send(t, partition, key, value, eventtime.KafkaTime(ms), append([]kgo.RecordHeader{mark}, headers...))
 }
 
 func (f *fixture) End(*flow.Topic, int32) int64 { return int64(len(f.sent)) }

@@ -9,11 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A silenceAlarm forwards its records, and emits "silent" after 25 ms without one.
@@ -85,7 +85,7 @@ func (f *laneFixture) writeCarrying(writer int32, ms, w, carried int64) {
 	f.deliver(&kgo.Record{Key: []byte("k"), Value: fmt.Append(nil, ms), Timestamp: time.UnixMilli(ms), Headers: headers})
 }
 
-const caughtUp = watermark.Infinite
+const caughtUp = eventtime.Infinite
 
 func (f *laneFixture) report(writer int32, order, w int64) {
 	f.deliverProgress(writer, w, repartition.Progress{Order: order, CaughtUp: order == caughtUp})
@@ -151,7 +151,7 @@ func TestRecordWaitsUntilEmptyLanesHaveDecidedADeadline(t *testing.T) {
 	for stamp, want := range map[int64][]string{24: {"100"}, 25: {"silent", "100"}} {
 		f := newLaneFixture(t)
 		f.report(1, 200, 10)
-		f.write(0, 0, watermark.None)
+		f.write(0, 0, eventtime.None)
 		f.writeCarrying(0, 100, 50, 0)
 		require.Equal(t, []string{"0"}, f.values("out"))
 		f.write(1, 200, stamp)
@@ -164,7 +164,7 @@ func TestPassingADeadlineCountsOnlyIfAReplayWouldFireIt(t *testing.T) {
 	for stamp, want := range map[int64]int64{24: 0, 25: 1} {
 		f := newLaneFixture(t)
 		f.report(1, caughtUp, 10)
-		f.write(0, 0, watermark.None)
+		f.write(0, 0, eventtime.None)
 		f.writeCarrying(0, 100, 50, 0)
 		require.Equal(t, []string{"0", "100"}, f.values("out"))
 		f.restart()
@@ -179,13 +179,13 @@ func TestResultOfADeadlineSeesTheRowOfItsTime(t *testing.T) {
 	endings := map[string]func(f *laneFixture, writer int32){
 		"report": func(f *laneFixture, writer int32) { f.report(writer, caughtUp, 100) },
 		"end of a bounded run": func(f *laneFixture, writer int32) {
-			f.deliverProgress(writer, watermark.Infinite, repartition.Progress{Order: caughtUp, Final: 100})
+			f.deliverProgress(writer, eventtime.Infinite, repartition.Progress{Order: caughtUp, Final: 100})
 		},
 	}
 	for name, end := range endings {
 		f := newLaneFixture(t)
 		f.reader.Add("right", []*kgo.Record{rec("right", 0, 5), rec("right", 1, 25), rec("right", 2, 26)}, 3)
-		f.write(0, 0, watermark.None)
+		f.write(0, 0, eventtime.None)
 		end(f, 0)
 		end(f, 1)
 		require.Equal(t, []string{"0", "silent+right-1"}, f.values("out"), name)

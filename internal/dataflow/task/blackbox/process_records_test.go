@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/task"
@@ -104,7 +105,7 @@ func TestBadRecordsOfInternalTopicsStopTheTask(t *testing.T) {
 			"partition 0, offset 7, key \"k\": the record was not written by this application"},
 		"number of tasks": {
 			&kgo.Record{Topic: "app-again-repartition", Offset: 8, Headers: control,
-				Value: reportOf(watermark.Progress{Task: 0, Tasks: 3})},
+				Value: reportOf(eventtime.Progress{Task: 0, Tasks: 3})},
 			"app-again-repartition, partition 0, offset 8: invalid watermark record (expecting 2 upstream tasks): " +
 				"watermark: upstream task 0 reports a task count of 3",
 		},
@@ -152,9 +153,9 @@ func TestOffsetsNameAllInputsOrNone(t *testing.T) {
 	tk.Add("left", []*kgo.Record{rec("left", 0, 10)}, 1)
 	run(t, tk)
 	orderAt := func(ms int64) string {
-		return repartition.Position{Cut: repartition.Rank{Time: ms}, Order: 10, Passed: watermark.Infinite}.Encode()
+		return repartition.Position{Cut: repartition.Rank{Time: ms}, Order: 10, Passed: eventtime.Infinite}.Encode()
 	}
-	none := watermark.None
+	none := eventtime.None
 	require.Equal(t, []checkpoint.Offset{
 		{Topic: "left", Offset: 1, Meta: checkpoint.Meta{Partition: 10, Task: none, Fired: none, Order: orderAt(10)}},
 		{Topic: "right", Meta: checkpoint.Meta{Partition: none, Task: none, Fired: none, Order: orderAt(none)}},

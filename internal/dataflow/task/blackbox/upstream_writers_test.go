@@ -6,16 +6,16 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/watermark"
 )
 
 // openReader opens a task that reads the last of a chain of repartition topics. report sends it one watermark record, and
 // returns its watermark.
-func openReader(t *testing.T, topics ...string) (tk *task.Task, report func(...watermark.Progress) int64) {
+func openReader(t *testing.T, topics ...string) (tk *task.Task, report func(...eventtime.Progress) int64) {
 	top := stream.New("app")
 	s := top.Stream(left)
 	for _, name := range topics {
@@ -24,7 +24,7 @@ func openReader(t *testing.T, topics ...string) (tk *task.Task, report func(...w
 	s.To(out)
 	tk = newFixture(t, top, 2).open(int32(len(topics)), 0)
 	in := tk.InputList()[0]
-	return tk, func(entries ...watermark.Progress) int64 {
+	return tk, func(entries ...eventtime.Progress) int64 {
 		r := &kgo.Record{
 			Topic: in.Topic, Offset: in.Position(), Value: reportOf(entries...),
 			Headers: []kgo.RecordHeader{{Key: flow.ControlHeader}},
@@ -36,7 +36,7 @@ func openReader(t *testing.T, topics ...string) (tk *task.Task, report func(...w
 }
 
 // reportOf returns the value of a watermark record in which the writers keep no order.
-func reportOf(entries ...watermark.Progress) []byte {
+func reportOf(entries ...eventtime.Progress) []byte {
 	var record repartition.ProgressRecord
 	for _, p := range entries {
 		record.Writers = append(record.Writers, repartition.Unordered(p))
@@ -44,12 +44,12 @@ func reportOf(entries ...watermark.Progress) []byte {
 	return record.Append(nil)
 }
 
-func activeAt(task int32, w int64) watermark.Progress {
-	return watermark.Progress{Task: task, Tasks: 2, Watermark: w}
+func activeAt(task int32, w int64) eventtime.Progress {
+	return eventtime.Progress{Task: task, Tasks: 2, Watermark: w}
 }
 
-func idleAt(task int32, w int64) watermark.Progress {
-	return watermark.Progress{Task: task, Tasks: 2, Watermark: w, Idle: true}
+func idleAt(task int32, w int64) eventtime.Progress {
+	return eventtime.Progress{Task: task, Tasks: 2, Watermark: w, Idle: true}
 }
 
 func TestWritersThatResumeTogetherAllCount(t *testing.T) {
@@ -70,7 +70,7 @@ func TestIdleWriterThatOnlyLagsHoldsWatermark(t *testing.T) {
 func TestBoundedRunWaitsForWriterThatWasIdleInEarlierRun(t *testing.T) {
 	_, report := openReader(t, "first")
 	report(idleAt(0, 10), idleAt(1, 10))
-	require.EqualValues(t, 10, report(activeAt(0, watermark.Infinite)))
+	require.EqualValues(t, 10, report(activeAt(0, eventtime.Infinite)))
 	require.EqualValues(t, 50, report(activeAt(1, 50)))
-	require.Equal(t, watermark.Infinite, report(activeAt(1, watermark.Infinite)))
+	require.Equal(t, eventtime.Infinite, report(activeAt(1, eventtime.Infinite)))
 }

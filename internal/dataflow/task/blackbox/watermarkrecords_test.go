@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/task"
@@ -29,9 +30,9 @@ func twoRepartitions() *stream.Topology {
 
 // takeWatermarks consumes a topic's watermark records, checks that every partition got one, and returns the content of
 // the last.
-func (f *fixture) takeWatermarks(topic string) []watermark.Progress {
+func (f *fixture) takeWatermarks(topic string) []eventtime.Progress {
 	f.t.Helper()
-	var last []watermark.Progress
+	var last []eventtime.Progress
 	next, rest := int32(0), f.sent[:0]
 	for _, r := range f.sent {
 		if r.Topic != topic || len(r.Headers) != 1 || r.Headers[0].Key != flow.ControlHeader {
@@ -44,7 +45,7 @@ func (f *fixture) takeWatermarks(topic string) []watermark.Progress {
 		require.Equal(f.t, next, r.Partition)
 		record, err := repartition.ParseProgress(r.Value, nil)
 		require.NoError(f.t, err)
-		var ps []watermark.Progress
+		var ps []eventtime.Progress
 		for _, p := range record.Writers {
 			ps = append(ps, p.Progress)
 		}
@@ -62,7 +63,7 @@ func TestWatermarkRecords(t *testing.T) {
 	one, two := f.open(0, 1), f.open(0, 0)
 	reader := f.open(1, 0)
 	tasks := []*task.Task{one, reader}
-	write := func(topic string) []watermark.Progress {
+	write := func(topic string) []eventtime.Progress {
 		t.Helper()
 		due := c.Due(tasks, f.now)
 		require.NoError(t, c.Write(tasks, f.now, f))
@@ -71,8 +72,8 @@ func TestWatermarkRecords(t *testing.T) {
 		return ps
 	}
 
-	none := watermark.None
-	require.Equal(t, []watermark.Progress{{Task: 1, Tasks: 2, Watermark: none}}, write(againTopic), "a task has started")
+	none := eventtime.None
+	require.Equal(t, []eventtime.Progress{{Task: 1, Tasks: 2, Watermark: none}}, write(againTopic), "a task has started")
 	offsets, err := one.Offsets()
 	require.NoError(t, err)
 	require.Len(t, offsets, 1, "a task listed in a watermark record must commit offsets")
@@ -86,14 +87,14 @@ func TestWatermarkRecords(t *testing.T) {
 	require.Nil(t, write(againTopic), "the minimum interval has not elapsed")
 	f.now += task.MinWatermarkInterval
 	require.NoError(t, c.Write(tasks, f.now, f))
-	require.Equal(t, []watermark.Progress{{Task: 1, Tasks: 2, Watermark: 100}}, f.takeWatermarks(againTopic))
-	require.Equal(t, []watermark.Progress{{Task: 1, Tasks: 2, Watermark: 70}}, f.takeWatermarks("app-results-repartition"),
+	require.Equal(t, []eventtime.Progress{{Task: 1, Tasks: 2, Watermark: 100}}, f.takeWatermarks(againTopic))
+	require.Equal(t, []eventtime.Progress{{Task: 1, Tasks: 2, Watermark: 70}}, f.takeWatermarks("app-results-repartition"),
 		"the grace period delays the watermark by 30 ms")
 
 	const newWriterInterval = 2 * 4 // ms, for two partitions
 	tasks = []*task.Task{one, two, reader}
 	f.now += newWriterInterval
-	require.Equal(t, []watermark.Progress{{Task: 0, Tasks: 2, Watermark: none}, {Task: 1, Tasks: 2, Watermark: 100}},
+	require.Equal(t, []eventtime.Progress{{Task: 0, Tasks: 2, Watermark: none}, {Task: 1, Tasks: 2, Watermark: 100}},
 		write(againTopic), "a new task does not wait for the minimum interval")
 	f.takeWatermarks("app-results-repartition")
 
@@ -109,6 +110,6 @@ func TestWatermarkRecords(t *testing.T) {
 
 	f.now += 1000
 	two.Tick(f.now, false, func(topic string, _ int32) { two.ReportEndOffset(topic, f.now, 0) })
-	require.Equal(t, []watermark.Progress{{Task: 0, Tasks: 2, Watermark: none, Idle: true}, {Task: 1, Tasks: 2, Watermark: 100}},
+	require.Equal(t, []eventtime.Progress{{Task: 0, Tasks: 2, Watermark: none, Idle: true}, {Task: 1, Tasks: 2, Watermark: 100}},
 		write(againTopic))
 }

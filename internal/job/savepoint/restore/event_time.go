@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/storage/savepoint"
-	"github.com/weirstream/weir/watermark"
 )
 
 // planEventTime gives every offset its metadata: the watermarks, and how far each store has closed its windows.
@@ -160,7 +160,7 @@ func (r *restore) inheritedMetas(sub *graph.Sub, in *input, former []string, own
 			// Inputs of one task differ only if it reads a feedback topic. The earliest stage, which a new input joins, is furthest.
 			if p < len(metas) && meta.Task >= metas[p].Task {
 				metas[p] = meta
-				metas[p].Partition, metas[p].Idle = watermark.None, false
+				metas[p].Partition, metas[p].Idle = eventtime.None, false
 			}
 		}
 	}

@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/watermark"
 )
 
 // Closed returns a predicate for the changelog records of one partition of store n that its task has closed. Changelogs have no
@@ -19,7 +19,7 @@ import (
 func Closed(p *graph.Plan, n *graph.Node, offsets []checkpoint.Offset, partition int32) func(key, value []byte) bool {
 	closed := closedTo(p, n, offsets, partition)
 	return func(key, value []byte) bool {
-		if closed == watermark.None {
+		if closed == eventtime.None {
 			return false
 		}
 		k, err := parseKey(n, key)
@@ -31,7 +31,7 @@ func Closed(p *graph.Plan, n *graph.Node, offsets []checkpoint.Offset, partition
 // grace periods and holds, so the result is right even if the plan's differ from those of the release that ran.
 func closedTo(p *graph.Plan, n *graph.Node, offsets []checkpoint.Offset, partition int32) int64 {
 	if n.Store == nil || n.Store.Window == "" {
-		return watermark.None
+		return eventtime.None
 	}
 	sub := p.SubOf(n)
 	var own []checkpoint.Offset
@@ -41,7 +41,7 @@ func closedTo(p *graph.Plan, n *graph.Node, offsets []checkpoint.Offset, partiti
 		}
 		if !slices.ContainsFunc(sub.Sources, func(source *graph.Node) bool { return p.TopicOf(source) == o.Topic }) {
 			// The store may have followed this input when it ran. If so, the input has its frontier.
-			o.Meta.Fired, o.Meta.Stores = watermark.None, nil
+			o.Meta.Fired, o.Meta.Stores = eventtime.None, nil
 		}
 		own = append(own, o)
 	}

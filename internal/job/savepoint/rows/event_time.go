@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/watermark"
 )
 
 // ErrNotDrained is wrapped by the errors of a restore that would succeed with a drained savepoint.
@@ -26,7 +26,7 @@ func (s Skew) String() string {
 	switch {
 	case s.IsZero():
 		return "none"
-	case s.Min == watermark.None:
+	case s.Min == eventtime.None:
 		return "a task without a watermark advances to " + formatTime(s.Max)
 	}
 	const longest = int64(1<<63-1) / int64(time.Millisecond)

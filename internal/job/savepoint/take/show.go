@@ -9,8 +9,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/storage/savepoint"
-	"github.com/weirstream/weir/watermark"
 )
 
 func newTable(w io.Writer) *tabwriter.Writer { return tabwriter.NewWriter(w, 0, 0, 3, ' ', 0) }
@@ -90,9 +90,9 @@ func show(ctx context.Context, w io.Writer, r Request) error {
 
 func formatWatermark(ms int64) string {
 	switch ms {
-	case watermark.None:
+	case eventtime.None:
 		return "none"
-	case watermark.Infinite:
+	case eventtime.Infinite:
 		return "end"
 	}
 	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")

@@ -15,7 +15,7 @@ var layers = map[string][]string{
 	"state":      {},
 	"join":       {},
 	"aggregate":  {},
-	"checkpoint": {"watermark"},
+	"checkpoint": {},
 	"internal":   {"serde", "window", "watermark", "state", "join", "checkpoint"},
 	"stream":     {"serde", "window", "watermark", "state", "join", "aggregate", "checkpoint", "internal"},
 	"registry":   {"serde"},
@@ -37,6 +37,7 @@ var sharedInternals = map[string][]string{
 	"internal/data/avrohooks":   {"registry", "streamsql"},
 	"internal/data/callhooks":   {"event", "streamsql"},
 	"internal/data/connecttype": {"event", "registry", "streamsql"},
+	"internal/data/eventtime":   {"checkpoint"},
 	"internal/data/fields":      {"serde", "registry", "event"},
 	"internal/data/joindef":     {"join"},
 	"internal/data/lenprefix":   {"serde"},
@@ -73,7 +74,9 @@ var harnesses = []string{
 var testOnly = append([]string{"internal/dataflow/task/tasktest"}, harnesses...)
 
 // pure lists the packages that must be deterministic: no I/O, clocks or goroutines.
-var pure = []string{"window", "watermark", "serde", "join", "aggregate", "internal/data/windowdef", "internal/data/joindef"}
+var pure = []string{
+	"window", "watermark", "serde", "join", "aggregate", "internal/data/windowdef", "internal/data/joindef", "internal/data/eventtime",
+}
 
 // effects lists the I/O packages that pure packages must not import, including their subpackages.
 var effects = []string{

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/watermark"
 )
 
 // loseTail makes it look as if a new leader lacked many records that the reader had read. The number 201 replaces the first of them, with a
@@ -39,7 +39,7 @@ func (f *fixture) loseTail() {
 
 // sendStamped writes the number 201 to a partition of the repartition topic, as task 0_1 would.
 func (f *fixture) sendStamped(partition int32, ms int64) {
-	key, value := flow.FirstHeader(nil, repartition.Stamp{Writer: 1, Order: ms, Watermark: watermark.None}.Append(nil, ms), ms, ms)
+	key, value := flow.FirstHeader(nil, repartition.Stamp{Writer: 1, Order: ms, Watermark: eventtime.None}.Append(nil, ms), ms, ms)
 	f.send(&kgo.Record{
 		Topic: rekeyed, Partition: partition, Key: []byte(keyOf(201)), Value: []byte("201"), Timestamp: time.UnixMilli(ms),
 		Headers: []kgo.RecordHeader{{Key: key, Value: value}},

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/windowdef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -19,7 +20,6 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/streamtest"
-	"github.com/weirstream/weir/watermark"
 )
 
 func nodeNamed(p *graph.Plan, kind graph.Kind, name string) *graph.Node {
@@ -89,7 +89,7 @@ func TestRescaleOfEventTime(t *testing.T) {
 	saved[0] = checkpoint.NoMeta
 	metas, skew, err = rescale(keyings[0], "tumbling", 1)
 	require.NoError(t, err)
-	require.Equal(t, []checkpoint.Meta{{Partition: watermark.None, Task: 2100, Fired: watermark.None}}, metas)
+	require.Equal(t, []checkpoint.Meta{{Partition: eventtime.None, Task: 2100, Fired: eventtime.None}}, metas)
 	require.Contains(t, skew.String(), "a task without a watermark")
 
 	saved[1].Stores = []checkpoint.StoreProgress{{Store: "tumbling"}}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -70,7 +71,7 @@ func sessions(g stream.Grouped[string, string]) (stream.WindowedTable[string, in
 }
 
 func clock(ms int64) string {
-	if ms == watermark.None {
+	if ms == eventtime.None {
 		return "none"
 	}
 	return time.UnixMilli(ms).UTC().Format("15:04")
@@ -84,10 +85,10 @@ func replay(t *testing.T, rows [][]string, partitions int, windows windowing) (g
 	late.To(tooLate)
 	d := streamtest.New(t, top, streamtest.Partitions(partitions))
 
-	tracked := make([]*watermark.Partition, partitions)
+	tracked := make([]*eventtime.Partition, partitions)
 	watermarks := make([]int64, partitions)
 	for p := range tracked {
-		tracked[p], watermarks[p] = watermark.NewPartition(twoMinutes, watermark.None), watermark.None
+		tracked[p], watermarks[p] = eventtime.NewPartition(twoMinutes, eventtime.None), eventtime.None
 	}
 	for _, row := range rows {
 		p, _ := strconv.Atoi(row[labelColumn]) // a letter means partition 0

@@ -1,4 +1,4 @@
-package watermark_test
+package eventtime_test
 
 import (
 	"math"
@@ -9,8 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/watermark"
 )
+
+const ms = time.Millisecond
 
 // drawTime draws timestamps near zero, near the limits of int64, or anywhere.
 func drawTime(t *rapid.T, name string) int64 {
@@ -28,8 +31,8 @@ func TestPartitionMatchesDefinition(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		bound := rapid.Int64Range(0, 100).Draw(t, "bound")
 		anyTime := rapid.Custom(func(t *rapid.T) int64 { return drawTime(t, "ts") })
-		committed := rapid.OneOf(rapid.Just(watermark.None), anyTime).Draw(t, "committed")
-		p := watermark.NewPartition(watermark.Bounded(time.Duration(bound)*ms), committed)
+		committed := rapid.OneOf(rapid.Just(eventtime.None), anyTime).Draw(t, "committed")
+		p := eventtime.NewPartition(watermark.Bounded(time.Duration(bound)*ms), committed)
 		want := committed
 		for range rapid.IntRange(0, 10).Draw(t, "records") {
 			require.Equal(t, want, p.Watermark())
@@ -45,7 +48,7 @@ func TestPartitionMatchesDefinition(t *testing.T) {
 }
 
 func TestPartitionRestore(t *testing.T) {
-	p := watermark.NewPartition(watermark.Bounded(5*ms), watermark.None)
+	p := eventtime.NewPartition(watermark.Bounded(5*ms), eventtime.None)
 	p.Observe(100)
 	p.Restore(40)
 	require.Equal(t, int64(40), p.Watermark(), "Restore must be able to lower the watermark")
@@ -53,24 +56,24 @@ func TestPartitionRestore(t *testing.T) {
 	require.Equal(t, int64(40), p.Watermark())
 	p.Observe(46)
 	require.Equal(t, int64(41), p.Watermark())
-	p.Restore(watermark.None)
-	require.Equal(t, watermark.None, p.Watermark())
+	p.Restore(eventtime.None)
+	require.Equal(t, eventtime.None, p.Watermark())
 	p.Observe(math.MinInt64)
-	require.Equal(t, watermark.None, p.Watermark())
+	require.Equal(t, eventtime.None, p.Watermark())
 }
 
 func TestRecordCannotReachInfinite(t *testing.T) {
-	p := watermark.NewPartition(watermark.Strategy{}, watermark.None)
+	p := eventtime.NewPartition(watermark.Strategy{}, eventtime.None)
 	p.Observe(math.MaxInt64)
-	require.Less(t, p.Watermark(), watermark.Infinite)
-	p.Restore(watermark.Infinite)
+	require.Less(t, p.Watermark(), eventtime.Infinite)
+	p.Restore(eventtime.Infinite)
 	p.Observe(math.MaxInt64)
-	require.Equal(t, watermark.Infinite, p.Watermark(), "a record must not lower an infinite watermark")
+	require.Equal(t, eventtime.Infinite, p.Watermark(), "a record must not lower an infinite watermark")
 }
 
 func BenchmarkObserve(b *testing.B) {
 	b.ReportAllocs()
-	p := watermark.NewPartition(watermark.Bounded(10*time.Second), watermark.None)
+	p := eventtime.NewPartition(watermark.Bounded(10*time.Second), eventtime.None)
 	var ts int64
 	for b.Loop() {
 		ts += 3

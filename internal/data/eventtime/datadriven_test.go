@@ -1,4 +1,4 @@
-package watermark_test
+package eventtime_test
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -66,9 +67,9 @@ func (e event) after(word string) int64 {
 func parseMark(t *testing.T, text string) int64 {
 	switch text {
 	case "none":
-		return watermark.None
+		return eventtime.None
 	case "infinite":
-		return watermark.Infinite
+		return eventtime.Infinite
 	}
 	v, err := strconv.ParseInt(text, 10, 64)
 	require.NoError(t, err)
@@ -77,9 +78,9 @@ func parseMark(t *testing.T, text string) int64 {
 
 func showMark(w int64) string {
 	switch w {
-	case watermark.None:
+	case eventtime.None:
 		return "none"
-	case watermark.Infinite:
+	case eventtime.Infinite:
 		return "infinite"
 	}
 	return strconv.FormatInt(w, 10)
@@ -95,7 +96,7 @@ func arg(t *testing.T, d *datadriven.TestData, key string, def int64) int64 {
 // newPartitionScript: "record T" and "restore W".
 func newPartitionScript(t *testing.T, d *datadriven.TestData) func(event) string {
 	s := watermark.Bounded(time.Duration(arg(t, d, "bound", 0)) * ms)
-	p := watermark.NewPartition(s, arg(t, d, "committed", watermark.None))
+	p := eventtime.NewPartition(s, arg(t, d, "committed", eventtime.None))
 	return func(e event) string {
 		if e.has("restore") {
 			p.Restore(e.after("restore"))
@@ -110,7 +111,7 @@ func newPartitionScript(t *testing.T, d *datadriven.TestData) func(event) string
 
 // newTaskScript: "input I at W", "input I idle", "input I active" and "advance W".
 func newTaskScript(t *testing.T, d *datadriven.TestData) func(event) string {
-	m := watermark.NewMerge(int(arg(t, d, "inputs", 1)), arg(t, d, "committed", watermark.None))
+	m := eventtime.NewMerge(int(arg(t, d, "inputs", 1)), arg(t, d, "committed", eventtime.None))
 	return func(e event) string {
 		if e.has("advance") {
 			m.Advance(e.after("advance"))
@@ -133,9 +134,9 @@ func newTaskScript(t *testing.T, d *datadriven.TestData) func(event) string {
 
 // newUpstreamsScript: "task I of N at W", followed by "idle" or nothing.
 func newUpstreamsScript(t *testing.T, d *datadriven.TestData) func(event) string {
-	u := watermark.NewUpstreams(int(arg(t, d, "tasks", 1)), arg(t, d, "floor", watermark.None))
+	u := eventtime.NewUpstreams(int(arg(t, d, "tasks", 1)), arg(t, d, "floor", eventtime.None))
 	return func(e event) string {
-		p := watermark.Progress{Task: int32(e.after("task")), Tasks: int32(e.after("of")), Watermark: e.after("at"), Idle: e.has("idle")}
+		p := eventtime.Progress{Task: int32(e.after("task")), Tasks: int32(e.after("of")), Watermark: e.after("at"), Idle: e.has("idle")}
 		if err := u.Hear(p); err != nil {
 			return "error: " + err.Error()
 		}
@@ -150,7 +151,7 @@ func newUpstreamsScript(t *testing.T, d *datadriven.TestData) func(event) string
 // newIdlenessScript: "now T position P", followed by "records", "paused" or nothing, and "answer E sent T position P".
 func newIdlenessScript(t *testing.T, d *datadriven.TestData) func(event) string {
 	s := watermark.Bounded(0).Idle(time.Duration(arg(t, d, "timeout", 0)) * ms)
-	idleness := watermark.NewIdleness(s, arg(t, d, "now", 0))
+	idleness := eventtime.NewIdleness(s, arg(t, d, "now", 0))
 	return func(e event) string {
 		verdict := map[bool]string{false: "active", true: "idle"}
 		if e.has("answer") {

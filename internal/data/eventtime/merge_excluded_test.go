@@ -1,16 +1,16 @@
-package watermark_test
+package eventtime_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 // An excluded input does not hold back the watermark, except from reaching Infinite.
 func TestMergeSetAside(t *testing.T) {
-	m := watermark.NewMerge(2, watermark.None)
+	m := eventtime.NewMerge(2, eventtime.None)
 	m.SetAside(1)
 	m.SetAside(1)
 	m.Set(0, 5)
@@ -19,14 +19,14 @@ func TestMergeSetAside(t *testing.T) {
 	m.SetIdle(1, false)
 	m.Set(0, 7)
 	require.EqualValues(t, 7, m.Watermark())
-	m.Set(0, watermark.Infinite)
+	m.Set(0, eventtime.Infinite)
 	require.EqualValues(t, 7, m.Watermark())
-	m.Set(1, watermark.Infinite)
-	require.Equal(t, watermark.Infinite, m.Watermark())
+	m.Set(1, eventtime.Infinite)
+	require.Equal(t, eventtime.Infinite, m.Watermark())
 
-	m = watermark.NewMerge(2, watermark.None)
+	m = eventtime.NewMerge(2, eventtime.None)
 	m.SetAside(1)
-	m.Set(1, watermark.Infinite)
-	m.Set(0, watermark.Infinite)
-	require.Equal(t, watermark.Infinite, m.Watermark())
+	m.Set(1, eventtime.Infinite)
+	m.Set(0, eventtime.Infinite)
+	require.Equal(t, eventtime.Infinite, m.Watermark())
 }

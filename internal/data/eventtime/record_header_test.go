@@ -1,4 +1,4 @@
-package watermark_test
+package eventtime_test
 
 import (
 	"testing"
@@ -6,25 +6,25 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 func TestCarriedRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		ts := rapid.OneOf(rapid.Int64Range(-3, 3), rapid.Custom(func(t *rapid.T) int64 { return drawTime(t, "any") })).Draw(t, "ts")
 		carried := rapid.OneOf(
-			rapid.Just(watermark.None),
+			rapid.Just(eventtime.None),
 			rapid.Map(rapid.Int64Range(-100_000, 100_000), func(d int64) int64 { return ts - d }),
 			rapid.Custom(func(t *rapid.T) int64 { return drawTime(t, "any") }),
 		).Draw(t, "carried")
-		b := watermark.AppendCarried([]byte("head"), ts, carried)
+		b := eventtime.AppendCarried([]byte("head"), ts, carried)
 		require.Equal(t, "head", string(b[:4]))
-		require.NotEqual(t, int64(-1), watermark.KafkaTime(ts))
-		gotTs, gotCarried, err := watermark.ParseCarried(b[4:], watermark.KafkaTime(ts))
+		require.NotEqual(t, int64(-1), eventtime.KafkaTime(ts))
+		gotTs, gotCarried, err := eventtime.ParseCarried(b[4:], eventtime.KafkaTime(ts))
 		require.NoError(t, err)
 		require.Equal(t, []int64{ts, carried}, []int64{gotTs, gotCarried})
 		for cut := range b[4:] {
-			_, _, err := watermark.ParseCarried(b[4:4+cut], watermark.KafkaTime(ts))
+			_, _, err := eventtime.ParseCarried(b[4:4+cut], eventtime.KafkaTime(ts))
 			require.Error(t, err)
 		}
 	})
@@ -43,24 +43,24 @@ func TestCarriedBytes(t *testing.T) {
 		{now, now - 16, []byte{0x80, 1}},
 		{now, now - 10_000, []byte{0x80, 0xf1, 0x04}},
 		{now, now - 262_143, []byte{0xf8, 0xff, 0x7f}},
-		{now, watermark.None, []byte{1}},
-		{-1, watermark.None, []byte{3}},
+		{now, eventtime.None, []byte{1}},
+		{-1, eventtime.None, []byte{3}},
 		{-1, -2, []byte{2 | 2<<2}},
-		{0, watermark.None + 1, []byte{0xf8, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x07}}, // the greatest difference
+		{0, eventtime.None + 1, []byte{0xf8, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x07}}, // the greatest difference
 	} {
-		require.Equal(t, c.want, watermark.AppendCarried(nil, c.ts, c.carried), "%+v", c)
-		ts, carried, err := watermark.ParseCarried(c.want, watermark.KafkaTime(c.ts))
+		require.Equal(t, c.want, eventtime.AppendCarried(nil, c.ts, c.carried), "%+v", c)
+		ts, carried, err := eventtime.ParseCarried(c.want, eventtime.KafkaTime(c.ts))
 		require.NoError(t, err)
 		require.Equal(t, []int64{c.ts, c.carried}, []int64{ts, carried})
 	}
-	require.LessOrEqual(t, len(watermark.AppendCarried(nil, now, watermark.Infinite)), 10)
+	require.LessOrEqual(t, len(eventtime.AppendCarried(nil, now, eventtime.Infinite)), 10)
 }
 
 func TestKafkaTime(t *testing.T) {
 	for _, ts := range []int64{-2, 0, 1, 1_774_000_000_000} {
-		require.Equal(t, ts, watermark.KafkaTime(ts))
+		require.Equal(t, ts, eventtime.KafkaTime(ts))
 	}
-	require.Zero(t, watermark.KafkaTime(-1))
+	require.Zero(t, eventtime.KafkaTime(-1))
 }
 
 func TestParseCarriedRejectsCorruptHeader(t *testing.T) {
@@ -84,7 +84,7 @@ func TestParseCarriedRejectsCorruptHeader(t *testing.T) {
 		{[]byte{0xfc, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x07}, 0, "corrupt"}, // None without its flag
 		{[]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f}, 0, "corrupt"},
 	} {
-		ts, carried, err := watermark.ParseCarried(c.b, c.kafka)
+		ts, carried, err := eventtime.ParseCarried(c.b, c.kafka)
 		require.ErrorContains(t, err, c.want, "%x", c.b)
 		require.Zero(t, ts)
 		require.Zero(t, carried)
@@ -95,14 +95,14 @@ func FuzzParseCarried(f *testing.F) {
 	f.Add([]byte{0x80, 0xf1, 0x04}, int64(1_774_000_000_000))
 	f.Add([]byte{3}, int64(0))
 	f.Fuzz(func(t *testing.T, b []byte, kafka int64) {
-		ts, carried, err := watermark.ParseCarried(b, kafka)
+		ts, carried, err := eventtime.ParseCarried(b, kafka)
 		if err != nil {
 			require.Zero(t, ts)
 			require.Zero(t, carried)
 			return
 		}
-		require.Equal(t, b, watermark.AppendCarried(nil, ts, carried), "the encoding must be canonical")
-		require.Equal(t, kafka, watermark.KafkaTime(ts))
+		require.Equal(t, b, eventtime.AppendCarried(nil, ts, carried), "the encoding must be canonical")
+		require.Equal(t, kafka, eventtime.KafkaTime(ts))
 	})
 }
 
@@ -112,8 +112,8 @@ func BenchmarkCarried(b *testing.B) {
 	ts := int64(1_774_000_000_000)
 	for b.Loop() {
 		ts++
-		buf = watermark.AppendCarried(buf[:0], ts, ts-10_000)
-		if _, _, err := watermark.ParseCarried(buf, ts); err != nil {
+		buf = eventtime.AppendCarried(buf[:0], ts, ts-10_000)
+		if _, _, err := eventtime.ParseCarried(buf, ts); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -1,4 +1,4 @@
-package watermark
+package eventtime
 
 // Progress is the watermark and idle status that a task reports to the readers of a repartition topic.
 type Progress struct {

@@ -1,4 +1,4 @@
-package watermark_test
+package eventtime_test
 
 import (
 	"testing"
@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -19,7 +20,7 @@ type partitionSim struct {
 	position     int64
 	lastRecord   int64 // when a record was last observed, or the partition was paused
 	paused       bool
-	state        *watermark.Idleness
+	state        *eventtime.Idleness
 	responses    []probeResponse // in flight
 	probesSent   int
 }
@@ -77,7 +78,7 @@ func (s *partitionSim) requireProof(t *rapid.T, a probeResponse) {
 func TestIdlenessRequiresConfirmedEndOffset(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := &partitionSim{timeout: rapid.SampledFrom([]int64{1, 5, 150}).Draw(t, "timeout")}
-		s.state = watermark.NewIdleness(watermark.Bounded(0).Idle(time.Duration(s.timeout)*ms), 0)
+		s.state = eventtime.NewIdleness(watermark.Bounded(0).Idle(time.Duration(s.timeout)*ms), 0)
 		delay := func() int64 { return rapid.Int64Range(-1, 250).Draw(t, "response delay") } // -1: no response
 		for range rapid.IntRange(1, 30).Draw(t, "phases") {
 			switch rapid.IntRange(0, 4).Draw(t, "event") {
@@ -117,7 +118,7 @@ func TestIdlenessRequiresConfirmedEndOffset(t *testing.T) {
 }
 
 func TestIdleTimeoutRestartsWhenClockMovesBack(t *testing.T) {
-	d := watermark.NewIdleness(watermark.Bounded(0).Idle(100*ms), 0)
+	d := eventtime.NewIdleness(watermark.Bounded(0).Idle(100*ms), 0)
 	require.False(t, d.Observe(90, 7, false, false))
 	require.False(t, d.Observe(50, 7, false, false), "the clock moved back by 40 ms")
 	require.False(t, d.Observe(100, 7, false, false))
@@ -130,7 +131,7 @@ func TestIdleTimeoutRestartsWhenClockMovesBack(t *testing.T) {
 
 // Within one millisecond, a partition may be observed any number of times.
 func TestIdlenessWithRepeatedObservations(t *testing.T) {
-	d := watermark.NewIdleness(watermark.Bounded(0).Idle(100*ms), 0)
+	d := eventtime.NewIdleness(watermark.Bounded(0).Idle(100*ms), 0)
 	for _, now := range []int64{0, 50, 50, 99, 99} {
 		require.False(t, d.Observe(now, 7, false, false))
 	}

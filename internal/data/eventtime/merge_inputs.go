@@ -1,4 +1,4 @@
-package watermark
+package eventtime
 
 // Merge computes a task's watermark as the minimum over its non-idle inputs. The result never decreases or falls below
 // the committed watermark, and is [Infinite] only once all inputs are, idle or not.
@@ -158,7 +158,7 @@ func (m *Merge) Idle() bool {
 }
 
 // Advance raises the watermark to the given value regardless of the inputs; it never lowers it. It is used for
-// [Strategy.AdvanceWhenIdle] and at the end of a bounded run.
+// [watermark.Strategy.AdvanceWhenIdle] and at the end of a bounded run.
 func (m *Merge) Advance(to int64) {
 	m.watermark = max(m.watermark, to)
 }

@@ -1,4 +1,4 @@
-package watermark_test
+package eventtime_test
 
 import (
 	"fmt"
@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
 // naive is a reference implementation of Merge that scans all inputs on each update.
@@ -22,13 +22,13 @@ type naive struct {
 func newNaive(n int, committed int64) *naive {
 	m := &naive{inputs: make([]int64, n), idle: make([]bool, n), at: committed}
 	for i := range m.inputs {
-		m.inputs[i] = watermark.None
+		m.inputs[i] = eventtime.None
 	}
 	return m
 }
 
 func (m *naive) move() {
-	least := watermark.Infinite
+	least := eventtime.Infinite
 	for i, w := range m.inputs {
 		if !m.idle[i] {
 			least = min(least, w)
@@ -37,7 +37,7 @@ func (m *naive) move() {
 	if m.allIdle() {
 		least = slices.Max(m.inputs)
 	}
-	if least != watermark.Infinite || slices.Min(m.inputs) == watermark.Infinite {
+	if least != eventtime.Infinite || slices.Min(m.inputs) == eventtime.Infinite {
 		m.at = max(m.at, least)
 	}
 }
@@ -64,9 +64,9 @@ func (m *naive) holds(i int) bool {
 func TestMergeMatchesNaive(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(0, 9).Draw(t, "inputs")
-		mark := rapid.OneOf(rapid.Int64Range(-20, 20), rapid.SampledFrom([]int64{watermark.None, watermark.Infinite}))
+		mark := rapid.OneOf(rapid.Int64Range(-20, 20), rapid.SampledFrom([]int64{eventtime.None, eventtime.Infinite}))
 		committed := mark.Draw(t, "committed")
-		got, want := watermark.NewMerge(n, committed), newNaive(n, committed)
+		got, want := eventtime.NewMerge(n, committed), newNaive(n, committed)
 		for range rapid.IntRange(0, 60).Draw(t, "steps") {
 			switch kind := rapid.IntRange(0, 9).Draw(t, "kind"); {
 			case kind == 0:
@@ -100,7 +100,7 @@ func TestMergeOfManyInputsMatchesNaive(t *testing.T) {
 	const seed = 7
 	rng := rand.New(rand.NewPCG(seed, 0))
 	for _, n := range []int{1, 2, 3, 64, 100, 131, 1000} {
-		got, want := watermark.NewMerge(n, watermark.None), newNaive(n, watermark.None)
+		got, want := eventtime.NewMerge(n, eventtime.None), newNaive(n, eventtime.None)
 		for step := range 12 * n {
 			i, w := rng.IntN(n), int64(step)+rng.Int64N(50)
 			got.Set(i, w)
@@ -114,7 +114,7 @@ func TestMergeOfManyInputsMatchesNaive(t *testing.T) {
 			want.move()
 			require.Equal(t, want.at, got.Watermark(), "seed %d, %d inputs, step %d", seed, n, step)
 		}
-		require.NotEqual(t, watermark.None, got.Watermark(), "%d inputs", n)
+		require.NotEqual(t, eventtime.None, got.Watermark(), "%d inputs", n)
 	}
 }
 
@@ -123,7 +123,7 @@ func BenchmarkMerge(b *testing.B) {
 		for _, order := range []string{"slowest", "others"} {
 			b.Run(fmt.Sprintf("%s of %d", order, n), func(b *testing.B) {
 				b.ReportAllocs()
-				m := watermark.NewMerge(n, watermark.None)
+				m := eventtime.NewMerge(n, eventtime.None)
 				for i := range n {
 					m.Set(i, int64(i))
 				}
