@@ -7,7 +7,7 @@ import (
 )
 
 // An Option configures an operator's state store or a processor's Value, List or Map.
-type Option = store.Option
+type Option func(*store.Settings)
 
 // TTL sets the time to live of state entries: an entry expires d after its last write. d must be at least a
 // millisecond.
@@ -17,4 +17,4 @@ type Option = store.Option
 // physically deleted yet.
 //
 // Windows and sessions expire on their own and accept no TTL.
-func TTL(d time.Duration) Option { return store.TTL(d) }
+func TTL(d time.Duration) Option { return func(s *store.Settings) { s.TTL = d } }

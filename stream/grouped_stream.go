@@ -139,7 +139,7 @@ func (top *Topology) addStateful(
 	if name == "" {
 		top.graph.Fail(n, graph.ValidName(name))
 	}
-	settings := store.SettingsOf(opts)
+	settings := settingsOf(opts)
 	if err := settings.Validate(); err != nil {
 		top.graph.Fail(n, err)
 	}

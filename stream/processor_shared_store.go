@@ -42,7 +42,7 @@ func (top *Topology) SharedMap[K, V any](name string, opts ...state.Option) Shar
 		n.Store = &store.Descriptor{Name: name, Kind: store.Processing, Pieces: map[string]store.Piece{variable: descriptor}}
 		n.Pieces = map[string]query.StateVariable{variable: {Codec: top.storeCodec(typeOf[K](), typeOf[V]()), TaskScoped: true}}
 		n.Layout = store.RowsByPiece(n.Store.Pieces)
-		return errors.Join(err, store.SettingsOf(opts).Validate())
+		return errors.Join(err, settingsOf(opts).Validate())
 	}
 	n.Store = &store.Descriptor{Name: name, Kind: store.Processing}
 	return s
@@ -55,7 +55,7 @@ func (s SharedMap[K, V]) entries() (*store.Map[K, V], error) {
 	if kerr == nil {
 		kerr = serde.CheckKey(key)
 	}
-	return store.NewTaskMap(sharedEntries, key, value, s.opts...), errors.Join(kerr, verr)
+	return store.NewTaskMap(sharedEntries, key, value, settingsOf(s.opts).TTL), errors.Join(kerr, verr)
 }
 
 // sharedStoreRef is a processor's reference to a SharedMap.
@@ -69,7 +69,7 @@ type sharedStoreRef struct {
 func (op *Operator) Shared[K, V any](s SharedMap[K, V]) *state.Map[K, V] {
 	if s.top != op.top {
 		op.errs = append(op.errs, fmt.Errorf("the shared store belongs to another topology or was not created by Topology.SharedMap"))
-		return (*state.Map[K, V])(store.NewTaskMap[K, V](sharedEntries, nil, nil))
+		return (*state.Map[K, V])(store.NewTaskMap[K, V](sharedEntries, nil, nil, 0))
 	}
 	m, _ := s.entries() // reported when the store's node is checked
 	op.shared = append(op.shared, sharedStoreRef{s.node, m})

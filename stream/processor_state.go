@@ -41,7 +41,7 @@ type declaredTimer struct {
 // Value declares a state variable that holds one value per key. name identifies the variable and must be unique within
 // the processor. opts may set an expiry with state.TTL.
 func (op *Operator) Value[T any](name string, opts ...state.Option) *state.Value[T] {
-	v := store.NewValue(name, serde.Lossless(serdeFor[T](op, name)), opts...)
+	v := store.NewValue(name, serde.Lossless(serdeFor[T](op, name)), settingsOf(opts).TTL)
 	op.declare(name, v, opts)
 	op.declareType(nil, op.top.valueRows(typeOf[T](), name))
 	op.registerQueryable(name, v, codec{parse: parseNoKey, key: decodeNoKey, value: op.top.valueSerde(typeOf[T]()).decode})
@@ -51,7 +51,7 @@ func (op *Operator) Value[T any](name string, opts ...state.Option) *state.Value
 // List declares a state variable that holds one list per key. name identifies the variable and must be unique within
 // the processor. opts may set an expiry with state.TTL.
 func (op *Operator) List[T any](name string, opts ...state.Option) *state.List[T] {
-	l := store.NewList(name, serde.Lossless(serdeFor[T](op, name)), opts...)
+	l := store.NewList(name, serde.Lossless(serdeFor[T](op, name)), settingsOf(opts).TTL)
 	op.declare(name, l, opts)
 	op.declareType(nil, op.top.valueRows(typeOf[T](), name))
 	op.registerQueryable(name, l, codec{parse: parsePosition, key: decodePosition, value: op.top.valueSerde(typeOf[T]()).decode})
@@ -65,7 +65,7 @@ func (op *Operator) Map[MK, MV any](name string, opts ...state.Option) *state.Ma
 	if err := serde.CheckKey(key); err != nil {
 		op.fail(name, err)
 	}
-	m := store.NewMap(name, key, serde.Lossless(serdeFor[MV](op, name)), opts...)
+	m := store.NewMap(name, key, serde.Lossless(serdeFor[MV](op, name)), settingsOf(opts).TTL)
 	op.declare(name, m, opts)
 	op.declareType(op.top.keyRows(typeOf[MK](), name), op.top.valueRows(typeOf[MV](), name))
 	op.registerQueryable(name, m, op.top.storeCodec(typeOf[MK](), typeOf[MV]()))
@@ -117,7 +117,7 @@ func (op *Operator) TaskMap[MK, MV any](name string, opts ...state.Option) *stat
 	if err := serde.CheckKey(key); err != nil {
 		op.fail(name, err)
 	}
-	m := store.NewTaskMap(name, key, serde.Lossless(serdeFor[MV](op, name)), opts...)
+	m := store.NewTaskMap(name, key, serde.Lossless(serdeFor[MV](op, name)), settingsOf(opts).TTL)
 	op.declare(name, m, opts)
 	op.declareType(op.top.keyRows(typeOf[MK](), name), op.top.valueRows(typeOf[MV](), name))
 	op.registerQueryable(name, m, op.top.storeCodec(typeOf[MK](), typeOf[MV]()))
@@ -158,7 +158,7 @@ func (op *Operator) declare(name string, d store.Declared, opts []state.Option) 
 	if err := graph.ValidName(name); err != nil {
 		op.fail(name, err)
 	}
-	if err := store.SettingsOf(opts).Validate(); err != nil {
+	if err := settingsOf(opts).Validate(); err != nil {
 		op.fail(name, err)
 	}
 	if op.names[name] {
@@ -167,6 +167,13 @@ func (op *Operator) declare(name string, d store.Declared, opts []state.Option) 
 	op.names[name] = true
 	op.keyed = op.keyed || !store.OfTask(d)
 	op.variables = append(op.variables, d)
+}
+
+func settingsOf(opts []state.Option) (s store.Settings) {
+	for _, o := range opts {
+		o(&s)
+	}
+	return s
 }
 
 // registerQueryable makes a state variable available to interactive queries.

@@ -42,7 +42,7 @@ type KeptMap[K, MK, MV any] struct {
 func (a *App) KeptValue[K, V any](processor, name string) KeptValue[K, V] {
 	s, keySerde := processorStore[K, string, V](a, processor, name)
 	s.key = serde.String // placeholder: a Value has no entry key
-	return KeptValue[K, V]{keySerde, s.validated(a, keySerde, func() store.Declared { return store.NewValue(name, s.value) })}
+	return KeptValue[K, V]{keySerde, s.validated(a, keySerde, func() store.Declared { return store.NewValue(name, s.value, 0) })}
 }
 
 // KeptList returns a handle for interactive queries on the per-key list that a custom processor declared with
@@ -51,7 +51,7 @@ func (a *App) KeptValue[K, V any](processor, name string) KeptValue[K, V] {
 func (a *App) KeptList[K, V any](processor, name string) KeptList[K, V] {
 	s, keySerde := processorStore[K, string, V](a, processor, name)
 	s.key = serde.String // placeholder: list positions are not returned
-	return KeptList[K, V]{keySerde, s.validated(a, keySerde, func() store.Declared { return store.NewList(name, s.value) })}
+	return KeptList[K, V]{keySerde, s.validated(a, keySerde, func() store.Declared { return store.NewList(name, s.value, 0) })}
 }
 
 // KeptMap returns a handle for interactive queries on the per-key map, from MK to MV, that a custom processor declared
@@ -59,7 +59,7 @@ func (a *App) KeptList[K, V any](processor, name string) KeptList[K, V] {
 // is the record key type. Queries fail if there is no such variable or its types differ.
 func (a *App) KeptMap[K, MK, MV any](processor, name string) KeptMap[K, MK, MV] {
 	s, keySerde := processorStore[K, MK, MV](a, processor, name)
-	return KeptMap[K, MK, MV]{keySerde, s.validated(a, keySerde, func() store.Declared { return store.NewMap(name, s.key, s.value) })}
+	return KeptMap[K, MK, MV]{keySerde, s.validated(a, keySerde, func() store.Declared { return store.NewMap(name, s.key, s.value, 0) })}
 }
 
 // KeptSeries returns a handle for interactive queries on the per-key time series that a custom processor declared with

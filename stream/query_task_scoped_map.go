@@ -18,7 +18,7 @@ type TaskMap[K, V any] struct{ store Store[K, V] }
 // fail if there is no such map or its key and value types are not K and V.
 func (a *App) TaskMap[K, V any](processor, name string) TaskMap[K, V] {
 	s, _ := processorStore[K, K, V](a, processor, name)
-	return TaskMap[K, V]{s.validated(a, nil, func() store.Declared { return store.NewTaskMap(name, s.key, s.value) })}
+	return TaskMap[K, V]{s.validated(a, nil, func() store.Declared { return store.NewTaskMap(name, s.key, s.value, 0) })}
 }
 
 // Shared returns a handle for interactive queries on a state store that is shared by several processors.

@@ -60,7 +60,7 @@ func rankTable[K, V any, S, ID cmp.Ordered](
 	rows.Check = func(n *graph.Node) error {
 		err := check(n)
 		if value, verr := valueSerdeOf[V](top); verr == nil {
-			operator.DescribeRanking(n.Store, value, opts)
+			operator.DescribeRanking(n.Store, value, settingsOf(opts).TTL)
 		}
 		return err
 	}
@@ -73,7 +73,7 @@ func rankTable[K, V any, S, ID cmp.Ordered](
 		if err := errors.Join(nerr, serr); err != nil {
 			return nil, err
 		}
-		return operator.Ranking(task, operator.RankingSpec[K, V]{Spec: s, Count: count, Rank: rank, Options: opts, Next: next})
+		return operator.Ranking(task, operator.RankingSpec[K, V]{Spec: s, Count: count, Rank: rank, TTL: settingsOf(opts).TTL, Next: next})
 	})
 	return t
 }

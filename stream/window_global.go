@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/operator"
-	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/state"
 )
 
@@ -125,7 +124,7 @@ func aggregateForeverMerged[K, V, A any](f Forever[K, V], name string, fold oper
 			p.period = t.period
 		}
 	}
-	if p.merge != nil && store.SettingsOf(opts).TTL > 0 {
+	if p.merge != nil && settingsOf(opts).TTL > 0 {
 		errs = append(errs, errMergedTTL)
 	}
 	top := f.h.top

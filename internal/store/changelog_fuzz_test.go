@@ -114,7 +114,7 @@ func FuzzJoinChangelog(f *testing.F) {
 
 func FuzzProcessorChangelog(f *testing.F) {
 	declare := func() []Declared {
-		return []Declared{NewMap("m", serde.String, serde.Int64), NewList("l", serde.Int64), NewTimer("t", EventTime)}
+		return []Declared{NewMap("m", serde.String, serde.Int64, 0), NewList("l", serde.Int64, 0), NewTimer("t", EventTime)}
 	}
 	d := processor(declare()...)
 	fuzzChangelog(f, d, RowsByPiece(d.Pieces), "m\x00\x01ke", seedRowHead+keys.EncodeTime(0), func(p *Partition) error {

@@ -24,7 +24,7 @@ type visitCounter struct {
 }
 
 func newVisitCounter(t *testing.T) *visitCounter {
-	c := &visitCounter{t: t, count: NewValue("count", serde.Int64), timer: NewTimer("timer", WallTime), want: map[string]int64{}}
+	c := &visitCounter{t: t, count: NewValue("count", serde.Int64, 0), timer: NewTimer("timer", WallTime), want: map[string]int64{}}
 	p, err := tempDB(t).Lease(processor(c.count, c.timer), 0)
 	require.NoError(t, err)
 	c.Pieces, err = OpenPieces(p, discardLog{}, []Declared{c.count, c.timer})

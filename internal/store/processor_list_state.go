@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"time"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/serde"
@@ -17,9 +18,9 @@ type List[T any] struct {
 }
 
 // NewList creates a state variable that holds one list per record key. name identifies its stored data and must be
-// unique within the processor. s serializes the elements, and opts may set a [TTL].
-func NewList[T any](name string, s serde.Serde[T], opts ...Option) *List[T] {
-	return &List[T]{newVariable(name, "list", serde.Describe(s), opts), s, new(deepcopy.ForStored[T](s))}
+// unique within the processor. s serializes the elements, and ttl is 0 if they never expire.
+func NewList[T any](name string, s serde.Serde[T], ttl time.Duration) *List[T] {
+	return &List[T]{newVariable(name, "list", serde.Describe(s), ttl), s, new(deepcopy.ForStored[T](s))}
 }
 
 // Append adds t to the end of the list of the record key being processed.

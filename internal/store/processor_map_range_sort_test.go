@@ -29,7 +29,7 @@ func beginCall(t *testing.T, m Declared) *Pieces {
 func TestMapRangeOverFloatKeys(t *testing.T) {
 	keys := []float64{math.NaN(), math.Inf(-1), -300, -2.5, -5e-324, math.Copysign(0, -1), 0, 5e-324, 1, 300, math.Inf(1)}
 	for _, keySerde := range []serde.Serde[float64]{serde.Float64, serde.MsgPack[float64]()} {
-		m := NewMap("m", keySerde, serde.Int64)
+		m := NewMap("m", keySerde, serde.Int64, 0)
 		s := beginCall(t, m)
 		for i, k := range keys {
 			m.Put(k, int64(i))
@@ -61,7 +61,7 @@ func TestMapRangeOverFloatKeys(t *testing.T) {
 }
 
 func TestSortedMapRangeIsSnapshotAcrossPasses(t *testing.T) {
-	m := NewMap("m", serde.JSON[int64](), serde.Int64)
+	m := NewMap("m", serde.JSON[int64](), serde.Int64, 0)
 	s := beginCall(t, m)
 	var want, got []int64
 	for k := int64(-20); k < 20; k += 2 {
@@ -82,7 +82,7 @@ func TestSortedMapRangeIsSnapshotAcrossPasses(t *testing.T) {
 }
 
 func TestMapRangePrefixOverJSONStrings(t *testing.T) {
-	m := NewMap("m", serde.JSON[string](), serde.Int64)
+	m := NewMap("m", serde.JSON[string](), serde.Int64, 0)
 	s := beginCall(t, m)
 	for _, k := range []string{"a", "a<", "b"} {
 		m.Put(k, 1)

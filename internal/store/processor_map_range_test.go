@@ -130,7 +130,7 @@ func (r *rangeModel[K]) write(t *rapid.T) {
 func checkRanges[K any](test *testing.T, s serde.Serde[K], keys *rapid.Generator[K], compare func(a, b K) int) {
 	rapid.Check(test, func(t *rapid.T) {
 		db := openDB(test, vfs.NewMem())
-		r := &rangeModel[K]{m: NewMap("m", s, serde.Int64), keys: keys, compare: compare}
+		r := &rangeModel[K]{m: NewMap("m", s, serde.Int64, 0), keys: keys, compare: compare}
 		p, err := db.Lease(processor(r.m), 0)
 		require.NoError(t, err)
 		r.store, err = OpenPieces(p, discardLog{}, []Declared{r.m})
@@ -156,8 +156,8 @@ func TestRangesOfStrings(t *testing.T) {
 }
 
 func TestMapRangePrefix(t *testing.T) {
-	m, numbers := NewMap("m", serde.Bytes, serde.Int64), NewMap("n", serde.Int32, serde.Int64)
-	pairs := NewMap("f", serde.JSON[[2]int](), serde.Int64)
+	m, numbers := NewMap("m", serde.Bytes, serde.Int64, 0), NewMap("n", serde.Int32, serde.Int64, 0)
+	pairs := NewMap("f", serde.JSON[[2]int](), serde.Int64, 0)
 	pieces := []Declared{m, numbers, pairs}
 	p, err := tempDB(t).Lease(processor(pieces...), 0)
 	require.NoError(t, err)

@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"iter"
+	"time"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/serde"
@@ -17,16 +18,16 @@ type Map[K, V any] struct {
 }
 
 // NewMap creates a state variable that holds one map per record key. name identifies its stored data and must be unique
-// within the processor. k and v serialize the map's keys and values, and opts may set a [TTL].
-func NewMap[K, V any](name string, k serde.Serde[K], v serde.Serde[V], opts ...Option) *Map[K, V] {
-	return &Map[K, V]{newVariable(name, "map", serde.Describe(k)+":"+serde.Describe(v), opts), k, v, new(deepcopy.ForStored[V](v))}
+// within the processor. k and v serialize the map's keys and values, and ttl is 0 if they never expire.
+func NewMap[K, V any](name string, k serde.Serde[K], v serde.Serde[V], ttl time.Duration) *Map[K, V] {
+	return &Map[K, V]{newVariable(name, "map", serde.Describe(k)+":"+serde.Describe(v), ttl), k, v, new(deepcopy.ForStored[V](v))}
 }
 
 // NewTaskMap creates a state variable that holds a single map shared by all record keys of a task (one input
 // partition). name identifies its stored data and must be unique within the processor. k and v serialize the map's keys
-// and values, and opts may set a [TTL].
-func NewTaskMap[K, V any](name string, k serde.Serde[K], v serde.Serde[V], opts ...Option) *Map[K, V] {
-	m := NewMap(name, k, v, opts...)
+// and values, and ttl is 0 if they never expire.
+func NewTaskMap[K, V any](name string, k serde.Serde[K], v serde.Serde[V], ttl time.Duration) *Map[K, V] {
+	m := NewMap(name, k, v, ttl)
 	m.piece.Kind, m.taskScoped = "task-map", true
 	return m
 }

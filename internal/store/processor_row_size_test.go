@@ -26,7 +26,7 @@ func TestProcessorRowSizeExcludesSharedMemory(t *testing.T) {
 	part, err := db.Lease(Descriptor{Name: "p", Kind: Processing}, 0)
 	require.NoError(t, err)
 	defer part.Release()
-	value, timer := NewValue("value", serde.JSON[order]()), NewTimer("timer", WallTime)
+	value, timer := NewValue("value", serde.JSON[order](), 0), NewTimer("timer", WallTime)
 	s, err := OpenPieces(part, discardedLog{}, []Declared{value, timer})
 	require.NoError(t, err)
 	const keys = 2000

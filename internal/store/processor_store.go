@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -41,9 +42,9 @@ type variable struct {
 	count      *keyCount // nil unless it was passed to Count
 }
 
-func newVariable(name, kind, encoding string, opts []Option) variable {
-	ttl := SettingsOf(opts).TTL.Milliseconds()
-	return variable{piece: Piece{Kind: kind, Encoding: encoding, TTL: ttl}, name: name, ttl: ttl}
+func newVariable(name, kind, encoding string, ttl time.Duration) variable {
+	ms := ttl.Milliseconds()
+	return variable{piece: Piece{Kind: kind, Encoding: encoding, TTL: ms}, name: name, ttl: ms}
 }
 
 func (p *variable) base() *variable { return p }

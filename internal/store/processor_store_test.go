@@ -21,7 +21,7 @@ func processor(variables ...Declared) Descriptor {
 // State variables can be added and removed between runs, but cannot change their kind or encoding.
 func TestStateVariablesCanBeAddedAndRemoved(t *testing.T) {
 	db := tempDB(t)
-	value := func(opts ...Option) Declared { return NewValue("a", serde.String, opts...) }
+	value := func(ttl time.Duration) Declared { return NewValue("a", serde.String, ttl) }
 	leased := func(variables ...Declared) (*Pieces, *Partition) {
 		p, err := db.Lease(processor(variables...), 0)
 		require.NoError(t, err)
@@ -38,17 +38,17 @@ func TestStateVariablesCanBeAddedAndRemoved(t *testing.T) {
 		_, err := s.WriteBehind(n, 100)
 		require.NoError(t, err)
 	}
-	v := value().(*Value[string])
+	v := value(0).(*Value[string])
 	s, p := leased(v)
 	write(s, 1, func() { v.Set("kept") })
 	p.Release()
 
 	timer := NewTimer("t", EventTime)
-	s, p = leased(value(), timer)
+	s, p = leased(value(0), timer)
 	write(s, 1, func() { timer.Set(7) })
 	p.Release()
 
-	v = value().(*Value[string]) // this run does not declare the timer
+	v = value(0).(*Value[string]) // this run does not declare the timer
 	s, p = leased(v)
 	require.EqualValues(t, 7, s.NextEvent(), "the undeclared timer is still indexed")
 	_, ok, _, err := s.Ring(EventTime, 10, 5)
@@ -61,14 +61,14 @@ func TestStateVariablesCanBeAddedAndRemoved(t *testing.T) {
 	require.NoError(t, s.End())
 	p.Release()
 
-	_, err = db.Lease(processor(NewList("a", serde.String)), 0)
+	_, err = db.Lease(processor(NewList("a", serde.String, 0)), 0)
 	require.ErrorContains(t, err, `kind of a is now "list" but was "value"`)
-	_, err = db.Lease(processor(NewValue("a", serde.Int64)), 0)
+	_, err = db.Lease(processor(NewValue("a", serde.Int64, 0)), 0)
 	require.ErrorContains(t, err, `encoding of a is now "int64" but was "string"`)
 
 	for _, variables := range [][]Declared{
-		{value(), NewTimer("t", EventTime)}, // the timer is declared again
-		{value(TTL(time.Second))},           // the value gains a TTL
+		{value(0), NewTimer("t", EventTime)}, // the timer is declared again
+		{value(time.Second)},                 // the value gains a TTL
 	} {
 		_, p := leased(variables...)
 		_, ok, err = p.Position()
@@ -77,7 +77,7 @@ func TestStateVariablesCanBeAddedAndRemoved(t *testing.T) {
 		require.NoError(t, p.Restore(nil, Position{Offset: 1}, false))
 		p.Release()
 	}
-	_, p = leased(value(TTL(time.Hour)))
+	_, p = leased(value(time.Hour))
 	_, ok, err = p.Position()
 	require.NoError(t, err)
 	require.True(t, ok, "a longer TTL needs no restore")
@@ -86,11 +86,11 @@ func TestStateVariablesCanBeAddedAndRemoved(t *testing.T) {
 // The deadline that a restore derives from an encoded row equals the deadline of the decoded row.
 func TestEncodedDeadlinesMatchDecoded(t *testing.T) {
 	db := tempDB(t)
-	v, plain := NewValue("v", serde.String, TTL(7*time.Millisecond)), NewValue("plain", serde.String)
-	l, m := NewList("l", serde.String, TTL(9*time.Millisecond)), NewMap("m", serde.String, serde.String, TTL(3*time.Millisecond))
+	v, plain := NewValue("v", serde.String, 7*time.Millisecond), NewValue("plain", serde.String, 0)
+	l, m := NewList("l", serde.String, 9*time.Millisecond), NewMap("m", serde.String, serde.String, 3*time.Millisecond)
 	timer, wall := NewTimer("t", EventTime), NewTimer("w", WallTime)
 	series := NewSeries("s", serde.String, 4*time.Millisecond)
-	shared := NewTaskMap("shared", serde.String, serde.String, TTL(5*time.Millisecond))
+	shared := NewTaskMap("shared", serde.String, serde.String, 5*time.Millisecond)
 	event, clock := NewSchedule("event", EventTime, 7), NewSchedule("clock", WallTime, 9)
 	variables := []Declared{v, plain, l, m, timer, wall, series, shared, event, clock}
 	p, err := db.Lease(processor(variables...), 0)

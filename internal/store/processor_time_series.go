@@ -8,7 +8,7 @@ import (
 
 // NewSeries creates the map of a state.Series. keep is how long an entry is retained after its timestamp, in event time.
 func NewSeries[V any](name string, s serde.Serde[V], keep time.Duration) *Map[time.Time, V] {
-	m := NewMap(name, serde.Time, s, TTL(keep))
+	m := NewMap(name, serde.Time, s, keep)
 	m.piece.Kind = "series"
 	return m
 }

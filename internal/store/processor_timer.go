@@ -32,7 +32,7 @@ func NewTimer(name string, c Clock) *Timer {
 	if c == WallTime {
 		kind = "wall-timer"
 	}
-	return &Timer{variable: newVariable(name, kind, "", nil), clock: c}
+	return &Timer{variable: newVariable(name, kind, "", 0), clock: c}
 }
 
 // NewSchedule creates a periodic timer that belongs to a whole task instead of a key, like a Kafka Streams punctuator.

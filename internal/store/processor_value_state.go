@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"reflect"
+	"time"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
@@ -17,9 +18,9 @@ type Value[T any] struct {
 }
 
 // NewValue creates a state variable that holds one value per record key. name identifies its stored data and must be
-// unique within the processor. s serializes the value, and opts may set a [TTL].
-func NewValue[T any](name string, s serde.Serde[T], opts ...Option) *Value[T] {
-	return &Value[T]{newVariable(name, "value", serde.Describe(s), opts), s, new(deepcopy.ForStored[T](s))}
+// unique within the processor. s serializes the value, and ttl is 0 if it never expires.
+func NewValue[T any](name string, s serde.Serde[T], ttl time.Duration) *Value[T] {
+	return &Value[T]{newVariable(name, "value", serde.Describe(s), ttl), s, new(deepcopy.ForStored[T](s))}
 }
 
 // Get returns a copy of the value stored for the record key being processed, and whether there is one.

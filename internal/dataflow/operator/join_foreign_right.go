@@ -29,7 +29,7 @@ type ForeignRight[K, V, K2, V2, O any] struct {
 
 // subscribersOf declares the state variable that holds the subscriptions.
 func subscribersOf[V any](value serde.Serde[V]) *store.Map[[]byte, subscriber[V]] {
-	return store.NewMap[[]byte, subscriber[V]]("rows", serde.Bytes, subscriberSerde[V]{SubscriptionSerde[V]{value}})
+	return store.NewMap[[]byte, subscriber[V]]("rows", serde.Bytes, subscriberSerde[V]{SubscriptionSerde[V]{value}}, 0)
 }
 
 // DescribeSubscribers completes the description of the operator's store.

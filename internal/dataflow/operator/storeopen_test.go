@@ -68,7 +68,7 @@ var openers = map[string]func(*flow.Env) error{
 		return err
 	},
 	"processor": func(t *flow.Env) error {
-		_, err := openProcessor(t, Processor{Node: node, Variables: []store.Declared{store.NewValue("v", serde.Int64)}}, typedProcessor{})
+		_, err := openProcessor(t, Processor{Node: node, Variables: []store.Declared{store.NewValue("v", serde.Int64, 0)}}, typedProcessor{})
 		return err
 	},
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -22,9 +23,9 @@ type RankingSpec[K, V any] struct {
 	Spec[K, Change[V], V]
 	Count int
 	// Rank calls the user's functions. Its results sort bytewise, and none is a prefix of another.
-	Rank    func(V) []byte
-	Options []store.Option
-	Next    flow.Push[K, []V] // receives the first rows of a group whenever they may have changed, or a tombstone
+	Rank func(V) []byte
+	TTL  time.Duration
+	Next flow.Push[K, []V] // receives the first rows of a group whenever they may have changed, or a tombstone
 }
 
 // ranking keeps all rows of each group in rank order, because any of them can become one of the first when others leave.
@@ -63,17 +64,17 @@ type rankedChange[V any] struct {
 	oldRank, newRank []byte
 }
 
-func (s *rankingState[V]) declare(value serde.Serde[V], opts []store.Option) []store.Declared {
-	s.rows = store.NewMap[[]byte](RankedRows, serde.Bytes, value, opts...)
-	s.result = store.NewValue[rankingResult]("result", rankingResultSerde{}, opts...)
-	s.failed = store.NewMap[[]byte, int64](FailedRows, serde.Bytes, serde.Int64, opts...)
+func (s *rankingState[V]) declare(value serde.Serde[V], ttl time.Duration) []store.Declared {
+	s.rows = store.NewMap[[]byte](RankedRows, serde.Bytes, value, ttl)
+	s.result = store.NewValue[rankingResult]("result", rankingResultSerde{}, ttl)
+	s.failed = store.NewMap[[]byte, int64](FailedRows, serde.Bytes, serde.Int64, ttl)
 	return []store.Declared{s.rows, s.result, s.failed}
 }
 
 // DescribeRanking completes the description of the operator's store.
-func DescribeRanking[V any](d *store.Descriptor, value serde.Serde[V], opts []store.Option) {
+func DescribeRanking[V any](d *store.Descriptor, value serde.Serde[V], ttl time.Duration) {
 	d.Value, d.Pieces = "", map[string]store.Piece{}
-	for _, variable := range new(rankingState[V]).declare(value, opts) {
+	for _, variable := range new(rankingState[V]).declare(value, ttl) {
 		name, piece := store.Name(variable)
 		d.Pieces[name] = piece
 	}
@@ -81,11 +82,11 @@ func DescribeRanking[V any](d *store.Descriptor, value serde.Serde[V], opts []st
 
 // Ranking creates a task's operator for Top or Bottom.
 func Ranking[K, V any](t *flow.Env, s RankingSpec[K, V]) (flow.Push[K, Change[V]], error) {
-	op := &ranking[K, V]{RankingSpec: s, values: valueComparer[V]{serde: s.Value}, expires: store.SettingsOf(s.Options).TTL > 0}
+	op := &ranking[K, V]{RankingSpec: s, values: valueComparer[V]{serde: s.Value}, expires: s.TTL > 0}
 	// The user's functions run before the processor, so that their failure does not roll back the removal of the old row.
 	apply, err := OpenProcessor(t, Processor{
 		Node: s.Node, Policy: stopPolicy, Descriptor: s.Descriptor, Delay: s.Delay, Call: &op.call, Keyed: true,
-		Variables: op.declare(s.Value, s.Options),
+		Variables: op.declare(s.Value, s.TTL),
 	}, ProcessorFuncs[K, rankedChange[V], []V]{Key: s.Key, Process: op.apply, Output: &op.out, Next: s.Next})
 	rank := onCopy(s.Rank, deepcopy.For[V]())
 	return func(c *flow.Context, k K, ch Change[V]) {

@@ -230,13 +230,13 @@ func runProcessor(r *runner, variable store.Declared, f func(ms int64)) {
 func TestProcessorCollectionsOfHotKeyReadOnlyRequestedEntries(t *testing.T) {
 	t.Run("list", func(t *testing.T) {
 		r, decoded := newRunner(t, budget, commitEvery), 0
-		list := store.NewList[string]("list", counted{&decoded})
+		list := store.NewList[string]("list", counted{&decoded}, 0)
 		runProcessor(r, list, func(ms int64) { list.Append(valueAt(ms)) })
 		r.requireLinear(decoded, 0)
 	})
 	t.Run("map", func(t *testing.T) {
 		r, decoded := newRunner(t, budget, commitEvery), 0
-		m := store.NewMap[int64, string]("map", serde.Int64, counted{&decoded})
+		m := store.NewMap[int64, string]("map", serde.Int64, counted{&decoded}, 0)
 		runProcessor(r, m, func(ms int64) {
 			m.Put(ms, valueAt(ms))
 			v, _ := m.Get(ms / 2)
