@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/benchmarks/nexmark"
+	"github.com/weirstream/weir/internal/test/kit/nexmark"
 )
 
 // A pair is a key and a value in the binary form of nexmark.Expected.

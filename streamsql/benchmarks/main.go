@@ -20,8 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/benchmarks/nexmark"
 	"github.com/weirstream/weir/internal/test/kit/measure"
+	"github.com/weirstream/weir/internal/test/kit/nexmark"
 )
 
 const (

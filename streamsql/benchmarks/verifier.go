@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/benchmarks/nexmark"
+	"github.com/weirstream/weir/internal/test/kit/nexmark"
 )
 
 // A verifier compares an output topic with the expected rows: every record, or for upserts the last value of each key.

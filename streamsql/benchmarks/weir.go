@@ -8,8 +8,8 @@ import (
 	"runtime/pprof"
 	"strings"
 
-	"github.com/weirstream/weir/benchmarks/nexmark"
 	"github.com/weirstream/weir/internal/test/kit/measure"
+	"github.com/weirstream/weir/internal/test/kit/nexmark"
 	"github.com/weirstream/weir/internal/test/kit/proc"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql"
