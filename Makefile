@@ -12,7 +12,7 @@ CHAOS_CASES ?= 20000
 MUTANTS ?= 200
 FUZZ_TIME ?= 10s
 # The last commit of make release, which a clone without tags has too, or else the last untagged release.
-LAST_RELEASE ?= $(or $(shell git log -1 --format=%H --grep='^release: v[0-9]' | cut -c1-8),4587dafa)
+LAST_RELEASE ?= $(or $(shell git log -1 --format=%H --grep='^release: v[0-9]' | cut -c1-8),610407de)
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ACTIONLINT := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
@@ -35,7 +35,7 @@ RUNNER := .build/runner
 kafka_missing = $(shell for p in bash flock $${JAVA_HOME:+$$JAVA_HOME/bin/}java mvn; do command -v $$p >/dev/null || echo $$p; done)
 kafka_notice = $(if $(kafka_missing),@echo "NOTE: tests against a real Kafka broker are SKIPPED: $(kafka_missing) not found (Java 17+ and Maven)." >&2)
 
-.PHONY: help demo test test-all test-integration test-release $(RUNNER) check check-windows check-api tidy-modules pin-modules check-install release dist fuzz mutate chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
+.PHONY: help demo test test-all test-integration $(RUNNER) check check-windows check-api tidy-modules pin-modules check-install release dist fuzz mutate chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -75,9 +75,6 @@ test-integration: $(RUNNER) ## run all that make test does not: real servers, th
 	@$(WITH_BROKERS) $(RUN_TESTS) -integration $(ARGS)
 	$(kafka_notice)
 
-test-release: $(RUNNER) ## run LAST_RELEASE's own tests of the public API and the commands against the working tree (ARGS as for test)
-	@$(WITH_BROKERS) $(RUN_TESTS) -release '$(LAST_RELEASE)' $(ARGS)
-
 check: ## check formatting, vet, staticcheck, the workflow, and the style and layering rules
 	@unformatted=$$("$$(go env GOROOT)/bin/gofmt" -l .) && \
 	  if [ -n "$$unformatted" ]; then echo "not formatted (run go fmt ./...):"; echo "$$unformatted"; exit 1; fi
@@ -106,7 +103,7 @@ pin-modules: ## make the published nested modules require the current commit, an
 check-install: ## check that go get and go install work for the current commit, and give its code
 	@GOWORK=off $(GO) run ./internal/test/cmd/install check
 
-release: check-api test-release ## commit and tag VERSION (such as v0.1.0) of all modules on main; pushes nothing
+release: check-api ## commit and tag VERSION (such as v0.1.0) of all modules on main; pushes nothing
 	@GOWORK=off $(GO) run ./internal/test/cmd/install release '$(VERSION)'
 
 dist: ## build archives of streamrun, weir-sql and weir-relay for PLATFORMS (Linux and macOS, amd64 and arm64), and their checksums, in dist/

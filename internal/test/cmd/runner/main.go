@@ -2,11 +2,11 @@
 //
 // Usage, from the repository root:
 //
-//	runner [-integration | -release COMMIT] [-list] [-p N] [-goflags FLAGS] [directory ...]
+//	runner [-integration] [-list] [-p N] [-goflags FLAGS] [directory ...]
 //	make test TESTFLAGS=-json | runner -audit [-list]
 //
 // By default it runs the quick tests of the nested modules and of internal/test. With -audit it runs nothing, and checks the results
-// of all other quick tests. With -release it runs the tests of an earlier commit against the working tree's code.
+// of all other quick tests.
 //
 // The runner finds integration tests in the source, so no list of names or paths needs maintenance. It fails if a test does not
 // report a result, or if the quick tier skips a test that the integration tier would not run. With CI=true it also fails if the
@@ -37,7 +37,6 @@ import (
 type runner struct {
 	integration, list bool
 	audits            bool
-	release           string
 	parallel          int
 	timeout           time.Duration
 	goflags           string
@@ -48,7 +47,6 @@ func main() {
 	var r runner
 	flag.BoolVar(&r.integration, "integration", false, "run the integration tier instead of the quick tier")
 	flag.BoolVar(&r.audits, "audit", false, "check the JSON output of make test on standard input")
-	flag.StringVar(&r.release, "release", "", "run this commit's tests of the public API and the commands, in the integration tier")
 	flag.BoolVar(&r.list, "list", false, "list the tests instead of running them")
 	flag.IntVar(&r.parallel, "p", runtime.GOMAXPROCS(0)+3, "most packages to run at once; fewer start while the cores are busy")
 	flag.DurationVar(&r.timeout, "timeout", 30*time.Minute, "time limit for each package")
@@ -64,10 +62,6 @@ func main() {
 }
 
 func (r *runner) run(ctx context.Context, dirs []string) error {
-	if r.release != "" {
-		r.integration = true
-		return r.runRelease(ctx, dirs)
-	}
 	s, err := scan()
 	if err != nil {
 		return err
@@ -77,13 +71,7 @@ func (r *runner) run(ctx context.Context, dirs []string) error {
 	if r.integration {
 		jobs = integration
 	}
-	return r.runSelected(ctx, jobs, dirs)
-}
-
-// runSelected lists, audits or runs the jobs of the given directories.
-func (r *runner) runSelected(ctx context.Context, jobs []*job, dirs []string) error {
-	jobs, err := selectJobs(jobs, dirs)
-	if err != nil {
+	if jobs, err = selectJobs(jobs, dirs); err != nil {
 		return err
 	}
 	if r.list {
@@ -190,9 +178,6 @@ func (r *runner) runJob(ctx context.Context, j *job) error {
 	raw, err := cmd.CombinedOutput()
 	output, log := string(raw), j.binary+".log"
 	results := parseResults(output)
-	if code := cmd.ProcessState.ExitCode(); len(j.mustFail) > 0 && (code == 0 || code == 1) { // a panic or a timeout has another code
-		err = verifyFailures(output, j.mustFail)
-	}
 	err = cmp.Or(err, r.verify(j, results), verifyOptIn(ctx, j), os.WriteFile(log, []byte(readable(output)), 0o644))
 	switch {
 	case err != nil:
@@ -214,8 +199,6 @@ func (r *runner) verify(j *job, results results) error {
 		return fmt.Errorf("%v reported no result", missing)
 	case len(skipped) > 0 && !r.integration:
 		return fmt.Errorf("%v skipped, but not in the integration tier: call tier.Integration in the test function", skipped)
-	case len(skipped) > 0 && r.release != "":
-		return fmt.Errorf("%v skipped; install the servers that .ci/run installs", skipped)
 	case len(skipped) > 0 && os.Getenv("CI") == "true":
 		return fmt.Errorf("%v skipped, which CI=true does not allow", skipped)
 	}

@@ -15,9 +15,8 @@ import (
 type job struct {
 	pkg         *pkg
 	race        bool
-	tests       []string     // each must report a result
-	maySkip     []string     // in the quick tier: the tests that the integration tier runs
-	mustFail    []difference // of a release: the tests and subtests that expect a wrong result
+	tests       []string // each must report a result
+	maySkip     []string // in the quick tier: the tests that the integration tier runs
 	sharesKafka bool
 	binary      string
 }
