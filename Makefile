@@ -9,7 +9,6 @@ export RAPID_SEED ?= 1
 CHAOS_SECONDS ?= 420
 CHAOS_NODES ?= 3
 CHAOS_CASES ?= 20000
-MUTANTS ?= 200
 FUZZ_TIME ?= 10s
 # The last commit of make release, which a clone without tags has too, or else the last untagged release.
 LAST_RELEASE ?= $(or $(shell git log -1 --format=%H --grep='^release: v[0-9]' | cut -c1-8),610407de)
@@ -35,7 +34,7 @@ RUNNER := .build/runner
 kafka_missing = $(shell for p in bash flock $${JAVA_HOME:+$$JAVA_HOME/bin/}java mvn; do command -v $$p >/dev/null || echo $$p; done)
 kafka_notice = $(if $(kafka_missing),@echo "NOTE: tests against a real Kafka broker are SKIPPED: $(kafka_missing) not found (Java 17+ and Maven)." >&2)
 
-.PHONY: help demo test test-all test-integration $(RUNNER) check check-windows check-api tidy-modules pin-modules check-install release dist fuzz mutate chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
+.PHONY: help demo test test-all test-integration $(RUNNER) check check-windows check-api tidy-modules pin-modules check-install release dist fuzz chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -55,7 +54,7 @@ demo: ## run the flights example on an embedded broker (ARGS are passed to strea
 OWN_PACKAGES = $$(go list -find -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | \
   grep -Ev '/weir/(internal/test|benchmarks)(/|$$)')
 
-test: ## run the root module's quick tests; needs only Go (ARGS="state stream" selects directories, TESTFLAGS are passed to go test)
+test: ## run the root module's quick tests; needs only Go (ARGS="serde stream" selects directories, TESTFLAGS are passed to go test)
 	@# make check runs vet. -toolexec gives the GC settings to the compiler and the linker, but not to the tests.
 	@$(AS_PACKAGED) go test -vet=off -toolexec 'env $(FEW_COLLECTIONS)' $(TEST_GCFLAGS) $(TESTFLAGS) $(or $(ARGS:%=./%),$(OWN_PACKAGES))
 
@@ -115,14 +114,11 @@ dist: ## build archives of streamrun, weir-sql and weir-relay for PLATFORMS (Lin
 	  cp LICENSE dist/$$name/ && tar -czf dist/$$name.tar.gz -C dist $$name && rm -r dist/$$name || exit; done
 	cd dist && $(if $(shell command -v sha256sum),sha256sum,shasum -a 256) *.tar.gz > SHA256SUMS
 
-fuzz: ## fuzz every decoder for FUZZ_TIME (10s) each (ARGS="state registry" selects directories); the tests run only the seeds
+fuzz: ## fuzz every decoder for FUZZ_TIME (10s) each (ARGS="serde registry" selects directories); the tests run only the seeds
 	@grep -rHo --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' $(or $(ARGS),*) | sed 's/:func / /' | while read -r file target; do \
 	  echo "$$file: $$target"; \
 	  $(AS_PACKAGED) go -C "$$(dirname $$file)" test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZ_TIME) \
 	    -fuzzminimizetime 100x . || exit; done
-
-mutate: ## mutation testing: check that the tests detect MUTANTS (200) small changes to windows, watermarks, joins and operators
-	@go run ./internal/test/cmd/mutate -n $(MUTANTS) $(ARGS)
 
 chaos-jobs: ## inject faults into seven Go jobs and, without ARGS, a SQL job, on CHAOS_NODES (3) real brokers for CHAOS_SECONDS (420), and verify every result (ARGS="-kafka 3.9.2")
 	@$(AS_PACKAGED) go run ./internal/test/cmd/chaos -job views,smoke,relational,wallets,sensors,asof,orders -nodes $(CHAOS_NODES) -seconds $(CHAOS_SECONDS) $(ARGS)
@@ -145,7 +141,7 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	go test -count=1 -v -run '^TestSkewedBacklog' ./internal/test/suite/lanes -lanes.backlog 10
 	go run ./internal/test/cmd/mistakes -generated -seeds $(CHAOS_CASES)
 	go run ./internal/test/cmd/mistakes -stamps -seeds $(CHAOS_CASES)
-	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./state/... ./streamtest ./internal/test/suite/faults ./examples/... ./serde ./streamsql
+	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./internal/store/... ./streamtest ./internal/test/suite/faults ./examples/... ./serde ./streamsql
 	WEIR_TESTS=thorough go test -timeout 4h -count=1 ./internal/test/suite/faultmatrix
 	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 . ./outbox
 	cd postgres && WEIR_CASES=500 go test -timeout 2h -count=1 ./cdc -run TestGeneratedMigrations

@@ -13,7 +13,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weirstream/weir/internal/test/kit/overlay"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 )
 
@@ -43,7 +42,7 @@ func (d *driver) run(ctx context.Context) (foundAll bool, err error) {
 		return false, err
 	}
 	defer os.RemoveAll(scratch)
-	if err := d.prepare(ctx, &overlay.Builder{Root: ".", Scratch: scratch}, all, selected); err != nil {
+	if err := d.prepare(ctx, &overlayBuilder{root: ".", scratch: scratch}, all, selected); err != nil {
 		return false, err
 	}
 	var missed atomic.Bool
@@ -72,12 +71,12 @@ func (d *driver) run(ctx context.Context) (foundAll bool, err error) {
 }
 
 // prepare builds the tests of the selected mistakes, and checks that they pass without one.
-func (d *driver) prepare(ctx context.Context, b *overlay.Builder, all, selected []mistake) error {
-	changed, err := sources(b.Root, all)
+func (d *driver) prepare(ctx context.Context, b *overlayBuilder, all, selected []mistake) error {
+	changed, err := sources(b.root, all)
 	if err != nil {
 		return err
 	}
-	if d.overlay, err = b.Write(changed); err != nil {
+	if d.overlay, err = b.write(changed); err != nil {
 		return err
 	}
 	d.binaries = map[string]string{}
@@ -85,7 +84,7 @@ func (d *driver) prepare(ctx context.Context, b *overlay.Builder, all, selected 
 	for _, m := range selected {
 		t := d.test(m.name)
 		if d.binaries[t.dir] == "" {
-			if d.binaries[t.dir], err = b.Build(ctx, t.dir, d.overlay); err != nil {
+			if d.binaries[t.dir], err = b.build(ctx, t.dir, d.overlay); err != nil {
 				return err
 			}
 		}
