@@ -1,4 +1,5 @@
-// Apicheck fails if the working tree changes the API of a published module incompatibly.
+// Apicheck fails if the working tree changes the API of a published module incompatibly. It leaves out examples, benchmarks, and the
+// names that were exported only for the engine; see promised.txt.
 //
 // Usage:
 //
@@ -13,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"golang.org/x/exp/apidiff"
@@ -20,6 +22,8 @@ import (
 )
 
 const rootModule = "github.com/weirstream/weir"
+
+var notForUsers = regexp.MustCompile(`/(internal|examples|benchmarks)(/|$)`)
 
 func main() {
 	if len(os.Args) != 3 {
@@ -63,7 +67,7 @@ func compare(released, current string) error {
 	}
 	var broken []string
 	for _, change := range apidiff.ModuleChanges(before, after).Changes {
-		if !change.Compatible {
+		if !change.Compatible && isPromised(change.Message) {
 			broken = append(broken, change.Message)
 		}
 	}
@@ -83,7 +87,7 @@ func loadAPI(dir string) (*apidiff.Module, error) {
 	}
 	var public []string
 	for _, p := range all {
-		if p.Name != "main" && !strings.Contains(p.PkgPath+"/", "/internal/") {
+		if p.Name != "main" && !notForUsers.MatchString(p.PkgPath) {
 			public = append(public, p.PkgPath)
 		}
 	}
