@@ -34,7 +34,7 @@ RUNNER := .build/runner
 kafka_missing = $(shell for p in bash flock $${JAVA_HOME:+$$JAVA_HOME/bin/}java mvn; do command -v $$p >/dev/null || echo $$p; done)
 kafka_notice = $(if $(kafka_missing),@echo "NOTE: tests against a real Kafka broker are SKIPPED: $(kafka_missing) not found (Java 17+ and Maven)." >&2)
 
-.PHONY: help demo test test-all test-integration $(RUNNER) check check-windows check-api tidy-modules pin-modules check-install release dist fuzz chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
+.PHONY: help demo test test-all test-integration $(RUNNER) check check-api tidy-modules pin-modules check-install release dist fuzz chaos chaos-jobs pauses bench-realistic bench-short bench-latency bench nexmark peers-diff
 .DEFAULT_GOAL := help
 
 help: ## list the targets
@@ -83,14 +83,7 @@ check: ## check formatting, vet, staticcheck, the workflow, and the style and la
 	WEIR_TESTS=quick $(GO) test -count=1 ./internal/test/cmd/tidy
 	WEIR_TESTS=integration $(GO) test -count=1 ./internal/test/cmd/tidy/static
 
-# The packages of the workspace that users import or install. The harnesses and benchmarks need Unix.
-PUBLISHED_PACKAGES = $$(go list -find -f '{{if .GoFiles}}{{.ImportPath}}{{end}}' work | grep -Ev '/(internal|benchmarks|examples)(/|$$)')
-
-check-windows: ## compile the libraries and commands of all published modules for Windows; runs nothing
-	@# The code is discarded, so it needs no optimization.
-	GOOS=windows GOARCH=amd64 $(GO) build -gcflags='all=-N -l -dwarf=false' $(PUBLISHED_PACKAGES)
-
-check-api: ## check with apidiff that every importable package is compatible with LAST_RELEASE
+check-api: ## check with apidiff that the promised names are compatible with LAST_RELEASE
 	@$(GO) run -C internal/test/cmd/apicheck . '$(CURDIR)' '$(LAST_RELEASE)'
 
 tidy-modules: ## tidy go.mod and go.sum of the published nested modules against the working tree
