@@ -1,7 +1,6 @@
 package saga
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -10,8 +9,7 @@ import (
 // release adds there afterwards. It still runs one that has moved there from behind the pivot. To tell the two apart, the saga notes its
 // remaining steps when it reaches the pivot.
 //
-// The note is an element of Omitted, such as "!pay,ticket": all new steps before pay are omitted, and ticket is not new. Version c6150998
-// keeps and ignores it, whereas a new field would keep an upgrade from rolling.
+// The note is an element of Omitted, such as "!pay,ticket": all new steps before pay are omitted, and ticket is not new.
 const remainingPrefix = "!"
 
 func isRemainingNote(omitted string) bool { return strings.HasPrefix(omitted, remainingPrefix) }
@@ -74,11 +72,4 @@ func (t *transition) admitStep() bool {
 		return true
 	}
 	return false
-}
-
-// describeLateStep is for a saga that an earlier version has taken past its pivot. The saga stores no other mark of it, so the text must
-// not change.
-func (t *transition) describeLateStep() string {
-	return fmt.Sprintf("step %s has not run, but precedes the pivot, which the saga has passed; retry to run it, or skip it",
-		t.plan.label(t.Step))
 }

@@ -66,7 +66,7 @@ func (t *transition) isCoveredByRefusal(step string, attempt int) bool {
 			return refused == step && attempt <= last
 		}
 	}
-	return strings.HasPrefix(t.Cause, "step "+t.plan.label(step)+" was refused") // earlier versions write no note
+	return t.causeNamesRefusal(step)
 }
 
 func (t *transition) adoptWhileAdvancing(step string, undone, certain bool) {

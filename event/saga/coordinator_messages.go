@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/event"
@@ -58,16 +57,12 @@ func (c *coordinator[S]) onMessage(ctx *stream.Context[Status[S]], key string, v
 // redrivenHeader marks a record that streamrun dlq redrive has written.
 const redrivenHeader = "weir.dlq.redriven"
 
-// olderDoubt begins the reason in a report of an earlier version that would have message.Distinct.
-const olderDoubt = "it has no event ID, and may be the same event as signal "
-
 // onReport handles the report of an unmatched signal or cancel request.
 //
 // A redriven report is written once more, without its outcome. The redriven record itself has the time of the report, by which it may have
 // expired, and is dropped by a restore that reads the report again.
 func (c *coordinator[S]) onReport(ctx *stream.Context[Status[S]], key string, m *message) {
 	if ctx.Headers().Get(redrivenHeader) != nil {
-		m.Distinct = m.Distinct || strings.HasPrefix(m.Error, olderDoubt)
 		m.Outcome, m.Error, m.Redriven = "", "", true
 		ctx.SetTime(ctx.Now())
 		ctx.SetHeaders(traceHeaders(ctx.Headers()))

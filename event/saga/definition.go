@@ -72,7 +72,7 @@ func (p *plan) label(name string) string {
 type definition[S any] struct {
 	plan
 	name, replies string
-	names         func() []string // see saga_id.go
+	names         func() []string // see upgrade.go
 	calls         int
 	actions       [][2]boundAction[S] // by step: Do, then Undo
 	callsTag      stream.Tag[S]

@@ -29,10 +29,10 @@ type inbox struct {
 type inboxEntry struct {
 	Number   int    `json:"number"`
 	Step     string `json:"step"`
-	EventID  string `json:"event_id,omitempty"` // empty in a signal of an earlier version, which never counts as repeated
+	EventID  string `json:"event_id,omitempty"` // empty if unknown; such a signal never counts as repeated
 	IsReply  bool   `json:"reply,omitzero"`
 	Claimed  bool   `json:"claimed,omitzero"`  // the step has taken the signal, but could not apply it
-	Shared   bool   `json:"shared,omitzero"`   // earlier versions can see the signal
+	Shared   bool   `json:"shared,omitzero"`   // false once the inbox is loaded; see inbox.upgrade
 	Distinct bool   `json:"distinct,omitzero"` // see message.Distinct
 
 	data []byte // until the entry is stored

@@ -8,15 +8,11 @@ import (
 	"strconv"
 )
 
-// An inbox is stored in the map variable "signals". A new variable or field would keep an upgrade from rolling.
+// An inbox is stored in the map variable "signals".
 //
-//	format  key            value
-//	1       SAGA:STEP      the next signal of a step that progress.Signals lists
-//	2       SAGA#2         the inbox as JSON
-//	2       SAGA#2:NUMBER  the data of an entry
-//
-// Version c6150998 knows only format 1, and can run a saga between any two transitions of this one. Both formats are therefore written,
-// and a difference between them shows what that version has done.
+//	key            value
+//	SAGA#2         the inbox as JSON
+//	SAGA#2:NUMBER  the data of an entry
 const inboxFormat = "#2"
 
 type inboxRows interface {
@@ -31,11 +27,13 @@ type storedInbox struct {
 	saga    string
 	encoded []byte
 	entries []inboxEntry
+
+	// obsolete holds the keys of rows that save deletes. The progress must be saved with that, because it has listed them.
+	obsolete []string
 }
 
-func (s *storedInbox) key() string                  { return s.saga + inboxFormat }
-func (s *storedInbox) dataKey(e inboxEntry) string  { return s.key() + ":" + strconv.Itoa(e.Number) }
-func (s *storedInbox) sharedKey(step string) string { return s.saga + ":" + step }
+func (s *storedInbox) key() string                 { return s.saga + inboxFormat }
+func (s *storedInbox) dataKey(e inboxEntry) string { return s.key() + ":" + strconv.Itoa(e.Number) }
 
 func hasEntry(entries []inboxEntry, e inboxEntry) bool {
 	return slices.ContainsFunc(entries, func(other inboxEntry) bool { return other.Number == e.Number })
@@ -58,49 +56,16 @@ func (b *inbox) load(rows inboxRows, p *progress) {
 		}
 		b.stored.encoded, b.stored.entries = encoded, slices.Clone(b.Waiting)
 	}
-	b.followFormat1(p)
+	b.upgrade(p)
 }
 
-// followFormat1 applies the changes that an earlier version has made.
-func (b *inbox) followFormat1(p *progress) {
-	steps := slices.Clone(p.Signals)
-	for _, e := range b.Waiting {
-		if e.Shared {
-			steps = with(steps, e.Step)
-		}
-	}
-	for _, step := range steps {
-		data, exists := b.stored.rows.Get(b.stored.sharedKey(step))
-		isListed := slices.Contains(p.Signals, step)
-		isAccepted := isListed && (slices.Contains(p.Done, step) || slices.Contains(p.Settled, step))
-		if e := b.nextSignal(step); e != nil && e.Shared {
-			isReplaced := exists && !bytes.Equal(data, b.stored.dataOf(*e))
-			if isListed && !isAccepted && !isReplaced {
-				continue
-			}
-			b.consume(e)
-		} else if b.wasShared(step, data) { // it is the copy of a signal that another step has consumed
-			exists = false
-		}
-		if isAccepted {
-			b.Received = with(b.Received, step)
-		} else if exists {
-			b.add(inboxEntry{Step: step, data: data})
-		}
-	}
-}
-
-func (b *inbox) wasShared(step string, data []byte) bool {
-	return slices.ContainsFunc(b.stored.entries, func(e inboxEntry) bool {
-		return e.Shared && e.Step == step && bytes.Equal(data, b.stored.dataOf(e))
-	})
-}
-
-// save writes the changes since load, and updates p.Signals.
-func (b *inbox) save(p *progress) {
+// save writes the changes since load.
+func (b *inbox) save() {
 	s := &b.stored
 	b.trimArrivals()
-	b.saveFormat1(p)
+	for _, key := range s.obsolete {
+		s.rows.Delete(key)
+	}
 	for _, e := range s.entries {
 		if !hasEntry(b.Waiting, e) {
 			s.rows.Delete(s.dataKey(e))
@@ -121,23 +86,4 @@ func (b *inbox) save(p *progress) {
 	if !bytes.Equal(encoded, s.encoded) {
 		s.rows.Put(s.key(), encoded)
 	}
-}
-
-func (b *inbox) saveFormat1(p *progress) {
-	var steps []string
-	for i, e := range b.Waiting {
-		isPassed := slices.Contains(p.Done, e.Step) || slices.Contains(p.Settled, e.Step)
-		isNext := !e.IsReply && !isPassed && !slices.Contains(steps, e.Step)
-		if isNext {
-			steps = append(steps, e.Step)
-		}
-		if isNext && !e.Shared {
-			b.stored.rows.Put(b.stored.sharedKey(e.Step), b.stored.dataOf(e))
-		}
-		b.Waiting[i].Shared = isNext
-	}
-	for _, step := range without(p.Signals, steps...) {
-		b.stored.rows.Delete(b.stored.sharedKey(step))
-	}
-	p.Signals = steps
 }

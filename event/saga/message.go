@@ -169,6 +169,7 @@ func decodeMessage(value []byte) (*message, error) {
 	}
 	m.Error, m.Reason = shorten(m.Error), shorten(m.Reason)
 	m.EventID = limitEventID(m.EventID)
+	m.upgrade()
 	return m, nil
 }
 

@@ -29,8 +29,7 @@ type progress struct {
 	Undoable []string `msgpack:"U,omitempty" json:"undoable,omitempty"`
 
 	// Settled lists the steps whose late replies are no news: those that a compensation covers, and those that an operator has had
-	// the saga forget. It is complete if AllSettled is set, which earlier releases do not do when they begin to compensate.
-	// See also noteRefusal and withoutUndoNote.
+	// the saga forget. It is complete if AllSettled is set. See also noteRefusal and withoutUndoNote.
 	Settled    []string `msgpack:"S,omitempty" json:"-"`
 	AllSettled bool     `msgpack:"A,omitempty" json:"-"`
 	// Conflicts lists the steps that an abandoned history has undone although this saga needs them, or has done although this saga
@@ -47,7 +46,7 @@ type progress struct {
 	Branches []branch `msgpack:"B,omitempty" json:"branches,omitempty"`
 	Wake     int64    `msgpack:"W,omitempty" json:"-"` // the deadline of Step, while there are Branches
 
-	// Signals lists the Await steps that have an event in format 1. See inbox_rows.go.
+	// Signals is empty once the inbox is loaded. See inbox.upgrade.
 	Signals []string `msgpack:"G,omitempty" json:"signals,omitempty"`
 
 	// Unordered is set until the saga has received a record that was written after its start. See holdPivot.

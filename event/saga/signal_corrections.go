@@ -20,7 +20,7 @@ func (b *inbox) corrects(m *message) bool {
 func (b *inbox) replace(m *message) {
 	e := b.nextSignal(m.Signal)
 	b.Added++
-	e.Number, e.Shared, e.data = b.Added, false, m.Binary
+	e.Number, e.data = b.Added, m.Binary
 }
 
 // useCorrection follows the retry of a step. If its signal has failed again, the step takes the first later one that it can apply or

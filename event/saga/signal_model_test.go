@@ -164,7 +164,9 @@ func TestModelOfSignals(t *testing.T) {
 				r.answer()
 			}
 			if r.isWaiting() && !r.saga.Acted {
-				require.NotContains(t, r.saga.Signals, r.saga.Step, "seed %d: no step waits while it has a signal", seed)
+				var b inbox
+				b.load(r.rows, &r.saga)
+				require.Nil(t, b.nextSignal(r.saga.Step), "seed %d: no step waits while it has a signal", seed)
 			}
 		}
 		handled := r.reported
@@ -197,30 +199,9 @@ func TestInboxFormat(t *testing.T) {
 	r := newSignalRun(planOf("w1 a w2"))
 	r.signal("w1", "x")
 	r.signal("w2", "y", "z")
-	require.Equal(t, []string{"w2"}, r.saga.Signals)
 	require.Equal(t, memoryRows{
-		"1:w2": "y", "1#2:2": "y", "1#2:3": "z",
-		"1#2": `{"waiting":[{"number":2,"step":"w2","event_id":"y","shared":true},{"number":3,"step":"w2","event_id":"z"}],` +
+		"1#2:2": "y", "1#2:3": "z",
+		"1#2": `{"waiting":[{"number":2,"step":"w2","event_id":"y"},{"number":3,"step":"w2","event_id":"z"}],` +
 			`"consumed":["x"],"received":["w1"],"added":3}`,
 	}, r.rows)
-}
-
-// Each case changes a saga as version c6150998 does.
-func TestInboxFollowsEarlierVersion(t *testing.T) {
-	for want, change := range map[string]func(r *signalRun){
-		"map[w1:[x] w2:[y]] [z]": func(*signalRun) {},
-		"map[w2:[y]] [z]":        func(r *signalRun) { r.saga.Done = []string{"w1"} },
-		"map[w1:[y] w2:[z]] [n]": func(r *signalRun) { r.rows["1:w1"] = "n" },
-		"map[w1:[y] w2:[z]] []": func(r *signalRun) {
-			r.saga.Signals = []string{"w2"}
-			delete(r.rows, "1:w1")
-		},
-	} {
-		r := newSignalRun(planOf("a! w1 w2"))
-		r.signal("w1", "x", "y", "z")
-		r.signal("w2", "x", "y", "z")
-		change(r)
-		r.answer()
-		require.Equal(t, want, fmt.Sprint(r.consumed, r.reported))
-	}
 }

@@ -135,5 +135,5 @@ func (t *transition) saveInbox() {
 	if t.expired {
 		*b = inbox{stored: b.stored}
 	}
-	b.save(&t.progress)
+	b.save()
 }

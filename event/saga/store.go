@@ -2,7 +2,6 @@ package saga
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
@@ -136,7 +135,7 @@ func (s *store) save(old *row, t *transition, tr trace) {
 		} else if t.wake != 0 {
 			s.timer.Set(time.UnixMilli(t.wake))
 		}
-		if t.changed || len(t.Branches) > 0 || !slices.Equal(old.Signals, t.Signals) {
+		if t.changed || len(t.Branches) > 0 || len(t.inbox.stored.obsolete) > 0 {
 			s.primary.Set(t.progress)
 		}
 	}

@@ -163,13 +163,6 @@ func TestAdoptedStepsAreLimited(t *testing.T) {
 	require.ErrorContains(t, tr.why, "the saga has replies to 64 such steps")
 }
 
-// Release 5542c78c does not record which steps a compensation has covered.
-func TestDuplicateReplyToCompensationOfEarlierReleaseIsIgnored(t *testing.T) {
-	tr := &transition{progress: progress{ID: simulatedID, Phase: Compensated}, plan: planOf("a b!"), user: &faultyFunctions{}}
-	tr.receive(&message{ID: simulatedID + ":a", Outcome: outcomeDone})
-	require.Equal(t, stale, tr.ignored)
-}
-
 func TestRepeatedRequestDoesNotActOnLaterState(t *testing.T) {
 	saga := progress{ID: simulatedID, Phase: Running, Step: "b", Done: []string{"a"}, Attempt: 2, Stuck: true, Pivot: pivotPassed}
 	for _, m := range []message{

@@ -52,7 +52,7 @@ func (g *newestGuard[K, V]) Load(callhooks.Key) { g.units.load() }
 
 // Process implements stream.Processor.
 func (g *newestGuard[K, V]) Process(ctx *stream.Context[V], r stream.Record[K, V]) error {
-	if p, ok := decodePosition(r.Headers.Get(positionHeader)); ok { // earlier versions of Weir have written records without one
+	if p, ok := decodePosition(r.Headers.Get(positionHeader)); ok { // a record without a position counts as the newest
 		history, now := g.histories.take(r.Key), ctx.Now()
 		isRedriven := r.Headers.Get(redrivenHeader) != nil
 		outcome := history.add(p, r.Deleted, isRedriven, now)

@@ -76,7 +76,7 @@ func (d *Definition) Conflicts(p Progress) (list []Conflict) {
 }
 
 // Unverified returns the steps that a saga has sent before its pivot, that are now the pivot or follow it, and that are not recorded as
-// undoable. Earlier versions of Weir record no step as that, so the saga may have to undo them and cannot.
+// undoable. That record can be incomplete, so the saga may have to undo them and cannot.
 func (d *Definition) Unverified(p Progress) (steps []string) {
 	for _, step := range p.Reached {
 		i := slices.Index(d.Steps, step)

@@ -134,7 +134,7 @@ func (s *store) warnings(p *graph.Plan) (list []string) {
 	}
 	for _, step := range slices.Sorted(maps.Keys(counts)) {
 		list = append(list, fmt.Sprintf("saga %s: step %s is now the pivot or follows it, and open sagas that may still compensate have sent "+
-			"it (%d). If it had an Undo and an earlier version of Weir sent it, they will not undo it; in that case, wait until they have ended",
+			"it (%d). They have not recorded that it had an Undo, so they will not undo it; if it had one, wait until they have ended",
 			s.node.Declared(), step, counts[step]))
 	}
 	if s.last == nil || s.last.HasEventID {
