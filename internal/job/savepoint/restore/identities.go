@@ -6,12 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/sagacheck"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
-	"github.com/weirstream/weir/internal/storage/savepoint"
 )
 
 // checkIdentities requires consent for each call and saga that would repeat requests in a way that their receivers cannot recognize.
@@ -111,20 +110,14 @@ func (r *restore) identityChange(ctx context.Context, n *graph.Node) (string, er
 		return "its input has other offsets than it had", nil
 	}
 	for _, release := range r.releasesOf(n) {
-		if isRepartitioned && release.Identities == nil {
-			return identifiedByOffset, nil
-		}
 		for key := range identity.Paths {
 			if slices.ContainsFunc(release.Identities[key], func(path string) bool { return !slices.Contains(paths[key], path) }) {
 				return "a release since the savepoint had another EventID, Repartition, FlatMap, Process or MapAsync upstream of it", nil
 			}
 		}
 	}
-	return r.checkRecordsInFlight(ctx, identity.Repartitions)
+	return r.checkIdentifiedByOffset(ctx, n, identity.Repartitions)
 }
-
-const identifiedByOffset = "an earlier version of Weir, or repartition format 1, has identified records by their offsets in a " +
-	"repartition topic"
 
 // hasOtherOffsets reports whether a source is a copy of the saved topic in which the records have moved.
 func (r *restore) hasOtherOffsets(topic string) bool {
@@ -139,24 +132,6 @@ func (r *restore) hasOtherOffsets(topic string) bool {
 		}
 	}
 	return false
-}
-
-// checkRecordsInFlight returns a reason if a saved record of one of the repartition topics has no identity.
-func (r *restore) checkRecordsInFlight(ctx context.Context, sinks []*graph.Node) (reason string, _ error) {
-	for _, sink := range sinks {
-		for _, f := range r.manifest.FilesOf(r.storedName(r.plan.TopicOf(sink))) {
-			err := r.saved.Read(ctx, f, func(rec savepoint.Record) error {
-				if !flow.IsWatermarkRecord(rec.Headers) && !flow.HasIdentity(rec.Headers) {
-					reason = identifiedByOffset
-				}
-				return nil
-			})
-			if err != nil {
-				return "", err
-			}
-		}
-	}
-	return reason, nil
 }
 
 // checkStarts checks the sagas that have started since the savepoint, and will start again. change is the result of identityChange.
@@ -206,4 +181,19 @@ func (r *restore) startsSinceSavepoint(ctx context.Context, n *graph.Node) (foun
 		}
 	}
 	return found, nil
+}
+
+// unreadRanges returns the offsets of a source that the restored job will read.
+func (r *restore) unreadRanges(ctx context.Context, topic string) (ranges topicio.Ranges, err error) {
+	err = r.retry(ctx, func() (err error) {
+		ranges, err = topicio.Bounds(ctx, r.client, topicio.LastStable, topic)
+		return err
+	})
+	for _, o := range r.offsets() {
+		p := client.Partition(o.Topic, o.Partition)
+		if all, ok := ranges[p]; ok {
+			ranges[p] = topicio.Range{From: max(all.From, o.Offset), To: all.To}
+		}
+	}
+	return ranges, err
 }

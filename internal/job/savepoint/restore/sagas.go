@@ -52,12 +52,8 @@ const checkParticipants = "One that the restored steps do not send again is neve
 	"savepoint, check their participants for commands without a reply."
 
 func unknownCommands(n *graph.Node, cause string) string {
-	text := fmt.Sprintf("Warning: the open commands of saga %s are unknown, because %s. %s", n.Declared(), cause, checkParticipants)
-	if len(n.Saga.Names()) > 1 {
-		text += " The saga was renamed, so one that Weir c6150998 or earlier has started since then gets other command IDs, unless topic " +
-			n.Saga.Replies + " has a reply to it."
-	}
-	return text
+	return fmt.Sprintf("Warning: the open commands of saga %s are unknown, because %s. %s%s",
+		n.Declared(), cause, checkParticipants, unknownSagaIDs(n))
 }
 
 // recordOpenCommands writes the unanswered commands of the replaced sagas to their reply topics. Such a command may have taken effect,

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -11,11 +12,12 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/sagacheck"
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
-	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/savepoint"
 )
 
-// writeUsedSagaIDs marks the IDs that renamed sagas have used since the savepoint; event/saga/saga_id.go has the reason. It takes them from
+// writeUsedSagaIDs marks the IDs that renamed sagas have used since the savepoint; event/saga/upgrade.go has the reason. It takes them from
 // the reply topics. Unlike the replaced changelogs, these have the expired sagas too, and outlast an interrupted restore.
 func (r *restore) writeUsedSagaIDs(ctx context.Context) error {
 	for _, n := range r.plan.Sagas() {
@@ -68,17 +70,37 @@ func (r *restore) writeUsedIDsOf(ctx context.Context, n *graph.Node) error {
 	return nil
 }
 
-// unreadRanges returns the offsets of a source that the restored job will read.
-func (r *restore) unreadRanges(ctx context.Context, topic string) (ranges topicio.Ranges, err error) {
-	err = r.retry(ctx, func() (err error) {
-		ranges, err = topicio.Bounds(ctx, r.client, topicio.LastStable, topic)
-		return err
-	})
-	for _, o := range r.offsets() {
-		p := client.Partition(o.Topic, o.Partition)
-		if all, ok := ranges[p]; ok {
-			ranges[p] = topicio.Range{From: max(all.From, o.Offset), To: all.To}
+// unknownSagaIDs completes the warning about a saga whose open commands are unknown, so that writeUsedSagaIDs cannot mark their IDs.
+func unknownSagaIDs(n *graph.Node) string {
+	if len(n.Saga.Names()) == 1 {
+		return ""
+	}
+	return " The saga was renamed, so one that Weir c6150998 or earlier has started since then gets other command IDs, unless topic " +
+		n.Saga.Replies + " has a reply to it."
+}
+
+const identifiedByOffset = "an earlier version of Weir, or repartition format 1, has identified records by their offsets in a " +
+	"repartition topic"
+
+// checkIdentifiedByOffset returns a reason if records have reached n through its repartition topics without an identity, or if the
+// savepoint has such a record in flight. Versions up to 4587dafa write no identities, nor does 610407de in repartition format 1.
+func (r *restore) checkIdentifiedByOffset(ctx context.Context, n *graph.Node, sinks []*graph.Node) (reason string, _ error) {
+	lacksIdentities := func(release inventory.Control) bool { return release.Identities == nil }
+	if len(sinks) > 0 && slices.ContainsFunc(r.releasesOf(n), lacksIdentities) {
+		return identifiedByOffset, nil
+	}
+	for _, sink := range sinks {
+		for _, f := range r.manifest.FilesOf(r.storedName(r.plan.TopicOf(sink))) {
+			err := r.saved.Read(ctx, f, func(rec savepoint.Record) error {
+				if !flow.IsWatermarkRecord(rec.Headers) && !flow.HasIdentity(rec.Headers) {
+					reason = identifiedByOffset
+				}
+				return nil
+			})
+			if err != nil {
+				return "", err
+			}
 		}
 	}
-	return ranges, err
+	return reason, nil
 }
