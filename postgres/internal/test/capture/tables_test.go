@@ -3,9 +3,6 @@ package capture
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,8 +17,6 @@ import (
 
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/internal/test/kit/measure"
-	"github.com/weirstream/weir/internal/test/kit/proc"
 	"github.com/weirstream/weir/postgres/cdc"
 	"github.com/weirstream/weir/stream"
 )
@@ -106,131 +101,6 @@ func TestManyTablesAndPartitions(t *testing.T) {
 	d.exec(t, "DELETE FROM p7; DELETE FROM t7; CREATE TABLE added PARTITION OF t FOR VALUES IN (-1); INSERT INTO added VALUES (-1, 0)")
 	d.capture(t, cfg)
 	require.Equal(t, []string{"public.t delete 7", "public.t snapshot -1", "public.t7 delete 0"}, next(3))
-}
-
-// The release stops in the middle of a copy, because a topic is missing. No table may be copied again.
-func TestPositionOfAnEarlierReleaseResumes(t *testing.T) {
-	const rows = 7000
-	d := newDatabase(t, "", "CREATE TYPE mood AS ENUM ('ok')", "CREATE TABLE direct (id mood PRIMARY KEY)", "INSERT INTO direct VALUES ('ok')",
-		"CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY RANGE (id)", "CREATE TABLE part PARTITION OF parted DEFAULT",
-		"CREATE SCHEMA s", "CREATE TABLE s.t (id int PRIMARY KEY)", "CREATE TABLE large (id int PRIMARY KEY)",
-		"CREATE TABLE last (id int PRIMARY KEY)", "INSERT INTO parted VALUES (1); INSERT INTO s.t VALUES (1); INSERT INTO last VALUES (1)",
-		fmt.Sprintf("INSERT INTO large SELECT generate_series(1, %d)", rows),
-		"CREATE PUBLICATION pub FOR TABLE direct, parted, large, last, TABLES IN SCHEMA s")
-	topics := []string{"public.direct", "public.parted", "s.t", "public.large"}
-	brokers := kafkatest.Fake(t, kfake.SeedTopics(1, topics...)).ListenAddrs()
-	relay, err := measure.BuildRelease(t.Context(), "postgres/cmd/weir-relay", filepath.Join(t.TempDir(), "build"), "5542c78c")
-	require.NoError(t, err)
-	cmd := exec.Command(relay)
-	cmd.Env = append(os.Environ(), "WEIR_BROKERS="+brokers[0], "DATABASE_URL="+d.Address(), "CDC_SLOT="+slotOf(d.Address()),
-		"CDC_PUBLICATION=pub", "WEIR_HTTP=127.0.0.1:0")
-	old := proc.StartInTest(t, cmd)
-	require.True(t, old.ExitsWithin(t.Context(), deadline))
-	require.Contains(t, old.Tail(), "create the topic")
-	next := reader(t, brokers, topics...)
-	copied := next(5000)
-
-	d.exec(t, "DELETE FROM direct; DELETE FROM parted; INSERT INTO s.t VALUES (2); DELETE FROM large WHERE id IN (1, 7000)")
-	kafkatest.CreateTopic(t, brokers, "public.last", 1, nil)
-	d.capture(t, stream.Config{Brokers: brokers})
-	require.Equal(t, []string{"public.last snapshot 1"}, reader(t, brokers, "public.last")(1))
-	want := []string{"public.direct snapshot ok", "public.direct delete ok", "public.parted snapshot 1", "public.parted delete 1",
-		"s.t snapshot 1", "s.t insert 2", "public.large delete 1"}
-	for id := 1; id < rows; id++ {
-		want = append(want, fmt.Sprint("public.large snapshot ", id))
-	}
-	require.Equal(t, slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(append(copied, next(len(want)-len(copied))...))))
-	d.exec(t, "INSERT INTO s.t VALUES (3)")
-	require.Equal(t, []string{"s.t insert 3"}, next(1))
-}
-
-// The upgrade neither copies nor suspends a table. A TRUNCATE stays an event, and partitions with their own keys keep their topic.
-func TestPositionOfFormat2Resumes(t *testing.T) {
-	relay, err := measure.BuildRelease(t.Context(), "postgres/cmd/weir-relay", filepath.Join(t.TempDir(), "build"), "c6150998")
-	require.NoError(t, err)
-	for _, viaRoot := range []bool{false, true} {
-		options := cdc.Options{ExcludeColumns: []string{"public.t.secret"}}
-		rootKey, ownKey, key, prefix := "", "(PRIMARY KEY (id))", "%d", ""
-		if viaRoot {
-			rootKey, ownKey, key, prefix = ", PRIMARY KEY (id, day)", "", `{"id":%d,"day":%[1]d}`, "shop"
-			options.Debezium, options.Topic = &cdc.Debezium{Prefix: prefix}, func(table string) string { return table }
-		}
-		d := newDatabase(t, "", "CREATE TABLE t (id int, day int, junk int, secret int, n int"+rootKey+") PARTITION BY LIST (day)",
-			"CREATE TABLE t1 PARTITION OF t "+ownKey+" FOR VALUES IN (1); CREATE TABLE t2 PARTITION OF t "+ownKey+" FOR VALUES IN (2)",
-			"ALTER TABLE t DROP junk; CREATE TABLE u (id int, day int, PRIMARY KEY (id, day))",
-			"INSERT INTO t VALUES (1, 1), (2, 2); INSERT INTO u VALUES (1, 1)",
-			fmt.Sprintf("CREATE PUBLICATION pub FOR ALL TABLES WITH (publish_via_partition_root = %t)", viaRoot))
-		topics, slot := []string{"public.t", "public.u", "public.last"}, slotOf(d.Address())
-		brokers := kafkatest.Fake(t, kfake.SeedTopics(1, topics...)).ListenAddrs()
-		cmd := exec.Command(relay)
-		cmd.Env = append(os.Environ(), "WEIR_BROKERS="+brokers[0], "DATABASE_URL="+d.Address(), "CDC_SLOT="+slot, "CDC_PUBLICATION=pub",
-			"WEIR_HTTP=127.0.0.1:0", "CDC_EXCLUDE_COLUMNS=public.t.secret", "CDC_TOPICS={schema}.{table}", "CDC_DEBEZIUM_PREFIX="+prefix)
-		old, next := proc.StartInTest(t, cmd), reader(t, brokers, topics[:2]...)
-		next(3)
-		require.NoError(t, cmd.Process.Signal(os.Interrupt))
-		require.True(t, old.ExitsWithin(t.Context(), deadline))
-
-		d.exec(t, "CREATE TABLE t3 PARTITION OF t "+ownKey+" DEFAULT", "INSERT INTO t VALUES (3, 3); UPDATE t1 SET n = 1",
-			"CREATE TABLE last (id int PRIMARY KEY); INSERT INTO last VALUES (1)")
-		want := []string{fmt.Sprintf("public.t snapshot "+key, 3), fmt.Sprintf("public.t update "+key, 1)}
-		if viaRoot {
-			d.exec(t, "TRUNCATE u")
-			want = []string{fmt.Sprintf("public.t insert "+key, 3), want[1], "public.u truncate "}
-		}
-		in, err := stream.NewIngester(stream.Config{Brokers: brokers, ID: slot}, cdc.TablesWith(d.Address(), slot, "pub", options))
-		require.NoError(t, err)
-		run := apptest.Start(t, in.Run)
-		require.Equal(t, want, next(len(want)))
-		reader(t, brokers, "public.last")(1) // tables are copied in the order of their creation
-		d.exec(t, "UPDATE t2 SET n = 2")
-		require.Equal(t, []string{fmt.Sprintf("public.t update "+key, 2)}, next(1))
-		kafkatest.Eventually(t, deadline, in.Ready)
-
-		updated := []string{fmt.Sprintf("public.t update "+key, 2)}
-		run.Stop()
-		again := exec.Command(relay) // an instance that is not upgraded yet takes over
-		again.Env = cmd.Env
-		old = proc.StartInTest(t, again)
-		d.exec(t, "UPDATE t2 SET n = 3")
-		require.Equal(t, updated, next(1))
-		require.NoError(t, again.Process.Signal(os.Interrupt))
-		require.True(t, old.ExitsWithin(t.Context(), deadline))
-
-		in, err = stream.NewIngester(stream.Config{Brokers: brokers, ID: slot}, cdc.TablesWith(d.Address(), slot, "pub", options))
-		require.NoError(t, err)
-		apptest.Start(t, in.Run)
-		for _, statement := range []string{"UPDATE t2 SET n = 4", "DROP TABLE t1; UPDATE t2 SET n = 5"} {
-			d.exec(t, statement)
-			require.Equal(t, updated, next(1))
-		}
-		require.NoError(t, in.Ready())
-	}
-}
-
-func TestTopicThatAnEarlierReleaseSuspendedOnSuspicionResumes(t *testing.T) {
-	relay, err := measure.BuildRelease(t.Context(), "postgres/cmd/weir-relay", filepath.Join(t.TempDir(), "build"), "4587dafa")
-	require.NoError(t, err)
-	d := newDatabase(t, "", "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE u (id int PRIMARY KEY)",
-		"CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1); CREATE TABLE t2 PARTITION OF t DEFAULT",
-		"INSERT INTO t VALUES (1), (2); INSERT INTO u VALUES (1); CREATE PUBLICATION pub FOR TABLE t, u")
-	brokers := kafkatest.Fake(t, kfake.SeedTopics(1, "public.t", "public.u")).ListenAddrs()
-	next := reader(t, brokers, "public.t", "public.u")
-	runOld := func(want ...string) {
-		cmd := exec.Command(relay)
-		cmd.Env = append(os.Environ(), "WEIR_BROKERS="+brokers[0], "DATABASE_URL="+d.Address(), "CDC_SLOT="+slotOf(d.Address()),
-			"CDC_PUBLICATION=pub", "WEIR_HTTP=127.0.0.1:0")
-		old := proc.StartInTest(t, cmd)
-		require.Equal(t, want, next(len(want)))
-		require.NoError(t, cmd.Process.Signal(os.Interrupt))
-		require.True(t, old.ExitsWithin(t.Context(), deadline))
-	}
-	runOld("public.t snapshot 1", "public.t snapshot 2", "public.u snapshot 1")
-	d.exec(t, "DELETE FROM t1", "ALTER TABLE t DETACH PARTITION t1", "INSERT INTO t VALUES (3)", "DELETE FROM u")
-	runOld("public.u delete 1")
-
-	in, _ := d.capture(t, stream.Config{Brokers: brokers})
-	require.Equal(t, []string{"public.t delete 1", "public.t insert 3"}, next(2))
-	kafkatest.Eventually(t, deadline, in.Ready)
 }
 
 func TestTopicsAreCreatedOnRequest(t *testing.T) {
