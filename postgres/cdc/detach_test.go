@@ -1,7 +1,6 @@
 package cdc
 
 import (
-	"encoding/json"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -33,23 +32,6 @@ func TestDeletesBeforeAPendingDetach(t *testing.T) {
 	require.NoError(t, p.catchUp())
 	require.NoError(t, report.Commit(t.Context()))
 	require.NoError(t, <-detached)
-	p.expect("t delete 1")
-}
-
-func TestDetachWhileUpgradingFromFormat1(t *testing.T) {
-	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id)", "CREATE TABLE t1 PARTITION OF t DEFAULT",
-		"INSERT INTO t VALUES (1)", "CREATE PUBLICATION pub FOR ALL TABLES")
-	p.expect(`t snapshot 1 {"id":1}`)
-	p.crash()
-	old, err := decodePosition(p.position)
-	require.NoError(t, err)
-	old.Format = 1
-	for _, s := range old.Tables {
-		s.Root, s.Shape, s.Labels, s.File, s.Altered = 0, 0, nil, 0, 0
-	}
-	p.position, err = json.Marshal(&old)
-	require.NoError(t, err)
-	p.exec("DELETE FROM t", "ALTER TABLE t DETACH PARTITION t1")
 	p.expect("t delete 1")
 }
 

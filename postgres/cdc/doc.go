@@ -50,8 +50,6 @@
 // aligned with the log by transaction IDs. The exact snapshot of a replication slot, which the outbox uses, would wait for each open
 // transaction in the cluster, and the log would have to wait for the whole copy.
 //
-// The position of [Tables] has format 3. A source that began with format 1 or 2 writes format 2 until a drift suspends a topic.
-//
 // The source reads at most 8 MiB ahead, and sends status updates while it waits for Kafka, so wal_sender_timeout does not end its
 // connection. It decodes pgoutput itself, because pgconn's message API cannot send those while another goroutine reads, and
 // jackc/pglogrepl has no tagged release. An idle publication retains no WAL, because the source commits and confirms the server's

@@ -14,22 +14,23 @@ import (
 func TestPositionFormatsAreStable(t *testing.T) {
 	const (
 		start  = `"system":"7","timeline":2,"slot":"s","client":"C","lsn":"1/A0","commit":"1/B0","changes":5,"stops":1,`
-		orders = `"tables":{"16384":{"t":"orders","k":["id"],"n":[1],"f":["i"],"a":"cd","m":9,"p":"ab",`
+		orders = `"tables":{"16384":{"t":"orders","k":["id"],"n":[1],"f":["i"],"a":"cd","m":9,`
 		outbox = `{"format":1,` + start + `"outbox":{"drained":true,"membership":9,"seqs":"AQM=","newest":"2024-01-02T03:04:05Z"}}`
-		tables = `{"format":2,` + start + `"behind":{"orders":{"lsn":"1/10","commit":"1/10","changes":2}},"cursors":{"16384":["42"]},` +
+		tables = start + `"behind":{"orders":{"lsn":"1/10","commit":"1/10","changes":2}},"cursors":{"16384":["42"]},` +
 			`"excluded":{"16384":[{"e":"public.t.c","n":2,"a":["c","d"],"d":"1/20"}]},` +
 			orders + `"r":3,"s":4,"d":5,"x":6,"e":{"16390":"e1/ab"},"rk":["key"],"enc":"f","kf":["id"],` +
-			`"copy":"first","removed":"2/0","moved":7}}}`
-		drifted = `{"format":3,` + start + `"truncates":true,"distinct":["orders"],` +
-			`"layouts":{"16384":{"o":{"w":2,"v":1,"m":9},"n":{"w":4,"d":[2],"h":[3],"v":2,"m":9},"s":"1/20"}},` +
+			`"copy":"first","removed":"2/0","moved":7,"p":"ab"}}}`
+		drifts = `"layouts":{"16384":{"o":{"w":2,"v":1,"m":9},"n":{"w":4,"d":[2],"h":[3],"v":2,"m":9},"s":"1/20"}},` +
 			`"drifts":{"orders":{"at":"1/30","cause":"c","truncate":true}},` + orders + `"w":4,"v":5,"kx":6,"rf":"ef","ps":{"16390":[7,8]}}}}`
 	)
 	for stored, want := range map[string]string{
-		outbox: outbox, tables: tables, drifted: drifted,
-		`{"format":1,` + start + orders + `"copy":"first","after":["42"],"removed":"2/0"}}}`: `{"format":1,` + start +
-			`"cursors":{"16384":["42"]},` + orders + `"copy":"first","removed":"2/0"}}}`,
+		outbox: outbox,
+		`{"format":1,` + start + orders + `"p":"ab","copy":"first","after":["42"],"removed":"2/0"}}}`: `{"format":3,` + start +
+			`"cursors":{"16384":["42"]},` + orders + `"copy":"first","removed":"2/0","p":"ab"}}}`,
+		`{"format":2,` + tables: `{"format":3,` + tables,
+		`{"format":3,` + start + `"truncates":true,"distinct":["orders"],` + drifts: `{"format":3,` + start + `"truncates":true,` + drifts,
 	} {
-		p, err := decodePosition([]byte(stored))
+		p, err := decodePosition([]byte(stored), &Options{})
 		require.NoError(t, err)
 		require.Equal(t, lsn(1<<32|0xA0), p.LSN)
 		encoded, err := p.encode()
@@ -69,7 +70,7 @@ func TestLargestBatchOfScatteredEventsFitsIntoThePosition(t *testing.T) {
 	p := position{Outbox: &outboxState{Seqs: encodeSeqs(slices.Clone(seqs))}}
 	encoded, err := p.encode()
 	require.NoError(t, err)
-	require.LessOrEqual(t, len(encoded), 64<<10, "Ingest would split it into pieces, which a reader of format 1 does not know")
+	require.LessOrEqual(t, len(encoded), 64<<10, "Ingest would write it in pieces, with each batch")
 	got, err := decodeSeqs(p.Outbox.Seqs)
 	require.NoError(t, err)
 	require.Equal(t, slices.Sorted(slices.Values(seqs)), got)

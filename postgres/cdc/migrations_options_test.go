@@ -70,7 +70,7 @@ func (h *history) secretColumn() string {
 
 // changeSecret renames or drops the excluded column of a table, if the source has seen it.
 func (h *history) changeSecret(m *modelTable) {
-	stored, err := decodePosition(h.position)
+	stored, err := decodePosition(h.position, &h.source.options)
 	require.NoError(h.t, err)
 	for _, name := range h.query(`SELECT attname::text FROM pg_attribute WHERE attrelid = to_regclass($1) AND attrelid = ANY ($2)
 		AND starts_with(attname, $3)`, m.name, slices.Collect(maps.Keys(stored.Excluded)), secretName) {

@@ -8,15 +8,11 @@ import (
 	"github.com/weirstream/weir/internal/runtime/ingest"
 )
 
-// Formats of the position. Format 2 added Behind and Cursors, without which a reader would lose changes. Format 3 added Drifts
-// and Layouts, without which it would resume a topic with wrong rows, or publish an excluded column.
-//
-// A source that began with an earlier format keeps the number 2 until a drift suspends a topic, so that an instance of its earlier version
-// can take over during a rolling upgrade. That instance erases the fields of format 3, and the next one starts as after any upgrade.
+// The formats in which the sources write their positions. A number increases if a reader of the previous one would lose changes, or
+// publish wrong ones.
 const (
-	outboxFormat  = 1
-	rollingFormat = 2
-	tablesFormat  = 3
+	outboxFormat = 1
+	tablesFormat = 3
 )
 
 // maxTablesBytes limits catalogState. It leaves room for what suspensions, copies and removals add, which cannot be refused.
@@ -35,10 +31,8 @@ type position struct {
 
 	Checked uint32 `json:"checked,omitempty"` // the last inspection saw all transactions with lower IDs; 0 if unknown
 
-	// Truncates acts as Debezium.Truncates for a source that began with format 1 or 2.
+	// Truncates acts as Debezium.Truncates. See position.upgrade.
 	Truncates bool `json:"truncates,omitempty"`
-	// Distinct lists the topics whose tables are assumed to have distinct keys. Only version 4587dafa reads it, and suspends the others.
-	Distinct []string `json:"distinct,omitempty"`
 
 	Outbox *outboxState `json:"outbox,omitempty"`
 
@@ -74,15 +68,13 @@ type tableState struct {
 	KeyForms   []string `json:"f,omitempty"` // see keyColumn.form
 	Attachment string   `json:"a,omitempty"` // see table.Attachment
 	Membership uint32   `json:"m"`           // see table.Membership
-	Partitions string   `json:"p,omitempty"` // see table.Partitions
 
-	// Format 1 lacks these fields.
+	// In the next two groups of fields, zero can mean unknown until the table has been inspected.
 	Root    uint32 `json:"r,omitempty"` // see table.Root
 	Shape   uint32 `json:"s,omitempty"` // see table.shape
 	File    uint32 `json:"d,omitempty"` // see table.File
 	Altered uint32 `json:"x,omitempty"` // see table.Altered
 
-	// Formats 1 and 2 lack these fields.
 	Width      int                  `json:"w,omitempty"`  // see layout.Width
 	Values     uint32               `json:"v,omitempty"`  // see table.valueForms
 	KeyAltered uint32               `json:"kx,omitempty"` // see index.altered
@@ -97,12 +89,16 @@ type tableState struct {
 	// KeyFields are the names in a key of Debezium's format. They survive a rename, so that later records replace earlier ones.
 	KeyFields []string `json:"kf,omitempty"`
 
-	Copy  copyMode `json:"copy,omitempty"`
-	After []string `json:"after,omitempty"` // where format 1 has the cursor
+	Copy copyMode `json:"copy,omitempty"`
 
 	Removed lsn    `json:"removed,omitempty"` // set when the table has left the topic, which gets no changes of it after this
 	MovedBy uint32 `json:"moved,omitempty"`   // the transaction that attached or detached it, if that gave it another topic
+
+	formerTableState
 }
+
+// knowsDefinition reports whether Root, Shape, File and Altered are known.
+func (s *tableState) knowsDefinition() bool { return s.Shape != 0 }
 
 // copyMode says whether a table still needs a snapshot.
 type copyMode string
@@ -125,19 +121,15 @@ type outboxState struct {
 	Newest time.Time `json:"newest,omitzero"` // their greatest created_at
 }
 
-func decodePosition(data []byte) (p position, err error) {
+// decodePosition decodes the position of a source with the given options.
+func decodePosition(data []byte, options *Options) (p position, err error) {
 	if err := json.Unmarshal(data, &p); err != nil || p.Format < 1 || hasNil(p.Tables) || hasNil(p.Behind) {
 		return p, stop("the position in Kafka, %.80q, was not written by package cdc; give each source its own Config.ID", data)
 	}
 	if p.Format > tablesFormat {
 		return p, stop("the position in Kafka has format %d, which needs a later version of Weir", p.Format)
 	}
-	for oid, state := range p.Tables {
-		if state.After != nil {
-			p.setCursor(oid, state.After)
-			state.After = nil
-		}
-	}
+	p.upgrade(options)
 	return p, nil
 }
 

@@ -68,7 +68,6 @@ type table struct {
 	// DETACH PARTITION, SET SCHEMA and SET UNLOGGED change permanently. SET UNLOGGED is indistinguishable from other table rewrites.
 	Attachment string
 	Links      string // the input of that hash after the file
-	Partitions string // a hash of a partitioned table's partitions, their attachments and their files
 
 	digest [sha256.Size]byte // of the fields above
 

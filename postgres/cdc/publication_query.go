@@ -9,7 +9,7 @@ const tableVersion = `concat_ws('/', c.xmin, (SELECT sum(xmin::text::bigint) FRO
 	(SELECT sum(xmin::text::bigint) FROM pg_index WHERE indrelid = c.oid))`
 
 // tablesQuery returns a table of publication $1 as JSON per row. $2 says whether the server is PostgreSQL 18 or later, and $3 whether
-// partitions keep their own names. Positions store Membership, Attachment and Partitions, so another formula would copy all tables again.
+// partitions keep their own names. Positions store Membership and Attachment, so another formula would copy all tables again.
 const tablesQuery = `
 WITH RECURSIVE p AS (
 	SELECT x.oid, puballtables, pubviaroot, coalesce(to_jsonb(x) ->> 'pubgencols' = 's', false) AS generated,
@@ -38,8 +38,7 @@ SELECT json_build_object('OID', c.oid::bigint, 'SQLName', format('%I.%I', n.nspn
 		LEFT JOIN pg_attribute ON attrelid = partrelid AND attnum = k WHERE partrelid = ANY (lineage) AND partrelid <> c.oid),
 	'Attributes', (SELECT json_build_object('w', c.relnatts, 'd', json_agg(attnum ORDER BY attnum) FILTER (WHERE attisdropped),
 		'v', sum(xmin::text::bigint) % 4294967296) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0),
-	'Partitions', CASE c.relkind WHEN 'p' THEN left(leaves.hash, 8) END, 'Tree', tree::bigint[],
-	'Files', CASE c.relkind WHEN 'p' THEN leaves.files END, 'NotFull', leaves.not_full,
+	'Tree', tree::bigint[], 'Files', CASE c.relkind WHEN 'p' THEN leaves.files END, 'NotFull', leaves.not_full,
 	'Obstacles', CASE WHEN leaves.not_full IS NOT NULL OR leaves.unlogged THEN (` + obstaclesQuery + `) END)::text
 FROM p, (SELECT oid, bool_or(through_parent) AS through_parent FROM included GROUP BY oid) published
 JOIN pg_class c ON c.oid = published.oid JOIN pg_namespace n ON n.oid = c.relnamespace,
@@ -66,9 +65,7 @@ LATERAL (SELECT json_agg(json_build_object('Name', attname, 'Type', atttypid::bi
 	FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND CASE WHEN own.prattrs IS NULL
 		THEN attgenerated = '' OR attgenerated = 's' AND p.generated
 		ELSE attnum = ANY (own.prattrs::int2[]) AND (attgenerated = '' OR $2) END) cols,
-LATERAL (SELECT encode(sha256(string_agg(concat_ws('/', l.oid, l.relfilenode,
-			(SELECT max(xmin::text) FROM pg_inherits WHERE inhrelid = l.oid)), ',' ORDER BY l.oid)::bytea), 'hex') AS hash,
-		json_agg(ARRAY[l.oid, l.relfilenode]::bigint[] ORDER BY l.oid) AS files, bool_or(l.relpersistence <> 'p') AS unlogged,
+LATERAL (SELECT json_agg(ARRAY[l.oid, l.relfilenode]::bigint[] ORDER BY l.oid) AS files, bool_or(l.relpersistence <> 'p') AS unlogged,
 		array_agg(l.oid::regclass::text ORDER BY l.oid) FILTER (WHERE l.reltoastrelid <> 0 AND l.relreplident <> 'f') AS not_full
 	FROM pg_class l WHERE l.relkind = 'r' AND l.oid = ANY (tree)) leaves
 WHERE CASE WHEN through_parent THEN c.relkind IN ('r', 'f') AND NOT p.pubviaroot

@@ -153,7 +153,7 @@ func TestRemediesForTheOutbox(t *testing.T) {
 	p.expectKeys("e")
 
 	p.crash()
-	corrupt, err := decodePosition(p.position)
+	corrupt, err := decodePosition(p.position, &p.source.options)
 	require.NoError(t, err)
 	corrupt.Outbox.Seqs = []byte{0x80}
 	p.position, _ = corrupt.encode()

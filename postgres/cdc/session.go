@@ -54,7 +54,7 @@ type session struct {
 func (s *session) open(ctx context.Context, stored []byte) (err error) {
 	s.pos = position{Slot: s.slot, Client: s.client}
 	if len(stored) > 0 {
-		if s.pos, err = decodePosition(stored); err != nil {
+		if s.pos, err = decodePosition(stored, &s.options); err != nil {
 			return err
 		}
 		if s.pos.Slot != s.slot {

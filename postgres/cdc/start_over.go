@@ -133,7 +133,7 @@ func (s *session) checkProgress(ctx context.Context, p tablehooks.Progress) erro
 	if err != nil || len(stored) == 0 {
 		return err
 	}
-	if s.pos, err = decodePosition(stored); err != nil {
+	if s.pos, err = decodePosition(stored, &s.options); err != nil {
 		return err
 	}
 	if slot == nil {

@@ -3,7 +3,6 @@ package cdc
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,28 +39,14 @@ func statesOf(parts []part) map[uint32]partState {
 // earlierParts returns the parts that a table had at the last inspection, or nil if they have changed in an unknown way.
 func (t *table) earlierParts(state *tableState) map[uint32]partState {
 	switch {
-	case !t.Partitioned && state.File == 0: // format 1
+	case !t.Partitioned && state.File == 0: // unknown
 		return statesOf(t.Parts)
 	case !t.Partitioned: // compareMembership checks the link
 		return map[uint32]partState{t.OID: {state.File, t.Parts[0].Link}}
 	case len(state.Parts) > 0:
 		return maps.Clone(state.Parts)
-	case state.Partitions == "":
-		return statesOf(nil)
 	}
-	// Formats 1 and 2 have only the hash. New partitions come last.
-	hash, separator := sha256.New(), ""
-	for _, p := range t.Parts {
-		if p.File == 0 {
-			continue
-		}
-		hash.Write(fmt.Appendf(nil, "%s%d/%d/%d", separator, p.OID, p.File, p.Link))
-		separator = ","
-		if fmt.Sprintf("%.4x", hash.Sum(nil)) == state.Partitions {
-			return statesOf(slices.DeleteFunc(slices.Clone(t.Parts), func(o part) bool { return o.OID > p.OID && o.File != 0 }))
-		}
-	}
-	return nil
+	return state.partsFromHash(t)
 }
 
 // partChanges are the changes of a table's parts that a copy repairs.

@@ -51,11 +51,7 @@ func (f *tablesFeed) open(ctx context.Context) error {
 	if f.pos.Outbox != nil {
 		return stop("the position in Kafka belongs to cdc.Outbox; give each source its own Config.ID and slot")
 	}
-	if f.pos.Format == 0 || f.pos.Format == tablesFormat {
-		f.pos.Format = tablesFormat
-	} else {
-		f.pos.Format, f.pos.Truncates = rollingFormat, f.options.Debezium != nil
-	}
+	f.pos.Format = tablesFormat
 	if f.pos.Tables == nil {
 		f.pos.Tables = map[uint32]*tableState{}
 	}

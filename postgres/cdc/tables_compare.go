@@ -20,8 +20,8 @@ const (
 func (f *tablesFeed) compareRows(ctx context.Context, t *table, state *tableState) {
 	republished := f.compareMembership(ctx, t, state)
 	parts := f.compareParts(ctx, t, state)
-	reshaped := state.Shape != 0 && state.Shape != t.shape()
-	converted := parts.rewritten && state.Shape != 0 && state.Altered != t.Altered
+	reshaped := state.knowsDefinition() && state.Shape != t.shape()
+	converted := parts.rewritten && state.knowsDefinition() && state.Altered != t.Altered
 	// Converting a column creates its indexes again. No trace tells whether the statement had a USING clause.
 	keyRetyped := state.KeyAltered != 0 && state.KeyAltered != t.key.altered() && state.KeyIndex != t.key.OID
 	if parts.replaced && keyRetyped {
@@ -72,8 +72,8 @@ func (f *tablesFeed) willCopy(txn *transaction, t *table) bool {
 func (f *tablesFeed) compareMembership(ctx context.Context, t *table, state *tableState) bool {
 	relisted := state.Membership != t.Membership
 	relinked := state.Attachment != t.Attachment && state.Attachment != t.attachmentWith(state.File)
-	// Format 1 lacks the file, so a rewrite looks like a new link.
-	wasAway := relinked && state.Shape != 0 && state.Attachment != "" && t.Attachment != ""
+	// If the file is unknown, a rewrite looks like a new link.
+	wasAway := relinked && state.knowsDefinition() && state.Attachment != "" && t.Attachment != ""
 	switch {
 	case wasAway, state.Removed != 0:
 		f.noteDrift(t.topic, tableWasAway, t.SQLName)

@@ -104,7 +104,6 @@ func (f *tablesFeed) reviewDrifts() {
 		switch d, exists := f.pos.Drifts[t.topic]; {
 		case d.isProven():
 			f.holdBack(t, d.problem(t.topic))
-			f.pos.Format = tablesFormat // a reader of format 2 would resume the topic
 		case exists && !t.stillCauses(d):
 			f.warn(t, d.problem(t.topic))
 		}

@@ -162,8 +162,8 @@ func (f *tablesFeed) retireTables() (found bool) {
 		if t != nil && t.topic == state.Topic {
 			continue
 		}
-		// Format 1 lacks Shape and Root.
-		if state.Removed == 0 && (t == nil || t.Root != state.Root || state.Shape == 0 && t.Attachment != state.Attachment) {
+		hasLeft := t == nil || t.Root != state.Root || !state.knowsDefinition() && t.Attachment != state.Attachment
+		if state.Removed == 0 && hasLeft {
 			if state.Removed, found = f.published.readAt, true; t != nil {
 				state.MovedBy = t.Reparented
 			}
@@ -221,12 +221,12 @@ func (f *tablesFeed) track(ctx context.Context, t *table) error {
 		f.compareRows(ctx, t, state)
 	}
 	state.KeyNumbers, state.KeyForms, state.Removed, state.MovedBy = t.key.numbers(), t.keyForms(), 0, 0
-	state.Membership, state.Attachment, state.Partitions, state.Root = t.Membership, t.Attachment, t.Partitions, t.Root
+	state.Membership, state.Attachment, state.Root = t.Membership, t.Attachment, t.Root
 	state.Shape, state.File, state.Altered, state.Labels = t.shape(), t.File, t.Altered, f.published.labelForms(t)
 	state.Width, state.Values = t.Attributes.Width, t.valueForms(t.Attributes.Width)
 	state.KeyAltered, state.KeyIndex, state.Filter, state.Checked = t.key.altered(), t.key.OID, t.Filter, nil
 	if t.Partitioned {
-		state.Parts = statesOf(t.Parts)
+		state.Parts, state.formerTableState = statesOf(t.Parts), formerTableState{}
 	}
 	if state.Encoding, state.Renamed = t.encoding(f.options.Debezium), nil; !slices.Equal(state.Key, t.key.names()) {
 		state.Renamed = t.key.names()

@@ -26,7 +26,6 @@ func (f *tablesFeed) checkSharedTopics(ctx context.Context) {
 			byTopic[t.topic] = append(byTopic[t.topic], t)
 		}
 	}
-	f.pos.Distinct = nil
 	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
 		tables := byTopic[topic]
 		i := slices.IndexFunc(tables, func(t *table) bool { return !t.isDistinctFrom(tables[0]) })
@@ -35,7 +34,6 @@ func (f *tablesFeed) checkSharedTopics(ctx context.Context) {
 		}
 		problem := collisionError(tables[0], tables[max(i, 1)])
 		if f.compareSharedKeys(ctx, tables, problem, isSampleDue) {
-			f.pos.Distinct = append(f.pos.Distinct, topic)
 			f.warn(tables[0], problem)
 		}
 	}

@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"bytes"
+	"encoding/json"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,7 +14,7 @@ func upgraded(t *testing.T, setup string) *pipeline {
 	p.position = bytes.Replace(p.position, []byte(`"format":3`), []byte(`"format":2`), 1)
 	p.with(func(o *Options) { o.DistinctKeys = nil })
 	require.NoError(t, p.catchUp())
-	require.Contains(t, string(p.position), `"format":2`)
+	require.Contains(t, string(p.position), `"format":3`)
 	p.crash()
 	return p
 }
@@ -46,10 +47,39 @@ func TestUpgradedSourceSuspendsPartitionsWhoseKeysCollide(t *testing.T) {
 		p.crash()
 	}
 	require.Len(t, p.records, 2)
-	require.Contains(t, string(p.position), `"format":3`)
 	p.exec("DELETE FROM t2 WHERE id = 5") // its tombstone would remove the other row
 	p.with(func(o *Options) { o.DistinctKeys = []string{"t", "new"} }).expectProblem("have had the same key")
 	mapToNewTopic(p)
 	p.expectEqual()
 	startOver(p)
+}
+
+func TestDetachWhileUpgradingFromFormat1(t *testing.T) {
+	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id)", "CREATE TABLE t1 PARTITION OF t DEFAULT",
+		"INSERT INTO t VALUES (1)", "CREATE PUBLICATION pub FOR ALL TABLES")
+	p.expect(`t snapshot 1 {"id":1}`)
+	p.crash()
+	old, err := decodePosition(p.position, &p.source.options)
+	require.NoError(t, err)
+	old.Format = 1
+	for _, s := range old.Tables {
+		s.Root, s.Shape, s.Labels, s.File, s.Altered = 0, 0, nil, 0, 0
+	}
+	p.position, err = json.Marshal(&old)
+	require.NoError(t, err)
+	p.exec("DELETE FROM t", "ALTER TABLE t DETACH PARTITION t1")
+	p.expect("t delete 1")
+}
+
+// The source has written the current format before the TRUNCATE, so only its position can say that consumers expect the event.
+func TestSourceThatBeganBeforeFormat3KeepsItsTruncateEvents(t *testing.T) {
+	for format, want := range map[string][]string{"1": {"t t null null"}, "2": {"t t null null"}, "3": nil} {
+		p := captured(t, simpleTable+"; CREATE PUBLICATION pub FOR ALL TABLES", inDebeziumFormat)
+		p.position = bytes.Replace(p.position, []byte(`"format":3`), []byte(`"format":`+format), 1)
+		p.expect()
+		require.Contains(t, string(p.position), `"format":3`)
+		p.crash()
+		p.exec("TRUNCATE t")
+		require.Equal(t, want, p.events(), "format %s", format)
+	}
 }
