@@ -298,23 +298,17 @@ func TestOrderedProjectionListsOldEventsOnce(t *testing.T) {
 	require.Equal(t, "alice1 bob1 bob2", b.journal("journal"))
 }
 
-// Version c6150998 waits for no transaction, and keeps the row of the position 10 s behind the clock.
-func TestOrderedProjectionAlternatesWithAnEarlierVersion(t *testing.T) {
+// Version c6150998 waits for no transaction, and leaves the row of the position 10 s behind the clock.
+func TestOrderedProjectionContinuesFromAPositionThatLags(t *testing.T) {
 	b := newBank(t, journalTable("journal"))
-	earlier := func(r ...record) {
-		require.NoError(t, b.consumer(journal("journal")).apply(r...))
-		b.exec(`INSERT INTO weir_projections AS p (projection, aggregate, tenant, key, version)
-			SELECT 'journal', 'account', '', '', (extract(epoch FROM min(recorded_at)) - 10) * 1e6 FROM weir_events
-			ON CONFLICT (projection, aggregate, tenant, key) DO UPDATE SET version = greatest(p.version, excluded.version)`)
-	}
 	for range 3 {
 		b.deposits(alice, 1)
 		b.deposits(bob, 1)
 	}
 	r := b.outboxRecords()
-	earlier(r[1]) // as if alice's transaction were still open
-	require.NoError(t, b.consumer(ordered(journal("journal"))).apply(r[2]))
-	earlier(r[3])
+	require.NoError(t, b.consumer(journal("journal")).apply(r[1])) // as if alice's transaction were still open
+	b.exec(`INSERT INTO weir_projections (projection, aggregate, tenant, key, version)
+		SELECT 'journal', 'account', '', '', (extract(epoch FROM min(recorded_at)) - 10) * 1e6 FROM weir_events`)
 	require.NoError(t, b.consumer(ordered(journal("journal"))).apply(r...))
 	require.Equal(t, "bob1 alice1 alice2 bob2 alice3 bob3", b.journal("journal"))
 }

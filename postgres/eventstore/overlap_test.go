@@ -123,28 +123,6 @@ func TestOrderedProjectionWaitsOnlyForEventsThatMayComeFirst(t *testing.T) {
 	require.Equal(t, "bob1 bob2", b.journal("journal"))
 }
 
-// A writer of version c6150998 takes no lock on weir_events before its INSERT.
-func TestOrderedProjectionWaitsForAWriterOfAnEarlierVersion(t *testing.T) {
-	eventstore.ReportWaitsAtOnce(t)
-	b := newBank(t, journalTable("journal"))
-	slow := b.begin()
-	b.claim(unannounced{slow}, alice)
-	b.claim(nil, bob)
-	c, ofBob := b.consumer(ordered(journal("journal"))), b.outboxRecords()
-	require.ErrorContains(t, c.apply(ofBob...), waiting)
-	require.NoError(t, slow.Commit(b.ctx))
-	require.NoError(t, c.apply(ofBob...))
-	require.Equal(t, "alice1 bob1", b.journal("journal"))
-}
-
-// unannounced is a transaction that omits LOCK statements.
-type unannounced struct{ pgx.Tx }
-
-func (tx unannounced) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
-	b.QueuedQueries = slices.DeleteFunc(b.QueuedQueries, func(q *pgx.QueuedQuery) bool { return strings.HasPrefix(q.SQL, "LOCK") })
-	return tx.Tx.SendBatch(ctx, b)
-}
-
 func TestCommandIsVisibleAsOpenBeforeItsEventsHaveATime(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, eventstore.Schema, `CREATE FUNCTION check_lock() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 			ASSERT EXISTS (SELECT FROM pg_locks WHERE pid = pg_backend_pid() AND relation = 'weir_events'::regclass AND mode = 'RowExclusiveLock');

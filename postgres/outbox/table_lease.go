@@ -79,9 +79,9 @@ func (t *table) acquireLease(ctx context.Context) (taken takeover, ok bool, err 
 	return taken, ok, nil
 }
 
-// renewOthers extends the lease on the rows of other IDs, for relays that look only at their own row.
-func (t *table) renewOthers() statement {
-	return query("UPDATE weir_relays SET seen_at = clock_timestamp() WHERE owner = $1 AND name <> $2", t.owner, t.relay)
+// renewLease extends the lease. One recent row is enough for that.
+func (t *table) renewLease() statement {
+	return query("UPDATE weir_relays SET seen_at = clock_timestamp() WHERE owner = $1 AND name = $2", t.owner, t.relay)
 }
 
 func (t *table) release(ctx context.Context) {

@@ -147,7 +147,7 @@ func (t *table) next(ctx context.Context, published int64) (batch, error) {
 // It takes the visible events in sequence order. Writers lock their aggregate, so its events become visible in order. A
 // slow transaction delays only its own events.
 func (t *table) advance(ctx context.Context) error {
-	statements := []statement{beginWrite, t.renewOthers()}
+	statements := []statement{beginWrite}
 	if len(t.seqs) > 0 {
 		statements = append(statements, deleteBatch(t.relay, t.number, t.seqs)...)
 	}
@@ -205,7 +205,7 @@ func deleteBatch(relay string, number int64, seqs []int64) []statement {
 }
 
 func (t *table) discard(ctx context.Context, b inheritedBatch) error {
-	kept, err := t.run(ctx, slices.Concat([]statement{beginWrite, t.renewOthers()}, deleteBatch(b.from.name, b.number, b.seqs),
+	kept, err := t.run(ctx, slices.Concat([]statement{beginWrite, t.renewLease()}, deleteBatch(b.from.name, b.number, b.seqs),
 		[]statement{query("SELECT 1 FROM weir_relays WHERE name = $1 AND number = $2 AND seqs <> '{}'", b.from.name, b.number)})...)
 	if err == nil && len(kept.Rows) > 0 {
 		return t.undeletedError(ctx, b.from.name, b.number)

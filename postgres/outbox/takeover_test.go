@@ -162,30 +162,16 @@ func TestTakeoverByAnotherID(t *testing.T) {
 	}
 }
 
-// Relays of earlier releases leave the sequence numbers of a deleted batch in their row, and look at no other row.
-func TestRelayCooperatesWithEarlierRelease(t *testing.T) {
-	const acquire = `UPDATE weir_relays SET owner = 'earlier', epoch = epoch + 1, seen_at = clock_timestamp()
-		WHERE name = $1 AND (owner = 'earlier' OR seen_at < clock_timestamp() - interval '10 s')`
+// Version 535911c leaves the sequence numbers of a deleted batch in its row.
+func TestRelayTakesOverFromARowThatListsDeletedEvents(t *testing.T) {
 	addrs := kafkatest.Fake(t, kfake.SeedTopics(1, "events")).ListenAddrs()
 	pool := pgtest.Shared(t).Pool(t, Schema, "ALTER TABLE weir_outbox ALTER seq RESTART 10",
 		`INSERT INTO weir_relays (name, owner, epoch, number, seqs, asleep, seen_at)
 			VALUES ('idle', 'earlier', 3, 7, '{8,9}', true, now() - interval '1 hour')`)
-	from := Table(pool)
-	logs := relayAll(t, stream.Config{Brokers: addrs}, from)
-	awaitRole(t, from, active)
-	expireLease(t, pool)
-	writeEvents(t, pool, keyed("events", "1")...) // renews the lease
+	relayAll(t, stream.Config{Brokers: addrs}, Table(pool))
+	writeEvents(t, pool, keyed("events", "1")...)
 	awaitEmpty(t, pool)
 	require.Equal(t, []string{"1"}, committedKeys(t, addrs, "events"))
-	tag, err := pool.Exec(t.Context(), acquire, "idle")
-	require.NoError(t, err)
-	require.Zero(t, tag.RowsAffected(), "the earlier release must stand by")
-
-	// With an ID that has no row yet, the earlier release starts regardless, so this relay must give way.
-	_, err = pool.Exec(t.Context(), `INSERT INTO weir_relays (name, owner, epoch, number, seqs, asleep, seen_at)
-		VALUES ('unknown', 'earlier', 1, 0, '{}', false, 'infinity')`)
-	require.NoError(t, err)
-	logs.Await(t, "active=unknown")
 }
 
 // After a failover to a lagging replica, a pooler can keep the relay's connection open.
