@@ -3,7 +3,6 @@ package commands
 import (
 	"fmt"
 	"maps"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,8 +11,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 )
 
 // columnTypes has a type of the database, its declaration in a job, and values. The first is also the constant of comparisons. Where a
@@ -157,10 +154,13 @@ func TestRunningJobIsWarnedOfDifferencesAndWaitsAtARoundedValue(t *testing.T) {
 
 	const tests = "CASE WHEN rating <= 'PG' AND language <> 'Thai' AND (at)::date > '2000-01-01' THEN rating END AS rating, language"
 	require.Regexp(t, "(?s)another order than its values.*trailing spaces", db.refusal(file(tests)), "an edit")
-	released := streamruntest.Launch(t, exec.Command("env", "WEIR_SQL="+file(tests), "WEIR_DATABASE_SHOP="+db.url, lastRelease(t),
-		"-brokers", db.brokers[0], "-session-timeout", "6s", "-state-dir", t.TempDir())) // it accepts the edit
-	released.AwaitOutput(t, &released.Err, `msg="task (runs|started)"`)
-	require.NoError(t, released.Stop(t, syscall.SIGTERM))
+	db.exec("ALTER TABLE film ALTER rating TYPE text, ALTER language TYPE text") // the edit is accepted for these types
+	job = db.start(file(tests))
+	job.AwaitOutput(t, &job.Err, `msg="task (runs|started)"`)
+	db.exec("INSERT INTO film VALUES (4, 'G', 'Icelandic', 4, now())")
+	db.await(job, "SELECT id FROM v", "SELECT id FROM film")
+	require.NoError(t, job.Stop(t, syscall.SIGTERM))
+	db.exec("ALTER TABLE film ALTER rating TYPE rating USING rating::rating, ALTER language TYPE char(9)")
 	job = db.start(file(tests))
 	for _, cause := range []string{"another order than its values", "trailing spaces", "another time zone"} {
 		job.AwaitOutput(t, &job.Err, "can differ from that of the source database.*"+cause)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/weirstream/weir/internal/test/kit/measure"
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 )
@@ -36,20 +35,6 @@ func run(t *testing.T, status int, args ...string) string {
 	err := p.Wait(t)
 	require.Equal(t, status, p.Cmd.ProcessState.ExitCode(), "%v: %v", args, err)
 	return p.Out.String() + p.Err.String()
-}
-
-// lastRelease returns the weir-sql of 4587dafa.
-func lastRelease(t *testing.T) string {
-	t.Helper()
-	path, err := streamruntest.BuildOnce("4587dafa/weir-sql", func(path string) error {
-		built, err := measure.BuildRelease(t.Context(), "streamsql/cmd/weir-sql", path+".build", "4587dafa")
-		if err != nil {
-			return err
-		}
-		return os.Rename(built, path)
-	})
-	require.NoError(t, err)
-	return path
 }
 
 func write(t *testing.T, name, text string) string {

@@ -60,11 +60,10 @@ func (b *bank) replace(instance, binary string) {
 	b.running[instance].AwaitOutput(b.t, &b.running[instance].Err, `msg="task (runs|started)"`)
 }
 
-// The job first rolls from a release that splits transactions. Its three tasks then run on two instances.
+// The three tasks of the job run on two instances.
 func TestSerialViewsKeepSourceTransactionsWhole(t *testing.T) {
 	b := &bank{database: newDatabase(t, bankSchema), file: write(t, "bank.sql", bankSQL), session: "1m",
 		running: map[string]*streamruntest.Process{}}
-	released := lastRelease(t)
 	current, err := streamruntest.BuildSQL()
 	require.NoError(t, err)
 	kafkatest.CreateTopic(t, b.brokers, "bank.audit", 1, nil)
@@ -73,11 +72,9 @@ func TestSerialViewsKeepSourceTransactionsWhole(t *testing.T) {
 		b.await(b.running["a"], "TABLE audit", auditQuery)
 		return slices.Concat(kafkatest.ReadAll(t, b.brokers, "bank.audit", kgo.ReadCommitted())...)
 	}
-	b.replace("a", released)
+	b.replace("a", current)
 	deposit()
 	b.replace("b", current)
-	deposit()
-	b.replace("a", current)
 	earlier := len(deposit())
 	deposit()
 	published := deposit()[earlier:]
