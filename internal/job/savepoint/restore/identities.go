@@ -100,7 +100,6 @@ func (r *restore) mayChangeKeysOf(n *graph.Node) bool {
 // identityChange returns why the input of n would get other identities than it had, or "".
 func (r *restore) identityChange(ctx context.Context, n *graph.Node) (string, error) {
 	identity, paths := r.plan.IdentityOf(n), r.plan.IdentityPaths()
-	isRepartitioned := len(identity.Repartitions) > 0
 	switch {
 	case identity.Unstable != "":
 		return identity.Unstable, nil
