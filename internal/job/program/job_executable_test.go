@@ -25,7 +25,7 @@ func TestJobIsDescribedWhileAnotherProcessHoldsItsOutput(t *testing.T) {
 	require.Equal(t, "shop", job.Topology.App)
 }
 
-// 610407de.json is the output of a binary that was built with that commit. Never regenerate it.
+// 610407de.json is the description that a job prints with the library of that commit. Never regenerate it.
 func TestBinaryAndPackageAreAcceptedOnlyWithOperatorProperties(t *testing.T) {
 	for file, isAccepted := range map[string]bool{"testdata/610407de.json": true, "testdata/without_properties.json": false} {
 		p := &Program{Path: "/bin/sh", Name: "shop", Job: &describe.Job{}}

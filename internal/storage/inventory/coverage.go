@@ -8,14 +8,12 @@ import (
 
 // Coverage says which part of its input a history (see graph.Node.IsHistory) has received. Both times are in ms, and eventtime.None for
 // a store that has received all. They differ if the partitions of its sources were not equally far when it began, or if it has a gap.
-//
-// Versions of Weir that do not know coverage erase it. The store then counts as having all its input.
 type Coverage struct {
 	Start  int64 `json:"start"`  // it lacks no record from this time on, and skips the windows that begin earlier
 	Oldest int64 `json:"oldest"` // it includes no earlier record, except for late ones
 }
 
-// AssumedCoverage returns the entry's coverage, or what an unknown one counts as.
+// AssumedCoverage returns the entry's coverage. An unknown one counts as complete, so that a backfill cannot shorten it without consent.
 func (t Topic) AssumedCoverage() Coverage {
 	return *cmp.Or(t.Coverage, &Coverage{eventtime.None, eventtime.None})
 }

@@ -96,7 +96,7 @@ func ReleaseOf(build string, p *graph.Plan) string {
 	return fmt.Sprintf("%.6x-%.4x", sha256.Sum256([]byte(build)), sha256.Sum256(text))
 }
 
-// SameTopology reports whether two releases differ at most in their build. The releases of an earlier Weir do not show that.
+// SameTopology reports whether two releases differ at most in their build. It is false if the ID of one names no topology.
 func SameTopology(a, b string) bool {
 	_, topology, known := strings.Cut(a, "-")
 	return known && strings.HasSuffix(b, "-"+topology)

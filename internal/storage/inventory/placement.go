@@ -20,11 +20,11 @@ func (t Topic) IsPlacedAs(n *graph.Node) bool {
 	return t.PlacesLike(next)
 }
 
-// PlacesLike reports whether next keeps the partitioner of the stored entry t. A version that records no hash has no FNV-1a, but may use
-// either of the others. After a rollback, it also drops the hash from the entries that it does not use.
+// PlacesLike reports whether next keeps the partitioner of the stored entry t. An entry with neither a hash nor the name of a custom
+// partitioner stands for murmur2 or crc32.
 func (t Topic) PlacesLike(next Topic) bool {
 	if t.Hash == "" || next.Hash == "" {
-		return t.Placed == next.Placed && (next.Hash != flow.FNV1a.Hash() || t.Unused != nil)
+		return t.Placed == next.Placed && (next.Hash != flow.FNV1a.Hash() || t.Unknown.Hash)
 	}
 	return t.Hash == next.Hash
 }

@@ -1,10 +1,11 @@
 package inventory_test
 
 import (
+	"encoding/json"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -18,5 +19,7 @@ func TestEntryWithoutAHashAcceptsThePartitionersThatItsWriterHad(t *testing.T) {
 }
 
 func TestEntryThatARollbackHasStrippedOfItsHashAcceptsFNV1a(t *testing.T) {
-	assert.True(t, inventory.Topic{Unused: new(time.Now())}.IsPlacedAs(&graph.Node{Partitioner: flow.FNV1a}))
+	var inv inventory.Inventory
+	require.NoError(t, json.Unmarshal([]byte(`{"topics": {"by": {"role": "repartition", "unused": "2026-01-01T00:00:00Z"}}}`), &inv))
+	assert.True(t, inv.Topics["by"].IsPlacedAs(&graph.Node{Partitioner: flow.FNV1a}))
 }

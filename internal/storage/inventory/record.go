@@ -19,12 +19,12 @@ import (
 // topics.
 func TopicOf(app string) string { return app + "-weir-inventory" }
 
-// Format versions of the inventory record. They increase when older versions would misread the record.
+// Format versions of the inventory record. They increase when a reader of the previous one would misread the record.
 const (
 	layout = 1
-	// restoredLayout is written once a restore has begun. Versions that know only layout 1 would ignore the mark and the generation.
+	// restoredLayout is written once a restore has begun. A reader of layout 1 would ignore the mark and the generation.
 	restoredLayout = 2
-	// logIDsLayout is written while there are LogIDs. Earlier versions would erase them, and so lose the positions of database sinks.
+	// logIDsLayout is written while there are LogIDs. A reader of layout 2 would erase them, and so lose the positions of database sinks.
 	logIDsLayout = 3
 )
 
@@ -54,20 +54,20 @@ type Inventory struct {
 	Edits []string `json:"edits,omitempty"`
 	// Structure is the result of StructureOf for the topology that set Inputs.
 	Structure string `json:"structure,omitempty"`
-	// Aliases is the result of AliasesOf for the last topology, or empty if its version of Weir did not record it.
+	// Aliases is the result of AliasesOf for the last topology, or empty if that is unknown.
 	Aliases string `json:"aliases,omitempty"`
 	// Reserved lists the topics that were created for a topology before the group had accepted it. No task has used them.
 	Reserved []string `json:"reserved,omitempty"`
-	// Adopted lists the committed offsets without metadata that an earlier version of Weir had accepted, as topic/partition@offset.
+	// Adopted lists the committed offsets without watermarks on which the job was already running, as topic/partition@offset.
 	Adopted []string `json:"adopted,omitempty"`
 	// LogIDs replaces the topic IDs of database sinks' logs that were created on brokers without topic IDs, by topic.
 	LogIDs map[string]string `json:"log_ids,omitempty"`
-	// Outline describes the last topology, or is nil if its version of Weir did not record it.
+	// Outline describes the last topology. It is nil if that is unknown.
 	Outline *Outline `json:"outline,omitempty"`
-	// Statements holds the SQL tables and views of the last topology, by stored name. Earlier versions of Weir erase it. It is not part of
-	// Outline, which identifies a release.
+	// Statements holds the SQL tables and views of the last topology, by stored name. It is nil if they are unknown. It is not
+	// part of Outline, which identifies a release.
 	Statements map[string]graph.Definition `json:"statements,omitempty"`
-	// DeadLetters lists the dead-letter topics of the last topology, for streamrun status. Earlier versions of Weir erase it.
+	// DeadLetters lists the dead-letter topics of the last topology, for streamrun status, if they are known.
 	DeadLetters []string `json:"dead_letters,omitempty"`
 
 	Control
@@ -84,11 +84,10 @@ type Topic struct {
 	Kind   string           `json:"kind,omitempty"`
 	Window string           `json:"window,omitempty"`
 	Pieces map[string]Piece `json:"pieces,omitempty"` // every state variable that may have rows
-	// Partitions is the task count. It is 0 if the entry was last written by a version that records neither it, Grace nor shapes, and
-	// for an optional store that was added to a deployed table.
+	// Partitions is the task count, or 0 if it is unknown.
 	Partitions int32     `json:"partitions,omitempty"`
-	Grace      int64     `json:"grace,omitempty"` // in ms
-	Stamp      *Stamp    `json:"stamp,omitempty"`
+	Grace      int64     `json:"grace,omitempty"`    // in ms
+	Stamp      *Stamp    `json:"stamp,omitempty"`    // nil if it is unknown
 	Revision   int       `json:"revision,omitempty"` // of the last backfill
 	Coverage   *Coverage `json:"coverage,omitempty"` // of a history; nil if it is unknown
 	// Sources holds the named topics whose records a history includes. The value is false if a topic was replaced by one without them.
@@ -99,10 +98,10 @@ type Topic struct {
 
 	Signature string `json:"signature,omitempty"` // see SignatureOf and MarkReductions
 
-	// The fields of the stored types, by graph.StoredType.Part.
+	// The fields of the stored types, by graph.StoredType.Part. They are nil if they are unknown.
 	Shapes    map[string]shape.Shape `json:"shapes,omitempty"`
 	KeyShapes map[string]shape.Shape `json:"key_shapes,omitempty"`
-	// ExactShapes says that the writer of the entry knew shape.Shape.Exact, so a shape without it has no name conflict.
+	// ExactShapes says that a shape without shape.Shape.Exact is known to have no name conflict.
 	ExactShapes bool `json:"exact_shapes,omitempty"`
 
 	// Set for repartition topics: the upstream source topics and the number of writing tasks, which is 0 if it depends
@@ -110,14 +109,27 @@ type Topic struct {
 	From    []string `json:"from,omitempty"`
 	Writers int32    `json:"writers,omitempty"`
 	Placed  string   `json:"placed,omitempty"` // name of the custom partitioner, if any
-	Hash    string   `json:"hash,omitempty"`   // of the built-in partitioner otherwise; earlier versions do not record it
-	// Partials is nil if the entry was last written by a version that cannot read partial aggregates.
+	Hash    string   `json:"hash,omitempty"`   // of the built-in partitioner otherwise; see PlacesLike
+	// Partials is nil if the last release could neither write nor merge partial aggregates.
 	Partials *Partials `json:"partials,omitempty"`
 
 	// Unused is when a topology that does not use the topic first ran.
 	Unused *time.Time `json:"unused,omitempty"`
 	// Missed lists the topics that were read while a store was unused, and that are no longer among Inventory.Inputs.
 	Missed []string `json:"missed,omitempty"`
+
+	Unknown Unknown `json:"-"`
+}
+
+// Unknown says where an entry may be wrong or incomplete, although that does not show as a nil field. It is set when an inventory is
+// decoded, and is zero in the entries of a plan.
+type Unknown struct {
+	Grace         bool // the grace period may be any
+	Hash          bool // the built-in partitioner may be any
+	Usage         bool // the last topology may not use the topic, although Unused is nil
+	Watermarks    bool // the job may be running on offsets without watermarks, although Inventory.Adopted does not list them
+	NewFields     bool // a field that the shapes lack may belong to one of Weir's own types
+	DroppedFields bool // so may a field that they mark as dropped
 }
 
 // Piece describes a state variable of a processor.
@@ -214,10 +226,20 @@ func decode(topic string, value []byte) (*Inventory, error) {
 		return nil, fmt.Errorf("topic %s was written by a newer version of Weir (format %d; this version supports %d); upgrade Weir",
 			topic, inv.Layout, logIDsLayout)
 	}
+	return &inv, nil
+}
+
+// UnmarshalJSON decodes a record of any version, whether it is in the inventory topic or in a savepoint.
+func (inv *Inventory) UnmarshalJSON(text []byte) error {
+	type fields Inventory // without this method
+	if err := json.Unmarshal(text, (*fields)(inv)); err != nil {
+		return err
+	}
 	if inv.Topics == nil {
 		inv.Topics = map[string]Topic{}
 	}
-	return &inv, nil
+	inv.upgrade()
+	return nil
 }
 
 var errNoLayout = errors.New("the internal-topic metadata record has no format version")

@@ -10,7 +10,7 @@ import (
 // A Stamp records how the rows of a store were computed, which their encoding does not show. A release may use the rows only if it
 // needs the same stamp, or declares what becomes of the difference.
 //
-// Versions of Weir that do not know stamps erase them. An entry without one is stamped by the next topology that starts.
+// An entry without a stamp gets that of the next topology that starts.
 type Stamp struct {
 	Op      string   `json:"op"`                // see graph.Operation
 	Lineage string   `json:"lineage,omitempty"` // of a view; see graph.Node.Lineage

@@ -54,8 +54,7 @@ func (c *comparer) compareValues(change *Change, t, stored inventory.Topic) {
 		default:
 			for _, d := range shape.Compare(was, is) {
 				d.Path = shape.Join(part, d.Path)
-				// A version of Weir without stamps had to drop fields of Weir's own types, which return with the next upgrade.
-				if d.Change != shape.Returned || stored.Stamp != nil {
+				if d.Change != shape.Returned || !stored.Unknown.DroppedFields { // a job cannot avoid the fields of Weir's own types
 					c.judgeField(change, d, tagOf(is))
 				}
 			}

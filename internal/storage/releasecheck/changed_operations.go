@@ -10,10 +10,34 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
+// compareStamps refuses to continue stored rows that were computed in another way.
+func (c *comparer) compareStamps(change *Change, t, stored inventory.Topic) {
+	stored.Stamp = assumedStamp(t.Stamp, stored)
+	change.compareOperation(t, stored)
+	change.compareSides(t, stored)
+	change.compareAggregates(t, stored)
+	c.compareTimers(change, t, stored)
+}
+
+// assumedStamp returns the stamp of a stored entry. If that is unknown, it assumes the present one, because the release may be the one that
+// has been running. Only a new timer shows otherwise, and then any timer that the store ever had may have been renamed.
+func assumedStamp(now *inventory.Stamp, stored inventory.Topic) *inventory.Stamp {
+	if stored.Stamp != nil {
+		return stored.Stamp
+	}
+	assumed := *now
+	if slices.ContainsFunc(now.Timers, func(name string) bool { return stored.Pieces[name].Kind == "" }) {
+		assumed.Timers = slices.DeleteFunc(slices.Sorted(maps.Keys(stored.Pieces)), func(name string) bool {
+			return !inventory.IsTimer(stored.Pieces[name].Kind)
+		})
+	}
+	return &assumed
+}
+
 // compareOperation refuses to continue rows that another operation has computed, unless a migration converts them. compareViews
 // judges views, which can be wrong without holding rows.
 func (c *Change) compareOperation(t, stored inventory.Topic) {
-	if stored.Stamp == nil || t.Stamp.Op == stored.Stamp.Op || c.Node.IsView() || c.migratesRows() {
+	if t.Stamp.Op == stored.Stamp.Op || c.Node.IsView() || c.migratesRows() {
 		return
 	}
 	c.refuse("%s: the operation is now %s but was %s, so the stored rows would mean something else",
@@ -50,7 +74,7 @@ func exchangedSides(s, was *inventory.Stamp) string {
 
 // compareSides refuses a join whose inputs have changed places.
 func (c *Change) compareSides(t, stored inventory.Topic) {
-	if stored.Stamp == nil || len(stored.Stamp.Sides) != 2 {
+	if len(stored.Stamp.Sides) != 2 {
 		return
 	}
 	if exchange := exchangedSides(t.Stamp, stored.Stamp); exchange != "" {
@@ -71,7 +95,7 @@ func changedAggregate(s, was *inventory.Stamp) string {
 
 // compareAggregates refuses to continue the result of one function of Summarize with another, unless a migration converts it.
 func (c *Change) compareAggregates(t, stored inventory.Topic) {
-	if stored.Stamp == nil || len(stored.Stamp.Aggregates) == 0 || len(c.Migrate) > 0 {
+	if len(stored.Stamp.Aggregates) == 0 || len(c.Migrate) > 0 {
 		return
 	}
 	if change := changedAggregate(t.Stamp, stored.Stamp); change != "" {
@@ -97,7 +121,7 @@ func (c *Change) compareAggregates(t, stored inventory.Topic) {
 
 // compareTimers refuses to abandon the pending deadlines of a timer.
 func (c *comparer) compareTimers(change *Change, t, stored inventory.Topic) {
-	for _, name := range lastTimers(t, stored) {
+	for _, name := range stored.Stamp.Timers {
 		switch _, declared := t.Pieces[name]; {
 		case declared:
 		case c.dropped(change, name):
@@ -107,21 +131,4 @@ func (c *comparer) compareTimers(change *Change, t, stored inventory.Topic) {
 				Advise(renameRemedy(change.Name+"."+name, change.Name+".new-name"), dropRemedy(change.Name, name).For("to give them up"))
 		}
 	}
-}
-
-// lastTimers returns the timers of the release that wrote stored. Without a stamp, it cannot tell them from those that were removed
-// long ago. It then returns none unless t adds a timer, because t may be the very release that has been running.
-func lastTimers(t, stored inventory.Topic) (names []string) {
-	if stored.Stamp != nil {
-		return stored.Stamp.Timers
-	}
-	if !slices.ContainsFunc(t.Stamp.Timers, func(name string) bool { return stored.Pieces[name].Kind == "" }) {
-		return nil
-	}
-	for _, name := range slices.Sorted(maps.Keys(stored.Pieces)) {
-		if inventory.IsTimer(stored.Pieces[name].Kind) {
-			names = append(names, name)
-		}
-	}
-	return names
 }

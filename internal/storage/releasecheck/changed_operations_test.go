@@ -11,13 +11,13 @@ import (
 )
 
 // withoutStamps returns the inventory as release 5542c78c writes it.
-func withoutStamps(inv *inventory.Inventory) *inventory.Inventory {
+func withoutStamps(t *testing.T, inv *inventory.Inventory) *inventory.Inventory {
 	inv = inv.Clone()
-	for name, t := range inv.Topics {
-		t.Stamp = nil
-		inv.Topics[name] = t
+	for name, e := range inv.Topics {
+		e.Stamp = nil
+		inv.Topics[name] = e
 	}
-	return inv
+	return reread(t, inv)
 }
 
 func withTimers(names ...string) version {
@@ -31,7 +31,7 @@ func withTimers(names ...string) version {
 
 func TestOperationIsAdoptedAndThenChecked(t *testing.T) {
 	counting := func(_ *graph.Graph, n *graph.Node) { n.Op = graph.OpCount }
-	adopted := version{}.compare(t, withoutStamps(version{}.deploy(t)), Facts{})
+	adopted := version{}.compare(t, withoutStamps(t, version{}.deploy(t)), Facts{})
 	require.Equal(t, Rolling, adopted.Verdict)
 
 	next := version{change: counting}
@@ -41,7 +41,7 @@ func TestOperationIsAdoptedAndThenChecked(t *testing.T) {
 }
 
 func TestTimersOfAnInventoryWithoutStamps(t *testing.T) {
-	stored := withoutStamps(withTimers("abandoned", "due").deploy(t))
+	stored := withoutStamps(t, withTimers("abandoned", "due").deploy(t))
 	require.ErrorContains(t, withTimers("deadline").compare(t, stored, Facts{}).Err(), "timer due was removed or renamed")
 
 	for range 2 { // the release that has been running, and its restart
@@ -57,5 +57,5 @@ func TestTimersOfAnInventoryWithoutStamps(t *testing.T) {
 func TestFieldReturnsAfterAVersionWithoutStamps(t *testing.T) {
 	stored := version{}.compare(t, storing[noted]().deploy(t), Facts{Drop: []string{"balances:Note"}}).Next
 	require.ErrorContains(t, storing[noted]().compare(t, stored, Facts{}).Err(), "field Note was dropped and is back")
-	require.NoError(t, storing[noted]().compare(t, withoutStamps(stored), Facts{}).StartErr())
+	require.NoError(t, storing[noted]().compare(t, withoutStamps(t, stored), Facts{}).StartErr())
 }

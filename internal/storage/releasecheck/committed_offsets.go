@@ -74,9 +74,10 @@ func (c *comparer) knowsWatermark(p *graph.Plan, s *graph.Sub, task string, offs
 		c.stopFirst("task %s resumes at the supplied watermark %s", task, at.UTC().Format(time.RFC3339Nano))
 		return true
 	}
-	// A task without input never commits, so a job can run indefinitely on offsets that an earlier version of Weir accepted.
+	// A task without input never commits, so a job can run indefinitely on such offsets once they were accepted.
 	position := fmt.Sprintf("%s/%d@%d", offsets[0].Topic, partition, offsets[0].Offset)
-	if isTracked(c.stored.Topics[p.ChangelogTopic(s.Stores[i])]) && !slices.Contains(c.stored.Adopted, position) {
+	stored := c.stored.Topics[p.ChangelogTopic(s.Stores[i])]
+	if mayBeAccepted := stored.Role == "" || stored.Unknown.Watermarks; !mayBeAccepted && !slices.Contains(c.stored.Adopted, position) {
 		return false
 	}
 	c.Next.Adopted = append(c.Next.Adopted, position)
@@ -90,7 +91,8 @@ func (c *comparer) knowsWatermark(p *graph.Plan, s *graph.Sub, task string, offs
 func (c *comparer) compareGrace(topic string, n *graph.Node, byTask [][]checkpoint.Offset) {
 	stored := c.stored.Topics[topic]
 	i := slices.IndexFunc(c.Changes, func(change Change) bool { return change.Stored == topic })
-	if i < 0 || c.Changes[i].Action == Backfilled || !isTracked(stored) || stored.Grace == n.Grace || n.Store.Window == "" {
+	hasChanged := stored.Role != "" && !stored.Unknown.Grace && stored.Grace != n.Grace
+	if !hasChanged || i < 0 || c.Changes[i].Action == Backfilled || n.Store.Window == "" {
 		return
 	}
 	change, was, is := &c.Changes[i], time.Duration(stored.Grace)*time.Millisecond, time.Duration(n.Grace)*time.Millisecond

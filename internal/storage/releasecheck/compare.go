@@ -224,10 +224,7 @@ func (c *comparer) compareContents(change *Change, t *inventory.Topic, stored in
 		change.compareKeys(*t, stored)
 		c.compareValues(change, *t, stored)
 		if t.Stamp != nil {
-			change.compareOperation(*t, stored)
-			change.compareSides(*t, stored)
-			change.compareAggregates(*t, stored)
-			c.compareTimers(change, *t, stored)
+			c.compareStamps(change, *t, stored)
 			c.compareVariables(change, *t, stored)
 		}
 	}
@@ -265,9 +262,8 @@ func (c *comparer) compareOrphans() {
 		change.Name = cmp.Or(t.Store, strings.TrimSuffix(strings.TrimPrefix(name, c.facts.App+"-"), "-"+t.Role))
 		c.describeData(&change, name)
 		c.statements.addOrphan(&change, c.stored)
-		// Earlier versions of Weir abandoned stores without asking, and may not have run long enough to set Unused. If the topology
-		// adds no store in return, it may be the very one that has been running.
-		abandonedEarlier := t.Unused != nil || !isTracked(t) && !addsStore
+		// A topology that adds no store in return may be the very one that has been running.
+		abandonedEarlier := t.Unused != nil || t.Unknown.Usage && !addsStore
 		switch {
 		case c.dropped(&change, ""), c.droppedWithStatement(&change):
 			change.Action = Dropped
@@ -294,7 +290,7 @@ func (c *comparer) compareOrphans() {
 
 // compareUnprocessed refuses to abandon records that a remaining store or sink has yet to receive. A backfill drains the topic itself.
 func (c *comparer) compareUnprocessed(orphan *Change, stored inventory.Topic, addsTopic bool) {
-	abandonedEarlier := stored.Unused != nil || (c.stored.Outline == nil && !addsTopic)
+	abandonedEarlier := stored.Unused != nil || (stored.Unknown.Usage && !addsTopic)
 	switch unprocessed := c.facts.Unprocessed[orphan.Stored]; {
 	case unprocessed && c.facts.Savepoint:
 		what := orphan.Role + " " + orphan.Name
@@ -353,9 +349,6 @@ func (c *comparer) compareStructure(p *graph.Plan) {
 		c.stopFirst("the field aliases are now %s but were %s", c.Next.Aliases, c.stored.Aliases)
 	}
 }
-
-// isTracked reports whether a version of Weir that refuses to abandon state wrote the entry of a changelog.
-func isTracked(t inventory.Topic) bool { return t.Partitions > 0 }
 
 // hasTasksOf reports whether the sub-topologies of p have the same stores and inputs. The topics of a pattern may come and go.
 func hasTasksOf(o *inventory.Outline, p *graph.Plan) bool {

@@ -104,21 +104,21 @@ func reread(t *testing.T, inv *inventory.Inventory) (read *inventory.Inventory) 
 }
 
 // rewrittenByEarlierWeir removes the fields that releases up to 535911c do not know.
-func rewrittenByEarlierWeir(inv *inventory.Inventory) *inventory.Inventory {
+func rewrittenByEarlierWeir(t *testing.T, inv *inventory.Inventory) *inventory.Inventory {
 	inv = inv.Clone()
 	inv.Structure, inv.Aliases, inv.Adopted = "", "", nil
-	for name, t := range inv.Topics {
-		t.Partitions, t.Grace, t.Shapes, t.KeyShapes, t.Coverage, t.Stamp = 0, 0, nil, nil, nil, nil
-		inv.Topics[name] = t
+	for name, e := range inv.Topics {
+		e.Partitions, e.Grace, e.Shapes, e.KeyShapes, e.Coverage, e.Stamp = 0, 0, nil, nil, nil, nil
+		inv.Topics[name] = e
 	}
-	return inv
+	return reread(t, inv)
 }
 
 // In an upgrade from a version without outlines, a new field may belong to one of Weir's own types.
 func TestNewWindowFieldDoesNotHoldUpAnUpgrade(t *testing.T) {
 	stored := version{}.deploy(t)
 	stored.Outline = nil
-	c := storing[noted]().compare(t, stored, Facts{})
+	c := storing[noted]().compare(t, reread(t, stored), Facts{})
 	require.NoError(t, c.StartErr())
 	require.Equal(t, StopFirst, c.Verdict)
 }
@@ -171,7 +171,7 @@ func TestCompareVerdicts(t *testing.T) {
 }
 
 func TestCompareAcceptsInventoryOfEarlierWeir(t *testing.T) {
-	stored := rewrittenByEarlierWeir(version{stores: []string{"balances", "abandoned"}}.deploy(t))
+	stored := rewrittenByEarlierWeir(t, version{stores: []string{"balances", "abandoned"}}.deploy(t))
 	for range 2 {
 		c := storing[total]().compare(t, stored, Facts{})
 		require.NoError(t, c.StartErr())
@@ -179,7 +179,7 @@ func TestCompareAcceptsInventoryOfEarlierWeir(t *testing.T) {
 	}
 	require.Equal(t, Refused, version{}.compare(t, stored, Facts{}).Verdict, "the first start did not record the fields")
 
-	stored = rewrittenByEarlierWeir(version{}.deploy(t))
+	stored = rewrittenByEarlierWeir(t, version{}.deploy(t))
 	require.Equal(t, Refused, version{stores: []string{"renamed"}}.compare(t, stored, Facts{}).Verdict)
 	require.Equal(t, NeedsRestore, storing[total](migratesCents).compare(t, stored, Facts{}).Verdict)
 }
@@ -217,7 +217,7 @@ func TestCompareOffsetsWithoutMetadata(t *testing.T) {
 	supplied := checkpoint.Meta{Partition: 9, Task: 9, Fired: 9}
 	require.Equal(t, []checkpoint.Offset{{Topic: "in", Partition: 1, Offset: 7, Meta: supplied}}, c.Resume)
 
-	stored = rewrittenByEarlierWeir(stored)
+	stored = rewrittenByEarlierWeir(t, stored)
 	for range 2 { // the job runs on these offsets today
 		c = version{}.compare(t, stored, facts)
 		require.NoError(t, c.StartErr())
@@ -236,6 +236,14 @@ func TestCompareGraceNeedsCommittedFrontiers(t *testing.T) {
 	h.Write([]byte("balances"))
 	facts.Offsets[0].Meta.Frontiers = []checkpoint.Frontier{{Store: h.Sum64()}}
 	require.Equal(t, Rolling, next.compare(t, stored, facts).Verdict)
+}
+
+func TestUnknownGraceIsNoChange(t *testing.T) {
+	next := version{change: func(_ *graph.Graph, n *graph.Node) { n.Grace = 60_000 }}
+	facts := Facts{Offsets: []checkpoint.Offset{{Topic: "in", Offset: 7, Meta: checkpoint.Meta{Task: 5, Fired: 5, Partitions: 2}}}}
+	c := next.compare(t, rewrittenByEarlierWeir(t, next.deploy(t)), facts)
+	require.NoError(t, c.StartErr())
+	require.Equal(t, Refused, version{}.compare(t, reread(t, c.Next), facts).Verdict, "the first start has recorded it")
 }
 
 func TestRestoreStopsStartup(t *testing.T) {

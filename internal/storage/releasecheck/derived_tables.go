@@ -45,11 +45,12 @@ func (c *comparer) compareViews() {
 	}
 }
 
-// hasUserWindows reports whether a store aggregates windows whose new fields are certainly the user's. Weir's own types can gain fields in
-// an upgrade from a version without outlines, and so can those of generated code, whose signature tells what has changed.
+// hasUserWindows reports whether a store aggregates windows whose new fields are certainly the user's. Generated code can gain fields
+// with a new version of Weir, and its signature tells what has changed.
 func (c *comparer) hasUserWindows(store *Change) bool {
 	n := store.Node
-	return n.ClosesRows() && n.Properties().State == graph.Aggregate && n.Signature == "" && c.stored.Outline != nil
+	aggregatesWindows := n.ClosesRows() && n.Properties().State == graph.Aggregate
+	return aggregatesWindows && n.Signature == "" && !c.storedEntry(store).Unknown.NewFields
 }
 
 // compareNewFields refuses a field that is zero in existing rows although their input may give it another value. Weir cannot see how a
@@ -110,7 +111,7 @@ func (c *comparer) compareView(view *Change) {
 
 // keepRemedy says how to keep the rows of a view. Its lineage includes names, so a rename that was not declared changes it too.
 func (c *comparer) keepRemedy(view *Change) remedy.Remedy {
-	if was := c.storedEntry(view).Stamp; was != nil && was.Lineage != view.Node.Lineage() {
+	if is := inventory.StampOf(view.Node); assumedStamp(is, c.storedEntry(view)).Lineage != is.Lineage {
 		return remedy.RevertOrRename.With()
 	}
 	return remedy.Revert.With()
@@ -125,8 +126,8 @@ func (c *comparer) interruption(view *Change) string {
 	if stored.IsRedefined(view.Node) {
 		return redefinition(stored, view)
 	}
-	switch is, was := inventory.StampOf(view.Node), stored.Stamp; {
-	case was == nil:
+	is := inventory.StampOf(view.Node)
+	switch was := assumedStamp(is, stored); {
 	case is.Op != was.Op && (view.Node.Rows.ForeignJoin != nil || !view.migratesRows()): // a migration cannot add or remove rows
 		return fmt.Sprintf("is now computed by %s but was by %s", is.Op, was.Op)
 	case is.Order != was.Order:

@@ -1,7 +1,7 @@
 // Package releasecheck decides whether a release of a job may use the stored state, and how it must be deployed.
 //
-// Compare decides that from the topology, the inventory and some Facts. topics.Manager gathers
-// the facts from Kafka for plans, deployments, the doctor and startup, and Savepoint.Facts gathers them from a savepoint.
+// Compare decides that from the topology, the inventory and some Facts. topics.Manager gathers the facts from Kafka for plans,
+// deployments, the doctor and startup, and Savepoint.Facts gathers them from a savepoint.
 //
 // A release may roll only if the deployed one would still pass the comparison afterwards. The consumer group does not compare the
 // fields of stored types, so a release that changes them waits for the old members to leave. It then lists their releases as outdated,
@@ -15,9 +15,11 @@
 //     one of the same kind. Their problems are printed below the remedy; see changeplan.CheckVariants.
 //   - A refused rollback offers a setting only if a dry run accepts it.
 //
-// The start of a store's Coverage comes from the offsets of all source partitions, read when the deployed release has stopped. A task
-// behind a new repartition topic has no watermark of its own that could tell it. A store whose coverage an older version has erased
-// counts as complete, so a backfill cannot shorten it without consent.
+// The start of a store's inventory.Coverage comes from the offsets of all source partitions, read when the deployed release has stopped.
+// A task behind a new repartition topic has no watermark of its own that could tell it.
+//
+// Where the inventory leaves something unknown, a release is refused only on evidence of a change, because it may be the very one that has
+// been running. A backfill, or a merge of partial aggregates, needs the recorded facts.
 //
 // Package resume reads the group's offsets once. The other checks read them again, because the order of the reads matters while
 // instances start. The progress of the deployed release must be read before the list of topics. The offsets that explain the records of

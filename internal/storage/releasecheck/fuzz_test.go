@@ -14,8 +14,8 @@ import (
 func FuzzInventory(f *testing.F) {
 	want := map[string]inventory.Topic{"t": {Role: inventory.Changelog, Store: "s", Pieces: map[string]inventory.Piece{"p": {Kind: "map"}}}}
 	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
-		inv := &inventory.Inventory{Topics: map[string]inventory.Topic{}}
-		if json.Unmarshal(data, inv) != nil || inv.Topics == nil {
+		inv := new(inventory.Inventory)
+		if json.Unmarshal(data, inv) != nil {
 			return
 		}
 		inv, _ = Reconcile(inv, want, map[string]string{"t": "id"})

@@ -97,7 +97,7 @@ func lacksRemovedField(stored, from, to shape.Shape) bool {
 	})
 }
 
-// mayHaveEncoding reports whether a part can have the encoding, for an entry that was recorded without shapes.
+// mayHaveEncoding reports whether a part can have the encoding, for an entry whose shapes are unknown.
 func mayHaveEncoding(t inventory.Topic, part, encoding string) bool {
 	if p, ok := t.Pieces[part]; ok {
 		return strings.Contains(p.Encoding, encoding)

@@ -13,7 +13,7 @@ func (c *comparer) comparePartials() {
 	for i := range c.Changes {
 		topic := &c.Changes[i]
 		t, stored := c.Next.Topics[topic.Topic], c.stored.Topics[topic.Stored].Partials
-		if t.Partials == nil || stored == nil { // a version that does not record them keeps the whole group from writing any
+		if t.Partials == nil || stored == nil { // a topic without that record holds none
 			continue
 		}
 		written := slices.Clone(t.Partials.Written)

@@ -24,7 +24,7 @@ func (c *comparer) noteRenames(orphan string, stored inventory.Topic) {
 		if !isNew || n.Signature != "" || c.plan.ResultOf(n) != n { // one call renames all stores of a SQL view, a join or a ranking
 			continue
 		}
-		if t.Kind == stored.Kind && (stored.Stamp == nil || stored.Stamp.Op == t.Stamp.Op) {
+		if t.Kind == stored.Kind && assumedStamp(t.Stamp, stored).Op == t.Stamp.Op {
 			plan := func() *graph.Plan { return c.plan.WithRename(orphan, n) }
 			c.Variants = append(c.Variants, Variant{Plan: plan, advice: remedy.Rename.With(orphan), newName: n.Name})
 		}

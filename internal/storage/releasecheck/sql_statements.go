@@ -16,7 +16,7 @@ import (
 // A statement is a table or view of the topology, or of the stored state. Where is empty if the topology no longer has it.
 type statement struct {
 	graph.Statement
-	deployed graph.Definition // zero if it is new, or was recorded by a version of Weir without definitions
+	deployed graph.Definition // zero if it is new, or if that is unknown
 	stores   []*graph.Node
 }
 

@@ -53,9 +53,11 @@ func writeSample(t testing.TB, dest string) *Savepoint {
 	require.NoError(t, err)
 	m := &Manifest{
 		ID: sampleID, App: "app", Created: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), Weir: "v1", Cluster: "<cluster>", PausedMs: 80,
-		Inventory: &inventory.Inventory{Layout: 1, Topics: map[string]inventory.Topic{sampleTopic: {Format: 1, Role: inventory.Repartition}}},
-		Topics:    []Topic{{Name: "in", Source: true, Ends: []int64{9}}, {Name: sampleTopic, Role: inventory.Repartition, Ends: []int64{301, 0}}},
-		Offsets:   []Offset{{Topic: "in", Offset: 5, Epoch: 1, Metadata: metadata, Last: &LastRecord{4, 10, HashRecord(nil, []byte("v"))}}},
+		Inventory: &inventory.Inventory{Layout: 1, Topics: map[string]inventory.Topic{sampleTopic: {
+			Format: 1, Role: inventory.Repartition, Unknown: inventory.Unknown{Usage: true}, // as in any inventory without an outline
+		}}},
+		Topics:  []Topic{{Name: "in", Source: true, Ends: []int64{9}}, {Name: sampleTopic, Role: inventory.Repartition, Ends: []int64{301, 0}}},
+		Offsets: []Offset{{Topic: "in", Offset: 5, Epoch: 1, Metadata: metadata, Last: &LastRecord{4, 10, HashRecord(nil, []byte("v"))}}},
 	}
 	for p, records := range [][]Record{sampleRecords, nil} {
 		f, err := s.WriteFile(t.Context(), sampleTopic, int32(p), func(add func(Record) error) (err error) {
