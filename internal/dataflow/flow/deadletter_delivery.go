@@ -9,7 +9,7 @@ import (
 // A Delivery is the part of a Failure that tells streamrun, which has no topology, where to write the record. The task checks the outcome.
 type Delivery struct {
 	Partition  int32 `json:"partition,omitempty"`  // in which the record failed
-	Partitions int32 `json:"partitions,omitempty"` // of its topic at that time; 0 if the dead letter has no Delivery
+	Partitions int32 `json:"partitions,omitempty"` // of its topic at that time; 0 if unknown
 	Stray      bool  `json:"stray,omitempty"`      // the topic's declared partitioner gave its key another partition
 
 	Hash *Partitioner `json:"hash,omitempty"` // places the key as it is in the topic; nil if only the job can do that

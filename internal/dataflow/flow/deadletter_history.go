@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 )
 
 // A History lists the restores and backfills that have led to the state of an application, oldest first. Each begins an epoch, and a dead
@@ -165,19 +164,6 @@ func (c *Context) applyEpochs(r *Route) {
 	if len(backfills) > 0 && !r.Settled && c.Env.Backfill == nil { // a side run starts with empty stores
 		r.OriginalPartition, r.Original = c.originalPlace()
 		c.Env.Router.ExcludeFilled(c.Source.Topic, r.Site.Partition, r, backfills)
-	}
-}
-
-// inferEpoch completes a failure of an earlier format from the other headers of the current record.
-func (c *Context) inferEpoch(f *Failure) {
-	rec := c.Source
-	_, f.Offset = c.originalPlace()
-	f.Digest = Digest(rec.Key, rec.Value)
-	firstSeen, _ := strconv.ParseInt(string(lastValue(rec, HeaderFirstSeen)), 10, 64)
-	for _, e := range c.Env.History {
-		if e.BeganMs < firstSeen {
-			f.Epoch = e.ID
-		}
 	}
 }
 

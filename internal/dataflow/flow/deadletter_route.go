@@ -167,12 +167,7 @@ func (c *Context) redrivenFailure() (f Failure, ok bool) {
 			"record", c.Where(), "error", err)
 		return f, false
 	}
-	if f.Format == 0 {
-		c.inferEpoch(&f)
-	}
-	if f.Partitions == 0 && f.Result == nil {
-		f.Partition, _ = c.originalPlace()
-	}
+	c.upgradeFailure(&f)
 	return f, true
 }
 

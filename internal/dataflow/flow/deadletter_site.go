@@ -13,10 +13,10 @@ import (
 // HeaderRoute holds the Failure of a dead letter, and of the record that redrives it, as JSON.
 const HeaderRoute = HeaderPrefix + "route"
 
-// RouteFormat is the format of HeaderRoute. Format 1 has no number, and is a FailureSite without Others.
+// RouteFormat is the format of HeaderRoute.
 const RouteFormat = 2
 
-// resultFormat is the format of a route with a Result. A version that reads only RouteFormat returns such a record.
+// resultFormat is the format of a route with a Result.
 const resultFormat = 3
 
 // A FailureSite identifies the operator at which a record failed. Generated operator names shift when the topology is

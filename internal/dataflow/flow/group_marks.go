@@ -17,7 +17,7 @@ import (
 // can differ in fields that no aggregate reads.
 //
 // A difference is certain evidence, so a hash must be absent wherever it could be outdated:
-//   - It shares its header with the failure marks. Earlier versions hide that header, and drop the hash when they write the row.
+//   - It shares its header with the failure marks, which every write of the row replaces.
 //   - It has the ID of its Grouping, which changes when a backfill computes the aggregates again from the same rows.
 //   - A row has none after a failure or a redrive, since those reach only some operators.
 //

@@ -43,7 +43,7 @@ func (p *Plan) groupHashesOf(store *Node) string {
 }
 
 // onlyTable returns the table without windows from which n derives each row of its input, or nil if there is a join in between. A joined
-// row has no store, and a hash on one side would be outdated once an earlier version of Weir has changed the other.
+// row has no store, and a hash on one side would be outdated by a change of the other.
 func (n *Node) onlyTable() *Node {
 	for n.Kind != Stateful && len(n.Parents) == 1 {
 		n = n.Parents[0]

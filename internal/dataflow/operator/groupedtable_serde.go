@@ -15,7 +15,7 @@ import (
 //	extendedGroup | varint rows | varint failed | uvarint length | extra | [value, if there are rows]
 type GroupSerde[A any] struct{ Value serde.Serde[A] }
 
-// extendedGroup is an invalid varint, so a format 1 reader rejects the row.
+// extendedGroup is an invalid varint, so no row of the short form begins with it.
 const extendedGroup = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02"
 
 // Append implements serde.Serde.

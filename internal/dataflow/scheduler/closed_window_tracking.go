@@ -49,7 +49,7 @@ func committedFrontier(committed []checkpoint.Offset, n *graph.Node) (latest fro
 	return latest, found
 }
 
-// resumeFrontier returns where a store resumes. A store that is new, or was last committed in format 1, starts at fired,
+// resumeFrontier returns where a store resumes. A store without a committed frontier starts at fired,
 // the watermark of its input. A guard has no closing to complete, and needs no frontier to follow that watermark.
 func resumeFrontier(committed []checkpoint.Offset, n *graph.Node, fired int64) frontier {
 	switch f, ok := committedFrontier(committed, n); {
@@ -137,8 +137,8 @@ func (s *Scheduler) trackFrontiers() {
 		}
 	}
 	if len(missing) > 0 {
-		s.env.Log.Info("cannot detect grace period changes for window stores that are new or were written by an earlier "+
-			"version of Weir; assuming that their grace periods are unchanged", "task", s.cfg.Task, "stores", missing)
+		s.env.Log.Info("cannot detect grace period changes for window stores whose closed windows are not yet recorded, as in a new "+
+			"store; assuming that their grace periods are unchanged", "task", s.cfg.Task, "stores", missing)
 	}
 	if len(untracked) > 0 {
 		s.env.Log.Warn("the task has too many windowed stores and processors to track their closed windows in offset commit "+

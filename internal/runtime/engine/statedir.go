@@ -42,7 +42,7 @@ type instanceRecord struct {
 	Workers  int    `json:"workers"`  // number of transactional IDs used since unused IDs were last fenced
 	// Former maps previous instance IDs to their highest worker counts.
 	Former map[string]int `json:"former,omitempty"`
-	// Restarts is nil if an older version wrote the record. Its last exit is that of the run that wrote it.
+	// Restarts is nil if unknown. Its last exit is that of the run that wrote it.
 	Restarts *activity.Restarts `json:"restarts,omitempty"`
 	// Revisions is empty unless the application runs without an inventory; see topics.Revisions.
 	Revisions map[string]int `json:"revisions,omitempty"`

@@ -33,7 +33,7 @@
 // # Where a record resumes
 //
 // A record starts at its source if it can. That applies an edit, and a fix of any function on the way, such as a Map whose result was
-// too large for a sink. It also needs no serde for intermediate types, and works for the dead letters of earlier versions.
+// too large for a sink. It also needs no serde for intermediate types, and works for dead letters without a saved input.
 //
 // The record's route closes all edges that do not lead to the failed operator. After a fork, only the output that had failed goes on,
 // so no function sees its siblings again; see trailSearch in package graph. A guard, table, window or join on the way asks

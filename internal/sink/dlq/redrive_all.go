@@ -15,7 +15,7 @@ type RedriveOptions struct {
 	Filter       Filter
 	AllowRepeats bool     // see Letter.Force
 	DryRun       bool     // only read, which does not fence an Actor
-	Tables       []string // topics that only tables read; the dead letters of earlier versions do not say so
+	Tables       []string // topics that only tables read, for dead letters that do not say so
 
 	Skip func(*RedriveError) // receives each selected dead letter that stays open; may be nil
 	Warn func(string)        // receives each distinct warning once, before its records are written; may be nil
