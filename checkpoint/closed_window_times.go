@@ -3,6 +3,9 @@ package checkpoint
 import (
 	"encoding/binary"
 	"fmt"
+
+	"github.com/weirstream/weir/internal/data/lenprefix"
+	"github.com/weirstream/weir/internal/data/varint"
 )
 
 // Frontier records the event time up to which one state store has closed its windows. It is committed with the input
@@ -10,8 +13,6 @@ import (
 //
 // The time excludes the grace period. It therefore stays valid when a new version of the application changes the grace
 // period or the upstream operators.
-//
-// Used by the engine; applications do not need it.
 type Frontier struct {
 	Store  uint64 // FNV-1a hash of the store's name, so that long names cannot overflow the metadata
 	Closed int64  // everything up to here has been emitted
@@ -22,8 +23,7 @@ type Frontier struct {
 // metadata of one committed Kafka offset, provided that Meta.Stores is empty.
 const MaxFrontiers = 150
 
-// Frontiers are encoded as an extra entry of Meta.Stores, under a name that no store can have. Readers of format 1 reject
-// trailing bytes and unknown versions, but skip unknown stores.
+// Frontiers are encoded as an extra entry of Meta.Stores, under a name that no store can have.
 const frontiersEntry = "/f"
 
 // appendFrontiers appends that entry. Differences may wrap around; decoding wraps them back.
@@ -34,17 +34,17 @@ func (m Meta) appendFrontiers(b []byte) []byte {
 		list = binary.AppendVarint(list, f.Closed-m.Fired)
 		list = binary.AppendVarint(list, f.Target-f.Closed)
 	}
-	b = binary.AppendVarint(appendString(b, frontiersEntry), 0)
-	return appendString(b, string(list))
+	b = binary.AppendVarint(lenprefix.Append(b, frontiersEntry), 0)
+	return lenprefix.Append(b, list)
 }
 
 func decodeFrontiers(list string, fired int64) ([]Frontier, error) {
 	var frontiers []Frontier
-	for d := (reader{b: []byte(list)}); len(d.b) > 0; {
-		store, closed, pending := d.take(8), fired+d.varint(), d.varint()
-		if d.err != nil {
+	for d := (varint.Reader{Rest: []byte(list)}); len(d.Rest) > 0; {
+		store, closed, pending := d.Take(8), fired+d.Varint(), d.Varint()
+		if d.Err != nil {
 			return nil, fmt.Errorf("cannot decode the window closing times in the offset metadata: %w; "+
-				"the metadata is corrupt, so restore an earlier savepoint with streamrun restore", d.err)
+				"the metadata is corrupt, so restore an earlier savepoint with streamrun restore", d.Err)
 		}
 		frontiers = append(frontiers, Frontier{Store: binary.BigEndian.Uint64(store), Closed: closed, Target: closed + pending})
 	}

@@ -1,8 +1,7 @@
 // Package checkpoint implements the commit protocol, which commits output records, state changelogs and input offsets
 // atomically in one Kafka transaction.
 //
-// The author of a job needs nothing from this package. Its names are exported for the engine and its tests, and stay compatible
-// like the rest of Weir's API.
+// A job needs nothing from this package. Its names are exported for the engine, and may change in any version.
 //
 // A worker commits all of its tasks together, in this order:
 //

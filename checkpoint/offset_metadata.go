@@ -7,6 +7,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/data/eventtime"
+	"github.com/weirstream/weir/internal/data/lenprefix"
+	"github.com/weirstream/weir/internal/data/varint"
 )
 
 // Offset is the committed position of one input partition of a task.
@@ -54,12 +56,10 @@ var NoMeta = Meta{Partition: eventtime.None, Task: eventtime.None, Fired: eventt
 // MaxMeta is the maximum size of offset metadata in bytes: the broker default of offset.metadata.max.bytes.
 const MaxMeta = 4096
 
-// Metadata format versions. Version 1 lacks Idle, Topic and Partitions. Version 3 adds Order, and is written only if that
-// is set: a program that does not know the field would process records twice, and must stop instead.
+// Metadata format versions. Version 3 is version 2 followed by Order, and is written only if that is set.
 const (
 	metaVersionOrder = 3
 	metaVersion      = 2
-	metaVersionFirst = 1
 )
 
 // ErrMetaTooLong is returned by [Meta.Encode] if the result would exceed [MaxMeta].
@@ -81,26 +81,22 @@ func (m Meta) Encode() (string, error) {
 	b = binary.AppendUvarint(append(b, m.Topic[:]...), uint64(m.Partitions))
 	b = binary.AppendUvarint(b, uint64(len(m.Stores)+min(len(m.Frontiers), 1)))
 	for _, s := range m.Stores {
-		b = appendString(b, s.Store)
+		b = lenprefix.Append(b, s.Store)
 		b = binary.AppendVarint(b, s.Closed)
-		b = appendString(b, s.After)
+		b = lenprefix.Append(b, s.After)
 	}
 	if len(m.Frontiers) > 0 {
 		b = m.appendFrontiers(b)
 	}
 	if m.Order != "" {
 		b[0] = metaVersionOrder
-		b = appendString(b, m.Order)
+		b = lenprefix.Append(b, m.Order)
 	}
 	text := base64.RawStdEncoding.EncodeToString(b)
 	if len(text) > MaxMeta {
 		return "", ErrMetaTooLong
 	}
 	return text, nil
-}
-
-func appendString(b []byte, s string) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
 // DecodeMeta parses the output of [Meta.Encode]. An empty string, which other Kafka clients commit, decodes to
@@ -113,78 +109,27 @@ func DecodeMeta(text string) (Meta, error) {
 	if err != nil {
 		return NoMeta, fmt.Errorf("offset metadata %.40q was not written by Weir: %w", text, err)
 	}
-	d := reader{b: b}
-	version := d.take(1)[0]
-	if d.err == nil && (version < metaVersionFirst || version > metaVersionOrder) {
+	d := varint.Reader{Rest: upgradeMeta(b)}
+	version := d.Byte()
+	if d.Err == nil && version != metaVersion && version != metaVersionOrder {
 		return NoMeta, fmt.Errorf("offset metadata has version %d, written by a newer version of Weir; this version cannot read it, "+
 			"so run the newer one", version)
 	}
-	m := Meta{Partition: d.varint(), Task: d.varint(), Fired: d.varint()}
-	if version != metaVersionFirst {
-		m.Idle = d.take(1)[0] == 1
-		copy(m.Topic[:], d.take(uint64(len(m.Topic))))
-		m.Partitions = int32(d.uvarint())
-	}
-	for n := d.uvarint(); n > 0 && d.err == nil; n-- {
-		if s := (StoreProgress{d.string(), d.varint(), d.string()}); s.Store != frontiersEntry {
+	m := Meta{Partition: d.Varint(), Task: d.Varint(), Fired: d.Varint(), Idle: d.Byte() == 1}
+	copy(m.Topic[:], d.Take(uint64(len(m.Topic))))
+	m.Partitions = int32(d.Uvarint())
+	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
+		if s := (StoreProgress{string(d.Bytes()), d.Varint(), string(d.Bytes())}); s.Store != frontiersEntry {
 			m.Stores = append(m.Stores, s)
-		} else if d.err == nil {
-			m.Frontiers, d.err = decodeFrontiers(s.After, m.Fired)
+		} else if d.Err == nil {
+			m.Frontiers, d.Err = decodeFrontiers(s.After, m.Fired)
 		}
 	}
 	if version == metaVersionOrder {
-		m.Order = d.string()
+		m.Order = string(d.Bytes())
 	}
-	if d.err == nil && len(d.b) > 0 {
-		d.err = errors.New("unexpected trailing bytes after the last metadata field")
-	}
-	if d.err != nil {
-		return NoMeta, fmt.Errorf("offset metadata %.40q: %w", text, d.err)
+	if err := d.Finish(); err != nil {
+		return NoMeta, fmt.Errorf("offset metadata %.40q: %w", text, err)
 	}
 	return m, nil
-}
-
-// reader decodes fields from a byte slice and keeps the first error.
-type reader struct {
-	b   []byte
-	err error
-}
-
-func (r *reader) take(n uint64) []byte {
-	if n > uint64(len(r.b)) {
-		if r.err == nil {
-			r.err = errors.New("the offset metadata is truncated")
-		}
-		r.b = nil
-		return make([]byte, min(n, 1))
-	}
-	b := r.b[:n]
-	r.b = r.b[n:]
-	return b
-}
-
-func (r *reader) varint() int64 {
-	v, n := binary.Varint(r.b)
-	r.take(uint64(max(n, 0)))
-	if n <= 0 {
-		r.take(1 << 62)
-	}
-	return v
-}
-
-func (r *reader) uvarint() uint64 {
-	v, n := binary.Uvarint(r.b)
-	r.take(uint64(max(n, 0)))
-	if n <= 0 {
-		r.take(1 << 62)
-	}
-	return v
-}
-
-func (r *reader) string() string {
-	n := r.uvarint()
-	if r.err != nil {
-		return ""
-	}
-	return string(r.take(n))
 }

@@ -188,7 +188,7 @@ func (s historySerde[V]) Decode(src []byte) (h []Version[V], err error) {
 		v := Version[V]{Time: d.Varint(), Deleted: flags&isDeletion != 0}
 		v.Carried = v.Time + d.Varint()
 		if !v.Deleted {
-			value := d.Take(int64(d.Uvarint()))
+			value := d.Bytes()
 			if d.Err == nil {
 				v.Value, err = s.value.Decode(value)
 			}

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/weirstream/weir/internal/data/varint"
 )
 
 // Each record in a repartition topic has a header with its carried watermark: the watermark of its source partition
@@ -41,7 +43,7 @@ func AppendCarried(dst []byte, ts, carried int64) []byte {
 	if carried == None {
 		return append(dst, flags|carriedNone)
 	}
-	diff := zigzag(ts - carried) // may overflow; decoding reverses the wraparound
+	diff := varint.Zigzag(ts - carried) // may overflow; decoding reverses the wraparound
 	first := flags | byte(diff<<carriedFlags)&0x7f
 	if diff >>= carriedFirst; diff == 0 {
 		return append(dst, first)
@@ -58,13 +60,13 @@ func ParseCarried(b []byte, kafkaTs int64) (ts, carried int64, err error) {
 	}
 	first := b[0]
 	diff := uint64(first&0x7f) >> carriedFlags
-	r := reader{b: b[1:]}
+	r := varint.Reader{Rest: b[1:]}
 	if first&0x80 != 0 {
-		rest := r.uvarint()
-		r.bad = r.bad || rest == 0 || rest > 1<<(64-carriedFirst)-1
+		rest := r.MinimalUvarint()
+		r.Require(rest != 0 && rest < 1<<(64-carriedFirst))
 		diff |= rest << carriedFirst
 	}
-	if r.bad || len(r.b) > 0 || first&carriedNone != 0 && diff != 0 {
+	if r.Finish() != nil || first&carriedNone != 0 && diff != 0 {
 		return 0, 0, fmt.Errorf("watermark: the record's watermark header is corrupt: %x", b)
 	}
 	if ts, err = eventTime(first, kafkaTs); err != nil {
@@ -73,7 +75,7 @@ func ParseCarried(b []byte, kafkaTs int64) (ts, carried int64, err error) {
 	if first&carriedNone != 0 {
 		return ts, None, nil
 	}
-	if carried = ts - unzigzag(diff); carried == None {
+	if carried = ts - varint.Unzigzag(diff); carried == None {
 		return 0, 0, fmt.Errorf("watermark: the record's watermark header is corrupt: %x", b)
 	}
 	return ts, carried, nil

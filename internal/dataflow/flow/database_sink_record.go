@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/varint"
 	"github.com/weirstream/weir/window"
 )
 
@@ -47,7 +48,7 @@ func (c *Context) ReadEntry(rec *kgo.Record) error {
 		return errors.New("a record in the database sink's changelog lacks Weir's record header: the record was not written by " +
 			"this application; stop the other producer, because only this application may write to that topic")
 	}
-	r := Reader{Rest: rec.Headers[0].Value}
+	r := varint.Reader{Rest: rec.Headers[0].Value}
 	flags := r.Byte()
 	if flags&^entryFlags != 0 {
 		return errors.New("the record was written by a newer version of Weir; upgrade Weir to read it")
@@ -62,7 +63,7 @@ func (c *Context) ReadEntry(rec *kgo.Record) error {
 		c.Source = &kgo.Record{Topic: string(r.Rest), Partition: partition, Offset: offset}
 		r.Rest = nil
 	}
-	if r.Short || len(r.Rest) > 0 {
+	if r.Finish() != nil {
 		return fmt.Errorf("corrupt record header %s: %x", EntryHeader, rec.Headers[0].Value)
 	}
 	c.Headers, c.NullKey, c.Deleted = rec.Headers[1:], rec.Key == nil, rec.Value == nil

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/data/varint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
@@ -52,9 +53,9 @@ var errMalformedPending = errors.New("the row is malformed, or was written by a 
 
 func parsePendingKey(rowKey string) (*pendingRecord, error) {
 	variable, rest, _ := strings.Cut(rowKey, "\x00")
-	d := flow.Reader{Rest: flow.View(rest)}
+	d := varint.Reader{Rest: flow.View(rest)}
 	key := d.Bytes()
-	if d.Short || len(d.Rest) != sequenceBytes || variable != PendingVariable && variable != tombstoneVariable {
+	if d.Err != nil || len(d.Rest) != sequenceBytes || variable != PendingVariable && variable != tombstoneVariable {
 		return nil, errMalformedPending
 	}
 	return newPendingRecord(key, int64(binary.BigEndian.Uint64(d.Rest)), variable == tombstoneVariable), nil
@@ -144,7 +145,7 @@ func decodeStoredRecord(row *store.Row[[]byte]) (s storedRecord, err error) {
 	if len(row.Headers) != 1 || row.Headers[0].Key != pendingHeader {
 		return s, errMalformedPending
 	}
-	d := &flow.Reader{Rest: row.Headers[0].Value}
+	d := &varint.Reader{Rest: row.Headers[0].Value}
 	flags := d.Byte()
 	s.retries = retryState{attempts: int(d.Varint()), failures: int(d.Varint()), due: d.Varint()}
 	s.since, s.carried, s.others = d.Varint(), d.Varint(), d.Varint()
@@ -160,7 +161,7 @@ func decodeStoredRecord(row *store.Row[[]byte]) (s storedRecord, err error) {
 			s.source.Headers = readStoredHeaders(d)
 		}
 	}
-	if d.Short || len(d.Rest) > 0 || flags&^knownStoredFlags != 0 {
+	if d.Finish() != nil || flags&^knownStoredFlags != 0 {
 		return s, errMalformedPending
 	}
 	return s, nil
@@ -177,7 +178,7 @@ func appendNullable(b, field []byte) []byte {
 	return append(binary.AppendUvarint(append(b, 1), uint64(len(field))), field...)
 }
 
-func readNullable(d *flow.Reader) []byte {
+func readNullable(d *varint.Reader) []byte {
 	if d.Byte() == 0 {
 		return nil
 	}
@@ -192,13 +193,13 @@ func appendStoredHeaders(b []byte, headers []kgo.RecordHeader) []byte {
 	return b
 }
 
-func readStoredHeaders(d *flow.Reader) []kgo.RecordHeader {
+func readStoredHeaders(d *varint.Reader) []kgo.RecordHeader {
 	n := d.Uvarint()
 	if n == 0 {
 		return nil
 	}
 	headers := make([]kgo.RecordHeader, 0, min(n, uint64(len(d.Rest))))
-	for ; n > 0 && !d.Short; n-- {
+	for ; n > 0 && d.Err == nil; n-- {
 		headers = append(headers, kgo.RecordHeader{Key: string(d.Bytes()), Value: readNullable(d)})
 	}
 	return headers

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/data/varint"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -73,12 +73,12 @@ func (s SubscriptionSerde[V]) Append(dst []byte, v Subscription[V]) ([]byte, err
 
 // Decode implements serde.Serde.
 func (s SubscriptionSerde[V]) Decode(src []byte) (v Subscription[V], err error) {
-	r := flow.Reader{Rest: src}
+	r := varint.Reader{Rest: src}
 	flags := r.Byte()
 	v.From, v.Number, v.Ends = int32(r.Varint()), r.Varint(), flags == 1
 	v.Key = bytes.Clone(r.Bytes())
 	switch {
-	case r.Short || flags > 1:
+	case r.Err != nil || flags > 1:
 		err = errForeignTruncated
 	case !v.Ends:
 		v.Left, err = s.Value.Decode(r.Rest)
@@ -103,11 +103,11 @@ func (s ReportSerde[O]) Append(dst []byte, v Report[O]) ([]byte, error) {
 
 // Decode implements serde.Serde.
 func (s ReportSerde[O]) Decode(src []byte) (v Report[O], err error) {
-	r := flow.Reader{Rest: src}
+	r := varint.Reader{Rest: src}
 	v.Kind = reportKind(r.Byte())
 	v.From, v.Number = int32(r.Varint()), r.Varint()
 	switch {
-	case r.Short || v.Kind > reportResult:
+	case r.Err != nil || v.Kind > reportResult:
 		err = errForeignTruncated
 	case v.Kind == reportResult:
 		v.Value, err = s.Value.Decode(r.Rest)
@@ -144,12 +144,12 @@ func (s subscriberSerde[V]) Append(dst []byte, v subscriber[V]) ([]byte, error) 
 
 // Decode implements serde.Serde.
 func (s subscriberSerde[V]) Decode(src []byte) (v subscriber[V], err error) {
-	r := flow.Reader{Rest: src}
+	r := varint.Reader{Rest: src}
 	v.time = r.Varint()
-	for n := r.Uvarint(); n > 0 && !r.Short; n-- {
+	for n := r.Uvarint(); n > 0 && r.Err == nil; n-- {
 		v.headers = append(v.headers, kgo.RecordHeader{Key: string(r.Bytes()), Value: bytes.Clone(r.Bytes())})
 	}
-	if r.Short {
+	if r.Err != nil {
 		return v, errForeignTruncated
 	}
 	v.Subscription, err = s.of.Decode(r.Rest)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"github.com/weirstream/weir/internal/data/varint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/serde"
@@ -31,12 +32,12 @@ func (s ForeignRowSerde[O]) Append(dst []byte, a ForeignRow[O]) ([]byte, error) 
 
 // Decode implements serde.Serde.
 func (s ForeignRowSerde[O]) Decode(src []byte) (a ForeignRow[O], err error) {
-	r := flow.Reader{Rest: src}
+	r := varint.Reader{Rest: src}
 	a.Number = r.Varint()
 	has := r.Byte()
 	a.Has = has == 1
 	switch {
-	case r.Short || has > 1:
+	case r.Err != nil || has > 1:
 		err = errForeignTruncated
 	case a.Has:
 		a.Value, err = s.Value.Decode(r.Rest)

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/eventtime"
-	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/data/varint"
 )
 
 // A Rank is the place of a record in the order of one input.
@@ -54,10 +54,10 @@ func ParsePosition(text string) (Position, error) {
 	if text == "" {
 		return Start, nil
 	}
-	d := flow.Reader{Rest: []byte(text)}
+	d := varint.Reader{Rest: []byte(text)}
 	p := Position{Read: d.Varint(), Cut: Rank{d.Varint(), int32(d.Varint()), d.Varint()}, Order: d.Varint(), Passed: d.Varint()}
 	p.ReadEpoch = int32(d.Varint())
-	if d.Short || len(d.Rest) > 0 {
+	if d.Finish() != nil {
 		return Start, fmt.Errorf("the position that Weir stores with the committed offset is corrupt, or a newer version of Weir "+
 			"wrote it: %.40x; if Weir was downgraded, run the newer version again; otherwise restore a savepoint with "+
 			"streamrun restore", text)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/data/eventtime"
-	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/data/varint"
 )
 
 // Progress is one writer's entry in a progress record.
@@ -132,36 +132,36 @@ func (g *group) append(dst []byte) []byte {
 // ParseProgress decodes the value of a watermark record. The result uses the memory of buffer, which may be nil.
 func ParseProgress(value []byte, buffer []Progress) (r ProgressRecord, err error) {
 	r.Writers = buffer[:0]
-	d := flow.Reader{Rest: value}
+	d := varint.Reader{Rest: value}
 	switch version := d.Byte(); {
 	case version == firstFormat:
 		r.Writers = readFirstFormat(&d, r.Writers)
 	case version == Format:
 		r.read(&d)
-	case !d.Short:
+	case d.Err == nil:
 		return ProgressRecord{}, fmt.Errorf("watermark record has version %d, which this program cannot read; a newer version of Weir wrote "+
 			"to this topic, so run the job with the newer version", version)
 	}
-	if d.Short || len(d.Rest) > 0 {
+	if d.Finish() != nil {
 		return ProgressRecord{}, fmt.Errorf("the progress record is corrupt, or a newer version of Weir wrote it: %.40x; "+
 			"if Weir was downgraded, run the newer version again; otherwise check that only this application writes to the topic", value)
 	}
 	return r, nil
 }
 
-// read decodes all that follows the version, or sets d.Short.
-func (r *ProgressRecord) read(d *flow.Reader) {
+// read decodes all that follows the version.
+func (r *ProgressRecord) read(d *varint.Reader) {
 	if r.Occasion = Occasion(d.Byte()); r.Occasion != Request {
 		tasks := d.Uvarint()
-		d.Short = d.Short || tasks > maxWriters || r.Occasion > Request
-		for groups := d.Uvarint(); groups > 0 && !d.Short; groups-- {
+		d.Require(tasks <= maxWriters && r.Occasion < Request)
+		for groups := d.Uvarint(); groups > 0 && d.Err == nil; groups-- {
 			r.Writers = readGroup(d, tasks, r.Writers)
 		}
 	}
 }
 
-// readGroup appends the entries of one group, or sets d.Short.
-func readGroup(d *flow.Reader, tasks uint64, entries []Progress) []Progress {
+// readGroup appends the entries of one group.
+func readGroup(d *varint.Reader, tasks uint64, entries []Progress) []Progress {
 	flags := d.Byte()
 	p := Progress{Order: eventtime.Infinite, CaughtUp: flags&flagCaughtUp != 0}
 	p.Tasks, p.Idle, p.Watermark = int32(tasks), flags&flagIdle != 0, d.Varint()
@@ -172,12 +172,12 @@ func readGroup(d *flow.Reader, tasks uint64, entries []Progress) []Progress {
 		p.Order = p.Watermark + d.Varint()
 	}
 	first, others := d.Uvarint(), d.Bytes()
-	for bit := -1; bit < 8*len(others) && !d.Short; bit++ {
+	for bit := -1; bit < 8*len(others) && d.Err == nil; bit++ {
 		if bit >= 0 && others[bit/8]&(1<<(bit%8)) == 0 {
 			continue
 		}
 		task := first + uint64(bit+1)
-		d.Short = flags > knownFlags || task >= tasks || uint64(len(entries)) == tasks
+		d.Require(flags <= knownFlags && task < tasks && uint64(len(entries)) < tasks)
 		p.Task = int32(task)
 		entries = append(entries, p)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/eventtime"
+	"github.com/weirstream/weir/internal/data/varint"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
@@ -38,14 +39,14 @@ func IsStamped(r *kgo.Record) bool {
 
 // parseStamp returns the stamp of a record for which IsStamped holds, and the header that it would have without one.
 func parseStamp(r *kgo.Record) (Stamp, kgo.RecordHeader, error) {
-	d, ms := flow.Reader{Rest: r.Headers[0].Value}, r.Timestamp.UnixMilli()
+	d, ms := varint.Reader{Rest: r.Headers[0].Value}, r.Timestamp.UnixMilli()
 	flags, writer := d.Byte(), d.Uvarint()
 	s := Stamp{Writer: int32(writer), Order: ms + d.Varint(), Watermark: ms - d.Varint()}
 	switch {
 	case flags != 0:
 		return s, r.Headers[0], fmt.Errorf("header %s has the unknown flags %#x; run the newer version of Weir that wrote it",
 			flow.StampedHeader, flags)
-	case d.Short || writer >= maxWriters || s.Order == eventtime.Infinite:
+	case d.Err != nil || writer >= maxWriters || s.Order == eventtime.Infinite:
 		return s, r.Headers[0], fmt.Errorf("header %s is corrupt: %.40x; only this application may write to the topic",
 			flow.StampedHeader, r.Headers[0].Value)
 	}

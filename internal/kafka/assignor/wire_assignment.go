@@ -99,7 +99,7 @@ func parseShare(assignment []byte) (shareData, error) {
 	}
 	_, d.followUp = sections[followUpTag]
 	d.stores, d.aliases = sections[storesTag], sections[aliasesTag]
-	if err := r.finish(); err != nil {
+	if err := r.Finish(); err != nil {
 		return shareData{}, fmt.Errorf("assign: invalid user data in assignment: %w", err)
 	}
 	return d, nil

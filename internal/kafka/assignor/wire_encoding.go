@@ -2,9 +2,10 @@ package assignor
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math"
+
+	"github.com/weirstream/weir/internal/data/varint"
 )
 
 // Member metadata and assignments start with wireMagic and a version; an unknown version is an error. They end with
@@ -17,8 +18,6 @@ const (
 	wireMagic   = 'W'
 	wireVersion = 1
 )
-
-var errWire = errors.New("malformed")
 
 // encodeHeader starts a message.
 func encodeHeader() []byte { return []byte{wireMagic, wireVersion} }
@@ -40,69 +39,52 @@ func appendTasks(b []byte, tasks []Task) []byte {
 	return b
 }
 
-// wireReader parses a message. After the first error all reads return zero, and finish returns the error.
-type wireReader struct {
-	rest []byte
-	err  error
-}
+// wireReader parses a message.
+type wireReader struct{ varint.Reader }
 
 // newWireReader checks a message's header.
 func newWireReader(b []byte) *wireReader {
-	r := &wireReader{rest: b}
+	r := &wireReader{Rest: b}
 	if len(b) < 2 || b[0] != wireMagic {
 		r.fail("missing Weir header")
 	} else if b[1] != wireVersion {
 		r.fail(fmt.Sprintf("unsupported version %d, expected %d", b[1], wireVersion))
 	} else {
-		r.rest = b[2:]
+		r.Rest = b[2:]
 	}
 	return r
 }
 
-func (r *wireReader) fail(why string) {
-	if r.err == nil {
-		r.err = fmt.Errorf("%w: %s", errWire, why)
-	}
-	r.rest = nil
-}
+func (r *wireReader) fail(why string) { r.Fail(fmt.Errorf("%w: %s", varint.ErrMalformed, why)) }
 
 // number reads a number between 0 and limit.
 func (r *wireReader) number(limit int64) int64 {
-	if r.err != nil {
+	n := r.MinimalUvarint()
+	if n > uint64(limit) {
+		r.fail("number is out of range")
 		return 0
 	}
-	n, size := binary.Uvarint(r.rest)
-	if size <= 0 || (size > 1 && r.rest[size-1] == 0) || n > uint64(limit) {
-		r.fail("number is truncated, not canonical or out of range")
-		return 0
-	}
-	r.rest = r.rest[size:]
 	return int64(n)
 }
 
 // length reads how many items follow, each of at least size bytes.
 func (r *wireReader) length(size int) int {
 	n := int(r.number(math.MaxInt32))
-	if n > len(r.rest)/size {
+	if n > len(r.Rest)/size {
 		r.fail("message is truncated")
 		return 0
 	}
 	return n
 }
 
-func (r *wireReader) text() string {
-	n := r.length(1)
-	s := string(r.rest[:n])
-	r.rest = r.rest[n:]
-	return s
-}
+func (r *wireReader) text() string { return string(r.Take(r.MinimalUvarint())) }
 
 func (r *wireReader) flag() bool { return r.number(1) == 1 }
 
 // task reads a task, which must sort after before.
 func (r *wireReader) task(before Task) Task {
 	t := Task{int32(r.number(math.MaxInt32)), int32(r.number(math.MaxInt32))}
-	if r.err == nil && compareTasks(t, before) <= 0 {
+	if r.Err == nil && compareTasks(t, before) <= 0 {
 		r.fail("tasks are not sorted")
 	}
 	return t
@@ -149,16 +131,8 @@ func (r *wireReader) sections() map[int64]string {
 
 // within parses the body of a section. It ignores trailing bytes, which newer versions may add.
 func (r *wireReader) within(body string, read func(*wireReader)) {
-	inner := &wireReader{rest: []byte(body)}
-	if read(inner); inner.err != nil && r.err == nil {
-		r.err = inner.err
+	inner := &wireReader{Rest: []byte(body)}
+	if read(inner); inner.Err != nil {
+		r.Fail(inner.Err)
 	}
-}
-
-// finish returns the first parse error, or an error if bytes remain.
-func (r *wireReader) finish() error {
-	if r.err == nil && len(r.rest) > 0 {
-		r.fail("unexpected trailing bytes")
-	}
-	return r.err
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/internal/data/varint"
 )
 
 func someMember() memberData {
@@ -86,11 +88,11 @@ func TestWireRejectsMalformedData(t *testing.T) {
 		meta := kmsg.NewConsumerMemberMetadata()
 		meta.UserData = []byte(userData)
 		_, err := parseMember(meta.AppendTo(nil))
-		require.ErrorIs(t, err, errWire, name)
+		require.ErrorIs(t, err, varint.ErrMalformed, name)
 		assignment := kmsg.NewConsumerMemberAssignment()
 		assignment.UserData = []byte(userData)
 		_, err = parseShare(assignment.AppendTo(nil))
-		require.ErrorIs(t, err, errWire, name)
+		require.ErrorIs(t, err, varint.ErrMalformed, name)
 	}
 	_, err := parseMember([]byte{1})
 	require.Error(t, err)
@@ -171,7 +173,7 @@ func TestParseMemberInfo(t *testing.T) {
 	require.Equal(t, MemberInfo{Instance: "host-1", Address: "10.0.0.7:8090", Tasks: share.tasks,
 		Copies: []Task{{0, 9}, {1, 1}, {3, 3}}}, seen)
 	_, err = ParseMemberInfo(&kmsg.ConsumerMemberMetadata{}, &assigned)
-	require.ErrorIs(t, err, errWire)
+	require.ErrorIs(t, err, varint.ErrMalformed)
 	_, err = ParseMemberInfo(&joined, &kmsg.ConsumerMemberAssignment{})
-	require.ErrorIs(t, err, errWire)
+	require.ErrorIs(t, err, varint.ErrMalformed)
 }

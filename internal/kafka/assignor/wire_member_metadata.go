@@ -110,7 +110,7 @@ func parseMember(metadata []byte) (memberData, error) {
 			d.copying.Zone, d.copying.Standbys, d.copying.Ready = r.text(), int(r.number(math.MaxInt32)), r.tasks()
 		})
 	}
-	if err := r.finish(); err != nil {
+	if err := r.Finish(); err != nil {
 		return memberData{partitions: d.partitions}, fmt.Errorf("assign: invalid user data in member metadata: %w", err)
 	}
 	return d, nil

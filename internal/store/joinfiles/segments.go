@@ -6,6 +6,7 @@ import (
 	"sort"
 	"sync"
 
+	"github.com/weirstream/weir/internal/data/varint"
 	"github.com/weirstream/weir/internal/store/keys"
 )
 
@@ -205,10 +206,9 @@ func (w *window) row(g *segment, at location, ahead int) (key, value []byte, err
 	if err := g.file.verify(frame, at.address-g.start); err != nil {
 		return nil, nil, err
 	}
-	rest := frame[rowHeaderBytes:]
-	keyLen, n := binary.Uvarint(rest)
-	if n <= 0 || keyLen < keySuffixBytes || keyLen > uint64(len(rest)-n) {
+	d := varint.Reader{Rest: frame[rowHeaderBytes:]}
+	if key = d.Bytes(); len(key) < keySuffixBytes {
 		return nil, nil, g.file.corrupt("invalid key length", at.address-g.start)
 	}
-	return rest[n:][:keyLen], rest[n:][keyLen:], nil
+	return key, d.Rest, nil
 }

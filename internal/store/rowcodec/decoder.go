@@ -4,8 +4,9 @@
 package rowcodec
 
 import (
-	"encoding/binary"
 	"fmt"
+
+	"github.com/weirstream/weir/internal/data/varint"
 )
 
 // Version is the first byte of an encoded row.
@@ -21,12 +22,8 @@ const (
 	allFlags   = HasLast | HasHeaders | HasShown | IsMarker | IsSlice
 )
 
-// A Decoder reads fields from Rest, the remaining input, and keeps the first error in Err. Reads past the end return
-// zero values.
-type Decoder struct {
-	Rest []byte
-	Err  error
-}
+// A Decoder reads the fields of a row.
+type Decoder struct{ varint.Reader }
 
 // Begin reads and validates the version and flags of a row, and returns the flags.
 func (d *Decoder) Begin() byte {
@@ -35,52 +32,4 @@ func (d *Decoder) Begin() byte {
 		d.Err = fmt.Errorf("unsupported row version %d or flags %#x: written by a newer version of Weir", version, flags)
 	}
 	return flags
-}
-
-func (d *Decoder) truncated() {
-	if d.Err == nil {
-		d.Err = fmt.Errorf("the encoded state row is truncated")
-	}
-	d.Rest = nil
-}
-
-// Byte reads one byte.
-func (d *Decoder) Byte() byte {
-	if b := d.Take(1); len(b) == 1 {
-		return b[0]
-	}
-	return 0
-}
-
-// Take reads n bytes. The result aliases the input.
-func (d *Decoder) Take(n int64) []byte {
-	if n < 0 || n > int64(len(d.Rest)) {
-		d.truncated()
-		return nil
-	}
-	b := d.Rest[:n]
-	d.Rest = d.Rest[n:]
-	return b
-}
-
-// Varint reads a signed varint.
-func (d *Decoder) Varint() int64 {
-	v, n := binary.Varint(d.Rest)
-	if n <= 0 {
-		d.truncated()
-		return 0
-	}
-	d.Rest = d.Rest[n:]
-	return v
-}
-
-// Uvarint reads an unsigned varint.
-func (d *Decoder) Uvarint() uint64 {
-	v, n := binary.Uvarint(d.Rest)
-	if n <= 0 {
-		d.truncated()
-		return 0
-	}
-	d.Rest = d.Rest[n:]
-	return v
 }

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/data/varint"
 )
 
 // A HeaderCache holds the most recently decoded headers. Most rows of a store have identical headers and can share one
@@ -33,14 +35,14 @@ func (m *HeaderCache) Decode(d *Decoder) []kgo.RecordHeader {
 func (d *Decoder) Headers() []kgo.RecordHeader {
 	n := d.Uvarint()
 	if n > uint64(len(d.Rest)/2) { // each header needs at least two bytes
-		d.truncated()
+		d.Fail(varint.ErrMalformed)
 		return nil
 	}
 	hs := make([]kgo.RecordHeader, 0, n)
 	for range n {
-		h := kgo.RecordHeader{Key: string(d.Take(int64(d.Uvarint())))}
+		h := kgo.RecordHeader{Key: string(d.Bytes())}
 		if l := d.Varint(); l >= 0 {
-			h.Value = append([]byte{}, d.Take(l)...)
+			h.Value = append([]byte{}, d.Take(uint64(l))...)
 		}
 		hs = append(hs, h)
 	}
@@ -58,8 +60,8 @@ func HeaderLen(v []byte) int {
 // SkipHeaders skips record headers without allocating.
 func (d *Decoder) SkipHeaders() {
 	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
-		d.Take(int64(d.Uvarint()))
-		d.Take(max(d.Varint(), 0))
+		d.Bytes()
+		d.Take(uint64(max(d.Varint(), 0)))
 	}
 }
 

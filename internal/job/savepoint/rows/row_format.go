@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/data/lenprefix"
 	"github.com/weirstream/weir/internal/data/subkey"
-	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/data/varint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
@@ -44,7 +44,7 @@ type row struct {
 }
 
 func parseRow(value []byte) (r row, err error) {
-	d := flow.Reader{Rest: value}
+	d := varint.Reader{Rest: value}
 	version := d.Byte()
 	r.flags, r.time = d.Byte(), d.Varint()
 	if r.flags&hasLast != 0 {
@@ -58,7 +58,7 @@ func parseRow(value []byte) (r row, err error) {
 		readHeaders(&d, func(_, _ []byte) {})
 		r.headers = consumed(from, d.Rest)
 	}
-	if d.Short || version != rowVersion || r.flags&^knownFlags != 0 {
+	if d.Err != nil || version != rowVersion || r.flags&^knownFlags != 0 {
 		return row{}, errMalformedRow
 	}
 	r.head, r.payload = consumed(value, d.Rest), d.Rest
@@ -72,14 +72,14 @@ func consumed(all, rest []byte) []byte {
 }
 
 // readHeaders reads the headers of a row. A header's value may be nil.
-func readHeaders(d *flow.Reader, f func(key, value []byte)) {
-	for n := d.Uvarint(); n > 0 && !d.Short; n-- {
+func readHeaders(d *varint.Reader, f func(key, value []byte)) {
+	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
 		key, size := d.Bytes(), d.Varint()
 		switch {
 		case size < 0:
 			f(key, nil)
 		case size > int64(len(d.Rest)):
-			d.Short = true
+			d.Fail(varint.ErrMalformed)
 		default:
 			f(key, d.Rest[:size:size])
 			d.Rest = d.Rest[size:]
@@ -88,7 +88,7 @@ func readHeaders(d *flow.Reader, f func(key, value []byte)) {
 }
 
 func (r row) recordHeaders() (list []kgo.RecordHeader) {
-	readHeaders(&flow.Reader{Rest: r.headers}, func(key, value []byte) {
+	readHeaders(&varint.Reader{Rest: r.headers}, func(key, value []byte) {
 		list = append(list, kgo.RecordHeader{Key: string(key), Value: value})
 	})
 	return list

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/data/varint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/serde"
 )
@@ -41,8 +41,8 @@ func (c *Converter) keepEarliestSchedule(rec Record) error {
 
 // parseTimer returns the firing time and the period of a timer or schedule, in milliseconds.
 func parseTimer(payload []byte) (at, period int64, err error) {
-	d := flow.Reader{Rest: payload}
-	if at, period = d.Varint(), int64(d.Uvarint()); d.Short {
+	d := varint.Reader{Rest: payload}
+	if at, period = d.Varint(), int64(d.Uvarint()); d.Err != nil {
 		return 0, 0, errMalformedValue
 	}
 	return at, period, nil
@@ -94,11 +94,11 @@ func (c *Converter) renumberSubscriber(k rowKey, value []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := flow.Reader{Rest: r.payload}
+	d := varint.Reader{Rest: r.payload}
 	skipSubscriberHead(&d)
 	d.Byte()
 	before := consumed(value, d.Rest)
-	if d.Varint(); d.Short {
+	if d.Varint(); d.Err != nil {
 		return nil, errMalformedValue
 	}
 	task, err := c.left(k.entry, c.leftTasks())

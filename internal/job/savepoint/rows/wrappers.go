@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/data/lenprefix"
-	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/data/varint"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/operator"
 	"github.com/weirstream/weir/serde"
@@ -29,7 +29,7 @@ var errMalformedValue = errors.New("cannot decode the saved value; if it was wri
 // rewrite calls f for each user value in the payload of a row or record, and returns the payload with f's results in their place.
 // It does not modify payload. The formats are those of the serdes that graph.Wrapper names.
 func rewrite(rows *graph.RowAccess, of *graph.RowType, payload []byte, f visitor) ([]byte, error) {
-	d := &flow.Reader{Rest: payload}
+	d := &varint.Reader{Rest: payload}
 	present := true
 	switch rows.Wrapper {
 	case graph.Unwrapped:
@@ -50,7 +50,7 @@ func rewrite(rows *graph.RowAccess, of *graph.RowType, payload []byte, f visitor
 		d.Varint()
 		present = d.Byte() == 1
 	case graph.OptionalWrapper: // present | [value]
-		if d.Byte() == 0 && !d.Short {
+		if d.Byte() == 0 && d.Err == nil {
 			_, err := f(item{of: of, deleted: true})
 			return payload, err
 		}
@@ -70,7 +70,7 @@ func rewrite(rows *graph.RowAccess, of *graph.RowType, payload []byte, f visitor
 	default:
 		return nil, errMalformedValue
 	}
-	if d.Short {
+	if d.Err != nil {
 		return nil, errMalformedValue
 	}
 	if !present {
@@ -81,9 +81,9 @@ func rewrite(rows *graph.RowAccess, of *graph.RowType, payload []byte, f visitor
 }
 
 // skipSubscriberHead skips the time and headers that precede the subscription in a subscriber's row.
-func skipSubscriberHead(d *flow.Reader) {
+func skipSubscriberHead(d *varint.Reader) {
 	d.Varint()
-	for n := d.Uvarint(); n > 0 && !d.Short; n-- {
+	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
 		d.Bytes()
 		d.Bytes()
 	}
@@ -92,7 +92,7 @@ func skipSubscriberHead(d *flow.Reader) {
 // rewriteHistory handles: flags | [chunk ID] | count | for each: deleted | time | carried - time | [length | value].
 func rewriteHistory(of *graph.RowType, payload []byte, f visitor) ([]byte, error) {
 	const hasOlderChunk = 2
-	d := flow.Reader{Rest: payload}
+	d := varint.Reader{Rest: payload}
 	if d.Byte()&hasOlderChunk != 0 {
 		d.Uvarint()
 	}
@@ -106,7 +106,7 @@ func rewriteHistory(of *graph.RowType, payload []byte, f visitor) ([]byte, error
 		if !v.deleted {
 			v.value = d.Bytes()
 		}
-		if d.Short {
+		if d.Err != nil {
 			break
 		}
 		value, err := f(v)
@@ -117,7 +117,7 @@ func rewriteHistory(of *graph.RowType, payload []byte, f visitor) ([]byte, error
 			out = lenprefix.Append(out, value)
 		}
 	}
-	if d.Short {
+	if d.Err != nil {
 		return nil, errMalformedValue
 	}
 	return out, nil
@@ -127,11 +127,11 @@ func rewriteHistory(of *graph.RowType, payload []byte, f visitor) ([]byte, error
 func rewriteList(out []byte, types []*graph.RowType, tagged bool, list []byte, f visitor) ([]byte, error) {
 	for len(list) > 0 {
 		element, rest, ok := lenprefix.Cut(list)
-		d, index := flow.Reader{Rest: element}, uint64(0)
+		d, index := varint.Reader{Rest: element}, uint64(0)
 		if tagged {
 			index = d.Uvarint()
 		}
-		if !ok || d.Short || index >= uint64(len(types)) {
+		if !ok || d.Err != nil || index >= uint64(len(types)) {
 			return nil, errMalformedValue
 		}
 		value, err := f(item{of: types[index], value: d.Rest})
@@ -146,7 +146,7 @@ func rewriteList(out []byte, types []*graph.RowType, tagged bool, list []byte, f
 // rewriteStep handles: [2 | chunk count, or 3] | has total | [length | total] | list of inputs.
 func rewriteStep(rows *graph.RowAccess, payload []byte, f visitor) ([]byte, error) {
 	const withChunks, isChunk = 2, 3
-	d := flow.Reader{Rest: payload}
+	d := varint.Reader{Rest: payload}
 	flag := d.Byte()
 	if flag == withChunks && len(d.Rest) >= numberBytes {
 		d.Rest = d.Rest[numberBytes:]
@@ -159,7 +159,7 @@ func rewriteStep(rows *graph.RowAccess, payload []byte, f visitor) ([]byte, erro
 	if flag == 1 {
 		total = d.Bytes()
 	}
-	if d.Short || flag > 1 {
+	if d.Err != nil || flag > 1 {
 		return nil, errMalformedValue
 	}
 	if flag == 1 {
