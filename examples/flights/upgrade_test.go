@@ -17,21 +17,16 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 )
 
-// Two instances of a release are replaced one at a time, each on its state directory, while flights arrive.
+// Two instances of the last release are replaced one at a time, each on its state directory, while flights arrive.
 func TestRollingUpgradeOnKafka(t *testing.T) {
-	addrs, current := kafkatest.Shared(t).Addrs(), buildInstance(t, "")
-	for _, release := range []string{"c6150998", "4587dafa"} {
-		t.Run(release, func(t *testing.T) {
-			released := buildInstance(t, release)
-			// Sessions have an expected result only on one partition, and four give each repartition topic writers of both versions.
-			for _, partitions := range []int32{1, 4} {
-				tr := trial{job: flights.Default, data: "month", partitions: partitions, partitionKey: "flight"}
-				tr.setUp(t, addrs)
-				tr.roll(t, released, current)
-				tr.finish(t)
-				requireAnswers(t, &tr)
-			}
-		})
+	addrs, released, current := kafkatest.Shared(t).Addrs(), buildInstance(t, "610407de"), buildInstance(t, "")
+	// Sessions have an expected result only on one partition, and four give each repartition topic writers of both versions.
+	for _, partitions := range []int32{1, 4} {
+		tr := trial{job: flights.Default, data: "month", partitions: partitions, partitionKey: "flight"}
+		tr.setUp(t, addrs)
+		tr.roll(t, released, current)
+		tr.finish(t)
+		requireAnswers(t, &tr)
 	}
 }
 

@@ -1,14 +1,9 @@
-//go:build unix
-
 package upgrade
 
 import (
-	"cmp"
 	"fmt"
 	"io"
-	"os/exec"
 	"slices"
-	"syscall"
 	"testing"
 	"time"
 
@@ -19,19 +14,14 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/internal/test/kit/streamruntest"
-	"github.com/weirstream/weir/internal/test/kit/tier"
 	"github.com/weirstream/weir/internal/test/suite/upgrade/prices"
 	"github.com/weirstream/weir/stream"
 )
 
-// The inventory stores which inputs drive each watermark, and this version derives others from the same code than the releases do.
-func TestJobWhoseTableBecomesLookupOnlyRollsAndBackfills(t *testing.T) {
-	tier.Integration(t, "builds a program with an earlier version")
-	addrs := kafkatest.Fake(t).ListenAddrs()
-	for _, topic := range []string{"prices", "sales", "revenue", "audit"} {
-		kafkatest.CreateTopic(t, addrs, topic, 2, map[string]string{"retention.ms": "-1"})
-	}
+// The inventory stores which inputs drive each watermark, and this version derives others from the same code than c6150998 does.
+// In the fixture, each product has the prices 10 and 100 from seconds 1 and 61, and has sold 1, 2 and 3 in seconds 2, 62 and 122.
+func TestJobWhoseTableBecomesLookupOnlyContinuesAndBackfills(t *testing.T) {
+	_, addrs := openFixture(t, "testdata/c6150998-prices.tar.gz")
 	send := func(topic string, value int, second int64) {
 		var records []*kgo.Record
 		for _, product := range []string{"a", "d"} { // one in each partition
@@ -47,14 +37,6 @@ func TestJobWhoseTableBecomesLookupOnlyRollsAndBackfills(t *testing.T) {
 		require.NoError(t, err)
 		return apptest.Start(t, app.Run)
 	}
-	send("prices", 10, 1)
-	send("prices", 100, 61)
-	send("sales", 1, 2)
-	send("sales", 2, 62)
-	send("sales", 3, 122)
-	old := streamruntest.Launch(t, exec.Command(build(t, cmp.Or(*release, "c6150998"), "prices/instance"),
-		"-brokers", addrs[0], "-state-dir", t.TempDir(), "-workers", "1"))
-	old.AwaitCommitted(t, addrs, prices.App, "sales", 6)
 	awaitValues(t, addrs, "revenue", "[10]", "[10]") // the quiet table keeps the second minute open
 
 	audited := func() *stream.Topology {
@@ -66,14 +48,12 @@ func TestJobWhoseTableBecomesLookupOnlyRollsAndBackfills(t *testing.T) {
 	require.ErrorAs(t, err, new(*inventory.RefusedError))
 	require.ErrorContains(t, err, "version of Weir")
 
-	rolled := start(prices.Topology("revenue"))
-	awaitValues(t, addrs, "revenue", "[10 200]", "[10]") // each version runs one task
-	require.NoError(t, old.Stop(t, syscall.SIGTERM))
+	upgraded := start(prices.Topology("revenue"))
 	awaitValues(t, addrs, "revenue", "[10 200]", "[10 200]")
 
 	_, err = deploy.Run(t.Context(), commandJob(t, addrs, audited(), io.Discard), deploy.Options{Dest: t.TempDir()})
 	require.NoError(t, err)
-	rolled.Stop()
+	upgraded.Stop()
 	start(audited())
 	send("sales", 4, 182)
 	awaitValues(t, addrs, "revenue", "[10 200 300]", "[10 200 300]")

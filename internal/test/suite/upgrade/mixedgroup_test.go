@@ -3,85 +3,152 @@
 package upgrade
 
 import (
-	"encoding/json"
 	"errors"
 	"flag"
-	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/job/program"
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
-	"github.com/weirstream/weir/internal/test/kit/testcerts"
 	"github.com/weirstream/weir/internal/test/kit/tier"
-	"github.com/weirstream/weir/internal/test/suite/upgrade/job"
 )
 
-var release = flag.String("release", "", "commit that the first instance of TestMixedGroup is built from (default: the working tree)")
+var release = flag.String("release", "610407de", "commit from which TestMixedGroup rolls, and with which fixtures are written")
 
 func TestMain(m *testing.M) { streamruntest.Main(m) }
 
-// Two instances, which may be different releases, share the tasks of one application and route queries to each other.
-// The second one is in the first step of turning query security on.
+// Instances of the last release and of the working tree share the tasks of one application, with exact results.
 func TestMixedGroup(t *testing.T) {
 	tier.Integration(t, "builds programs")
-	j := job.Jobs["payments"]
-	addrs := newBroker(t, j)
-	start := func(commit string, flags ...string) *streamruntest.Process {
-		p := streamruntest.Launch(t, exec.Command(build(t, commit, "instance"), append(flags,
-			"-brokers", addrs[0], "-state-dir", t.TempDir(), "-workers", "1", "-queries", "127.0.0.1:0")...))
-		p.AwaitOutput(t, &p.Err, `msg="task (runs|started)".* task=0_`) // the sub-topology of the queried store
-		return p
-	}
-	produce(t, addrs, j.Input(0, job.Half))
-	first := start(*release)
-	first.AwaitCommitted(t, addrs, job.App, j.Topics[0], job.Half)
-	cert := testcerts.NewCA(t, "ca").Issue(t, "payments")
-	instances := []*streamruntest.Process{first, start("", "-queries-tls-cert", cert.CertFile, "-queries-tls-key", cert.KeyFile,
-		"-queries-token", "dummy-token-0123456789", "-queries-optional", "both")}
-	produce(t, addrs, j.Input(job.Half, job.All))
-	instances[1].AwaitCommitted(t, addrs, job.App, j.Topics[0], job.All)
-
-	const accounts = 9 // the last records of the input are the latest payment of each account
-	for _, p := range instances {
-		address := p.AwaitOutput(t, &p.Err, ` at=(127\.0\.0\.1:\d+)`)
-		for i, r := range j.Input(job.All-accounts, job.All) {
-			p.Eventually(t, func() error {
-				return checkLatestPayment(address, r.Key, job.All-accounts+i+1)
+	for _, scenario := range []struct {
+		name, job string
+		roll      func(*rollout)
+	}{
+		{"timeouts", "invoices", rollLookupsAndTimeouts},
+		{"repartitions", "rekeyed", rollRepartitions},
+		{"calls and sagas", "charges", rollCallsAndSagas},
+		{"Debezium table", "credits", rollDebeziumTable},
+		{"windows", "numbers", rollWindows},
+		{"queries", "payments", routeQueries},
+	} {
+		for _, format := range []string{"1", "default"} {
+			t.Run(scenario.name+" from format "+format, func(t *testing.T) {
+				t.Parallel()
+				scenario.roll(&rollout{
+					t: t, job: scenario.job, app: "roll-" + scenario.job + "-" + format, isFormat1: format == "1",
+					dirs: map[string]string{}, running: map[string]*streamruntest.Process{},
+				})
 			})
 		}
 	}
-	for _, p := range instances {
-		require.NoError(t, p.Stop(t, syscall.SIGTERM))
+}
+
+// Metrics have the names of operators as labels, including the generated ones.
+func TestOperatorsKeepTheirNames(t *testing.T) {
+	tier.Integration(t, "builds programs")
+	for _, job := range []string{"numbers", "payments", "credits", "parcels", "trips"} {
+		t.Setenv("UPGRADE_JOB", job)
+		require.Equal(t, operatorNames(t, released), operatorNames(t, current), job)
 	}
-	_, err := run(t, addrs, j.Topology(), t.TempDir())
+}
+
+func operatorNames(t *testing.T, v version) (names []string) {
+	p, err := program.Open(t.Context(), build(t, v, "instance"))
 	require.NoError(t, err)
-	require.Equal(t, uninterruptedResults(t, j), results(t, addrs))
+	defer p.Close()
+	for _, sub := range p.Job.Topology.Subs {
+		for _, operator := range sub.Operators {
+			names = append(names, operator.Name)
+		}
+	}
+	require.NotEmpty(t, names)
+	return names
 }
 
-func checkLatestPayment(address string, account []byte, cents int) error {
-	resp, err := http.Get(fmt.Sprintf("http://%s/stores/latest/row?key=%s", address, account))
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	var row struct{ Value struct{ Cents int } }
-	if err := json.NewDecoder(resp.Body).Decode(&row); err != nil || row.Value.Cents == cents {
-		return err
-	}
-	return fmt.Errorf("%s: account %s has %d cents (%s), want %d", address, account, row.Value.Cents, resp.Status, cents)
+// A version is a version of Weir.
+type version bool
+
+const (
+	released version = true  // the commit that -release names
+	current  version = false // the working tree
+)
+
+// A rollout runs the instances of one job. They are static members, whose restarts cause no rebalance by themselves.
+type rollout struct {
+	t         *testing.T
+	job, app  string // see command instance
+	isFormat1 bool   // all instances have -repartition-format 1, which only the released ones obey
+	addrs     []string
+
+	dirs    map[string]string                 // by instance
+	running map[string]*streamruntest.Process // likewise
 }
 
-// build builds a command with the engine of a commit, or of the working tree if commit is empty. dir is relative to this package.
-func build(t *testing.T, commit, dir string) string {
+// start starts an instance on its state directory, and waits until it runs a task of the given sub-topology.
+func (r *rollout) start(instance string, v version, sub string, flags ...string) *streamruntest.Process {
+	t := r.t
+	if r.dirs[instance] == "" {
+		r.dirs[instance] = t.TempDir()
+	}
+	flags = append(flags, "-brokers", r.addrs[0], "-instance", instance, "-state-dir", r.dirs[instance], "-workers", "1")
+	cmd := instanceCommand(t, v, r.job, flags...)
+	cmd.Args = slices.Insert(cmd.Args, 1, "UPGRADE_APP="+r.app)
+	switch {
+	case !r.isFormat1:
+	case instance == "a":
+		cmd.Args = append(cmd.Args, "-repartition-format", "1")
+	default:
+		cmd.Args = slices.Insert(cmd.Args, 1, "WEIR_REPARTITION_FORMAT=1")
+	}
+	p := streamruntest.Launch(t, cmd)
+	r.running[instance] = p
+	p.AwaitOutput(t, &p.Err, `msg="task started".* task=`+sub)
+	warnings := 0
+	if r.isFormat1 && v == current {
+		warnings = 1
+	}
+	require.Equal(t, warnings, strings.Count(p.Err.String(), formatWarning))
+	return p
+}
+
+// stop stops an instance, which keeps its tasks for a restart.
+func (r *rollout) stop(instance string) { r.signal(instance, syscall.SIGTERM) }
+
+// remove stops an instance, which leaves the group.
+func (r *rollout) remove(instance string) { r.signal(instance, syscall.SIGUSR1) }
+
+func (r *rollout) signal(instance string, s syscall.Signal) {
+	p := r.running[instance]
+	require.NoError(r.t, p.Stop(r.t, s))
+	require.NotContains(r.t, p.Err.String(), "level=ERROR")
+}
+
+// A replacement restarts an instance with a version.
+type replacement struct {
+	instance string
+	to       version
+}
+
+var forwardAndBack = []replacement{{"a", current}, {"b", current}, {"a", released}, {"b", released}}
+
+// instanceCommand returns the command that runs a job. It goes through env, because streamruntest.Launch sets the environment.
+func instanceCommand(t *testing.T, v version, job string, flags ...string) *exec.Cmd {
+	return exec.Command("env", append([]string{"UPGRADE_JOB=" + job, build(t, v, "instance")}, flags...)...)
+}
+
+// build builds a command with a version of Weir. dir is relative to this package.
+func build(t *testing.T, v version, dir string) string {
 	const pkg = "internal/test/suite/upgrade"
-	root := "../../../.."
-	if commit != "" {
+	root, commit := "../../../..", ""
+	if v == released {
+		commit = *release
 		tree, err := streamruntest.BuildOnce("tree-"+commit, func(tree string) error {
 			return errors.Join(
 				streamruntest.Command("git", "-C", root, "archive", "-o", tree+".tar", commit),

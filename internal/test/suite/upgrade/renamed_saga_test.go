@@ -4,23 +4,18 @@ package upgrade
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"io"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
-	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 	"github.com/weirstream/weir/internal/test/kit/wait"
 	"github.com/weirstream/weir/internal/test/suite/upgrade/trips"
@@ -29,10 +24,8 @@ import (
 
 const renamedSagaFixture = "testdata/renamed-saga.tar.gz"
 
-var writeRenamedSaga = flag.Bool("write-renamed-saga", false, "write "+renamedSagaFixture)
-
-// The two releases derive different IDs for a renamed saga. They take turns, as they can for one task during a rollout. Each takes a
-// savepoint after its first turn.
+// The two releases derive different IDs for a renamed saga. In the fixture, they have taken turns, as they can for one task during a
+// rollout. Each has taken a savepoint after its first turn.
 var renamedSagaTurns = []string{"c6150998", "4587dafa", "c6150998", "4587dafa"}
 
 // renamedSagasOf returns the sagas that start in a turn.
@@ -126,34 +119,4 @@ func TestRenamedSagaOfEarlierVersionsKeepsItsCommandIDsInARestore(t *testing.T) 
 			newAgency(t, addrs).finishRenamedSagas()
 		})
 	}
-}
-
-// TestWriteRenamedSagaFixture runs the turns with the job and the savepoint command of each release:
-//
-//	WEIR_TESTS=integration go test ./internal/test/suite/upgrade -run TestWriteRenamedSagaFixture -write-renamed-saga
-func TestWriteRenamedSagaFixture(t *testing.T) {
-	if !*writeRenamedSaga {
-		return
-	}
-	dir, programs := t.TempDir(), map[string]string{}
-	broker := kafkatest.Fake(t, kfake.DataDir(filepath.Join(dir, "broker")))
-	a := newAgency(t, broker.ListenAddrs())
-	a.createTopics()
-	for turn, version := range renamedSagaTurns {
-		isFirstTurn := programs[version] == ""
-		if isFirstTurn {
-			programs[version] = build(t, version, "trips/renamed")
-		}
-		sagas := renamedSagasOf(turn)
-		a.startRenamedSagas(sagas)
-		p := streamruntest.Launch(t, exec.Command(programs[version], "-brokers", a.addrs[0], "-state-dir", t.TempDir(), "-workers", "1"))
-		p.Eventually(t, func() error { return a.serve(sagas, true, func(s situation) string { return s.saved }) })
-		require.NoError(t, p.Stop(t, syscall.SIGTERM))
-		if isFirstTurn {
-			require.NoError(t, streamruntest.Command(build(t, version, "../../../../cmd/streamrun"), "savepoint", "take", programs[version],
-				filepath.Join(dir, "savepoints", version), "--brokers", a.addrs[0]))
-		}
-	}
-	broker.Close()
-	require.NoError(t, streamruntest.Command("tar", "-C", dir, "--owner=0", "--group=0", "-czf", renamedSagaFixture, "broker", "savepoints"))
 }

@@ -110,13 +110,15 @@ func continueParcels(t *testing.T, file string) {
 
 // TestWriteSignalFixture leaves the parcels behind with the job of a release:
 //
-//	WEIR_TESTS=integration go test ./internal/test/suite/upgrade -run TestWriteSignalFixture -write-signals -release c6150998
+//	WEIR_TESTS=integration go test ./internal/test/suite/upgrade -run TestWriteSignalFixture -write-signals -release COMMIT
 func TestWriteSignalFixture(t *testing.T) {
 	if !*writeSignals {
 		return
 	}
-	require.NotEmpty(t, *release)
-	program, dir := build(t, *release, "parcels/instance"), t.TempDir()
+	file := "testdata/" + *release + "-signals.tar.gz"
+	require.NoFileExists(t, file)
+	t.Setenv("UPGRADE_JOB", "parcels")
+	program, dir := build(t, released, "instance"), t.TempDir()
 	broker := kafkatest.Fake(t, kfake.DataDir(filepath.Join(dir, "broker")))
 	a := newAgency(t, broker.ListenAddrs())
 	a.createTopics()
@@ -137,6 +139,5 @@ func TestWriteSignalFixture(t *testing.T) {
 	require.NoError(t, job.Stop(t, syscall.SIGTERM))
 	a.start(allParcels[0].situation) // its signal would have expired for a start that the test writes
 	broker.Close()
-	require.NoError(t, streamruntest.Command("tar", "-C", dir, "--owner=0", "--group=0", "-czf", "testdata/"+*release+"-signals.tar.gz",
-		"broker", "state"))
+	require.NoError(t, streamruntest.Command("tar", "-C", dir, "--owner=0", "--group=0", "-czf", file, "broker", "state"))
 }

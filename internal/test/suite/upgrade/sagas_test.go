@@ -135,13 +135,15 @@ func continueSagas(t *testing.T, file, from string) {
 
 // TestWriteSagaFixture leaves the situations behind with the job and the savepoint command of a release:
 //
-//	WEIR_TESTS=integration go test ./internal/test/suite/upgrade -run TestWriteSagaFixture -write-sagas -release 5542c78c
+//	WEIR_TESTS=integration go test ./internal/test/suite/upgrade -run TestWriteSagaFixture -write-sagas -release COMMIT
 func TestWriteSagaFixture(t *testing.T) {
 	if !*writeSagas {
 		return
 	}
-	require.NotEmpty(t, *release)
-	program, streamrun, dir := build(t, *release, "trips/instance"), build(t, *release, "../../../../cmd/streamrun"), t.TempDir()
+	file := "testdata/" + *release + "-sagas.tar.gz"
+	require.NoFileExists(t, file)
+	t.Setenv("UPGRADE_JOB", "trips")
+	program, streamrun, dir := build(t, released, "instance"), build(t, released, "../../../../cmd/streamrun"), t.TempDir()
 	broker := kafkatest.Fake(t, kfake.DataDir(filepath.Join(dir, "broker")))
 	a := newAgency(t, broker.ListenAddrs())
 	a.createTopics()
@@ -167,8 +169,7 @@ func TestWriteSagaFixture(t *testing.T) {
 	}
 	runUntil(func(s situation) string { return cmp.Or(s.later, s.saved) })
 	broker.Close()
-	require.NoError(t, streamruntest.Command("tar", "-C", dir, "--owner=0", "--group=0", "-czf", "testdata/"+*release+"-sagas.tar.gz",
-		"broker", "state", "savepoints"))
+	require.NoError(t, streamruntest.Command("tar", "-C", dir, "--owner=0", "--group=0", "-czf", file, "broker", "state", "savepoints"))
 }
 
 // An agency is the client and the participant of the trips. All its state is in the topics.

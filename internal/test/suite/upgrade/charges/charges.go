@@ -12,28 +12,28 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// The job's topics, and the header of its event IDs.
+// The names of the topics after the application ID, and the header of the event IDs.
 const (
-	In       = "charges-in"
-	Failed   = "charges-failed"
-	Orders   = "charges-orders"
-	Commands = "charges-commands"
-	Replies  = "charges-replies"
+	In       = "-in"
+	Failed   = "-failed"
+	Orders   = "-orders"
+	Commands = "-commands"
+	Replies  = "-replies"
 	IDHeader = "event-id"
 )
 
 // Topology returns the job.
-func Topology() *stream.Topology {
-	top := stream.New("charges")
-	top.Stream(stream.NewTopic(In, serde.String, serde.String), stream.EventID(IDHeader), stream.OnError(stream.DeadLetter(Failed))).
+func Topology(app string) *stream.Topology {
+	top := stream.New(app)
+	top.Stream(stream.NewTopic(app+In, serde.String, serde.String), stream.EventID(IDHeader), stream.OnError(stream.DeadLetter(app+Failed))).
 		Repartition("cards").
 		MapDurable("charge", 4, func(ctx context.Context, _ stream.Record[string, string]) (string, error) {
 			return "", errors.New(stream.IdempotencyKey(ctx))
 		})
-	send := saga.Send(stream.NewTopic(Commands, serde.String, serde.String), stream.Identity[string])
-	saga.Saga[string]{Name: "order", Replies: Replies, Steps: []saga.Step[string]{
+	send := saga.Send(stream.NewTopic(app+Commands, serde.String, serde.String), stream.Identity[string])
+	saga.Saga[string]{Name: "order", Replies: app + Replies, Steps: []saga.Step[string]{
 		{Name: "reserve", Do: send, Timeout: time.Hour},
 		{Name: "capture", Do: send, Timeout: time.Hour},
-	}}.Run(top, top.Stream(stream.NewTopic(Orders, serde.String, serde.String)).Repartition("customers"))
+	}}.Run(top, top.Stream(stream.NewTopic(app+Orders, serde.String, serde.String)).Repartition("customers"))
 	return top
 }

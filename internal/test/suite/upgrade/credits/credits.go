@@ -1,4 +1,4 @@
-// Package credits is a job on a table of Debezium's events. It uses only the public API of c6150998.
+// Package credits is a job on a table of Debezium's events. Its names are stored in a fixture and must not change.
 package credits
 
 import (

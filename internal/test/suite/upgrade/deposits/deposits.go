@@ -1,4 +1,4 @@
-// Package deposits is a job that sums some rows of a table. It uses only the public API of the first release.
+// Package deposits is a job that sums some rows of a table. Its names are stored in a fixture and must not change.
 package deposits
 
 import (

@@ -11,7 +11,7 @@
 //
 // Further arguments are a command to run on the stopped job. For COMMIT-savepoint.tar.gz, append this, and archive broker and savepoints:
 //
-//	go run ./cmd/streamrun savepoint take ./internal/test/suite/upgrade/instance /tmp/data/savepoints
+//	env UPGRADE_JOB=payments go run ./cmd/streamrun savepoint take ./internal/test/suite/upgrade/instance /tmp/data/savepoints
 package main
 
 import (

@@ -1,5 +1,4 @@
-// Package invoices is a job with a lookup and wall-clock timeouts behind an ordered repartition topic. It uses only the public API of
-// 4587dafa.
+// Package invoices is a job with a lookup and wall-clock timeouts behind an ordered repartition topic.
 package invoices
 
 import (
@@ -10,12 +9,11 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// The application ID and its topics, whose keys are invoice numbers.
+// The names of the topics, after the application ID. Their keys are invoice numbers.
 const (
-	App    = "invoices-roll"
-	Events = App + "-events"
-	Prices = App + "-prices"
-	Out    = App + "-out"
+	Events = "-events"
+	Prices = "-prices"
+	Out    = "-out"
 )
 
 // Paid is the event that cancels the timeout of an invoice. Any other is the time to pay, such as "15s".
@@ -44,15 +42,15 @@ func topic(name string) stream.Topic[string, string] {
 }
 
 // Topology writes "INVOICE EVENT at PRICE" for each event, and "INVOICE overdue" for each timeout.
-func Topology() *stream.Topology {
-	top := stream.New(App)
-	top.Stream(topic(Events)).Repartition("by-invoice").
-		JoinTable(top.Table(topic(Prices)), func(event, price string) pricedEvent { return pricedEvent{event, price} }).
+func Topology(app string) *stream.Topology {
+	top := stream.New(app)
+	top.Stream(topic(app+Events)).Repartition("by-invoice").
+		JoinTable(top.Table(topic(app+Prices)), func(event, price string) pricedEvent { return pricedEvent{event, price} }).
 		Process("reminder", func(op *stream.Operator) reminder {
 			return reminder{op.WallTimer("timeout", func(ctx *stream.Context[string], invoice string, _ time.Time) error {
 				ctx.Emit(invoice + " overdue")
 				return nil
 			})}
-		}).To(topic(Out))
+		}).To(topic(app + Out))
 	return top
 }

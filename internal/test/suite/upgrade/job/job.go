@@ -1,5 +1,5 @@
-// Package job defines applications that use every kind of state store. It uses only the public API, so that command
-// fill can run it with earlier Weir versions. Its field names and strings are stored in fixtures and must not change.
+// Package job defines applications that use every kind of state store. Its field names and strings are stored in fixtures and must not
+// change.
 package job
 
 import (
@@ -38,7 +38,7 @@ type Job struct {
 	Topics   []string // sources and sinks; the main source comes first
 }
 
-// Jobs are all jobs by name. A job that needs a later release than 877448d registers itself from its own file.
+// Jobs are all jobs by name. The others register themselves from their own files.
 var Jobs = map[string]Job{"numbers": {Topology, Input, []string{numbers.Name, rows.Name, results.Name}}}
 
 // A spread is a minimum and maximum, stored as MessagePack.

@@ -20,8 +20,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// This file needs the API of release 535911c. Its functions neither update values in place nor depend on time zones, so that
-// release computes correct state with them.
+// The functions of this job neither update values in place nor depend on time zones, so that the fixture of 535911c has correct state.
 func init() {
 	Jobs["payments"] = Job{
 		Topology: paymentsTopology, Input: paymentsInput,

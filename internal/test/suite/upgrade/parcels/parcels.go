@@ -1,5 +1,4 @@
-// Package parcels defines a job whose saga waits for signals. It uses only the public API of release c6150998. Its names are stored in a
-// fixture and must not change.
+// Package parcels defines a job whose saga waits for signals. Its names are stored in fixtures and must not change.
 package parcels
 
 import (

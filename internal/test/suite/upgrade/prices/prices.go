@@ -1,5 +1,5 @@
 // Package prices is a job whose table of prices holds back the watermark in every release up to c6150998, although it is only looked
-// up. It uses only the public API of the first release.
+// up. Its names are stored in a fixture and must not change.
 package prices
 
 import (

@@ -1,5 +1,4 @@
-// Package rekeyed is a job with one repartition topic that is ordered under format 2, and one that combines. It uses only
-// the public API of the first release.
+// Package rekeyed is a job with one repartition topic that is ordered, and one that combines.
 package rekeyed
 
 import (
@@ -7,21 +6,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// The application ID and its topics.
+// The names of the topics, after the application ID.
 const (
-	App         = "format-roll"
-	In          = App + "-in"
-	Out         = App + "-out"
-	Counts      = App + "-counts"
-	Combined    = App + "-to-count-repartition"
-	Repartition = App + "-by-digit-repartition"
+	In          = "-in"
+	Out         = "-out"
+	Counts      = "-counts"
+	Combined    = "-to-count-repartition"
+	Repartition = "-by-digit-repartition"
 )
 
 // Topology copies and counts numbers, with their last digit as the key.
-func Topology() *stream.Topology {
-	top := stream.New(App)
-	numbers := top.Stream(stream.NewTopic(In, serde.String, serde.String)).SelectKey(func(n string) string { return n[len(n)-1:] })
-	numbers.Repartition("by-digit").To(stream.NewTopic(Out, serde.String, serde.String))
-	numbers.Repartition("to-count").GroupByKey().Count("counts").Updates().To(stream.NewTopic(Counts, serde.String, serde.Int64))
+func Topology(app string) *stream.Topology {
+	top := stream.New(app)
+	numbers := top.Stream(stream.NewTopic(app+In, serde.String, serde.String)).SelectKey(func(n string) string { return n[len(n)-1:] })
+	numbers.Repartition("by-digit").To(stream.NewTopic(app+Out, serde.String, serde.String))
+	numbers.Repartition("to-count").GroupByKey().Count("counts").Updates().To(stream.NewTopic(app+Counts, serde.String, serde.Int64))
 	return top
 }

@@ -1,5 +1,4 @@
-// Package trips defines a job with a saga. It uses only the public API of release 5542c78c. Its names are stored in a fixture and
-// must not change.
+// Package trips defines a job with a saga. Its names are stored in fixtures and must not change.
 package trips
 
 import (

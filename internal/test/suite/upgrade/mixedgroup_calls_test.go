@@ -4,9 +4,7 @@ package upgrade
 
 import (
 	"fmt"
-	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -14,39 +12,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/event/saga"
-	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/sink/dlq"
-	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 	"github.com/weirstream/weir/internal/test/suite/upgrade/charges"
-	"github.com/weirstream/weir/stream"
 )
 
-// The instances are static members, whose restarts cause no rebalance by themselves.
-func TestCallsAndSagasKeepTheirKeysInARollingUpgrade(t *testing.T) {
+// A call keeps its idempotency key, and a saga its ID, whichever version has written its record to the repartition topic.
+func rollCallsAndSagas(r *rollout) {
 	const partitions = 4
-	addrs, binary := kafkatest.Shared(t).Addrs(), build(t, "4587dafa", "charges/instance")
-	kafkatest.CreateTopic(t, addrs, charges.In, partitions, nil)
-	kafkatest.CreateTopic(t, addrs, charges.Failed, 1, nil)
-	orders := newOpenOrders(t, addrs, partitions)
-	startCurrent := func(instance string) {
-		log := &apptest.Log{}
-		log.ShowOnFailure(t)
-		app, err := charges.Topology().Build(stream.Config{
-			Brokers: addrs, Instance: instance, Workers: 1, Logger: log.Logger(), StateDir: t.TempDir(),
-		})
-		require.NoError(t, err)
-		apptest.Start(t, app.Run)
-		log.Await(t, "task started")
-	}
+	t, addrs, in, failed := r.t, kafkatest.Shared(r.t).Addrs(), r.app+charges.In, r.app+charges.Failed
+	r.addrs = addrs
+	kafkatest.CreateTopic(t, addrs, in, partitions, nil)
+	kafkatest.CreateTopic(t, addrs, failed, 1, nil)
+	orders := newOpenOrders(t, addrs, r.app, partitions)
 	var letters []*dlq.Letter
 	call := func(records ...*kgo.Record) []*dlq.Letter { // returns their dead letters
 		before := len(letters)
 		kafkatest.Produce(t, addrs, records...)
 		kafkatest.Eventually(t, time.Minute, func() error {
-			for _, r := range kafkatest.ReadAll(t, addrs, charges.Failed, kgo.ReadCommitted())[0][len(letters):] {
-				letters = append(letters, dlq.Parse(r))
+			for _, record := range kafkatest.ReadAll(t, addrs, failed, kgo.ReadCommitted())[0][len(letters):] {
+				letters = append(letters, dlq.Parse(record))
 			}
 			if len(letters) != before+len(records) {
 				return fmt.Errorf("%d of %d calls were made", len(letters)-before, len(records))
@@ -65,34 +50,28 @@ func TestCallsAndSagasKeepTheirKeysInARollingUpgrade(t *testing.T) {
 	copiesOf := func(event string) (records []*kgo.Record) {
 		for p := range int32(partitions) {
 			headers := []kgo.RecordHeader{{Key: charges.IDHeader, Value: []byte(event)}}
-			records = append(records, &kgo.Record{Topic: charges.In, Partition: p, Key: []byte(event), Value: []byte("1"), Headers: headers})
+			records = append(records, &kgo.Record{Topic: in, Partition: p, Key: []byte(event), Value: []byte("1"), Headers: headers})
 		}
 		return records
 	}
 
-	released := streamruntest.Launch(t, exec.Command(binary, "-brokers", addrs[0], "-instance", "a", "-workers", "1",
-		"-state-dir", t.TempDir()))
-	call(copiesOf("released")...)
+	r.start("a", released, "")
+	require.Equal(t, !r.isFormat1, len(keysOf(call(copiesOf("released")...))) == 1, "format 1 identifies a record by its offset")
 	orders.start("released")
-	startCurrent("b")
+	r.start("b", current, "")
 	orders.start("mixed")
-	for _, l := range call(copiesOf("mixed")...) {
-		require.False(t, flow.HasIdentity(l.Headers), "the two versions would derive different keys")
+	if keys := keysOf(call(copiesOf("mixed")...)); !r.isFormat1 {
+		require.Len(t, keys, 1, "the released instance must go on sending identities")
 	}
-	require.NoError(t, released.Stop(t, syscall.SIGTERM))
-	startCurrent("a")
-	kafkatest.Eventually(t, time.Minute, func() error {
-		if keys := keysOf(call(copiesOf(fmt.Sprint("upgraded-", len(letters)))...)); len(keys) > 1 {
-			return fmt.Errorf("one event has the keys %v", keys)
-		}
-		return nil
-	})
+	r.stop("a")
+	r.start("a", current, "")
+	require.Len(t, keysOf(call(copiesOf("upgraded")...)), 1)
 	orders.start("upgraded")
 	orders.continueUnderTheirIDs()
 
 	var redriven []*kgo.Record
 	for _, l := range letters {
-		redriven = append(redriven, l.Record(charges.Failed))
+		redriven = append(redriven, l.Record(failed))
 	}
 	want := keysOf(letters)
 	require.Equal(t, want, keysOf(call(redriven...)))
@@ -102,20 +81,22 @@ func TestCallsAndSagasKeepTheirKeysInARollingUpgrade(t *testing.T) {
 type openOrders struct {
 	t          *testing.T
 	addrs      []string
+	app        string
 	partitions int32
 	starts     []*kgo.Record
 }
 
-func newOpenOrders(t *testing.T, addrs []string, partitions int32) *openOrders {
-	kafkatest.CreateTopic(t, addrs, charges.Orders, partitions, nil)
-	kafkatest.CreateTopic(t, addrs, charges.Replies, partitions, nil)
-	kafkatest.CreateTopic(t, addrs, charges.Commands, 1, nil)
-	return &openOrders{t: t, addrs: addrs, partitions: partitions}
+func newOpenOrders(t *testing.T, addrs []string, app string, partitions int32) *openOrders {
+	kafkatest.CreateTopic(t, addrs, app+charges.Orders, partitions, nil)
+	kafkatest.CreateTopic(t, addrs, app+charges.Replies, partitions, nil)
+	kafkatest.CreateTopic(t, addrs, app+charges.Commands, 1, nil)
+	return &openOrders{t: t, addrs: addrs, app: app, partitions: partitions}
 }
 
 func (o *openOrders) start(name string) {
 	for p := range o.partitions {
-		o.starts = append(o.starts, &kgo.Record{Topic: charges.Orders, Partition: p, Key: fmt.Append(nil, name, p), Value: []byte("1")})
+		start := &kgo.Record{Topic: o.app + charges.Orders, Partition: p, Key: fmt.Append(nil, name, p), Value: []byte("1")}
+		o.starts = append(o.starts, start)
 	}
 	kafkatest.Produce(o.t, o.addrs, o.starts[len(o.starts)-int(o.partitions):]...)
 	o.commands(len(o.starts))
@@ -125,7 +106,7 @@ func (o *openOrders) start(name string) {
 func (o *openOrders) commands(n int) (commands []saga.Command) {
 	kafkatest.Eventually(o.t, time.Minute, func() error {
 		commands = nil
-		for _, r := range kafkatest.ReadAll(o.t, o.addrs, charges.Commands, kgo.ReadCommitted())[0] {
+		for _, r := range kafkatest.ReadAll(o.t, o.addrs, o.app+charges.Commands, kgo.ReadCommitted())[0] {
 			c, err := saga.CommandOf(r.Headers)
 			require.NoError(o.t, err)
 			commands = append(commands, c)
@@ -144,7 +125,7 @@ func (o *openOrders) continueUnderTheirIDs() {
 	var replies []*kgo.Record
 	murmur2 := kgo.StickyKeyPartitioner(nil).ForTopic(charges.Replies)
 	for _, c := range o.commands(len(o.starts)) {
-		reply := &kgo.Record{Topic: charges.Replies, Key: []byte(c.Key), Value: c.Reply(nil, nil)}
+		reply := &kgo.Record{Topic: o.app + charges.Replies, Key: []byte(c.Key), Value: c.Reply(nil, nil)}
 		reply.Partition = int32(murmur2.Partition(reply, int(o.partitions)))
 		replies, want = append(replies, reply), append(want, c.Key+" "+strings.Replace(c.ID, "reserve", "capture", 1))
 	}

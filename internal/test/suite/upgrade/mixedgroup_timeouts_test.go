@@ -4,9 +4,7 @@ package upgrade
 
 import (
 	"fmt"
-	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -14,38 +12,34 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
-	"github.com/weirstream/weir/internal/test/kit/streamruntest"
 	"github.com/weirstream/weir/internal/test/suite/upgrade/invoices"
-	"github.com/weirstream/weir/stream"
 )
 
-// The long term outlasts a restart, and the 10 s for which the released version presumes that a stopped writer runs.
+// The long term outlasts a restart, and the 10 s for which a reader presumes that a silent writer runs.
 const shortTerm, longTerm = "100ms", "20s"
 
 // Each instance is replaced while payments wait in its input. Every mix of versions must also fire timeouts, which takes reports from the
 // writers of both.
-func TestLookupsAndTimeoutsRollForwardAndBack(t *testing.T) {
-	b := newBilling(t)
-	const released, current = true, false
-	stops := map[string]func(){"blue": b.start("blue", released), "green": b.start("green", released)}
-	for i, step := range []struct {
-		instance string
-		to       bool
-	}{{"blue", current}, {"green", current}, {"blue", released}, {"green", released}} {
+func rollLookupsAndTimeouts(r *rollout) {
+	const readers = "1_"
+	b := newBilling(r.t, r.app)
+	r.addrs = b.addrs
+	r.start("a", released, readers)
+	r.start("b", released, readers)
+	for i, step := range forwardAndBack {
 		paid, unpaid, partition := invoiceNumbers("paid", i), invoiceNumbers("unpaid", i), b.partitionOf(step.instance)
 		b.setPrice(append(paid, unpaid...), "10")
 		b.awaitPrices()
 		b.send(paid, partition, longTerm)
 		b.requireResults()
 
-		stops[step.instance]()
+		r.stop(step.instance)
 		b.send(paid, partition, invoices.Paid)
-		if hasWithdrawn := step.to == released; hasWithdrawn { // readers of both versions must then wait for the payments
+		if !r.isFormat1 { // readers of both versions must wait for the payments, which precede this price
 			b.setPrice(paid, "99")
 		}
-		stops[step.instance] = b.start(step.instance, step.to)
+		r.start(step.instance, step.to, readers)
 		b.leaveUnpaid(unpaid, partition, shortTerm)
 	}
 	b.leaveUnpaid(invoiceNumbers("unpaid", 0), 0, longTerm) // any timer that was not canceled fires before these
@@ -61,60 +55,41 @@ func invoiceNumbers(kind string, step int) (numbers []string) {
 
 // A billing writes the input of package invoices, and knows its results.
 type billing struct {
-	t        *testing.T
-	addrs    []string
-	client   *kgo.Client
-	released string // the program
-	dirs     map[string]string
+	t      *testing.T
+	addrs  []string
+	client *kgo.Client
+	app    string
 
 	eventTime time.Time
 	prices    int64
 	want      []string
 }
 
-func newBilling(t *testing.T) *billing {
+func newBilling(t *testing.T, app string) *billing {
 	addrs := kafkatest.Shared(t).Addrs()
-	kafkatest.CreateTopic(t, addrs, invoices.Events, 4, nil)
-	kafkatest.CreateTopic(t, addrs, invoices.Prices, 4, map[string]string{"cleanup.policy": "compact"})
-	kafkatest.CreateTopic(t, addrs, invoices.Out, 1, nil)
+	kafkatest.CreateTopic(t, addrs, app+invoices.Events, 4, nil)
+	kafkatest.CreateTopic(t, addrs, app+invoices.Prices, 4, map[string]string{"cleanup.policy": "compact"})
+	kafkatest.CreateTopic(t, addrs, app+invoices.Out, 1, nil)
 	return &billing{
 		t: t, addrs: addrs, client: kafkatest.NewClient(t, addrs, kgo.RecordPartitioner(kgo.ManualPartitioner())),
-		released: build(t, "4587dafa", "invoices/instance"), dirs: map[string]string{"blue": t.TempDir(), "green": t.TempDir()},
-		eventTime: time.Now(),
+		app: app, eventTime: time.Now(),
 	}
-}
-
-func (b *billing) start(instance string, isReleased bool) (stop func()) {
-	t := b.t
-	if isReleased {
-		p := streamruntest.Launch(t, exec.Command(b.released, "-brokers", b.addrs[0], "-instance", instance, "-workers", "1",
-			"-state-dir", b.dirs[instance]))
-		p.AwaitOutput(t, &p.Err, `msg="task started".* task=1_`)
-		return func() { require.NoError(t, p.Stop(t, syscall.SIGTERM)) }
-	}
-	log := &apptest.Log{}
-	log.ShowOnFailure(t)
-	app, err := invoices.Topology().Build(stream.Config{
-		Brokers: b.addrs, Instance: instance, Workers: 1, Logger: log.Logger(), StateDir: b.dirs[instance],
-	})
-	require.NoError(t, err)
-	return apptest.Start(t, app.Run).Stop
 }
 
 // partitionOf waits until an instance reads a partition of the events, and returns that.
 func (b *billing) partitionOf(instance string) (partition int32) {
 	kafkatest.Eventually(b.t, time.Minute, func() error {
-		groups, err := kadm.NewClient(b.client).DescribeGroups(b.t.Context(), invoices.App)
+		groups, err := kadm.NewClient(b.client).DescribeGroups(b.t.Context(), b.app)
 		if err != nil {
 			return err
 		}
-		for _, member := range groups[invoices.App].Members {
+		for _, member := range groups[b.app].Members {
 			assigned, ok := member.Assigned.AsConsumer()
-			if !ok || !strings.Contains(*member.InstanceID, instance) {
+			if !ok || !strings.Contains(*member.InstanceID, instance+".") {
 				continue
 			}
 			for _, topic := range assigned.Topics {
-				if topic.Topic == invoices.Events && len(topic.Partitions) > 0 {
+				if topic.Topic == b.app+invoices.Events && len(topic.Partitions) > 0 {
 					partition = topic.Partitions[0]
 					return nil
 				}
@@ -129,7 +104,7 @@ func (b *billing) partitionOf(instance string) (partition int32) {
 func (b *billing) records(topic string, numbers []string, value string) (records []*kgo.Record) {
 	b.eventTime = b.eventTime.Add(time.Millisecond)
 	for _, number := range numbers {
-		records = append(records, &kgo.Record{Topic: topic, Key: []byte(number), Value: []byte(value), Timestamp: b.eventTime})
+		records = append(records, &kgo.Record{Topic: b.app + topic, Key: []byte(number), Value: []byte(value), Timestamp: b.eventTime})
 	}
 	return records
 }
@@ -143,7 +118,7 @@ func (b *billing) setPrice(numbers []string, price string) {
 func (b *billing) awaitPrices() {
 	kafkatest.Eventually(b.t, time.Minute, func() error {
 		var committed int64
-		for _, offset := range kafkatest.CommittedOffsets(b.t, b.addrs, invoices.App)[invoices.Prices] {
+		for _, offset := range kafkatest.CommittedOffsets(b.t, b.addrs, b.app)[b.app+invoices.Prices] {
 			committed += max(offset.At, 0)
 		}
 		if committed < b.prices {
@@ -175,7 +150,7 @@ func (b *billing) requireResults() {
 	var got []string
 	kafkatest.Eventually(b.t, 2*time.Minute, func() error {
 		got = nil
-		for _, r := range kafkatest.ReadAll(b.t, b.addrs, invoices.Out, kgo.ReadCommitted())[0] {
+		for _, r := range kafkatest.ReadAll(b.t, b.addrs, b.app+invoices.Out, kgo.ReadCommitted())[0] {
 			got = append(got, string(r.Value))
 		}
 		if len(got) < len(b.want) {
