@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -117,7 +118,7 @@ func (top *Topology) Use[T any](s serde.Serde[T]) {
 type SourceOption func(*sourceSettings)
 
 type sourceSettings struct {
-	watermarks watermark.Strategy
+	watermarks eventtime.Strategy
 	from       time.Time
 	policy     *flow.Policy
 	id         string // the header that holds each record's id
@@ -126,7 +127,7 @@ type sourceSettings struct {
 // Watermarks sets the watermark strategy of a source. The default is watermark.Bounded(0), which allows no out-of-order
 // records.
 func Watermarks(s watermark.Strategy) SourceOption {
-	return func(o *sourceSettings) { o.watermarks = s }
+	return func(o *sourceSettings) { o.watermarks = eventtime.Strategy(s) }
 }
 
 // From sets where a source starts when it has no committed offsets: at the first record with a Kafka timestamp at or

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/data/eventtime"
-	"github.com/weirstream/weir/watermark"
 )
 
 // TestTranscripts runs the data-driven tests in testdata. Each directive creates a state machine, each input line is an
@@ -95,7 +94,7 @@ func arg(t *testing.T, d *datadriven.TestData, key string, def int64) int64 {
 
 // newPartitionScript: "record T" and "restore W".
 func newPartitionScript(t *testing.T, d *datadriven.TestData) func(event) string {
-	s := watermark.Bounded(time.Duration(arg(t, d, "bound", 0)) * ms)
+	s := eventtime.Bounded(time.Duration(arg(t, d, "bound", 0)) * ms)
 	p := eventtime.NewPartition(s, arg(t, d, "committed", eventtime.None))
 	return func(e event) string {
 		if e.has("restore") {
@@ -150,7 +149,7 @@ func newUpstreamsScript(t *testing.T, d *datadriven.TestData) func(event) string
 
 // newIdlenessScript: "now T position P", followed by "records", "paused" or nothing, and "answer E sent T position P".
 func newIdlenessScript(t *testing.T, d *datadriven.TestData) func(event) string {
-	s := watermark.Bounded(0).Idle(time.Duration(arg(t, d, "timeout", 0)) * ms)
+	s := eventtime.Bounded(0).Idle(time.Duration(arg(t, d, "timeout", 0)) * ms)
 	idleness := eventtime.NewIdleness(s, arg(t, d, "now", 0))
 	return func(e event) string {
 		verdict := map[bool]string{false: "active", true: "idle"}

@@ -5,12 +5,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/data/eventtime"
-	"github.com/weirstream/weir/watermark"
 )
 
 // The watermark trails the highest event time by the bound, and an older record does not move it back.
 func ExamplePartition() {
-	partition := eventtime.NewPartition(watermark.Bounded(2*time.Minute), eventtime.None)
+	partition := eventtime.NewPartition(eventtime.Bounded(2*time.Minute), eventtime.None)
 	for _, minute := range []int{3, 11, 8, 13} {
 		at := time.Date(2026, 1, 1, 12, minute, 0, 0, time.UTC)
 		partition.Observe(at.UnixMilli())

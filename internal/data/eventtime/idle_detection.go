@@ -1,7 +1,5 @@
 package eventtime
 
-import "github.com/weirstream/weir/watermark"
-
 // Idleness detects when a source partition is idle. A lack of records is not enough, because the broker, network or
 // process may just be slow. After the idle timeout passes without records, the caller probes the high watermark with
 // ListOffsets, and the partition is idle if that equals the consumer's position.
@@ -32,7 +30,7 @@ const (
 
 // NewIdleness returns a detector that decides when a source partition is idle, using the idle timeout of s. Call it
 // when the partition is assigned. The timeout starts at nowMs, the current time in milliseconds.
-func NewIdleness(s watermark.Strategy, nowMs int64) *Idleness {
+func NewIdleness(s Strategy, nowMs int64) *Idleness {
 	d := &Idleness{timeout: s.IdleMs()}
 	d.restart(nowMs)
 	return d

@@ -8,7 +8,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/weirstream/weir/internal/data/eventtime"
-	"github.com/weirstream/weir/watermark"
 )
 
 // partitionSim simulates a partition and its consumer in 1 ms steps. The log grows by records and by other entries,
@@ -78,7 +77,7 @@ func (s *partitionSim) requireProof(t *rapid.T, a probeResponse) {
 func TestIdlenessRequiresConfirmedEndOffset(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := &partitionSim{timeout: rapid.SampledFrom([]int64{1, 5, 150}).Draw(t, "timeout")}
-		s.state = eventtime.NewIdleness(watermark.Bounded(0).Idle(time.Duration(s.timeout)*ms), 0)
+		s.state = eventtime.NewIdleness(eventtime.Bounded(0).Idle(time.Duration(s.timeout)*ms), 0)
 		delay := func() int64 { return rapid.Int64Range(-1, 250).Draw(t, "response delay") } // -1: no response
 		for range rapid.IntRange(1, 30).Draw(t, "phases") {
 			switch rapid.IntRange(0, 4).Draw(t, "event") {
@@ -118,7 +117,7 @@ func TestIdlenessRequiresConfirmedEndOffset(t *testing.T) {
 }
 
 func TestIdleTimeoutRestartsWhenClockMovesBack(t *testing.T) {
-	d := eventtime.NewIdleness(watermark.Bounded(0).Idle(100*ms), 0)
+	d := eventtime.NewIdleness(eventtime.Bounded(0).Idle(100*ms), 0)
 	require.False(t, d.Observe(90, 7, false, false))
 	require.False(t, d.Observe(50, 7, false, false), "the clock moved back by 40 ms")
 	require.False(t, d.Observe(100, 7, false, false))
@@ -131,7 +130,7 @@ func TestIdleTimeoutRestartsWhenClockMovesBack(t *testing.T) {
 
 // Within one millisecond, a partition may be observed any number of times.
 func TestIdlenessWithRepeatedObservations(t *testing.T) {
-	d := eventtime.NewIdleness(watermark.Bounded(0).Idle(100*ms), 0)
+	d := eventtime.NewIdleness(eventtime.Bounded(0).Idle(100*ms), 0)
 	for _, now := range []int64{0, 50, 50, 99, 99} {
 		require.False(t, d.Observe(now, 7, false, false))
 	}

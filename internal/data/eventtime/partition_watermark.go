@@ -1,7 +1,5 @@
 package eventtime
 
-import "github.com/weirstream/weir/watermark"
-
 // Partition tracks the watermark of one source partition: the highest event time seen, minus the out-of-order bound.
 type Partition struct {
 	watermark int64
@@ -11,7 +9,7 @@ type Partition struct {
 
 // NewPartition returns a watermark tracker for one source partition, using the strategy s, which must be valid.
 // committed is the initial watermark: the last one committed for the partition, or [None] if there is none.
-func NewPartition(s watermark.Strategy, committed int64) *Partition {
+func NewPartition(s Strategy, committed int64) *Partition {
 	p := &Partition{bound: s.BoundMs()}
 	p.Restore(committed)
 	return p

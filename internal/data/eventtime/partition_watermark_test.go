@@ -10,7 +10,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/weirstream/weir/internal/data/eventtime"
-	"github.com/weirstream/weir/watermark"
 )
 
 const ms = time.Millisecond
@@ -32,7 +31,7 @@ func TestPartitionMatchesDefinition(t *testing.T) {
 		bound := rapid.Int64Range(0, 100).Draw(t, "bound")
 		anyTime := rapid.Custom(func(t *rapid.T) int64 { return drawTime(t, "ts") })
 		committed := rapid.OneOf(rapid.Just(eventtime.None), anyTime).Draw(t, "committed")
-		p := eventtime.NewPartition(watermark.Bounded(time.Duration(bound)*ms), committed)
+		p := eventtime.NewPartition(eventtime.Bounded(time.Duration(bound)*ms), committed)
 		want := committed
 		for range rapid.IntRange(0, 10).Draw(t, "records") {
 			require.Equal(t, want, p.Watermark())
@@ -48,7 +47,7 @@ func TestPartitionMatchesDefinition(t *testing.T) {
 }
 
 func TestPartitionRestore(t *testing.T) {
-	p := eventtime.NewPartition(watermark.Bounded(5*ms), eventtime.None)
+	p := eventtime.NewPartition(eventtime.Bounded(5*ms), eventtime.None)
 	p.Observe(100)
 	p.Restore(40)
 	require.Equal(t, int64(40), p.Watermark(), "Restore must be able to lower the watermark")
@@ -63,7 +62,7 @@ func TestPartitionRestore(t *testing.T) {
 }
 
 func TestRecordCannotReachInfinite(t *testing.T) {
-	p := eventtime.NewPartition(watermark.Strategy{}, eventtime.None)
+	p := eventtime.NewPartition(eventtime.Strategy{}, eventtime.None)
 	p.Observe(math.MaxInt64)
 	require.Less(t, p.Watermark(), eventtime.Infinite)
 	p.Restore(eventtime.Infinite)
@@ -73,7 +72,7 @@ func TestRecordCannotReachInfinite(t *testing.T) {
 
 func BenchmarkObserve(b *testing.B) {
 	b.ReportAllocs()
-	p := eventtime.NewPartition(watermark.Bounded(10*time.Second), eventtime.None)
+	p := eventtime.NewPartition(eventtime.Bounded(10*time.Second), eventtime.None)
 	var ts int64
 	for b.Loop() {
 		ts += 3

@@ -12,12 +12,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/sagadef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A Graph is a topology under construction. It is not safe for concurrent use.
@@ -212,7 +212,7 @@ func (a Attr) NeedsRepartition() bool { return a.KeyChanged && !a.OneTask }
 
 // A Reader describes how a source reads its topic.
 type Reader struct {
-	Strategy  watermark.Strategy
+	Strategy  eventtime.Strategy
 	ValueTime bool // event time is extracted from the value
 	From      time.Time
 	ID        string // header that holds the record ID; may be empty

@@ -13,7 +13,6 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
 
@@ -25,7 +24,7 @@ type Source[K, V any] struct {
 	Value    serde.Serde[V]
 	Schemas  *SchemaHeaders
 	Time     func(V) time.Time // timestamp extractor; nil uses the Kafka timestamp
-	Strategy watermark.Strategy
+	Strategy eventtime.Strategy
 	Raw      bool         // the topic's key bytes equal the store encoding
 	Now      func() int64 // wall clock, for TimeOf
 	Next     flow.Push[K, V]

@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/serde"
-	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
 
@@ -107,7 +106,7 @@ func TestSourceRejectsInvalidRecords(t *testing.T) {
 		var list []read
 		s := &Source[int64, int64]{
 			Node: node, Policy: &flow.Policy{Action: flow.DeadLetter, Topic: "dlq"}, Key: even{}, Value: even{}, Next: collectReads(&list),
-			Strategy: watermark.Bounded(0).MaxAhead(10 * time.Millisecond),
+			Strategy: eventtime.Bounded(0).MaxAhead(10 * time.Millisecond),
 			Time: func(v int64) time.Time {
 				if v == 4 {
 					panic("four")
@@ -146,7 +145,7 @@ func TestSourceWithoutMaxAhead(t *testing.T) {
 	var list []read
 	s := &Source[int64, int64]{Node: node, Policy: &flow.Policy{}, Key: serde.Int64, Value: serde.Int64, Next: collectReads(&list)}
 	s.Read(&r.ctx, &kgo.Record{Timestamp: at(1)})
-	s.Strategy = watermark.Bounded(0).MaxAhead(time.Millisecond)
+	s.Strategy = eventtime.Bounded(0).MaxAhead(time.Millisecond)
 	s.Read(&r.ctx, &kgo.Record{Timestamp: at(-5)})
 	s.Read(&r.ctx, &kgo.Record{Timestamp: at(1)})
 	require.Len(t, list, 3)

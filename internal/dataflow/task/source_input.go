@@ -7,7 +7,6 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
-	"github.com/weirstream/weir/watermark"
 )
 
 // A sourceInput is a partition of a source topic. It derives its watermark from its own records, and learns from listings of its end
@@ -16,7 +15,7 @@ type sourceInput struct {
 	*Input
 	order *inputOrder
 
-	strategy watermark.Strategy
+	strategy eventtime.Strategy
 	own      *eventtime.Partition
 	idleness *eventtime.Idleness
 	received bool  // a record with an event time was processed since the last idleness check

@@ -15,11 +15,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/store"
-	"github.com/weirstream/weir/watermark"
 )
 
 var rewrite = flag.Bool("rewrite", false, "regenerate the golden files")
@@ -32,7 +32,7 @@ func shop(t *testing.T) *graph.Plan {
 	source := func(name string) *graph.Node {
 		n := g.Add(graph.Source, graph.OpSource, name)
 		n.Topic, n.Key, n.Value = name, "string", "json"
-		n.Reader = &graph.Reader{Strategy: watermark.Bounded(10 * time.Second).Idle(time.Minute)}
+		n.Reader = &graph.Reader{Strategy: eventtime.Bounded(10 * time.Second).Idle(time.Minute)}
 		return n
 	}
 	orders, web := source("orders"), source("web-orders")

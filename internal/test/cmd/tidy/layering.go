@@ -37,7 +37,7 @@ var sharedInternals = map[string][]string{
 	"internal/data/avrohooks":   {"registry", "streamsql"},
 	"internal/data/callhooks":   {"event", "streamsql"},
 	"internal/data/connecttype": {"event", "registry", "streamsql"},
-	"internal/data/eventtime":   {"checkpoint"},
+	"internal/data/eventtime":   {"checkpoint", "watermark"},
 	"internal/data/fields":      {"serde", "registry", "event"},
 	"internal/data/joindef":     {"join"},
 	"internal/data/lenprefix":   {"serde", "checkpoint"},

@@ -88,7 +88,7 @@ func replay(t *testing.T, rows [][]string, partitions int, windows windowing) (g
 	tracked := make([]*eventtime.Partition, partitions)
 	watermarks := make([]int64, partitions)
 	for p := range tracked {
-		tracked[p], watermarks[p] = eventtime.NewPartition(twoMinutes, eventtime.None), eventtime.None
+		tracked[p], watermarks[p] = eventtime.NewPartition(eventtime.Strategy(twoMinutes), eventtime.None), eventtime.None
 	}
 	for _, row := range rows {
 		p, _ := strconv.Atoi(row[labelColumn]) // a letter means partition 0
