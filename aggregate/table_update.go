@@ -177,7 +177,7 @@ func (s *floatSum) add(x, sign float64) {
 	case math.Abs(x) >= hugeFloat:
 		term, amount = termHuge, x/hugeScale
 	}
-	if sign < 0 && s[term] == 0 && !(math.Abs(s[termOrdinary]) < hugeFloat) { // a format 1 sum has all values in one term
+	if sign < 0 && s.isInOrdinaryTerm(term) {
 		term, amount = termOrdinary, x
 	}
 	s[term] += sign * amount

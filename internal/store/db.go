@@ -305,9 +305,6 @@ func (d *DB) releaseAll() {
 	}
 }
 
-// Metrics returns Pebble's metrics as a human-readable table.
-func (d *DB) Metrics() string { return pebbleOf(d).Metrics().String() }
-
 // DiskBytes returns the size of the database files in bytes, or 0 while the database is failed or under repair.
 func (d *DB) DiskBytes() uint64 {
 	d.mu.Lock()

@@ -187,7 +187,7 @@ func TestConcurrentPartitionsAreIsolated(t *testing.T) {
 			if err := db.Checkpoint(); err != nil {
 				t.Error(err)
 			}
-			_, _ = db.Metrics(), db.DiskBytes()
+			db.DiskBytes()
 		}
 	})
 	tasks.Wait()

@@ -49,6 +49,7 @@ func (d *DB) OpenGlobal(topic string) (*Global, Extent, error) {
 		part.Release()
 		return nil, Extent{}, err
 	}
+	e.upgrade()
 	g.rows.Store(e.Rows)
 	return g, e, nil
 }

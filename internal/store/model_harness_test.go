@@ -461,7 +461,7 @@ func runSeeds(t *testing.T, cases, steps int, subjects func(seed uint64) subject
 			for _, line := range h.trace {
 				t.Log(line)
 			}
-			t.Fatalf("seed %d: %v\nagain: WEIR_CASES=1 go test ./state -run '^%s$' -seed %d", seed, err, t.Name(), seed)
+			t.Fatalf("seed %d: %v\nagain: WEIR_CASES=1 go test ./internal/store -run '^%s$' -seed %d", seed, err, t.Name(), seed)
 		}
 		if s, ok := s.(*sessionSubject); ok {
 			seen["reached a closed session"] += s.reached

@@ -31,3 +31,10 @@ func (f *joinFiles) positionInPebble() ([]byte, error) {
 	}
 	return p.metadataRow("", readPosition)
 }
+
+// upgrade completes a stored extent from before Epochs existed. The epochs of its partitions are unknown.
+func (e *Extent) upgrade() {
+	if e.From != "" && e.Epochs == nil {
+		e.Epochs = map[int32]int32{}
+	}
+}

@@ -71,9 +71,6 @@ func (t *Table) Begin(topic Topic, now int64) (reason string, err error) {
 		}
 		t.extent = store.Extent{From: from, Next: map[int32]int64{}, Epochs: map[int32]int32{}, Whole: now}
 	}
-	if t.extent.Epochs == nil { // absent in state written by older versions
-		t.extent.Epochs = map[int32]int32{}
-	}
 	t.dirty, t.changes = true, nil
 	for p, end := range topic.Ends {
 		if _, ok := t.extent.Next[int32(p)]; !ok {

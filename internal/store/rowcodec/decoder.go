@@ -18,7 +18,7 @@ const (
 	HasHeaders             // record headers follow
 	HasShown               // the session end that was last emitted follows
 	IsMarker               // marker of a key's last closed session; has no value
-	IsSlice                // slice of overlapping windows; see state.Slices
+	IsSlice                // slice of overlapping windows; see store.Slices
 	allFlags   = HasLast | HasHeaders | HasShown | IsMarker | IsSlice
 )
 
