@@ -15,7 +15,7 @@ import (
 // must be unique within the processor, and the parameter every is the period. Starting with the task's first record, it
 // fires whenever the watermark reaches a multiple of the period since the Unix epoch, before the next record is
 // processed. If the watermark jumps over several periods, it fires once, for the last of them. Downstream of a
-// window, sort, timer or expiring table in its task, or of an ordered topic in repartition format 2, it fires for each
+// window, sort, timer or expiring table in its task, or of an ordered repartition topic, it fires for each
 // of up to 10,000 periods instead.
 //
 // Firing is part of the transaction, so it takes effect exactly once, even across crashes. The callback has no current

@@ -56,7 +56,7 @@ type Row struct {
 	Key    []byte
 	Window window.Span // window or session bounds, or the validity period of a version; otherwise zero
 	Value  []byte
-	Time   int64 // event time of the latest contributing record in Unix ms; state.NoTime if unknown
+	Time   int64 // event time of the latest contributing record in Unix ms; store.NoTime if unknown
 }
 
 // Result is one page of rows, read from one partition as of a single commit.

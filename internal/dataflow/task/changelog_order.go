@@ -48,7 +48,7 @@ func (s *operatorSet) SendExpiries() {
 // DelaysExpiry tells a store whether to call Expiring.
 func (l *changelog) DelaysExpiry() bool { return l.buffer != nil }
 
-// Expiring is called by a store before it deletes an expired row; see state.KeyValue.Expire.
+// Expiring is called by a store before it deletes an expired row; see store.KeyValue.Expire.
 func (l *changelog) Expiring(key string, last []byte, ms int64) { l.buffer.expire(key, last, ms) }
 
 // BufferedChangelogBytes returns the memory of the records that wait for SendChangelogs.

@@ -1,6 +1,6 @@
 package task
 
-// A countingStore is an operator with processor state; see state.Pieces.EachCount.
+// A countingStore is an operator with processor state; see store.Pieces.EachCount.
 type countingStore interface {
 	EachCount(f func(variable string, keys int64))
 }

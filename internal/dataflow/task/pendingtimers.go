@@ -2,7 +2,7 @@ package task
 
 import "math"
 
-// A timerStore is an operator with timers; see state.Pieces.PendingTimers.
+// A timerStore is an operator with timers; see store.Pieces.PendingTimers.
 type timerStore interface {
 	PendingTimers() (nextWall int64, deferred int, err error)
 }

@@ -76,7 +76,7 @@ type Inventory struct {
 // Topic describes an internal topic. Like store.Descriptor, it omits properties that can change safely.
 type Topic struct {
 	ID     string `json:"id,omitempty"` // Kafka topic ID; empty until the topic is created
-	Format int    `json:"format"`       // see state.Format
+	Format int    `json:"format"`       // see store.Format
 	Role   string `json:"role"`         // Changelog, Repartition or DatabaseLog
 
 	// Set for changelogs.
