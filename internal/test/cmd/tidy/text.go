@@ -30,7 +30,7 @@ const maxColumns = 140
 
 var (
 	hexWord = regexp.MustCompile(`(?:^|[^\w#%\\.-])([0-9a-f]{7,8})(?:$|[^\w-])`) // but no color, escape or part of a UUID
-	notHash = regexp.MustCompile(`^([a-f]+|\d+(e\d+)?)$`) // a word or a number
+	notHash = regexp.MustCompile(`^([a-f]+|\d+(e\d+)?)$`)                        // a word or a number
 )
 
 // namesCommit reports whether a line has an abbreviated commit hash, such as 5542c78c.
