@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/data/varint"
 )
 
 // Record is a row of a state store, or a record of a repartition topic or database log. A nil key, value or header value differs from
@@ -107,50 +109,26 @@ func (d *Decoder) Decode() (Record, error) {
 }
 
 func (d *Decoder) parse() (Record, error) {
-	f := fields{rest: d.buf}
-	r := Record{Offset: f.varint(), Timestamp: f.varint(), Key: f.bytes(), Value: f.bytes()}
-	count := f.uvarint()
+	f := &varint.Reader{Rest: d.buf}
+	r := Record{Offset: f.Varint(), Timestamp: f.Varint(), Key: nullableBytes(f), Value: nullableBytes(f)}
+	count := f.Uvarint()
 	if count > maxHeaders {
 		return Record{}, errMalformed
 	}
-	for d.headers = d.headers[:0]; count > 0 && !f.malformed; count-- {
-		d.headers = append(d.headers, kgo.RecordHeader{Key: string(f.bytes()), Value: f.bytes()})
+	for d.headers = d.headers[:0]; count > 0 && f.Err == nil; count-- {
+		d.headers = append(d.headers, kgo.RecordHeader{Key: string(nullableBytes(f)), Value: nullableBytes(f)})
 		r.Headers = d.headers
 	}
-	if f.malformed || len(f.rest) > 0 {
+	if f.Finish() != nil {
 		return Record{}, errMalformed
 	}
 	return r, nil
 }
 
-// fields parses the fields of one record.
-type fields struct {
-	rest      []byte
-	malformed bool
-}
-
-func (f *fields) uvarint() uint64 {
-	v, n := binary.Uvarint(f.rest)
-	f.rest, f.malformed = f.rest[max(n, 0):], f.malformed || n <= 0
-	return v
-}
-
-func (f *fields) varint() int64 {
-	v, n := binary.Varint(f.rest)
-	f.rest, f.malformed = f.rest[max(n, 0):], f.malformed || n <= 0
-	return v
-}
-
-func (f *fields) bytes() []byte {
-	n := f.uvarint()
-	if n == 0 {
-		return nil
+// nullableBytes reads a length that is 0 for nil, and otherwise one more than the number of bytes that follow.
+func nullableBytes(f *varint.Reader) []byte {
+	if n := f.Uvarint(); n > 0 {
+		return slices.Clip(f.Take(n - 1))
 	}
-	if n--; n > uint64(len(f.rest)) {
-		f.malformed = true
-		return nil
-	}
-	b := f.rest[:n:n]
-	f.rest = f.rest[n:]
-	return b
+	return nil
 }
