@@ -86,16 +86,16 @@ type textChecker struct {
 func (c *textChecker) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
 	lineAt := func(i int) int { return 1 + c.newlines + bytes.Count(src[:i], []byte("\n")) }
 	if i := bytes.IndexByte(src, 0); i >= 0 {
-		return 0, 0, &charsetError{lineAt(i), "found a NUL character, so the file is probably in UTF-16 or UTF-32" + remedy.List(
+		return 0, 0, &charsetError{lineAt(i), "found a NUL character, so the file is damaged, or is in UTF-16 or UTF-32" + remedy.List(
 			"save the file as UTF-8 without NUL characters",
-			"for UTF-16 without a byte order mark, set ?encoding=utf-16le or ?encoding=utf-16be",
+			"to load UTF-16 without a byte order mark into a topic, set ?encoding=utf-16le or ?encoding=utf-16be",
 		)}
 	}
 	written, read, err = encoding.UTF8Validator.Transform(dst, src, atEOF)
 	if errors.Is(err, encoding.ErrInvalidUTF8) {
 		return 0, 0, &charsetError{lineAt(read), fmt.Sprintf("byte %#x is not valid UTF-8", src[read]) + remedy.List(
-			"set the file's encoding, for example ?encoding=windows-1252",
 			"save the file as UTF-8",
+			"to load a file without a byte order mark into a topic, set its encoding, for example ?encoding=windows-1252",
 		)}
 	}
 	c.newlines = lineAt(read) - 1
