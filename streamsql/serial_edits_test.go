@@ -105,3 +105,14 @@ func TestRestoreGivesANewTableNoWatermarkFromKafkaTimestamps(t *testing.T) {
 	j.event("events", 20, 9000)
 	require.Equal(t, []string{`{"sum":1}`}, j.appended())
 }
+
+// Metrics have the generated names as labels, so the filters that keep a database's transactions whole must not renumber other operators.
+func TestTransactionFiltersKeepTheNamesOfOperators(t *testing.T) {
+	p, _ := planOf(t, serial+`CREATE TABLE t (k text PRIMARY KEY) WITH (topic = 't', database = 'shop', table = 't');`+view+`SELECT k FROM t`)
+	var names []string
+	for _, n := range p.Nodes {
+		names = append(names, n.Name)
+	}
+	require.Equal(t, "t t-rows changes-2 map-3 on-error-4 filter-4 t-serial t-serial filter-6 flat-map-7 on-error-8 try-map-9 on-error-10 "+
+		"select-key-11 on-error-12 v-keys flat-map-14 on-error-15 try-map-16 delete-when-17 map-18 v updates-20 out", strings.Join(names, " "))
+}
