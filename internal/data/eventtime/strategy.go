@@ -13,20 +13,24 @@ type Strategy struct {
 	advance            bool
 }
 
+// Bounded implements watermark.Bounded.
 func Bounded(d time.Duration) Strategy {
 	return Strategy{bound: d}
 }
 
+// Idle implements watermark.Strategy.Idle.
 func (s Strategy) Idle(d time.Duration) Strategy {
 	s.idle = d
 	return s
 }
 
+// AdvanceWhenIdle implements watermark.Strategy.AdvanceWhenIdle.
 func (s Strategy) AdvanceWhenIdle() Strategy {
 	s.advance = true
 	return s
 }
 
+// MaxAhead implements watermark.Strategy.MaxAhead.
 func (s Strategy) MaxAhead(d time.Duration) Strategy {
 	s.ahead = d
 	return s
@@ -46,6 +50,7 @@ func (s Strategy) Advances() bool { return s.advance }
 // MaxAheadMs returns the [Strategy.MaxAhead] limit in milliseconds, or 0 for no limit.
 func (s Strategy) MaxAheadMs() int64 { return s.ahead.Milliseconds() }
 
+// Validate implements watermark.Strategy.Validate.
 func (s Strategy) Validate() error {
 	var errs []error
 	for _, part := range []struct {
@@ -65,6 +70,7 @@ func (s Strategy) Validate() error {
 	return errors.Join(errs...)
 }
 
+// String implements watermark.Strategy.String.
 func (s Strategy) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "bounded %v", s.bound)

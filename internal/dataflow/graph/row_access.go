@@ -65,7 +65,7 @@ type Wrapper uint8
 // Wrappers, with the serde that defines each.
 const (
 	Unwrapped           Wrapper = iota
-	HistoryWrapper              // state.historySerde
+	HistoryWrapper              // store.historySerde
 	JoinWrapper                 // operator.joinRecordSerde
 	ListWrapper                 // operator.listSerde
 	StepWrapper                 // operator.unfoldedSerde

@@ -55,7 +55,7 @@ func main() {
 		relayed, ran := make(chan error), make(chan error)
 		go func() { relayed <- outbox.Relay(running, cfg, outbox.Table(pool)) }()
 		go func() { ran <- app.Run(running) }()
-		for holds := false; !holds; time.Sleep(100 * time.Millisecond) {
+		for holds, poll := false, time.Tick(100*time.Millisecond); !holds; <-poll {
 			check(pool.QueryRow(ctx, "SELECT "+condition).Scan(&holds))
 		}
 		stop()
