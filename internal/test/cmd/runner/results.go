@@ -1,7 +1,6 @@
 package main
 
 import (
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,9 +8,6 @@ import (
 
 // frame starts each status line under -test.v=test2json, which distinguishes it from a test's own output.
 const frame = "\x16"
-
-// failureLine starts the status line of a failed test.
-const failureLine = "--- FAIL: "
 
 var statusPattern = regexp.MustCompile(`^\s*(?:===|---) ([A-Z]+):? +(\S*)`)
 
@@ -26,26 +22,6 @@ func parseResults(output string) results {
 		}
 	}
 	return r
-}
-
-// parseLogs returns the output of each test and subtest, without status lines.
-func parseLogs(output string) map[string]string {
-	logs := map[string]string{}
-	for _, section := range strings.Split(output, frame)[1:] {
-		if m := statusPattern.FindStringSubmatch(section); m != nil {
-			_, text, _ := strings.Cut(section, "\n")
-			logs[m[2]] += text
-		}
-	}
-	return logs
-}
-
-// innermostFailures returns the tests and subtests that have failed, and have no failed subtest.
-func (r results) innermostFailures() []string {
-	failed := slices.DeleteFunc(slices.Sorted(maps.Keys(r)), func(name string) bool { return r[name] != "FAIL" })
-	return slices.DeleteFunc(slices.Clone(failed), func(name string) bool {
-		return slices.ContainsFunc(failed, func(other string) bool { return strings.HasPrefix(other, name+"/") })
-	})
 }
 
 // unreported returns the job's tests that have no final status.
