@@ -67,7 +67,7 @@ func TestNoClientOverridesAnHonoredOption(t *testing.T) {
 				return
 			}
 			for _, name := range overridingOptions(file) {
-				if !slices.Contains(harmless, name) && (name != "FetchMinBytes" || !strings.HasSuffix(path, "/control_tail.go")) {
+				if !slices.Contains(harmless, name) && (name != "FetchMinBytes" || !strings.HasSuffix(path, "/inventory/tail.go")) {
 					t.Errorf("%s: kgo.%s may override Config.Client; write append([]kgo.Opt{kgo.%[2]s(...)}, options...)", path, name)
 				}
 			}
