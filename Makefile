@@ -127,7 +127,7 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	$(MAKE) chaos-jobs ARGS=-upgrade
 	$(MAKE) chaos-jobs ARGS='-job smoke -commit-interval 2ms -epochs-left 200'
 	WEIR_TESTS=thorough go test -count=1 -v -run '^TestChaos$$' ./internal/test/cmd/chaos
-	WEIR_CASES=$(CHAOS_CASES) go test -timeout 0 -count=1 -p 1 -v -run '^Test(ModelOf|AcceptedReleases|Streamtest|Generated|Ordered|Deployments)' \
+	WEIR_CASES=$(CHAOS_CASES) go test -timeout 0 -count=1 -p 1 -v -run '^Test(ModelOf|AcceptedReleases|Streamtest|Seeds|Generated|Ordered|Deployments)' \
 	  ./streamtest ./event/saga ./internal/test/kit/topogen ./internal/test/suite/sim
 	WEIR_CASES=5000 GOMEMLIMIT=2GiB go test -timeout 8h -count=1 -v -run '^TestSequences|LateRedrives' ./internal/test/suite/deployments
 	WEIR_CASES=1000 go test -timeout 2h -count=1 ./streamsql/internal/test/querygen -all-variants
@@ -139,7 +139,9 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 . ./outbox
 	cd postgres && WEIR_CASES=500 go test -timeout 2h -count=1 ./cdc -run TestGeneratedMigrations
 	cd postgres && PATH="$$(internal/pgtest/install18.sh):$$PATH" WEIR_CASES=500 go test -timeout 2h -count=1 ./cdc -run TestGeneratedMigrations
-	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./internal/test/suite/brokers ./internal/test/suite/queries
+	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./internal/test/suite/brokers ./internal/test/suite/queries ./internal/test/suite/manual
+	go test -race -timeout 2h -count=1 -p 1 ./internal/test/suite/restores ./internal/test/suite/deployments \
+	  ./bridge/kafka ./bridge/nats ./bridge/rabbitmq ./bridge/sqs
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 -p 1 ./event/... ./postgres/eventstore ./postgres/internal/test/...
 	go run ./internal/test/cmd/mistakes -checkout
 	go run ./internal/test/cmd/mistakes -sagas

@@ -78,6 +78,7 @@ func TestFromStopsAtAGapUnlessItSkips(t *testing.T) {
 	own.await("a", "b")
 }
 
+//weir:race
 func TestFromStopsAtAGapWhileItRuns(t *testing.T) {
 	t.Parallel()
 	other := newSite(t, 1, nil)
@@ -139,6 +140,7 @@ func TestFromStopsAtATruncatedLog(t *testing.T) {
 	own.await("abc")
 }
 
+//weir:race
 func TestFromFollowsAddedPartitions(t *testing.T) {
 	t.Parallel()
 	other, own := newSite(t, 1, nil), newSite(t, 1, nil)

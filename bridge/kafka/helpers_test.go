@@ -1,4 +1,3 @@
-//weir:race
 package kafka_test
 
 import (

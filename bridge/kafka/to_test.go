@@ -77,6 +77,7 @@ func TestToWritesNothingAfterARecordThatIsTooLarge(t *testing.T) {
 	other.await("ab" + large + "c")
 }
 
+//weir:race
 func TestToWritesNothingAfterARecordThatTheBrokerRejects(t *testing.T) {
 	t.Parallel()
 	name, brokers := "bridge-kafka-"+rand.Text(), kafkatest.Shared(t).Addrs()

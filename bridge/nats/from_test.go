@@ -140,6 +140,7 @@ func TestFromStopsAtAGap(t *testing.T) {
 	r.expect("a", "b", "c", "d")
 }
 
+//weir:race
 func TestFromStopsAtAGapThatOpensWhileItsBufferIsFull(t *testing.T) {
 	f := newFixture(t, jetstream.StreamConfig{})
 	const stored = 20 // more than the source reads ahead
@@ -214,6 +215,7 @@ func TestFromUsesTheClientsDomain(t *testing.T) {
 	f.reader().expect("a")
 }
 
+//weir:race
 func TestFromWorkQueueRemovesOnlyAcknowledgedMessages(t *testing.T) {
 	f := newFixture(t, jetstream.StreamConfig{Retention: jetstream.WorkQueuePolicy})
 	f.publish("orders.1", "a")
@@ -275,6 +277,7 @@ func TestFromRejectsSettingsThatCannotWork(t *testing.T) {
 	}
 }
 
+//weir:race
 func TestFromExtendsTheDeadlineOfMessagesThatWaitForKafka(t *testing.T) {
 	f := newFixture(t, jetstream.StreamConfig{Retention: jetstream.WorkQueuePolicy})
 	_, err := f.stream.CreateConsumer(f.ctx, jetstream.ConsumerConfig{Durable: "weir-orders", AckWait: time.Second})

@@ -111,6 +111,8 @@ func (h hookedTarget) Apply(ctx context.Context, c stream.Claim, records []strea
 }
 
 // The stream is full after the first atomic batch of an Apply call, so the position must record partial progress.
+//
+//weir:race
 func TestExactlyOnceResumesWithinALargeBatch(t *testing.T) {
 	f := newFixture(t, jetstream.StreamConfig{AllowAtomicPublish: true, MaxMsgs: 1500, Discard: jetstream.DiscardNew})
 	failed := make(chan error, 1)

@@ -56,6 +56,7 @@ func TestRecordsSurviveARoundTrip(t *testing.T) {
 	}
 }
 
+//weir:race
 func TestUnroutableMessagesAreNotAccepted(t *testing.T) {
 	f := newFixture(t, quorum)
 	s := f.sink("")
@@ -143,6 +144,7 @@ func (c *stallingConn) SetDeadline(at time.Time) error {
 	return c.Conn.SetDeadline(at)
 }
 
+//weir:race
 func TestBlockedConnectionIsAbandonedWithItsContext(t *testing.T) {
 	f := newFixture(t, nil)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -40,6 +40,7 @@ func next(t *testing.T, s stream.Source) []*kgo.Record {
 	return records
 }
 
+//weir:race
 func TestSourceAcknowledgesOnlyTheCommittedBatch(t *testing.T) {
 	f := newFixture(t, amqp.Table{"x-single-active-consumer": true})
 	s := f.open()
@@ -220,6 +221,7 @@ func TestInvalidSourceArguments(t *testing.T) {
 	}
 }
 
+//weir:race
 func TestOpenDoesNotWaitForADialerThatHangs(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	s := From(func(context.Context) (*amqp.Connection, error) {

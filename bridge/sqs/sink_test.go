@@ -112,6 +112,7 @@ func TestFailedRequestBlamesAMessageOnlyForItsContent(t *testing.T) {
 	}
 }
 
+//weir:race
 func TestFIFOGroupKeepsItsOrderWhenEntriesFail(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 0))
 	var mu sync.Mutex

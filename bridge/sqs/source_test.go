@@ -35,6 +35,7 @@ func next(t *testing.T, s stream.Source) []*kgo.Record {
 	return records
 }
 
+//weir:race
 func TestMessageIsDeletedOnlyByAck(t *testing.T) {
 	q := newQueue(t, "", "3600")
 	sent, err := q.client.SendMessage(bounded(t), &awssqs.SendMessageInput{QueueUrl: &q.url, MessageBody: new("body"),
@@ -80,6 +81,7 @@ func receiveOnce(handles ...string) func(request) object {
 	}
 }
 
+//weir:race
 func TestVisibilityIsExtendedByTheQueuesTimeoutAndReleasedOnClose(t *testing.T) {
 	receive := receiveOnce("held")
 	var extended, released atomic.Bool
@@ -153,6 +155,7 @@ func TestEveryEntryOfADeletionIsChecked(t *testing.T) {
 	}
 }
 
+//weir:race
 func TestPollingStopsAtTheLimitAndResumesAfterAck(t *testing.T) {
 	testLimit(t, "x", maxHeldMessages)
 }

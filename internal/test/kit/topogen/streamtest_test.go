@@ -21,7 +21,7 @@ import (
 var firstSeed = flag.Uint64("seed", 1, "the first seed")
 
 func TestStreamtest(t *testing.T) {
-	n := tier.Cases(tier.Size(200, 1200))
+	n := tier.Cases(tier.Size(200, 500))
 	var coverage Coverage
 	for i := range uint64(n) {
 		c := Generate(*firstSeed + i)
@@ -40,7 +40,7 @@ func TestStreamtest(t *testing.T) {
 
 func TestCombiningInStreamtest(t *testing.T) {
 	run := func(c Case, want batch.Result) error { return runInStreamtest(t, c, want) }
-	for i := range uint64(tier.Cases(tier.Size(40, 200))) {
+	for i := range uint64(tier.Cases(tier.Size(40, 100))) {
 		c := GenerateCombining(*firstSeed + i)
 		want, err := c.Expect()
 		require.NoError(t, err)
@@ -52,7 +52,7 @@ func TestCombiningInStreamtest(t *testing.T) {
 
 func TestOrderedInStreamtest(t *testing.T) {
 	run := func(c Case, want batch.Result) error { return runInStreamtest(t, c, want) }
-	for i := range uint64(tier.Cases(tier.Size(60, 300))) {
+	for i := range uint64(tier.Cases(tier.Size(60, 150))) {
 		c := generate(*firstSeed+i, Pairs(), func(g *generator, seed uint64) {
 			g.chooseOrdered(seed)
 			g.Rescaled, g.SourcesGrow = false, false

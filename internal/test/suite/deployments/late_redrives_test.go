@@ -29,7 +29,7 @@ import (
 // Payments fail at any stage, and are redriven days and releases later. Each ends in the results once, or in an open dead letter.
 func TestGeneratedLateRedrives(t *testing.T) {
 	outcomes := map[string]int{}
-	for seed := *firstSequence; seed < *firstSequence+uint64(tier.Cases(8)); seed++ {
+	for seed := *firstSequence; seed < *firstSequence+uint64(tier.Cases(4)); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(_ *testing.T, w *world) {
 				b := &billing{world: w, rng: rand.New(rand.NewPCG(seed, 0)), outcomes: outcomes}

@@ -182,7 +182,6 @@ func (b *books) check(w *world) {
 	require.Len(w.t, slices.Compact(slices.Sorted(slices.Values(quieted))), len(quieted), "a timer has fired twice")
 }
 
-//weir:race
 func TestLedgerGrowsOnTwoInstancesWhileRecordsArrive(t *testing.T) {
 	simulateBothForms(t, func(t *testing.T, w *world) {
 		for _, name := range []string{"fees", "refunded", "paired", "visited", "quieted"} {

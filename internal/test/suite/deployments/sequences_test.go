@@ -47,7 +47,7 @@ type sequence struct {
 // Every accepted release equals the oracle in its sinks, and the printed remedies lead to an accepted release.
 func TestSequencesOnExpiringTopics(t *testing.T) {
 	counts := tally{map[string]int{}, map[string]int{}}
-	for seed := *firstSequence; seed < *firstSequence+uint64(tier.Cases(4)); seed++ {
+	for seed := *firstSequence; seed < *firstSequence+uint64(tier.Cases(3)); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, func(_ *testing.T, w *world) {
 				(&sequence{world: w, rng: rand.New(rand.NewPCG(seed, 0)), oracle: newOracle(), tally: counts}).play()

@@ -40,7 +40,6 @@ func (w *world) startPayments() []string {
 	return written
 }
 
-//weir:race
 func TestExistingSinkReceivesOnlyTheDifferences(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		written := w.startPayments()

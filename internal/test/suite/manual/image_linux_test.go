@@ -40,7 +40,11 @@ func TestImageOfANewJobNeedsNoCloneAndWritesOnlyItsState(t *testing.T) {
 
 	// The go command of a test is that of its toolchain, so none has to be downloaded.
 	require.NoError(t, os.RemoveAll(r.clone))
-	build := exec.Command("sh", "-ec", instruction("RUN"))
+	run := instruction("RUN")
+	if !tier.Thorough() { // the job uses no time zone, and the tag makes Go compile every package again that imports time
+		run = strings.Replace(run, " -tags timetzdata", "", 1)
+	}
+	build := exec.Command("sh", "-ec", run)
 	build.Dir, build.Env = module, append(r.env, "GOPROXY=off", "GOMODCACHE="+t.TempDir(), "GOTOOLCHAIN=local")
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)

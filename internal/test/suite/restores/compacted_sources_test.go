@@ -251,8 +251,6 @@ func resetAfterExpiredTombstone(t *testing.T, c cluster) {
 }
 
 // The savepoint is new, but the job was stopped before the tombstone was written.
-//
-//weir:race
 func TestTombstoneThatExpiredInTheBacklogIsRefused(t *testing.T) {
 	t.Parallel()
 	m := newMembers(t, embedded(t), asTable, "compact", expireInADay, time.Now().Add(-48*time.Hour))

@@ -87,7 +87,6 @@ func total(balances map[string]int64) (sum int64) {
 	return sum
 }
 
-//weir:race
 func TestDatabaseReceivesSavedRecordsOnce(t *testing.T) {
 	t.Parallel()
 	w, db, saved := withDatabase(t)

@@ -116,7 +116,6 @@ func beforeMigration(t *testing.T, c cluster) (*world, options) {
 	return w, options{Savepoint: saved}
 }
 
-//weir:race
 func TestDropLeavesOtherChangelogsInPlace(t *testing.T) {
 	t.Parallel()
 	w, saved := young(t, embedded(t))
@@ -279,8 +278,6 @@ func crashMigrationAt(t *testing.T, c cluster, points ...restore.Point) {
 }
 
 // The restore that is overtaken continues after a third one has left the changelogs of the second in place.
-//
-//weir:race
 func TestOvertakenRestoreSparesChangelogsInPlace(t *testing.T) {
 	t.Parallel()
 	w, saved := young(t, embedded(t))
@@ -297,7 +294,6 @@ func TestOvertakenRestoreSparesChangelogsInPlace(t *testing.T) {
 	w.finish()
 }
 
-//weir:race
 func TestMigrationYieldsToInstanceThatRanAfterThePlan(t *testing.T) {
 	t.Parallel()
 	w, o := beforeMigration(t, embedded(t))

@@ -91,7 +91,6 @@ func crashAt(t *testing.T, c cluster, points ...restore.Point) {
 	}
 }
 
-//weir:race
 func TestSafetySavepointUndoesInterruptedRestore(t *testing.T) {
 	t.Parallel()
 	w, saved := young(t, embedded(t))
@@ -120,7 +119,6 @@ func TestForeignRowsKeepRestoreFromCommitting(t *testing.T) {
 	w.finish()
 }
 
-//weir:race
 func TestLaterRestoreWins(t *testing.T) {
 	t.Parallel()
 	overtakeAt(t, embedded(t), restore.BeforeDelete, restore.DuringRows)
@@ -146,7 +144,6 @@ func overtakeAt(t *testing.T, c cluster, points ...restore.Point) {
 	}
 }
 
-//weir:race
 func TestInstanceCannotStartDuringRestore(t *testing.T) {
 	t.Parallel()
 	w, saved := young(t, embedded(t))
@@ -183,7 +180,6 @@ func TestRestoreYieldsToInstanceThatJoinedBeforeTheMark(t *testing.T) {
 	w.finish()
 }
 
-//weir:race
 func TestRestoreAbortsTransactionOfKilledInstance(t *testing.T) {
 	t.Parallel()
 	abortZombie(t, embedded(t))

@@ -20,7 +20,6 @@ func (m *members) restart(rows ...string) []string {
 	return log.Lines("level=WARN", expiryWarning)
 }
 
-//weir:race
 func TestRestartWarnsOfAnExpiredTombstone(t *testing.T) {
 	for name, read := range map[string]memberReader{"table": asTable, "repartition": behindRepartition, "processor": inProcessor} {
 		t.Run(name, func(t *testing.T) {

@@ -79,7 +79,6 @@ func TestRollbackUnderOriginalTransactionProtocol(t *testing.T) {
 	follow(newWorld(t, embedded(t, kfake.MaxVersions(kversion.V3_9_0()))), rollBack)
 }
 
-//weir:race
 func TestMoveEmbedded(t *testing.T) {
 	t.Parallel()
 	follow(newWorld(t, embedded(t)), func(w *world) { moveWithNewTopics(w, embedded(t)) })

@@ -8,7 +8,6 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
-//weir:race
 func TestPatternSourceIsRestoredAndSplit(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, embedded(t))

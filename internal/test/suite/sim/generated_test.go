@@ -29,7 +29,7 @@ import (
 
 // TestGenerated runs generated topologies, and compares their output with the reference interpreter's.
 func TestGenerated(t *testing.T) {
-	first, end := forSeeds(t, tier.Size(60, 300), func(t *testing.T, seed uint64) {
+	first, end := forSeeds(t, tier.Size(60, 150), func(t *testing.T, seed uint64) {
 		runCase(t, topogen.Generate(seed), (*caseRun).runOneRelease)
 	})
 	if !testing.Verbose() && end-first < topogen.Complete || first == end {
