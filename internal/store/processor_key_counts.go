@@ -10,7 +10,7 @@ type keyCount struct {
 
 // Count makes the store of v count the record keys for which v holds a value; see [Pieces.EachCount]. Call it before
 // [OpenPieces]. v must have no TTL. Applications should use stream.Operator.Gauge.
-func Count[T any](v *Value[T]) { v.count = &keyCount{} }
+func Count[T any](v *Value[T]) { v.rows.count = &keyCount{} }
 
 // countKeys counts the stored rows of a variable, all of which are in Pebble when the store opens.
 func (s *Pieces) countKeys(p *variable) error {

@@ -12,7 +12,7 @@ import (
 
 // A Value implements state.Value.
 type Value[T any] struct {
-	variable
+	rows  variable // not embedded, because each job would compile the promoted methods again for each T
 	serde serde.Serde[T]
 	copy  *deepcopy.Func[T] // a pointer keeps the struct comparable
 }
@@ -25,7 +25,7 @@ func NewValue[T any](name string, s serde.Serde[T], ttl time.Duration) *Value[T]
 
 // Get returns a copy of the value stored for the record key being processed, and whether there is one.
 func (v *Value[T]) Get() (t T, ok bool) {
-	if r := v.get(""); r != nil {
+	if r := v.rows.get(""); r != nil {
 		return v.copy.Of(valueOf[T](r)), true
 	}
 	return t, false
@@ -38,7 +38,7 @@ func (v *Value[T]) Set(t T) { Adopt(v, v.copy.Of(t)) }
 // none. After modifying the value, pass it to [Adopt] to save it. Such a modification is not rolled back if processing
 // the record fails.
 func Borrow[T any](v *Value[T]) *T {
-	if r := v.get(""); r != nil {
+	if r := v.rows.get(""); r != nil {
 		return &r.Value.(*valueCell[T]).value
 	}
 	return nil
@@ -46,13 +46,15 @@ func Borrow[T any](v *Value[T]) *T {
 
 // Adopt stores t in v for the current record key. Unlike [Value.Set], it makes no copy, so the store takes ownership of
 // any memory that t references.
-func Adopt[T any](v *Value[T], t T) { v.put("", &valueCell[T]{t, v.serde, v.ttl}) }
+func Adopt[T any](v *Value[T], t T) { v.rows.put("", &valueCell[T]{t, v.serde, v.rows.ttl}) }
 
 // Clear deletes the value stored for the record key being processed.
-func (v *Value[T]) Clear() { v.remove("") }
+func (v *Value[T]) Clear() { v.rows.remove("") }
+
+func (v *Value[T]) base() *variable { return &v.rows }
 
 func (v *Value[T]) decode(_ string, raw []byte) (cell, error) {
-	return decodeValueCell(raw, v.serde, v.ttl)
+	return decodeValueCell(raw, v.serde, v.rows.ttl)
 }
 
 // A valueCell holds a Value, a list element or a map entry.
