@@ -74,7 +74,7 @@ func TestServiceWithoutQueryPort(t *testing.T) {
 
 	mounted := httptest.NewServer(app.QueryHandler())
 	defer mounted.Close()
-	w.awaitWhyText("App.QueryHandler instead of the port", "--at", mounted.Listener.Addr().String())
+	w.awaitWhyText("and not App.QueryHandler", "--at", mounted.Listener.Addr().String())
 
 	run.Stop()
 	w.start("a", nil)
