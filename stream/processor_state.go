@@ -91,18 +91,18 @@ func (op *Operator) Timer[K, V any](name string, callback func(ctx *Context[V], 
 // callback calls [Context.SetTime].
 //
 // A timer waits until the task has processed the records that reached Kafka before its time, so lag delays it. After a
-// restart, overdue timers wait for all input that arrived while the task was down. Downstream of a repartition topic, they
-// also wait for upstream tasks that lag or have stopped. A wait of more than a minute is logged.
+// restart, overdue timers wait for all input that arrived while the task was down. Downstream of a repartition topic, a
+// timer also waits for a report from every upstream task, which takes about a second for each such topic. A wait of more than a minute
+// is logged.
 //
-// A timer that flushes a batch does not wait for a whole backlog: it fires once 32 further records of its key have been processed,
-// or before the next one if records keep setting it to the same time. For timeouts, see [Operator.StrictTimeouts].
+// A timer that flushes a batch does not wait for a whole backlog. It fires before the next record of its key if records keep setting it
+// to the same time, or after 32 further records if no record has ever canceled it. For timeouts, see [Operator.StrictTimeouts].
 func (op *Operator) WallTimer[K, V any](name string, callback func(ctx *Context[V], key K, at time.Time) error) *Timer {
 	return op.timer(name, store.WallTime, callback)
 }
 
 // StrictTimeouts declares that the processor's wall-clock timers are timeouts, like those of a saga. Such a timer never fires before
 // a record that reached a source topic before its time, unless an operator holds that record, as MapDurable, SortByTime and windows do.
-// Downstream of a repartition topic, it waits for a report from every upstream task, which takes about a second for each such topic.
 //
 // It waits for any backlog, and meanwhile even a record from after its time can cancel or postpone it. So it suits neither the flush of
 // a batch nor a watchdog.

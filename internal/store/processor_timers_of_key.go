@@ -24,6 +24,9 @@ func (a Alarm) Pass() (records int, isRepeated bool) {
 	return int(set.passed), set.isRepeated
 }
 
+// WasCanceled reports whether a record has canceled the timer for any key since the store was opened.
+func (t *Timer) WasCanceled() bool { return t.wasCanceled }
+
 // A TimerList is some timers of a processor, by name.
 type TimerList []*Timer
 

@@ -12,13 +12,13 @@ import (
 //
 // A wall-clock timer waits for lag, because a record may cancel it. A processor that collects records until its timer fires would then
 // collect a whole backlog, and one that sets its timer to the next full minute would postpone it for ever. Nothing declares these uses.
-// So an overdue timer fires before the next record of its key if maxPassingRecords have passed it, or if records keep setting it to the
-// same time. Neither says anything about the timers of other keys. It also fires before a record from after its time, which came too late
-// to erase it.
+// So an overdue timer fires before the next record of its key if records keep setting it to the same time. It also does if
+// maxPassingRecords have passed it, unless a record has ever canceled it, which only a timeout has a use for. Neither says anything about
+// the timers of other keys. It also fires before a record from after its time, which came too late to erase it.
 //
 // A batch of several keys is kept in a map of the task, and its timer may belong to a key that never recurs. Once more than
 // maxPassingRecords have written to such a map while a timer was overdue, no timer of the processor waits. That ends when records have
-// canceled each of its timers, which only a timeout has a use for.
+// canceled each of its timers.
 type batchTimers struct {
 	wall  store.TimerList // nil if all timers are timeouts
 	usage []*store.Usage  // of the processor's own store, followed by the shared ones
@@ -68,7 +68,8 @@ func (op *processor) endBatches(c *flow.Context, key []byte, now int64) {
 	overdue := op.findTimers(c, b.wall, key, math.MinInt64, until)
 	for i, a := range overdue {
 		isLater := a.At < c.Time && c.Time <= now // a time in the future does not tell when the record arrived
-		if records, isRepeated := a.Pass(); records > maxPassingRecords || isRepeated || isLater {
+		records, isRepeated := a.Pass()
+		if records > maxPassingRecords && !a.Timer.WasCanceled() || isRepeated || isLater {
 			ended = overdue[:i+1]
 		}
 	}

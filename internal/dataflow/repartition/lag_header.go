@@ -12,10 +12,10 @@ import (
 // still be upstream. It is a list of uvarints: the writers in Behind, and then lagBase plus the time by which ProcessedUntil precedes the
 // record's timestamp.
 type Lag struct {
-	// Behind lists the writers that have a startup backlog or more than a second of lag, or have stopped. So has one whose own writers have.
+	// Behind lists the writers that cannot tell such a time yet, as during their startup backlog, and those that have stopped.
 	Behind []int32
 	// ProcessedUntil is a wall-clock time by which the record's writers have passed on all that had reached the source topics. With None, the
-	// item is absent, and the timestamp applies to the writers that are not behind.
+	// item is absent. The timestamp then applies, unless a writer is behind.
 	ProcessedUntil int64
 }
 

@@ -11,37 +11,27 @@ import (
 
 // A timerColumn tracks up to when each writer has processed its input; see Lag. Times are those of the writers' clocks.
 type timerColumn struct {
-	certain, presumed []int64 // by writer; see Processed
-	tolerance         int64
-	position          func() int64 // the offset of the reader's first unprocessed record
+	until    []int64      // by writer
+	position func() int64 // the offset of the reader's first unprocessed record
 
 	withBacklog int   // writers with hasStartupBacklog
 	backlogEnd  int64 // only reports from this offset on clear that flag
 
 	pending []processedAt // lanes may still hold records that precede these
-	reached Processed     // of the last one that the reader has passed
+	reached int64         // of the last one that the reader has passed
 }
 
-// Processed has the wall-clock times up to which all writers have passed on what had reached the source topics.
-type Processed struct {
-	Certain  int64
-	Presumed int64 // a writer that was not behind is presumed to keep up until its next report is overdue
-}
-
-type processedAt struct {
-	Processed
-	offset int64
-}
+// A processedAt is the lowest time of all writers, as of the report at an offset.
+type processedAt struct{ until, offset int64 }
 
 // TrackTimers adds the column for wall-clock timers. end is the end offset of the partition when the reader opened, and position returns
-// the offset of its first unprocessed record. A report is overdue tolerance ms after the last.
-func (w *Writers) TrackTimers(end, tolerance int64, position func() int64) {
+// the offset of its first unprocessed record.
+func (w *Writers) TrackTimers(end int64, position func() int64) {
 	if w.cfg.Count == 0 {
 		return
 	}
 	none := slices.Repeat([]int64{eventtime.None}, len(w.status))
-	w.timers = &timerColumn{certain: none, presumed: slices.Clone(none), tolerance: tolerance, position: position, backlogEnd: end}
-	w.timers.reached = w.timers.lowest()
+	w.timers = &timerColumn{until: none, reached: eventtime.None, position: position, backlogEnd: end}
 	for writer := range w.status {
 		w.timers.withBacklog += w.status[writer].set(hasStartupBacklog, true)
 	}
@@ -60,13 +50,13 @@ func (w *Writers) applyToTimers(r *kgo.Record, entries []Progress) error {
 	if endsBacklogs {
 		t.backlogEnd = r.Offset // lanes may still hold the records before it
 	}
-	before := t.lowest()
+	before := slices.Min(t.until)
 	for _, p := range entries {
 		if p.Task < w.cfg.Count && t.apply(p.Task, lag, writtenAt) && endsBacklogs {
 			t.withBacklog += w.status[p.Task].set(hasStartupBacklog, false)
 		}
 	}
-	if lowest := t.lowest(); lowest != before {
+	if lowest := slices.Min(t.until); lowest != before {
 		t.pending = append(t.pending, processedAt{lowest, r.Offset})
 	}
 	t.applyPending()
@@ -75,26 +65,20 @@ func (w *Writers) applyToTimers(r *kgo.Record, entries []Progress) error {
 
 // apply applies the report of one writer, and returns whether that shows it to be beyond its startup backlog.
 func (t *timerColumn) apply(writer int32, lag Lag, writtenAt int64) bool {
-	isBehind, hasTime := slices.Contains(lag.Behind, writer), lag.ProcessedUntil != eventtime.None
 	switch {
-	case hasTime:
-		t.certain[writer] = lag.ProcessedUntil
-	case !isBehind:
-		t.certain[writer] = writtenAt
+	case lag.ProcessedUntil != eventtime.None:
+		t.until[writer] = lag.ProcessedUntil
+	case len(lag.Behind) == 0:
+		t.until[writer] = writtenAt
+	default: // the other writers of the record may have lag too
+		return !slices.Contains(lag.Behind, writer)
 	}
-	if t.presumed[writer] = t.certain[writer]; !isBehind {
-		t.presumed[writer] = writtenAt + t.tolerance
-	}
-	return hasTime || !isBehind
-}
-
-func (t *timerColumn) lowest() Processed {
-	return Processed{slices.Min(t.certain), slices.Min(t.presumed)}
+	return true
 }
 
 func (t *timerColumn) applyPending() {
 	for len(t.pending) > 0 && t.pending[0].offset < t.position() {
-		t.reached, t.pending = t.pending[0].Processed, t.pending[1:]
+		t.reached, t.pending = t.pending[0].until, t.pending[1:]
 	}
 }
 
@@ -106,10 +90,11 @@ func (w *Writers) StartupBacklog() (writers int, end int64) {
 	return w.timers.withBacklog, w.timers.backlogEnd
 }
 
-// ProcessedUntil returns what the writers have reported, in the records that the reader has processed.
-func (w *Writers) ProcessedUntil() Processed {
+// ProcessedUntil returns the wall-clock time up to which all writers have passed on what had reached the source topics, according to the
+// records that the reader has processed.
+func (w *Writers) ProcessedUntil() int64 {
 	if w.timers == nil {
-		return Processed{math.MaxInt64, math.MaxInt64}
+		return math.MaxInt64
 	}
 	w.timers.applyPending()
 	return w.timers.reached
@@ -120,5 +105,5 @@ func (w *Writers) Slowest() int {
 	if w.timers == nil {
 		return UnknownWriter
 	}
-	return slices.Index(w.timers.certain, slices.Min(w.timers.certain))
+	return slices.Index(w.timers.until, slices.Min(w.timers.until))
 }

@@ -34,10 +34,10 @@
 //   - The task has restored timers when it opened, and it or a task upstream has yet to process the backlog of that moment. This holds back
 //     all timers from the time of the first restored one on.
 //   - It belongs to a key, so that a record may cancel it, and the task has yet to process all that had reached its inputs by the timer's
-//     time. The task learns what had arrived from a listing of end offsets, so this takes one request even without lag. A strict
-//     timeout, such as a saga's, also waits until each task upstream has reported the same. Any other timer waits only for one that has
-//     reported lag, has stopped cleanly, or has not reported for 10 s. Its processor also ends the wait if it seems to flush a batch, or
-//     before a record whose event time is after it; see batchTimers in package operator. Schedules do not wait in this way.
+//     time. The task learns what had arrived from a listing of end offsets, so this takes one request even without lag. The timer
+//     also waits until each task upstream has reported the same. Unless it is a strict timeout, such as a saga's, its processor ends the
+//     wait if it seems to flush a batch, or before a record whose event time is after it; see batchTimers in package operator. Schedules
+//     do not wait in this way.
 //   - MapDurable has reached its limit of pending records.
 //   - Timers have run for 100 ms without a record in between, and a record is ready. The input then gets as much time.
 //

@@ -25,8 +25,8 @@ type Input interface {
 	// CatchingUp reports whether the task or a writer of the input has yet to process the backlog that it found when it opened.
 	CatchingUp() bool
 	// ProcessedUntil returns a wall-clock time such that the task has processed all records that had reached this input, or a source topic
-	// upstream of it, by then. Unless isStrict is set, it presumes that a writer which has kept up with its input still does.
-	ProcessedUntil(isStrict bool) int64
+	// upstream of it, by then.
+	ProcessedUntil() int64
 	// Backlog explains CatchingUp and ProcessedUntil, for a warning.
 	Backlog() Backlog
 }

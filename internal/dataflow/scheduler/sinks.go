@@ -40,21 +40,17 @@ func (k *Sink) Progress() (w int64, isIdle bool) {
 	return k.WatermarkAt(k.stage.fired), isIdle
 }
 
-// maxTimerLag is the lag, in ms, up to which the timers downstream presume that a task keeps up.
-const maxTimerLag = 1000
-
-// Lag returns what the wall-clock timers downstream must know: the strict Input.ProcessedUntil of the records that reach the sink, and
-// whether the task has fallen behind. The time is None during a startup backlog.
-func (k *Sink) Lag() (processedUntil int64, isBehind bool) {
-	processedUntil = math.MaxInt64
+// ProcessedUntil returns the Input.ProcessedUntil of the records that reach the sink, for the wall-clock timers downstream. It is None
+// during a startup backlog.
+func (k *Sink) ProcessedUntil() int64 {
+	until := int64(math.MaxInt64)
 	for _, in := range k.feeds {
 		if in.CatchingUp() {
-			return eventtime.None, true
+			return eventtime.None
 		}
 		if k.cancels && in.cancelsDownstream {
-			processedUntil = min(processedUntil, in.ProcessedUntil(true))
-			isBehind = isBehind || in.ProcessedUntil(false) < k.s.env.Now()-maxTimerLag
+			until = min(until, in.ProcessedUntil())
 		}
 	}
-	return processedUntil, isBehind
+	return until
 }

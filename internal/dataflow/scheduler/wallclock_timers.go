@@ -13,8 +13,7 @@ import (
 //
 // A timer must not overtake a record that cancels it and has reached Kafka in time. So it waits until each input that feeds its operator
 // has been processed up to the timer's time; see Input.ProcessedUntil. For a repartition topic, that takes a later report from every
-// writer. A processor with strict timeouts, such as a saga, waits for those, and its writers report more often. Any other timer is to be
-// punctual, so it waits only for a writer that has reported lag or has stopped, or whose report is overdue.
+// writer, because a writer that has crashed or is blocked cannot say so.
 //
 // Restored timers and schedules also wait until the task has caught up: it has processed each input up to the end offset that it saw when
 // it opened, and so have the writers of its inputs.
@@ -70,14 +69,12 @@ func (w *wallTimers) beginCatchUp() {
 	}
 }
 
-// AwaitsArrivals reports whether timers need a recent end offset of input i. due is the time of the task's own earliest such timer, or
-// MinInt64 if there is none.
+// AwaitsArrivals reports whether timers need a recent end offset of the source at input i. due is the time of the task's own earliest such
+// timer, or MinInt64 if there is none.
 func (s *Scheduler) AwaitsArrivals(i int) (due int64, isAwaited bool) {
 	in, due := s.inputs[i], int64(math.MaxInt64)
 	for _, o := range in.cancels {
-		if in.isSource() || !o.node.StrictTimeouts { // otherwise the reports of the writers tell
-			due = min(due, o.nextWallTimer())
-		}
+		due = min(due, o.nextWallTimer())
 	}
 	if due > s.clock {
 		return math.MinInt64, in.cancelsDownstream
@@ -106,7 +103,7 @@ func (w *wallTimers) processedUntil(o *Operator) (until int64, by *input) {
 		return until, nil
 	}
 	for _, in := range w.cancelers[o] {
-		if at := in.ProcessedUntil(o.node.StrictTimeouts); at < until {
+		if at := in.ProcessedUntil(); at < until {
 			until, by = at, in
 		}
 	}

@@ -40,9 +40,6 @@ func (t *Task) Tick(nowMs int64, paused bool, requestEnd func(topic string, part
 
 // ReportEndOffset delivers the response to an end offset request that was sent at sentAtMs.
 func (t *Task) ReportEndOffset(topic string, sentAtMs, end int64) {
-	if in := t.Input(topic); in != nil && in.arrivals != nil {
-		in.arrivals.add(sentAtMs, end)
-	}
 	in := findTopic(t.sources, topic)
 	if in == nil || t.suspended {
 		return

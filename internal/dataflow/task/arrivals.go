@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// arrivals tells up to which wall-clock time a task has processed all that had reached one partition.
+// arrivals tells up to which wall-clock time a task has processed all that had reached one source partition.
 //
 // Timestamps cannot tell that, and the end offsets of fetch responses may be old. So the task lists the high watermark, and notes when it
 // asked. Once it has processed the partition up to there, it has seen every record from before that time. Under a constant lag, it passes
@@ -60,8 +60,8 @@ func (a *arrivals) processedUntil(position int64) int64 {
 	return a.processed
 }
 
-// arrivalsUntil is arrivals.processedUntil, or MaxInt64 if no timer must wait for the input.
-func (in *Input) arrivalsUntil() int64 {
+// ProcessedUntil implements scheduler.Input. It returns MaxInt64 if no timer must wait for the source.
+func (in *sourceInput) ProcessedUntil() int64 {
 	if in.arrivals == nil || in.done {
 		return math.MaxInt64
 	}
@@ -70,11 +70,11 @@ func (in *Input) arrivalsUntil() int64 {
 
 // requestEndsForTimers asks for the end offsets that wall-clock timers need, in this task or downstream.
 func (t *Task) requestEndsForTimers(request func(topic string, partition int32)) {
-	for i, in := range t.inputs {
+	for _, in := range t.sources {
 		if in.arrivals == nil || in.done {
 			continue
 		}
-		if due, isAwaited := t.scheduler.AwaitsArrivals(i); isAwaited && in.arrivals.shouldList(due, t.clock) {
+		if due, isAwaited := t.scheduler.AwaitsArrivals(in.index); isAwaited && in.arrivals.shouldList(due, t.clock) {
 			request(in.Topic, in.Partition)
 		}
 	}

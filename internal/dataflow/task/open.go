@@ -114,18 +114,18 @@ func (t *opener) openInput(i int, committed int64) scheduler.Input {
 	if t.awaitsBacklog {
 		in.backlogEnd = t.cfg.Ends[i]
 	}
-	if t.awaitsBacklog && !t.cfg.Order.SimulatedClock { // a simulated clock moves only while there is no lag
-		in.arrivals = &arrivals{processed: eventtime.None}
-	}
 	if !in.Internal {
 		kind := newSourceInput(in, &t.order, &t.cfg)
 		in.kind, t.sources = kind, append(t.sources, kind)
+		if t.awaitsBacklog && !t.cfg.Order.SimulatedClock { // a simulated clock moves only while there is no lag
+			kind.arrivals = &arrivals{processed: eventtime.None}
+		}
 		return kind
 	}
 	kind := newRepartitionInput(in, t.Task, committed)
 	in.kind, t.repartitions = kind, append(t.repartitions, kind)
 	if t.awaitsBacklog {
-		kind.writers.TrackTimers(in.backlogEnd, reportTolerance, in.Position)
+		kind.writers.TrackTimers(in.backlogEnd, in.Position)
 	}
 	return kind
 }

@@ -60,9 +60,9 @@ func (r *reporter) isAwaited() bool {
 
 // addLag adds the task to what its worker tells the wall-clock timers downstream of a sink.
 func (r *reporter) addLag(sink *graph.Node, to *repartition.Lag) {
-	processedUntil, isBehind := r.task.scheduler.Sink(sink.ID).Lag()
-	to.ProcessedUntil = min(to.ProcessedUntil, processedUntil)
-	if isBehind || r.isWithdrawn {
+	until := r.task.scheduler.Sink(sink.ID).ProcessedUntil()
+	to.ProcessedUntil = min(to.ProcessedUntil, until)
+	if until == eventtime.None || r.isWithdrawn {
 		to.Behind = append(to.Behind, r.task.ID.Partition)
 	}
 }

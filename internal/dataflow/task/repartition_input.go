@@ -90,15 +90,11 @@ func (in *repartitionInput) Backlog() scheduler.Backlog {
 	return scheduler.Backlog{Offset: in.next, End: max(end, in.backlogEnd), Writers: writers, Slowest: in.writers.Slowest()}
 }
 
-func (in *repartitionInput) ProcessedUntil(isStrict bool) int64 {
+func (in *repartitionInput) ProcessedUntil() int64 {
 	if in.Watermark() == eventtime.Infinite {
 		return math.MaxInt64
 	}
-	until := in.writers.ProcessedUntil()
-	if isStrict || until.Presumed < in.order.clock { // a report is overdue
-		return until.Certain
-	}
-	return min(until.Presumed, in.arrivalsUntil())
+	return in.writers.ProcessedUntil()
 }
 
 func (in *repartitionInput) directWatermark() (int64, bool) {

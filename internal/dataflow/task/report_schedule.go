@@ -65,11 +65,10 @@ func (s *reportSchedule) interval(next report, partitions int32, nowMs int64) in
 	}
 	urgent := s.urgentInterval(partitions)
 	periodic := max(s.maxInterval, urgent)
-	if next.lag.ProcessedUntil != s.last.lag.ProcessedUntil && (len(next.lag.Behind) > 0 || s.minInterval == 0) {
-		periodic = max(timerReportFactor*s.minInterval, urgent)
-	}
 	renewalEnded := s.sentAt < s.renewalEnd && s.renewalEnd <= nowMs
 	switch {
+	case !isSparing && next.lag.ProcessedUntil != s.last.lag.ProcessedUntil:
+		return 0
 	case urgent > s.minInterval && s.holdsBack(next):
 		return s.minInterval
 	case s.hasNewWriter(next) || s.listener.isRequested:
@@ -89,8 +88,7 @@ func (s *reportSchedule) interval(next report, partitions int32, nowMs int64) in
 // other writer of the worker makes them wait already.
 func (s *reportSchedule) holdsBack(next report) bool {
 	before, after := s.last.lowestActive(), next.lowestActive()
-	return after < before && s.readers.Distinguish(after, before) || next.lowestOrder() < s.last.lowestOrder() ||
-		len(next.lag.Behind) > 0 && len(s.last.lag.Behind) == 0
+	return after < before && s.readers.Distinguish(after, before) || next.lowestOrder() < s.last.lowestOrder()
 }
 
 func (s *reportSchedule) hasNewWriter(next report) bool {
@@ -166,15 +164,12 @@ func (s *reportSchedule) sent(r report, nowMs int64) {
 // forget makes the next report due at once.
 func (s *reportSchedule) forget() { s.last = report{} }
 
-// reportTolerance is the age in ms at which a report no longer shows that its writer is running.
-const reportTolerance = 2 * MaxWatermarkInterval
-
 // timerReportFactor is the interval between the reports that timers wait for, as a multiple of the shortest interval.
 const timerReportFactor = 5
 
 // reportInterval returns the longest time in ms between two watermark records of a repartition sink.
 func reportInterval(p *graph.Plan, sink *graph.Node, minInterval int64) int64 {
-	if p.Feeds(sink, func(n *graph.Node) bool { return n.StrictTimeouts && n.HasTimeouts() }) {
+	if p.Feeds(sink, (*graph.Node).HasTimeouts) {
 		return max(timerReportFactor*minInterval, 1)
 	}
 	return MaxWatermarkInterval

@@ -18,8 +18,9 @@ type sourceInput struct {
 	strategy eventtime.Strategy
 	own      *eventtime.Partition
 	idleness *eventtime.Idleness
-	received bool  // a record with an event time was processed since the last idleness check
-	listedAt int64 // at this wall-clock time, the partition had no records beyond Input.end
+	received bool      // a record with an event time was processed since the last idleness check
+	listedAt int64     // at this wall-clock time, the partition had no records beyond Input.end
+	arrivals *arrivals // nil unless wall-clock timers may wait for its records
 
 	times   timeCheck
 	imports importDetector
@@ -49,8 +50,6 @@ func (in *sourceInput) Backlog() scheduler.Backlog {
 	return scheduler.Backlog{Offset: in.next, End: in.backlogEnd, Slowest: repartition.UnknownWriter}
 }
 
-func (in *sourceInput) ProcessedUntil(bool) int64 { return in.arrivalsUntil() }
-
 func (in *sourceInput) directWatermark() (int64, bool) { return in.Watermark(), !in.done }
 
 // highestEventTime returns the highest event time that the source has read.
@@ -75,6 +74,9 @@ func (in *sourceInput) tick(now int64, paused bool) (needsEnd bool) {
 func (in *sourceInput) setEnd(sentAt, end int64) {
 	if in.waitsForClock() || in.listedAt < in.order.interruptedAt {
 		in.end = max(in.end, end)
+	}
+	if in.arrivals != nil {
+		in.arrivals.add(sentAt, end)
 	}
 	in.listedAt = max(in.listedAt, sentAt)
 	in.idleness.Answer(sentAt, end, in.next)

@@ -162,10 +162,10 @@ func TestReportsContinueForReadersThatNeedThem(t *testing.T) {
 		op.WallTimer("wall", func(*stream.Context[string], string, time.Time) error { return nil })
 		return newSilenceAlarm(op)
 	}).To(out)
-	for name, top := range map[string]*stream.Topology{"writers that are not yet idle": idle, "a wall-clock timer": timers} {
+	for top, perMinute := range map[*stream.Topology]int{idle: 12, timers: 60} {
 		f := newPairFixtureOf(t, top)
 		f.pass(time.Minute)
-		require.Equal(t, 2*12, f.pass(time.Minute), name)
+		require.Equal(t, 2*perMinute, f.pass(time.Minute))
 	}
 }
 

@@ -149,7 +149,8 @@ func TestBatchContinuesBehindManyRareKeys(t *testing.T) {
 	})
 }
 
-func TestBatchContinuesAfterAnotherKeyHasClosedItsOwn(t *testing.T) {
+// Such a timer cannot be told from a timeout, and a large batch does less harm than a false alarm.
+func TestBatchWhoseTimerWasCanceledWaitsForLag(t *testing.T) {
 	simulate(t, 1, func(_ *testing.T, w *world) {
 		top := stream.New("job")
 		top.Stream(left).Process("batch", func(op *stream.Operator) processFunc {
@@ -165,7 +166,7 @@ func TestBatchContinuesAfterAnotherKeyHasClosedItsOwn(t *testing.T) {
 		w.write(record(left, "0", "close", time.Now()))
 		w.repeat(1200, 0, "x", time.Now())
 		w.start(top)
-		w.requireSeveralBatches()
+		require.Equal(t, []string{"1200"}, w.output(time.Minute))
 	})
 }
 

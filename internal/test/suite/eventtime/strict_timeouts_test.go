@@ -16,7 +16,7 @@ func TestStrictTimeoutWaitsWhereAnOrdinaryTimerDoesNot(t *testing.T) {
 		route func(texts) texts
 		reply func(w *world)
 	}{
-		"a busy key": {
+		"a busy key before the first reply": {
 			func(s texts) texts { return s.Map(slow(100*time.Millisecond, "slow")) },
 			func(w *world) {
 				for range lag {
@@ -32,12 +32,6 @@ func TestStrictTimeoutWaitsWhereAnOrdinaryTimerDoesNot(t *testing.T) {
 				w.write(record(left, "paid", "paid", time.Now().Add(10*time.Second)))
 			},
 		},
-		"a blocked upstream task": {
-			func(s texts) texts { return s.Map(slow(7*time.Second, "slow")).Repartition("orders") },
-			func(w *world) {
-				w.write(record(left, "other", "slow", time.Now()), record(left, "paid", "paid", time.Now()))
-			},
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for isStrict, want := range map[bool][]string{false: {"paid", "unpaid"}, true: {"unpaid"}} {
@@ -49,7 +43,6 @@ func TestStrictTimeoutWaitsWhereAnOrdinaryTimerDoesNot(t *testing.T) {
 						}
 						return newPaymentTimeout(op)
 					}).To(out)
-					w.cfg.Workers = 2 // one for each task
 					w.start(top)
 					w.placeOrders()
 					c.reply(w)

@@ -114,6 +114,42 @@ func TestTimeoutWaitsAfterOneSlowCall(t *testing.T) {
 	})
 }
 
+// The task upstream has no lag until it blocks, and then cannot report any.
+func TestTimeoutWaitsForUpstreamTaskThatHasJustBlocked(t *testing.T) {
+	for hops := 1; hops <= 2; hops++ {
+		simulate(t, 1, func(t *testing.T, w *world) {
+			w.cfg.Workers = hops + 1 // one for each task
+			w.start(unpaidOrders(hops, true, 7*time.Second))
+			w.placeOrders()
+			w.write(record(left, "other", "slow", time.Now()), record(left, "paid", "paid", time.Now()))
+			require.Equal(t, []string{"unpaid"}, w.output(15*time.Second))
+		})
+	}
+}
+
+func TestTimeoutAfterRepartitionIsAboutASecondLate(t *testing.T) {
+	simulate(t, 2, func(t *testing.T, w *world) {
+		w.start(unpaidOrders(1, true, 0))
+		require.Empty(t, w.output(5*time.Second))
+		w.write(record(left, "unpaid", "order", time.Now()))
+		require.Empty(t, w.output(8*time.Second))
+		require.Equal(t, []string{"unpaid"}, w.output(2*time.Second))
+	})
+}
+
+func TestTimerThatRecordsCancelWaitsForABusyKey(t *testing.T) {
+	simulate(t, 1, func(t *testing.T, w *world) {
+		w.start(unpaidOrders(0, true, 100*time.Millisecond))
+		w.write(record(left, "first", "order", time.Now()), record(left, "first", "paid", time.Now()))
+		w.placeOrders()
+		for range 200 {
+			w.write(record(left, "paid", "slow", time.Now()))
+		}
+		w.write(record(left, "paid", "paid", time.Now()))
+		require.Equal(t, []string{"unpaid"}, w.output(30*time.Second))
+	})
+}
+
 // A batcher takes 10 ms for each record, and emits the number of records a second after the first.
 type batcher struct {
 	size  *state.Value[int]

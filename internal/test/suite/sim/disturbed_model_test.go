@@ -119,9 +119,6 @@ func (p promise) verdict(request event, replies []event) expectation {
 		return expectation{[]string{"timed out"}, timedOutBy}
 	}
 	reply := replies[0]
-	if p.Kind == timeoutJob && !p.Strict && p.Hops > 0 && reply.sent()+noticeTime+p.transit() > deadline {
-		return expectation{[]string{"answered", "timed out"}, timedOutBy}
-	}
 	return expectation{[]string{"answered"}, p.limit(reply.sent(), p.isBlocked(request) || p.isBlocked(reply))}
 }
 
