@@ -128,7 +128,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "the watermark of {{ $labels.topic }} in task {{ $labels.task }} of {{ $labels.app }} is more than a day ahead"
-          description: "New records are late. The log names the record that caused it; set watermark.Strategy.MaxAhead, then use streamrun restore --watermark."
+          description: "New records are late. Lower the watermark with streamrun restore --watermark."
       - alert: WeirRecordsDropped
         # The counter appears with the first drop. A healthy job drops duplicates, outdated versions, and the first windows of a new store.
         # Late records and the unmatched records of sagas have their own alerts.

@@ -26,7 +26,8 @@ func (s Strategy) AdvanceWhenIdle() Strategy {
 }
 
 // MaxAhead rejects records with a timestamp more than d ahead of the wall clock. They are handled by the source's error
-// policy and do not move the watermark. The default of zero means no limit.
+// policy and do not move the watermark. Without MaxAhead, no record is rejected, but one that is more than a minute ahead
+// does not move the watermark. So a source whose times are meant to run ahead of the clock must declare it.
 func (s Strategy) MaxAhead(d time.Duration) Strategy {
 	return Strategy(eventtime.Strategy(s).MaxAhead(d))
 }

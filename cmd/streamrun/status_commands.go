@@ -293,8 +293,7 @@ func printFutureInputs(w io.Writer, inputs []inspect.Input) {
 		fmt.Fprintf(w, "           And %d more; streamrun lag lists all partitions.\n", more)
 	}
 	if len(inputs) > 0 {
-		fmt.Fprintln(w, "           New records may be dropped as late. The instance's log names the record that caused this.")
-		fmt.Fprintln(w, "           Set watermark.Strategy.MaxAhead on the source. To keep the state, run")
+		fmt.Fprintln(w, "           New records may be dropped as late. To keep the state, run")
 		fmt.Fprintln(w, "           streamrun savepoint take --drain, then streamrun restore --watermark TIME; otherwise reset the application.")
 	}
 }

@@ -31,6 +31,6 @@ func TestStatusShowsFutureWatermarks(t *testing.T) {
 	var out strings.Builder
 	run(t.Context(), []string{"status", "shop", "--brokers", strings.Join(addrs, ",")}, &out, &out)
 	require.Contains(t, out.String(), "warning    orders, partition 1: watermark 2200-01-01")
-	require.Contains(t, out.String(), "MaxAhead")
+	require.Contains(t, out.String(), "restore --watermark")
 	require.Equal(t, 1, strings.Count(out.String(), "warning"), out.String())
 }

@@ -56,7 +56,9 @@ func TestOnePartitionADayBehind(t *testing.T) {
 	days := map[int][]*kgo.Record{} // by delivery day
 	last := 0
 	for _, r := range tr.records(t) {
-		day := int(r.Timestamp.UnixMilli() / (24 * time.Hour).Milliseconds())
+		f, err := tr.job.Flights().Value.Decode(r.Value)
+		require.NoError(t, err)
+		day := int(f.Departed().UnixMilli() / (24 * time.Hour).Milliseconds())
 		if r.Partition == slow {
 			day++
 		}

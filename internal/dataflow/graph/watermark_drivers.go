@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/store"
 )
 
@@ -88,6 +89,18 @@ func (n *Node) CheckedFor() int64 {
 
 // FrontierLag returns by how much the frontier of a store trails the watermark of its input, in ms.
 func (n *Node) FrontierLag() int64 { return n.Grace + n.CheckedFor() }
+
+// Tolerance returns by how much a record of a source can be ahead of the others, in ms, without making a punctual one late anywhere. It is
+// Infinite if nothing downstream uses the watermark.
+func (p *Plan) Tolerance(source *Node) int64 {
+	least := eventtime.Infinite
+	for _, n := range p.Nodes {
+		if !n.ignoresWatermark() && slices.Contains(p.Upstream(n), source) {
+			least = min(least, source.Reader.Strategy.BoundMs()+n.FrontierLag())
+		}
+	}
+	return least
+}
 
 // HasWallClockTimers reports whether n is a processor with timers or schedules that follow the wall clock.
 func (n *Node) HasWallClockTimers() bool { return n.hasVariable("wall-timer", "wall-schedule") }

@@ -36,6 +36,7 @@ type Source[K, V any] struct {
 	peeked      *kgo.Record
 	peekedKey   decoded[K]
 	peekedValue decoded[V]
+	peekedTime  int64 // the result of Time, or None
 }
 
 // decoded is a serde that returns the cached result of decoding a key or value.
@@ -67,7 +68,7 @@ func (s *Source[K, V]) peekTime(rec *kgo.Record) (ms int64) {
 	ms = eventtime.None
 	defer func() { _ = recover() }()
 	k, v := &s.peekedKey, &s.peekedValue
-	s.peeked, k.err, v.err = nil, nil, nil
+	s.peeked, k.err, v.err, s.peekedTime = nil, nil, nil, eventtime.None
 	if rec.Key != nil {
 		k.value, k.err = s.Key.Decode(s.Schemas.Key(rec))
 	}
@@ -86,7 +87,7 @@ func (s *Source[K, V]) peekTime(rec *kgo.Record) (ms int64) {
 		ms = kafkaTime(rec)
 	default:
 		if at := s.Time(v.value); !at.IsZero() && at.UnixMilli() != math.MaxInt64 {
-			ms = at.UnixMilli()
+			ms, s.peekedTime = at.UnixMilli(), at.UnixMilli()
 		}
 	}
 	return ms
@@ -108,9 +109,9 @@ func (s *Source[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 	if c.Headers = s.Schemas.Remove(c.Headers); len(c.Headers) > 0 {
 		c.ForgetUpstreamRepair()
 	}
-	key, value := s.Key, s.Value
+	key, value, extracted := s.Key, s.Value, eventtime.None
 	if s.peeked == rec {
-		key, value = &s.peekedKey, &s.peekedValue
+		key, value, extracted = &s.peekedKey, &s.peekedValue, s.peekedTime
 	}
 	k, v, ok := decode(c, s.Node, s.Policy, rec, s.Schemas, key, value)
 	s.peeked = nil // the record may be recycled
@@ -122,6 +123,8 @@ func (s *Source[K, V]) Read(c *flow.Context, rec *kgo.Record) (int64, bool) {
 			c.Reject(s.Policy, s.Node, reason, err, 1)
 			return ms, false
 		}
+	} else if extracted != eventtime.None {
+		ms, c.Time = extracted, extracted
 	} else if ms, ok = s.timeOf(c, v, ms); !ok {
 		return ms, false
 	}

@@ -87,8 +87,8 @@ func (t *timestampChecker) logOnce(c *flow.Context, rec *kgo.Record, ms, now int
 		case ms < year2000: // common in historical data and tests
 			level, message = slog.LevelInfo, "a record's timestamp is before the year 2000"
 		default:
-			message = "a record's timestamp is more than a day ahead of the clock, so later records may be late: see " +
-				remedy.MaxAhead.In(c.Env.Language)
+			message = "a record's timestamp is more than a day ahead of the clock, so its window stays open until then; " +
+				"to reject such records, see " + remedy.MaxAhead.In(c.Env.Language)
 		}
 	}
 	c.Env.Log.Log(c.Env.Life, level, message+"; logged once per partition", attrs...)

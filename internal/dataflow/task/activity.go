@@ -39,9 +39,10 @@ type InputActivity struct {
 	Records int64
 	Keys    []KeyCount // most frequent first
 	MovedBy *Mover     // nil unless a record has set the input's watermark since the task opened
+	Future  *Mover     // the last record after that one whose time was too far ahead of the clock to set it, or nil
 }
 
-// A Mover is the record with the highest event time in a source partition.
+// A Mover is a record of a source partition whose event time is beyond those before it.
 type Mover struct{ Offset, Time int64 }
 
 // A LateRecord is a record that an operator dropped as late.
@@ -185,6 +186,9 @@ func (t *Task) Activity() Activity {
 		// A restored watermark may be higher than that of every record since.
 		if by := in.movedBy; by.Time != eventtime.None && flow.Behind(by.Time, in.strategy.BoundMs()) == in.Watermark() {
 			a.Inputs[in.index].MovedBy = &by
+		}
+		if last := in.future.last; last != nil {
+			a.Inputs[in.index].Future = new(*last)
 		}
 	}
 	return a

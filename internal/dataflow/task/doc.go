@@ -99,8 +99,9 @@
 // A window or an event-time timer fires before the next record, once the watermarks of all inputs that count have reached it. Package
 // scheduler has the exact rule, and that for wall-clock timers. This package supplies the watermarks, through a watermarkFeed:
 //
-//   - That of a sourceInput is its highest event time minus its bound. It is idle once it has had no event time for its timeout, and the
-//     broker has confirmed that nothing is left to read.
+//   - That of a sourceInput is its highest event time minus its bound. A time does not count if timeCheck takes it for wrong, or if it is
+//     too far ahead of the clock. The source is idle once it has had no event time for its timeout, and the broker has confirmed
+//     that nothing is left to read.
 //   - That of a repartitionInput is the minimum over its writers that are not idle, and it is idle if they all are. A writer reports how
 //     far it has fired after its data, in the same transaction. It reports itself as idle only if event time will make it send nothing
 //     more without a further record. A writer that is silent but not idle thus holds back timers, although no record waits for it.

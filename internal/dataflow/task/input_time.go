@@ -12,14 +12,19 @@ import (
 // time returns the time by which the next record is ordered, which is None if it goes first. known is false if that depends
 // on records that have yet to be fetched.
 func (in *Input) time() (ms int64, known bool) {
-	r := in.peek()
-	if !in.timed {
-		in.timed, in.ms = true, in.timeOf(r)
-	}
-	if in.untimedTombstones && r.Value == nil && in.ms != eventtime.None {
+	ms = in.ownTime()
+	if in.untimedTombstones && in.peek().Value == nil && ms != eventtime.None {
 		return in.tombstoneTime()
 	}
-	return in.ms, true
+	return ms, true
+}
+
+// ownTime returns the timeOf the next record.
+func (in *Input) ownTime() int64 {
+	if !in.timed {
+		in.timed, in.ms = true, in.timeOf(in.peek())
+	}
+	return in.ms
 }
 
 // timeOf returns the time of a queued record. Transaction markers and watermark records have none: they carry the clock of

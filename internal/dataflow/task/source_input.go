@@ -24,7 +24,7 @@ type sourceInput struct {
 
 	times   timeCheck
 	imports importDetector
-	future  futureCheck
+	future  futureRecords
 	movedBy Mover
 }
 
@@ -34,7 +34,10 @@ func newSourceInput(in *Input, order *inputOrder, cfg *Config) *sourceInput {
 		Input: in, order: order, strategy: strategy, own: eventtime.NewPartition(strategy, cfg.Committed[in.index].Meta.Partition),
 		idleness: eventtime.NewIdleness(strategy, cfg.Now()), listedAt: eventtime.None, movedBy: Mover{Time: eventtime.None},
 	}
-	source.times = timeCheck{in: source, decidedAt: -1, openVoteAt: -1}
+	source.times = timeCheck{in: source, decidedAt: -1, openVoteAt: -1, tolerance: eventtime.Infinite}
+	if !cfg.Order.SimulatedClock {
+		source.times.tolerance = cfg.Plan.Tolerance(cfg.Plan.Nodes[in.node])
+	}
 	return source
 }
 
@@ -86,7 +89,7 @@ func (in *sourceInput) head() (repartition.Rank, repartition.State) {
 	next, state := in.queueHead()
 	switch {
 	case state == repartition.InLog:
-		if in.order.isTracked {
+		if in.order.isTracked || in.times.guardsWatermark() {
 			next.Time, state = in.placeFirst(next.Time)
 		}
 	case state == repartition.Awaited:
@@ -100,8 +103,7 @@ func (in *sourceInput) head() (repartition.Rank, repartition.State) {
 
 // placeFirst returns the head for the first queued record, which has the time ms unless a later record lowers that.
 func (in *sourceInput) placeFirst(ms int64) (int64, repartition.State) {
-	ms, isFinal := in.times.place(ms)
-	in.awaitsEvidence = !isFinal && in.Unfetched() > 0
+	ms, isFinal := in.checkTime(ms)
 	mayFall := !isFinal && in.times.isAheadOfClock(ms) || in.endsInTombstones()
 	switch {
 	case in.awaitsEvidence:
@@ -110,6 +112,24 @@ func (in *sourceInput) placeFirst(ms int64) (int64, repartition.State) {
 		return in.promised(), repartition.Awaited
 	}
 	return ms, repartition.InLog
+}
+
+// checkTime is timeCheck.place, and notes whether the first queued record must wait for more to be fetched.
+func (in *sourceInput) checkTime(ms int64) (at int64, isFinal bool) {
+	at, isFinal = in.times.place(ms)
+	in.awaitsEvidence = !isFinal && in.Unfetched() > 0
+	return at, isFinal
+}
+
+// awaitsVerdict replaces head for the only input of a task, whose time matters to nothing but the watermark.
+func (in *sourceInput) awaitsVerdict() bool {
+	if !in.times.guardsWatermark() {
+		return false
+	}
+	if ms := in.ownTime(); !in.isFuture(ms) {
+		in.checkTime(ms)
+	}
+	return in.awaitsEvidence
 }
 
 // waitsForClock reports whether other inputs wait for the source at the end of its log; see OrderConfig.Wait.
@@ -182,12 +202,15 @@ func (in *sourceInput) deliver(t *Task, h *head, r *kgo.Record) bool {
 
 // observe accounts for the event time of a record that has been processed.
 func (in *sourceInput) observe(env *flow.Env, offset, ms int64) {
-	in.own.Observe(ms)
 	in.imports.observe(ms)
-	if ms > in.movedBy.Time {
-		in.movedBy = Mover{offset, ms}
-		if ms > in.future.checked {
-			in.checkFuture(env, offset, ms)
+	switch {
+	case in.isFuture(ms):
+		in.noteFuture(env, offset, ms)
+	case in.times.hasRejected(offset):
+	default:
+		in.own.Observe(ms)
+		if ms > in.movedBy.Time {
+			in.movedBy, in.future.last = Mover{offset, ms}, nil
 		}
 	}
 	in.received = true

@@ -10,10 +10,11 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/repartition"
 )
 
-// A timeCheck keeps an event time that is too high from moving the other records of its source partition.
+// A timeCheck keeps an event time that is too high from moving the watermark and the other records of its source partition.
 //
 // A partition is never reordered, so a record that waits for its time makes all behind it wait, and they would look up rows from their
-// future. The check finds such a record, and orders it by the time at which it was written. Its event time stays as it is.
+// future. If it moved the watermark, they would be late. The check finds such a record, orders it by the time at which it was written, and
+// keeps it from the watermark. Its event time stays as it is.
 //
 // No clock can decide that alone. Kafka timestamps may be constant, and all times of a topic may be simulated. So the evidence is that the
 // partition goes on at an earlier time, which is also the only case in which the record does harm:
@@ -29,11 +30,17 @@ import (
 type timeCheck struct {
 	in *sourceInput
 
+	// A wrong time is kept from the watermark only if it is ahead by more than tolerance ms; see graph.Plan.Tolerance. Below that it makes
+	// no punctual record late, and believing it keeps the watermark the same in a live run and a replay. It is Infinite if the verdicts do
+	// not apply to the watermark.
+	tolerance int64
+
 	witness      witnessSearch
 	hasHadWrong  bool
 	hasWarned    bool
 	decidedAt    int64 // offset of the record for which decided is final, or -1
 	decided      int64
+	aheadBy      int64 // by how much that record's time is too high, or 0
 	openVoteAt   int64 // offset of the last record whose vote has reached the end of the log, or -1
 	unseenVoters int64 // that end
 	lateVoters   int   // see contradictsVote
@@ -65,33 +72,62 @@ func (c *timeCheck) place(ms int64) (at int64, isFinal bool) {
 	if c.decidedAt == r.Offset {
 		return c.decided, true
 	}
-	written, earliest := r.Timestamp.UnixMilli(), flow.Shift(ms, -maxClockSkew)
-	v := believed
+	written, earliest := r.Timestamp.UnixMilli(), flow.Shift(ms, -c.margin())
+	v, hasWitness := believed, false
 	switch {
 	case ms <= eventtime.None+1 || in.untimedTombstones && r.Value == nil:
 		return ms, true
 	case written < earliest:
-		if v = c.compareWithWitness(written, earliest); v == wrong {
-			// The next record may have taken longer to reach Kafka, and must keep its place too.
+		v = c.compareWithWitness(written, earliest)
+		hasWitness = v == wrong
+	case c.isAheadOfClock(ms) || c.reached() < earliest:
+		written, v = c.vote(ms)
+	}
+	isGuess := v == undecided && in.order.isTracked && c.hasHadWrong && c.isAheadOfClock(ms) && in.Unfetched() == 0
+	if isGuess {
+		written, v = min(written, in.order.clock), wrong
+	}
+	switch c.aheadBy = 0; v {
+	case undecided:
+		return ms, false
+	case wrong:
+		if c.hasHadWrong = true; !isGuess { // a guess applies to every record of a fast clock, so it would stop the watermark for good
+			c.aheadBy = flow.Shift(ms, -written)
+		}
+		if hasWitness { // the next record may have taken longer to reach Kafka, and must keep its place too
 			if next := in.timeOf(in.queue[in.first+1]); next != eventtime.None {
 				written = min(written, next)
 			}
 		}
-	case c.isAheadOfClock(ms) || in.orderTime < earliest:
-		written, v = c.vote(ms)
-	}
-	if v == undecided && c.hasHadWrong && c.isAheadOfClock(ms) && in.Unfetched() == 0 {
-		written, v = min(written, in.order.clock), wrong
-	}
-	switch v {
-	case undecided:
-		return ms, false
-	case wrong:
 		c.warn(r.Offset, ms, written)
-		ms, c.hasHadWrong = written, true
+		ms = written
 	}
 	c.decidedAt, c.decided = r.Offset, ms
 	return ms, true
+}
+
+// margin returns by how much a time may be ahead without suspicion.
+func (c *timeCheck) margin() int64 {
+	if c.in.order.isTracked {
+		return maxClockSkew
+	}
+	return max(maxClockSkew, c.tolerance)
+}
+
+// guardsWatermark reports whether the verdicts apply to the watermark.
+func (c *timeCheck) guardsWatermark() bool { return c.tolerance != eventtime.Infinite }
+
+// hasRejected reports whether place has found that the record at an offset must not move the watermark.
+func (c *timeCheck) hasRejected(offset int64) bool {
+	return c.aheadBy > c.tolerance && c.decidedAt == offset
+}
+
+// reached returns the time up to which the partition has come. It must be committed, so that a restart changes no verdict.
+func (c *timeCheck) reached() int64 {
+	if c.in.order.isTracked {
+		return c.in.orderTime
+	}
+	return c.in.highestEventTime()
 }
 
 func (c *timeCheck) warn(offset, ms, orderedAt int64) {
@@ -100,14 +136,18 @@ func (c *timeCheck) warn(offset, ms, orderedAt int64) {
 	}
 	c.hasWarned = true
 	c.in.order.ctx.Env.Log.Warn("a record's time is ahead of its partition's other records and looks wrong, "+
-		"so an earlier time decides when the record is processed; it keeps its event time, and further such records are not logged",
+		"so it does not delay those; it keeps its event time, and further such records are not logged",
 		"topic", c.in.Topic, "partition", c.in.Partition, "offset", offset, "event_time", formatTime(ms),
 		"ordered_at", formatTime(orderedAt), "hint", "check the clocks of the topic's producers")
 }
 
 func (c *timeCheck) isAheadOfClock(ms int64) bool {
 	o := c.in.order
-	return ms > o.clock+maxClockSkew && !o.cfg.SimulatedClock
+	margin := c.margin()
+	if !o.isTracked {
+		margin = max(margin, c.in.strategy.MaxAheadMs())
+	}
+	return flow.Shift(ms, -margin) > o.clock && !o.cfg.SimulatedClock
 }
 
 // A witnessSearch looks for the next record that is not ahead of its Kafka timestamp. Its result holds for all records that it has passed,
@@ -124,7 +164,7 @@ func (s *witnessSearch) isOver() bool {
 // compareWithWitness judges a record that has the Kafka timestamp written, but claims to be from the time earliest or later.
 func (c *timeCheck) compareWithWitness(written, earliest int64) verdict {
 	in, s := c.in, &c.witness
-	if in.orderTime > flow.Shift(written, maxOrderAhead) { // the whole partition is ahead of its timestamps
+	if c.reached() > flow.Shift(written, maxOrderAhead) { // the whole partition is ahead of its timestamps
 		return believed
 	}
 	queue := in.queue[in.first:]
@@ -151,8 +191,8 @@ func (c *timeCheck) compareWithWitness(written, earliest int64) verdict {
 // because it is behind any clock.
 func (c *timeCheck) isWitness(ms, written int64) bool {
 	recent := written
-	if c.in.orderTime != eventtime.None {
-		recent = min(recent, c.in.orderTime)
+	if reached := c.reached(); reached != eventtime.None {
+		recent = min(recent, reached)
 	}
 	return flow.Shift(recent, -repartition.ImportAge) <= ms && ms <= flow.Shift(written, maxClockSkew)
 }
@@ -160,7 +200,7 @@ func (c *timeCheck) isWitness(ms, written int64) bool {
 // vote judges the time ms of the first queued record. If that is wrong, written is the timestamp of the first record against it.
 func (c *timeCheck) vote(ms int64) (written int64, _ verdict) {
 	in := c.in
-	v, isAhead := newTimeVote(in.orderTime, ms, in.strategy.BoundMs()), c.isAheadOfClock(ms)
+	v, isAhead := newTimeVote(c.reached(), ms, in.strategy.BoundMs()), c.isAheadOfClock(ms)
 	result, bytes := undecided, 0
 	for i, r := range in.queue[in.first+1:] {
 		switch at := r.Timestamp.UnixMilli(); {

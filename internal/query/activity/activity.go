@@ -73,11 +73,12 @@ type Input struct {
 	Records    int64   `json:"records"`
 	Rate       float64 `json:"records_per_second"`
 	MovedBy    *Mover  `json:"watermark_moved_by,omitempty"`
+	Future     *Mover  `json:"ahead_of_clock,omitempty"` // a later record whose time was too far ahead to move it
 	Keys       []Key   `json:"top_keys,omitempty"`
 	KeysHidden bool    `json:"keys_hidden,omitempty"` // by queries-stores
 }
 
-// Mover is the record that set the watermark of a source partition.
+// Mover is a record that has set the watermark of a source partition, or would have.
 type Mover struct {
 	Offset int64  `json:"offset"`
 	Time   string `json:"time"`

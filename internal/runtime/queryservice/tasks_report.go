@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/query"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/internal/query/jsonview"
@@ -91,6 +92,13 @@ func (v activityView) operator(node int32) (name string, ok bool) {
 	return v.plan.Nodes[node].Declared(), true
 }
 
+func moverOf(m *task.Mover) *activity.Mover {
+	if m == nil {
+		return nil
+	}
+	return &activity.Mover{Offset: m.Offset, Time: activity.Time(m.Time)}
+}
+
 func (v activityView) task(r worker.TaskReport) activity.Task {
 	a := r.Activity
 	t := activity.Task{Task: r.ID.String(), State: r.State, Seconds: a.Elapsed.Seconds(), Awaits: r.Awaits}
@@ -110,9 +118,7 @@ func (v activityView) task(r worker.TaskReport) activity.Task {
 	for _, in := range a.Inputs {
 		keys := v.inputs[in.Topic]
 		one := activity.Input{Topic: in.Topic, Records: in.Records, Rate: perSecond(float64(in.Records)), KeysHidden: !keys.shown}
-		if in.MovedBy != nil {
-			one.MovedBy = &activity.Mover{Offset: in.MovedBy.Offset, Time: activity.Time(in.MovedBy.Time)}
-		}
+		one.MovedBy, one.Future = moverOf(in.MovedBy), moverOf(in.Future)
 		for _, k := range in.Keys[:min(len(in.Keys), reportedKeys)] {
 			if keys.shown {
 				one.Keys = append(one.Keys, activity.Key{Key: keys.text(k.Key, k.Length), Null: k.Key == nil, Records: min(k.Records, in.Records)})

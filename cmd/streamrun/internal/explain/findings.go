@@ -34,6 +34,7 @@ const (
 	PartitionQuiet    Cause = "partition_quiet"
 	AllIdle           Cause = "all_idle"
 	AheadOfClock      Cause = "watermark_ahead_of_clock"
+	FutureRecords     Cause = "records_ahead_of_clock"
 	GraceNotOver      Cause = "grace_not_over"
 	NoRow             Cause = "no_row"
 	Closing           Cause = "closing"
@@ -243,13 +244,26 @@ func (s *Snapshot) allIdle(topics []string) Finding {
 		strings.Join(topics, ", "))
 }
 
+// futureRecords reports a source partition whose latest records have not moved its watermark, because they are ahead of the clock.
+func (s *Snapshot) futureRecords(t task, in input) (f Finding, found bool) {
+	live, _ := s.live(t.id)
+	measured, _ := liveInput(live, in.Topic)
+	if measured.Future == nil {
+		return f, false
+	}
+	return finding(FutureRecords, "Check the clocks of its producer and of the instance. If such times are right, set "+
+		remedy.MaxAheadOfSource.In(s.Topology.Language())+".",
+		"Held by %v: the event time of its record at offset %d, %s, was more than a minute ahead of the clock, so it has not moved "+
+			"the watermark.", in, measured.Future.Offset, measured.Future.Time), true
+}
+
 // aheadOfClock reports a source partition whose watermark makes its new records late.
 func (s *Snapshot) aheadOfClock(in input) (f Finding, found bool) {
 	w := in.Meta.Partition
 	if in.isInternal() || in.timing.LookupOnly || w == eventtime.Infinite || w <= s.Now.UnixMilli()+max(flow.FarAhead, in.timing.MaxAhead) {
 		return f, false
 	}
-	return finding(AheadOfClock, "Set "+remedy.MaxAheadOfSource.In(s.Topology.Language())+". Then lower the watermark and keep the state: "+
+	return finding(AheadOfClock, "Lower the watermark and keep the state: "+
 		"streamrun savepoint take --drain, and streamrun restore --watermark TIME.",
 		"The watermark of %v is %s, more than a day ahead of the clock, so its new records are dropped as late.", in, timeText(w)), true
 }

@@ -54,7 +54,7 @@ func (tr *trace) followWatermark(t task, stage int, need int64) {
 		}
 		tr.path = append(tr.path, step(t, in))
 		if !in.isInternal() {
-			if !tr.explainUndelivered(t, in) {
+			if !tr.add(tr.futureRecords(t, in)) && !tr.explainUndelivered(t, in) {
 				tr.add(tr.explainSource(in, need), true)
 			}
 			return

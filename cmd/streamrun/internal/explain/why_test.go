@@ -252,6 +252,16 @@ func TestWhyDoesNotTakeFutureEventTimeForTraffic(t *testing.T) {
 	}
 }
 
+func TestWhyNamesMaxAheadIfRecordsAreAheadOfTheClock(t *testing.T) {
+	w := newWorld(t, hourly(watermark.Bounded(0)))
+	w.flow(w.Now.UnixMilli()-hour, w.Now.UnixMilli())
+	future := &activity.Mover{Offset: 99, Time: activity.Time(w.Now.UnixMilli() + hour)}
+	w.report(activity.Task{Task: "0_0", Inputs: []activity.Input{{Topic: "tx", Future: future}}})
+	answer := w.why(t, explain.Question{Store: "hourly"})
+	require.Equal(t, explain.FutureRecords, answer.Cause)
+	require.Contains(t, answer.Findings[0].Remedy, "MaxAhead")
+}
+
 func TestWhyNamesUnreachableInstanceIfResultsWait(t *testing.T) {
 	w := newWorld(t, hourly(watermark.Bounded(0)))
 	w.report()

@@ -121,7 +121,9 @@ func TestActivityKeepsLastLateRecordsAndCountsJoinMisses(t *testing.T) {
 		To(stream.NewTopic("out", serde.String, serde.Int64))
 	tk := newFixture(t, top, 1).open(0, 0)
 	tk.Activity()
-	records := []*kgo.Record{rec("left", 0, 60_000)}
+	tk.Add("left", []*kgo.Record{rec("left", 0, 60_000)}, 1) // together with the others, its time would look wrong
+	run(t, tk)
+	var records []*kgo.Record
 	for i := range int64(20) {
 		records = append(records, rec("left", i+1, 5000+i))
 	}

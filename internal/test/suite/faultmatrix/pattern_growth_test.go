@@ -61,7 +61,7 @@ func (r *run) growUnderLoad(instances []string) {
 		r.must(sleep.For(r.ctx, 10*time.Millisecond))
 	}
 	for n := range r.partitions {
-		write(n, "closes the windows", time.Now().Add(time.Hour))
+		write(n, "closes the windows", time.Now().Add(2*time.Second))
 	}
 	r.drain()
 	r.must(sleep.For(r.ctx, 5*time.Second)) // simulated; the watermarks pass the repartition topic

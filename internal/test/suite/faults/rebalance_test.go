@@ -89,7 +89,7 @@ func TestRebalanceWhileWindowsCloseCausesNoDuplicates(t *testing.T) {
 		from, to := asText("in"), asText("out")
 		kafkatest.CreateTopic(t, addrs, from.Name, partitions, nil)
 		kafkatest.CreateTopic(t, addrs, to.Name, partsOut, nil)
-		want, at := oracle.History{}, time.Now().Truncate(time.Minute)
+		want, at := oracle.History{}, time.Now().Truncate(time.Minute).Add(-2*time.Hour)
 		var records []*kgo.Record
 		for i := range keys + partitions {
 			key := fmt.Sprint("k", i)

@@ -67,7 +67,7 @@ var closes = map[string]func(int64) int64{"views": windowdef.Fixed(views).Closes
 func input(rng *rand.Rand, n int) []oracle.Record[oracle.Event] {
 	clock := make([]int64, partsIn)
 	for i := range clock {
-		clock[i] = 1_700_000_000_000 + rng.Int64N(1000)
+		clock[i] = 900_000_000_000 + rng.Int64N(1000) // before the simulated clock, which starts in 2000
 	}
 	records, last := make([]oracle.Record[oracle.Event], 0, n), make([]oracle.Record[oracle.Event], partsIn)
 	for i := range n {

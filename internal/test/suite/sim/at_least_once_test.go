@@ -31,6 +31,7 @@ type scenario struct {
 func runScenario(t *testing.T, steps func(t *testing.T, s *scenario)) {
 	synctest.Test(t, func(t *testing.T) {
 		defer wait(time.Minute) // let closed clients finish
+		wait(afterInput)
 		s := &scenario{t: t}
 		var err error
 		s.broker, err = kfake.NewCluster(kfake.Ports(9092), kfake.ListenFn(s.net.Listen), kfake.SeedTopics(1, "in", "out"))

@@ -71,6 +71,9 @@ func runCase(t *testing.T, c topogen.Case, scenario func(*caseRun) error) {
 	var last *caseRun
 	runOnce := func(c topogen.Case, want batch.Result, replayed map[int][]batch.Record) (err error) {
 		synctest.Test(t, func(*testing.T) {
+			if !c.Recent {
+				wait(time.Hour) // otherwise the heartbeats would be in the future, and move no watermark
+			}
 			last = &caseRun{Case: c, want: want, replayed: replayed, release: c.Final(), rng: rand.New(rand.NewPCG(c.Seed, *delay))}
 			if err = last.run(scenario); err != nil || *log {
 				logs = last.log.String()

@@ -34,6 +34,9 @@ var jobs = map[string]func(rng *rand.Rand, n int) job{
 // epoch is the start of event time in Unix milliseconds. It equals the start of the simulated clock.
 const epoch = 946_684_800_000
 
+// afterInput is how long after epoch a job starts. An event time that is ahead of the clock would not move the watermark.
+const afterInput = 24 * time.Hour
+
 func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 
 func text(name string) stream.Topic[string, string] {

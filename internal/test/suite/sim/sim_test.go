@@ -136,6 +136,7 @@ func runPlan(t *testing.T, p plan) {
 		}
 	}()
 	synctest.Test(t, func(*testing.T) {
+		wait(afterInput)
 		w, err = simulate(p)
 		wait(time.Minute) // let closed clients finish; remaining goroutines are leaks
 	})

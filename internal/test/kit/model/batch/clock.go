@@ -1,6 +1,6 @@
 package batch
 
-// LoadTime is the wall-clock time at which a run starts. All event times are much earlier, unless the job is Recent.
+// LoadTime is the wall-clock time at which the run of a Recent job starts. Other jobs have much earlier event times, and start later.
 const LoadTime = 946_684_800_000
 
 // Value returns the record's value, which includes its event time.
