@@ -144,8 +144,8 @@ func TestEventTimeAndStateMetrics(t *testing.T) {
 		truth := map[string]float64{
 			"records_in_total in": float64(len(sent.records)), "records_dropped_total views late": sent.late,
 			"records_dropped_total views null_key": sent.nullKey, "records_dropped_total totals null_key": sent.nullKey,
-			"records_dropped_total in undecodable": sent.undecodable, "dead_letters_total dead": sent.undecodable,
-			"dead_letters_open dead": sent.undecodable,
+			"records_dropped_total in undecodable": sent.undecodable, "dead_letters_total dead": sent.undecodable + sent.late,
+			"dead_letters_open dead": sent.undecodable + sent.late,
 			"lag_records 0 in":       0, "lag_records 1 in": 0, "input_idle 0_0 in": 0, "aborts_total": aborts + 2,
 		}
 		for p, at := range sent.latest {

@@ -17,8 +17,8 @@ type TopicPattern[K, V any] struct {
 }
 
 // NewTopicPattern returns a pattern for the topics whose entire name matches a Go regular expression, such as
-// `orders\..*`. Internal topics never match: those that start with "__" or end in "-changelog", "-repartition" or
-// "-weir-inventory".
+// `orders\..*`. Internal topics never match: those that start with "__" or end in "-changelog", "-repartition",
+// "-weir-inventory" or "-weir-late".
 func NewTopicPattern[K, V any](pattern string, key serde.Serde[K], value serde.Serde[V]) TopicPattern[K, V] {
 	return TopicPattern[K, V]{pattern, NewTopic("", key, value)}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/kafka/client"
@@ -39,6 +40,8 @@ directories given by --dir. It is a dry run unless --execute is given. Stop all 
 
 Internal topics are identified from the topology and from the inventory topic, which also lists those of earlier
 versions of the job. Topics are never selected by name prefix.
+
+The topic of late records, APP-weir-late, is deleted too.
 
 Source, sink and dead-letter topics are not changed, so the next run writes its output to them a second time.
 The same applies to database sinks (Stream.Into): empty their tables yourself.
@@ -144,7 +147,15 @@ func addGroupWait(cmd *cobra.Command, wait *time.Duration) {
 }
 
 func (r *reset) findInternalTopics(ctx context.Context) (*inventory.InternalTopics, error) {
-	return inventory.Find(ctx, r.Admin, r.Client.Opts(), r.App, r.Topology.With(describe.InternalRoles...))
+	all, err := r.Admin.ListTopics(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("cannot list topics: %w", err)
+	}
+	named := r.Topology.With(describe.InternalRoles...)
+	if late := r.App + flow.LateTopicSuffix; all.Has(late) { // even if only an earlier release has used it
+		named = append(named, late)
+	}
+	return inventory.Find(ctx, r.Admin, r.Client.Opts(), r.App, named)
 }
 
 // deleteTopics deletes the internal topics. The inventory topic, which lists them, is deleted last so that an

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
@@ -28,7 +27,7 @@ func countOpenLetters(a *cli.Connection) (counts []openLetters) {
 	defer cancel()
 	var topics []string
 	if a.Topology != nil {
-		topics = a.Topology.With(describe.DeadLetter)
+		topics = a.Topology.DeadLetterTopics()
 	} else if inv, _ := inspect.Inventory(ctx, a.Client, a.App); inv != nil { // printDeployment reports an error
 		topics = inv.DeadLetters
 	}

@@ -44,6 +44,8 @@ func Answer(events []Event) Answers {
 		}
 		if !c.At.Add(Pause).Before(watermark) {
 			byVisitor[c.Visitor] = append(byVisitor[c.Visitor], c.At)
+		} else {
+			a.Dead++
 		}
 	}
 	for v, n := range views {

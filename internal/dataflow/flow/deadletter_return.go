@@ -40,7 +40,7 @@ var (
 	NotAccepted    = &Loss{doubt: "the processor has dropped it, and a redrive would repeat the state changes and output of that call"}
 )
 
-// Discard counts a record that has no effect at node, and returns it to the dead-letter topic if it is a repair.
+// Discard counts a record that has no effect at node. It becomes a dead letter if it is a repair, or is late.
 func (c *Context) Discard(node int32, reason Reason, why error) {
 	c.Drop(node, reason)
 	c.Return(node, reason, why)
@@ -48,9 +48,13 @@ func (c *Context) Discard(node int32, reason Reason, why error) {
 
 // Return is Discard for a record that has been counted.
 func (c *Context) Return(node int32, reason Reason, why error) {
-	if topic := c.returnTopic(); topic != "" && c.Err == nil {
+	switch topic := c.returnTopic(); {
+	case c.Err != nil:
+	case topic != "":
 		c.logRedrive("returning redriven records to the dead-letter topic, because an operator has dropped them", c.Env.Names[node])
 		c.deadLetter(topic, node, reason, why, 1)
+	case reason == Late:
+		c.KeepLate(node, why)
 	}
 }
 

@@ -31,7 +31,7 @@ type Router interface {
 	ResultAt(node int, computed []int) (r *Result, doubt string)
 	// HoldsSourceRecords reports whether no store computes or orders the records on their way to a table, also in other tasks.
 	HoldsSourceRecords(table int) bool
-	// DeadLetterTopics lists the topics of all dead-letter policies.
+	// DeadLetterTopics lists the topics to which the application writes dead letters.
 	DeadLetterTopics() []string
 	// SavesInput reports whether the inputs of a node need a ResumePoint.
 	SavesInput(node int) bool

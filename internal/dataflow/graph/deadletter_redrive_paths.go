@@ -106,8 +106,16 @@ func deadLetterTopic(nodes []*Node) string {
 	return ""
 }
 
-// DeadLetterTopics lists the topics of all dead-letter policies.
-func (p *Plan) DeadLetterTopics() (topics []string) {
+// DeadLetterTopics lists the PolicyTopics and the LateTopic.
+func (p *Plan) DeadLetterTopics() []string {
+	if late := p.LateTopic(); late != "" {
+		return append(p.PolicyTopics(), late)
+	}
+	return p.PolicyTopics()
+}
+
+// PolicyTopics lists the topics of all dead-letter policies.
+func (p *Plan) PolicyTopics() (topics []string) {
 	for _, n := range p.Nodes {
 		if n.Policy != nil && n.Policy.Action == flow.DeadLetter && !slices.Contains(topics, n.Policy.Topic) {
 			topics = append(topics, n.Policy.Topic)
@@ -121,7 +129,7 @@ func (p *Plan) RouteTo(topic string, site flow.FailureSite, from *flow.FailureSi
 	g := p.flowFrom(topic)
 	targets := g.targets(site)
 	r := &flow.Route{Site: flow.Failure{FailureSite: site}, Start: -1, Fork: -1, Overwrites: g.feedsOnlyTables()}
-	r.ReturnTo = deadLetterTopic(slices.Concat(targets, g.nodes, p.Nodes))
+	r.ReturnTo = cmp.Or(deadLetterTopic(slices.Concat(targets, g.nodes, p.Nodes)), p.LateTopic())
 	r.IsStateful, r.TopicTables = g.hasStore(), g.topicTables(p.topicSources(topic), targets...)
 	if len(targets) == 0 {
 		r.Tables = g.rowTables(nil, p.topicSources(topic))

@@ -37,8 +37,8 @@ func (p *Pattern) Matches(topic string) bool { return !isInternal(topic) && p.na
 
 // isInternal reports whether a topic is named like an internal topic of Kafka, Weir or Kafka Streams.
 func isInternal(topic string) bool {
-	return strings.HasPrefix(topic, "__") || slices.ContainsFunc([]string{"-changelog", "-repartition", "-weir-inventory"},
-		func(end string) bool { return strings.HasSuffix(topic, end) })
+	suffixes := []string{"-changelog", "-repartition", "-weir-inventory", flow.LateTopicSuffix}
+	return strings.HasPrefix(topic, "__") || slices.ContainsFunc(suffixes, func(end string) bool { return strings.HasSuffix(topic, end) })
 }
 
 // Patterns lists the sources that read by pattern.

@@ -135,6 +135,19 @@ func (op *Join[K, L, R, O]) push(c *flow.Context, k K, w joinRecord[L, R]) {
 	if c.Err == nil {
 		op.buffer(c, current)
 	}
+	if op.hasLostPartners(c, current) {
+		c.KeepLate(op.Spec.Node, flow.MayMissPartners)
+	}
+}
+
+// hasLostPartners reports whether the earliest record that could match the current one had expired before it.
+func (op *Join[K, L, R, O]) hasLostPartners(c *flow.Context, current joindef.Row) bool {
+	expired := max(current.Carried, op.fired(c))
+	if current.Time >= expired {
+		return false
+	}
+	earliest, _ := op.window.Range(current.Side, current.Time)
+	return op.window.OverAt(current.Side.Other(), earliest) <= expired
 }
 
 // pushSelf processes a record as both left and right input.
@@ -159,6 +172,9 @@ func (op *Join[K, L, R, O]) pushSelf(c *flow.Context, k K, w joinRecord[L, R]) {
 	op.matches = 1                                      // the value is still needed, so no user function may take it from the buffer
 	if op.buffer(c, left); !lateRight && c.Err == nil { // the record may match itself
 		op.emitMatches(c, k, right)
+	}
+	if op.hasLostPartners(c, left) || op.hasLostPartners(c, right) {
+		c.KeepLate(op.Spec.Node, flow.MayMissPartners)
 	}
 }
 

@@ -5,24 +5,18 @@ import "github.com/weirstream/weir/internal/dataflow/flow"
 // A store that was added to a running job, or filled from some time on, lacks the earlier records. A window that may include one is
 // partial, and has no result. The task closes partial windows with fixed bounds before the first record.
 
-// inPartialWindow reports whether the current record belongs to a partial window of a store.
-func inPartialWindow(c *flow.Context, node int32) bool {
-	start, ok := c.Env.Starts[int(node)]
-	return ok && c.Time < start.PartialUntil
-}
-
 // dropFromClosedWindow counts that the current record has missed a window.
 func dropFromClosedWindow(c *flow.Context, node int32) {
-	if inPartialWindow(c, node) {
+	if c.InPartialWindow(node) {
 		c.Drop(node, flow.Partial)
 	} else {
 		c.Drop(node, flow.Late)
 	}
 }
 
-// missAllWindows reports whether a record that no window has accepted goes to the stream of late records. Otherwise, a repair returns.
+// missAllWindows reports whether a record that no window has accepted goes to the stream of late records. Otherwise, it is kept.
 func missAllWindows(c *flow.Context, node int32, hasLateStream bool) bool {
-	if hasLateStream && !inPartialWindow(c, node) {
+	if hasLateStream && !c.InPartialWindow(node) {
 		return true
 	}
 	c.Return(node, flow.Late, flow.TooLate)

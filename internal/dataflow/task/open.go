@@ -59,7 +59,7 @@ func (t *opener) openEnv() {
 	}
 	env.Trace, env.Calls = cfg.Trace, cfg.Calls
 	env.App, env.Now, env.Sleep, env.Delays = cfg.Plan.App, cfg.Now, cfg.Sleep, sub.Delays
-	env.Synchronous, env.Router, env.History = sub.Synchronous, cfg.Plan, cfg.History
+	env.Synchronous, env.Router, env.History, env.LateTopics = sub.Synchronous, cfg.Plan, cfg.History, cfg.Plan.LateTopics(sub)
 	env.IdempotencyScheme = func(node int) *flow.IdempotencyScheme { return cfg.Plan.IdempotencyScheme(cfg.Plan.Nodes[node]) }
 	if cfg.Life != nil {
 		env.Life = cfg.Life

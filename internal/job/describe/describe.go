@@ -25,6 +25,8 @@ type Topology struct {
 	// Globals lists the global tables, which belong to no sub-topology.
 	Globals []Operator `json:"global_tables,omitempty"`
 	Topics  []Topic    `json:"topics"`
+	// LateTopic is the internal topic that keeps late records as dead letters, if the application has one. It is not among Topics.
+	LateTopic string `json:"late_topic,omitempty"`
 	// Warnings lists likely mistakes in a SQL file, each with its position.
 	Warnings []string `json:"warnings,omitempty"`
 }
@@ -117,6 +119,14 @@ const (
 // InternalRoles lists the roles of internal topics, which the application creates itself.
 var InternalRoles = []string{Repartition, Changelog, DatabaseLog}
 
+// DeadLetterTopics lists the topics of dead-letter policies, followed by LateTopic.
+func (t *Topology) DeadLetterTopics() []string {
+	if t.LateTopic == "" {
+		return t.With(DeadLetter)
+	}
+	return append(t.With(DeadLetter), t.LateTopic)
+}
+
 // Internal reports whether t is an internal topic, created and used only by the application.
 func (t Topic) Internal() bool {
 	return slices.ContainsFunc(InternalRoles, t.Is)
@@ -191,6 +201,7 @@ var kinds = map[graph.Kind]string{
 // Topology would then recompile the generic code reachable from plans, including Pebble's.
 func Of(p *graph.Plan, guarantee string) *Topology {
 	t := &Topology{Format: Format, App: p.App, Guarantee: guarantee, Fingerprint: p.Fingerprint(), Warnings: p.SQL.Warnings()}
+	t.LateTopic = p.LateTopic()
 	for _, s := range p.Subs {
 		t.Subs = append(t.Subs, Sub{ID: s.ID, Ordered: orderDependents(p, s)})
 	}

@@ -8,8 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
-	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/sink/dlq"
 )
@@ -19,18 +17,6 @@ const (
 	dlqCountInterval = 15 * time.Second
 	dlqFetchBytes    = 4 << 20
 )
-
-// deadLetterTopics returns the distinct dead-letter topics of the plan's error policies.
-func deadLetterTopics(p *graph.Plan) (names []string) {
-	seen := map[string]bool{}
-	for _, n := range p.Nodes {
-		if n.Policy != nil && n.Policy.Action == flow.DeadLetter && !seen[n.Policy.Topic] {
-			seen[n.Policy.Topic] = true
-			names = append(names, n.Policy.Topic)
-		}
-	}
-	return names
-}
 
 // reportDLQMetrics periodically updates the number and age of unresolved dead letters. A failed count does not affect
 // processing and is retried at the next interval.

@@ -351,7 +351,7 @@ func (e *Engine) runWorkers(runCtx context.Context, end func(string, int32) int6
 	if e.globals != nil && !e.bounded { // a bounded run uses the global tables as loaded at startup
 		g.Go(func() error { return e.globals.Follow(ctx) })
 	}
-	if topics := deadLetterTopics(e.cfg.Plan); len(topics) > 0 && e.cfg.Metrics != nil {
+	if topics := e.cfg.Plan.PolicyTopics(); len(topics) > 0 && e.cfg.Metrics != nil {
 		g.Go(func() error { return e.reportDLQMetrics(ctx, topics) })
 	}
 	if e.bounded {

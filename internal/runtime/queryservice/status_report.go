@@ -40,6 +40,9 @@ func (v activityView) output(written []metrics.Series) map[string]int64 {
 	topology, counts := describe.Of(v.plan, ""), map[string]int64{}
 	for _, s := range written {
 		name := s.Labels["topic"]
+		if name == topology.LateTopic {
+			continue
+		}
 		topic, _ := topology.Topic(name)
 		if topic.Is(describe.Sink) || !slices.ContainsFunc([]string{describe.Changelog, describe.Repartition, describe.DeadLetter}, topic.Is) {
 			counts[name] = s.Count

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	clients "github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 )
@@ -61,6 +63,10 @@ func openWith(ctx context.Context, client *kgo.Client, catalog *clients.Catalog,
 
 func (t *Topic) listOffsets(ctx context.Context) (err error) {
 	t.offsets, err = topicio.Bounds(ctx, t.client, topicio.LastStable, t.Name)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) && strings.HasSuffix(t.Name, flow.LateTopicSuffix) {
+		t.offsets = nil // the job has yet to create it
+		return nil
+	}
 	return explainMissing(t.Name, err)
 }
 

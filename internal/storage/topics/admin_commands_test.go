@@ -102,7 +102,7 @@ func checkAdvice(t *testing.T, addrs []string, run func(*fixture, []string)) {
 			f, strict := newFixture(t, addrs, "advice-"+name), rejecting(code, always)
 			err := f.prepare(strict, nil)
 			require.ErrorIs(t, err, code)
-			require.Equal(t, len(f.internal()), f.follow(err.Error()+"\n"+f.log.String(), run))
+			require.Equal(t, len(f.internal())+1, f.follow(err.Error()+"\n"+f.log.String(), run), "with the topic for late records")
 			accepted(f, func() error { return f.prepare(strict, nil) })
 			require.NotContains(t, f.log.String(), "inventory")
 			if code != kerr.PolicyViolation { // otherwise the advice has only the required configs

@@ -104,7 +104,7 @@ type finding struct {
 
 // configProblems judges the configs that the brokers report for the topic. Configs that they omit are accepted.
 func (w topicSpec) configProblems(has map[string]string) (problems []Problem) {
-	if w.role == conflictLog { // it is only a report
+	if w.isReport() {
 		return nil
 	}
 	for _, key := range slices.Sorted(maps.Keys(has)) {

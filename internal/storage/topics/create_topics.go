@@ -77,7 +77,7 @@ func (k *Manager) createTopic(ctx context.Context, w topicSpec) error {
 		if _, ok := configs[p.key]; ok {
 			continue
 		}
-		if omitted = append(omitted, p.key); p.key == maxMessageBytes {
+		if omitted = append(omitted, p.key); p.key == maxMessageBytes && w.sourceBytes > defaultBytes {
 			k.Log.Warn("cannot set max.message.bytes of an internal topic to match the source topics; records above the broker's "+
 				"default limit will fail until an administrator raises it", "topic", w.name, "wanted", w.sourceBytes, "error", rejection)
 		}

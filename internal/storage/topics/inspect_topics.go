@@ -68,6 +68,7 @@ func (k *Manager) inspectLayout(ctx context.Context) (problems []Problem, _ *Lay
 			return problems, nil, err
 		}
 	}
+	problems = append(problems, k.inspectLateTopic(ctx)...)
 	found, err := k.inspectInventory(ctx, layout)
 	if problems = append(problems, found...); err != nil || !countsAreKnown {
 		return problems, nil, err

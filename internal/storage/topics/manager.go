@@ -102,6 +102,9 @@ func (k *Manager) prepareInternal(ctx context.Context, layout *Layout) error {
 	if err != nil {
 		return err
 	}
+	if err := k.ensureLateTopic(ctx); err != nil { // first, so that an administrator learns of all missing topics at once
+		return err
+	}
 	if err := k.recordAndCreate(ctx, layout, verdict, facts, slices.Concat(missing, missingEdits)); err != nil {
 		return err
 	}
@@ -167,9 +170,9 @@ func (k *Manager) checkAll(ctx context.Context, all []topicSpec) (missing []topi
 	return missing, errors.Join(errs...)
 }
 
-// userTopics lists the topics that the topology names, and dead-letter topics.
+// userTopics lists the topics that the topology names, also in error policies.
 func (k *Manager) userTopics() []string {
-	names := k.Plan.DeadLetterTopics()
+	names := k.Plan.PolicyTopics()
 	for _, n := range k.Plan.Nodes {
 		if (n.Kind == graph.Source || n.Kind == graph.Sink || n.Kind == graph.Global) && n.Topic != "" && !n.ServesEdits() {
 			names = append(names, n.Topic)

@@ -6,6 +6,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/store"
 )
@@ -47,6 +48,7 @@ const (
 	repartition              // purged once it is processed
 	editLog                  // the edits of a table, kept as a record of them
 	conflictLog              // rejected edits, kept for the brokers' default retention
+	lateLog                  // the dead letters of late records, kept as long as their sources
 )
 
 // topicSpec is the partition count and configuration of an internal topic.
@@ -57,6 +59,7 @@ type topicSpec struct {
 	overrides  map[string]string // the user's, as far as they apply to the role
 
 	sourceBytes int64 // the largest max.message.bytes of the sources that feed it
+	retentionMs int64 // of a lateLog: the longest of those sources; 0 if it is unknown
 }
 
 // internal returns the specs of the changelog and repartition topics.
@@ -109,6 +112,9 @@ func (k *Manager) spec(name string, partitions int32, r role) topicSpec {
 // holdsState reports whether the topic keeps the latest record of each key, rather than records until they are consumed.
 func (w topicSpec) holdsState() bool { return w.role == compactedLog || w.role == windowedLog }
 
+// isReport reports whether the job only writes the topic, so that no config can affect its results.
+func (w topicSpec) isReport() bool { return w.role == conflictLog || w.role == lateLog }
+
 // grows reports whether partitions may be added, because the topic is not partitioned by key.
 func (w topicSpec) grows() bool { return w.role == databaseLog }
 
@@ -127,7 +133,7 @@ func (w topicSpec) policy() string {
 // timestamps are event times, so retention could delete live records. Obsolete ones are purged with DeleteRecords.
 func (w topicSpec) required(policy string) map[string]string {
 	configs := map[string]string{cleanupPolicy: policy}
-	if policy != "compact" && w.role != conflictLog {
+	if policy != "compact" && !w.isReport() {
 		configs[retentionMs], configs[retentionBytes] = unlimited, unlimited
 	}
 	if w.role == repartition { // other topics have the event time in the row or in a header
@@ -153,8 +159,13 @@ func (w topicSpec) preferences(required map[string]string, defaultBytes int64) (
 	if w.role == conflictLog {
 		return nil
 	}
-	add(retentionMs, unlimited)
-	add(retentionBytes, unlimited)
+	switch {
+	case w.role != lateLog || w.retentionMs == flow.Forever:
+		add(retentionMs, unlimited)
+		add(retentionBytes, unlimited)
+	case w.retentionMs > 0:
+		add(retentionMs, strconv.FormatInt(w.retentionMs, 10))
+	}
 	add(timestampType, createTime)
 	if _, ok := required[timestampEitherMs]; !ok {
 		add(timestampBeforeMs, noTimestampLimit)
@@ -164,7 +175,7 @@ func (w topicSpec) preferences(required map[string]string, defaultBytes int64) (
 		add(deleteRetentionMs, tombstoneRetention)
 	}
 	batchBytes := defaultBytes
-	if w.sourceBytes > defaultBytes {
+	if w.sourceBytes > defaultBytes || w.role == lateLog && w.sourceBytes == defaultBytes { // a dead letter adds headers to its record
 		batchBytes = min(w.sourceBytes+recordOverhead, math.MaxInt32)
 		add(maxMessageBytes, strconv.FormatInt(batchBytes, 10), strconv.FormatInt(w.sourceBytes, 10))
 	}

@@ -141,7 +141,7 @@ func (a *api) deadLetters(ctx context.Context, _ url.Values) (any, error) {
 	if a.Coverage.Outline {
 		return map[string]any{"unknown": true}, nil
 	}
-	topics, open, letters := append([]string{}, a.Topology.With(describe.DeadLetter)...), 0, []letter{}
+	topics, open, letters := append([]string{}, a.Topology.DeadLetterTopics()...), 0, []letter{}
 	keepNewest := func() {
 		slices.SortStableFunc(letters, func(a, b letter) int { return cmp.Compare(b.FirstSeen, a.FirstSeen) })
 		letters = letters[:min(len(letters), maxLetters)]

@@ -48,7 +48,11 @@ func (a target) resolveTopic(ctx context.Context, target string, jobFlags []stri
 	if a.Topology == nil {
 		return a.App, nil
 	}
-	switch topics := a.Topology.With(describe.DeadLetter); len(topics) {
+	topics := a.Topology.With(describe.DeadLetter)
+	if len(topics) == 0 { // otherwise the late topic must be named
+		topics = a.Topology.DeadLetterTopics()
+	}
+	switch len(topics) {
 	case 0:
 		return "", cli.Failed(fmt.Errorf("job %s has no dead-letter topic: it does not use the stream.DeadLetter policy", target))
 	case 1:

@@ -16,6 +16,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
 // A sample is a snapshot of a job's metrics.
@@ -144,7 +146,7 @@ func (m metrics) sample(now time.Time) sample {
 		restored: m.sum("restored_records"), restoreRemaining: m.sum("restore_remaining_records"),
 		inputs:      m.inputs(),
 		drops:       m.tallies("records_dropped_total", "operator"),
-		deadLetters: m.tallies("dead_letters_total", "topic"),
+		deadLetters: slices.DeleteFunc(m.tallies("dead_letters_total", "topic"), isLateTopic),
 	}
 	for _, metric := range m["process_start_time_seconds"].GetMetric() {
 		v.processStart = metric.GetGauge().GetValue() + metric.GetUntyped().GetValue()
@@ -228,3 +230,6 @@ func (m metrics) tallies(name, label string) (list []tally) {
 	})
 	return list
 }
+
+// isLateTopic reports whether a count is of the topic for late records, which are shown as drops and are no failures.
+func isLateTopic(t tally) bool { return strings.HasSuffix(t.name, flow.LateTopicSuffix) }

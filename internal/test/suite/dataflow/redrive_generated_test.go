@@ -97,7 +97,8 @@ func (j *failingJob) addOperator(kind, name string) modeled {
 		return modeled{in.Merge(other.records), slices.Concat(in.values, other.values)}
 	case "Join":
 		other := j.pick()
-		joined := in.Join(name, other.records, join.Within(time.Hour), func(l, r string) string { return check(inner(l, r)) })
+		within := join.Within(time.Hour).Grace(time.Second) // without grace, a redriven record could have missed a partner, and would return
+		joined := in.Join(name, other.records, within, func(l, r string) string { return check(inner(l, r)) })
 		return modeled{joined, expand(in.values, func(l string) []string {
 			return expand(other.values, func(r string) []string { return []string{inner(l, r)} })
 		})}
