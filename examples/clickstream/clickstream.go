@@ -1,8 +1,7 @@
 // Package clickstream is an example job that counts page views per minute and
 // groups each visitor's clicks into sessions (visits).
 //
-// Clicks that are late for the page views go to a separate topic. Invalid clicks, and those that are late for a visit, go to a dead-letter
-// topic.
+// Clicks that are late for the page views go to a separate topic, and other late or invalid clicks to a dead-letter topic.
 package clickstream
 
 import (
