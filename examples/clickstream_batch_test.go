@@ -9,6 +9,8 @@ import (
 
 	"github.com/weirstream/weir/examples/clickstream"
 	"github.com/weirstream/weir/internal/test/kit/tier"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
 
@@ -29,11 +31,7 @@ func TestJobMatchesBatchComputation(t *testing.T) {
 		for _, c := range d.Values(clickstream.Late) {
 			got.Late = append(got.Late, c.ID)
 		}
-		for drop, n := range d.Drops() {
-			if drop.Reason == "failed" || drop.Reason == "undecodable" {
-				got.Dead += int(n)
-			}
-		}
+		got.Dead = len(d.Received(stream.NewTopic(clickstream.Dead, serde.Bytes, serde.Bytes)))
 		got.Sort()
 		require.Equal(t, want, got)
 	})
