@@ -43,7 +43,11 @@ func (top *Topology) FromNow(name, field string) { top.graph.FromNow(name, field
 
 // Backfill declares that a new or corrected state store, or a new sink, gets the contents that it would have had if this topology had
 // run from the start. name is that of a store, a sink topic or a database sink. The stores and the new sinks downstream are filled with
-// it. Other stores keep their rows, and existing sinks receive nothing for the past, except with [CorrectSinks].
+// it, and other stores keep their rows.
+//
+// An existing sink that receives all Updates of a table without windows is corrected: before any later update, it gets an upsert for each
+// row that differs, and a tombstone for each obsolete key that this application has written. If that is impossible, as for a database sink,
+// the backfill is refused. Other existing sinks receive nothing for the past.
 //
 // "streamrun deploy" performs the backfill while the deployed release keeps running. Until then, this topology does not start on
 // existing state. revision starts at 1; raise it to fill a store again. Once it is deployed, the call has no further effect, and may
@@ -82,9 +86,8 @@ func RepeatCalls() BackfillOption {
 	return BackfillOption{others: &graph.BackfillOptions{RepeatCalls: true}}
 }
 
-// CorrectSinks makes a backfill correct the existing sink topics that it names or feeds, if they receive all Updates of a table without
-// windows. Before any later update, each gets an upsert for every row that differs, and a tombstone for every other key in the topic.
-// The application must therefore be the only writer of these topics. A topology with [Stream.Route] is refused.
+// CorrectSinks declares that the application is the only writer of the sink topics that a backfill corrects. The backfill then deletes
+// every key that the table lacks, even if it cannot tell who has written it, as under at-least-once processing.
 func CorrectSinks() BackfillOption {
 	return BackfillOption{others: &graph.BackfillOptions{CorrectSinks: true}}
 }

@@ -21,7 +21,6 @@ var (
 	BackfillCall = &Kind{"top.Backfill(%q, %d)", "CALL backfill('%s', %d);"} // revision
 	// BackfillSinceCall takes the revision, and the time both in ms and as a SQL timestamp.
 	BackfillSinceCall = &Kind{"top.Backfill(%q, %d, stream.Since(time.UnixMilli(%[3]d)))", "CALL backfill('%s', %d, '%[4]s');"}
-	CorrectSinksCall  = both("top.Backfill(%q, %d, stream.CorrectSinks())")
 	DroppedCall       = &Kind{"top.Dropped(%q)", "CALL dropped('%s');"}
 	DroppedFieldCall  = &Kind{"top.Dropped(%q, %q)", "CALL dropped('%s', '%s');"}
 	DroppedBeforeCall = both("top.DroppedBefore(%q, time.UnixMilli(%d))")

@@ -21,16 +21,13 @@ type Backfill struct {
 type BackfillOptions struct {
 	CurrentRows  []string // names of tables
 	RepeatCalls  bool
-	CorrectSinks bool
-
-	CorrectOwnKeys bool // see Graph.CorrectOwnKeys; CorrectSinks overrides it
+	CorrectSinks bool // a correction deletes the keys of other writers too
 }
 
 // With returns the options of both.
 func (o BackfillOptions) With(more BackfillOptions) BackfillOptions {
 	return BackfillOptions{
 		slices.Concat(o.CurrentRows, more.CurrentRows), o.RepeatCalls || more.RepeatCalls, o.CorrectSinks || more.CorrectSinks,
-		o.CorrectOwnKeys || more.CorrectOwnKeys,
 	}
 }
 
@@ -49,14 +46,6 @@ func (g *Graph) Backfill(b Backfill) {
 			b.subject())
 	default:
 		g.backfills = append(g.backfills, b)
-	}
-}
-
-// CorrectOwnKeys is like the option CorrectSinks for the backfill called name, but for a user who has not promised that the application is
-// the only writer of its sinks. The backfill deletes only keys that the application has written, and needs no Read on the sinks.
-func (g *Graph) CorrectOwnKeys(name string) {
-	if i := slices.IndexFunc(g.backfills, func(b Backfill) bool { return b.Name == name }); i >= 0 {
-		g.backfills[i].CorrectOwnKeys = true
 	}
 }
 

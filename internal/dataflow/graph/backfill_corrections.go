@@ -6,7 +6,7 @@ import "slices"
 // must write the updates of a table without windows, under the table's keys and in the partitions that those determine.
 func (p *Plan) CanCorrect(sink *Node) bool {
 	return sink.Kind == Sink && sink.Topic != "" && !slices.ContainsFunc(p.sinksOf(sink.Topic), func(n *Node) bool {
-		return n.CustomPartitioner != nil || n.Partitioner != sink.Partitioner || n.Partitioner.IsInner() || !n.Parents[0].carriesRows()
+		return n.CustomPartitioner != nil || n.Partitioner != sink.Partitioner || n.Partitioner.IsInner() || !n.ReceivesRows()
 	})
 }
 
@@ -60,12 +60,11 @@ func (s *Selection) Corrects(n *Node) bool {
 }
 
 func (s *Selection) mayCorrect(n *Node) bool {
-	if !n.IsSink() {
-		return false
-	}
-	isWanted := s.Options.CorrectSinks || (s.Options.CorrectOwnKeys && s.plan.OtherWriter(n.Topic) == nil)
-	return isWanted && s.plan.CanCorrect(n)
+	return n.IsSink() && s.plan.CanCorrect(n) && (s.Options.CorrectSinks || s.plan.OtherWriter(n.Topic) == nil)
 }
+
+// ReceivesRows reports whether a sink receives all updates of a table without windows, so that its readers expect it to equal that table.
+func (n *Node) ReceivesRows() bool { return n.IsSink() && n.Parents[0].carriesRows() }
 
 // Corrected returns those sinks, by topic.
 func (s *Selection) Corrected() map[string][]*Node {

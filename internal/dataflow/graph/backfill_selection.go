@@ -88,7 +88,7 @@ func (p *Plan) BackfillRoots(store *Node, existing map[int]bool) (roots []*Node)
 			return n.Kind == Stateful && looksUpFilled && !existing[n.ID] && !s.Filled[n.ID]
 		})...)
 	}
-	covered := &Selection{Filled: map[int]bool{}, Existing: existing, receivers: s.receivers}
+	covered := &Selection{plan: p, Filled: map[int]bool{}, Existing: existing, receivers: s.receivers}
 	for _, n := range s.Nodes(s.Filled) {
 		if n.Kind == Stateful && !covered.Filled[n.ID] {
 			roots = append(roots, n)

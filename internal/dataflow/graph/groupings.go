@@ -3,7 +3,6 @@ package graph
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -55,37 +54,16 @@ func (n *Node) onlyTable() *Node {
 }
 
 func (p *Plan) refuseRegrouping(n *Node, cause string, stores []*Node, revisions map[string]int) error {
-	backfill := func(call *remedy.Kind) remedy.Remedy {
-		var calls remedy.All
-		for _, store := range stores {
-			store = p.ResultOf(store)
-			calls = append(calls, call.With(store.Declared(), max(store.Backfill.Revision, revisions[store.Name])+1))
-		}
-		return remedy.Backfill.With(calls)
+	var calls remedy.All
+	for _, store := range stores {
+		store = p.ResultOf(store)
+		calls = append(calls, remedy.BackfillCall.With(store.Declared(), max(store.Backfill.Revision, revisions[store.Name])+1))
 	}
 	problem := remedy.Problem{
 		Subject: p.ResultOf(stores[0]).Declared(),
 		Cause:   fmt.Sprintf("%s: this GroupBy or a function before it has changed, so its results would be wrong: %s", n.Where, cause),
 	}
-	if topics := p.correctableTopics(stores); len(topics) > 0 {
-		problem.Advise(
-			backfill(remedy.CorrectSinksCall).For("if no other application writes to "+strings.Join(topics, " or ")),
-			backfill(remedy.BackfillCall).For("to leave each row there as it is until its next update"),
-		)
-	} else {
-		problem.Advise(backfill(remedy.BackfillCall))
-	}
+	problem.Advise(remedy.Backfill.With(calls))
 	problem.Advise(remedy.RunUntilBackfill.With(p.groupHashesOf(stores[0])).For("if that deployment is refused for unprocessed records"))
 	return errclass.Refused(problem)
-}
-
-// correctableTopics returns the sinks of the stores that a backfill can correct.
-func (p *Plan) correctableTopics(stores []*Node) (topics []string) {
-	isFilled := func(n *Node) bool { return slices.Contains(stores, n) }
-	for _, n := range p.Nodes {
-		if p.CanCorrect(n) && p.OtherWriter(n.Topic) == nil && slices.ContainsFunc(p.Upstream(n), isFilled) {
-			topics = append(topics, n.Topic)
-		}
-	}
-	return topics
 }

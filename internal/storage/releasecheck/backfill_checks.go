@@ -173,6 +173,7 @@ func (c *comparer) checkBackfill() {
 			c.checkViewInputs(n, n)
 		}
 	}
+	c.checkStaleRows()
 	c.checkKeptFrontiers()
 	c.checkLostHistory()
 	c.describeBackfill()

@@ -1,6 +1,7 @@
 package releasecheck
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/weirstream/weir/internal/data/remedy"
@@ -68,15 +69,27 @@ func (c *comparer) checkDeclaredSinks(declared *graph.Node) {
 	switch unfilled := slices.DeleteFunc(s.Unfilled(declared), func(n *graph.Node) bool { return !n.IsSink() }); {
 	case s.ReplacesRows(declared):
 	case isExistingSink && !s.Corrects(declared):
-		remedies := []remedy.Remedy{pastToNewSink, remedy.Otherf("remove the call at %s", call.Where)}
-		if c.plan.CanCorrect(declared) && c.plan.OtherWriter(declared.Topic) == nil {
-			remedies = append(remedies, remedy.Otherf("to write only the differences, pass stream.CorrectSinks() to Backfill"))
-		}
 		c.refuseBackfill("the deployed release already writes %s, which would receive its results twice",
-			c.SubjectOf(declared)).Advise(remedies...)
+			c.SubjectOf(declared)).Advise(pastToNewSink, remedy.Otherf("remove the call at %s", call.Where))
 	case call.CorrectSinks && declared.Signature == "" && len(s.Corrected()) == 0 && len(unfilled) > 0: // generated code always asks
 		c.refuseBackfill("CorrectSinks cannot correct %s: %s", c.SubjectOf(unfilled[0]), correctable).
 			Advise(remedy.Sequence.With(remedy.Otherf("remove CorrectSinks at %s", call.Where), pastToNewSink))
+	}
+}
+
+// checkStaleRows refuses to fill a table if an existing sink of its rows cannot be corrected. compareTableSinks judges those of SQL.
+func (c *comparer) checkStaleRows() {
+	s := c.Backfill
+	isFilled := func(table *graph.Node) bool { return s.Filled[table.ID] }
+	for _, sink := range c.plan.Nodes {
+		if !sink.ReceivesRows() || remedy.IsSQL(sink.Where) || s.Filled[sink.ID] || !slices.ContainsFunc(sink.InputStores(), isFilled) {
+			continue
+		}
+		obstacle := "it is a database sink, has a custom partitioner, or shares its topic with other records of the job"
+		if writer := c.plan.OtherWriter(sink.Topic); writer != nil && sink.Kind == graph.Sink {
+			obstacle = fmt.Sprintf("the %s at %s may write to any key of its topic", writer.Op, writer.Where)
+		}
+		c.refuseBackfill("%s would keep the old rows, and cannot be corrected, because %s", c.SubjectOf(sink), obstacle).Advise(pastToNewSink)
 	}
 }
 

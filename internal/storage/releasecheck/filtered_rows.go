@@ -2,7 +2,6 @@ package releasecheck
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
@@ -29,10 +28,8 @@ func (c *comparer) cautionOfRowFilters() {
 
 // correctionRemedy says how to give a sink or a copy, and the sinks that follow it, the present rows of its table.
 func (c *comparer) correctionRemedy(n *graph.Node, revision int) remedy.Remedy {
-	canCorrect := func(sink *graph.Node) bool { return c.plan.CanCorrect(sink) && c.plan.OtherWriter(sink.Topic) == nil }
-	call := remedy.CorrectSinksCall
 	switch {
-	case n.IsSink() && !canCorrect(n):
+	case n.IsSink() && (!c.plan.CanCorrect(n) || c.plan.OtherWriter(n.Topic) != nil):
 		return remedy.NewSink.With("to a new sink, and backfill that")
 	case n.IsSink():
 		for _, change := range c.Changes { // in a call, a store takes precedence over a topic of the same name
@@ -40,8 +37,6 @@ func (c *comparer) correctionRemedy(n *graph.Node, revision int) remedy.Remedy {
 				revision = c.entryOf(change.Node).Revision + 1
 			}
 		}
-	case !slices.ContainsFunc(c.selectionOf([]*graph.Node{n}).Unfilled(n), canCorrect):
-		call = remedy.BackfillCall
 	}
-	return remedy.Backfill.With(call.With(n.Declared(), revision))
+	return remedy.Backfill.With(remedy.BackfillCall.With(n.Declared(), revision))
 }

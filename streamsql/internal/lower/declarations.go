@@ -3,7 +3,6 @@ package lower
 import (
 	"strings"
 
-	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/plan"
 )
@@ -62,7 +61,6 @@ func (j *Job) backfill(owner, name string) {
 	j.filled[name] = true
 	j.locate(latest.At)
 	j.top.Backfill(name, latest.Revision, stream.Since(latest.Since))
-	graph.Of(j.top).CorrectOwnKeys(name)
 }
 
 // declareByStoreName passes on the declarations that do not name a table or view.

@@ -189,7 +189,7 @@ func TestBackfillOfASourceThatEndsInTransactionMarkers(t *testing.T) {
 		begin("100")
 		w.deploy(balances(1).backfill("balances", 2))
 		require.NoError(t, producer.EndTransaction(t.Context(), kgo.TryCommit))
-		w.hasRecords("out", "ann=10", "ann=101")
+		w.hasRecords("out", "ann=10", "ann=5", "ann=1", "ann=101")
 	})
 }
 

@@ -26,7 +26,7 @@ func (w *world) stopsForBackfill(revision int) {
 	err := w.run.Wait()
 	w.run = nil
 	require.ErrorIs(w.t, err, stream.ErrRefused)
-	require.ErrorContains(w.t, err, fmt.Sprintf(`top.Backfill("total", %d, stream.CorrectSinks())`, revision))
+	require.ErrorContains(w.t, err, fmt.Sprintf(`top.Backfill("total", %d)`, revision))
 	require.Regexp(w.t, `changed_groups_test.go:\d+: .* key "?bob"? of table in .* offset \d`, err.Error())
 }
 
@@ -56,7 +56,7 @@ func TestChangedGroupingStopsUntilItsBackfill(t *testing.T) {
 				w.stopsForBackfill(1)
 				require.Equal(t, before, w.rows("out"))
 
-				w.deploy(c.after.backfill("total", 1, stream.CorrectSinks()))
+				w.deploy(c.after.backfill("total", 1))
 				w.hasRows("out", c.want...)
 			})
 		})
@@ -84,7 +84,7 @@ func TestChangedGroupingIsBackfilledWithRecordsInFlight(t *testing.T) {
 		w.run = nil
 		require.ErrorIs(t, w.build(from(100)).Run(t.Context()), stream.ErrRefused, "cy has joined under the new threshold")
 		w.stopAndLeave()
-		filled := from(10).backfill("total", 1, stream.CorrectSinks())
+		filled := from(10).backfill("total", 1)
 		w.refused(filled, deploy.Options{}, "unprocessed records")
 
 		last := choices[len(choices)-1]
@@ -115,7 +115,7 @@ func TestChangedGroupingNamesARankingAsItWasDeclared(t *testing.T) {
 		w.start(from(100))
 		w.send("in", 1, "bob=60")
 		w.stopsForBackfill(1)
-		w.deploy(from(100).backfill("total", 1, stream.CorrectSinks()))
+		w.deploy(from(100).backfill("total", 1))
 		w.hasRows("out", "all=1")
 	})
 }

@@ -166,8 +166,6 @@ func (s *service) declare(r remedy.Remedy) {
 		switch name, _ := call.Args[0].(string); call.Kind {
 		case remedy.BackfillCall:
 			s.code.calls[name] = func(top *stream.Topology) { top.Backfill(name, call.Args[1].(int)) }
-		case remedy.CorrectSinksCall:
-			s.code.calls[name] = func(top *stream.Topology) { top.Backfill(name, call.Args[1].(int), stream.CorrectSinks()) }
 		case remedy.FromNowCall:
 			s.code.calls[name] = func(top *stream.Topology) { top.FromNow(name, call.Args[1].(string)) }
 		default:

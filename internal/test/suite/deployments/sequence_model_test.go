@@ -268,7 +268,7 @@ func (o *oracle) backfill(t *testing.T, kind int, next program) {
 		o.field = is.field
 	}
 	o.letters = slices.DeleteFunc(o.letters, func(l failedRecord) bool { return l.store == is.store })
-	if next.corrects && kind == totalBranch {
+	if kind == totalBranch {
 		delete(o.rows, is.sink)
 	} else if was.on && was.sink == is.sink {
 		is.sink = ""

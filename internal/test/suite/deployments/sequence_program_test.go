@@ -49,7 +49,7 @@ type program struct {
 	since       time.Time
 	options     []stream.BackfillOption // others, from remedies
 	currentRows bool                    // backfills have CurrentRows for the table
-	corrects    bool                    // the backfill of the total corrects its sink
+	corrects    bool                    // the backfill of the total has CorrectSinks
 	calls       string                  // other declarations, as printed
 	migrates    int                     // the field of the old type of the total's Migrate, or 0
 

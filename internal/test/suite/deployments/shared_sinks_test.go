@@ -10,16 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/stream"
 )
-
-// backfillLikeSQL declares what CALL backfill does.
-func (r release) backfillLikeSQL(name string, revision int) release {
-	return r.backfill(name, revision).and(func(top *stream.Topology) { graph.Of(top).CorrectOwnKeys(name) })
-}
 
 // sendToSinkAs writes the value 7 in a transaction, unless the ID is empty.
 func (w *world) sendToSinkAs(transactionalID, key string) {
@@ -42,7 +36,7 @@ func TestSharedSinkKeepsTheKeysOfOtherWriters(t *testing.T) {
 		for key, id := range map[string]string{"plain": "", "moved": "", "shop": "shop.a.0", "taken": "shop.a.1", "eu": app + ".eu.a.0"} {
 			w.sendToSinkAs(id, key)
 		}
-		w.deploy(paymentsFrom(10).backfillLikeSQL("balances", 1))
+		w.deploy(paymentsFrom(10).backfill("balances", 1))
 		w.hasRows("out", "ann=10", "cy=30", "plain=7", "moved=7", "shop=7", "taken=7", "eu=7")
 		require.Len(t, w.log.Lines("another application may have written them", "keys=3", "eu", "moved", "taken"), 1)
 	})
@@ -59,7 +53,7 @@ func TestSharedSinkCountsTheKeysOfAnEarlierGuarantee(t *testing.T) {
 		w.start(paymentsFrom(0))
 		w.send("in", 1, "cy=3")
 		w.settle()
-		w.deploy(paymentsFrom(10).backfillLikeSQL("balances", 1))
+		w.deploy(paymentsFrom(10).backfill("balances", 1))
 		require.Len(t, w.log.Lines("write tombstones for them", "keys=1", `first="[***] [the log level debug`), 1)
 	})
 }
@@ -72,7 +66,7 @@ func TestSharedSinkWithUnknownProducersLosesOnlyKeysOfTheDeployedTable(t *testin
 			w.cluster.KeepControl()
 			return r.ResponseKind(), nil, true // all IDs have expired
 		})
-		w.deploy(paymentsFrom(10).backfillLikeSQL("balances", 1))
+		w.deploy(paymentsFrom(10).backfill("balances", 1))
 		w.hasRows("out", "ann=10", "cy=30", "zoe=7")
 	})
 }
@@ -83,12 +77,12 @@ func TestSharedSinkLosesTheKeysOfARolledBackRelease(t *testing.T) {
 		w.sendToSinkAs("", "zoe")
 		w.start(paymentsFrom(10))
 		w.settle()
-		id := w.deploy(paymentsFrom(0).backfillLikeSQL("balances", 1))
+		id := w.deploy(paymentsFrom(0).backfill("balances", 1))
 		w.send("in", 1, "cy=3")
 		w.hasRows("out", "ann=10", "bob=2", "cy=3", "zoe=7")
 		w.deployWith(paymentsFrom(10), deploy.Options{Rollback: id, ReplayOutputs: true})
 		w.settle()
-		w.deploy(paymentsFrom(10).backfillLikeSQL("balances", 2))
+		w.deploy(paymentsFrom(10).backfill("balances", 2))
 		w.hasRows("out", "ann=10", "zoe=7")
 	})
 }
@@ -101,10 +95,10 @@ func TestSharedSinkLosesTheKeysOfAnEarlierSideRun(t *testing.T) {
 		})
 		w.start(counts)
 		w.settle()
-		w.deploy(counts.and(paymentsFrom(0)).backfillLikeSQL("balances", 1))
+		w.deploy(counts.and(paymentsFrom(0)).backfill("balances", 1))
 		w.hasRows("out", "ann=10", "bob=2")
 		w.sendToSinkAs(app+"-fill-rates.a.0", "zoe")
-		w.deploy(counts.and(paymentsFrom(10)).backfillLikeSQL("balances", 2))
+		w.deploy(counts.and(paymentsFrom(10)).backfill("balances", 2))
 		w.hasRows("out", "ann=10", "zoe=7")
 	})
 }
@@ -114,7 +108,7 @@ func TestSharedSinkIsCorrectedWithoutRead(t *testing.T) {
 		w.startPayments()
 		w.sendToSinkAs("", "zoe")
 		grant := w.denyTopic(kmsg.Fetch, "out")
-		w.deploy(paymentsFrom(10).backfillLikeSQL("balances", 1))
+		w.deploy(paymentsFrom(10).backfill("balances", 1))
 		grant()
 		w.hasRows("out", "ann=10", "cy=30", "zoe=7")
 		require.Contains(t, w.log.String(), "the backfill cannot read a sink topic")

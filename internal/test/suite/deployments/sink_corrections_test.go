@@ -29,7 +29,7 @@ func accountsFrom(least int64) release {
 	}
 }
 
-var onlyLarge = paymentsFrom(10).backfill("balances", 1, stream.CorrectSinks())
+var onlyLarge = paymentsFrom(10).backfill("balances", 1)
 
 // startPayments leaves a row that onlyLarge changes, one that it deletes, and one that it keeps. It returns the records of the sink.
 func (w *world) startPayments() []string {
@@ -91,8 +91,7 @@ func TestChangedFilterOfATableIsCorrected(t *testing.T) {
 		w.send("in", 0, rows...)
 		w.hasRows("out", rows...)
 		w.deleteRecords("in")
-		w.refused(accountsFrom(38).backfill("out", 1), deploy.Options{}, "pass stream.CorrectSinks() to Backfill")
-		next := accountsFrom(38).backfill("out", 1, stream.CorrectSinks())
+		next := accountsFrom(38).backfill("out", 1)
 		id := w.deploy(next)
 		w.hasRows("out", rows[38:]...)
 
@@ -212,6 +211,7 @@ func TestCorrectionDoesNotDeleteTheKeysOfOtherOperators(t *testing.T) {
 				w.start(paymentsFrom(0).and(writer))
 				w.settle()
 				w.refused(onlyLarge.and(writer), deploy.Options{}, "write the past to a new sink")
+				w.refused(paymentsFrom(10).backfill("balances", 1, stream.CorrectSinks()).and(writer), deploy.Options{}, "write the past to a new sink")
 			})
 		})
 	}
