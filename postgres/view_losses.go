@@ -16,29 +16,24 @@ import (
 //
 // The positions table therefore has one more row for each view, its observation. The column position has the sum of the sink's positions,
 // and epoch has a tableState. A release that does not maintain it leaves it outdated, and it then proves nothing.
-//
-// After a restore that has undone a backfill, a further row has the state tableKeepsCorrection. It is separate, so that it hides no loss.
 
-// A tableState is a stored value. The last two stay until a backfill replaces the rows.
+// A tableState is a stored value. The last one stays until a backfill replaces the rows.
 type tableState int64
 
 const (
 	tableWasEmpty tableState = iota
 	tableHadRows
 	tableLostRows
-	tableKeepsCorrection
 )
 
 // An observation has the parts of the statements about one sink's observation.
 type observation struct {
 	positions, table string // quoted
 	log, key         string // literals: the column topic of the positions, and of the observation
-	correction       string // the same, of the row for tableKeepsCorrection
 }
 
 func (s *viewSink) observation(log string) observation {
-	key := func(suffix string) string { return literal(log + ":" + suffix) } // no topic has a colon
-	return observation{s.db.positions.quoted(), s.name.quoted(), literal(log), key("rows"), key("correction")}
+	return observation{s.db.positions.quoted(), s.name.quoted(), literal(log), literal(log + ":rows")} // no topic has a colon
 }
 
 func (o observation) hasRows() string { return "EXISTS (SELECT FROM " + o.table + ")" }
@@ -56,10 +51,7 @@ func (o observation) store(state, condition, replaces string) string {
 }
 
 // renew returns a statement that accepts the table as it is.
-func (o observation) renew() string {
-	return fmt.Sprintf("WITH corrected AS (UPDATE %s SET epoch = 0 WHERE topic = %s) ", o.positions, o.correction) +
-		o.store(o.hasRows()+"::int", "true", "true")
-}
+func (o observation) renew() string { return o.store(o.hasRows()+"::int", "true", "true") }
 
 // isUndecided is true for a row p that records no loss.
 var isUndecided = fmt.Sprintf("p.epoch < %d", tableLostRows)
@@ -108,19 +100,6 @@ func (s *viewSink) FindLoss(ctx context.Context, log string) (loss tablehooks.Lo
 }
 
 func (s *viewSink) findLoss(ctx context.Context, conn *pgx.Conn, o observation) (tablehooks.Loss, error) {
-	loss, err := s.findLostRows(ctx, conn, o)
-	if err != nil || loss == tablehooks.LostRows {
-		return loss, err
-	}
-	var keepsCorrection bool
-	query := fmt.Sprintf("SELECT EXISTS (SELECT FROM %s WHERE topic = %s AND epoch = %d)", o.positions, o.correction, tableKeepsCorrection)
-	if err = conn.QueryRow(ctx, query, unprepared).Scan(&keepsCorrection); keepsCorrection {
-		loss = tablehooks.KeepsCorrection
-	}
-	return loss, err
-}
-
-func (s *viewSink) findLostRows(ctx context.Context, conn *pgx.Conn, o observation) (tablehooks.Loss, error) {
 	var state tableState
 	var isCurrent, hasRows, isUnwritten bool
 	err := conn.QueryRow(ctx, fmt.Sprintf(`SELECT coalesce(p.epoch, 0), coalesce(p.position = progress, false), %s,
@@ -143,19 +122,4 @@ func (s *viewSink) findLostRows(ctx context.Context, conn *pgx.Conn, o observati
 		return tablehooks.NoLoss, nil
 	}
 	return tablehooks.MayHaveLostRows, nil
-}
-
-// NoteRestore implements tablehooks.LossFinder. A replacement has left its position under the ID of its handover, which begins with the
-// time, like that of the savepoint.
-func (s *viewSink) NoteRestore(ctx context.Context, log, savepoint string) (keepsCorrection bool, _ error) {
-	o := s.observation(log)
-	isReplaced := fmt.Sprintf(`EXISTS (SELECT FROM %s AS r WHERE r.topic = %s AND r.position >= 0
-		AND r.topic_id ~ '^[0-9]{8}T[0-9]{6}Z-' AND r.topic_id COLLATE "C" >= split_part(%s, '-', 1))`, o.positions, o.log, literal(savepoint))
-	o.key = o.correction
-	err := s.db.withConn(ctx, func(conn *pgx.Conn) error {
-		stored, err := conn.Exec(ctx, o.store(fmt.Sprint(tableKeepsCorrection), isReplaced, "true"), unprepared)
-		keepsCorrection = stored.RowsAffected() > 0
-		return err
-	})
-	return keepsCorrection, err
 }

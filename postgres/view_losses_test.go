@@ -167,23 +167,3 @@ func TestEmptiedTableOfAnAppendOnlyViewIsOnlyASuspicion(t *testing.T) {
 	v.apply(upserted("b"))
 	v.expect(tablehooks.NoLoss)
 }
-
-func TestRestoreFromBeforeABackfillIsRecorded(t *testing.T) {
-	v := newWatchedView(t, true)
-	v.apply(upserted("a"))
-	v.backfill("20260310T120000Z-00000000", upserted("b"))
-	for _, c := range []struct {
-		savepoint string
-		want      tablehooks.Loss
-	}{{"20260310T120001Z-00000000", tablehooks.NoLoss}, {"20260310T120000Z-ffffffff", tablehooks.KeepsCorrection}} {
-		keeps, err := v.NoteRestore(t.Context(), viewLog, c.savepoint)
-		require.NoError(t, err)
-		require.Equal(t, c.want == tablehooks.KeepsCorrection, keeps)
-		v.apply(upserted("a"))
-		v.expect(c.want)
-	}
-	execute(t, v.pool, "TRUNCATE v")
-	v.expect(tablehooks.LostRows)
-	v.backfill("20260311T120000Z-00000000", upserted("a"))
-	v.expect(tablehooks.NoLoss)
-}

@@ -10,13 +10,10 @@ const (
 	NoLoss          Loss = iota
 	MayHaveLostRows      // the table is empty, although the sink has written to it
 	LostRows             // something else has emptied a table that must have the rows of its view
-	KeepsCorrection      // the state was restored from before a backfill that has replaced the table's rows
 )
 
-// A LossFinder is the table of a view. Its methods take the topic of the sink's log, and follow a successful Check.
+// A LossFinder is the table of a view. Its method takes the topic of the sink's log, and follows a successful Check.
 type LossFinder interface {
-	// FindLoss does not wait for a locked table. LostRows and KeepsCorrection outlast later writes, until a Replacer replaces the rows.
+	// FindLoss does not wait for a locked table. LostRows outlasts later writes, until a Replacer replaces the rows.
 	FindLoss(ctx context.Context, log string) (Loss, error)
-	// NoteRestore records that the state returns to the savepoint with the given ID. It reports whether the table KeepsCorrection.
-	NoteRestore(ctx context.Context, log, savepoint string) (bool, error)
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -113,7 +114,25 @@ const headerFailedRecord = "weir.failed-record"
 // FailedRecordOf returns the record that an entry of Failures stands for, if the application may have a dead letter of it.
 func FailedRecordOf(entry *kgo.Record) (f FailedRecords, ok bool) {
 	err := json.Unmarshal(lastValue(entry, headerFailedRecord), &f)
-	return f, err == nil
+	return f, err == nil && len(f.Records) == 1
+}
+
+// Source identifies the source record of the result of FailedRecordOf.
+func (f FailedRecords) Source() string {
+	record, _, _ := strings.Cut(f.Records[0], "/")
+	return f.Topic + " " + record + "/"
+}
+
+// SourcesOfLetter returns the values that FailedRecords.Source may have for a dead letter of app, whose topic may be internal or not.
+func SourcesOfLetter(letter *kgo.Record, app string) (sources []string) {
+	partition, _ := strconv.ParseInt(string(lastValue(letter, HeaderPartition)), 10, 32)
+	if f, err := ParseFailure(lastValue(letter, HeaderRoute)); err == nil && f.App == app {
+		for _, internal := range []bool{false, true} {
+			record, _ := f.RecordID(int32(partition), internal)
+			sources = append(sources, string(lastValue(letter, HeaderTopic))+" "+record)
+		}
+	}
+	return sources
 }
 
 // recordFailure adds the current record to the failures of a side run. f may be nil.

@@ -66,7 +66,14 @@ func (s *Selection) mayCorrect(n *Node) bool {
 // ReceivesRows reports whether a sink receives all updates of a table without windows, so that its readers expect it to equal that table.
 func (n *Node) ReceivesRows() bool { return n.IsSink() && n.Parents[0].carriesRows() }
 
-// Corrected returns those sinks, by topic.
+// KeepsOldUpdates reports whether an existing sink has received the Updates of a filled table, and is not corrected.
+func (s *Selection) KeepsOldUpdates(sink *Node) bool {
+	return sink.IsSink() && !s.Filled[sink.ID] && slices.ContainsFunc(sink.upstreamToStores(), func(up *Node) bool {
+		return up.FromUpdates && slices.ContainsFunc(up.InputStores(), func(table *Node) bool { return s.Filled[table.ID] })
+	})
+}
+
+// Corrected returns the sinks for which Corrects is true, by topic.
 func (s *Selection) Corrected() map[string][]*Node {
 	sinks := map[string][]*Node{}
 	for _, n := range filter(s.plan.Nodes, s.Corrects) {
@@ -87,4 +94,21 @@ func (s *Selection) ReplacedTables() []*Node { return filter(s.plan.Nodes, s.Rep
 // LeavesStale reports whether a sink follows a filled store, and receives nothing for the past.
 func (s *Selection) LeavesStale(sink *Node) bool {
 	return slices.ContainsFunc(s.Nodes(s.Filled), func(n *Node) bool { return slices.Contains(s.Unfilled(n), sink) })
+}
+
+// OnlyCorrects reports whether the side run does no more than make existing sinks equal to the stored tables. It then reads no source, and
+// records in flight do not concern it: they reach the sinks after their tables.
+func (s *Selection) OnlyCorrects() bool {
+	return !slices.ContainsFunc(s.Nodes(s.Runs), func(n *Node) bool {
+		isCorrected := s.Corrects(n) || s.ReplacesRows(n) && s.Existing[n.ID]
+		isPure := (n.Kind == Stateless || n.Kind == Output) && !n.MakesCalls() && len(n.Globals) == 0
+		return !isCorrected && !isPure && !s.Copied[n.ID]
+	})
+}
+
+// CopiesOfTables returns the sinks for which such a side run is always possible.
+func (p *Plan) CopiesOfTables() []*Node {
+	return filter(p.Nodes, func(n *Node) bool {
+		return n.IsSink() && p.selectWith([]*Node{n}, idSet(p.Nodes), BackfillOptions{}).OnlyCorrects()
+	})
 }

@@ -14,6 +14,11 @@ func (s *Selection) Outcome() *flow.Filled {
 	return &flow.Filled{Names: stableNames(s.Nodes(s.Filled)), Copied: stableNames(s.Nodes(s.Copied))}
 }
 
+// WasFilledIn reports whether an epoch began with a backfill that wrote to n.
+func (n *Node) WasFilledIn(e flow.Epoch) bool {
+	return e.Filled != nil && slices.Contains(e.Filled.Names, n.stableName())
+}
+
 // A filledRecord is a redriven record whose original a backfill may have processed.
 type filledRecord struct {
 	plan      *Plan

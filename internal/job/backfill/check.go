@@ -101,7 +101,7 @@ func (ch *checker) run(ctx context.Context) (err error) {
 		}
 	}
 	ch.refuseExpired()
-	return nil
+	return ch.checkCompactedSinks(ctx)
 }
 
 func (ch *checker) refuse(subject *graph.Node, cause string, remedies ...remedy.Remedy) {

@@ -47,6 +47,24 @@ func (ch *checker) checkCorrectedSink(ctx context.Context, sink *graph.Node) err
 	return nil
 }
 
+// checkCompactedSinks refuses to fill a table if a topic would keep its old updates as rows. The comparison has judged exact copies.
+func (ch *checker) checkCompactedSinks(ctx context.Context) error {
+	for _, sink := range ch.Plan.Nodes {
+		if sink.Kind != graph.Sink || sink.Topic == "" || sink.ReceivesRows() || remedy.IsSQL(sink.Where) || !ch.selection.KeepsOldUpdates(sink) {
+			continue
+		}
+		if err := ch.Catalog.Load(ctx, sink.Topic); err != nil {
+			return err
+		}
+		if isCompacted(ch.Manager, sink.Topic) {
+			ch.refuse(sink, fmt.Sprintf("the compacted sink topic %s would keep the old rows, and cannot be corrected, because it does not "+
+				"receive all Updates of a table without windows under the table's keys", sink.Topic), releasecheck.PastToNewSink)
+			ch.need(remedy.EmptyTopic.With(sink.Topic))
+		}
+	}
+	return nil
+}
+
 // createStaging creates the topic that takes the place of a sink. It must accept every record that the sink does: a row that the error
 // policy skipped would count as obsolete, and be deleted from the sink.
 func (r *Run) createStaging(ctx context.Context, name, sinkName string) error {

@@ -49,6 +49,9 @@ func (r *Run) Merge(ctx context.Context, out *savepoint.Savepoint, m *savepoint.
 	if err := errors.Join(g.checkSources(), g.checkFrontiers()); err != nil {
 		return err
 	}
+	if err := g.checkFailures(ctx); err != nil {
+		return err
+	}
 	if err := g.addTopics(ctx); err != nil {
 		return err
 	}
@@ -222,6 +225,9 @@ func (g *merger) addFile(ctx context.Context, n *graph.Node, f savepoint.File, t
 
 // mergeOffsets sets the offsets of every task that has a part in the side run.
 func (g *merger) mergeOffsets() error {
+	if g.selection.OnlyCorrects() {
+		return nil
+	}
 	merged := offsetsByPartition(g.manifest.Offsets)
 	for id, inputs := range g.pacer.byTask {
 		sub := g.slice.Slice.WholeSub(inputs[0].node)
@@ -286,7 +292,7 @@ func (g *merger) carryFrontier(meta *checkpoint.Meta, n, store *graph.Node, part
 	}
 }
 
-// mergeOutline tells the restore that the sinks have been filled, and that the filled stores have read the inputs of the new release.
+// mergeOutline tells the restore that the sinks and views have been filled, and that the filled stores have read the inputs of the new release.
 func (g *merger) mergeOutline() {
 	outline := &inventory.Outline{Sinks: g.comparison.Next.Outline.Sinks, Bounds: g.manifest.Inventory.Outline.Bounds}
 	for _, sub := range g.whole.Subs {
@@ -304,5 +310,6 @@ func (g *merger) mergeOutline() {
 		outline.Subs = append(outline.Subs, filled)
 	}
 	outline.Subs = append(outline.Subs, g.manifest.Inventory.Outline.Subs...) // the first entry of a changelog counts
-	g.manifest.Inventory.Outline = outline
+	inv := g.manifest.Inventory
+	inv.Outline, inv.StaleSinks, inv.Statements = outline, nil, g.comparison.Next.Statements
 }

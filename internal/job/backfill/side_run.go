@@ -20,7 +20,6 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/savepoint/rows"
-	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/topics"
@@ -194,44 +193,6 @@ func (r *Run) Stop() {
 	if r.copies != nil {
 		_ = r.copies.Close() // they are never read again
 	}
-}
-
-func (r *Run) eachFailure(ctx context.Context, visit func(*kgo.Record)) error {
-	var bounds topicio.Ranges
-	err := r.retry(ctx, func() (err error) {
-		bounds, err = topicio.Bounds(ctx, r.topics.Client, topicio.HighWatermark, r.slice.Slice.Failures.Topic)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	for rec, err := range topicio.Scan(ctx, r.job.Client, bounds) {
-		if err != nil {
-			return err
-		}
-		visit(rec)
-	}
-	return nil
-}
-
-// warnOfFailures logs the records that the filled stores lack.
-func (r *Run) warnOfFailures(ctx context.Context) error {
-	var first []string
-	count := 0
-	err := r.eachFailure(ctx, func(rec *kgo.Record) {
-		if len(rec.Value) == 0 { // see flow.Failures
-			return
-		}
-		if count++; count <= maxListed {
-			first = append(first, string(rec.Value))
-		}
-	})
-	if count > 0 {
-		r.job.Log.Warn("records have failed in the backfill, so its results lack them; to include them, fix the cause, raise the "+
-			"backfill's revision, and deploy again. The backfill writes no dead letter if the failing operator also feeds a store "+
-			"or sink of the deployed release", "records", count, "first", first)
-	}
-	return err
 }
 
 // Discard deletes the topics and the group of a side run that is not running.

@@ -12,7 +12,7 @@ import (
 
 // CheckInFlight refuses a backfill if the application is stopped with records in flight. The side run could never reach its position.
 func CheckInFlight(ctx context.Context, job *command.Job, k *topics.Manager, c *releasecheck.Comparison) error {
-	if c.Verdict != releasecheck.NeedsBackfill {
+	if c.Verdict != releasecheck.NeedsBackfill || !c.BackfillDrains() {
 		return nil
 	}
 	if running, err := k.HasMembers(ctx); err != nil || running {

@@ -170,6 +170,14 @@ func (d *deployment) execute(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { d.closeScratch(err) }()
+	if err := d.replaceState(ctx); err != nil {
+		return err
+	}
+	return d.correctStaleSinks(ctx)
+}
+
+// replaceState performs steps 2 to 4, or completes the restore of an interrupted attempt.
+func (d *deployment) replaceState(ctx context.Context) error {
 	switch {
 	case d.opts.ReplayOutputs:
 		return d.restoreBackup(ctx)
@@ -241,7 +249,7 @@ func (d *deployment) mustRewrite() bool {
 
 // mustDrain reports whether records in flight would be counted twice, misplaced, misread, or missed by a store or sink that stays.
 func (d *deployment) mustDrain() bool {
-	return d.comparison.Backfill != nil || slices.ContainsFunc(d.comparison.Changes, func(c releasecheck.Change) bool {
+	return d.comparison.BackfillDrains() || slices.ContainsFunc(d.comparison.Changes, func(c releasecheck.Change) bool {
 		return c.Action == releasecheck.Rekeyed || c.MustDrain ||
 			c.Role == inventory.Repartition && c.Topic == "" && d.deployed.FeedsAnyOf(c.Stored, d.comparison.Next.Outline)
 	})

@@ -23,11 +23,9 @@ func refusef(format string, args ...any) error {
 // With the setting deploy, every instance calls it at every start, also one of an older release that restarts during a rollout. Such an
 // instance has nothing to do here: it runs or waits, as the inventory tells it.
 func (d *deployment) plan(ctx context.Context) (needed bool, err error) {
-	inv, err := d.topics.ReadInventory(ctx)
+	inv, err := d.readInventory(ctx)
 	if err != nil {
 		return false, err
-	} else if inv != nil {
-		d.control, d.deployed = inv.Control, inv.Outline
 	}
 	c, release := d.control, d.job.Release
 	if err := d.findUndone(); err != nil {
@@ -51,6 +49,14 @@ func (d *deployment) plan(ctx context.Context) (needed bool, err error) {
 		), c.Deploying.ID)}
 	}
 	return d.compare(ctx)
+}
+
+func (d *deployment) readInventory(ctx context.Context) (*inventory.Inventory, error) {
+	inv, err := d.topics.ReadInventory(ctx)
+	if err == nil && inv != nil {
+		d.control, d.deployed = inv.Control, inv.Outline
+	}
+	return inv, err
 }
 
 // isKnown reports whether the release has been deployed or started before.

@@ -125,8 +125,9 @@ func (d *deployment) cut(ctx context.Context) (*savepoint.Savepoint, error) {
 		entry.Revision = revision
 		cut.Manifest.Inventory.Topics[topic] = entry
 	}
-	for topic, revision := range d.undoneCorrections() {
-		cut.Manifest.Inventory.Outline.Sinks[topic] = revision
+	for _, sink := range d.undoneCorrections() {
+		inv, key := cut.Manifest.Inventory, inventory.SinkKey(sink)
+		inv.Outline.Sinks[key], inv.StaleSinks = sink.Backfill.Revision, append(inv.StaleSinks, key)
 	}
 	for _, topic := range replaced {
 		cut.Manifest.Remove(topic)

@@ -2,9 +2,13 @@ package deploy
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/changeplan"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
@@ -17,7 +21,7 @@ func (d *deployment) findUndone() error {
 		return nil
 	case last != nil && last.ID == id:
 		d.undone = last
-	case pending != nil && c.Restoring != nil && (pending.ID == id || pending.Undoes == id):
+	case pending != nil && (c.Restoring != nil || len(c.StaleSinks) > 0) && (pending.ID == id || pending.Undoes == id):
 		d.undone = &inventory.Deployment{ID: id, Backup: pending.Backup, Previous: c.Started}
 		if pending.Undoes == id {
 			d.undone.Previous = slices.Concat(c.Started, pending.Resumes)
@@ -71,15 +75,60 @@ func (d *deployment) undoneRevisions() map[string]int {
 	return lower
 }
 
-// undoneCorrections is undoneRevisions for sinks, by topic.
-func (d *deployment) undoneCorrections() map[string]int {
-	lower := map[string]int{}
-	for _, n := range d.topics.Plan.Nodes {
-		if d.undone != nil && d.deployed != nil && d.topics.Plan.CanCorrect(n) && d.deployed.Sinks[n.Topic] > n.Backfill.Revision {
-			lower[n.Topic] = n.Backfill.Revision
-		}
+// undoneCorrections returns the sinks that have the rows of a backfill which a rollback undoes. The older release may map or filter the
+// same table in another way.
+func (d *deployment) undoneCorrections() []*graph.Node {
+	if d.undone == nil {
+		return nil
 	}
-	return lower
+	plan, stores := d.topics.Plan, d.undoneRevisions()
+	isUndone := func(n *graph.Node) bool {
+		_, ok := stores[plan.ChangelogTopic(n)]
+		return ok && n.Kind == graph.Stateful
+	}
+	return slices.DeleteFunc(plan.CopiesOfTables(), func(sink *graph.Node) bool {
+		revision, isDeployed := d.deployed.Sink(inventory.SinkKey(sink))
+		return !isDeployed || revision <= sink.Backfill.Revision && !slices.ContainsFunc(plan.Upstream(sink), isUndone)
+	})
+}
+
+// correctStaleSinks follows a restore, which completes the deployment only if it leaves no stale sinks.
+func (d *deployment) correctStaleSinks(ctx context.Context) error {
+	rest := &deployment{job: d.job, opts: d.opts, topics: d.topics, lease: d.lease, dir: d.dir}
+	err := d.retry(ctx, func() error { _, err := rest.readInventory(ctx); return err })
+	if err != nil || !rest.control.IsHeldBy(d.lease.current().Holder) {
+		return err
+	}
+	if err := rest.backfillStopped(ctx); err != nil {
+		return fmt.Errorf("the state is rolled back, but these sinks keep the rows of the undone backfill: %s: %w%s",
+			strings.Join(rest.control.StaleSinks, ", "), err, remedy.List("remove the cause, and roll back again",
+				"to leave a sink as it is, roll back again with its name in the setting drop-state"))
+	}
+	return nil
+}
+
+// backfillStopped runs the backfill that is due, for an application that the deployment has already stopped and saved.
+func (d *deployment) backfillStopped(ctx context.Context) (err error) {
+	if d.topics, err = changeplan.Connect(ctx, &d.job); err != nil { // the restore has replaced topics
+		return err
+	}
+	defer d.topics.Client.Close()
+	if err := d.retry(ctx, func() (err error) { d.comparison, err = d.topics.Compare(ctx); return err }); err != nil {
+		return err
+	}
+	if err := d.comparison.Err(); err != nil {
+		return err
+	} else if d.comparison.Backfill == nil {
+		return d.lease.complete(ctx)
+	}
+	if err := d.startSideRun(ctx); err != nil {
+		return err
+	}
+	handover, err := d.writeHandover(ctx, d.opts.Dest)
+	if d.side.Stop(); err != nil {
+		return err
+	}
+	return d.restoreHandover(ctx, handover.Location)
 }
 
 func (d *deployment) replayOptions() restore.Options {

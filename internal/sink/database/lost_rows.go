@@ -3,14 +3,12 @@ package database
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/dataflow/graph"
-	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
@@ -44,7 +42,15 @@ func (w *lossWatch) run(ctx context.Context) {
 
 func (w *lossWatch) report(loss tablehooks.Loss) {
 	w.isLost.Store(loss == tablehooks.LostRows)
-	LogLoss(w.cfg.Log, w.sink, loss, w.cfg.Outline)
+	log := w.cfg.Log.With("table", w.sink.Name, "remedy", w.cfg.Outline.RefillRemedy(w.sink).In(remedy.SQL))
+	switch loss {
+	case tablehooks.LostRows:
+		log.Error("the table of a view has lost its rows in the database, as by DROP TABLE or TRUNCATE; the job writes only rows that " +
+			"change, so the others stay missing until you apply the remedy in this log entry")
+	case tablehooks.MayHaveLostRows:
+		log.Warn("the table of a view is empty although the job has run before; if that database table should have rows, apply the " +
+			"remedy in this log entry")
+	}
 }
 
 // err is safe for concurrent use.
@@ -66,21 +72,4 @@ func findLoss(ctx context.Context, plan *graph.Plan, sink *graph.Node) (tablehoo
 	ctx, cancel := context.WithTimeout(ctx, lossInterval)
 	defer cancel()
 	return sink.Database.Losses.FindLoss(ctx, plan.ChangelogTopic(sink))
-}
-
-// LogLoss logs a loss with its remedy, unless it is NoLoss. outline may be nil.
-func LogLoss(log *slog.Logger, sink *graph.Node, loss tablehooks.Loss, outline *inventory.Outline) {
-	log = log.With("table", sink.Name, "remedy", outline.RefillRemedy(sink).In(remedy.SQL))
-	switch loss {
-	case tablehooks.LostRows:
-		log.Error("the table of a view has lost its rows in the database, as by DROP TABLE or TRUNCATE; the job writes only rows that " +
-			"change, so the others stay missing until you apply the remedy in this log entry")
-	case tablehooks.MayHaveLostRows:
-		log.Warn("the table of a view is empty although the job has run before; if that database table should have rows, apply the " +
-			"remedy in this log entry")
-	case tablehooks.KeepsCorrection:
-		log.Warn("the table of a view keeps the rows that a backfill has written, although the job has returned to an earlier state, so " +
-			"the database may differ from the job's results; unless that backfill had the same SQL query as the view has now, apply the " +
-			"remedy in this log entry")
-	}
 }

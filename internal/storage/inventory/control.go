@@ -17,6 +17,9 @@ type Control struct {
 	Restored *Restore `json:"restored,omitempty"`
 	// History tells which dead letters the restores and backfills have made obsolete.
 	History flow.History `json:"history,omitempty"`
+	// StaleSinks lists, by SinkKey, the sinks that keep the rows of a backfill which a restore or a rollback has undone. No release starts
+	// before a deployment has corrected them.
+	StaleSinks []string `json:"stale_sinks,omitempty"`
 	// Identities tells a restore how the last release derives its idempotency keys and command IDs; see graph.Plan.IdentityPaths.
 	// It is nil if that is unknown.
 	Identities map[string][]string `json:"identities,omitempty"`

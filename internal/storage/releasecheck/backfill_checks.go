@@ -85,11 +85,17 @@ func (c *comparer) pendingBackfills() (pending []*graph.Node, existing map[int]b
 	for _, n := range c.plan.Nodes {
 		revision, ok := c.deployed(n)
 		existing[n.ID] = ok
-		if n.Backfill.Revision > revision {
+		if n.Backfill.Revision > revision || c.isStale(n) {
 			pending = append(pending, n)
 		}
 	}
 	return pending, existing
+}
+
+// isStale reports whether n is one of the stale sinks, and the release does not accept that.
+func (c *comparer) isStale(n *graph.Node) bool {
+	return n.IsSink() && !c.facts.Savepoint && slices.Contains(c.stored.StaleSinks, inventory.SinkKey(n)) &&
+		!slices.Contains(c.drops, n.Declared())
 }
 
 // selectBackfill sets c.Backfill if a declared backfill has yet to run. None has to for an application that has never run.
@@ -109,7 +115,11 @@ func (c *comparer) selectBackfill() {
 	c.Backfill.Skipped = c.skippedWindows()
 	c.Variants = append(c.Variants, Variant{Plan: c.plan.WithoutBackfills, advice: NoBackfillRemedy})
 	for _, n := range pending {
-		c.Backfills = append(c.Backfills, fmt.Sprintf("%s has yet to be filled for revision %d", c.SubjectOf(n), n.Backfill.Revision))
+		reason := fmt.Sprintf("has yet to be filled for revision %d", n.Backfill.Revision)
+		if c.isStale(n) {
+			reason = "keeps the rows of a backfill that a restore or a rollback has undone, and has yet to be corrected"
+		}
+		c.Backfills = append(c.Backfills, c.SubjectOf(n)+" "+reason)
 		c.checkDeclaredSinks(n)
 		if first := pending[0].Backfill; !n.Backfill.Since.Equal(first.Since) {
 			c.refuseBackfill("the calls at %s and %s have different %s", first.Where, n.Backfill.Where, remedy.SinceTimes.In(c.language)).

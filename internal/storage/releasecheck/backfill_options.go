@@ -57,7 +57,8 @@ func (c *comparer) checkReplayable(n *graph.Node) {
 	}
 }
 
-var pastToNewSink = remedy.NewSink.With("the past to a new sink")
+// PastToNewSink is the alternative to a correction.
+var PastToNewSink = remedy.NewSink.With("the past to a new sink")
 
 const correctable = "it corrects only a sink that receives all Updates of a table without windows, with the table's keys and a built-in " +
 	"partitioner"
@@ -70,26 +71,26 @@ func (c *comparer) checkDeclaredSinks(declared *graph.Node) {
 	case s.ReplacesRows(declared):
 	case isExistingSink && !s.Corrects(declared):
 		c.refuseBackfill("the deployed release already writes %s, which would receive its results twice",
-			c.SubjectOf(declared)).Advise(pastToNewSink, remedy.Otherf("remove the call at %s", call.Where))
+			c.SubjectOf(declared)).Advise(PastToNewSink, remedy.Otherf("remove the call at %s", call.Where))
 	case call.CorrectSinks && declared.Signature == "" && len(s.Corrected()) == 0 && len(unfilled) > 0: // generated code always asks
 		c.refuseBackfill("CorrectSinks cannot correct %s: %s", c.SubjectOf(unfilled[0]), correctable).
-			Advise(remedy.Sequence.With(remedy.Otherf("remove CorrectSinks at %s", call.Where), pastToNewSink))
+			Advise(remedy.Sequence.With(remedy.Otherf("remove CorrectSinks at %s", call.Where), PastToNewSink))
 	}
 }
 
-// checkStaleRows refuses to fill a table if an existing sink of its rows cannot be corrected. compareTableSinks judges those of SQL.
+// checkStaleRows refuses to fill a table if an existing sink of its rows cannot be corrected. compareTableSinks judges those of SQL, and
+// package backfill the topics that hold rows only because they are compacted.
 func (c *comparer) checkStaleRows() {
-	s := c.Backfill
-	isFilled := func(table *graph.Node) bool { return s.Filled[table.ID] }
 	for _, sink := range c.plan.Nodes {
-		if !sink.ReceivesRows() || remedy.IsSQL(sink.Where) || s.Filled[sink.ID] || !slices.ContainsFunc(sink.InputStores(), isFilled) {
+		holdsRows := sink.ReceivesRows() || sink.Kind == graph.Database && sink.Database.Upserts
+		if !holdsRows || remedy.IsSQL(sink.Where) || !c.Backfill.KeepsOldUpdates(sink) {
 			continue
 		}
 		obstacle := "it is a database sink, has a custom partitioner, or shares its topic with other records of the job"
 		if writer := c.plan.OtherWriter(sink.Topic); writer != nil && sink.Kind == graph.Sink {
 			obstacle = fmt.Sprintf("the %s at %s may write to any key of its topic", writer.Op, writer.Where)
 		}
-		c.refuseBackfill("%s would keep the old rows, and cannot be corrected, because %s", c.SubjectOf(sink), obstacle).Advise(pastToNewSink)
+		c.refuseBackfill("%s would keep the old rows, and cannot be corrected, because %s", c.SubjectOf(sink), obstacle).Advise(PastToNewSink)
 	}
 }
 
@@ -99,6 +100,6 @@ func (c *comparer) checkOtherWriters(sink *graph.Node) {
 		c.refuseBackfill("the %s at %s may also write records or dead letters to topic %s, and a correction would delete their keys: "+
 			"CorrectSinks deletes the keys that the backfill does not compute",
 			writer.Op, writer.Where, sink.Topic).
-			Advise(pastToNewSink, remedy.Otherf("make that operator name its topics, with To or DeadLetter, and not this one"))
+			Advise(PastToNewSink, remedy.Otherf("make that operator name its topics, with To or DeadLetter, and not this one"))
 	}
 }

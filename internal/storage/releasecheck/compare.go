@@ -43,7 +43,7 @@ func Compare(p *graph.Plan, tasks []int32, stored *inventory.Inventory, f Facts)
 	c.checkOffers()
 	if !f.Savepoint {
 		c.Next.Edits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.stored.Edits, p.EditTopics()))))
-		c.Next.Aliases = inventory.AliasesOf(p)
+		c.Next.Aliases, c.Next.StaleSinks = inventory.AliasesOf(p), nil
 		c.Next.ReleaseReservations()
 		c.checkRestoreMark()
 		c.compareStructure(p)
@@ -251,6 +251,7 @@ func (c *comparer) compareOrphans() {
 	used := slices.Clone(c.Changes)
 	addsTopic := slices.ContainsFunc(used, func(u Change) bool { return u.Action == StartsEmpty })
 	addsStore := slices.ContainsFunc(used, func(u Change) bool { return u.Role == inventory.Changelog && u.Action == StartsEmpty })
+	addsDatabase := slices.ContainsFunc(used, func(u Change) bool { return u.Role == inventory.DatabaseLog && u.Action == StartsEmpty })
 	for _, name := range c.stored.Names() {
 		if slices.ContainsFunc(used, func(u Change) bool {
 			return strings.TrimPrefix(u.Topic, c.app) == strings.TrimPrefix(name, c.facts.App)
@@ -269,6 +270,9 @@ func (c *comparer) compareOrphans() {
 			change.Action = Dropped
 		case c.facts.Empty[name]:
 			change.note("empty")
+		case t.Role == inventory.DatabaseLog && addsDatabase && change.statement == nil && t.Unused == nil && !c.facts.Savepoint:
+			change.refuse("%s is not in the topology, but its log %s may have records that the database lacks", change.subject(), name).
+				Advise(remedy.Rename.With(change.Name).For("if it was renamed"), dropRemedy(change.Name, "").For("to give them up"))
 		case t.Role != inventory.Changelog:
 			c.compareUnprocessed(&change, t, addsTopic)
 		case c.facts.Savepoint:
@@ -301,7 +305,7 @@ func (c *comparer) compareUnprocessed(orphan *Change, stored inventory.Topic, ad
 			Advise(drainedSavepointRemedy, remedy.Otherf("add --drop %s", orphan.Name))
 	case abandonedEarlier || stored.Role != inventory.Repartition || !c.stored.Outline.FeedsAnyOf(orphan.Stored, c.Next.Outline):
 		orphan.note("records that are still unprocessed are skipped")
-	case unprocessed && c.Backfill == nil:
+	case unprocessed && !c.BackfillDrains():
 		orphan.refuse("%s is not in the topology, but its topic %s has unprocessed records, which would be lost",
 			orphan.subject(), orphan.Stored).
 			Advise(drainRemedy, renameRemedy(orphan.Name, "new-name"), dropRemedy(orphan.Name, "").For("to give them up"))

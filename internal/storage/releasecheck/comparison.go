@@ -202,6 +202,9 @@ func (c *Comparison) Restored(p *graph.Plan, ids map[string]string) *inventory.I
 	return inv
 }
 
+// BackfillDrains reports whether there is a backfill for which no record may be in flight.
+func (c *Comparison) BackfillDrains() bool { return c.Backfill != nil && !c.Backfill.OnlyCorrects() }
+
 // Err returns a *RefusedError if the verdict is Refused.
 func (c *Comparison) Err() error { return c.refusal(c.Refusals) }
 

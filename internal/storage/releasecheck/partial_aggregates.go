@@ -61,7 +61,7 @@ func (c *comparer) requireDrained(topic *Change, store string) {
 	const problem = "%s has unprocessed records, and this version cannot merge the partial aggregates of %s among them"
 	owner := &Change{Name: store, statement: c.statements.byPart[store]}
 	switch {
-	case !c.facts.Unprocessed[topic.Stored] || c.Backfill != nil:
+	case !c.facts.Unprocessed[topic.Stored] || c.BackfillDrains():
 		topic.note("must be drained")
 	case c.facts.Savepoint:
 		topic.refuse(problem, topic.subject(), owner.subject()).Advise(drainedSavepointRemedy)

@@ -18,7 +18,7 @@ func (all *statements) isSerial(n *graph.Node) bool {
 func (c *comparer) drainSerialTable(topic *Change) {
 	c.excludeDeployed(topic, "%s has other columns", topic.subject())
 	topic.MustDrain = true
-	if c.facts.Unprocessed[topic.Stored] && c.Backfill == nil {
+	if c.facts.Unprocessed[topic.Stored] && !c.BackfillDrains() {
 		topic.refuse("%s has unprocessed rows with other columns", topic.subject())
 	} else {
 		topic.note("must be drained")

@@ -76,10 +76,6 @@ func (s *sink) FindLoss(ctx context.Context, log string) (tablehooks.Loss, error
 	return s.opened().FindLoss(ctx, log)
 }
 
-func (s *sink) NoteRestore(ctx context.Context, log, savepoint string) (bool, error) {
-	return s.opened().NoteRestore(ctx, log, savepoint)
-}
-
 func (s *sink) Claim(ctx context.Context, log stream.Log) (stream.Claim, error) {
 	table, err := s.open()
 	if err != nil {

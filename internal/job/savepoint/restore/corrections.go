@@ -3,14 +3,37 @@ package restore
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/sink/database"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 )
+
+// staleSinks returns the value of inventory.Control.StaleSinks after the restore. The replay writes only the rows that change, so a sink
+// would keep what a backfill has written since the savepoint.
+func (r *restore) staleSinks() (keys []string) {
+	if r.manifest.Handover != nil {
+		return r.manifest.Inventory.StaleSinks
+	}
+	now := r.target.control
+	undone := slices.DeleteFunc(slices.Clone(now.History), func(e flow.Epoch) bool {
+		return slices.ContainsFunc(r.manifest.Inventory.History, func(kept flow.Epoch) bool { return kept.ID == e.ID })
+	})
+	wasInterrupted := now.Restoring != nil && now.SideRun != nil // the history lacks such a backfill, which may have written any sink
+	for _, sink := range r.plan.CopiesOfTables() {
+		key := inventory.SinkKey(sink)
+		if wasInterrupted || slices.ContainsFunc(undone, sink.WasFilledIn) || slices.Contains(now.StaleSinks, key) {
+			keys = appendOnce(keys, key)
+		}
+	}
+	return keys
+}
 
 // writeCorrections writes the upserts and tombstones with which a backfill corrects existing sinks. A repeated restore writes them again,
 // which changes no row, because no instance has run in between.

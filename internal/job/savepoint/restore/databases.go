@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/remedy"
-	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/sink/database"
@@ -134,26 +133,6 @@ func (r *restore) settleDatabases(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := r.noteUndoneCorrection(ctx, l.node); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// noteUndoneCorrection reports a table whose rows a backfill has replaced since the savepoint. The replay writes only those that change.
-func (r *restore) noteUndoneCorrection(ctx context.Context, sink *graph.Node) error {
-	if r.manifest.Handover != nil || !sink.HoldsTable() || sink.Database.Losses == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	keeps, err := sink.Database.Losses.NoteRestore(ctx, r.plan.ChangelogTopic(sink), r.manifest.ID)
-	if err != nil {
-		return fmt.Errorf("cannot record the restore in the database of sink %s: %w", sink.Name, err)
-	}
-	if keeps {
-		database.LogLoss(r.job.Log, sink, tablehooks.KeepsCorrection, r.manifest.Inventory.Outline)
 	}
 	return nil
 }

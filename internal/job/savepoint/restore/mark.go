@@ -190,13 +190,15 @@ func (r *restore) commit(ctx context.Context) error {
 		done.Created = slices.Sorted(maps.Values(ids))
 		restored.Control = inventory.Control{Generation: inv.Generation, Restored: &done, History: r.history(inv.History)}
 		restored.Identities = r.plan.IdentityPaths()
-		restored.FilledDatabases = inv.FilledDatabases
+		restored.FilledDatabases, restored.StaleSinks = inv.FilledDatabases, r.staleSinks()
 		if r.opts.Holder != "" {
 			if !inv.IsHeldBy(r.opts.Holder) {
 				return errLeaseLost
 			}
 			restored.Releases = inv.Releases
-			restored.Complete()
+			if len(restored.StaleSinks) == 0 { // otherwise the deployment goes on to correct them
+				restored.Complete()
+			}
 			restored.SideRun = nil // step 5 has deleted its topics
 		}
 		*inv = *restored

@@ -80,6 +80,10 @@ func (r *restore) noteLimits() {
 			"Redrives of the earlier ones are dropped, and those to repartition topics since the savepoint are undone. " +
 			"Their dead letters are reopened, unless retention or a purge has deleted them.")
 	}
+	if stale := r.staleSinks(); len(stale) > 0 {
+		r.report.note(`A backfill has corrected these sinks since the savepoint: %s. The application does not start until "streamrun deploy" `+
+			"has made them equal to the restored tables.", strings.Join(stale, ", "))
+	}
 	if r.isFork() && r.redrivesInternally() {
 		r.report.note("The fork never receives the dead letters of repartition topics that were open at the savepoint. If there " +
 			"are any, redrive them, and take a new savepoint.")

@@ -158,8 +158,12 @@ func (r *restore) execute(ctx context.Context) error {
 			return r.explainInterruption(ctx, err)
 		}
 	}
-	fmt.Fprintf(r.job.Out, "\nRestored savepoint %s to application %s in %v. Start the application.\n",
-		r.manifest.ID, r.plan.App, time.Since(began).Round(10*time.Millisecond))
+	next := "Start the application."
+	if len(r.staleSinks()) > 0 {
+		next = "Deploy the application, which corrects its sinks."
+	}
+	fmt.Fprintf(r.job.Out, "\nRestored savepoint %s to application %s in %v. %s\n",
+		r.manifest.ID, r.plan.App, time.Since(began).Round(10*time.Millisecond), next)
 	if r.mark.Backup != "" {
 		fmt.Fprintf(r.job.Out, "The replaced state is in savepoint %s\n", r.mark.Backup)
 	}

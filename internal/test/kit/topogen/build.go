@@ -138,7 +138,9 @@ func (a App) declare() *stream.Topology {
 		case batch.KindGlobal:
 			b.globals[i] = b.top.GlobalTable(topic(Topic(i)), stream.OnError(stream.Skip()))
 		case batch.KindTable:
-			if b.tables[i] = b.table(n); a.Sinks[i] != "" {
+			if b.tables[i] = b.table(n); a.Sinks[i] == scratchTopic { // no backfill could correct a copy of the table in that shared topic
+				b.tables[i].Updates().Filter(func(int64) bool { return true }).To(topic(scratchTopic))
+			} else if a.Sinks[i] != "" {
 				b.tables[i].Updates().To(topic(a.Sinks[i]))
 			}
 		default:

@@ -79,15 +79,28 @@ func (r release) rebuilt() release {
 // restoreAndStart stops the job, restores a savepoint of its state, and starts it again.
 func (w *world) restoreAndStart(r release, o restore.Options, beforeRestore ...func()) {
 	w.t.Helper()
-	w.stopAndLeave()
-	saved, err := take.Take(w.t.Context(), w.job(r), take.Options{Dest: w.dest, Dir: w.t.TempDir()})
-	require.NoError(w.t, err)
+	saved := w.save(r)
 	for _, step := range beforeRestore {
 		step()
 	}
-	o.Savepoint, o.Execute, o.Backup = saved.Location, true, w.dest
-	require.NoError(w.t, restore.Run(w.t.Context(), w.job(r), o))
+	w.restore(r, saved, o)
 	w.start(r)
+}
+
+// save stops the job, and returns the location of its savepoint.
+func (w *world) save(r release) string {
+	w.t.Helper()
+	w.stopAndLeave()
+	saved, err := take.Take(w.t.Context(), w.job(r), take.Options{Dest: w.dest, Dir: w.t.TempDir()})
+	require.NoError(w.t, err)
+	return saved.Location
+}
+
+func (w *world) restore(r release, location string, o restore.Options) {
+	w.t.Helper()
+	w.stopAndLeave()
+	o.Savepoint, o.Execute, o.Backup = location, true, w.dest
+	require.NoError(w.t, restore.Run(w.t.Context(), w.job(r), o))
 }
 
 // stopAndLeave stops the job, and lets its session time out.

@@ -81,8 +81,6 @@ func TestSharedSinkLosesTheKeysOfARolledBackRelease(t *testing.T) {
 		w.send("in", 1, "cy=3")
 		w.hasRows("out", "ann=10", "bob=2", "cy=3", "zoe=7")
 		w.deployWith(paymentsFrom(10), deploy.Options{Rollback: id, ReplayOutputs: true})
-		w.settle()
-		w.deploy(paymentsFrom(10).backfill("balances", 2))
 		w.hasRows("out", "ann=10", "zoe=7")
 	})
 }

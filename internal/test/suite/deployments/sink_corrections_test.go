@@ -2,7 +2,6 @@ package deployments
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -96,8 +95,7 @@ func TestChangedFilterOfATableIsCorrected(t *testing.T) {
 		w.hasRows("out", rows[38:]...)
 
 		id = w.deployWith(accountsFrom(0), deploy.Options{Rollback: id})
-		w.send("in", 1, "k0=1")
-		w.hasRows("out", append(slices.Clone(rows[38:]), "k0=1")...)
+		w.hasRows("out", rows...)
 		w.deployWith(next, deploy.Options{Rollback: id})
 		w.hasRows("out", rows[38:]...)
 

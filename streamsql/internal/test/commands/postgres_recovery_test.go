@@ -166,11 +166,7 @@ func TestPrintedBackfillRefillsATableAfterADropAndARollback(t *testing.T) {
 	id := regexp.MustCompile(`--rollback (\S+)`).FindStringSubmatch(f.deploy())[1]
 	f.await(f.job, "TABLE titles", archiveQuery+" WHERE id > 2")
 	f.text = previous
-	output := f.deploy("--rollback", id, "--replay-outputs", "--replay-into", "shop.public.titles")
-	call := f.logged("keeps the rows that a backfill has written.*" + refillCall)
-	require.Contains(t, output, call)
-	f.text += call
-	f.deploy()
+	f.deploy("--rollback", id, "--replay-outputs", "--replay-into", "shop.public.titles")
 	f.await(f.job, "TABLE titles", archiveQuery)
 }
 
