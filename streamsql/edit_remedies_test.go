@@ -94,22 +94,57 @@ func TestOtherWindowsNeedANewTopic(t *testing.T) {
 	require.Equal(t, releasecheck.NeedsBackfill, verdict)
 }
 
-func TestPlanWarnsOfMixedRows(t *testing.T) {
-	for columns, want := range map[string]string{
-		"sold, total": "", "total, sold AS n": "names", "total, sold + 1 AS sold": "expressions", "total, sold::text": "expressions and types",
-	} {
-		stored, release := inventoryOf(t, deployed), strings.Replace(deployed, "total, sold FROM", columns+" FROM", 1)
+func TestOtherColumnsNeedABackfill(t *testing.T) {
+	stored := inventoryOf(t, deployed)
+	verdict, _ := compare(t, stored, strings.Replace(deployed, "total, sold FROM", "sold, total FROM", 1))
+	require.Equal(t, releasecheck.Rolling, verdict)
+	for _, columns := range []string{"total, sold AS n", "total, sold + 1 AS sold", "total, sold::text"} {
+		release := strings.Replace(deployed, "total, sold FROM", columns+" FROM", 1)
 		verdict, text := compare(t, stored, release)
-		require.Equal(t, releasecheck.Rolling, verdict)
-		if want != "" {
-			require.Contains(t, position.ReplaceAllString(text, ""), "the columns of view v have other "+want+",")
-			verdict, text = compare(t, stored, release+printedCalls.FindString(text))
-			require.Equal(t, releasecheck.NeedsBackfill, verdict)
-		}
-		require.NotContains(t, text, "will mix")
-		stored.Statements = nil
-		_, text = compare(t, stored, release)
-		require.NotContains(t, text, "will mix")
+		require.Equal(t, releasecheck.Refused, verdict)
+		verdict, _ = compare(t, stored, release+printedCalls.FindString(text))
+		require.Equal(t, releasecheck.NeedsBackfill, verdict)
+	}
+}
+
+func TestDigestsOfAnotherVersionRefuseNoUnchangedFile(t *testing.T) {
+	stored := inventoryOf(t, deployed)
+	for name, definition := range stored.Statements {
+		definition.Filters, definition.Columns = "other", map[string]string{"names": "other"}
+		stored.Statements[name] = definition
+	}
+	verdict, text := compare(t, stored, deployed)
+	require.Equal(t, releasecheck.Rolling, verdict, text)
+}
+
+func TestOtherColumnsOfClosedWindowsNeedANewTopic(t *testing.T) {
+	const query = view + `SELECT window_start, count(*) AS n FROM tumble(events, ts, INTERVAL '1 hour') GROUP BY 1;`
+	stored, release := inventoryOf(t, query), strings.Replace(query, "AS n", "AS total", 1)
+	_, refusal := compare(t, stored, release)
+	require.Contains(t, refusal, "give the view a new topic")
+	verdict, text := compare(t, stored, strings.Replace(release, "'out'", "'new'", 1))
+	require.Equal(t, releasecheck.Rolling, verdict, text)
+	_, text = compare(t, stored, release+`CALL backfill('v', 1, '2026-03-01')`)
+	require.NotContains(t, text, "new topic")
+}
+
+func TestNewTopicOfAViewNeedsItsRows(t *testing.T) {
+	stored, release := inventoryOf(t, deployed), strings.Replace(deployed, "'out'", "'new'", 1)
+	verdict, refusal := compare(t, stored, release)
+	require.Equal(t, releasecheck.Refused, verdict)
+	verdict, text := compare(t, stored, release+printedCalls.FindString(refusal))
+	require.Equal(t, releasecheck.NeedsBackfill, verdict, text)
+}
+
+func TestNewViewMayBeginNow(t *testing.T) {
+	const added = deployed + `CREATE MATERIALIZED VIEW a AS SELECT sum(s.n) FROM sales s `
+	for release, want := range map[string]releasecheck.Verdict{
+		added + `;`: releasecheck.Refused,
+		added + `; CALL backfill('a', 1, '2026-03-01')`:                   releasecheck.NeedsBackfill,
+		added + `JOIN rates FOR SYSTEM_TIME AS OF proctime() r USING (k)`: releasecheck.StopFirst,
+	} {
+		verdict, text := compare(t, inventoryOf(t, deployed), release)
+		require.Equal(t, want, verdict, text)
 	}
 }
 

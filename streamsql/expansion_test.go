@@ -241,7 +241,9 @@ func TestOtherPartOfAReducedDocumentNeedsABackfill(t *testing.T) {
 	const deployed = documents + view + `SELECT id, i, doc->>'shop' AS x` + orderLines + `;`
 	for _, expression := range []string{`doc->>'city'`, `doc`} {
 		release := strings.Replace(deployed, `doc->>'shop'`, expression, 1)
-		verdict, _ := compare(t, inventoryOfTopology(t, withoutReductions(t, deployed)), release)
+		whole := inventoryOfTopology(t, withoutReductions(t, deployed))
+		whole.Statements = nil // leaves only the question whether the stored documents suffice
+		verdict, _ := compare(t, whole, release)
 		require.Equal(t, releasecheck.Rolling, verdict, "whole documents have every part")
 		verdict, refusal := compare(t, inventoryOf(t, deployed), release)
 		require.Equal(t, releasecheck.Refused, verdict)

@@ -28,12 +28,14 @@ var ordinaryEdits = [3][]string{
 type editedFile struct {
 	names    [3]string
 	versions [3]int
+	moves    int               // of the windows to a new topic
 	calls    map[string]string // by function and view
 }
 
 func (f editedFile) String() (text string) {
 	for i, name := range f.names {
-		text += fmt.Sprintf("CREATE MATERIALIZED VIEW %s WITH (topic = 'out%d') AS %s;\n", name, i, ordinaryEdits[i][f.versions[i]])
+		topic := [3]int{3 + f.moves, 1, 2}[i]
+		text += fmt.Sprintf("CREATE MATERIALIZED VIEW %s WITH (topic = 'out%d') AS %s;\n", name, topic, ordinaryEdits[i][f.versions[i]])
 	}
 	for _, call := range f.calls {
 		text += call
@@ -64,6 +66,9 @@ func TestRemediesOfOrdinaryEditsInAnyOrder(t *testing.T) {
 			refusal := next.compare(t, stored)
 			require.Equal(t, releasecheck.Refused, refusal.Verdict, "%v\n%v", running, next)
 			require.NotRegexp(t, internalName, refusal.Err().Error())
+			if last := len(refusal.Refusals) - 1; refusal.Refusals[last].Remedies[0].Kind == remedy.NewViewSink {
+				next.moves, refusal.Refusals = next.moves+1, refusal.Refusals[:last]
+			}
 			choices := refusal.Refusals[len(refusal.Refusals)-1].Remedies
 			chosen := choices[rng.IntN(len(choices))]
 			switch chosen.Kind {

@@ -108,6 +108,7 @@ var (
 		"start the deployed file, without any new CALL backfill, and deploy this release while that runs; if a row stops the " +
 			"deployed file, change nothing in it except to give the view that fails the option on_error = 'skip' or dead_letters = 'topic'",
 	}
+	NewViewSink  = both("give the view a new topic or table")
 	EmptyTopic   = both("write to an empty topic instead of %s")
 	NewSink      = both("write %s") // what and where
 	ClearSink    = both("delete its records")

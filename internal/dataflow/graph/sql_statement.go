@@ -24,8 +24,8 @@ type Statement struct {
 	CapturedTopic string // the topic of a table that the job captures from a database
 }
 
-// A Definition is what the inventory records of a statement. It selects the words of messages, and the statements whose use of
-// captured columns must be exact. Signatures decide whether state can continue.
+// A Definition is what the inventory records of a statement. Signatures decide whether state can continue, and this whether its
+// rows still equal the query. It also selects the words of messages, and the statements whose use of captured columns must be exact.
 type Definition struct {
 	Kind string `json:"kind"` // table or view
 	// Serial repeats the end of the signatures, which the inventory cuts off if they are long.
@@ -34,6 +34,8 @@ type Definition struct {
 	Clauses map[string]string `json:"clauses,omitempty"`
 	// Columns holds digests of the "names", "types" and "expressions" of the columns of an updating view.
 	Columns map[string]string `json:"columns,omitempty"`
+	// Filters is a digest of the filters upstream of its updating results, or "" if that is unknown.
+	Filters string `json:"filters,omitempty"`
 }
 
 // OptionClause begins the keys in Definition.Clauses that stand for an option. Its name follows.

@@ -9,13 +9,15 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
-// compareTableSinks judges the database tables of SQL views.
+// compareTableSinks judges the database tables of SQL views, and the topics that hold their rows.
 func (c *comparer) compareTableSinks() {
 	if c.stored.Outline == nil || c.facts.Savepoint {
 		return
 	}
 	for _, n := range c.plan.Nodes {
 		switch s := c.Backfill; {
+		case n.Kind == graph.Sink && remedy.IsSQL(n.Where) && n.ReceivesRows() && (s == nil || !s.Filled[n.ID]):
+			c.checkNewTopic(n, n.InputStores()[0])
 		case n.Kind != graph.Database:
 		case s != nil && s.ReplacesRows(n) && !s.Existing[n.ID]:
 			c.Warnings = append(c.Warnings, fmt.Sprintf("table %s must be missing or empty, unless this application has written it", n.Name))
@@ -76,5 +78,15 @@ func (c *comparer) checkCommonStart(sink, store *graph.Node) {
 		p.Advise(c.backfillRemedy(store))
 	} else {
 		p.Advise(remedy.Backfill.With(remedy.BackfillCall.With(sink.Declared(), revision+1)))
+	}
+}
+
+// checkNewTopic refuses a new topic for the existing rows of a view. It would receive only those that change.
+func (c *comparer) checkNewTopic(sink, store *graph.Node) {
+	_, hasSink := c.deployed(sink)
+	if _, hasStore := c.deployed(store); hasStore && !hasSink {
+		p := c.refuse("topic %s has not received the rows of view %s so far, and would differ from it", sink.Topic, store.Declared())
+		p.Language = remedy.SQL
+		p.Advise(c.correctionRemedy(sink, 1))
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/data/remedy"
-	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
 // sqlEdits says in plain words how the tables and views of a finished comparison differ from the deployed ones.
@@ -37,7 +36,6 @@ func (c *comparer) reportByStatement() (problems []remedy.Problem) {
 	}
 	if len(problems) == 0 {
 		for _, s := range c.statements.list {
-			e.warnOfMixedRows(s)
 			e.warnOfUnusedDrop(s)
 		}
 	}
@@ -122,28 +120,6 @@ func (e sqlEdits) editedInputs(s *statement) (titles []string) {
 		}
 	}
 	return titles
-}
-
-// warnOfMixedRows warns if an updating view keeps rows that were computed with other columns.
-func (e sqlEdits) warnOfMixedRows(s *statement) {
-	changed := differingKeys(s.deployed.Columns, s.Columns)
-	hasTable := slices.ContainsFunc(s.stores, func(n *graph.Node) bool { return n.Declared() == s.Name })
-	keepsRows := slices.ContainsFunc(s.stores, func(n *graph.Node) bool {
-		store := e.changeOf(n)
-		return (!hasTable || store.Name == s.Name) && store.Action != Backfilled && e.wasInUse(store) && !e.facts.Empty[store.Stored]
-	})
-	if len(changed) == 0 || (len(s.stores) > 0 && !keepsRows) {
-		return
-	}
-	if slices.Contains(changed, "names") { // the other digests are in the order of the names
-		changed = []string{"names"}
-	}
-	advice := "to keep them apart, give the view a new topic"
-	if fill := e.planSQLBackfill(s.stores); hasTable && fill.isPossible() {
-		advice = fill.advice("to compute all rows again", nil).In(remedy.SQL)
-	}
-	e.Warnings = append(e.Warnings, fmt.Sprintf("the columns of %s have other %s, and a row keeps its old columns until it changes, so "+
-		"old and new rows will mix; %s", s.subject(), enumerate(changed), advice))
 }
 
 // warnOfUnusedDrop warns of a call that seems to empty a view, but could only give up state after a later edit.

@@ -122,14 +122,17 @@ func (r *sqlRefusal) remedies(fill *sqlBackfill) (choices []remedy.Remedy) {
 		choices = append(choices, fill.advice(fillAdvice, r.dropCalls))
 	}
 	choices = append(choices, remedy.RevertEdit.With().For("to keep it"))
-	if r.canStartEmpty() {
+	if r.canStartEmpty(fill) {
 		choices = append(choices, remedy.StartViewsEmpty.With())
 	}
 	return append(choices, remedy.NewApplication.With())
 }
 
-// canStartEmpty reports whether the refused statements depend on no stored rows but their own.
-func (r *sqlRefusal) canStartEmpty() bool {
+// canStartEmpty reports whether the refused statements depend on no stored rows but their own, and may lack their past as new ones.
+func (r *sqlRefusal) canStartEmpty(fill *sqlBackfill) bool {
+	if fill.isPossible() && slices.ContainsFunc(r.stale, func(n *graph.Node) bool { return n.Declared() == r.statements.nameOf(n) }) {
+		return false
+	}
 	isKept := func(n *graph.Node) bool { return !slices.Contains(r.stale, n) }
 	return !slices.ContainsFunc(r.stale, func(n *graph.Node) bool {
 		return n.IsTopicTable() || r.changeOf(n).lacksDeletedRecords || (n.IsView() && slices.ContainsFunc(n.InputStores(), isKept))

@@ -16,6 +16,7 @@ func (j *Job) declareFile(p *plan.Job) {
 	for _, s := range p.Statements {
 		file.Name = filepath.Base(s.At.File)
 		declared := j.statement(s)
+		declared.Filters = p.FilterDigest(s)
 		if i := slices.IndexFunc(p.Captured, func(t *plan.Table) bool { return t.Owner.Name == s.Name }); i >= 0 {
 			declared.CapturedTopic = p.Captured[i].Topic
 		}

@@ -13,6 +13,18 @@ type Statement struct {
 	Clauses map[string]string // a digest of each part of its text
 }
 
+// FilterDigest stands for all filters that rows pass on their way to the updating results of a statement. Signatures omit some of them.
+func (j *Job) FilterDigest(s Statement) string {
+	var filters []string
+	for _, n := range j.Nodes {
+		if c := n.Info(); c.Owner.Name == s.Name && !c.AppendOnly {
+			filters = append(filters, c.filters)
+		}
+	}
+	slices.Sort(filters)
+	return digest(strings.Join(slices.Compact(filters), " "))
+}
+
 // ColumnDigests returns digests of the names, types and expressions of the columns of an updating view, or nil for any other view.
 // They ignore the order of the columns, as the readers of JSON do.
 func (v *View) ColumnDigests() map[string]string {

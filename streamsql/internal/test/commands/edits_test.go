@@ -45,11 +45,11 @@ func TestPrintedCallsReplaceAQueryAndItsColumns(t *testing.T) {
 	job.AwaitOutput(t, &job.Err, `msg="(task started)"`)
 
 	release = strings.Replace(release, "AS m", "AS n", 1) + strings.Join(calls, "")
-	warning := s.run(0, "plan", s.file(release))
-	require.Contains(t, warning, "the columns of view best at shop.sql:5:26 have other names")
-	file := s.file(release + printedCall.FindString(warning))
-	require.NotRegexp(t, `will mix|\b(store|:) best-`, s.run(0, "deploy", file, t.TempDir()))
-	require.NotContains(t, s.run(0, "plan", file), "will mix")
+	refusal := s.run(1, "plan", s.file(release))
+	require.Contains(t, refusal, "view best at shop.sql:5:26 has changed in its SELECT list")
+	file := s.file(release + printedCall.FindString(refusal))
+	require.NotRegexp(t, `\b(store|:) best-`, s.run(0, "deploy", file, t.TempDir()))
+	s.run(0, "plan", file)
 	require.NoError(t, job.Stop(t, syscall.SIGTERM))
 	s.await(s.start(file), "best", s.regionRows())
 }
