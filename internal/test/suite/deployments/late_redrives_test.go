@@ -157,6 +157,7 @@ func (b *billing) restore() {
 	err := restore.Run(b.t.Context(), b.job(b.release), o)
 	if current.topic == b.code.topic {
 		require.NoError(b.t, err)
+		b.correctStaleSinks(b.release)
 		return
 	}
 	require.ErrorContains(b.t, err, "--replay-into charges")

@@ -169,6 +169,8 @@ func TestRedrivenPaymentThatFailedLaterInABackfillIsNotDropped(t *testing.T) {
 				if between == "redrive" {
 					w.start(checks(0, 20))
 					w.redriveLast()
+				} else {
+					w.dropState = []string{"failed"} // the backfill cannot tell that the dead letter from the source is that of this record
 				}
 				w.deploy(checks(0, 20).backfill("balances", 1))
 				w.start(checks(0, 0).backfill("balances", 1))

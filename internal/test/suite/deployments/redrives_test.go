@@ -86,6 +86,7 @@ func (b *limitedBank) save() func() {
 		b.revisions = revisions
 		o := restore.Options{Savepoint: saved.Location, Execute: true, ReplayOutputs: true, Again: true, NoBackup: true}
 		require.NoError(b.t, restore.Run(b.t.Context(), b.job(b.release), o))
+		b.correctStaleSinks(b.release)
 		b.start(b.release)
 		b.settle()
 	}

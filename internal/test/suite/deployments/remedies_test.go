@@ -103,6 +103,13 @@ func (w *world) restore(r release, location string, o restore.Options) {
 	require.NoError(w.t, restore.Run(w.t.Context(), w.job(r), o))
 }
 
+// correctStaleSinks deploys a restored release if the restore has asked for that.
+func (w *world) correctStaleSinks(r release) {
+	if len(w.inventory().StaleSinks) > 0 {
+		w.deploy(r)
+	}
+}
+
 // stopAndLeave stops the job, and lets its session time out.
 func (w *world) stopAndLeave() {
 	w.stop()
