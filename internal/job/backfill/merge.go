@@ -292,7 +292,7 @@ func (g *merger) carryFrontier(meta *checkpoint.Meta, n, store *graph.Node, part
 	}
 }
 
-// mergeOutline tells the restore that the sinks and views have been filled, and that the filled stores have read the inputs of the new release.
+// mergeOutline tells the restore that the sinks and views have been filled, and that the filled stores have read the release's inputs.
 func (g *merger) mergeOutline() {
 	outline := &inventory.Outline{Sinks: g.comparison.Next.Outline.Sinks, Bounds: g.manifest.Inventory.Outline.Bounds}
 	for _, sub := range g.whole.Subs {
