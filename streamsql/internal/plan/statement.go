@@ -3,6 +3,8 @@ package plan
 import (
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/streamsql/internal/expr"
 )
 
 // A Statement describes a table or view for the messages about an edit.
@@ -35,7 +37,7 @@ func (v *View) ColumnDigests() map[string]string {
 	for i, c := range v.Columns {
 		texts["names"] = append(texts["names"], c.Name)
 		texts["types"] = append(texts["types"], c.Name+" "+c.Type.String())
-		texts["expressions"] = append(texts["expressions"], c.Name+" "+v.Output.format(v.Output.Columns[i]))
+		texts["expressions"] = append(texts["expressions"], c.Name+" "+v.Output.format(withoutGuards(v.Output.Columns[i])))
 	}
 	digests := map[string]string{}
 	for aspect, list := range texts {
@@ -43,4 +45,17 @@ func (v *View) ColumnDigests() map[string]string {
 		digests[aspect] = digest(strings.Join(list, "\n"))
 	}
 	return digests
+}
+
+// withoutGuards replaces each divisor nullif(x, 0) by x. Adding that guard changes no row that a view has, so it needs no backfill.
+func withoutGuards(e *expr.Expr) *expr.Expr {
+	isGuarded := (e.Op == "/" || e.Op == "%") && e.Args[1].Op == "nullif" && isZero(e.Args[1].Args[1])
+	return e.Rewrite(func(part *expr.Expr) *expr.Expr {
+		if part == e {
+			return nil
+		} else if isGuarded && part == e.Args[1] {
+			part = part.Args[0]
+		}
+		return withoutGuards(part)
+	})
 }
