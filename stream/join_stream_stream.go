@@ -15,8 +15,8 @@ import (
 
 // Join is a windowed inner join of two streams. It matches records with the same key whose timestamps are within w of
 // each other, and buffers both sides in the state store called name. Each pair is emitted once, when its second record
-// arrives, with the later of the two timestamps and the headers of the left record. Several matches for one record are
-// emitted in timestamp order.
+// arrives, with the later of the two timestamps and the headers of the left record. An event-id or ce_id header gets an ID
+// that is derived from both records. Several matches for one record are emitted in timestamp order.
 //
 // All stream joins drop and count records without a key, tombstones and late records. A record is late if the watermark
 // of its source partition (at the time it was read) is past its join window and grace period.
@@ -101,7 +101,7 @@ func joinStreams[K, L, R, O any](
 		next, err := out.build(t)
 		return operator.JoinSpec[K, L, R, O]{
 			Node: int32(n.ID), Policy: n.Policy, Descriptor: *n.Store, Key: key, Left: l, Right: r, Window: w, Kind: kind, Joiner: f,
-			Delay: t.Delays[n.ID], Next: next,
+			Delay: t.Delays[n.ID], EventIDName: n.EventIDName(), Next: next,
 		}, errors.Join(kerr, lerr, rerr, err)
 	}
 	if self && kind == joindef.Inner {

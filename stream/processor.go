@@ -176,7 +176,7 @@ func (top *Topology) startProcessor(
 	p.config = operator.Processor{
 		Node: int32(n.ID), Policy: n.Policy, Descriptor: *n.Store, Delay: t.Delays[n.ID], Call: &p.call.Call,
 		Keyed: op.keyed, Scheduled: op.hasSchedules, Closes: n.Derived || op.computed, Guards: n.Guards,
-		ProtectsDueTimers: n.ProtectsDueTimers(), OwnTimers: n.OwnTimers, DerivesIDs: n.DerivesEventIDs(),
+		ProtectsDueTimers: n.ProtectsDueTimers(), OwnTimers: n.OwnTimers, EventIDName: n.EventIDName(),
 		HidesTimers: n.HidesTimers(), MayBatch: n.HasTimeouts() && !n.StrictTimeouts,
 	}
 	if n.Kind != graph.Stateless {

@@ -90,8 +90,8 @@ func (c *Context[V]) EmitTo[U any](t Tag[U], v U) {
 
 // Headers returns the headers that Emit, EmitTo and Delete attach: those of the current record, unless SetHeaders
 // replaced them. In a timer callback, they are the correlation-id, traceparent and tracestate headers captured when the
-// timer was last set. If a call emits several records with the input's event ID to one output, each gets its own, as in
-// [Stream.FlatMap].
+// timer was last set. If a call emits several records with the input's event ID to one output, each gets its own, which
+// is derived from that ID, the processor's name and the record's position.
 func (c *Context[V]) Headers() Headers { return c.call.Headers }
 
 // SetHeaders replaces the headers of the records emitted during the rest of this call.

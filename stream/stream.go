@@ -82,7 +82,8 @@ func (s Stream[K, V]) TryMapRecord[U any](f func(Record[K, V]) (U, error)) Strea
 // its first value is emitted.
 //
 // If the record has an event-id or ce_id header and becomes several values, each gets its own ID, which is derived from the
-// record's ID and the value's position. Values that go on to start a saga keep the record's ID.
+// record's ID and the value's position. Values that go on to start a saga keep the record's ID. Two FlatMaps of one stream
+// derive the same IDs, unless [Stream.SetHeaders] gives each branch its own first.
 func (s Stream[K, V]) FlatMap[U any](f func(V) iter.Seq[U]) Stream[K, U] {
 	g := func(_ *flow.Context, _ K, v V) iter.Seq[U] { return f(v) }
 	return Stream[K, U]{addStateless(s.h, graph.OpFlatMap, f, func(n int32, p *flow.Policy, next flow.Push[K, U]) flow.Push[K, V] {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
+	"strconv"
 	"uuid"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,6 +17,8 @@ const (
 	SourceHeader, CloudSourceHeader = "event-source", "ce_source"
 	TenantHeader, CloudTenantHeader = "tenant", "ce_tenant"
 )
+
+var identifying = []string{IDHeader, CloudIDHeader, SourceHeader, CloudSourceHeader, TenantHeader, CloudTenantHeader}
 
 // Unspecified stands in for an empty source or type, which CloudEvents does not allow.
 const Unspecified = "urn:weir:unspecified"
@@ -36,13 +39,10 @@ func Child(source, tenant, id, typ string, n int) string {
 // Of returns the event ID in headers, or nil.
 func Of(headers []kgo.RecordHeader) []byte { return value(headers, IDHeader, CloudIDHeader) }
 
-// ForOutput returns a copy of headers, which must have an event ID, with that of the nth of several outputs.
-func ForOutput(headers []kgo.RecordHeader, n int) []kgo.RecordHeader {
-	source := string(value(headers, SourceHeader, CloudSourceHeader))
-	if source == Unspecified {
-		source = ""
-	}
-	id := []byte(Child(source, string(value(headers, TenantHeader, CloudTenantHeader)), string(Of(headers)), "", n))
+// ForOutput returns a copy of headers, which must have an event ID, with that of the nth of several outputs. operator is the name that the
+// user has given to their maker, if any.
+func ForOutput(headers []kgo.RecordHeader, operator string, n int) []kgo.RecordHeader {
+	id := []byte(childOf(headers, operator, n))
 	headers = slices.Clone(headers)
 	for i, h := range headers {
 		if h.Key == IDHeader || h.Key == CloudIDHeader {
@@ -50,6 +50,31 @@ func ForOutput(headers []kgo.RecordHeader, n int) []kgo.RecordHeader {
 		}
 	}
 	return headers
+}
+
+// ForPair returns a copy of left, which must have an event ID, with that of a join's result. A right record without an event ID is
+// identified by its event time and encoded value.
+func ForPair(left []kgo.RecordHeader, join string, right []kgo.RecordHeader, rightMs int64, rightValue []byte) []kgo.RecordHeader {
+	if Of(right) != nil {
+		return ForOutput(left, childOf(right, join, 0), 0)
+	}
+	return ForOutput(left, Child("", strconv.FormatInt(rightMs, 10), string(rightValue), join, 1), 0)
+}
+
+// Only returns the headers that identify an event, or nil if it has no ID.
+func Only(headers []kgo.RecordHeader) []kgo.RecordHeader {
+	if Of(headers) == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(headers), func(h kgo.RecordHeader) bool { return !slices.Contains(identifying, h.Key) })
+}
+
+func childOf(headers []kgo.RecordHeader, typ string, n int) string {
+	source := string(value(headers, SourceHeader, CloudSourceHeader))
+	if source == Unspecified {
+		source = ""
+	}
+	return Child(source, string(value(headers, TenantHeader, CloudTenantHeader)), string(Of(headers)), typ, n)
 }
 
 // value returns the last header with a name or, if that is empty, the last one with the fallback.

@@ -10,6 +10,15 @@ func (n *Node) DerivesEventIDs() bool {
 	return n.Saga == nil && !n.Guards && !n.startsSagas && !remedy.IsSQL(n.Where)
 }
 
+// EventIDName returns what tells the event IDs of a named operator from those of others, or "" if it derives none. That is its stored
+// name, which survives a declared rename.
+func (n *Node) EventIDName() string {
+	if !n.DerivesEventIDs() {
+		return ""
+	}
+	return n.Name
+}
+
 func (p *Plan) markSagaStarts() {
 	for _, saga := range p.Sagas() {
 		for _, n := range saga.identified().recordAncestors() {

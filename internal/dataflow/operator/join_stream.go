@@ -5,6 +5,9 @@ import (
 	"math"
 	"math/bits"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/data/eventid"
 	"github.com/weirstream/weir/internal/data/joindef"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
@@ -34,6 +37,8 @@ type JoinSpec[K, L, R, O any] struct {
 	Joiner     Joiner[L, R, O]
 	Delay      int64 // lag of the input watermark behind the task's, in ms
 	Next       flow.Push[K, O]
+
+	EventIDName string // see pairHeaders; empty if a pair keeps the event ID of its left record
 }
 
 // A Join is a windowed stream-stream join. Both sides share one buffer, so unmatched records are emitted in a
@@ -51,6 +56,7 @@ type Join[K, L, R, O any] struct {
 	right            joinValues[R]
 	self             bool // both inputs are one stream, which is buffered on the left side
 	next             flow.Push[K, O]
+	eventIDName      string
 	outputLag        int64 // watermark lag added by the join, in ms
 	step             int64 // granularity of buffer expiry in ms; 1 expires rows immediately
 	reportedDeadline int64 // earliest deadline reported to the task
@@ -94,7 +100,7 @@ func newJoin[K, L, R, O any](t *flow.Env, s JoinSpec[K, L, R, O], reach [2]int64
 			Node: s.Node, Policy: s.Policy, Descriptor: s.Descriptor, Key: s.Key, Value: joinRecordSerde[L, R]{s.Left, s.Right},
 			Delay: s.Delay,
 		}},
-		closing: closing{rows}, store: rows, window: s.Window, kind: s.Kind, next: s.Next,
+		closing: closing{rows}, store: rows, window: s.Window, kind: s.Kind, next: s.Next, eventIDName: s.EventIDName,
 		left: newJoinValues(s.Left), right: newJoinValues(s.Right),
 		outputLag: s.Window.HoldMs(s.Kind), step: 1, reportedDeadline: math.MaxInt64,
 	}
@@ -258,15 +264,32 @@ func (op *Join[K, L, R, O]) emitMatches(c *flow.Context, k K, current joindef.Ro
 		if op.window.Late(other) || !op.window.Meet(current, other) {
 			continue
 		}
-		if c.Headers = headers; current.Side == joindef.Right {
-			c.Headers = op.store.Headers()
-		}
+		c.Headers = op.pairHeaders(current, headers, r, value)
 		_, c.Carried = joindef.Pair(current, other, op.outputLag)
 		c.Time, c.Window = op.window.PairTime(current, other), window.Span{}
 		found = op.emitPair(c, k, current.Side, r, value) || found
 	}
 	c.Time, c.Carried, c.Headers, c.Window, c.Pair = ms, carried, headers, span, outerPair
 	return found
+}
+
+// pairHeaders returns the headers of the left record of a pair. An event ID among them is derived from both records, whichever has arrived
+// first, because a consumer that deduplicates would otherwise keep only one pair of each left record.
+func (op *Join[K, L, R, O]) pairHeaders(
+	current joindef.Row, headers []kgo.RecordHeader, other *store.JoinRow, otherValue []byte,
+) []kgo.RecordHeader {
+	left := headers
+	if current.Side == joindef.Right {
+		left = op.store.Headers()
+	}
+	switch {
+	case len(left) == 0 || op.eventIDName == "" || eventid.Of(left) == nil:
+		return left
+	case current.Side == joindef.Left:
+		return eventid.ForPair(left, op.eventIDName, op.store.Headers(), other.Time, otherValue)
+	}
+	_, value, _ := splitJoinRecord(op.encoded) // admit has just encoded it
+	return eventid.ForPair(left, op.eventIDName, headers, current.Time, value)
 }
 
 // nextRow returns the next candidate for a match with its lag and encoded value. It returns nil at the end, or after
@@ -345,7 +368,7 @@ func (op *Join[K, L, R, O]) pair(c *flow.Context, f func(L, R) O, left L, right 
 func (op *Join[K, L, R, O]) buffer(c *flow.Context, current joindef.Row) {
 	headers, used := c.Headers, op.matches > 0 && !op.given
 	if current.Side == joindef.Right && !op.kind.Keeps(joindef.Right) { // a pair has the headers of the left record
-		headers = nil
+		headers = eventid.Only(headers)
 	}
 	var decoded any
 	switch {

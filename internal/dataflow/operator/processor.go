@@ -30,7 +30,7 @@ type Processor struct {
 	Closes    bool // the time of the timers that fire at the end of a bounded run stays closed, like that of windows
 	Guards    bool // its output is its input record, which keeps its identity
 
-	DerivesIDs bool // see Call.deriveEventIDs
+	EventIDName string // see Call.deriveEventIDs; empty if the outputs keep their IDs
 
 	ProtectsDueTimers bool // see graph.Node.ProtectsDueTimers
 	OwnTimers         bool // see graph.Node.OwnTimers
@@ -326,8 +326,8 @@ func (op *processor) rollBack() {
 // deliver forwards the staged output of a successful call.
 func (op *processor) deliver(c *flow.Context) {
 	headers, deleted, part, ms := c.Headers, c.Deleted, c.Part, c.Time
-	if len(op.user.Call.sent) > 1 && len(headers) > 0 && op.user.DerivesIDs {
-		op.user.Call.deriveEventIDs(headers)
+	if len(op.user.Call.sent) > 1 && len(headers) > 0 && op.user.EventIDName != "" {
+		op.user.Call.deriveEventIDs(headers, op.user.EventIDName)
 	}
 	for i, s := range op.user.Call.sent {
 		c.Headers, c.Deleted, c.Time = s.headers, s.deleted, s.time

@@ -16,7 +16,7 @@ func (c *Call) SendTagged(tag string, send func(*flow.Context)) {
 
 // deriveEventIDs gives the staged records their own event IDs, where several for one output have inherited that of the input.
 // Otherwise a consumer that deduplicates would keep only one of them.
-func (c *Call) deriveEventIDs(input []kgo.RecordHeader) {
+func (c *Call) deriveEventIDs(input []kgo.RecordHeader, operator string) {
 	parent := eventid.Of(input)
 	if parent == nil {
 		return
@@ -33,7 +33,7 @@ func (c *Call) deriveEventIDs(input []kgo.RecordHeader) {
 	}
 	for i, s := range c.sent {
 		if counts[s.tag] > 1 && inherits(s) {
-			c.sent[i].headers = eventid.ForOutput(s.headers, i)
+			c.sent[i].headers = eventid.ForOutput(s.headers, operator, i)
 		}
 	}
 }

@@ -160,7 +160,7 @@ func FlatMap[K, V, U any](
 		for i, u := range values {
 			c.Part = flow.PartOf(part, i)
 			if needsIDs {
-				c.Headers = eventid.ForOutput(headers, i)
+				c.Headers = eventid.ForOutput(headers, "", i)
 			}
 			if next(c, k, u); c.Err != nil {
 				break
