@@ -168,7 +168,11 @@ func (c jsonCopier) object(plan *connectPlan) {
 		c.writeByte(':')
 		c.value(member)
 		if !c.ok() {
-			c.failedIn(shorten(string(name)))
+			label := shorten(string(name))
+			if !declared { // it is data, which logs recognize by its quotes
+				label = strconv.Quote(label)
+			}
+			c.failedIn(label)
 			return
 		}
 		c.writeByte(',')

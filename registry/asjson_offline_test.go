@@ -34,6 +34,13 @@ func TestAsJSONResultsDoNotShareMemory(t *testing.T) {
 	require.Equal(t, "1", string(first))
 }
 
+func TestAsJSONQuotesAnUndeclaredProperty(t *testing.T) {
+	const date = `{"type":"integer","title":"org.apache.kafka.connect.data.Date"}`
+	s := offlineAsJSON(t, sr.TypeJSON, `{"type":"object","additionalProperties":`+date+`}`)
+	_, err := s.Decode(framed(`{"ann":1.5}`))
+	require.ErrorContains(t, err, `field "ann": `)
+}
+
 func TestBuiltinProtobufFilesLink(t *testing.T) {
 	schema := `syntax = "proto3";`
 	for path := range builtinProtobuf {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/weirstream/weir/internal/data/redact"
 	"github.com/weirstream/weir/registry"
 )
 
@@ -178,7 +179,7 @@ func TestJSONNullNeedsNilOrOmitEmpty(t *testing.T) {
 	jsonRejects[box[time.Time]](t, null, "the value is null")
 	jsonRejects[box[textAmount]](t, null, "the value is null")
 	jsonRejects[box[[]string]](t, `{"v":["a",null]}`, "the value is null")
-	jsonRejects[box[map[string]*box[bool]]](t, `{"v":{"k":{"V":null}}}`, "field v.k.V: the value is null")
+	jsonRejects[box[map[string]*box[bool]]](t, `{"v":{"k":{"V":null}}}`, `field v."k".V: the value is null`)
 	jsonReads(t, "", null, box[*int64]{})
 	jsonReads(t, "", null, box[[]int64]{})
 	jsonReads(t, "", null, box[json.RawMessage]{json.RawMessage("null")})
@@ -186,6 +187,18 @@ func TestJSONNullNeedsNilOrOmitEmpty(t *testing.T) {
 	jsonReads(t, "", null, struct {
 		V int64 `json:"v,omitempty"`
 	}{})
+}
+
+func TestLogsShowNoMapKeysOfJSON(t *testing.T) {
+	for _, test := range []struct{ properties, document string }{
+		{"", `{"v":{"o'lee@example.com":null}}`},
+		{"", `{"v":{"o'lee@example.com":"x"}}`},
+		{`"v":{"type":"object","additionalProperties":{"type":"integer"}}`, `{"v":{"o'lee@example.com":"x"}}`},
+	} {
+		_, err := readJSON[box[map[string]int64]](t, test.properties, test.document)
+		require.Contains(t, redact.Full(err), "lee@example.com")
+		require.NotRegexp(t, "lee|example", redact.Cause(err))
+	}
 }
 
 func TestJSONUndeclaredSpellingDoesNotReplaceProperty(t *testing.T) {

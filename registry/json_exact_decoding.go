@@ -68,7 +68,7 @@ func (a *jsonAligner) align(value any, t reflect.Type, schemas []*jsonschema.Sch
 		}
 		if t.Kind() == reflect.Map {
 			for name := range v {
-				if err := a.alignMember(v, name, t.Elem(), schemas); err != nil {
+				if err := a.alignMember(v, name, strconv.Quote(name), t.Elem(), schemas); err != nil {
 					return nil, err
 				}
 			}
@@ -139,7 +139,7 @@ func (a *jsonAligner) alignStruct(object map[string]any, t reflect.Type, schemas
 				a.changed = true
 			case object[name] == nil && (f.Has("omitempty") || f.Has("omitzero")): // zero stands for no value
 			default:
-				if err := a.alignMember(object, name, f.Type, schemas); err != nil {
+				if err := a.alignMember(object, name, name, f.Type, schemas); err != nil {
 					return err
 				}
 			}
@@ -148,7 +148,8 @@ func (a *jsonAligner) alignStruct(object map[string]any, t reflect.Type, schemas
 	return nil
 }
 
-func (a *jsonAligner) alignMember(object map[string]any, name string, t reflect.Type, schemas []*jsonschema.Schema) (err error) {
+// alignMember calls the member label in errors. The key of a map is data, so its label has the quotes by which logs recognize that.
+func (a *jsonAligner) alignMember(object map[string]any, name, label string, t reflect.Type, schemas []*jsonschema.Schema) (err error) {
 	var members []*jsonschema.Schema
 	switch object[name].(type) {
 	case map[string]any, []any:
@@ -160,7 +161,7 @@ func (a *jsonAligner) alignMember(object map[string]any, name string, t reflect.
 			members = appendApplicable(members, member)
 		}
 	}
-	a.path = append(a.path, name)
+	a.path = append(a.path, label)
 	object[name], err = a.align(object[name], t, members)
 	a.path = a.path[:len(a.path)-1]
 	return err

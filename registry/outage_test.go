@@ -81,8 +81,8 @@ func TestBadRecords(t *testing.T) {
 	var temporary *serde.TemporaryError
 	for in, want := range map[string]string{
 		"":                      "0 bytes starting with  are not in schema registry wire format",
-		"{\"id\":1}":            "8 bytes starting with 7b 22 69 64 22 are not in schema registry wire format",
-		"\x00\x00\x00":          "3 bytes starting with 00 00 00 are not in schema registry",
+		"{\"id\":1}":            "8 bytes starting with 0x7b 0x22 0x69 0x64 0x22 are not in schema registry wire format",
+		"\x00\x00\x00":          "3 bytes starting with 0x00 0x00 0x00 are not in schema registry",
 		"\x00\x00\x00\x01\x02x": "schema 258: not found in the registry",
 	} {
 		kafkatest.Eventually(t, time.Minute, func() error {

@@ -44,7 +44,7 @@ func cutSchemaID(src []byte) (id schemaID, rest []byte, err error) {
 	case len(src) >= guidEnd && src[0] == guidMagic:
 		return schemaID{guid: [16]byte(src[1:]), isGUID: true}, src[guidEnd:], nil
 	}
-	return id, nil, fmt.Errorf("registry: cannot decode the input: %d bytes starting with % x "+
+	return id, nil, fmt.Errorf("registry: cannot decode the input: %d bytes starting with % #x "+
 		"are not in schema registry wire format: expected magic byte 00 and a schema ID, or a schema ID header; "+
 		"if the producer does not use a schema registry, use a plain serde such as serde.JSON", len(src), src[:min(len(src), idEnd)])
 }

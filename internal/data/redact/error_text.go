@@ -31,6 +31,12 @@ type Locator interface {
 	Location() string
 }
 
+// A msgpError is from code that tinylib/msgp has generated. It ends with the path to the value, with map keys that are not quoted.
+type msgpError interface {
+	error
+	Resumable() bool
+}
+
 const placeholder = "***"
 
 // Patterns of data.
@@ -52,6 +58,8 @@ var (
 	literal = regexp.MustCompile(`(` + size + `|` + advice + `|` + name + `)|` + quoted + `|` + singleQuoted + `|` + number)
 	// quotedKey matches a key as all messages of Weir show it, and the cause that follows it.
 	quotedKey = regexp.MustCompile(`\bkey ` + quoted + `(?:\.\.\.)?(: .*)?`)
+	// jsonPath matches an error of encoding/json up to the Go type. It has the path to the value, with map keys that are not quoted.
+	jsonPath = regexp.MustCompile(`(?s)(json: cannot unmarshal (?:string|number|bool|array|object|null))\b(?:.*( of type )|.*)`)
 )
 
 // Full returns the text of err with all details.
@@ -71,8 +79,13 @@ func Text(err error) string { return rewrite(err, Keys, redacted) }
 // say what in it is data. So everything in quotes and all numbers are hidden.
 func Cause(err error) string {
 	return rewrite(err, Literals, func(e error) (string, bool) {
-		if network, ok := e.(*net.OpError); ok { // its address tells which service is unavailable
-			return network.Error(), true
+		switch e := e.(type) {
+		case *net.OpError: // its address tells which service is unavailable
+			return e.Error(), true
+		case msgpError:
+			if problem, _, hasPath := strings.Cut(fmt.Sprint(e), " at "); hasPath {
+				return Literals(problem) + " at " + placeholder, true
+			}
 		}
 		return redacted(e)
 	})
@@ -91,8 +104,9 @@ func Public(err error) string {
 	})
 }
 
-// Literals replaces the quoted parts and the numbers of a text.
+// Literals replaces the quoted parts and the numbers of a text, and the path in an error of encoding/json.
 func Literals(text string) string {
+	text = jsonPath.ReplaceAllString(text, "$1 into "+placeholder+"$2")
 	return literal.ReplaceAllStringFunc(text, func(match string) string {
 		if literal.FindStringSubmatch(match)[1] != "" {
 			return match
