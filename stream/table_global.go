@@ -23,8 +23,9 @@ type GlobalTable[K, V any] struct {
 }
 
 // GlobalTable reads all partitions of t on every instance and keeps the latest value of each key in the state
-// directory. Use it for small or slowly changing data, preferably in a compacted topic. Tombstones delete rows. Records
-// without a key are dropped and counted in metrics.
+// directory. Use it for small or slowly changing data, in a compacted topic. Tombstones delete rows. Records
+// without a key are dropped and counted in metrics. An instance refuses to load the table from a topic that is not compacted, once
+// retention has deleted records. If rows are meant to expire, give the topic cleanup.policy=compact,delete.
 //
 // Processing starts only after the table has caught up with the end offsets that t had at startup. Later changes apply
 // as they arrive, without regard to event time, so a record that is reprocessed after a restart may join a different

@@ -39,6 +39,7 @@ type Topic struct {
 	Ends            []int64       // high watermarks, since open transactions may still commit
 	Truncated       kadm.Offsets  // divergence offsets; see client.FindTruncated
 	DeleteRetention time.Duration // delete.retention.ms
+	LosesRows       bool          // see losesRows
 }
 
 // Open opens the global table of node n with its existing local rows. names lists the names of all nodes, and bytes is
@@ -65,6 +66,9 @@ func (t *Table) Begin(topic Topic, now int64) (reason string, err error) {
 		reason = t.reloadReason(topic, from, now)
 	}
 	if t.extent.From == "" || reason != "" {
+		if err := topic.checkComplete(t.Node.Topic); err != nil { // before the local rows, which may be the last copy, are cleared
+			return reason, err
+		}
 		t.queryable = false
 		if err := t.Clear(); err != nil {
 			return reason, err

@@ -4,15 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/sys/errclass"
 )
 
 // topic fetches the ID, offset ranges and tombstone retention of a topic.
@@ -21,7 +23,12 @@ func (r *Reader) topic(ctx context.Context, name string) (Topic, error) {
 	if err != nil {
 		return Topic{}, err
 	}
-	t := Topic{ID: detail.ID.String(), DeleteRetention: r.deleteRetention(ctx, name)}
+	configs := r.configs(ctx, name)
+	t := Topic{ID: detail.ID.String(), DeleteRetention: client.ParseDeleteRetention(configs["delete.retention.ms"])}
+	if t.LosesRows = losesRows(configs); t.LosesRows {
+		r.Log.Warn("global table topic deletes old records, and once it has, an instance that must load the table cannot start; "+
+			"set cleanup.policy=compact, or compact,delete if rows may expire", "topic", name)
+	}
 	starts, serr := r.Admin.ListStartOffsets(ctx, name)
 	ends, eerr := r.Ends.ListEndOffsets(ctx, name)
 	if err := cmp.Or(serr, eerr, starts.Error(), ends.Error()); err != nil {
@@ -52,9 +59,8 @@ func (r *Reader) detail(ctx context.Context, name string) (kadm.TopicDetail, err
 	return details[name], err
 }
 
-// deleteRetention returns a topic's tombstone retention. It logs a warning if the topic also deletes live records by
-// age.
-func (r *Reader) deleteRetention(ctx context.Context, name string) time.Duration {
+// configs returns the configs of a topic, or nil if they cannot be read.
+func (r *Reader) configs(ctx context.Context, name string) map[string]string {
 	configs, err := r.Admin.DescribeTopicConfigs(ctx, name)
 	found, _ := configs.On(name, nil)
 	if err = cmp.Or(err, client.WithMessage(found.Err, found.ErrMessage)); err != nil {
@@ -62,17 +68,33 @@ func (r *Reader) deleteRetention(ctx context.Context, name string) time.Duration
 			r.Log.Warn("cannot read the configuration of a global table's topic, so a local copy of the table that is older than "+
 				"12 hours may be loaded again from the topic; check the DescribeConfigs ACL on the topic", "topic", name, "error", err)
 		}
-		return client.ParseDeleteRetention("")
+		return nil
 	}
 	values := map[string]string{}
 	for _, kv := range found.Configs {
 		values[kv.Key] = kv.MaybeValue()
 	}
-	if policy, kept := values["cleanup.policy"], values["retention.ms"]; strings.Contains(policy, "delete") && kept != "-1" {
-		r.Log.Warn("global table topic deletes records by age, so instances that start later will miss rows; set cleanup.policy=compact",
-			"topic", name, "cleanup_policy", policy, "retention_ms", kept)
+	return values
+}
+
+// losesRows reports whether retention deletes the rows of a topic without its owner's choice. The policy compact,delete is such a choice:
+// it says that the topic holds rows, and that they expire.
+func losesRows(configs map[string]string) bool {
+	isLimited := func(key string) bool { return configs[key] != "" && !strings.HasPrefix(configs[key], "-") }
+	return configs["cleanup.policy"] == "delete" && (isLimited("retention.ms") || isLimited("retention.bytes"))
+}
+
+// checkComplete returns an error if a table that is loaded from the start of the topic would lack rows.
+func (t Topic) checkComplete(name string) error {
+	partition := slices.IndexFunc(t.Starts, func(start int64) bool { return start > 0 })
+	if !t.LosesRows || partition < 0 {
+		return nil
 	}
-	return client.ParseDeleteRetention(values["delete.retention.ms"])
+	alter := "kafka-configs.sh --bootstrap-server $BROKERS --alter --topic " + name + " --add-config "
+	return errclass.Refused(remedy.NewProblem(fmt.Sprintf("cannot load the global table of topic %s: the topic deletes old records, and "+
+		"partition %d starts at offset %d, so the table would lack rows", name, partition, t.Starts[partition]),
+		"to keep all rows, write the missing ones again, and run: "+alter+"cleanup.policy=compact",
+		"if rows are meant to expire, or are all written again within the retention, run: "+alter+"'cleanup.policy=[compact,delete]'"))
 }
 
 // checkTopics starts consuming new partitions, and returns an error if a topic was recreated.

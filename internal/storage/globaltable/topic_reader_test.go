@@ -137,3 +137,33 @@ func TestBeginDiscardsUnusableState(t *testing.T) {
 	topic.ID = "b"
 	begin("the topic was recreated")
 }
+
+func TestTableIsNotLoadedFromATopicThatHasDeletedRows(t *testing.T) {
+	for remedy, policy := range map[string]string{"cleanup.policy=compact": "compact", "[compact,delete]": "compact,delete"} {
+		s := open(t, kafkatest.Fake(t).ListenAddrs(), "global-expired")
+		kafkatest.SetTopicConfigs(t, s.addrs, s.prices.Name, map[string]string{"cleanup.policy": "delete", "retention.ms": "604800000"})
+		s.price("apple", "1")
+		s.sell("apple")
+		s.run()
+		admin := kadm.NewClient(kafkatest.NewClient(t, s.addrs))
+		ends, err := admin.ListEndOffsets(t.Context(), s.prices.Name)
+		require.NoError(t, err)
+		_, err = admin.DeleteRecords(t.Context(), ends.Offsets())
+		require.NoError(t, err)
+		s.sell("apple")
+		s.run() // its local rows are complete
+		require.Equal(t, []string{"apple=1", "apple=1"}, s.results())
+
+		s.cfg.StateDir = t.TempDir()
+		s.sell("apple")
+		err = s.build().RunUntilEnd(t.Context())
+		require.ErrorIs(t, err, stream.ErrRefused)
+		require.ErrorContains(t, err, remedy)
+		require.Empty(t, s.results())
+
+		kafkatest.SetTopicConfigs(t, s.addrs, s.prices.Name, map[string]string{"cleanup.policy": policy})
+		s.price("apple", "1")
+		s.run()
+		require.Equal(t, []string{"apple=1"}, s.results())
+	}
+}
