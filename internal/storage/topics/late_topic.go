@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 )
 
@@ -16,13 +15,7 @@ func (k *Manager) lateSpec() (w topicSpec, ok bool) {
 	w = k.spec(k.Plan.LateTopic(), 1, lateLog)
 	for _, s := range k.Plan.Subs {
 		for node := range k.Plan.LateTopics(s) {
-			n := k.Plan.Nodes[node]
-			w.sourceBytes = max(w.sourceBytes, k.sourceMaxBytes(n))
-			for _, up := range k.Plan.Upstream(n) {
-				if t := k.Catalog.Known(up.Topic); t != nil && up.Kind == graph.Source && !up.LookupOnly {
-					w.retentionMs = max(w.retentionMs, t.RetentionMs)
-				}
-			}
+			w.sourceBytes = max(w.sourceBytes, k.sourceMaxBytes(k.Plan.Nodes[node]))
 		}
 	}
 	return w, w.name != ""

@@ -6,7 +6,6 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/store"
 )
@@ -48,7 +47,7 @@ const (
 	repartition              // purged once it is processed
 	editLog                  // the edits of a table, kept as a record of them
 	conflictLog              // rejected edits, kept for the brokers' default retention
-	lateLog                  // the dead letters of late records, kept as long as their sources
+	lateLog                  // the dead letters of late records, kept until they are closed
 )
 
 // topicSpec is the partition count and configuration of an internal topic.
@@ -59,7 +58,6 @@ type topicSpec struct {
 	overrides  map[string]string // the user's, as far as they apply to the role
 
 	sourceBytes int64 // the largest max.message.bytes of the sources that feed it
-	retentionMs int64 // of a lateLog: the longest of those sources; 0 if it is unknown
 }
 
 // internal returns the specs of the changelog and repartition topics.
@@ -159,13 +157,8 @@ func (w topicSpec) preferences(required map[string]string, defaultBytes int64) (
 	if w.role == conflictLog {
 		return nil
 	}
-	switch {
-	case w.role != lateLog || w.retentionMs == flow.Forever:
-		add(retentionMs, unlimited)
-		add(retentionBytes, unlimited)
-	case w.retentionMs > 0:
-		add(retentionMs, strconv.FormatInt(w.retentionMs, 10))
-	}
+	add(retentionMs, unlimited)
+	add(retentionBytes, unlimited)
 	add(timestampType, createTime)
 	if _, ok := required[timestampEitherMs]; !ok {
 		add(timestampBeforeMs, noTimestampLimit)

@@ -141,7 +141,7 @@ func TestPatternDoesNotMatchTheLateTopic(t *testing.T) {
 	})
 }
 
-func TestLateTopicExpiresLikeItsSource(t *testing.T) {
+func TestLateTopicOutlivesItsSource(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, w *world) {
 		const twoDays = "172800000"
 		require.NoError(t, w.broker.CreateTopic("orders", 1, map[string]string{"retention.ms": twoDays}))
@@ -154,7 +154,7 @@ func TestLateTopicExpiresLikeItsSource(t *testing.T) {
 		for _, c := range configs[0].Configs {
 			values[c.Key] = c.MaybeValue()
 		}
-		require.Equal(t, twoDays, values["retention.ms"])
+		require.Equal(t, "-1", values["retention.ms"])
 	})
 }
 
