@@ -48,6 +48,8 @@ type Inventory struct {
 	// Inputs lists the source topics of the last topology that committed offsets for all its tasks, or is nil if none
 	// has.
 	Inputs []string `json:"inputs"`
+	// FormerInputs holds the IDs of the source topics that were among Inputs and still exist, by name. An ID is empty if it is unknown.
+	FormerInputs map[string]string `json:"former_inputs,omitempty"`
 	// Matched lists the topics that the group has agreed to read through patterns, also through those of other releases.
 	Matched []string `json:"matched,omitempty"`
 	// Edits lists the topics of editable tables. They hold no state, but an application reset deletes them.

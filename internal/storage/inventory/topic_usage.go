@@ -1,6 +1,8 @@
 package inventory
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -65,4 +67,24 @@ func (inv *Inventory) setInputs(inputs []string) {
 		}
 	}
 	inv.Inputs = inputs
+}
+
+// InputsEver lists the source topics for which the application has committed offsets, unless they are known to be gone.
+func (inv *Inventory) InputsEver() []string {
+	return slices.DeleteFunc(slices.AppendSeq(slices.Clone(inv.Inputs), maps.Keys(inv.FormerInputs)), func(topic string) bool {
+		return inv.Topics[topic].Role != "" || slices.Contains(inv.Edits, topic)
+	})
+}
+
+// RecordFormerInputs sets FormerInputs after a change of Inputs. idOf returns the current ID of a topic, or "" if that is unknown.
+func (inv *Inventory) RecordFormerInputs(before *Inventory, idOf func(topic string) (id string, exists bool)) {
+	inv.FormerInputs = map[string]string{}
+	for _, topic := range before.InputsEver() {
+		if slices.Contains(inv.Inputs, topic) {
+			continue
+		}
+		if id, exists := idOf(topic); exists {
+			inv.FormerInputs[topic] = cmp.Or(before.FormerInputs[topic], id)
+		}
+	}
 }

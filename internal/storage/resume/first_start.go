@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
@@ -16,6 +17,9 @@ import (
 // Other tasks start meanwhile, and each commits its start offsets before it writes. So offsets must be read after the records that they
 // are to explain.
 func (c Checker) checkFirstStart(ctx context.Context, in Input) error {
+	if err := c.CheckReturning(ctx, in); err != nil {
+		return err
+	}
 	if c.Added[in.Topic] {
 		return c.checkNewInput(ctx, in)
 	}
@@ -35,6 +39,29 @@ func (c Checker) checkFirstStart(ctx context.Context, in Input) error {
 	return refuse(LostOffset, remedies, "consumer group %s has no committed offset for topic %s, partition %d, but %s: either its offsets "+
 		"were lost (brokers delete them with their topic, or once a group has been empty for offsets.retention.minutes), or another "+
 		"application uses the same internal topic name", c.Plan.App, in.Topic, in.Partition, evidence)
+}
+
+// CheckReturning returns an error if an earlier release has read an added input, and its offsets are gone.
+func (c Checker) CheckReturning(ctx context.Context, in Input) error {
+	if !c.Returning[in.Topic] || in.Committed.Offset >= 0 {
+		return nil
+	}
+	causesOutput := func(n *graph.Node) bool { return n.Topic == in.Topic && !n.LookupOnly }
+	if !slices.ContainsFunc(in.Sub.Sources, causesOutput) {
+		return nil
+	}
+	if committed, err := c.anyCommitted(ctx, in.Topic); committed || err != nil { // the partition was added
+		return err
+	}
+	remedies := []string{
+		"to reprocess all input, reset the application",
+		fmt.Sprintf("to choose where the topic continues, stop the job and run this, or the same with --to-datetime or --to-earliest: "+
+			"kafka-consumer-groups.sh --bootstrap-server $BROKERS --group %s --topic %s --reset-offsets --to-latest --execute",
+			c.Plan.App, in.Topic),
+	}
+	return refuse(LostOffset, remedies, "consumer group %s has no committed offset for topic %s, which an earlier release has read, so its "+
+		"records would take effect again: brokers delete the offsets of a topic that a group has not read for offsets.retention.minutes",
+		c.Plan.App, in.Topic)
 }
 
 const noTask = math.MaxInt32

@@ -68,6 +68,7 @@ type Checker struct {
 	Plan       *graph.Plan
 	Partitions func(topic string) int32
 	Added      map[string]bool // the input topics that the deployed release does not read
+	Returning  map[string]bool // those of Added that an earlier release has read
 	Started    []string        // the input topics for which all tasks have committed offsets at some time
 	Logs       Logs
 }

@@ -17,7 +17,9 @@ import (
 type Layout struct {
 	Tasks  []int32          // task count by sub-topology
 	Counts map[string]int32 // partition count by topic, including internal topics
-	Added  map[string]bool  // inputs that the inventory shows were not consumed before
+	Added  map[string]bool  // inputs that the inventory shows the deployed release not to consume
+
+	returning map[string]bool // those of Added that an earlier release has consumed
 
 	Generation int64    // of the inventory at startup; see inventory.Control
 	Restored   []string // the IDs of the topics that the last restore wrote

@@ -103,6 +103,7 @@ func (k *Manager) updateAtStartup(ctx context.Context, l *Layout, change invento
 		})
 		if l.Added = k.added(k.current); k.current != nil {
 			l.recordStarted(k.current.Inputs)
+			l.returning = k.returning(k.current)
 			l.LogIDs, l.Starts, l.History = k.current.LogIDs, k.current.Starts(), k.current.History
 			if l.Generation = k.current.Generation; k.current.Restored != nil {
 				l.Restored = k.current.Restored.Created

@@ -17,7 +17,7 @@ import (
 
 // ResumeChecker returns the checker for the inputs of a plan with this layout.
 func (l *Layout) ResumeChecker(p *graph.Plan, logs resume.Logs) resume.Checker {
-	c := resume.Checker{Plan: p, Partitions: l.Partitions, Added: l.Added, Logs: logs}
+	c := resume.Checker{Plan: p, Partitions: l.Partitions, Added: l.Added, Returning: l.returning, Logs: logs}
 	if started := l.started.Load(); started != nil {
 		c.Started = *started
 	}
@@ -27,16 +27,22 @@ func (l *Layout) ResumeChecker(p *graph.Plan, logs resume.Logs) resume.Checker {
 // recordStarted notes the inputs for which all tasks have committed offsets.
 func (l *Layout) recordStarted(inputs []string) { l.started.Store(&inputs) }
 
-// CheckInputs adds to a comparison the first input whose task would fail to start. Inputs that the release adds are left to Compare.
+// CheckInputs adds to a comparison the first input whose task would fail to start. Inputs that the release adds are left to Compare,
+// unless they have lost the offsets of an earlier release.
 func (k *Manager) CheckInputs(ctx context.Context, l *Layout, c *releasecheck.Comparison) error {
 	logs, err := k.readLogs(ctx, c)
 	if err != nil {
 		return err
 	}
 	checker := l.ResumeChecker(k.Plan, logs)
-	checker.Added, checker.Started = k.added(c.Next), c.Next.Inputs
+	checker.Added, checker.Returning, checker.Started = k.added(c.Next), k.returning(c.Next), c.Next.Inputs
 	restores := c.Verdict == releasecheck.NeedsRestore || c.Verdict == releasecheck.NeedsBackfill
 	for _, in := range logs.inputs(k, l) {
+		if fault, ok := errors.AsType[*resume.Error](checker.CheckReturning(ctx, in)); ok { // a restore would read it from its start
+			fault.Subject = in.Topic
+			c.Refuse(fault.Problem)
+			return nil
+		}
 		if checker.Added[in.Topic] {
 			continue
 		}

@@ -62,6 +62,7 @@ func (k *Manager) writeUsage(ctx context.Context, l *Layout, inputs []string) er
 	}
 	want := inventory.Of(k.Plan, l.Tasks)
 	exists := func(topic string) bool { return !errors.Is(found[topic].Err, kerr.UnknownTopicOrPartition) }
+	idOf := k.formerInputIDs(ctx)
 	// Only the instance that writes a change warns of it, so a shutdown must not interrupt between the write and the warning.
 	caller := ctx
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(caller), usageTimeout)
@@ -76,6 +77,7 @@ func (k *Manager) writeUsage(ctx context.Context, l *Layout, inputs []string) er
 		} else if len(l) > 0 {
 			next, _, _ = has.WithoutFormerInputs(k.Plan).RecordUsage(want, nil, exists, time.Now())
 		}
+		next.RecordFormerInputs(has.Clone(), idOf)
 		if len(l)+len(b) > 0 { // both are empty when Update reads back its own write
 			unused, reused = l, b
 			detach()
