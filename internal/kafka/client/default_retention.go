@@ -13,6 +13,7 @@ import (
 // A DefaultRetention is the retention that a topic has only because the brokers apply it to all topics.
 type DefaultRetention struct {
 	Topic  string
+	Policy string   // its cleanup.policy
 	Limits []string // the names of the configs; none if the topic keeps its records, or its owner has chosen otherwise
 }
 
@@ -31,8 +32,8 @@ func FindDefaultRetention(ctx context.Context, admin *kadm.Client, topic string)
 	for _, c := range described[0].Configs {
 		switch value := c.MaybeValue(); c.Key {
 		case "cleanup.policy":
-			if value == "compact" {
-				return DefaultRetention{Topic: topic}, nil
+			if r.Policy = value; value == "compact" {
+				return DefaultRetention{Topic: topic, Policy: value}, nil
 			}
 		case "retention.ms", "retention.bytes":
 			if c.Source != kmsg.ConfigSourceDynamicTopicConfig && value != "" && !strings.HasPrefix(value, "-") {

@@ -56,6 +56,19 @@ func CreateDurableTopic(
 	return admin.CreateTopic(ctx, partitions, replication, configs, name)
 }
 
+// DurableSettings adds to the settings of a topic what CreateDurableTopic prefers, for an administrator who creates it instead.
+func DurableSettings(brokers int, replication int16, configs map[string]string) (int16, map[string]string) {
+	if replication < 0 && brokers >= durableReplicas {
+		replication = durableReplicas
+	}
+	if replication < durableReplicas {
+		return replication, configs
+	}
+	durable := map[string]string{minInSync: strconv.Itoa(durableInSync)}
+	maps.Copy(durable, configs)
+	return replication, durable
+}
+
 func defaultInSync(dryRun kadm.CreateTopicResponse) int {
 	config := dryRun.Configs[minInSync]
 	n, _ := strconv.Atoi(config.MaybeValue())

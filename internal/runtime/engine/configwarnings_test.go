@@ -50,9 +50,9 @@ func TestShortDeduplicationWindowWarning(t *testing.T) {
 	require.Empty(t, warnings(map[string]int64{"orders": hour, "orders-dead": 0, "once": 9 * hour}))
 
 	logged := warnings(map[string]int64{"orders": hour + 1000, "orders-dead": flow.Forever})
-	require.Equal(t, 2, strings.Count(logged, "level=WARN"), logged)
+	require.Equal(t, 1, strings.Count(logged, "level=WARN"), logged)
 	require.Contains(t, logged, "operator=seen within=1h0m0s topic=orders retention=1h0m1s\n")
-	require.Contains(t, logged, `operator=seen within=1h0m0s topic=orders-dead retention=unlimited`)
+	require.Contains(t, warnings(map[string]int64{"orders": flow.Forever}), "topic=orders retention=unlimited")
 }
 
 func TestManyWorkersWarning(t *testing.T) {

@@ -57,8 +57,8 @@ func logAppendTimeWarnings(p *graph.Plan, catalog *client.Catalog) (warnings []t
 	return warnings
 }
 
-// replayWarnings reports deduplication windows that are shorter than the retention of an upstream source or
-// dead-letter topic. A record replayed after the window is dropped as late, even if it is not a duplicate.
+// replayWarnings reports deduplication windows that are shorter than the retention of an upstream source. A record replayed after the
+// window is dropped as late, even if it is not a duplicate.
 func replayWarnings(p *graph.Plan, topic func(name string) *flow.Topic) (warnings []topicWarning) {
 	for _, n := range p.Nodes {
 		if n.Horizon == 0 {
@@ -66,30 +66,18 @@ func replayWarnings(p *graph.Plan, topic func(name string) *flow.Topic) (warning
 		}
 		seen := map[string]bool{}
 		for _, up := range p.Upstream(n) {
-			for _, name := range replayableTopics(up) {
-				t := topic(name)
-				if t == nil || seen[name] || t.RetentionMs <= n.Horizon {
-					continue
-				}
-				seen[name] = true
-				warnings = append(warnings, newTopicWarning(name, "deduplication window is shorter than the topic's retention, so older "+
+			if up.Kind != graph.Source || seen[up.Topic] {
+				continue
+			}
+			seen[up.Topic] = true
+			if t := topic(up.Topic); t != nil && t.RetentionMs > n.Horizon {
+				warnings = append(warnings, newTopicWarning(up.Topic, "deduplication window is shorter than the topic's retention, so older "+
 					"replayed records are dropped as late even if they are not duplicates", "lengthen the window or shorten the retention",
-					"operator", n.Name, "within", time.Duration(n.Horizon)*time.Millisecond, "topic", name, "retention", retentionText(t)))
+					"operator", n.Name, "within", time.Duration(n.Horizon)*time.Millisecond, "topic", up.Topic, "retention", retentionText(t)))
 			}
 		}
 	}
 	return warnings
-}
-
-// replayableTopics returns the topics from which records can be replayed into a node.
-func replayableTopics(n *graph.Node) (names []string) {
-	if n.Kind == graph.Source {
-		names = append(names, n.Topic)
-	}
-	if n.Policy != nil && n.Policy.Action == flow.DeadLetter {
-		names = append(names, n.Policy.Topic)
-	}
-	return names
 }
 
 func retentionText(t *flow.Topic) string {

@@ -163,27 +163,23 @@ func (c *Cluster) checkDeadLetterTopic(ctx context.Context) error {
 	return err
 }
 
-// keepDeadLetters keeps open dead letters from expiring, unless their topic has a retention of its own. If that is denied, it refuses only
-// a first start, because stopping a deployed copy would not save its dead letters.
+// keepDeadLetters keeps open dead letters from expiring, unless their topic has a retention of its own.
 func (c *Cluster) keepDeadLetters(ctx context.Context, isFirstStart bool) error {
 	if c.cfg.Policy.Action != flow.DeadLetter {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
-	retention, err := client.FindDefaultRetention(ctx, c.admin, c.cfg.Policy.Topic)
-	if err != nil {
+	topic := client.DeadLetterTopic{Name: c.cfg.Policy.Topic, Admin: c.admin, IsFirstStart: func() (bool, error) { return isFirstStart, nil }}
+	_, risk, err := topic.Keep(ctx)
+	switch {
+	case risk == nil:
 		return err
+	case risk.Refuses:
+		return permanent(fmt.Errorf("%w; %s", risk.Cause, risk.Remedy))
 	}
-	switch isDenied, err := retention.Remove(ctx, c.admin.AlterTopicConfigs); {
-	case !isDenied:
-		return err
-	case isFirstStart:
-		return permanent(fmt.Errorf("%w; %s", err, retention.Remedy()))
-	default:
-		c.warn("open dead letters can expire", "topic", retention.Topic, "problem", err, "fix", retention.Remedy())
-		return nil
-	}
+	c.warn("open dead letters can expire", "topic", topic.Name, "problem", risk.Cause, "fix", risk.Remedy)
+	return nil
 }
 
 func isNoTopic(err error) bool {

@@ -6,13 +6,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/internal/kafka/client"
 )
 
 // The commands below appear in messages, always at the end, so that they can be copied into a shell.
 const bootstrap = "--bootstrap-server $BROKERS"
 
-// createCommand returns the command that creates the topic.
-func (w topicSpec) createCommand(replication int16, configs map[string]string) string {
+// createCommand returns the command that creates a topic.
+func (k *Manager) createCommand(w topicSpec, replication int16, configs map[string]string) string {
+	replication, configs = client.DurableSettings(len(k.Client.DiscoveredBrokers()), replication, configs)
 	command := fmt.Sprintf("kafka-topics.sh %s --create --topic %s --partitions %d", bootstrap, w.name, w.partitions)
 	if replication > 0 {
 		command += fmt.Sprintf(" --replication-factor %d", replication)

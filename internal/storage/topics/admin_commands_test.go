@@ -2,6 +2,7 @@ package topics_test
 
 import (
 	"errors"
+	"log/slog"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -13,10 +14,13 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
 )
 
 // A command in a message extends to the end of its line or log attribute.
@@ -61,6 +65,33 @@ func withAdminClient(f *fixture, args []string) {
 
 func TestAdviceIsAccepted(t *testing.T) {
 	checkAdvice(t, kafkatest.Fake(t).ListenAddrs(), withAdminClient)
+}
+
+func TestAdviceCreatesDurableTopics(t *testing.T) {
+	for _, test := range []struct {
+		brokers     int
+		replication int16
+		want        []string
+	}{
+		{1, -1, nil},
+		{3, -1, []string{"--replication-factor 3", "--config min.insync.replicas=2"}},
+		{3, 2, []string{"--replication-factor 2"}},
+	} {
+		c := kafkatest.Fake(t, kfake.NumBrokers(test.brokers), kfake.SeedTopics(1, "in", "out"))
+		c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.CreateTopics}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+		top := stream.New("app")
+		top.Stream(stream.NewTopic("in", serde.String, serde.String)).GroupByKey().Count("all").Updates().
+			To(stream.NewTopic("out", serde.String, serde.Int64))
+		k := newManager(t, c.ListenAddrs(), top, slog.DiscardHandler)
+		k.Replication = test.replication
+		_, err := k.Prepare(t.Context())
+		require.Error(t, err)
+		commands := advisedCommand.FindAllString(err.Error(), -1)
+		require.NotEmpty(t, commands, err)
+		for _, command := range commands {
+			require.Equal(t, test.want, regexp.MustCompile(`--replication-factor \d+|--config min.insync\S+`).FindAllString(command, -1))
+		}
+	}
 }
 
 func TestAdviceToAddPartitionsIsAccepted(t *testing.T) {

@@ -88,7 +88,7 @@ func (k *Manager) partitionProblems(w topicSpec, has int32) []Problem {
 		"to keep the state, "+rescaleRemedy,
 		"to discard it, reset the application",
 		"if the topic was created in advance with the wrong count and is still empty, delete it and run: "+
-			w.createCommand(k.Replication, w.required(w.policy())),
+			k.createCommand(w, k.Replication, w.required(w.policy())),
 	)
 	return []Problem{{Topic: w.name, Kind: Partitioning, Fix: fix, Text: fmt.Sprintf(
 		"internal topic %s has %d partitions and needs %d to match its source topics: a source's partition count has changed, "+

@@ -161,5 +161,5 @@ func (k *Manager) creationProblem(w topicSpec, err error) Problem {
 		configs = withBest(configs, w.preferences(configs, client.DefaultMaxMessageBytes))
 	}
 	return Problem{Topic: w.name, Kind: Creation, Text: fmt.Sprintf("cannot create internal topic %s: %v", w.name, err),
-		Fix: fix + w.createCommand(replication, configs)}
+		Fix: fix + k.createCommand(w, replication, configs)}
 }

@@ -9,7 +9,7 @@ import (
 
 // keepDeadLetters keeps open dead letters from expiring, unless their topic has a retention of its own.
 func (k *Manager) keepDeadLetters(ctx context.Context) error {
-	problems, err := k.removeDefaultRetention(ctx, false)
+	problems, err := k.checkDeadLetterTopics(ctx, false)
 	if err != nil {
 		return err
 	}
@@ -22,32 +22,24 @@ func (k *Manager) keepDeadLetters(ctx context.Context) error {
 	return nil
 }
 
-// removeDefaultRetention returns a problem for each dead-letter topic that it may not change. That refuses only a first start, because
-// stopping a deployed job would not save its dead letters.
-func (k *Manager) removeDefaultRetention(ctx context.Context, dry bool) (problems []Problem, _ error) {
-	alter := k.Admin.AlterTopicConfigs
-	if dry {
-		alter = k.Admin.ValidateAlterTopicConfigs
+// checkDeadLetterTopics removes their default retention, and returns a problem for each that can still lose open dead letters.
+func (k *Manager) checkDeadLetterTopics(ctx context.Context, dry bool) (problems []Problem, _ error) {
+	isFirstStart := func() (bool, error) {
+		offsets, err := k.groupOffsets(ctx)
+		return len(offsets) == 0, err
 	}
 	for _, topic := range k.Plan.PolicyTopics() {
 		if k.Catalog.Known(topic) == nil || k.Plan.Slice != nil {
 			continue
 		}
-		retention, err := client.FindDefaultRetention(ctx, k.Admin, topic)
-		if err != nil {
+		removed, risk, err := client.DeadLetterTopic{Name: topic, Admin: k.Admin, DryRun: dry, IsFirstStart: isFirstStart}.Keep(ctx)
+		switch {
+		case err != nil:
 			return problems, err
-		}
-		switch isDenied, cause := retention.Remove(ctx, alter); {
-		case isDenied:
-			offsets, err := k.groupOffsets(ctx)
-			if err != nil {
-				return problems, err
-			}
-			problems = append(problems, Problem{Topic: topic, Kind: Config, Warning: len(offsets) > 0, Text: cause.Error(), Fix: retention.Remedy()})
-		case cause != nil:
-			return problems, cause
-		case len(retention.Limits) > 0 && !dry:
-			k.Log.Info("removed the default retention of a dead-letter topic", "topic", topic, "configs", retention.Limits)
+		case risk != nil:
+			problems = append(problems, Problem{Topic: topic, Kind: Config, Warning: !risk.Refuses, Text: risk.Cause.Error(), Fix: risk.Remedy})
+		case len(removed) > 0 && !dry:
+			k.Log.Info("removed the default retention of a dead-letter topic", "topic", topic, "configs", removed)
 		}
 	}
 	return problems, nil

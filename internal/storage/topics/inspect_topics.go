@@ -69,7 +69,7 @@ func (k *Manager) inspectLayout(ctx context.Context) (problems []Problem, _ *Lay
 		}
 	}
 	problems = append(problems, k.inspectLateTopic(ctx)...)
-	found, err := k.removeDefaultRetention(ctx, true)
+	found, err := k.checkDeadLetterTopics(ctx, true)
 	if problems = append(problems, found...); err != nil {
 		return problems, nil, err
 	}
@@ -109,7 +109,7 @@ func (k *Manager) inspectTopic(ctx context.Context, w topicSpec, countIsKnown bo
 	if cannotDescribe(err) {
 		return append(problems, Problem{Topic: w.name, Kind: Config, Warning: true,
 			Text: fmt.Sprintf("cannot read the configuration of internal topic %s: %v", w.name, err),
-			Fix:  "verify with the service's own tools that it matches: " + w.createCommand(k.Replication, w.required(w.policy()))}), nil
+			Fix:  "verify with the service's own tools that it matches: " + k.createCommand(w, k.Replication, w.required(w.policy()))}), nil
 	}
 	if err != nil {
 		return problems, fmt.Errorf("cannot read the configuration of internal topic %s: %w", w.name, err)
