@@ -91,17 +91,15 @@ func (c *Context) admitsRow(node int32, route *Route, readers []Reader) bool {
 	if len(rows) == 0 {
 		return c.Err == nil
 	}
-	// A user who has consented for another reason, such as a second consumer group, has not been warned of this one.
-	wasWarned := f.Reader != nil || f.Doubt != "" || f.Tables == OnlyTables
 	switch reader := leastCertain(rows); {
 	case f.Row == LatestRow && !reader.Rekeyed:
 		return true
 	case f.Row == SupersededRow && reader.Exact && len(rows) == len(readers):
 		c.Drop(node, Older)
-	case f.Forced && wasWarned:
+	case f.accepts(MayBeOutdated):
 		return true
 	default:
-		c.Discard(node, Older, &Loss{doubt: "it may replace a later row in " + reader.Name})
+		c.Discard(node, Older, &Loss{doubt: "it " + mayReplace + " row in " + reader.Name})
 	}
 	return false
 }

@@ -124,6 +124,12 @@ func (r *Route) continueIn(f *Failure, node int32, cause error) {
 	if len(r.Filled) > 0 {
 		f.Doubt = "a backfill has given the record to some stores or sinks"
 	}
+	if loss, ok := errors.AsType[*Loss](cause); ok && loss.doubt != "" {
+		if r.Site.Forced { // the next redrive may pass the same operators, which need that consent again
+			f.addDoubt(r.Site.Doubt)
+		}
+		f.addDoubt(loss.doubt)
+	}
 }
 
 // logRedrive logs a warning, unless it is the same as the last one.

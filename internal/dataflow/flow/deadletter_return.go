@@ -36,7 +36,7 @@ var (
 	RowMissing = &Loss{cause: "finds no row in the table; write that row and redrive it"}
 
 	MayBeDuplicate = &Loss{doubt: "Deduplicate has forgotten the IDs of its time, so a duplicate of it may have passed"}
-	MayBeOutdated  = &Loss{doubt: "it may replace a later record of its key"}
+	MayBeOutdated  = &Loss{doubt: "it " + mayReplace + " record of its key"}
 	NotAccepted    = &Loss{doubt: "the processor has dropped it, and a redrive would repeat the state changes and output of that call"}
 	MayLackMatches = &Loss{doubt: "some of its partners in the join may have expired, so results would be missing or unmatched"}
 )
@@ -69,7 +69,7 @@ func (c *Context) Return(node int32, reason Reason, why error) {
 
 // ReturnUnlessForced discards the current record if it is a repair without the user's consent, and reports whether it has.
 func (c *Context) ReturnUnlessForced(node int32, reason Reason, why *Loss) bool {
-	if !c.IsRepair() || c.IsForced() {
+	if !c.IsRepair() || c.HasConsent(why) {
 		return false
 	}
 	c.Discard(node, reason, why)
@@ -78,12 +78,6 @@ func (c *Context) ReturnUnlessForced(node int32, reason Reason, why *Loss) bool 
 
 // IsRepair reports whether the current record redrives a dead letter of this application, or derives from one that does.
 func (c *Context) IsRepair() bool { return c.Route() != nil || c.returnTopic() != "" }
-
-// IsForced reports whether the current record was redriven with ForceFlag.
-func (c *Context) IsForced() bool {
-	r := c.Route()
-	return r != nil && r.Site.Forced
-}
 
 // returnTopic returns the dead-letter topic for the current record if that is a repair, or else "".
 func (c *Context) returnTopic() string {
@@ -161,7 +155,7 @@ func (c *Context) MayReplaceRow(node int32, rowTime int64) bool {
 	case found == SupersededRow, found == "" && rowTime > c.Time:
 		c.Drop(node, Older)
 		return false
-	case rowTime < c.Time, found == LatestRow && rowTime == c.Time, c.IsForced():
+	case rowTime < c.Time, found == LatestRow && rowTime == c.Time, c.HasConsent(MayBeOutdated):
 		// The times do not show a deletion.
 		return route == nil || found == LatestRow || c.admitsRow(node, route, route.Readers[int(node)])
 	}

@@ -87,7 +87,7 @@ func (op *deduplicate[K, V, ID]) push(c *flow.Context, k K, v V) {
 		return
 	}
 	isLate := c.Time <= flow.Behind(op.latenessWatermark(c), op.user.Within)
-	if isLate && (c.Replays(op.Spec.Node) || !c.IsForced()) {
+	if isLate && (c.Replays(op.Spec.Node) || !c.HasConsent(flow.MayBeDuplicate)) {
 		op.drop(c, k, v, flow.Late)
 		return
 	}

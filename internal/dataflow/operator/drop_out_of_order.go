@@ -29,7 +29,7 @@ func (op *newest[K, V]) push(c *flow.Context, k K, v V) {
 	if !ok {
 		return
 	}
-	if c.Time < flow.Behind(op.latenessWatermark(c), op.Descriptor.TTL) && !c.IsForced() {
+	if c.Time < flow.Behind(op.latenessWatermark(c), op.Descriptor.TTL) && !c.HasConsent(flow.MayBeOutdated) {
 		c.Discard(op.Spec.Node, flow.Late, flow.MayBeOutdated)
 		return
 	}

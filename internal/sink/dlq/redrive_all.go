@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,7 +12,7 @@ import (
 // RedriveOptions are the arguments of RedriveAll. The zero value redrives all open dead letters.
 type RedriveOptions struct {
 	Filter       Filter
-	AllowRepeats bool     // see Letter.Force
+	AllowRepeats bool     // accept the doubts that Warn receives
 	DryRun       bool     // only read, which does not fence an Actor
 	Tables       []string // topics that only tables read, for dead letters that do not say so
 
@@ -87,18 +86,7 @@ func (d *redrive) run(ctx context.Context) error {
 }
 
 func (d *redrive) send(ctx context.Context, l *Letter) error {
-	if d.AllowRepeats {
-		l.Force()
-	}
-	var doubts []string
-	if doubt := l.Doubt(); doubt != "" && !d.AllowRepeats { // otherwise the job logs it
-		doubts = append(doubts, "may take effect twice: "+doubt)
-	}
-	rowDoubt, err := d.checkRow(l)
-	if err != nil {
-		return err
-	}
-	r, err := d.topic.Redrive(l)
+	r, doubts, err := d.prepare(l)
 	if err != nil {
 		return err
 	}
@@ -106,7 +94,9 @@ func (d *redrive) send(ctx context.Context, l *Letter) error {
 		return err
 	}
 	// One flag accepts all doubts, so the user must see them all.
-	doubts = slices.DeleteFunc(append(doubts, rowDoubt, d.checkGroups(ctx, l)), func(doubt string) bool { return doubt == "" })
+	if doubt := d.checkGroups(ctx, l); doubt != "" {
+		doubts = append(doubts, doubt)
+	}
 	if len(doubts) > 0 && !d.AllowRepeats {
 		d.result.Doubtful++
 		d.skip(&RedriveError{l.ID, strings.Join(doubts, "; it also ")})
@@ -121,6 +111,31 @@ func (d *redrive) send(ctx context.Context, l *Letter) error {
 		return nil
 	}
 	return d.actor.Close(ctx, l, r)
+}
+
+// prepare returns the record that redrives l, and the doubts about its effect on the job. Without such a doubt, the record carries no
+// consent: the user has passed AllowRepeats for another reader or another dead letter, and the job may know of a risk that was not stated.
+func (d *redrive) prepare(l *Letter) (r *kgo.Record, doubts []string, _ error) {
+	if doubt := l.Doubt(); doubt != "" {
+		doubts = append(doubts, "may take effect twice: "+doubt)
+	}
+	rowDoubt, err := d.checkRow(l)
+	if err != nil {
+		return nil, nil, err
+	}
+	if rowDoubt != "" {
+		doubts = append(doubts, rowDoubt)
+	}
+	if d.AllowRepeats && len(doubts) > 0 {
+		l.Force()
+	}
+	if r, err = d.topic.Redrive(l); errors.As(err, new(*RedriveError)) && d.AllowRepeats {
+		// With consent, a record that is too large omits its saved input.
+		l.Force()
+		r, err = d.topic.Redrive(l)
+		doubts = append(doubts, "may take effect twice: its topic has no room for the saved input of operator "+l.Operator)
+	}
+	return r, doubts, err
 }
 
 // checkReader refuses a record that its application would never read, and so could not return either.

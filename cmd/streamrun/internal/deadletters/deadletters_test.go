@@ -116,7 +116,7 @@ func TestRedriveThatMayRepeatNeedsAFlag(t *testing.T) {
 
 	out, err = run("redrive", "dead", "--all", "--allow-repeats")
 	require.NoError(t, err)
-	require.Equal(t, "3 dead letters were redriven\n", out)
+	require.Regexp(t, "^(warning: a redriven record may take effect twice: .*\n){3}3 dead letters were redriven\n$", out)
 	for i, r := range kafkatest.ReadAll(t, addrs, "in", kgo.ReadCommitted())[0] {
 		require.Equal(t, i > 0, strings.Contains(dlq.Parse(r).Route, `"forced":true`))
 	}

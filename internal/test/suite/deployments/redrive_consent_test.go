@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -132,4 +133,53 @@ func TestConsentIsNeededForARowThatWasComputedAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The payment 10 fails, and its producer resends it as 11. Both have the ID 1, which Deduplicate has forgotten by the redrive.
+func TestConsentCoversOnlyTheStatedDoubt(t *testing.T) {
+	for name, otherGroups := range map[string][]string{"another reader": {"billing"}, "no doubt": nil} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *world) {
+				pay := func(_ *stream.Topology, s paymentStream) { deduplicated(s).To(topic("out")) }
+				w.start(screening(10, pay))
+				w.send("in", 0, "ann=10", "ann=11")
+				w.send("in", 60, "ann=20")
+				w.settle()
+				for _, group := range otherGroups {
+					w.commitEnds(group, "in")
+				}
+				w.start(screening(0, pay))
+				require.Contains(t, w.redriveAndExplain(true), "job: Deduplicate has forgotten")
+				w.hasRecords("out", "ann=11", "ann=20")
+				require.Empty(t, w.redriveAndExplain(true))
+				w.hasRecords("out", "ann=11", "ann=20", "ann=10")
+			})
+		})
+	}
+}
+
+func TestConsentToADuplicateDoesNotReplaceARow(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		db := newUpsertingDatabase()
+		book := func(_ *stream.Topology, s paymentStream) {
+			unique := deduplicated(s)
+			unique.To(topic("out"))
+			unique.Into("rows", db)
+		}
+		w.start(screening(10, book))
+		w.send("in", 0, "ann=10")
+		w.send("in", 60, "ann=20")
+		w.settle()
+		w.start(screening(0, book))
+		require.Contains(t, w.redriveAndExplain(false), "Deduplicate has forgotten")
+		require.Contains(t, w.redriveAndExplain(true), "may replace a later row in sink rows")
+		require.Equal(t, map[string]string{"ann": "20"}, db.rows())
+		require.Empty(t, w.redriveAndExplain(true))
+		require.Equal(t, map[string]string{"ann": "10"}, db.rows())
+		w.hasRecords("out", "ann=20", "ann=10")
+	})
+}
+
+func deduplicated(s paymentStream) paymentStream {
+	return s.Deduplicate("seen", func(cents int64) int64 { return cents / 10 }, 10*time.Minute)
 }
