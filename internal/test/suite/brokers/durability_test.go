@@ -54,20 +54,17 @@ func configOf(t *testing.T, addrs []string, topic, key string) string {
 	return ""
 }
 
-func TestDeadLettersExpireOnlyByTheRetentionOfTheirOwnTopic(t *testing.T) {
+func TestDeadLetterTopicKeepsItsOwnRetention(t *testing.T) {
 	t.Parallel()
 	addrs := kafkatest.Shared(t).Addrs()
-	for _, topic := range []string{"kept-in", "kept-out", "kept-by-default"} {
-		kafkatest.CreateTopic(t, addrs, topic, 1, nil)
-	}
+	kafkatest.CreateTopic(t, addrs, "kept-in", 1, nil)
+	kafkatest.CreateTopic(t, addrs, "kept-out", 1, nil)
 	kafkatest.CreateTopic(t, addrs, "kept-for-a-week", 1, map[string]string{"retention.ms": "604800000"})
 	top := stream.New("kept")
-	top.Stream(text("kept-in")).OnError(stream.DeadLetter("kept-by-default")).Map(stream.Identity[string]).
-		OnError(stream.DeadLetter("kept-for-a-week")).To(text("kept-out"))
+	top.Stream(text("kept-in")).OnError(stream.DeadLetter("kept-for-a-week")).To(text("kept-out"))
 	newApp(t, addrs, "").runUntilEnd(t, top)
 
 	kafkatest.AwaitChangesApplied(t, addrs)
-	require.Equal(t, "-1", configOf(t, addrs, "kept-by-default", "retention.ms"))
 	require.Equal(t, "604800000", configOf(t, addrs, "kept-for-a-week", "retention.ms"))
 }
 

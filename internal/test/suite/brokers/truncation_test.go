@@ -2,6 +2,7 @@ package brokers
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"testing"
 	"time"
@@ -9,6 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/weirstream/weir/internal/job/command"
+	"github.com/weirstream/weir/internal/job/savepoint/restore"
+	"github.com/weirstream/weir/internal/job/savepoint/take"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
@@ -75,6 +80,15 @@ func TestLogTruncation(t *testing.T) {
 	newApp(t, b.Addrs(), "").runUntilEnd(t, copying("copy"))
 	write(t, b.Addrs(), "count-in", "k=a", "k=b")
 	newApp(t, b.Addrs(), dirs["first"]).runUntilEnd(t, counting())
+	job := func() *command.Job {
+		built, err := counting().Build(newApp(t, b.Addrs(), t.TempDir()).Config)
+		require.NoError(t, err)
+		job := hooks.JobOf(built)
+		job.Out, job.Progress = io.Discard, io.Discard
+		return job
+	}
+	saved, err := take.Take(t.Context(), job(), take.Options{Dest: t.TempDir(), Dir: t.TempDir()})
+	require.NoError(t, err)
 	cut := map[string]int64{"copy-in": 10, "live-in": 10, "names": 1,
 		changelog: endOffset(t, b.Addrs(), changelog), repartition: endOffset(t, b.Addrs(), repartition)}
 	write(t, b.Addrs(), "count-in", "k=a", "k=lost")
@@ -139,6 +153,12 @@ func TestLogTruncation(t *testing.T) {
 		newApp(t, b.Addrs(), t.TempDir()).runUntilEnd(t, counting())
 		require.ElementsMatch(t, []string{"c=c1", "d=d1", "e=e1", "f=f1", "g=g1", "h=h1", "a=a2", "lost=lost1", "c=c2"},
 			read(t, b.Addrs(), "count-out")[len(before):])
+
+		before = read(t, b.Addrs(), "count-out")
+		o := restore.Options{Savepoint: saved.Location, Execute: true, Backup: t.TempDir(), ReplayOutputs: true}
+		require.NoError(t, restore.Run(t.Context(), job(), o))
+		newApp(t, b.Addrs(), dirs["first"]).runUntilEnd(t, counting())
+		require.Subset(t, read(t, b.Addrs(), "count-out")[len(before):], []string{"a=a3", "lost=lost2", "c=c2"})
 	})
 	t.Run("a global table", func(t *testing.T) {
 		a := newApp(t, b.Addrs(), dirs["looking"])
