@@ -65,7 +65,7 @@ var All = []Metric{
 	{"cache_bytes", "gauge", []string{"worker", "store"}, "Memory used by the cache of a state store."},
 	{"unwritten_rows", "gauge", []string{"worker", "store"}, "Committed rows not yet written to Pebble; replayed after a crash."},
 	{"lost_tails_total", "counter", []string{"topic"},
-		"Log truncations that removed already processed records. The application log gives the partition and the resume offset."},
+		"Log truncations of processed records after which the job has continued. A truncated changelog of a store stops it instead."},
 	{"refused_topics", "gauge", nil,
 		"Topics that match a source pattern but are skipped as incompatible with the other inputs. The application log gives the reason."},
 	{"restored_records", "gauge", []string{"store"}, "Changelog records restored since the instance started."},
