@@ -58,7 +58,8 @@ func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''
 
 // usesByRole maps a topic's role in the topology to the kind of access it requires.
 var usesByRole = map[string]acl.Use{
-	describe.Source: acl.Reads, describe.GlobalTable: acl.Reads, describe.Sink: acl.Writes, describe.DeadLetter: acl.DeadLetters,
+	describe.Source: acl.Reads, describe.GlobalTable: acl.Reads, describe.Sink: acl.Writes,
+	describe.DeadLetter:  acl.DeadLetters | acl.Configures,
 	describe.Repartition: acl.Internal, describe.Changelog: acl.Internal, describe.DatabaseLog: acl.Internal,
 }
 

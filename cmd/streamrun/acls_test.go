@@ -70,6 +70,9 @@ func TestPrintedACLsAreSufficientAndNecessary(t *testing.T) {
 			useful = append(useful, granted)
 			continue
 		}
+		if granted.Name == clickstream.Dead && granted.Operation == kmsg.ACLOperationDescribeConfigs { // AlterConfigs implies it
+			continue
+		}
 		revoked(granted, func(name string) {
 			_, err := g.run(t)
 			missing = nil
@@ -91,6 +94,10 @@ func TestPrintedACLsAreSufficientAndNecessary(t *testing.T) {
 		revoked(granted, func(name string) {
 			log, err := g.run(t)
 			require.NoError(t, err, name)
+			if granted.Operation == kmsg.ACLOperationAlterConfigs { // the topic's retention needs no change by now
+				require.Empty(t, apptest.Warnings(log))
+				return
+			}
 			require.Equal(t, 1, strings.Count(log, "an optional ACL is missing; continuing without it"), "%s\n%s", name, log)
 		})
 	}

@@ -27,6 +27,8 @@ const (
 	Writes                      // sinks
 	DeadLetters                 // dead-letter topics: written, and read for metrics
 	Internal                    // changelog and repartition topics: created, written, read and purged
+	// Configures is for dead-letter topics, whose default retention is removed. A start reports its lack only if it has to do that.
+	Configures
 )
 
 // Permission is one ACL entry: an operation on a literal or prefixed resource.
@@ -54,6 +56,7 @@ var needs = []struct {
 	{Writes | DeadLetters, kmsg.ACLOperationWrite, "the application fails on its first write to the topic"},
 	{Internal, kmsg.ACLOperationDelete, "internal topics grow without bound"},
 	{Reads | Writes | DeadLetters | Internal, kmsg.ACLOperationDescribeConfigs, ""},
+	{Configures, kmsg.ACLOperationAlterConfigs, "an administrator must set the topic's retention"},
 }
 
 // Permissions returns all ACLs that the application needs on user topics, internal topics, its group and its
@@ -115,7 +118,7 @@ func permissionsFor(use Use, r Permission) (list []Permission) {
 // operations maps operations to their names in Kafka's command-line tools.
 var operations = map[kmsg.ACLOperation]string{
 	kmsg.ACLOperationCreate: "Create", kmsg.ACLOperationRead: "Read", kmsg.ACLOperationWrite: "Write", kmsg.ACLOperationDelete: "Delete",
-	kmsg.ACLOperationDescribeConfigs: "DescribeConfigs",
+	kmsg.ACLOperationDescribeConfigs: "DescribeConfigs", kmsg.ACLOperationAlterConfigs: "AlterConfigs",
 }
 
 // OperationName returns the name of the operation in the form that kafka-acls.sh accepts.
