@@ -108,6 +108,7 @@ func (r *sqlRefusal) otherProblems(s *statement, part *Change, fill *sqlBackfill
 }
 
 func (r *sqlRefusal) remedies(fill *sqlBackfill) (choices []remedy.Remedy) {
+	choices = r.keepConsistency()
 	if calls := r.renames(); len(calls) > 0 {
 		choices = append(choices, remedy.Declare.With(calls).For("to keep it under a new name"))
 	}

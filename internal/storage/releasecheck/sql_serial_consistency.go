@@ -3,6 +3,7 @@ package releasecheck
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 )
 
@@ -34,4 +35,20 @@ func (r *sqlRefusal) needNewNames() (titles []string) {
 		}
 	}
 	return titles
+}
+
+// keepConsistency returns the setting that keeps the deployed consistency, if this file has another. The default depends on the views and
+// on the version of Weir, so the file may have no edit to revert.
+func (r *sqlRefusal) keepConsistency() []remedy.Remedy {
+	for _, s := range r.refused {
+		if s.isRemoved() || s.Serial == s.deployed.Serial || !slices.ContainsFunc(r.parts[s], r.wasInUse) {
+			continue
+		}
+		deployed := "eventual"
+		if s.deployed.Serial {
+			deployed = "serial"
+		}
+		return []remedy.Remedy{remedy.Otherf("write SET consistency = '%s'; in the file", deployed).For("to keep the deployed consistency")}
+	}
+	return nil
 }
