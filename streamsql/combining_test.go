@@ -14,7 +14,7 @@ import (
 
 // inOneCommit starts a job that commits only when the test reads its output.
 func inOneCommit(t *testing.T, sql string) job {
-	return start(t, topology(t, sql), streamtest.CommitEvery(1_000_000), streamtest.MaxMessageBytes(30_000))
+	return start(t, topology(t, eventual+sql), streamtest.CommitEvery(1_000_000), streamtest.MaxMessageBytes(30_000))
 }
 
 // repartitioned returns the number of changes in a repartition topic.

@@ -10,7 +10,7 @@ import (
 func TestPrintedOptionLetsAViewReachTheCorrectionOfARow(t *testing.T) {
 	const file = `CREATE TABLE sales (id int PRIMARY KEY, amount int, qty int) WITH (topic = 'sales', envelope = 'debezium');
 		CREATE MATERIALIZED VIEW v WITH (topic = 'out'%s) AS SELECT sum(amount / qty) FROM sales`
-	for _, consistency := range []string{"", serial} {
+	for _, consistency := range []string{eventual, serial} {
 		j, lsn := start(t, topology(t, consistency+fmt.Sprintf(file, ""))), 0
 		sell := func(id, qty int) {
 			const event = `{"op":"u","after":{"id":%d,"amount":60,"qty":%d},"source":{"connector":"postgresql","lsn":%d}}`

@@ -43,7 +43,7 @@ func TestEditKeepsState(t *testing.T) {
 		"append-only columns":  {[]string{"(k text, n int)", "(note text, n int, k text)"}, same},
 		"new append-only view": {[]string{bestView, bestView + `CREATE MATERIALIZED VIEW a AS SELECT count(DISTINCT n) FROM sales;`}, same},
 		"error policy":         {[]string{"'sales'", "'sales', on_error = 'skip'"}, same},
-		"partitions":           {[]string{"'out'", "'out', partitions = 5"}, same},
+		"stated consistency":   {[]string{salesTable, serial + salesTable}, same},
 		"declared rename":      {[]string{salesTable, salesTable + `CALL renamed('totals', 'x'); CALL renamed('x', 'y');`, "totals", "y"}, same},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestEditIsRefused(t *testing.T) {
 		"join kind":         {" JOIN ", " LEFT JOIN ", "v" + ownEdit + "FROM clause,"},
 		"join order":        {"best JOIN totals", "totals JOIN best", "v" + ownEdit + "FROM clause,"},
 		"view key":          {"'out'", "'out', key = 'id, sold'", "v" + ownEdit + "option key,"},
-		"consistency":       {salesTable, serial + salesTable, "v has changed from eventual to serial consistency,"},
+		"consistency":       {salesTable, eventual + salesTable, "v has changed from serial to eventual consistency,"},
 		"undeclared rename": {"totals", "sums", "totals is no longer in the file"},
 		"new view of table": {bestView, added + `SELECT sum(n) FROM items;`, "a is new, so it would lack"},
 		"new view of view":  {bestView, added + `SELECT * FROM totals;`, "a is new, so it would lack"},

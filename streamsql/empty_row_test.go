@@ -17,7 +17,7 @@ func TestEmptyRowIsEmittedOnce(t *testing.T) {
 		`SELECT count(*) AS n FROM events`, `SELECT count(DISTINCT n) AS n FROM events`, `SELECT count(*) AS n FROM items`,
 		`SELECT count(*) - 1 AS n FROM (SELECT max(n) FROM events) one_row WHERE max IS NULL`,
 	} {
-		for _, mode := range []string{"", serial} {
+		for _, mode := range []string{eventual, serial} {
 			j := start(t, topology(t, mode+view+query), streamtest.Partitions(5))
 			j.Crash()
 			require.Equal(t, map[string]string{"[]": `{"n":0}`}, j.latest(), query)

@@ -22,7 +22,7 @@ func TestFailedRowIsAbsentUntilItChanges(t *testing.T) {
 		"panic":          `SELECT id, sum(ratio(n)) AS x FROM items GROUP BY id`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			j := start(t, topology(t, `CREATE MATERIALIZED VIEW v WITH (topic = 'out', dead_letters = 'bad') AS `+query, ratio))
+			j := start(t, topology(t, eventual+`CREATE MATERIALIZED VIEW v WITH (topic = 'out', dead_letters = 'bad') AS `+query, ratio))
 			j.put("items", "1", `{"id":1,"n":2}`)
 			require.Equal(t, map[string]string{"1": `{"id":1,"x":5}`}, j.latest())
 			j.put("items", "1", `{"id":1,"n":0}`)

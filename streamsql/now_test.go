@@ -23,7 +23,7 @@ func (j job) requireSum(t *testing.T, sum any) {
 func TestNowAdmitsAndRetractsRowsAndThenForgetsThem(t *testing.T) {
 	for _, table := range []string{"events", "rates"} {
 		query := `SELECT sum(n) FROM ` + table + ` WHERE ts BETWEEN now() - INTERVAL '1 second' AND now()`
-		j := start(t, topology(t, view+query), streamtest.Clock(noon), streamtest.Partitions(2))
+		j := start(t, topology(t, eventual+view+query), streamtest.Clock(noon), streamtest.Partitions(2))
 		j.putAt(table, "expired", 1, -time.Second-time.Microsecond)
 		j.putAt(table, "last", 2, -time.Second)
 		j.putAt(table, "first", 4, 0)
@@ -32,7 +32,7 @@ func TestNowAdmitsAndRetractsRowsAndThenForgetsThem(t *testing.T) {
 		j.CrashAndWipe()
 		j.Sleep(time.Second)
 		j.requireSum(t, 4)
-		j.Restore(topology(t, `CREATE MATERIALIZED VIEW v WITH (topic = 'out', partitions = 3) AS `+query))
+		j.Restore(topology(t, eventual+`CREATE MATERIALIZED VIEW v WITH (topic = 'out', partitions = 3) AS `+query))
 		j.Sleep(500 * time.Millisecond)
 		j.requireSum(t, 8)
 		j.Sleep(time.Second)

@@ -1,16 +1,19 @@
 package streamsql_test
 
 import (
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/streamsql"
 	"github.com/weirstream/weir/streamtest"
 )
 
-const serial = `SET consistency = 'serial';`
+const serial, eventual = `SET consistency = 'serial';`, `SET consistency = 'eventual';`
 
 func TestSerialWindowsIgnoreATableWithoutAWatermark(t *testing.T) {
 	const query = serial + `CREATE VIEW sums AS SELECT window_start, k, sum(n) FROM ` + seconds + ` GROUP BY 1, 2 EMIT ON WINDOW CLOSE;` +
@@ -26,12 +29,58 @@ func TestSerialWindowsIgnoreATableWithoutAWatermark(t *testing.T) {
 	require.Equal(t, `{"n":321,"items":1}`, j.latest()["[]"], "and its Kafka timestamps close none")
 }
 
-func TestChangeOfConsistencyIsRefused(t *testing.T) {
-	for before, after := range map[string]string{serial: `SET consistency = 'eventual';`, "": serial} {
+func TestDefaultConsistencyDependsOnTheViews(t *testing.T) {
+	const byDefault, independent = "serial by default, because view v joins or aggregates updating rows", "eventual by default"
+	for sql, want := range map[string]string{
+		view + `SELECT sum(n) FROM items`:                                                   byDefault,
+		view + `SELECT DISTINCT n FROM items`:                                               byDefault,
+		view + `SELECT id FROM items JOIN rates USING (k)`:                                  byDefault,
+		view + `SELECT a.n - b.n` + twoCounts:                                               byDefault,
+		view + `SELECT id, k FROM items WHERE n > 0`:                                        independent,
+		view + `SELECT k, sum(n) FROM events GROUP BY k`:                                    independent,
+		view + `SELECT count(*) FROM events JOIN replies USING (k)`:                         independent,
+		view + `SELECT r.n FROM events e JOIN rates FOR SYSTEM_TIME AS OF e.ts r USING (k)`: independent,
+		view + `SELECT k FROM events; CREATE VIEW unread AS SELECT sum(n) FROM items`:       independent,
+		eventual + view + `SELECT sum(n) FROM items`:                                        "eventual, as the file sets it",
+	} {
+		p, _ := planOf(t, sql)
+		var text strings.Builder
+		require.NoError(t, describe.Of(p, "exactly_once").Text(&text))
+		require.Contains(t, text.String(), "the consistency of job.sql is "+want, sql)
+		require.Equal(t, want == byDefault, p.SQL.Statements()[0].Serial, sql)
+	}
+}
+
+func TestDifferenceOfEqualTotalsIsAlwaysZeroByDefault(t *testing.T) {
+	j := start(t, topology(t, view+`SELECT coalesce(a.n, 0) - coalesce(b.n, 0) AS d FROM (SELECT sum(n) AS n FROM items) a,
+		(SELECT sum(n) AS n FROM (SELECT sum(n) AS n FROM items GROUP BY k) g) b`), streamtest.Partitions(3), streamtest.Workers(3))
+	for id := range 29 {
+		j.put("items", fmt.Sprint(id), fmt.Sprintf(`{"id":%d,"k":"%[1]d","n":1}`, id))
+	}
+	require.Equal(t, []string{`{"d":0}`}, j.appended())
+}
+
+func TestChangeOfConsistencyIsRefusedWithBothWaysOn(t *testing.T) {
+	for before, after := range map[string]string{serial: eventual, eventual: ""} {
 		j := start(t, topology(t, before+deployed))
 		j.put("sales", "", `{"k":"a","n":1}`)
-		require.ErrorContains(t, j.Fails(func() { j.Restore(topology(t, after+deployed)) }), "serial")
+		refusal := j.Fails(func() { j.Restore(topology(t, after+deployed)) }).Error()
+		require.Contains(t, refusal, "CALL backfill(")
+		j.Restore(topology(t, regexp.MustCompile(`SET consistency = '\w+';`).FindString(refusal)+deployed))
+		j.put("items", "1", `{"id":1,"k":"a","n":1}`)
+		require.Equal(t, map[string]string{"1": `{"id":1,"total":2,"sold":1}`}, j.latest())
 	}
+}
+
+func TestEventualJobKeepsItsStateWithMorePartitions(t *testing.T) {
+	wider := strings.Replace(deployed, "'out'", "'out', partitions = 5", 1)
+	_, err := streamsql.New("job.sql", tables+wider)
+	require.ErrorContains(t, err, "write "+eventual)
+	j := start(t, topology(t, eventual+deployed), streamtest.Partitions(2))
+	j.put("sales", "", `{"k":"a","n":1}`)
+	j.Restore(topology(t, eventual+wider))
+	j.put("items", "1", `{"id":1,"k":"a","n":1}`)
+	require.Equal(t, map[string]string{"1": `{"id":1,"total":2,"sold":1}`}, j.latest())
 }
 
 func TestSerialJobKeepsItsStateThroughEditsAndARescale(t *testing.T) {
@@ -46,7 +95,7 @@ func TestSerialJobKeepsItsStateThroughEditsAndARescale(t *testing.T) {
 
 func TestSerialMistakesAreRejected(t *testing.T) {
 	for sql, want := range map[string]string{
-		`CREATE MATERIALIZED VIEW v WITH (partitions = 2) AS SELECT count(*) FROM events;` + serial: "job.sql:2:26: with consistency = 'serial'",
+		`CREATE MATERIALIZED VIEW v WITH (partitions = 2) AS SELECT count(*) FROM events;` + serial: "job.sql:2:26: the consistency is serial",
 
 		serial + serial:              "job.sql:2:28: consistency is already set in line 2",
 		`SET consistency = 'strict'`: "'serial' or 'eventual'",

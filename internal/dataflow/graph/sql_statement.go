@@ -10,6 +10,8 @@ type SQLFile struct {
 	Warnings   []string     // about the text, each with its position
 	Reductions []*Reduction
 
+	Consistency string // serial or eventual, and the reason
+
 	SetLog func(*slog.Logger) // receives the app's logger before any record is read
 }
 

@@ -27,6 +27,8 @@ type Topology struct {
 	Topics  []Topic    `json:"topics"`
 	// LateTopic is the internal topic that keeps late records as dead letters, if the application has one. It is not among Topics.
 	LateTopic string `json:"late_topic,omitempty"`
+	// Consistency has a sentence for each SQL file, which says whether it is serial or eventual, and why.
+	Consistency []string `json:"consistency,omitempty"`
 	// Warnings lists likely mistakes in a SQL file, each with its position.
 	Warnings []string `json:"warnings,omitempty"`
 }
@@ -202,6 +204,9 @@ var kinds = map[graph.Kind]string{
 func Of(p *graph.Plan, guarantee string) *Topology {
 	t := &Topology{Format: Format, App: p.App, Guarantee: guarantee, Fingerprint: p.Fingerprint(), Warnings: p.SQL.Warnings()}
 	t.LateTopic = p.LateTopic()
+	for _, f := range p.SQL {
+		t.Consistency = append(t.Consistency, "the consistency of "+f.Name+" is "+f.Consistency)
+	}
 	for _, s := range p.Subs {
 		t.Subs = append(t.Subs, Sub{ID: s.ID, Ordered: orderDependents(p, s)})
 	}

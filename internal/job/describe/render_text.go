@@ -13,6 +13,9 @@ import (
 // Text writes the topology in human-readable form.
 func (t *Topology) Text(w io.Writer) error {
 	fmt.Fprintf(w, "app %s, %s; its consumer group has the same name\n", t.App, strings.ReplaceAll(t.Guarantee, "_", " "))
+	for _, line := range t.Consistency {
+		fmt.Fprintln(w, line)
+	}
 	for _, s := range t.Subs {
 		fmt.Fprintf(w, "\nsub-topology %d: one task for each partition of %s\n", s.ID, strings.Join(s.Reads(), ", "))
 		tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)

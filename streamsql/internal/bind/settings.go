@@ -1,6 +1,10 @@
 package bind
 
-import "github.com/sqlc-dev/oliphant/ast"
+import (
+	"github.com/sqlc-dev/oliphant/ast"
+
+	"github.com/weirstream/weir/streamsql/internal/plan"
+)
 
 // set binds a SET statement, which applies to the whole file.
 func (b *binder) set(s *ast.VariableSetStmt) error {
@@ -14,8 +18,8 @@ func (b *binder) set(s *ast.VariableSetStmt) error {
 	switch at := b.position(b.at); {
 	case s.Name == "application_name" && text != "":
 		b.job.Application = text
-	case s.Name == "consistency" && (text == "serial" || text == "eventual"):
-		b.job.Serial = text == "serial"
+	case s.Name == "consistency" && (text == plan.Serial || text == plan.Eventual):
+		b.job.Consistency = text
 	default:
 		return at.Errorf("this setting or its value is not supported; write SET application_name = 'name', or SET consistency = " +
 			"'serial' or 'eventual', and pass other settings as flags or in a configuration file")

@@ -12,7 +12,7 @@ import (
 
 // declareFile gives the topology what it needs for messages about the file.
 func (j *Job) declareFile(p *plan.Job) {
-	file := &graph.SQLFile{Warnings: p.Warnings(), SetLog: j.setLog}
+	file := &graph.SQLFile{Consistency: p.DescribeConsistency(), Warnings: p.Warnings(), SetLog: j.setLog}
 	for _, s := range p.Statements {
 		file.Name = filepath.Base(s.At.File)
 		declared := j.statement(s)

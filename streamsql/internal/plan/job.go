@@ -36,13 +36,16 @@ func (e *Error) Error() string {
 // A Job is the plan of one SQL file.
 type Job struct {
 	Application  string
-	Serial       bool     // connected views run in one task
+	Consistency  string   // as the file sets it, or empty
+	Serial       bool     // connected views run in one task; set by Finish
 	Disconnected bool     // see Disconnect
 	Nodes        []Node   // each after its inputs
 	Captured     []*Table // those with a database
 	Views        []*View
 	Statements   []Statement
 	Declarations []Declaration
+
+	serialFor *Owner // the view because of which Serial is the default
 }
 
 // A Policy says what happens to a row that cannot be decoded or computed. The zero value stops the job.

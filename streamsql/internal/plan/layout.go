@@ -58,6 +58,7 @@ func (j *Job) Finish() error {
 		c.distinguishInputs()
 	}
 	distinguishTwins(j.Nodes)
+	j.chooseConsistency()
 	for _, v := range j.Views {
 		if v.Materialized {
 			if err := v.arrange(); err != nil {
@@ -65,8 +66,8 @@ func (j *Job) Finish() error {
 			}
 		}
 		if v.Partitions > 0 && j.Serial {
-			return v.At.Errorf("with consistency = 'serial', view %s runs in one task; remove the view's option partitions, "+
-				"or that setting", v.Name)
+			return v.At.Errorf("the consistency is %s, so view %s runs in one task; remove the view's option partitions, or, to keep "+
+				"several tasks and accept intermediate results, write SET consistency = 'eventual';", j.DescribeConsistency(), v.Name)
 		}
 		if v.Partitions > 0 && !repartitions[&v.Owner] && v.Delivery != Counted && v.Delivery != Rekeyed {
 			return v.At.Errorf("view %s runs in the tasks of its input, so partitions would have no effect; remove the option, and "+

@@ -21,7 +21,7 @@ import (
 
 func TestJoinAndTopStayExactAfterKillAndRescale(t *testing.T) {
 	s := newShop(t)
-	edited, file := s.file(shopSQL), s.file(shopSQL)
+	edited, file := s.file(eventual+shopSQL), s.file(eventual+shopSQL)
 	s.change(500)
 	job := s.start(edited)
 	s.awaitViews(job)
@@ -43,12 +43,12 @@ func TestJoinAndTopStayExactAfterKillAndRescale(t *testing.T) {
 	saved, err := filepath.Glob(backups + "/*")
 	require.NoError(t, err)
 	require.Len(t, saved, 1)
-	require.Contains(t, s.run(1, "restore", s.file(strings.Replace(shopSQL, "DESC", "ASC", 1)), saved[0]), "in its OVER clause")
+	require.Contains(t, s.run(1, "restore", s.file(strings.Replace(eventual+shopSQL, "DESC", "ASC", 1)), saved[0]), "in its OVER clause")
 	grown, err := kadm.NewClient(kafkatest.NewClient(t, s.brokers)).UpdatePartitions(t.Context(), 3, s.app+"-orders", s.app+"-customers")
 	require.NoError(t, err)
 	require.NoError(t, grown.Error())
 	kafkatest.AwaitChangesApplied(t, s.brokers)
-	wider := s.file(strings.Replace(shopSQL, "'APP-best'", "'APP-best', partitions = 5", 1))
+	wider := s.file(strings.Replace(eventual+shopSQL, "'APP-best'", "'APP-best', partitions = 5", 1))
 	require.Contains(t, s.run(4, "plan", wider), "from 2 to 5 partitions")
 	s.run(0, "restore", wider, saved[0], "--execute")
 	job = s.start(wider)
@@ -101,7 +101,7 @@ func TestPrintedRemediesBackfillNewAndChangedViews(t *testing.T) {
 	s := newShop(t)
 	s.createCompacted("spent", "podium", "loyalty", "doubled")
 	s.change(500)
-	job := s.start(s.file(shopSQL))
+	job := s.start(s.file(eventual + shopSQL))
 	s.awaitViews(job)
 	check := func(topic string, factor, firstCustomer int) {
 		for range 2 { // the second round retracts backfilled rows
@@ -126,11 +126,11 @@ func TestPrintedRemediesBackfillNewAndChangedViews(t *testing.T) {
 			s.change(100)
 		}
 	}
-	job = s.deployWithRemedy(job, shopSQL+addedViews)
+	job = s.deployWithRemedy(job, eventual+shopSQL+addedViews)
 	check("spent", 1, 0)
 
 	double := strings.NewReplacer("customer, sum(amount)", "customer, sum(2 * amount)", "APP-spent", "APP-doubled")
-	changed := shopSQL + double.Replace(addedViews)
+	changed := eventual + shopSQL + double.Replace(addedViews)
 	require.Regexp(t, `view spent at shop.sql:10:26 has changed in its`, s.run(1, "run", s.file(changed), "--state-dir", t.TempDir()))
 	job = s.deployWithRemedy(job, changed)
 	check("doubled", 2, 0)

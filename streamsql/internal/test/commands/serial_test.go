@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
-const serial = "SET consistency = 'serial';\n"
+const serial, eventual = "SET consistency = 'serial';\n", "SET consistency = 'eventual';\n"
 
 // ledgerViews book each order on two accounts, so their balances add up to 0. No order lacks the total of its customer.
 const ledgerViews = `
@@ -67,9 +67,9 @@ func TestPrintedRemediesChangeTheConsistency(t *testing.T) {
 	s.createCompacted("total", "unbooked", "visitors")
 	const first = shopSQL + `CREATE MATERIALIZED VIEW visitors WITH (topic = 'APP-visitors') AS SELECT count(DISTINCT customer) FROM visits;`
 	s.change(300)
-	job := s.start(s.file(first))
+	job := s.start(s.file(eventual + first))
 	s.awaitViews(job)
-	for i, release := range []string{serial + first, serial + first + ledgerViews, first + ledgerViews} {
+	for i, release := range []string{first, serial + first + ledgerViews, eventual + first + ledgerViews} {
 		job = s.deployWithRemedy(job, release)
 		s.change(300)
 		s.await(job, "visitors", map[string]string{"[]": fmt.Sprintf(`{"count":%d}`, len(s.visits))})

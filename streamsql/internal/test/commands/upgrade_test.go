@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,7 +68,17 @@ func (s *storedShop) launch(program, file string) *streamruntest.Process {
 		"-workers", "1", "-session-timeout", "6s", "-state-dir", filepath.Join(s.dir, "state")))
 }
 
-// resume starts this version on the unchanged file.
+// keepEventual returns the file of an earlier release, whose default was eventual, with the setting that this version's start prints.
+func (s *storedShop) keepEventual(sql string) string {
+	current, err := streamruntest.BuildSQL()
+	require.NoError(s.t, err)
+	refused := s.launch(current, s.file(sql))
+	require.Error(s.t, refused.Wait(s.t))
+	require.Contains(s.t, refused.Err.String(), "CALL backfill(")
+	return regexp.MustCompile(`SET consistency = '\w+';`).FindString(refused.Err.String()) + sql
+}
+
+// resume starts this version on a file that needs no deployment.
 func (s *storedShop) resume(sql string) *streamruntest.Process {
 	current, err := streamruntest.BuildSQL()
 	require.NoError(s.t, err)
@@ -133,7 +144,11 @@ func TestJobsOfEarlierReleasesContinue(t *testing.T) {
 					s.dir = t.TempDir()
 				}
 				s.readInput()
-				job := s.resume(sql)
+				file := sql
+				if consistency == "eventual" {
+					file = s.keepEventual(sql)
+				}
+				job := s.resume(file)
 				s.changeAndCheck(job)
 				require.NotContains(t, job.Err.String(), `level=WARN msg="local state`, "the state directory was not reused")
 				if commit == "c6150998" {
@@ -178,11 +193,12 @@ func TestExpansionsOfEarlierReleasesContinueAndAreReducedByABackfill(t *testing.
 	for _, commit := range []string{"4587dafa", "610407de"} {
 		t.Run(commit, func(t *testing.T) {
 			s := openShop(t, commit, "lines", linesSQL, fill)
-			job := s.resume(linesSQL)
+			sql := s.keepEventual(linesSQL)
+			job := s.resume(sql)
 			update(s, job, 2)
 			update(s, job, 3)
 
-			file := s.file(linesSQL + "CALL backfill('traffic', 1);")
+			file := s.file(sql + "CALL backfill('traffic', 1);")
 			s.run(0, "deploy", file, t.TempDir())
 			require.NoError(t, job.Stop(t, syscall.SIGTERM))
 			update(s, s.start(file), 4)

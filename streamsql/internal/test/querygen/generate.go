@@ -226,5 +226,9 @@ func (g *generator) observe(r relation) {
 		q.Job.Input, q.Prefixes = append(q.Job.Input, a.Record), append(q.Prefixes, a.load)
 	}
 	q.Job.SQL, q.Postgres = split(sql)
+	q.Job.SQL = eventual + q.Job.SQL
 	g.parts = append(g.parts, q)
 }
+
+// eventual spreads a job over the most tasks and topics. A test of serial consistency replaces it.
+const eventual = "SET consistency = 'eventual';\n"

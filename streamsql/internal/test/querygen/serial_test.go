@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,7 +21,7 @@ var partitionsOption = regexp.MustCompile(`, partitions = \d+`)
 func TestSerialQueriesEqualPostgresAtEveryCommit(t *testing.T) {
 	compared := 0
 	forEachSeed(t, func(db *pgoracle.DB, q Query, seed int, vary streamtest.Option, layout ...streamtest.Option) (int, error) {
-		q.Job.SQL = "SET consistency = 'serial';\n" + partitionsOption.ReplaceAllString(q.Job.SQL, "")
+		q.Job.SQL = "SET consistency = 'serial';\n" + partitionsOption.ReplaceAllString(strings.TrimPrefix(q.Job.SQL, eventual), "")
 		rows, err := compareFinalRows(db, q, seed, vary, layout...)
 		if err != nil || waitsForTime(q) {
 			return rows, err
