@@ -51,6 +51,7 @@ type tableSink[K, V, R any] struct {
 	plan       func(reflect.Type, *table, tableOptions) (*layout, error)
 	privileges []string
 	locks      lockTracker
+	isView     bool // the records omit intermediate changes
 
 	mu     sync.Mutex
 	layout *layout // cached, or nil; guarded by mu
@@ -105,10 +106,10 @@ func (t *tableSink[K, V, R]) write(ctx context.Context, conn *session, records [
 	if err != nil {
 		return err
 	}
-	oneByOne := false
+	mode := fastest
 	var duplicate *pgconn.PgError // the first duplicate key in another table
 	for range maxAttempts {
-		s, err := t.encode(ctx, l, conn.Conn, records, oneByOne)
+		s, err := t.encode(ctx, l, conn.Conn, records, mode)
 		if err == nil {
 			err = send(s)
 		}
@@ -121,8 +122,11 @@ func (t *tableSink[K, V, R]) write(ctx context.Context, conn *session, records [
 			return err
 		case conn.IsClosed():
 			return classifyWriteError(err)
-		case hasCode(err, cardinalityViolation) && !oneByOne: // two keys are equal only for the server, such as 1.0 and 1.00
-			oneByOne = true
+		case hasCode(err, cardinalityViolation) && mode != oneByOne: // two keys are equal only for the server, such as 1.0 and 1.00
+			mode = oneByOne
+			continue
+		case t.isView && mode == fastest && len(records) > 1 && isConflict(err) && l.canReinsert():
+			mode = reinserting
 			continue
 		case duplicate == nil && l.table.isDuplicateElsewhere(err): // see classifyDuplicateElsewhere
 			duplicate = serverError(err)
@@ -193,7 +197,7 @@ func (t *tableSink[K, V, R]) setLayout(l *layout) {
 
 // encode builds the statement that writes the records.
 func (t *tableSink[K, V, R]) encode(
-	ctx context.Context, l *layout, conn *pgx.Conn, records []stream.Record[K, V], oneByOne bool,
+	ctx context.Context, l *layout, conn *pgx.Conn, records []stream.Record[K, V], mode writeMode,
 ) (s statement, err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -216,7 +220,7 @@ func (t *tableSink[K, V, R]) encode(
 	if b.deletes > 0 && slices.Contains(l.table.MissingPolicies, "DELETE") { // the server would silently keep the rows
 		return s, l.table.missingPolicyError("DELETE")
 	}
-	if s = b.statement(oneByOne); len(s.after) > 0 && !l.table.MayUsePLpgSQL {
+	if s = b.statement(mode); len(s.after) > 0 && !l.table.MayUsePLpgSQL {
 		return s, l.table.missingLanguageError()
 	}
 	err = t.dedup.mark(&s, conn.TypeMap(), events)

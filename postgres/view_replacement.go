@@ -69,8 +69,13 @@ func (l *layout) deleteUnwanted() string {
 
 // upsertWanted compares rows as text, because 1.0 equals 1.00, and json has no equality.
 func (l *layout) upsertWanted() string {
-	return l.insert(fmt.Sprintf("SELECT * FROM %s AS w WHERE NOT EXISTS (SELECT FROM %s AS t WHERE %s AND ROW(%s)::text = ROW(%s)::text)",
-		wantedRows, l.table.name.quoted(), l.sameKey(), l.columnsOf("t"), l.columnsOf("w")))
+	differing := fmt.Sprintf("SELECT * FROM %s AS w WHERE NOT EXISTS (SELECT FROM %s AS t WHERE %s AND ROW(%s)::text = ROW(%s)::text)",
+		wantedRows, l.table.name.quoted(), l.sameKey(), l.columnsOf("t"), l.columnsOf("w"))
+	if !l.ordering.rows || !l.canReinsert() {
+		return l.insert(differing)
+	}
+	with, insert := l.reinsert(l.sameKey())
+	return "WITH wanted AS (" + differing + "), " + with + " " + insert
 }
 
 // sameKey compares arrays, in which NULLs are equal. IS NOT DISTINCT FROM would allow neither a hash join nor a merge join.

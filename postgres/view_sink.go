@@ -32,6 +32,7 @@ func newViewSink(db *DB, view tablehooks.Table) *viewSink {
 	}
 	row := func(r viewRecord) tablehooks.Row { return r.Value }
 	s.tableSink = newTableSink(db, tableName{view.Schema, view.Name}.quoted(), row, s.planView, privileges, []TableOption{Key(view.Key...)})
+	s.isView = true
 	return s
 }
 

@@ -54,12 +54,23 @@ func (f *field) comparesBytewise() bool {
 	return c.Category == enumCategory
 }
 
-// statement makes the statement that writes the batch. oneByOne forces a statement per record.
-func (b *batch) statement(oneByOne bool) statement {
+// A writeMode overrides the way in which a batch is written, after an error that another way can avoid.
+type writeMode uint8
+
+const (
+	fastest     writeMode = iota
+	oneByOne              // a statement per record
+	reinserting           // see reinsertion
+)
+
+// statement makes the statement that writes the batch.
+func (b *batch) statement(mode writeMode) statement {
 	switch o := b.ordering; {
 	case len(b.changes) == 0:
 		return statement{}
-	case len(b.nullPatterns) > 0, oneByOne || o.statements || b.deletes > 0 && (o.rows || o.deletes):
+	case mode == reinserting && len(b.nullPatterns) == 0 && !b.table.GuardedDeletes:
+		return b.reinsertion()
+	case len(b.nullPatterns) > 0, mode == oneByOne || o.statements || b.deletes > 0 && (o.rows || o.deletes):
 		return b.sequential()
 	case b.key == 0:
 		return b.setBased(b.rows(), nil)
@@ -76,11 +87,18 @@ func (b *batch) statement(oneByOne bool) statement {
 
 // setBased returns common table expressions that delete the rows removed and then write rows.
 func (b *batch) setBased(rows, removed [][]byte) statement {
-	s := statement{
+	s, condition := b.deletion(rows, removed)
+	s.with += ", written AS (" + b.insert("SELECT "+b.values()+" FROM "+source(guardParams+1, len(b.fields))+" WHERE "+condition) + ")"
+	return s
+}
+
+// deletion returns a statement that has rows as parameters and deletes the rows removed, and the condition for writing rows after that.
+func (b *batch) deletion(rows, removed [][]byte) (s statement, condition string) {
+	s = statement{
 		condition: b.table.name.fingerprint() + " = " + literal(b.table.Fingerprint),
 		params:    b.encoder.columns(rows, len(b.fields)), types: arrayTypes(b.fields),
 	}
-	condition := guarded
+	condition = guarded
 	if len(removed) > 0 {
 		from := source(guardParams+1+len(b.fields), b.deleteFields())
 		s.with = fmt.Sprintf(", removed AS (DELETE FROM %s AS t USING %s WHERE %s AND %s RETURNING 1)",
@@ -89,8 +107,7 @@ func (b *batch) setBased(rows, removed [][]byte) statement {
 		s.types = append(s.types, arrayTypes(b.fields[:b.deleteFields()])...)
 		condition += " AND (SELECT count(*) FROM removed) >= 0" // delete first, because a later record may reinsert the row
 	}
-	s.with += ", written AS (" + b.insert("SELECT "+b.values()+" FROM "+source(guardParams+1, len(b.fields))+" WHERE "+condition) + ")"
-	return s
+	return s, condition
 }
 
 // sequentialLoop applies the rows of the cursor weir_rows, whose last column marks deletions. It checks the fingerprint
