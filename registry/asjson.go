@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -69,9 +70,10 @@ var converterBuilders = map[sr.SchemaType]func(w resolvedSchema) (converter, err
 type asJSONFormat struct {
 	schemaType sr.SchemaType
 
-	// Both are optional.
+	// All are optional.
 	learn       func(prefix string, fields []avrohooks.Field)
-	learnLatest func(resolvedSchema)
+	learnLatest func(resolvedSchema) error
+	latest      *atomic.Pointer[latestRecords] // set with learnLatest
 }
 
 func (asJSONFormat) own() (resolvedSchema, string, error) { return resolvedSchema{}, "", nil }
@@ -92,15 +94,22 @@ func (f asJSONFormat) reader(w resolvedSchema, check typeCheck) (_ decoder[json.
 			err = fmt.Errorf("cannot compile the schema: panic: %v", r)
 		}
 	}()
-	convert, err := converterBuilders[w.Type](w)
+	if f.learnLatest != nil && check.latest {
+		if err := f.learnLatest(w); err != nil {
+			return nil, err
+		}
+	}
+	build, latest := converterBuilders[w.Type], latestRecords(nil)
+	if f.latest != nil && w.Type == sr.TypeAvro {
+		latest = *f.latest.Load()
+		build = func(w resolvedSchema) (converter, error) { return newResolvingAvroConverter(w, latest) }
+	}
+	convert, err := build(w)
 	if err != nil {
 		return nil, err
 	}
 	if f.learn != nil {
-		f.learn(w.id.prefix(), avroFields(w))
-	}
-	if f.learnLatest != nil && check.latest {
-		f.learnLatest(w)
+		f.learn(w.id.prefix(), avroFields(w, latest))
 	}
 	return convert.decode, nil
 }

@@ -5,10 +5,13 @@ import (
 	"encoding/json/jsontext"
 	"fmt"
 	"math"
+	"slices"
 )
 
 // newAvroConverter writes JSON directly from the payload. BenchmarkAsJSON compares that with decoding into an any first.
-func newAvroConverter(w resolvedSchema) (converter, error) {
+func newAvroConverter(w resolvedSchema) (converter, error) { return newResolvingAvroConverter(w, nil) }
+
+func newResolvingAvroConverter(w resolvedSchema, latest latestRecords) (converter, error) {
 	schema, err := parseAvro(w)
 	if err != nil {
 		return nil, err
@@ -18,11 +21,18 @@ func newAvroConverter(w resolvedSchema) (converter, error) {
 		write := avroBytesWriter(root)
 		return func(c *conversion) { write(c, c.read(int64(len(c.in)))) }, nil
 	}
-	return avroConverters{}.of(root), nil
+	return newAvroConverters(latest).of(root), nil
 }
 
-// avroConverters holds the converters of the records so far, so that recursive schemas terminate.
-type avroConverters map[*avroType]converter
+// avroConverters builds the converters of one schema.
+type avroConverters struct {
+	records map[*avroType]converter // so far, so that recursive schemas terminate
+	latest  latestRecords
+}
+
+func newAvroConverters(latest latestRecords) avroConverters {
+	return avroConverters{map[*avroType]converter{}, latest}
+}
 
 func (known avroConverters) of(t *avroType) converter {
 	switch t.kind {
@@ -48,8 +58,8 @@ func (known avroConverters) of(t *avroType) converter {
 }
 
 func (known avroConverters) record(t *avroType) converter {
-	if known[t] != nil {
-		return known[t]
+	if known.records[t] != nil {
+		return known.records[t]
 	}
 	if t.name == variableScaleDecimal && len(t.fields) == 2 && t.fields[0].of.kind == "int" && t.fields[1].of.kind == "bytes" {
 		return func(c *conversion) {
@@ -57,8 +67,9 @@ func (known avroConverters) record(t *avroType) converter {
 			c.writeDecimal(c.readBytes(), scale)
 		}
 	}
-	labels, fields := make([]string, len(t.fields)), make([]converter, len(t.fields))
-	known[t] = func(c *conversion) {
+	var names, labels []string
+	var fields []converter
+	known.records[t] = func(c *conversion) {
 		if !c.open('{') {
 			return
 		}
@@ -66,17 +77,27 @@ func (known avroConverters) record(t *avroType) converter {
 			c.write(labels[i])
 			field(c)
 			if !c.ok() {
-				c.failedIn(t.fields[i].Name)
+				c.failedIn(names[i])
 				return
 			}
 			c.writeByte(',')
 		}
 		c.close('}')
 	}
-	for i, f := range t.fields {
-		labels[i], fields[i] = quoteName(f.Name)+":", known.of(f.of)
+	add := func(name string, convert converter) {
+		names, labels, fields = append(names, name), append(labels, quoteName(name)+":"), append(fields, convert)
 	}
-	return known[t]
+	for _, f := range t.fields {
+		add(f.Name, known.of(f.of))
+	}
+	for _, f := range known.latest.addedTo(t) {
+		if i := slices.Index(names, f.from); i >= 0 {
+			fields[i] = alsoAs(f.Name, fields[i])
+		} else {
+			add(f.Name, avroDefault(f.avroField))
+		}
+	}
+	return known.records[t]
 }
 
 func avroBlocks(opening byte, element converter, closing byte) converter {

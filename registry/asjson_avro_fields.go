@@ -13,13 +13,13 @@ func (s *asJSON) OnRecord(learn func(prefix string, fields []avrohooks.Field)) {
 	s.reader.format = f
 }
 
-// avroFields returns nil unless w is an Avro record that converts to an object.
-func avroFields(w resolvedSchema) (fields []avrohooks.Field) {
+// avroFields returns nil unless w is an Avro record that converts to an object, with one name for each field.
+func avroFields(w resolvedSchema, latest latestRecords) (fields []avrohooks.Field) {
 	schema, err := parseAvro(w)
 	if err != nil {
 		return nil
 	}
-	root, converters := typeGraph(schema), avroConverters{}
+	root, converters := typeGraph(schema), newAvroConverters(latest)
 	if root.name == variableScaleDecimal {
 		return nil
 	}
@@ -32,6 +32,12 @@ func avroFields(w resolvedSchema) (fields []avrohooks.Field) {
 			t = t.branches[1-null]
 		}
 		fields = append(fields, avrohooks.Field{Name: f.Name, Kind: simpleKind(t), Null: null, JSON: convert.decodeFirst})
+	}
+	for _, f := range latest.addedTo(root) {
+		if f.from != "" {
+			return nil
+		}
+		fields = append(fields, avrohooks.Field{Name: f.Name, Null: -1, JSON: avroDefault(f.avroField).decodeFirst})
 	}
 	return fields
 }

@@ -3,18 +3,31 @@ package registry
 import (
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/sr"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // OnLatest implements avrohooks.Source.
-func (s *asJSON) OnLatest(inside string, learn func(names []string)) {
+func (s *asJSON) OnLatest(inside string, check func(names []string) error) {
 	f := s.reader.format.(asJSONFormat)
-	f.learnLatest = func(w resolvedSchema) {
-		if names := fieldNames[w.Type](w, inside); len(names) > 0 {
-			learn(names)
+	f.latest = new(atomic.Pointer[latestRecords])
+	f.latest.Store(new(latestRecords))
+	f.learnLatest = func(w resolvedSchema) error {
+		if w.Type == sr.TypeAvro {
+			schema, err := parseAvro(w)
+			if err != nil {
+				return err
+			}
+			records := new(latestRecords)
+			records.add(typeGraph(schema))
+			f.latest.Store(records)
 		}
+		if names := fieldNames[w.Type](w, inside); len(names) > 0 {
+			return check(names)
+		}
+		return nil
 	}
 	s.reader.format = f
 }

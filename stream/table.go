@@ -119,6 +119,9 @@ func toTable[K, V any](s handle[K, V], op *graph.Operation, name string, opts []
 		if sp.Updates, sp.Changes, err = out.build(t); err != nil {
 			return nil, err
 		}
+		if check := n.RowCheck; check != nil {
+			sp.NoKey, sp.Replace = check.NoKey, check.Replace.(func(stored, next V) error)
+		}
 		return operator.Table(t, sp)
 	})
 	n.OpenTable = openerOfLast(s.at)

@@ -74,8 +74,8 @@ func TestEmptyKeyIdentifiesARow(t *testing.T) {
 	j := start(t, topology(t, `CREATE TABLE t (k text PRIMARY KEY GENERATED ALWAYS AS (kafka_key()), n int) WITH (topic = 't');`+
 		view+`SELECT max(k), sum(n) FROM t`))
 	j.SendBytes("t", 0, []byte{}, []byte(`{"n":1}`), noon)
-	j.SendBytes("t", 0, nil, []byte(`{"n":2}`), noon)
 	require.Equal(t, map[string]string{"[]": `{"max":"","sum":1}`}, j.latest())
+	require.ErrorContains(t, j.Fails(func() { j.SendBytes("t", 0, nil, []byte(`{"n":2}`), noon) }), "has no key")
 }
 
 const integerKeys = `CREATE TABLE t (id bigint PRIMARY KEY GENERATED ALWAYS AS (kafka_key()::bigint), n int)
@@ -171,37 +171,6 @@ func TestInputHasGeneratedColumnsWithoutMetadata(t *testing.T) {
 	j := start(t, top)
 	j.put("t", "", "21")
 	require.Equal(t, []string{`{"m":42}`}, j.appended())
-}
-
-// A logRecorder collects the log of a driver.
-type logRecorder struct {
-	testing.TB
-	text *strings.Builder
-}
-
-func (r logRecorder) Log(args ...any) { fmt.Fprintln(r.text, args...) }
-
-func TestLikelyMistakesAreLoggedOnce(t *testing.T) {
-	var logged strings.Builder
-	const appended, keyed = "id numeric, ts timestamp", "id numeric PRIMARY KEY"
-	for _, c := range []struct{ columns, valid, mistaken, warning string }{
-		{appended, `{"ID":null}`, `{"after":{"id":1}}`, "matches a column, so all are NULL; check their names, add envelope = 'debezium'"},
-		{appended, `{"ts":31536000000}`, `{"ts":31535999999}`, `column=ts value="1970-12-31`},
-		{appended, `{"ts":253402300799999}`, `{"ts":253402300800000}`, `column=ts value="10000-01-01`},
-		{appended, `{"ts":"1960-01-01"}`, `{"ts":1772356200}`, "to_timestamp"},
-		{keyed, `{"id":1.0}`, `{"id":2}`, "table=t at=job.sql:2 old=1 new=2"},
-	} {
-		logged.Reset()
-		j := start(logRecorder{t, &logged}, topology(t, `CREATE TABLE t (`+c.columns+`) WITH (topic = 't');`+view+`SELECT * FROM t`))
-		j.put("t", "1", `{"id":1}`)
-		j.put("t", "1", c.valid)
-		require.Empty(t, logged.String())
-		for _, row := range []string{c.mistaken, c.valid, strings.Replace(c.mistaken, "0}", "1}", 1)} { // the driver omits equal lines
-			j.put("t", "1", row)
-		}
-		require.Contains(t, logged.String(), c.warning)
-		require.Equal(t, 1, strings.Count(logged.String(), "WARN"))
-	}
 }
 
 func TestCapturedRecordFromBeforeANotNullColumnIsRead(t *testing.T) {

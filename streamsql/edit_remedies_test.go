@@ -130,7 +130,7 @@ func TestQueryWarnings(t *testing.T) {
 		`id, (SELECT n FROM rates ORDER BY n LIMIT 1) FROM items`:                "",
 		`id FROM items WHERE EXISTS (SELECT 1 FROM rates)`:                       "",
 		`count(*)` + twoCounts + `, items`:                                       "",
-		`2 / (a.n + b.n)` + twoCounts:                                            noRow,
+		`a.n / b.n` + twoCounts:                                                  noRow,
 		`2 / nullif(a.n + b.n, 0)` + twoCounts:                                   "",
 		`count(n) / count(*) FROM events`:                                        "",
 	} {

@@ -43,7 +43,6 @@ func TestEmptyRowNeverStopsAJob(t *testing.T) {
 		`b.n / a.n AS r` + twoCounts:                                            {`{"r":0}`, `{"r":1}`},
 		`a.n / b.n AS r` + twoCounts:                                            {``, `{"r":1}`},
 		`a.n AS r` + twoCounts + ` WHERE a.n % b.n = 0`:                         {``, `{"r":1}`},
-		`2 / (a.n + b.n) AS r` + twoCounts:                                      {``, `{"r":1}`},
 		`2 / nullif(a.n + b.n, 0) AS r` + twoCounts:                             {`{"r":2}`, `{"r":1}`},
 		`CASE WHEN b.n > 0 THEN a.n / b.n END AS r` + twoCounts:                 {`{"r":null}`, `{"r":1}`},
 		`CASE WHEN b.n = 0 THEN 7 ELSE a.n / b.n END AS r` + twoCounts:          {`{"r":7}`, `{"r":1}`},
@@ -66,9 +65,14 @@ func TestEmptyRowNeverStopsAJob(t *testing.T) {
 	}
 }
 
+func TestDivisorThatWouldWithholdAResultIsRefused(t *testing.T) {
+	_, err := streamsql.New("job.sql", tables+view+`SELECT 2 / (a.n + b.n) AS r`+twoCounts)
+	require.ErrorContains(t, err, "write that divisor as nullif(divisor, 0)")
+}
+
 func TestNullifAddsTheEmptyRowToADeployedView(t *testing.T) {
-	j := start(t, topology(t, view+`SELECT 2 / (a.n + b.n) AS r`+twoCounts))
+	j := start(t, topology(t, view+`SELECT a.n / b.n AS r`+twoCounts))
 	j.event("events", 1, 1000)
-	j.Restore(topology(t, view+`SELECT 2 / nullif(a.n + b.n, 0) AS r`+twoCounts))
-	require.Equal(t, map[string]string{"[]": `{"r":2}`}, j.latest())
+	j.Restore(topology(t, view+`SELECT a.n / nullif(b.n, 0) AS r`+twoCounts))
+	require.Equal(t, map[string]string{"[]": `{"r":null}`}, j.latest())
 }

@@ -40,7 +40,7 @@ func TestSQLQueriesGiveExpectedRows(t *testing.T) {
 			if q.name == "q23" {
 				events.N = 500 // the output grows with the square
 			}
-			top, err := streamsql.New(q.name+".sql", q.script("test"))
+			top, err := streamsql.New(q.name+".sql", "SET consistency = 'eventual';"+q.script("test"))
 			require.NoError(t, err)
 			require.NoError(t, sqlVerifier(q, events).check(outputOf(t, top, q, events)))
 		})

@@ -30,6 +30,7 @@ type Source interface {
 	// the serde is used, and is called concurrently.
 	OnRecord(func(prefix string, fields []Field))
 	// OnLatest sets a function that Prepare calls with the field names of the subject's latest schema, in any format, if that lists
-	// them. Unless inside is empty, they are those of the record in that field.
-	OnLatest(inside string, learn func(names []string))
+	// them. Unless inside is empty, they are those of the record in that field. Prepare fails if the function does. Older Avro records
+	// then also get the defaults and the new names of that schema's fields.
+	OnLatest(inside string, check func(names []string) error)
 }

@@ -88,23 +88,24 @@ type Node struct {
 	Inputs map[int]reflect.Type // the flow.Push type of each port; see RecordInput
 
 	// Operator behavior.
-	Attr              // attributes of the output stream
-	Delay       int64 // lag of the output watermark behind the input watermark, in ms
-	AnyKey      bool  // a processor that may emit keys that belong to other partitions
-	AnyOrder    bool  // the function of an aggregation or processor does not depend on the order of its records
-	Computes    bool  // a processor whose output is computed from its state
-	ReplacesKey bool  // it changes the key, other than by adding the window
-	UsesKey     bool  // equal keys must reach it in the same task
-	OwnTimers   bool  // the timers of a processor are those of Weir, which loses no record if one is erased
-	Triggered   bool  // a processor that implements a global window
-	Guards      bool  // a processor that only decides whether a record passes; see Graph.DeclareGuard
-	upserts     bool  // see Graph.DeclareUpserts
-	FromUpdates bool  // an Output that emits changed rows at each commit
-	AllUpdates  bool  // see Graph.KeepUnchanged
-	Combines    bool  // it folds records until the next commit; see Graph.AddCombine
-	catchesUp   bool  // see Graph.DeclareFollowsClock
-	Regroups    bool  // it computes the groups of a table's rows
-	SetsPolicy  bool  // it does nothing but change the error policy
+	Attr                  // attributes of the output stream
+	Delay       int64     // lag of the output watermark behind the input watermark, in ms
+	AnyKey      bool      // a processor that may emit keys that belong to other partitions
+	AnyOrder    bool      // the function of an aggregation or processor does not depend on the order of its records
+	Computes    bool      // a processor whose output is computed from its state
+	ReplacesKey bool      // it changes the key, other than by adding the window
+	UsesKey     bool      // equal keys must reach it in the same task
+	OwnTimers   bool      // the timers of a processor are those of Weir, which loses no record if one is erased
+	Triggered   bool      // a processor that implements a global window
+	Guards      bool      // a processor that only decides whether a record passes; see Graph.DeclareGuard
+	upserts     bool      // see Graph.DeclareUpserts
+	FromUpdates bool      // an Output that emits changed rows at each commit
+	AllUpdates  bool      // see Graph.KeepUnchanged
+	RowCheck    *RowCheck // see Graph.CheckRows
+	Combines    bool      // it folds records until the next commit; see Graph.AddCombine
+	catchesUp   bool      // see Graph.DeclareFollowsClock
+	Regroups    bool      // it computes the groups of a table's rows
+	SetsPolicy  bool      // it does nothing but change the error policy
 
 	// Partial aggregates, for stores.
 	Merges           MergeKind

@@ -23,5 +23,16 @@ func (g *Graph) KeepGeneratedNames(inserted int) { g.redeclared += inserted }
 // KeepUnchanged makes the stream.Changes that was added last emit the updates that leave a value as it was, too.
 func (g *Graph) KeepUnchanged() { g.Nodes[len(g.Nodes)-1].AllUpdates = true }
 
+// A RowCheck gives the records that contradict the declared key of a table to the table's error policy.
+type RowCheck struct {
+	NoKey   error // of a record that has a value but no key
+	Replace any   // a func(stored, next V) error, which is called before a record replaces the row of its key
+}
+
+// CheckRows sets the RowCheck of a ToTable.
+func (g *Graph) CheckRows(name string, check *RowCheck) {
+	g.declareAfterCheck(name, func(table *Node) { table.RowCheck = check })
+}
+
 // IsOptional reports whether a store stays correct if some instances run its tasks without it; see Graph.DeclareGuard. n may be nil.
 func (n *Node) IsOptional() bool { return n != nil && n.Guards }

@@ -38,6 +38,10 @@ type Spec[K, V, A any] struct {
 	Delay      int64 // lag of the input watermark behind the task's, in ms
 	PartialID  flow.PartialID
 
+	// Usually nil; see graph.RowCheck.
+	NoKey   error
+	Replace func(stored, next V) error
+
 	Updates flow.Push[K, A] // each output is nil if it has no consumer
 	Changes flow.Push[K, Change[A]]
 	Final   flow.Push[K, A]

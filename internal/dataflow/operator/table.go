@@ -18,6 +18,10 @@ func Table[K, V any](t *flow.Env, s Spec[K, V, V]) (flow.Push[K, V], error) {
 }
 
 func (op *table[K, V]) put(c *flow.Context, k K, v V) {
+	if op.NoKey != nil && c.NullKey && !c.Deleted {
+		c.Reject(op.Policy, op.Spec.Node, flow.NullKey, op.NoKey, 1)
+		return
+	}
 	key, ok := op.requireKey(c, k)
 	if !ok {
 		return
@@ -31,6 +35,9 @@ func (op *table[K, V]) put(c *flow.Context, k K, v V) {
 	}
 	if c.Deleted {
 		op.remove(c, k, key)
+		return
+	}
+	if op.Replace != nil && !op.mayReplace(c, key, v) {
 		return
 	}
 	r, existed, err := op.upsert(c, key)
@@ -47,6 +54,22 @@ func (op *table[K, V]) put(c *flow.Context, k K, v V) {
 	if op.Changes != nil {
 		op.reportChange(c, k, key, r, Change[V]{old, entryOf(r)})
 	}
+}
+
+// mayReplace applies Spec.Replace to the stored row of a key, if there is one.
+func (op *table[K, V]) mayReplace[_ onDemand](c *flow.Context, key []byte, v V) bool {
+	r, err := op.store.Get(key)
+	if err != nil {
+		c.Fail(err)
+		return false
+	}
+	if r == nil {
+		return true
+	}
+	if err = op.Replace(r.Value, v); err != nil {
+		c.Reject(op.Policy, op.Spec.Node, flow.Failed, err, 1)
+	}
+	return err == nil
 }
 
 func (op *table[K, V]) remove(c *flow.Context, k K, key []byte) {

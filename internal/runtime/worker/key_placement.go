@@ -82,7 +82,9 @@ func (p *keySamples) checkSources(sub *graph.Sub, force bool) (done bool, _ erro
 	sources := slices.DeleteFunc(slices.Clone(sub.Sources), func(n *graph.Node) bool { return len(sub.KeyUsers(n)) == 0 })
 	for i, n := range sources {
 		a := p.sourceSample(n)
-		if a.HasSplitKeys() && n.Kind == graph.Source {
+		// A key of a SQL table is one row, so it has none of the exceptions that the sample otherwise tolerates.
+		hasRows := slices.ContainsFunc(sub.KeyUsers(n), func(user *graph.Node) bool { return user.RowCheck != nil })
+		if isSplit := a.HasSplitKeys() || (hasRows && a.HasSplitKey()); isSplit && n.Kind == graph.Source {
 			return false, remedy.NewProblem(fmt.Sprintf("topic %s has equal keys in several partitions, which splits their state: its "+
 				"producers use different partitioners, or partitions were added", a.Topic), p.startAgain(n))
 		}

@@ -48,6 +48,10 @@ func (t clauseTexts) addMessage(clause string, m protoreflect.Message) {
 	if option, ok := m.Interface().(*ast.DefElem); ok {
 		clause = graph.OptionClause + option.Defname
 	}
+	if n, ok := m.Interface().(*ast.Node); ok && n.GetCollateClause() != nil { // it changes no result, so adding it is no edit
+		t.addMessage(clause, n.GetCollateClause().Arg.ProtoReflect())
+		return
+	}
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
 		f := fields.Get(i)

@@ -55,6 +55,8 @@ func (s *scope) bindNode(node *ast.Node) (*expr.Expr, error) {
 		return literal(n.AConst)
 	case *ast.Node_TypeCast:
 		return s.cast(n.TypeCast)
+	case *ast.Node_CollateClause:
+		return s.collate(n.CollateClause)
 	case *ast.Node_AExpr:
 		return s.operator(n.AExpr)
 	case *ast.Node_BoolExpr:
@@ -256,6 +258,8 @@ func columnName(node *ast.Node) (name string, strong bool) {
 		name = last(n.FuncCall.Funcname)
 	case *ast.Node_AIndirection:
 		return columnName(n.AIndirection.Arg)
+	case *ast.Node_CollateClause:
+		return columnName(n.CollateClause.Arg)
 	case *ast.Node_CoalesceExpr:
 		name = "coalesce"
 	case *ast.Node_MinMaxExpr:

@@ -72,7 +72,7 @@ func (s *scope) clockCondition(left *ast.Node, op string, right *ast.Node) (c pl
 	if s.usesNow(left) {
 		left, op, right = right, plan.Mirrored(op), left
 	}
-	if c.Months, c.Micros, err = s.distanceFromNow(right); err != nil {
+	if c, err = s.distanceFromNow(right); err != nil {
 		return c, err
 	}
 	operand, err := s.bindIn(whereClause, left)
@@ -86,10 +86,10 @@ func (s *scope) clockCondition(left *ast.Node, op string, right *ast.Node) (c pl
 	return c, err
 }
 
-// distanceFromNow returns the interval that an expression adds to now().
-func (s *scope) distanceFromNow(n *ast.Node) (months int32, micros int64, err error) {
+// distanceFromNow returns a condition with the interval that an expression adds to now().
+func (s *scope) distanceFromNow(n *ast.Node) (c plan.ClockCondition, _ error) {
 	if s.isNow(n) {
-		return 0, 0, nil
+		return c, nil
 	}
 	e := n.GetAExpr()
 	sign := map[string]int32{"+": 1, "-": -1}[builtinName(e.GetName())]
@@ -98,22 +98,23 @@ func (s *scope) distanceFromNow(n *ast.Node) (months int32, micros int64, err er
 		now, distance = distance, now
 	}
 	if e.GetKind() != ast.A_Expr_Kind_AEXPR_OP || sign == 0 || distance == nil || !s.isNow(now) {
-		return 0, 0, errNow
+		return c, errNow
 	}
 	if len(find(distance.ProtoReflect(), isColumn)) > 0 {
-		return 0, 0, s.fail(distance, "only a constant interval can be on the side of now(); move columns to the other, as in ts + ttl > now()")
+		return c, s.fail(distance, "only a constant interval can be on the side of now(); move columns to the other, as in ts + ttl > now()")
 	}
 	v, err := s.constant(distance, intervalType)
 	if err != nil {
-		return 0, 0, err
+		return c, err
 	}
 	if !v.IsNull() {
 		months, days, micros := v.Interval()
 		if math.Abs(float64(months))/12+(math.Abs(float64(days))+math.Abs(float64(micros/value.Day)))/366 <= maxYearsFromNow {
-			return sign * months, int64(sign) * (int64(days)*value.Day + micros), nil
+			c.Months, c.Micros, c.ZoneUse = sign*months, int64(sign)*(int64(days)*value.Day+micros), expr.ShiftUse(v)
+			return c, nil
 		}
 	}
-	return 0, 0, s.fail(distance, "this distance from now() is out of range; use an interval of at most %d years", maxYearsFromNow)
+	return c, s.fail(distance, "this distance from now() is out of range; use an interval of at most %d years", maxYearsFromNow)
 }
 
 func isColumn(n *ast.Node) bool { return n.GetColumnRef() != nil }

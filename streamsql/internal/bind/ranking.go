@@ -40,7 +40,7 @@ func (s *scope) ranking(n *ast.FuncCall) (*expr.Expr, error) {
 // rankedColumn replaces an expression by the column of a ranking that has its value, if there is one.
 func (s *scope) rankedColumn(e *expr.Expr) *expr.Expr {
 	if i := plan.IndexOf(s.ranked, e); i >= 0 {
-		return s.reference(i).CastIf(e.IsCast)
+		return s.reference(i).Marked(e.Marks)
 	}
 	return e
 }
@@ -96,10 +96,10 @@ func (s *scope) distinctAndLimit(q *ast.SelectStmt, targets []target) (r plan.Re
 		switch {
 		case i < 0 && distinct:
 			return nil, s.fail(n, "with DISTINCT, rows can be sorted only by selected columns; select this one")
-		case i < 0, columns[i].IsCast != e.IsCast && !distinct:
+		case i < 0, columns[i].Marks&^e.Marks != 0 && !distinct:
 			i, columns = len(columns), append(columns, e)
 		}
-		return expr.Column(i, e.Type), nil
+		return expr.Column(i, e.Type).Marked(e.Marks), nil
 	})
 	switch r = s.relation.Select(columns); {
 	case err != nil:

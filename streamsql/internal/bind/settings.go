@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"strings"
+
 	"github.com/sqlc-dev/oliphant/ast"
 
 	"github.com/weirstream/weir/streamsql/internal/plan"
@@ -20,9 +22,11 @@ func (b *binder) set(s *ast.VariableSetStmt) error {
 		b.job.Application = text
 	case s.Name == "consistency" && (text == plan.Serial || text == plan.Eventual):
 		b.job.Consistency = text
+	case s.Name == "timezone" && strings.EqualFold(text, "UTC"):
+		b.job.StatesUTC = true
 	default:
-		return at.Errorf("this setting or its value is not supported; write SET application_name = 'name', or SET consistency = " +
-			"'serial' or 'eventual', and pass other settings as flags or in a configuration file")
+		return at.Errorf("this setting or its value is not supported; write SET application_name = 'name', SET TIME ZONE 'UTC', " +
+			"or SET consistency = 'serial' or 'eventual', and pass other settings as flags or in a configuration file")
 	}
 	b.settings[s.Name] = b.position(b.at)
 	return nil

@@ -13,7 +13,7 @@ import (
 // understood lists the syntax nodes that the binder handles, with their fields. The parser accepts all of PostgreSQL, and everything
 // that is not listed here is rejected before binding. A clause can therefore not be ignored because nobody thought of it.
 var understood = map[protoreflect.Name]string{
-	"VariableSetStmt":   "kind name args",
+	"VariableSetStmt":   "kind name args jumble_args",
 	"CallStmt":          "funccall",
 	"CreateStmt":        "relation table_elts options oncommit",
 	"ColumnDef":         "colname type_name is_local constraints",
@@ -50,6 +50,7 @@ var understood = map[protoreflect.Name]string{
 	"MinMaxExpr":      "op args",
 	"FuncCall":        "funcname args agg_order agg_filter over agg_star agg_distinct funcformat",
 	"SubLink":         "sub_link_type testexpr oper_name subselect",
+	"CollateClause":   "arg collname",
 	"TypeCast":        "arg type_name",
 	"TypeName":        "names typmods typemod array_bounds",
 	"List":            "items",
@@ -62,7 +63,6 @@ var understood = map[protoreflect.Name]string{
 }
 
 const (
-	noCollations  = "COLLATE is not supported; text has the C collation, so compare lower(x) to ignore case"
 	noConditional = "a file describes the whole job; remove IF NOT EXISTS or OR REPLACE"
 	noLateral     = "LATERAL subqueries are not supported; join a subquery that groups or ranks by the join columns"
 	noStatement   = "this statement is not supported; a job consists of SET, CREATE TABLE, CREATE [MATERIALIZED] VIEW and CALL"
@@ -70,8 +70,7 @@ const (
 
 // rejections has the messages for nodes and fields that are not understood.
 var rejections = map[string]string{
-	"CollateClause":                   noCollations,
-	"ColumnDef.coll_clause":           noCollations,
+	"ColumnDef.coll_clause":           `a column cannot have COLLATE; text has the collation "C", which an expression can state`,
 	"CreateStmt.if_not_exists":        noConditional,
 	"CreateTableAsStmt.if_not_exists": noConditional,
 	"ViewStmt.replace":                noConditional,

@@ -3,6 +3,7 @@ package bind
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"regexp"
 
 	"github.com/sqlc-dev/oliphant/ast"
@@ -121,7 +122,28 @@ func (s *scope) castTo(t value.Type, n *ast.Node) (*expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return expr.Cast(e.CastIf(e.Type == t && t.Kind == value.Text), t)
+	if e.Type == t && t.Kind == value.Text {
+		return e.Marked(expr.CastToText), nil
+	}
+	return expr.Cast(e, t)
+}
+
+// collate binds COLLATE "C". Every text of a job has that collation, so the clause only tells the start that the query means it.
+func (s *scope) collate(n *ast.CollateClause) (*expr.Expr, error) {
+	if builtinName(n.Collname) != "C" {
+		return nil, errors.New(`the only collation is "C", in double quotes, which sorts by bytes; compare lower(x) to ignore case`)
+	}
+	e, err := s.bind(n.Arg)
+	if err == nil {
+		e, err = typed(e)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if e.Type.Kind != value.Text {
+		return nil, fmt.Errorf("type %s has no collation; put COLLATE after a text", e.Type)
+	}
+	return e.Marked(expr.CollatedC), nil
 }
 
 // typed gives NULL and string literals the type text, where nothing else determines one.

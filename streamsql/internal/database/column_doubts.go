@@ -1,7 +1,6 @@
 package database
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -16,7 +15,6 @@ type doubt struct {
 	cause, remedy string
 	applies       string // a query for whether the doubt holds, if the catalog does not tell; it may read the constants as $1
 	constants     []string
-	onlyWarns     bool // the manual declares the difference
 }
 
 type operation uint8
@@ -42,20 +40,27 @@ type columnUse struct {
 	peers  []sourceColumn // those in the same database
 }
 
-// doubt returns nil if the result is certainly that of the database.
-func (u columnUse) doubt() *doubt {
+// doubts returns the reasons why the result may not be that of the database. Some are nil.
+func (u columnUse) doubts() []*doubt {
+	switch {
+	case u.Derivation != plan.Unchanged:
+		return []*doubt{u.collationDoubt()}
+	case u.kind == value.Text:
+		return []*doubt{u.typeDoubt(), u.collationDoubt()}
+	}
+	return []*doubt{u.realDoubt()}
+}
+
+// typeDoubt is about a column that is declared as text.
+func (u columnUse) typeDoubt() *doubt {
 	op, form := operations[u.Op], u.column.postgresType().form
 	switch {
-	case u.kind != value.Text:
-		return cmp.Or(u.timeZoneDoubt(), u.realDoubt())
-	case form == declared:
+	case form == declared, form == plain:
 		return nil
 	case form == encoded:
 		return u.encodingDoubt(op)
 	case form == padded:
-		return cmp.Or(u.paddingDoubt(op), u.localeDoubt(op))
-	case form == plain:
-		return u.localeDoubt(op)
+		return u.paddingDoubt(op)
 	case u.IsCast, op == passingOn, op == function && !u.mayBeOverloaded():
 		return nil
 	}
@@ -96,10 +101,14 @@ func isPattern(op string) bool { return strings.Contains(op, "~") }
 func (u columnUse) encodingDoubt(op operation) *doubt {
 	amongColumns := (op == equality || op == passingOn) && len(u.Constants) == 0 && u.meetsOnlyItsType()
 	isParsed := u.column.IsArray && u.Op == expr.OpCast && u.Result == value.JSONB
-	if isParsed || !u.IsCast && amongColumns {
+	comparesElements := amongColumns && op == equality && u.column.hasLooseElements()
+	switch {
+	case comparesElements && !u.IsCast:
+		return &doubt{cause: "equal elements can have different texts", remedy: "write " + u.column.Name + "::text to compare its text, " +
+			"which needs no backfill, or " + u.column.Name + "::jsonb #>> '{}' if the view also selects it"}
+	case isParsed, comparesElements, amongColumns && !u.IsCast:
 		return nil
-	}
-	if u.column.IsArray {
+	case u.column.IsArray:
 		return &doubt{cause: "its text is a JSON array", remedy: "write " + u.column.Name + "::jsonb, and use the operators of jsonb"}
 	}
 	remedy := "if you mean that, declare the column as jsonb, and write " + u.column.Name + " #>> '{}'"
@@ -134,47 +143,6 @@ func (u columnUse) paddingDoubt(op operation) *doubt {
 		return nil
 	}
 	return &doubt{cause: "its text has trailing spaces that the database ignores", remedy: "write rtrim(" + u.column.Name + ")"}
-}
-
-var caseFunctions = []string{"lower", "upper", "initcap", "~~*", "!~~*", "~*", "!~*"}
-
-func (u columnUse) localeDoubt(op operation) *doubt {
-	collated := func(text string) string { return "('" + text + "'::text COLLATE " + u.column.Collation + ")" }
-	d := &doubt{onlyWarns: true, remedy: "expect that, or compute it in the database"}
-	switch {
-	case u.column.Collation == "":
-		return nil
-	case op == equality && !u.column.IsDeterministic:
-		d.cause = "its collation takes different texts for equal, and the job does not"
-	case op == order:
-		d.cause, d.applies = "the job sorts by bytes, and its collation does not", "SELECT "+collated("a")+" < 'B'"
-	case slices.Contains(caseFunctions, u.Op):
-		d.cause, d.applies = "only ASCII letters have a case in the job", "SELECT upper("+collated("é")+") <> 'é'"
-	default:
-		return nil
-	}
-	return d
-}
-
-var (
-	zonedFunctions = []string{expr.OpCast, "date_trunc", "date_part", "extract", "to_char"}
-	zonelessFields = []string{"epoch", "second", "millisecond", "microsecond"}
-)
-
-func (u columnUse) timeZoneDoubt() *doubt {
-	isZoneless := func(field string) bool {
-		return slices.Contains(zonelessFields, strings.TrimSuffix(strings.ToLower(field), "s"))
-	}
-	losesZone := u.kind == value.TimestampTZ && slices.Contains(zonedFunctions, u.Op) && !slices.ContainsFunc(u.Constants, isZoneless)
-	gainsZone := (u.kind == value.Date || u.kind == value.Timestamp) && u.Op == expr.OpCast && u.Result == value.TimestampTZ
-	if meetsLocalTime := u.kind == value.TimestampTZ && u.LacksZone; !losesZone && !gainsZone && !meetsLocalTime {
-		return nil
-	}
-	return &doubt{
-		onlyWarns: true, cause: "the job computes in UTC, and the database has another time zone",
-		remedy:  "name the zone with AT TIME ZONE, or in the constant",
-		applies: "SELECT extract(timezone FROM now()) <> 0 OR extract(timezone FROM now() + INTERVAL '6 months') <> 0",
-	}
 }
 
 func (u columnUse) realDoubt() *doubt {

@@ -1,6 +1,8 @@
 package database
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -19,6 +21,7 @@ func TestDoubtsFollowAColumnThroughTheQuery(t *testing.T) {
 		{Name: "code", Type: "character", Modifier: 3 + modifierOffset}, {Name: "email", Type: "citext"}, {Name: "during", Type: "tstzrange"},
 		{Name: "data", Type: bytea}, {Name: "at", Type: "timestamp with time zone"}, {Name: "weight", Type: "real"},
 	}}
+	isAboutType := func(f finding) bool { return !strings.Contains(f.remedy, "COLLATE") }
 	for query, want := range map[string]string{
 		"SELECT * FROM t":                                                                   "",
 		"SELECT id FROM t ORDER BY rating LIMIT 3":                                          "rating",
@@ -60,9 +63,12 @@ func TestDoubtsFollowAColumnThroughTheQuery(t *testing.T) {
 		captured, doubted := job.Captured[0], ""
 		check := columnCheck{tables: map[*plan.Table]sourceTable{captured: catalog}}
 		for i, column := range catalog.columns {
-			if len(check.findings(captured, i, column)) > 0 {
+			if slices.ContainsFunc(check.findings(captured, i, column), isAboutType) {
 				doubted += column.Name
 			}
+		}
+		if len(captured.ZoneUses) > 0 {
+			doubted += "at"
 		}
 		assert.Equal(t, want, doubted, query)
 	}

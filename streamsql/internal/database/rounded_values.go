@@ -50,8 +50,7 @@ func (r *roundingCheck) find(records []*kgo.Record) (found []int) {
 	return found
 }
 
-// acceptPresentRounding ends the check of the columns that already have more digits in the database. Their job may be meant to round them,
-// and its start has warned of that.
+// acceptPresentRounding ends the check of the columns that have no scale in the database. Their job may be meant to round them.
 func (r *roundingCheck) acceptPresentRounding(ctx context.Context) error {
 	if len(r.columns) == 0 {
 		return nil
@@ -63,8 +62,8 @@ func (r *roundingCheck) acceptPresentRounding(ctx context.Context) error {
 		return err
 	}
 	r.columns = slices.DeleteFunc(r.columns, func(i int) bool {
-		declaration := r.table.Columns[i]
-		return roundingDoubt(declaration.Type, actual.column(declaration)) != nil
+		_, hasScale := actual.column(r.table.Columns[i]).scale()
+		return !hasScale
 	})
 	return nil
 }

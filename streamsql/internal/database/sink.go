@@ -29,14 +29,14 @@ type sink struct {
 	traits   tablehooks.Traits
 	decoder  *value.Decoder
 	width    int
-	binary   binaryColumns
+	literals columnLiterals
 	key      []int // nil if rows are only inserted
 	keyTypes []value.Type
 }
 
 // NewSink returns the sink of a view that has a Target.
 func NewSink(pool *Pool, v *plan.View, serial bool) stream.Database[string, operator.JSON] {
-	s := &sink{decoder: value.NewDecoder(v.Columns), width: len(v.Columns), binary: binaryColumns{view: v}}
+	s := &sink{decoder: value.NewDecoder(v.Columns), width: len(v.Columns), literals: columnLiterals{view: v}}
 	s.traits = tablehooks.Traits{HoldsTable: v.HasTable(), WholeCommits: serial, CheckRows: s.checkRows, Losses: s}
 	table := tablehooks.Table{Schema: v.Target.Schema, Name: v.Target.Name, HoldsTable: v.HasTable()}
 	for _, c := range v.Columns {
@@ -108,7 +108,7 @@ func (s *sink) Replace(ctx context.Context, claim stream.Claim, r tablehooks.Rep
 }
 
 func (s *sink) asText(ctx context.Context, records []jsonRecord) ([]textRecord, error) {
-	isBinary, err := s.binary.get(ctx)
+	literals, err := s.literals.get(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -122,8 +122,8 @@ func (s *sink) asText(ctx context.Context, records []jsonRecord) ([]textRecord, 
 		for column, v := range row {
 			switch {
 			case v.IsNull():
-			case isBinary[column]:
-				texts[i].Value[column] = byteaLiteral(v.Text())
+			case literals[column] != nil:
+				texts[i].Value[column] = literals[column](v.Text())
 			default:
 				texts[i].Value[column] = v.String()
 			}

@@ -21,7 +21,8 @@ typed AS (
   FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype = 'd'),
 described AS (
   SELECT attnum, jsonb_build_object('Name', attname, 'Type', format_type(atttypid, NULL),
-      'SQLType', format_type(atttypid, -1), 'Modifier', atttypmod, 'IsEnum', typtype = 'e', 'IsArray', typcategory = 'A') AS fields
+      'SQLType', format_type(atttypid, -1), 'Modifier', atttypmod, 'IsArray', typcategory = 'A',
+      'IsEnum', typtype = 'e' OR EXISTS (SELECT FROM pg_type e WHERE e.oid = y.typelem AND e.typtype = 'e')) AS fields
   FROM typed JOIN pg_type y ON y.oid = atttypid WHERE typtype <> 'd')`
 
 	// columnTypesQuery also works on the older servers that a sink may have.

@@ -2,6 +2,7 @@ package database
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
@@ -62,12 +63,33 @@ func (c sourceColumn) postgresType() postgresType {
 	switch i := slices.IndexFunc(postgresTypes, func(t postgresType) bool { return t.name == c.Type }); {
 	case i >= 0:
 		return postgresTypes[i]
-	case c.IsEnum:
-		return postgresType{form: canonical}
 	case c.IsArray:
 		return postgresType{form: encoded}
+	case c.IsEnum:
+		return postgresType{form: canonical}
 	}
 	return postgresType{form: loose}
+}
+
+// element returns the type of an array's elements. IsEnum and Modifier of an array are those of its elements.
+func (c sourceColumn) element() sourceColumn {
+	c.Type, c.IsArray = strings.TrimSuffix(c.Type, "[]"), false
+	return c
+}
+
+// hasLooseElements reports whether c is an array whose equal values can have different texts, as {1.0} and {1.00} have.
+func (c sourceColumn) hasLooseElements() bool {
+	if !c.IsArray {
+		return false
+	}
+	switch e := c.element(); e.Type {
+	case "numeric", "character":
+		return e.Modifier < 0 // otherwise all have the same scale or padding
+	case "interval", "jsonb", "real", "double precision":
+		return true
+	default:
+		return e.postgresType().form == loose
+	}
 }
 
 func (c sourceColumn) isReadableAs(k value.Kind) bool {

@@ -57,7 +57,9 @@ func Cast(e *Expr, t value.Type) (*Expr, error) {
 			return nil, err
 		}
 		c := Const(v, t)
-		c.AssumesUTC = t.Kind == value.TimestampTZ && !namesInstant.MatchString(e.Value.Text())
+		if t.Kind == value.TimestampTZ && !namesInstant.MatchString(e.Value.Text()) {
+			c.zoneUse = ZoneOffset
+		}
 		return c, nil
 	}
 	convert := conversion(e.Type.Kind, t)

@@ -28,17 +28,24 @@ type Expr struct {
 	Index int         // of a column
 	Value value.Value // of a constant; a text for an untyped literal
 
-	// IsCast says that the query has cast this text to text. That changes neither its value nor its Format.
-	IsCast bool
-	// AssumesUTC says that this constant is computed from a time without a zone, for which PostgreSQL would take that of its session.
-	AssumesUTC bool
+	Marks Marks
 
 	code        code
 	strict      bool // the result is NULL if any argument is
 	external    bool // calls a Function
 	isPart      bool // see AsPart
 	descendants int
+	zoneUse     ZoneUse // of a constant
 }
+
+// Marks say what a query has stated about a text. They change neither its value nor its Format.
+type Marks uint8
+
+// The marks.
+const (
+	CastToText Marks = 1 << iota
+	CollatedC
+)
 
 // Eval computes an expression for a row. It is safe for concurrent use.
 type Eval func(value.Row) (value.Value, error)
@@ -98,21 +105,17 @@ func (e *Expr) folded() *Expr {
 		return e
 	}
 	c := Const(v, e.Type)
-	c.AssumesUTC = e.Type.Kind == value.TimestampTZ && slices.ContainsFunc(e.Args, func(arg *Expr) bool {
-		return arg.AssumesUTC || e.Op == OpCast && arg.LacksZone()
-	})
+	c.zoneUse = e.ZoneUse()
+	for _, arg := range e.Args {
+		c.zoneUse |= arg.zoneUse
+	}
 	return c
-}
-
-// LacksZone reports whether e is a time that has no zone of its own.
-func (e *Expr) LacksZone() bool {
-	return e.AssumesUTC || e.Type.Kind == value.Date || e.Type.Kind == value.Timestamp
 }
 
 // Rewrite replaces nodes from the top down, without folding. f returns a replacement of the same type, or nil to descend.
 func (e *Expr) Rewrite(f func(*Expr) *Expr) *Expr {
 	if replacement := f(e); replacement != nil {
-		return replacement.CastIf(e.IsCast)
+		return replacement.Marked(e.Marks)
 	}
 	args := make([]*Expr, len(e.Args))
 	for i, arg := range e.Args {
@@ -124,13 +127,13 @@ func (e *Expr) Rewrite(f func(*Expr) *Expr) *Expr {
 	return e.withArgs(args...)
 }
 
-// CastIf returns e, with IsCast set if isCast is true.
-func (e *Expr) CastIf(isCast bool) *Expr {
-	if !isCast || e.IsCast {
+// Marked returns e with further marks.
+func (e *Expr) Marked(marks Marks) *Expr {
+	if e.Marks|marks == e.Marks {
 		return e
 	}
 	marked := *e
-	marked.IsCast = true
+	marked.Marks |= marks
 	return &marked
 }
 

@@ -13,10 +13,7 @@ import (
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
-type absentColumns struct {
-	value.Observer
-	columns []int
-}
+type absentColumns struct{ columns []int }
 
 func (a *absentColumns) NotInSchema(column int, _ []string) { a.columns = append(a.columns, column) }
 
@@ -26,7 +23,7 @@ func TestColumnThatTheLatestSchemaLacksIsReported(t *testing.T) {
 		jsonRow = `{"type":"object","properties":{"userId":{"type":"integer"},"Amount":{"type":"integer"}}}`
 		proto   = `syntax = "proto3"; message Row { int32 userId = 1; int32 Amount = 2; }`
 	)
-	columns := []value.Column{{Name: "user_id"}, {Name: "amount"}, {Name: "userid", Quoted: true}, {Name: "made", Generated: true}}
+	columns := []value.Column{{Name: "user"}, {Name: "amount"}, {Name: "id", Quoted: true}, {Name: "made", Generated: true}}
 	for _, c := range []struct {
 		format           plan.Format
 		envelope, schema string
@@ -35,7 +32,7 @@ func TestColumnThatTheLatestSchemaLacksIsReported(t *testing.T) {
 		{plan.Avro, "", avroRow, []int{0, 2}},
 		{plan.Avro, "debezium", `{"type":"record","name":"E","fields":[{"name":"after","type":["null",` + avroRow + `]}]}`, []int{0, 2}},
 		{plan.Protobuf, "", proto, []int{0, 2}},
-		{plan.Protobuf, "debezium", proto + ` message E { Row after = 1; int32 user_id = 2; }`, []int{0, 2}},
+		{plan.Protobuf, "debezium", proto + ` message E { Row after = 1; int32 user = 2; }`, []int{0, 2}},
 		{plan.JSONSchema, "", jsonRow, []int{0, 2}},
 		{plan.JSONSchema, "debezium", `{"properties":{"after":{"oneOf":[{"type":"null"},` + jsonRow + `]}}}`, []int{0, 2}},
 		{plan.JSONSchema, "", `{"type":"object"}`, nil},
@@ -53,4 +50,17 @@ func TestColumnThatTheLatestSchemaLacksIsReported(t *testing.T) {
 			require.Equal(t, c.want, absent.columns)
 		})
 	}
+}
+
+func TestTableThatMisnamesTheLatestSchemaIsRefused(t *testing.T) {
+	fields := []string{"userId", "Amount"}
+	for want, columns := range map[string][]value.Column{
+		`declare the column as "userId"`: {{Name: "user_id"}, {Name: "amount"}},
+		"no field matches a column":      {{Name: "id"}, {Name: "total"}},
+	} {
+		require.ErrorContains(t, checkFields(&plan.Table{Columns: columns}, fields, &absentColumns{}), want)
+	}
+	corrected, absent := []value.Column{{Name: "userId", Quoted: true}, {Name: "amount"}}, &absentColumns{}
+	require.NoError(t, checkFields(&plan.Table{Columns: corrected}, fields, absent))
+	require.Empty(t, absent.columns)
 }

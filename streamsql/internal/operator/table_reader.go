@@ -131,7 +131,7 @@ func (r *TableReader) metadata(m plan.Metadata, rec *record) (value.Value, error
 }
 
 func (r *TableReader) key(raw string) (value.Value, error) {
-	// A stream.Record does not tell an empty key from none. But an updating table drops the latter, so its rows have the former.
+	// A stream.Record does not tell an empty key from none. But an updating table rejects the latter, so its rows have the former.
 	canBeEmpty := !r.table.AppendOnly && r.table.KeyFormat != plan.Integer
 	if raw == "" && !canBeEmpty {
 		return value.Value{}, nil

@@ -15,6 +15,8 @@ type ClockCondition struct {
 	Months int32
 	Micros int64
 	Slot   int // of Time in the input row
+
+	ZoneUse expr.ZoneUse // of adding the interval
 }
 
 // Mirrored returns the comparison that has the same result for exchanged operands, or "".

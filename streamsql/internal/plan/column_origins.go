@@ -7,30 +7,78 @@ import (
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
-// An Origin is a column of a captured table whose values reach an expression unchanged.
+// An Origin is a column of a captured table from which the values of an expression come.
 type Origin struct {
-	Table  *Table
-	Column int
-	IsCast bool // the query has asked for its text
+	Table      *Table
+	Column     int
+	Derivation Derivation
+	IsCast     bool // the query has asked for its text
+	IsCollated bool // the query has asked for the collation C
 }
+
+// A Derivation says how an expression is related to an origin.
+type Derivation uint8
+
+// The derivations.
+const (
+	Unchanged Derivation = iota
+	FromText             // a text that is computed from the column's text, and has its collation
+	NewText              // a text that is computed from another type, and has the default collation of the database
+	Computed             // any other type
+)
 
 // originsOf returns the origins of an expression over the logical columns of a node.
 func originsOf(from Node, e *expr.Expr) (found []Origin) {
 	if columns := from.Info().origins; e.Op == expr.OpColumn && e.Index < len(columns) {
 		found = columns[e.Index]
 	}
+	hasC := e.Marks&expr.CollatedC != 0
 	for i, arg := range e.Args {
-		if passesOn(e, i) {
-			found = merged(found, originsOf(from, arg))
+		if e.SortsBy(i) {
+			continue
 		}
+		origins := originsOf(from, arg)
+		hasC = hasC || (e.Type.Kind == value.Text && isCollated(arg, origins))
+		if !passesOn(e, i) {
+			origins = derived(origins, arg.Type, e.Type)
+		}
+		found = merged(found, origins)
 	}
-	if e.IsCast {
-		found = merged(nil, each(found, func(o Origin) Origin { return Origin{o.Table, o.Column, true} }))
+	if !hasC && e.Marks == 0 {
+		return found
 	}
-	return found
+	return merged(nil, each(found, func(o Origin) Origin {
+		o.IsCast, o.IsCollated = o.IsCast || e.Marks&expr.CastToText != 0, o.IsCollated || hasC
+		return o
+	}))
 }
 
-// passesOn reports whether the result of e can be one of its arguments. A moved timestamp counts too, because it still has a time zone.
+// isCollated reports whether an operand has COLLATE "C", which then applies to the other operands too.
+func isCollated(e *expr.Expr, origins []Origin) bool {
+	return e.Marks&expr.CollatedC != 0 || slices.ContainsFunc(origins, func(o Origin) bool { return o.IsCollated })
+}
+
+// derived returns the origins of a result that is computed from an operand with some origins.
+func derived(origins []Origin, operand, result value.Type) []Origin {
+	return merged(nil, each(origins, func(o Origin) Origin {
+		d := Origin{Table: o.Table, Column: o.Column, Derivation: Computed}
+		switch {
+		case result.Kind != value.Text:
+		case operand.Kind != value.Text:
+			d.Derivation = NewText
+		default:
+			d.Derivation, d.IsCollated = max(o.Derivation, FromText), o.IsCollated
+		}
+		return d
+	}))
+}
+
+// unchanged returns the origins whose values are those of the expression.
+func unchanged(origins []Origin) []Origin {
+	return slices.DeleteFunc(slices.Clone(origins), func(o Origin) bool { return o.Derivation != Unchanged })
+}
+
+// passesOn reports whether the result of e can be one of its arguments.
 func passesOn(e *expr.Expr, arg int) bool {
 	switch e.Op {
 	case "coalesce", "greatest", "least", "not in": // the last only rejects NULL
@@ -39,8 +87,6 @@ func passesOn(e *expr.Expr, arg int) bool {
 		return arg == 0
 	case "case":
 		return arg%2 == 1 || arg == len(e.Args)-1
-	case "+", "-", "date_bin":
-		return e.Type.Kind == value.TimestampTZ && e.Args[arg].Type == e.Type
 	}
 	return false
 }
@@ -59,9 +105,17 @@ func (r Relation) origins(exprs []*expr.Expr) [][]Origin {
 }
 
 // resultOrigins returns the origins of the result of an aggregate, or of lag if that is nil.
-func (r Relation) resultOrigins(a *expr.Aggregate, args ...*expr.Expr) (found []Origin) {
+func (r Relation) resultOrigins(a *expr.Aggregate, args ...*expr.Expr) []Origin {
 	if a == nil || a.Name == "min" || a.Name == "max" {
-		found = merged(nil, slices.Concat(r.origins(args)...))
+		return merged(nil, slices.Concat(r.origins(args)...))
+	}
+	return r.derivedOrigins(a.Type, args...)
+}
+
+// derivedOrigins returns the origins of a result that is computed from some expressions.
+func (r Relation) derivedOrigins(result value.Type, args ...*expr.Expr) (found []Origin) {
+	for _, arg := range args {
+		found = merged(found, derived(originsOf(r.From, arg), arg.Type, result))
 	}
 	return found
 }
@@ -85,8 +139,14 @@ func columnOrigins(node Node) (columns [][]Origin) {
 	for _, in := range inputsOf(node) {
 		columns = append(columns, in.origins(in.Columns)...)
 	}
-	if o, ok := node.(*Over); ok {
-		columns = append(columns, each(o.calls, func(c OverCall) []Origin { return o.in.resultOrigins(c.Aggregate, c.Args...) })...)
+	switch n := node.(type) {
+	case *Over:
+		columns = append(columns, each(n.calls, func(c OverCall) []Origin { return n.in.resultOrigins(c.Aggregate, c.Args...) })...)
+	case *Window:
+		bound := n.in.derivedOrigins(n.time.Type, n.time)
+		columns = append(columns, bound, bound)
+	case *Unnest:
+		columns = append(columns, each(n.types[n.first():], func(t value.Type) []Origin { return n.in.derivedOrigins(t, n.args...) })...)
 	}
 	return columns
 }

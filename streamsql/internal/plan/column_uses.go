@@ -16,13 +16,23 @@ type Use struct {
 	Owner  string
 	Op     string     // that of an expression, the name of an aggregate or of a function in FROM, or one of the constants below
 	Result value.Kind // of an expression
-	IsCast bool       // see Origin
+
+	// See Origin.
+	Derivation         Derivation
+	IsCast, IsCollated bool
 
 	// The other operands.
 	Constants []string
 	Peers     []Origin
 	HasOthers bool // one is neither a constant nor a captured column
-	LacksZone bool // one is a time without a zone
+}
+
+// A ZoneUse is an operation on captured values that the database would compute in the time zone of its session.
+type ZoneUse struct {
+	At    Position
+	Owner string
+	Op    string
+	Needs expr.ZoneUse
 }
 
 // The operations that are not expressions.
@@ -34,22 +44,23 @@ const (
 
 // A useFinder records the uses of one node or view.
 type useFinder struct {
-	at    Position
-	owner *Owner
+	at        Position
+	owner     *Owner
+	statesUTC bool
 }
 
-// findUses sets Table.Uses and View.Origins in a finished plan.
+// findUses sets the uses of captured tables, and View.Origins, in a finished plan.
 func (j *Job) findUses() {
 	if len(j.Captured) == 0 {
 		return
 	}
 	for _, n := range j.Nodes {
 		n.Info().origins = columnOrigins(n)
-		useFinder{n.Info().At, n.Info().Owner}.node(n)
+		useFinder{n.Info().At, n.Info().Owner, j.StatesUTC}.node(n)
 	}
 	for _, v := range j.Views {
-		if f := (useFinder{v.At, &v.Owner}); v.Materialized {
-			v.Origins = v.Relation.origins(v.Relation.Columns)
+		if f := (useFinder{v.At, &v.Owner, j.StatesUTC}); v.Materialized {
+			v.Origins = each(v.Relation.origins(v.Relation.Columns), unchanged)
 			f.input(&v.Relation)
 			f.apply(Selected, v.Relation.From, v.Relation.Columns...)
 		}
@@ -89,7 +100,14 @@ func (f useFinder) node(node Node) {
 		f.apply(n.Function.Name, n.in.From, n.args...)
 	case *Union:
 		f.union(n)
+	case *ClockFilter:
+		for _, c := range n.Conditions {
+			f.recordZone("-", c.ZoneUse, originsOf(n.in.From, c.Time))
+		}
 	case *Join:
+		if t, ok := n.sides[Right].From.(*Table); ok && n.Method == AsOf {
+			t.AsOfJoins = append(t.AsOfJoins, n)
+		}
 		f.expressions(n, n.conditions)
 		for k, left := range n.key[Left] {
 			f.operation(&expr.Expr{Op: "=", Args: []*expr.Expr{left, n.absolute(Right, n.key[Right][k])}}, n)
@@ -152,8 +170,31 @@ func (f useFinder) input(in *Relation) {
 
 func (f useFinder) expressions(from Node, exprs []*expr.Expr) {
 	for _, e := range exprs {
+		if operands := e.LocalOperands(); operands != nil {
+			f.expressions(from, operands)
+			continue
+		}
+		switch needs := e.ZoneUse(); {
+		case needs == 0:
+		case e.Op == expr.OpConst: // it stands in a query of all tables upstream
+			f.recordZone(e.Op, needs, slices.Concat(from.Info().origins...))
+		default:
+			f.recordZone(e.Op, needs, originsOf(from, e))
+		}
 		f.operation(e, from)
 		f.expressions(from, e.Args)
+	}
+}
+
+func (f useFinder) recordZone(op string, needs expr.ZoneUse, origins []Origin) {
+	if needs == 0 || f.statesUTC {
+		return
+	}
+	use := ZoneUse{f.at, f.owner.Name, op, needs}
+	for _, o := range origins {
+		if !slices.Contains(o.Table.ZoneUses, use) {
+			o.Table.ZoneUses = append(o.Table.ZoneUses, use)
+		}
 	}
 }
 
@@ -172,14 +213,15 @@ func (f useFinder) operands(e *expr.Expr, origins [][]Origin) {
 			use.Op = Sorted
 		}
 		for k, other := range e.Args {
-			use.LacksZone = use.LacksZone || k != i && other.LacksZone()
+			use.IsCollated = use.IsCollated || (use.Op != Sorted && isCollated(other, origins[k]))
 			switch {
 			case k == i, other.Op == expr.OpConst && other.Value.IsNull():
 			case use.Op == Sorted, e.Op == "case" && !passesOn(e, k): // it never meets the operand
 			case other.Op == expr.OpConst:
 				use.Constants = append(use.Constants, other.Value.String())
 			default:
-				use.Peers, use.HasOthers = merged(use.Peers, origins[k]), use.HasOthers || len(origins[k]) == 0
+				peers := unchanged(origins[k])
+				use.Peers, use.HasOthers = merged(use.Peers, peers), use.HasOthers || len(peers) == 0
 			}
 		}
 		f.record(use, origins[i])
@@ -192,12 +234,18 @@ func (f useFinder) apply(op string, from Node, operands ...*expr.Expr) {
 	}
 }
 
+// record leaves out the origins that neither have a type that the dialect may lack, nor give the operand its collation.
 func (f useFinder) record(use Use, origins []Origin) {
+	use.IsCollated = use.IsCollated || slices.ContainsFunc(origins, func(o Origin) bool { return o.IsCollated })
+	inheritsCollation := slices.ContainsFunc(origins, func(o Origin) bool { return o.Derivation <= FromText })
 	for _, o := range origins {
+		if o.Derivation == Computed || (o.Derivation == NewText && inheritsCollation) {
+			continue
+		}
 		if o.Table.Uses == nil {
 			o.Table.Uses = map[int][]Use{}
 		}
-		use.At, use.Owner, use.IsCast = f.at, f.owner.Name, o.IsCast
+		use.At, use.Owner, use.Derivation, use.IsCast = f.at, f.owner.Name, o.Derivation, o.IsCast
 		o.Table.Uses[o.Column] = append(o.Table.Uses[o.Column], use)
 	}
 }

@@ -12,13 +12,19 @@ import (
 // and leaves it out if they could make an expression fail. This is in no signature, since a later release can still add the row.
 
 // planEmptyRows sets Aggregate.EmitsEmptyRow and Aggregate.EmptyRowFails.
-func (j *Job) planEmptyRows() {
+func (j *Job) planEmptyRows() error {
 	for _, n := range j.Nodes {
 		if a, ok := n.(*Aggregate); ok && a.width == 0 && len(a.readers) > a.defaults {
-			a.EmptyRowFails, a.emptyRowIsInvalid = j.failsOnEmptyRow(a)
-			a.EmitsEmptyRow = a.EmptyRowFails == nil
+			var t trial
+			a.EmptyRowFails, t = j.failsOnEmptyRow(a)
+			a.EmitsEmptyRow, a.emptyRowIsInvalid = !t.failed, t.alone
+			if t.hasResult && !t.alone {
+				return a.At.Errorf("view %s would lack its results until this aggregate has input, because a divisor combines it with other "+
+					"values, and can be 0 while all are empty; write that divisor as nullif(divisor, 0)", a.EmptyRowFails.Name)
+			}
 		}
 	}
+	return nil
 }
 
 // An influence says which physical columns of a node depend on an empty row.
@@ -34,8 +40,8 @@ func (f *influence) add(column int, constant *expr.Expr) {
 	f.columns[column] = constant
 }
 
-// failsOnEmptyRow returns the first view in which the empty row of a could fail, or nil, and whether it fails by itself.
-func (j *Job) failsOnEmptyRow(a *Aggregate) (_ *Owner, alone bool) {
+// failsOnEmptyRow returns the first view in which the empty row of a could fail, or nil, and how it fails.
+func (j *Job) failsOnEmptyRow(a *Aggregate) (*Owner, trial) {
 	reached := map[Node]*influence{a: {columns: map[int]*expr.Expr{}}}
 	for i, c := range a.Calls {
 		reached[a].add(i, expr.Const(c.emptyResult(), c.Type))
@@ -43,7 +49,7 @@ func (j *Job) failsOnEmptyRow(a *Aggregate) (_ *Owner, alone bool) {
 	for _, n := range j.Nodes {
 		var t trial
 		if out := t.node(n, reached); t.failed {
-			return n.Info().Owner, t.alone
+			return n.Info().Owner, t
 		} else if out != nil {
 			reached[n] = out
 		}
@@ -51,10 +57,10 @@ func (j *Job) failsOnEmptyRow(a *Aggregate) (_ *Owner, alone bool) {
 	for _, v := range j.Views {
 		var t trial
 		if t.input(v.Output, reached[v.Output.From], func(int, *expr.Expr) {}); t.failed {
-			return &v.Owner, t.alone
+			return &v.Owner, t
 		}
 	}
-	return nil, false
+	return nil, trial{}
 }
 
 // A trial evaluates expressions as far as an empty row determines them.
@@ -62,6 +68,8 @@ type trial struct {
 	*influence
 	failed bool
 	alone  bool // an expression has failed that reads nothing else
+
+	hasResult bool // a divisor also reads other rows, so the query can have a result while the aggregate is empty
 }
 
 // node returns the influence on the rows of n, or nil if there is none.
@@ -193,6 +201,8 @@ func (t *trial) divisor(e *expr.Expr) {
 	}
 	if constant != nil && isZero(constant) || constant == nil && depends && (e.Op != "nullif" || !isZero(e.Args[1])) {
 		t.failed = true
+		isKnown := func(column int) bool { return t.columns[column] != nil }
+		t.hasResult = t.hasResult || (constant == nil && slices.ContainsFunc(columnsOf(e), isKnown))
 	}
 }
 

@@ -38,6 +38,7 @@ type Job struct {
 	Application  string
 	Consistency  string   // as the file sets it, or empty
 	Serial       bool     // connected views run in one task; set by Finish
+	StatesUTC    bool     // the file sets the time zone, in which every job computes
 	Disconnected bool     // see Disconnect
 	Nodes        []Node   // each after its inputs
 	Captured     []*Table // those with a database

@@ -75,7 +75,9 @@ func (j *Job) Finish() error {
 		}
 	}
 	j.findUses()
-	j.planEmptyRows()
+	if err := j.planEmptyRows(); err != nil {
+		return err
+	}
 	j.planReductions()
 	return j.checkBackfills()
 }

@@ -27,7 +27,10 @@ type Table struct {
 	AdvanceWhenIdle       bool
 	Late                  string // the topic for rows behind the watermark, if any
 
-	Uses map[int][]Use // of the columns of a captured table; set by Job.Finish
+	// Set by Job.Finish, for a captured table.
+	Uses      map[int][]Use // by column
+	ZoneUses  []ZoneUse
+	AsOfJoins []*Join
 
 	columnTexts []string // for signatures
 }

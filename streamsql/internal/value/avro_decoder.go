@@ -12,7 +12,7 @@ import (
 const maxFieldsJSON = 512 << 10
 
 // An AvroDecoder is a shortcut for converting a record to JSON and decoding that, which takes twice the CPU time. It declines every record
-// that would cause an error or a warning. It is safe for concurrent use.
+// that would cause an error. It is safe for concurrent use.
 type AvroDecoder struct {
 	rows   *Decoder
 	fields []avroField
@@ -137,6 +137,6 @@ func (r *avroReader) throughJSON(f *avroField) (v Value, err error) {
 		v, err = s.typed(&f.to)
 	}
 	r.require(s.err == nil && r.jsonBytes <= maxFieldsJSON)
-	r.require(json[0] == '"' || !v.isUnlikelyTime())
+	r.require(json[0] == '"' || !v.hasOtherUnit())
 	return v, err
 }

@@ -21,16 +21,13 @@ func (c Column) Matches(field string) bool {
 	return field == c.Name || !c.Quoted && Lower(field) == Lower(c.Name)
 }
 
-// An Observer learns of valid input that is probably not what its columns were declared for.
-type Observer interface {
-	// NoFieldMatches reports an object without a field for any column.
-	NoFieldMatches()
-	// UnlikelyTime reports an integer that gives a timestamp outside the years 1971 to 9999.
-	UnlikelyTime(column int, v Value)
-}
+// ErrNoMatch reports an object that has fields, but none for a column.
+var ErrNoMatch = errors.New("no field matches a column, so all would be NULL; check their names, add envelope = 'debezium' if the " +
+	"records are change events, or, if the row is nested in a field, declare that field as jsonb and generate the columns from it. " +
+	"If all columns can be absent, also declare a field that every record has")
 
-// The starts of the years 1971 and 10000.
-const minLikelyTime, endLikelyTime = 365 * Day, 2_932_897 * Day
+var errTimeUnit = errors.New("an integer is read as milliseconds, but this one evidently counts seconds or microseconds; declare the " +
+	"field as bigint, and the time as another column with GENERATED ALWAYS AS (to_timestamp(seconds))")
 
 // ErrZeroByte reports a value that is probably in a registry's format.
 var ErrZeroByte = errors.New("the value starts with a zero byte, as those of a schema registry do, but the table has format = 'json'; " +
@@ -38,7 +35,7 @@ var ErrZeroByte = errors.New("the value starts with a zero byte, as those of a s
 
 // Decoder reads JSON objects as rows. It is safe for concurrent use.
 type Decoder struct {
-	Observer Observer // optional
+	NeedsMatch bool // see ErrNoMatch
 
 	columns  []Column
 	labels   []string       // the name of each column as compact JSON has it; empty if it is generated
@@ -80,12 +77,13 @@ func (d *Decoder) DecodeWith(json []byte, read FieldReader) (Row, error) {
 		}
 		return nil, errors.New("the value must be a JSON object")
 	}
-	row, likely := make(Row, len(d.columns)), 0
+	row, likely, hasOthers := make(Row, len(d.columns)), 0, false
 	for more := s.open('}', 0); more; more = s.next('}') {
 		start := s.at
 		i, ok := d.column(&s, likely)
 		if !ok {
 			s.skip(1)
+			hasOthers = true
 			continue
 		}
 		if !row[i].IsNull() {
@@ -101,20 +99,19 @@ func (d *Decoder) DecodeWith(json []byte, read FieldReader) (Row, error) {
 		}
 		if s.err != nil {
 			err = s.err
+		} else if err == nil && assumesUnit && v.hasOtherUnit() {
+			err = errTimeUnit
 		}
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", d.columns[i].Name, err)
-		}
-		if assumesUnit && v.isUnlikelyTime() && d.Observer != nil {
-			d.Observer.UnlikelyTime(i, v)
 		}
 		row[i], likely = v, i+1
 	}
 	if s.end(); s.err != nil {
 		return nil, s.err
 	}
-	if likely == 0 && len(d.exact) > 0 && d.Observer != nil {
-		d.Observer.NoFieldMatches()
+	if d.NeedsMatch && likely == 0 && hasOthers && len(d.exact) > 0 {
+		return nil, ErrNoMatch
 	}
 	for _, i := range d.required {
 		switch c := &d.columns[i]; {
@@ -142,8 +139,15 @@ func (d *Decoder) hasField(json string, column int) bool {
 	return false
 }
 
-func (v Value) isUnlikelyTime() bool {
-	return (v.kind == Timestamp || v.kind == TimestampTZ) && (v.Micros() < minLikelyTime || v.Micros() >= endLikelyTime)
+// hasOtherUnit reports whether a timestamp is what the seconds of the years 2001 to 2096, or recent microseconds, give as milliseconds. The
+// former fall into five weeks of early 1970. A birthday in those weeks is a local midnight, and so a whole quarter of an hour.
+func (v Value) hasOtherUnit() bool {
+	if v.kind != Timestamp && v.kind != TimestampTZ {
+		return false
+	}
+	const year10000, firstSecond, endSecond = 2_932_897 * Day, 1e9, 4e9
+	n := v.Micros() / 1000
+	return v.Micros() >= year10000 || (firstSecond <= n && n < endSecond && v.Micros()%(15*Minute) != 0)
 }
 
 // column reads a field name. Fields usually come in the order of the columns, which saves the lookup.

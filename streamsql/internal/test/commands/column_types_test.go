@@ -3,7 +3,6 @@ package commands
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -35,7 +34,11 @@ var columnTypes = [][]string{
 	{"oid", "text", "9", "10"}, {"pg_lsn", "text", "0/9", "0/10"}, {"tsvector", "text", "b a", "c"},
 	{"int4range", "text", "[9,10]", "[10,12)"}, {"numrange", "text", "[1.0,2)", "[1.00,2)"},
 	{"int4multirange", "text", "{[9,10)}", "{[10,12)}"},
-	{"pair", "text", "(9,1.0)", "(9,1.00)", "(10,1)"}, {"int[]", "text", "{9}", "{10,NULL}"},
+	{"pair", "text", "(9,1.0)", "(9,1.00)", "(10,1)"}, {"int[]", "text", "{9}", "{10,NULL}", "{{1,2},{3,4}}"},
+	{"text[]", "text", "{a}", `{"NULL",NULL,"","[1]","b,\"c\\ é"}`, "{}"}, {"numeric[]", "text", "{1.0}", "{1.00}", "{NaN}"},
+	{"bytea[]", "text", "{abc}", `{"\\x00ff"}`}, {"jsonb[]", "text", `{"[1]"}`, `{"\"a\"","{\"b\": 1.0}"}`},
+	{"timestamptz[]", "text", `{"2024-02-29 10:00+02"}`, "{infinity}"}, {"boolean[]", "text", "{t}", "{f}"},
+	{"rating[]", "text", "{G}", "{PG}"},
 	{"jsonb", "jsonb", `{"a": 1.0}`, "[1]"}, {"json", "jsonb", `{"a": 1.0}`, "[1]"},
 	{"xml", "text", "<a/>", "b"}, {"point", "text", "(1,2)", "(3,4)"},
 }
@@ -61,8 +64,8 @@ func newColumnUses(db *database) (uses []columnUse) {
 				u := columnUse{column: fmt.Sprint("c", len(uses)), view: view, declaration: c[1], description: fmt.Sprint(form, " for ", c)}
 				u.sql = strings.NewReplacer("#", u.column, "?", "'"+c[2]+"'").Replace(form)
 				isPassedOn := form == "#" || form == "# IS NULL"
-				if c[1] == "jsonb" && !isPassedOn || form == "#" && strings.HasSuffix(c[0], "[]") {
-					continue // the compiler rejects the former, and TestArrayColumnOfASinkIsRefused has the latter
+				if c[1] == "jsonb" && !isPassedOn {
+					continue // the compiler rejects it
 				}
 				values := "(ARRAY['" + strings.Join(c[2:], "', '") + "'])[id]::" + c[0]
 				_, err := db.try(fmt.Sprintf("ALTER TABLE source ADD %s %s; UPDATE source SET %[1]s = %[3]s; SELECT %s FROM source",
@@ -102,7 +105,7 @@ func TestEachColumnTypeEqualsTheDatabaseOrIsRefused(t *testing.T) {
 		ALTER TABLE source REPLICA IDENTITY FULL; CREATE PUBLICATION uses_shop FOR TABLE source`)
 	uses := newColumnUses(db)
 	text, _ := jobOf(uses)
-	refusal := regexp.MustCompile(`.*level=WARN.*`).ReplaceAllString(db.refusal(write(t, "uses.sql", text)), "")
+	refusal := db.refusal(write(t, "uses.sql", text))
 	var accepted []columnUse
 	for _, u := range uses {
 		if !strings.Contains(refusal, "column "+u.column+" of public.source, which has type") {
@@ -135,7 +138,7 @@ func TestArrayColumnOfASinkIsRefused(t *testing.T) {
 		CREATE MATERIALIZED VIEW copied WITH (database = 'shop', table = 'copied') AS SELECT * FROM source`)), "column tags has type text[]")
 }
 
-func TestRunningJobIsWarnedOfDifferencesAndWaitsAtARoundedValue(t *testing.T) {
+func TestDeployedJobIsRefusedAfterAMigrationAndWaitsAtARoundedValue(t *testing.T) {
 	db := newDatabase(t, ownTypes+`CREATE TABLE film (id int PRIMARY KEY, rating rating, language char(9), rate numeric(12,2), at timestamptz);
 		INSERT INTO film VALUES (1, 'G', 'Icelandic', 1, now()), (2, 'PG', 'Icelandic', 2, now());
 		ALTER TABLE film REPLICA IDENTITY FULL; CREATE PUBLICATION films_shop FOR TABLE film`)
@@ -149,11 +152,11 @@ func TestRunningJobIsWarnedOfDifferencesAndWaitsAtARoundedValue(t *testing.T) {
 	}
 	job := db.start(file("rating, language"))
 	db.await(job, "TABLE v", query)
-	require.NotContains(t, job.Err.String(), "can differ")
 	require.NoError(t, job.Stop(t, syscall.SIGTERM))
 
-	const tests = "CASE WHEN rating <= 'PG' AND language <> 'Thai' AND (at)::date > '2000-01-01' THEN rating END AS rating, language"
-	require.Regexp(t, "(?s)another order than its values.*trailing spaces", db.refusal(file(tests)), "an edit")
+	const tests = "CASE WHEN rating <= 'PG' AND language <> 'Thai' THEN rating END AS rating, language"
+	const causes = "(?s)another order than its values.*trailing spaces"
+	require.Regexp(t, causes, db.refusal(file(tests)), "an edit")
 	db.exec("ALTER TABLE film ALTER rating TYPE text, ALTER language TYPE text") // the edit is accepted for these types
 	job = db.start(file(tests))
 	job.AwaitOutput(t, &job.Err, `msg="task (runs|started)"`)
@@ -161,21 +164,20 @@ func TestRunningJobIsWarnedOfDifferencesAndWaitsAtARoundedValue(t *testing.T) {
 	db.await(job, "SELECT id FROM v", "SELECT id FROM film")
 	require.NoError(t, job.Stop(t, syscall.SIGTERM))
 	db.exec("ALTER TABLE film ALTER rating TYPE rating USING rating::rating, ALTER language TYPE char(9)")
-	job = db.start(file(tests))
-	for _, cause := range []string{"another order than its values", "trailing spaces", "another time zone"} {
-		job.AwaitOutput(t, &job.Err, "can differ from that of the source database.*"+cause)
-	}
-	db.awaitReadiness(job, "^ready")
-	require.NoError(t, job.Stop(t, syscall.SIGTERM))
+	require.Regexp(t, causes, db.refusal(file(tests)), "a deployed view")
 
-	remedies := strings.NewReplacer("rating <=", "rating::text <=", "language <>", "rtrim(language) <>", "(at)", "(at AT TIME ZONE 'UTC')")
-	job = db.start(file(remedies.Replace(tests)))
+	remedied := file(strings.NewReplacer("rating <=", "rating::text <=", "language <>", "rtrim(language) <>").Replace(tests))
+	job = db.start(remedied)
 	db.exec("INSERT INTO film VALUES (3, 'NC-17', 'Tamil', 3, now())")
 	db.await(job, "TABLE v", query)
-	require.NotContains(t, job.Err.String(), "can differ")
 
 	db.exec("ALTER TABLE film ALTER rate TYPE numeric(12,4); ALTER TABLE v ALTER rate TYPE numeric(12,4); UPDATE film SET rate = 0.0049")
-	db.awaitReadiness(job, `numeric\(12,2\) rounds its values; declare it as numeric`)
+	const rounds = `numeric\(12,2\) rounds its values; declare it as numeric`
+	db.awaitReadiness(job, rounds)
+	require.NoError(t, job.Stop(t, syscall.SIGTERM))
+	job = db.start(remedied)
+	db.awaitReadiness(job, rounds)
+	require.Equal(t, "0", db.exec("SELECT count(*) FROM v WHERE rate = 0"))
 	require.NoError(t, job.Stop(t, syscall.SIGTERM))
 	text = strings.Replace(text, "numeric(12,2)", "numeric", 1)
 	text += printedCall.FindString(db.run(1, "plan", file("rating, language")))

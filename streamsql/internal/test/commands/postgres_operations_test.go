@@ -21,7 +21,7 @@ const (
 		CREATE PUBLICATION billing_shop FOR TABLE invoices, refunds;`
 	revenueQuery  = "SELECT tier, sum(cents) FROM invoices JOIN users ON payer = users.id GROUP BY tier"
 	paymentsQuery = "SELECT payer, at FROM invoices GROUP BY 1, 2"
-	billingSQL    = `SET application_name = 'billing';
+	billingSQL    = eventual + `SET application_name = 'billing';
 		CREATE TABLE users (id uuid PRIMARY KEY, tier text) WITH (topic = 'crm.users', database = 'crm', table = 'users', exclude = 'password');
 		CREATE TABLE invoices (id int PRIMARY KEY, payer uuid, cents int, at timestamp)
 			WITH (topic = 'shop.invoices', database = 'shop', table = 'invoices');

@@ -112,7 +112,7 @@ func TestEveryTypeIsReadWrittenAndUsedAsAKey(t *testing.T) {
 		`"by ""all"""`: "SELECT " + keys + ", count(*) FROM source GROUP BY " + keys,
 		"by_text":      `SELECT "t""; --", count(*) FROM source GROUP BY 1`,
 	}
-	text := `SET application_name = 'All-types';
+	text := eventual + `SET application_name = 'All-types';
 		CREATE TABLE source ` + columns + ` WITH (topic = 'typed', database = 'shop', table = '"Odd''; table"');`
 	for table, query := range views {
 		text += fmt.Sprintf("CREATE MATERIALIZED VIEW v%d WITH (database = 'shop', table = '%s', partitions = 2) AS %s;",

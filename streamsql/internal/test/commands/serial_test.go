@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
-const serial, eventual = "SET consistency = 'serial';\n", "SET consistency = 'eventual';\n"
+const serial, eventual = "SET consistency = 'serial';\n", "SET consistency = 'eventual';"
 
 // ledgerViews book each order on two accounts, so their balances add up to 0. No order lacks the total of its customer.
 const ledgerViews = `
