@@ -129,7 +129,10 @@ func runExpansion(t *testing.T, top *stream.Topology, sql string, elements int) 
 func TestExpansionWritesBytesInProportionToItsElements(t *testing.T) {
 	for name, query := range expansions {
 		t.Run(name, func(t *testing.T) {
-			sql := eventual + documents + query // a serial union has no topic
+			sql := documents + query
+			if !strings.HasPrefix(query, serial) {
+				sql = eventual + sql // with the most topics
+			}
 			few, rows := runExpansion(t, topology(t, sql), sql, 25)
 			many, _ := runExpansion(t, topology(t, sql), sql, 100)
 			whole, want := runExpansion(t, withoutReductions(t, sql), sql, 25)

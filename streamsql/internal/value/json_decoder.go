@@ -3,6 +3,7 @@ package value
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unsafe"
 )
@@ -22,7 +23,7 @@ func (c Column) Matches(field string) bool {
 }
 
 // ErrNoMatch reports an object that has fields, but none for a column.
-var ErrNoMatch = errors.New("no field matches a column, so all would be NULL; check their names, add envelope = 'debezium' if the " +
+var ErrNoMatch = errors.New("no field matches a column, so all would be NULL; check their names, add the option envelope if the " +
 	"records are change events, or, if the row is nested in a field, declare that field as jsonb and generate the columns from it. " +
 	"If all columns can be absent, also declare a field that every record has")
 
@@ -77,13 +78,12 @@ func (d *Decoder) DecodeWith(json []byte, read FieldReader) (Row, error) {
 		}
 		return nil, errors.New("the value must be a JSON object")
 	}
-	row, likely, hasOthers := make(Row, len(d.columns)), 0, false
+	row, likely := make(Row, len(d.columns)), 0
 	for more := s.open('}', 0); more; more = s.next('}') {
 		start := s.at
 		i, ok := d.column(&s, likely)
 		if !ok {
 			s.skip(1)
-			hasOthers = true
 			continue
 		}
 		if !row[i].IsNull() {
@@ -110,7 +110,7 @@ func (d *Decoder) DecodeWith(json []byte, read FieldReader) (Row, error) {
 	if s.end(); s.err != nil {
 		return nil, s.err
 	}
-	if d.NeedsMatch && likely == 0 && hasOthers && len(d.exact) > 0 {
+	if d.NeedsMatch && likely == 0 && len(d.exact) > 0 && d.isUnrelated(s.src) {
 		return nil, ErrNoMatch
 	}
 	for _, i := range d.required {
@@ -124,6 +124,22 @@ func (d *Decoder) DecodeWith(json []byte, read FieldReader) (Row, error) {
 		}
 	}
 	return row, nil
+}
+
+// isUnrelated reports whether a valid object has fields, and none with the name of a column, not even of a generated one.
+func (d *Decoder) isUnrelated(json string) (hasFields bool) {
+	s := scanner{src: json}
+	s.peek()
+	for more := s.open('}', 0); more; more = s.next('}') {
+		s.peek()
+		name := s.unescape(s.label())
+		if slices.ContainsFunc(d.columns, func(c Column) bool { return c.Matches(name) }) {
+			return false
+		}
+		hasFields = true
+		s.skip(1)
+	}
+	return hasFields
 }
 
 // hasField reports whether a valid object has a field for a column.

@@ -3,8 +3,6 @@ package commands
 import (
 	"fmt"
 	"testing"
-
-	"github.com/stretchr/testify/require"
 )
 
 const visits = `SET application_name = 'visits';
@@ -19,15 +17,14 @@ CREATE MATERIALIZED VIEW seen WITH (topic = 'seen') AS
   JOIN users FOR SYSTEM_TIME AS OF proctime() u ON u.id = meta->>'user';
 `
 
-func TestDevLoadsKeysAndTimestampsAndShowsWarnings(t *testing.T) {
+func TestDevLoadsKeysAndTimestamps(t *testing.T) {
 	dir := t.TempDir()
-	output := run(t, 0, "dev", write(t, "visits.sql", visits), "--once", "--save", "seen="+dir+"/seen.csv", "--save", "late="+dir+"/late.csv",
+	run(t, 0, "dev", write(t, "visits.sql", visits), "--once", "--save", "seen="+dir+"/seen.csv", "--save", "late="+dir+"/late.csv",
 		"--load", "pages="+write(t, "pages.csv", "id,url\n1234,/cart\n")+"?key=id",
 		"--load", "users="+write(t, "users.jsonl", `{"id":"a","name":"ann"}`+"\n"+`{"id":"b","after":{}}`),
 		"--load", "visits="+write(t, "visits.jsonl", `{"meta":{"page":1234,"user":"a"},"ts":"2026-03-01T09:00:00Z"}`))
 	requireLines(t, dir+"/seen.csv", "url,name,ts", "/cart,ann,2026-03-01T09:00:00Z")
 	requireLines(t, dir+"/late.csv", "meta,page,ts")
-	require.Contains(t, output, "no field of a record matches a column")
 }
 
 func TestEditedExpressionIsBackfilledFromACompactedTopic(t *testing.T) {
