@@ -91,7 +91,7 @@ func TestCaptureStartsOverAfterALostSlotAndARecreatedDatabase(t *testing.T) {
 	elsewhere.brokers = kafkatest.Fake(t).ListenAddrs()
 	require.Contains(t, elsewhere.refusal(f.path()), "a job of the same name on another Kafka cluster")
 
-	// A first start would refuse the comparison of an enum.
+	f.replace("tier <=", "tier::text <=") // the comparison of an enum would be refused, and the cast keeps the state
 	f.exec("CREATE TYPE tier AS ENUM ('a', 'b', 'c'); ALTER TABLE accounts ALTER tier TYPE tier USING tier::tier")
 	f.exec("ALTER SYSTEM SET max_slot_wal_keep_size = 0")
 	f.exec("SELECT pg_reload_conf(); DELETE FROM accounts WHERE tier = 'a'")
@@ -105,7 +105,6 @@ func TestCaptureStartsOverAfterALostSlotAndARecreatedDatabase(t *testing.T) {
 	partial := strings.Replace(f.text, "vault-holds", "vault-holds2", 1) + "CALL backfill('holds', 1);"
 	require.Contains(t, f.run(78, "deploy", write(t, "job.sql", partial), f.backups), "no longer follow the database")
 	f.moveToNewTopics(advice)
-	f.replace("table = 'sums'", "table = 'sums', on_error = 'skip'") // an option is no edit of the comparison
 	f.deploy()
 	f.await(f.job, "TABLE sums", vaultQuery)
 	f.exec("INSERT INTO holds VALUES (1)")
