@@ -21,12 +21,12 @@ CREATE MATERIALIZED VIEW pairs WITH (topic = 'pairs') AS SELECT a.n FROM t a, t 
 }
 
 func TestTableWarningsFollowTheLogLevel(t *testing.T) {
-	s := newShop(t)
-	s.change(50)
+	s := newAvroShop(t)
 	for level, want := range map[string]int{"warn": 1, "error": 0} {
-		file := s.file(`SET application_name = 'APP-` + level + `'; CREATE TABLE t (other int) WITH (topic = 'APP-orders');
+		file := s.file(`SET application_name = 'APP-` + level + `';
+CREATE TABLE t (amount int, other int) WITH (topic = 'APP-orders', format = 'avro');
 CREATE MATERIALIZED VIEW v WITH (topic = 'APP-visits') AS SELECT * FROM t`)
-		require.Equal(t, want, strings.Count(s.run(0, "run", file, "--once", "--log-level", level), "no field of a record"))
+		require.Equal(t, want, strings.Count(s.run(0, "run", file, "--once", "--log-level", level), "no field for a column"))
 	}
 }
 
