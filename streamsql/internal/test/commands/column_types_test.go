@@ -117,7 +117,9 @@ func TestEachColumnTypeEqualsTheDatabaseOrIsRefused(t *testing.T) {
 			assert.False(t, u.view == "copied" || strings.HasSuffix(u.sql, "IS NULL"), "%s only passes the column on", u.description)
 		}
 	}
-	assert.Greater(t, len(accepted), len(uses)*3/4)
+	meetsArrayConstant := func(u columnUse) bool { return strings.Contains(u.description, "[] text") && strings.Contains(u.sql, "'{") }
+	assert.False(t, slices.ContainsFunc(accepted, meetsArrayConstant), "the job reads an array as JSON")
+	assert.Greater(t, len(accepted), len(slices.DeleteFunc(slices.Clone(uses), meetsArrayConstant))*3/4)
 
 	text, queries := jobOf(accepted)
 	db.exec("CREATE TABLE copied AS " + queries["copied"] + " WITH NO DATA; ALTER TABLE copied ADD PRIMARY KEY (id)")
