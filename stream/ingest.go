@@ -68,7 +68,7 @@ func NewIngester(cfg Config, from Source) (*Ingester, error) {
 	c := &ingest.Config{
 		App: cfg.ID, Name: cfg.ID + "-ingest", Brokers: cfg.Brokers, Client: client.UsableOptions(cfg.Client, log),
 		Replication: cmp.Or(cfg.Replication, -1), InternalTopicConfig: cfg.InternalTopicConfig, Policy: cfg.OnError.p, Log: log,
-		TransactionTimeout: cmp.Or(cfg.TransactionTimeout, 30*time.Second), MaxBackoff: 5 * time.Second,
+		TransactionTimeout: cmp.Or(cfg.TransactionTimeout, 30*time.Second), MaxBackoff: 5 * time.Second, StateDir: cfg.StateDir,
 		Terms: ingest.Terms{Subject: "Ingest", PositionTopic: "position topic", Destination: "destination topic", Record: describeIngested},
 	}
 	if err := c.Check(); err != nil {

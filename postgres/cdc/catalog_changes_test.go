@@ -10,7 +10,7 @@ import (
 
 var partitionedT = []string{"CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY RANGE (id)", "CREATE TABLE t1 PARTITION OF t DEFAULT"}
 
-func TestTableThatLeavesAndReturnsUnnoticedIsReportedAndCopied(t *testing.T) {
+func TestTableThatLeavesAndReturnsUnnoticedIsCopied(t *testing.T) {
 	for name, c := range map[string]struct{ setup, absence []string }{
 		"detached": {append(partitionedT, publishT),
 			[]string{"ALTER TABLE t DETACH PARTITION t1", "INSERT INTO t1 VALUES (1, 1)", "ALTER TABLE t ATTACH PARTITION t1 DEFAULT"}},
@@ -23,7 +23,6 @@ func TestTableThatLeavesAndReturnsUnnoticedIsReportedAndCopied(t *testing.T) {
 			p := captureTables(t, c.setup...)
 			p.expect()
 			p.exec(c.absence...)
-			p.acceptDrift(p.expectWarning("topic t may differ"))
 			p.expect(`t snapshot 1 {"id":1,"n":1}`)
 			require.Contains(t, p.logs.String(), "will be copied again")
 			p.exec("VACUUM (FREEZE, ANALYZE) t, pg_inherits, pg_depend", "GRANT SELECT ON t TO PUBLIC", "CREATE INDEX ON t (n)")
@@ -32,19 +31,18 @@ func TestTableThatLeavesAndReturnsUnnoticedIsReportedAndCopied(t *testing.T) {
 	}
 }
 
-func TestChangedTextOfKeysStopsTheSource(t *testing.T) {
+func TestKeysWhoseTextChangesAreReplaced(t *testing.T) {
 	p := captureTables(t, "CREATE TYPE mood AS ENUM ('ok')", "CREATE TABLE t (i int, s varchar(5), n numeric(5, 1), m mood, "+
 		"PRIMARY KEY (i, s, n, m))", "INSERT INTO t VALUES (1, 'a', 2, 'ok')", publishT)
 	p.expect(`t snapshot [1,"a",2.0,"ok"] {"i":1,"s":"a","n":2.0,"m":"ok"}`)
 	p.exec("ALTER TABLE t ALTER i TYPE bigint, ALTER s TYPE text, ALTER n TYPE numeric(9, 1)", "ALTER TYPE mood ADD VALUE 'bad' BEFORE 'ok'")
-	p.acceptDrift(p.expectWarning("was rewritten"))
 	p.expect(`t snapshot [1,"a",2.0,"ok"] {"i":1,"s":"a","n":2.0,"m":"ok"}`)
 	p.exec("ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'")
-	p.expectStop("key column m", "new topic")
+	p.expect(`t snapshot [1,"a",2.0,"fine"] {"i":1,"s":"a","n":2.0,"m":"fine"}`, `t delete [1,"a",2.0,"ok"]`)
+	p.with(func(o *Options) { o.AcceptDrift = []string{"t"} }).exec("ALTER TABLE t ALTER n TYPE numeric(9, 2)")
+	p.expectStop("key column n", "new topic")
 	p.topics["public.t"] = "v2"
-	p.expect(`v2 snapshot [1,"a",2.0,"fine"] {"i":1,"s":"a","n":2.0,"m":"fine"}`)
-	p.exec("ALTER TABLE t ALTER n TYPE numeric(9, 2)")
-	p.expectStop("key column n")
+	p.expect(`v2 snapshot [1,"a",2.00,"fine"] {"i":1,"s":"a","n":2.00,"m":"fine"}`)
 }
 
 func TestShortLivedPartitionIsReportedOnce(t *testing.T) {
@@ -66,10 +64,7 @@ func TestSwappedTablesDoNotShareATopicUnnoticed(t *testing.T) {
 	p.exec("ALTER TABLE t RENAME TO retired; ALTER TABLE fresh RENAME TO t", "UPDATE retired SET n = 2", "INSERT INTO t VALUES (5, 5)")
 	p.source.session.inspectAt = p.source.session.inspectAt.Add(deadline) // the log is first to show the swap
 	require.NoError(t, p.until(func() bool { return len(p.records) > 0 }))
-	p.expect(`retired snapshot 1 {"id":1,"n":2}`, `t snapshot 5 {"id":5,"n":5}`)
-	p.expectWarning("topic t may differ")
-	mapToNewTopic(p)
-	p.expect(`new snapshot 5 {"id":5,"n":5}`)
+	p.expect(`retired snapshot 1 {"id":1,"n":2}`, `t snapshot 5 {"id":5,"n":5}`, "t delete 1")
 }
 
 func TestKeyFollowsItsColumnWhenAnotherTakesItsName(t *testing.T) {

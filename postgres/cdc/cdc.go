@@ -21,7 +21,10 @@ const (
 // dsn is a connection string or URL in pgx's syntax; an empty one uses the PG* variables. The source creates the replication slot
 // if it has no position yet, and never drops it. A slot serves one Config.ID.
 //
-// The source never skips changes. After a problem with one table, such as a TRUNCATE, it suspends that table's topic and continues with
+// If a table loses rows without a DELETE, as by TRUNCATE, the source copies it again, and deletes all other keys from its topic. It must
+// therefore be the only writer of its topics, and be allowed to read them.
+//
+// The source never skips changes. After a problem with one table, such as a dropped key, it suspends that table's topic and continues with
 // the others; [stream.Ingester.Ready] then returns the cause. It stops with a permanent error if no table can continue, or if the slot
 // is lost or has been advanced.
 func Tables(dsn, slot, publication string, topic func(table string) string) stream.Source {

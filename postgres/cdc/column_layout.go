@@ -159,6 +159,9 @@ func (f *tablesFeed) markLogged(txn *transaction, v *version) (doubtful []int, _
 		} else {
 			v.columns[i].excluded = slices.Contains(names, c.Name)
 		}
+		if f.isUnlisted(f.pos.Tables[v.oid].Topic, c.Name) {
+			v.columns[i].excluded = true
+		}
 	}
 	if byName {
 		return nil, nil
@@ -214,7 +217,7 @@ func (f *tablesFeed) withhold(txn *transaction, v *version, key []int, current *
 	for n, i := range key {
 		isSecret := len(f.pos.Excluded[v.oid]) > 0 && v.columns[i].excluded && !slices.Contains(doubtful, i)
 		if isSecret && !f.isExcluded(v.oid, current.key.Columns[n].Number) {
-			return stop("at %s, the key of table %s may have been an excluded column; map the table to a new topic", txn.commit, v.name)
+			return unkeyed("the key of table %s may have been an excluded column", v.name)
 		}
 	}
 	const inDoubt = "some records omit a column that may be an excluded one under another name"

@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"bytes"
+	"encoding/json"
 	"strconv"
 	"time"
 	"unicode/utf16"
@@ -68,12 +69,18 @@ func (f *tablesFeed) writeEnvelope(from *origin, e *event) (err error) {
 	b.data, err = f.debezium.appendEnvelope(b.data, from, e)
 	r.Value = b.since(start)
 	b.add(r)
-	if e.op == deleteOperation && !f.debezium.NoTombstones {
-		tombstone := f.newRecord(from, e.op)
-		tombstone.Key, tombstone.Headers = r.Key, r.Headers
-		b.add(tombstone)
+	if e.op == deleteOperation {
+		f.writeTombstone(from, r)
 	}
 	return err
+}
+
+func (f *tablesFeed) writeTombstone(from *origin, deletion *kgo.Record) {
+	if !f.debezium.NoTombstones {
+		tombstone := f.newRecord(from, deleteOperation)
+		tombstone.Key, tombstone.Headers = deletion.Key, deletion.Headers
+		f.batch.add(tombstone)
+	}
 }
 
 func (d *debeziumEncoder) appendEnvelope(dst []byte, from *origin, e *event) (_ []byte, err error) {
@@ -83,12 +90,26 @@ func (d *debeziumEncoder) appendEnvelope(dst []byte, from *origin, e *event) (_ 
 	if dst, err = appendOptionalRow(append(dst, `,"after":`...), from.format, e.after); err != nil {
 		return dst, err
 	}
+	return d.appendMetadata(dst, from, e.op), nil
+}
+
+// appendDeletion appends the envelope of a delete whose old row has only the key columns, as without REPLICA IDENTITY FULL.
+func (d *debeziumEncoder) appendDeletion(dst []byte, from *origin, key []byte) []byte {
+	if !json.Valid(key) { // another program has written it
+		key = []byte("null")
+	}
+	dst = append(append(append(dst, `{"before":`...), key...), `,"after":null`...)
+	return d.appendMetadata(dst, from, deleteOperation)
+}
+
+// appendMetadata completes an envelope after its rows.
+func (d *debeziumEncoder) appendMetadata(dst []byte, from *origin, op *operation) []byte {
 	dst = d.appendSource(append(dst, `,"source":`...), from)
-	dst = append(append(dst, `,"transaction":null,"op":"`...), e.op.code, '"')
+	dst = append(append(dst, `,"transaction":null,"op":"`...), op.code, '"')
 	now := time.Now()
 	dst = appendField(dst, `,"ts_ms":`, now.UnixMilli())
 	dst = appendField(dst, `,"ts_us":`, now.UnixMicro())
-	return append(appendField(dst, `,"ts_ns":`, now.UnixNano()), '}'), nil
+	return append(appendField(dst, `,"ts_ns":`, now.UnixNano()), '}')
 }
 
 func appendOptionalRow(dst []byte, format *rowFormat, row [][]byte) ([]byte, error) {

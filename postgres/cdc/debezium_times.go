@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -12,6 +13,9 @@ import (
 
 	"github.com/weirstream/weir/internal/data/connecttype"
 )
+
+var errLongInterval = errors.New("an interval does not fit Debezium's format; exclude the column with Options.ExcludeColumns or " +
+	"CDC_EXCLUDE_COLUMNS")
 
 // The numbers that Debezium writes for infinite values, by their sign.
 var (
@@ -114,8 +118,7 @@ func appendIntervalMicros(dst, text []byte) ([]byte, error) {
 	const daysPerMonth = 365.25 / 12
 	rest, ok := strings.CutPrefix(string(text), "P")
 	if !ok {
-		return dst, fmt.Errorf("the interval %s does not fit Debezium's format; exclude the column with Options.ExcludeColumns "+
-			"or CDC_EXCLUDE_COLUMNS", text)
+		return dst, errLongInterval
 	}
 	var parts [6]float64
 	date, clock, _ := strings.Cut(rest, "T")
@@ -138,8 +141,7 @@ func appendIntervalMicros(dst, text []byte) ([]byte, error) {
 	days := float64((parts[0]*12+parts[1])*daysPerMonth) + parts[2]
 	micros := (float64((float64((float64(days*24)+parts[3])*60)+parts[4])*60) + parts[5]) * 1e6
 	if micros >= 1<<63 || micros < -1<<63 {
-		return dst, fmt.Errorf("the interval %s does not fit Debezium's format; exclude the column with Options.ExcludeColumns "+
-			"or CDC_EXCLUDE_COLUMNS", text)
+		return dst, errLongInterval
 	}
 	return strconv.AppendInt(dst, int64(micros), 10), nil
 }

@@ -2,6 +2,7 @@ package cdc
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -79,8 +80,8 @@ func appendJavaFloat(dst, text []byte) ([]byte, error) {
 	x, err := strconv.ParseFloat(string(text), 64)
 	switch size := math.Abs(x); {
 	case math.IsInf(x, 0) && err != nil:
-		return dst, fmt.Errorf("%.20s... is too large for a double; set Debezium's decimal mode to string with Debezium.Decimals "+
-			"or CDC_DEBEZIUM_DECIMALS", text)
+		return dst, errors.New("a number is too large for a double; set Debezium's decimal mode to string with Debezium.Decimals " +
+			"or CDC_DEBEZIUM_DECIMALS")
 	case err != nil:
 		return dst, errMalformedValue
 	case math.IsNaN(x) || math.IsInf(x, 0):

@@ -42,6 +42,7 @@ func TestDeletesBeforeTheDetachOfAPartlyCopiedPartition(t *testing.T) {
 	p.untilRecords(10)
 	p.crash()
 	p.take()
+	p.source.options.AcceptDrift = []string{"t"} // so that only the log deletes rows
 	p.exec("DELETE FROM t WHERE id = 1", "ALTER TABLE t DETACH PARTITION t1")
 	p.expect("t delete 1")
 }
@@ -56,13 +57,12 @@ func TestDeletesOfADroppedPartitionAfterItsKeyWasRenamed(t *testing.T) {
 	p.expect("t delete 1")
 }
 
-func TestPartitionThatIsDetachedChangedAndDroppedUnseenIsReported(t *testing.T) {
+func TestPartitionThatIsDetachedChangedAndDroppedUnseenIsRepaired(t *testing.T) {
 	p := captureTables(t, "CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id)", "CREATE TABLE rest PARTITION OF t DEFAULT",
 		"CREATE TABLE t1 PARTITION OF t FOR VALUES FROM (0) TO (10)", "INSERT INTO t VALUES (1)", "CREATE PUBLICATION pub FOR ALL TABLES")
 	p.expect(`t snapshot 1 {"id":1}`)
 	p.crash()
 	p.exec("ALTER TABLE t DETACH PARTITION t1", "INSERT INTO t SELECT * FROM t1", "DELETE FROM t1", "DROP TABLE t1")
-	p.acceptDrift(p.expectWarning("topic t may differ"))
 	p.expectEqual()
 }
 
@@ -72,8 +72,9 @@ func TestCaptureContinuesAfterAnEmptiedPartitionLeaves(t *testing.T) {
 			p := captured(t, setup)
 			p.take()
 			p.exec("DELETE FROM t1", leave, "INSERT INTO t VALUES (12, 12)")
-			p.expect("t delete 1", "t delete 2", `t insert 12 {"id":12,"n":12}`)
-			p.expectWarning("topic t may differ")
+			p.expect("t delete 1", "t delete 2", `t insert 12 {"id":12,"n":12}`, `t snapshot 11 {"id":11,"n":11}`,
+				`t snapshot 12 {"id":12,"n":12}`)
+			require.Empty(t, p.problems)
 			startOver(p)
 		}
 	}

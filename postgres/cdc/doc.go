@@ -12,8 +12,8 @@
 //
 // The key is the primary key, or the index of REPLICA IDENTITY USING INDEX. With REPLICA IDENTITY FULL, a table keeps its key for as long
 // as a unique index has those columns. One column gives its value without quotes. Several give a JSON array in the key's column order,
-// such as [42,"abc"]. Keys have the stored text, so 1.0 and 1.00 differ. Renaming a key column, and changing its type among integer types,
-// between varchar and text, or in a numeric's precision, need no new topic. A change that rewrites the table is reported as a drift.
+// such as [42,"abc"]. Keys have the stored text, so 1.0 and 1.00 differ. Renaming a key column does not change the keys.
+// After a change of its type, the topic is repaired: the table is copied again, and the keys that the copy has not written are deleted.
 //
 // # Publications
 //
@@ -22,17 +22,17 @@
 // suspends it if a large value is omitted. Operations that the publish option excludes are not captured.
 //
 // The source checks the catalog every 5 s, or at ten times the duration of the check if that is longer. If a topic can lack rows or
-// values, its table is copied again. If it can have keys that the table lacks, that is reported; see [Options.AcceptDrift]. In detail:
+// values, its table is copied again. If it can have keys that the table lacks, it is repaired; see [Options.AcceptDrift]. In detail:
 //
 //   - For a table that is published through its schema, its parent or FOR ALL TABLES, VACUUM FULL, CLUSTER and pg_repack resemble SET
 //     UNLOGGED and SET LOGGED. Nothing follows if one of its first 1,000 rows is older than the previous check. Otherwise it is copied
-//     again, and a drift is reported unless the catalog or those rows show a harmless rewrite.
+//     again, and its topic repaired unless the catalog or those rows show a harmless rewrite.
 //   - A table that gets another topic, as after a rename, is copied into it, and the old one may lack its last changes. If ATTACH or
 //     DETACH PARTITION is the cause, the old topic gets the changes up to that statement. The log does not show it, so the source goes by
 //     transaction IDs, and can misjudge the changes of its own transaction and of concurrent ones. If a detached partition stays
-//     published, and is changed and dropped before the next check, the old topic gets those changes too, and has a drift.
+//     published, and is changed and dropped before the next check, the old topic gets those changes too, and is repaired.
 //     They can replace rows that were moved to the default partition, so that is copied again.
-//   - The source remembers the last 1,000 topics that were left without a table. A table that gets one of them has a drift.
+//   - The source remembers the last 1,000 topics that were left without a table. One that gets a table again is repaired.
 //   - A table that joins and leaves the publication before it is copied is not captured, and the source warns of that.
 //
 // Prefer the default of publish_via_partition_root = false. With true, the whole table is copied again when one partition needs that,

@@ -22,13 +22,16 @@ func TestPositionFormatsAreStable(t *testing.T) {
 			`"copy":"first","removed":"2/0","moved":7,"p":"ab"}}}`
 		drifts = `"layouts":{"16384":{"o":{"w":2,"v":1,"m":9},"n":{"w":4,"d":[2],"h":[3],"v":2,"m":9},"s":"1/20"}},` +
 			`"drifts":{"orders":{"at":"1/30","cause":"c","truncate":true}},` + orders + `"w":4,"v":5,"kx":6,"rf":"ef","ps":{"16390":[7,8]}}}}`
+		repair = `{"format":4,` + start + `"publication":8,"drifts":{"orders":{"at":"1/30","cause":"c","repairable":true,` +
+			`"mark":{"id":"0a","offsets":[3,4],"time":"2024-01-02T03:04:05Z"},"again":true}},"columns":{"orders":["id"]}}`
 	)
 	for stored, want := range map[string]string{
 		outbox: outbox,
-		`{"format":1,` + start + orders + `"p":"ab","copy":"first","after":["42"],"removed":"2/0"}}}`: `{"format":3,` + start +
+		repair: repair,
+		`{"format":1,` + start + orders + `"p":"ab","copy":"first","after":["42"],"removed":"2/0"}}}`: `{"format":4,` + start +
 			`"cursors":{"16384":["42"]},` + orders + `"copy":"first","removed":"2/0","p":"ab"}}}`,
-		`{"format":2,` + tables: `{"format":3,` + tables,
-		`{"format":3,` + start + `"truncates":true,"distinct":["orders"],` + drifts: `{"format":3,` + start + `"truncates":true,` + drifts,
+		`{"format":2,` + tables: `{"format":4,` + tables,
+		`{"format":3,` + start + `"truncates":true,"distinct":["orders"],` + drifts: `{"format":4,` + start + `"truncates":true,` + drifts,
 	} {
 		p, err := decodePosition([]byte(stored), &Options{})
 		require.NoError(t, err)
@@ -49,7 +52,7 @@ func TestBadArgumentsArePermanentErrors(t *testing.T) {
 		{dsn + " password=secret port=x", "s", "", "invalid connection string"},
 		{dsn, "s", "42", "not written by package cdc"},
 		{dsn, "s", `{"format":2,"tables":{"1":null}}`, "not written by package cdc"},
-		{dsn, "s", `{"format":4}`, "later version"},
+		{dsn, "s", `{"format":5}`, "later version"},
 		{dsn, "s", `{"format":1,"slot":"other"}`, "belongs to slot other"},
 	} {
 		source := Tables(c.dsn, c.slot, "pub", nil)

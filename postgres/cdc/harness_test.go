@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -36,12 +38,16 @@ type pipeline struct {
 	topics map[string]string // overrides of the default topic, which is the table's name without "public."
 	logs   *bytes.Buffer
 
-	missing   map[string]bool // topics that do not exist
-	compacted map[string]bool
-	problems  []error // as last reported
+	missing    map[string]bool // topics that do not exist
+	compacted  map[string]bool
+	unreadable error         // the result of reading a topic, unless it is nil
+	reading    chan struct{} // unless it is nil, reading a topic waits until it is closed
+	topicID    string
+	problems   []error // as last reported
 
 	position []byte
 	records  []*kgo.Record // committed, and not yet returned by take
+	log      []*kgo.Record // all that were committed
 	batches  []int         // sizes of the committed batches that had records
 }
 
@@ -99,6 +105,35 @@ func (p *pipeline) UnusableTopics(_ context.Context, topics []ingest.Destination
 	return unusable
 }
 
+func (p *pipeline) Mark(context.Context, string) (ingest.Mark, error) {
+	return ingest.Mark{TopicID: p.topicID, Offsets: []int64{int64(len(p.log))}}, nil
+}
+
+func (p *pipeline) History(_ context.Context, topic string, mark ingest.Mark) (before, after ingest.Records, _ error) {
+	if mark.TopicID != p.topicID {
+		return nil, nil, ingest.ErrMarkLost
+	}
+	failure, reading := p.unreadable, p.reading
+	read := func(records []*kgo.Record) ingest.Records {
+		return func(ctx context.Context) iter.Seq2[*kgo.Record, error] {
+			return func(yield func(*kgo.Record, error) bool) {
+				if reading != nil {
+					select {
+					case <-reading:
+					case <-ctx.Done():
+					}
+				}
+				for _, r := range records {
+					if r.Topic == topic && !yield(r, failure) {
+						return
+					}
+				}
+			}
+		}
+	}
+	return read(p.log[:mark.Offsets[0]]), read(p.log[mark.Offsets[0]:]), nil
+}
+
 func (p *pipeline) use(from stream.Source) *pipeline {
 	p.source = from.(*source)
 	p.source.interval = 50 * time.Millisecond
@@ -108,7 +143,7 @@ func (p *pipeline) use(from stream.Source) *pipeline {
 
 // successor returns another instance that starts from p's position.
 func (p *pipeline) successor() *pipeline {
-	next := &pipeline{t: p.t, pool: p.pool, topics: p.topics, logs: p.logs, position: p.position}
+	next := &pipeline{t: p.t, pool: p.pool, topics: p.topics, logs: p.logs, position: p.position, log: slices.Clone(p.log)}
 	from := newSource(p.source.dsn, p.source.slot, p.source.publication, p.source.newFeed)
 	from.options = p.source.options
 	return next.use(from)
@@ -145,9 +180,12 @@ func (p *pipeline) await(condition string, args ...any) {
 
 func (p *pipeline) crash() { require.NoError(p.t, p.source.Close()) }
 
+// hosted returns the context for a call of the source.
+func (p *pipeline) hosted() context.Context { return ingest.WithHost(p.t.Context(), p) }
+
 // commit commits the next batch without acknowledging it.
 func (p *pipeline) commit() error {
-	ctx, cancel := context.WithTimeout(ingest.WithHost(p.t.Context(), p), deadline)
+	ctx, cancel := context.WithTimeout(p.hosted(), deadline)
 	defer cancel()
 	if p.source.session == nil {
 		if err := p.source.Open(ctx, p.position); err != nil {
@@ -166,7 +204,7 @@ func (p *pipeline) commit() error {
 		for _, h := range r.Headers {
 			c.Headers = append(c.Headers, kgo.RecordHeader{Key: h.Key, Value: bytes.Clone(h.Value)})
 		}
-		p.records = append(p.records, c)
+		p.records, p.log = append(p.records, c), append(p.log, c)
 	}
 	if p.position = bytes.Clone(position); len(records) > 0 {
 		p.batches = append(p.batches, len(records))
@@ -178,7 +216,7 @@ func (p *pipeline) commit() error {
 func (p *pipeline) step() error {
 	err := p.commit()
 	if err == nil {
-		err = p.source.Ack(p.t.Context())
+		err = p.source.Ack(p.hosted())
 	}
 	if err != nil {
 		p.crash()
@@ -223,7 +261,7 @@ func (p *pipeline) catchUp() error {
 	})
 }
 
-// isSettled reports whether the source has copied, retired or reported each table.
+// isSettled reports whether the source has copied, repaired, retired or reported each table.
 func (p *pipeline) isSettled() bool {
 	f, ok := p.source.session.feed.(*tablesFeed)
 	if !ok {
@@ -231,6 +269,14 @@ func (p *pipeline) isSettled() bool {
 	}
 	if f.inspectAt.IsZero() { // the log has shown something that the next inspection reports
 		return false
+	}
+	for topic, r := range f.repairs {
+		isBlocked := slices.ContainsFunc(r.tables, func(t *table) bool {
+			return f.problemOf(t) != nil && (f.waiting[t.OID] == nil || f.waiting[t.OID].problem(deadline) != nil)
+		})
+		if !isBlocked && !f.pos.isSuspended(topic) {
+			return false
+		}
 	}
 	for oid, state := range f.pos.Tables {
 		w := f.waiting[oid]

@@ -13,10 +13,6 @@ var hidingPairs = []struct{ drift, hides *regexp.Regexp }{
 		regexp.MustCompile(`^ALTER TABLE (\w+) SET UNLOGGED|TRUNCATE (p\d+)$`),
 		regexp.MustCompile(`^ALTER TABLE (\w+) (?:ALTER \w+ TYPE|ADD .*(?:DEFAULT|STORED))`),
 	},
-	{
-		regexp.MustCompile(`pub DROP TABLE (\w+);$|pub ADD TABLE (\w+) WHERE`),
-		regexp.MustCompile(`pub DROP TABLE (\w+);ALTER`),
-	},
 }
 
 // evidence finds the tables for which both statements of such a pair have run between two inspections.

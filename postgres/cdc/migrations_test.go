@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/kafka/stalekeys"
 	"github.com/weirstream/weir/internal/runtime/ingest"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 )
@@ -65,10 +66,10 @@ type modelTable struct {
 func newHistory(t *testing.T, seed uint64) *history {
 	h := &history{random: rand.New(rand.NewPCG(seed, 0)), open: func() {}}
 	h.pipeline = captureTables(t, "CREATE SEQUENCE versions", "CREATE TYPE mood AS ENUM ('m0')",
-		"CREATE TABLE steady (id int PRIMARY KEY, v int)", "INSERT INTO steady VALUES (1, 0)",
-		"CREATE UNLOGGED TABLE skipped (part oid, content jsonb)")
+		"CREATE TABLE steady (id int PRIMARY KEY, v int)", "INSERT INTO steady VALUES (1, 0)")
 	h.role, h.evidence = h.connectAsReader(), newEvidence(h.pipeline)
 	h.source.interval, h.source.batchRecords = 20*time.Millisecond, pick(h, 1, 3, 10, maxBatchRecords)
+	h.source.keyBytes = []int{stalekeys.DefaultLimit, 2 * stalekeys.KeyOverhead}[seed%2]
 	h.source.snapshotAge = pick(h, 0, maxSnapshotAge, maxSnapshotAge)
 	scope := pick(h, "TABLE steady", "TABLE steady", "ALL TABLES", "TABLES IN SCHEMA public")
 	h.listed = scope == "TABLE steady"
@@ -257,15 +258,6 @@ func (h *history) createTenants() {
 	}
 }
 
-// truncate empties a table or partition. If Debezium would write no event for that, the table "skipped" gets the rows.
-func (h *history) truncate(name string) {
-	isSkipped := fmt.Sprint(h.debezium)
-	if h.debezium && h.source.options.Debezium.Truncates { // the server omits that of a partition if it publishes the root
-		isSkipped = fmt.Sprintf("(SELECT pubviaroot AND relispartition FROM pg_publication, pg_class WHERE relname = '%s')", name)
-	}
-	h.try("INSERT INTO skipped SELECT tableoid, to_jsonb(r) FROM %s r WHERE %s; TRUNCATE %[1]s", name, isSkipped)
-}
-
 // partOf returns the table or one of its partitions.
 func (h *history) partOf(m *modelTable) string {
 	return pick(h, append(slices.Sorted(maps.Values(m.partitions)), m.name)...)
@@ -274,7 +266,7 @@ func (h *history) partOf(m *modelTable) string {
 func (h *history) changeTable(m *modelTable) {
 	switch name := h.newName("t"); h.random.IntN(8) {
 	case 0:
-		h.truncate(h.partOf(m))
+		h.try("TRUNCATE %s", h.partOf(m))
 	case 1:
 		h.try("ALTER TABLE %s SET %s", h.partOf(m), pick(h, "UNLOGGED", "LOGGED"))
 	case 2:
@@ -482,21 +474,11 @@ func (h *history) topicRows(topic string) map[string]modelRow {
 	return rows
 }
 
-// wasSkipped reports whether a TRUNCATE without an event has removed a row from the table of a topic, at that version or a later one.
-func (h *history) wasSkipped(topic, key string, row modelRow) bool {
-	var parts []uint32
-	for _, t := range h.source.session.feed.(*tablesFeed).tables {
-		if t.topic == topic {
-			parts = append(parts, t.Tree...)
-		}
-	}
-	return slices.Contains(h.query(`SELECT value FROM skipped, jsonb_each_text(content)
-		WHERE part = ANY ($1) AND (content -> 'v')::bigint >= $2 AND key ~ '^(id|code|k\d+)$' AND value IS NOT NULL`, parts, row.V), key)
-}
-
 func (h *history) warned(topic, pattern string) bool {
 	return regexp.MustCompile(`level=WARN .*(` + pattern + `).*topic=` + topic + `\b`).Match(h.logs.Bytes())
 }
+
+var rekeying = regexp.MustCompile(`^ALTER TABLE \w+ (RENAME TO \w+; ALTER|.* \+ 1)`)
 
 // matches reports whether a topic equals its table. It fails unless the only difference is old keys that the manual allows.
 func (h *history) matches(name, topic string) bool {
@@ -508,14 +490,17 @@ func (h *history) matches(name, topic string) bool {
 	isHidden := h.evidence.isLost(topic) && warned("copied again")
 	for key, row := range got {
 		_, exists := want[key]
-		require.True(h.t, exists || isHidden || h.wasSkipped(topic, key, row), "topic %s has kept key %s: %v", topic, key, row)
+		require.True(h.t, exists || isHidden, "topic %s has kept key %s: %v", topic, key, row)
 	}
 
+	// After such a statement, a key can belong to another row, whose version is unrelated.
+	isRekeyed := slices.ContainsFunc(h.executed, rekeying.MatchString) && warned("has lost")
 	latest := map[string]int64{}
 	for _, c := range h.changes(topic) {
 		if v := c.row.V; v != 0 {
 			last, seen := latest[c.key]
-			require.True(h.t, !seen || v > last || v == last && c.operation == "snapshot" && warned("again"),
+			mayBeCopied := v == last && warned("again") || isRekeyed
+			require.True(h.t, !seen || v > last || c.operation == "snapshot" && mayBeCopied,
 				"%s: key %s has version %d after %d", topic, c.key, v, last)
 			latest[c.key] = v
 		}

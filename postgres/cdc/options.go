@@ -29,9 +29,9 @@ type Options struct {
 	// that it has matched stays excluded for as long as the entry is listed, even if it or its table is renamed or detached.
 	ExcludeColumns []string
 
-	// AcceptDrift lists topics that may differ from their tables, as after a partition is dropped with its rows. The source then neither
-	// reports nor suspends them. An entry such as "db.orders@0/16B3748", which the report gives, accepts what has happened up to that
-	// point of the log. The topic's name alone also accepts all later differences.
+	// AcceptDrift lists topics that keep the rows that their tables lose without a DELETE, as when a partition is dropped. The source
+	// deletes such rows from all other topics. An entry such as "db.orders@0/16B3748" accepts what has happened up to that point of the
+	// log, and later differences are reported. The topic's name alone also accepts those.
 	AcceptDrift []string
 
 	// DistinctKeys lists topics whose tables or partitions never have the same key, although no constraint ensures that. The source
@@ -58,7 +58,7 @@ type Debezium struct {
 	Prefix       string      // topic.prefix; required
 	Decimals     DecimalMode // decimal.handling.mode
 	NoTombstones bool        // tombstones.on.delete=false
-	Truncates    bool        // skipped.operations=none: a TRUNCATE is an event, instead of being skipped
+	Truncates    bool        // skipped.operations=none: a TRUNCATE is an event, instead of a delete for each row
 }
 
 // DecimalMode is the representation of numeric and money values in Debezium's format.

@@ -166,9 +166,9 @@ func TestTruncateInDebeziumsFormat(t *testing.T) {
 		p.exec("TRUNCATE t; INSERT INTO t VALUES (1, 1)")
 		want := []string{`t t null null`, `t {"id":1} c null {"id":1,"n":1}`}
 		if !truncates {
-			want = want[1:]
+			want = []string{want[1], `t {"id":1} r null {"id":1,"n":1}`}
 		}
-		require.Equal(t, want, p.events(), "no snapshot follows")
+		require.Equal(t, want, p.events())
 		require.Empty(t, p.problems)
 	}
 }

@@ -160,6 +160,8 @@ func (f *outboxFeed) copyRows(ctx context.Context) error {
 	return nil
 }
 
+func (f *outboxFeed) close() { f.closeSnapshot() }
+
 func (f *outboxFeed) closeSnapshot() {
 	if f.snap != nil {
 		f.snap.close()

@@ -68,7 +68,7 @@ func TestRewriteDuringAnotherProblemIsFound(t *testing.T) {
 	p.exec("ALTER TABLE t SET UNLOGGED", "DELETE FROM t WHERE id = 1", "ALTER TABLE t SET LOGGED", "ALTER TABLE t DROP CONSTRAINT t_pkey")
 	p.expectProblem("no primary key")
 	p.exec("ALTER TABLE t ADD PRIMARY KEY (id)")
-	p.expectWarning("was unlogged")
+	p.expectEqual()
 	startOver(p)
 }
 

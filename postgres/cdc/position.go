@@ -12,7 +12,7 @@ import (
 // publish wrong ones.
 const (
 	outboxFormat = 1
-	tablesFormat = 3
+	tablesFormat = 4
 )
 
 // maxTablesBytes limits catalogState. It leaves room for what suspensions, copies and removals add, which cannot be refused.
@@ -30,6 +30,8 @@ type position struct {
 	Stops int `json:"stops,omitempty"` // see session.next
 
 	Checked uint32 `json:"checked,omitempty"` // the last inspection saw all transactions with lower IDs; 0 if unknown
+
+	Publication uint32 `json:"publication,omitempty"` // see publication.version; 0 if unknown
 
 	// Truncates acts as Debezium.Truncates. See position.upgrade.
 	Truncates bool `json:"truncates,omitempty"`
@@ -49,6 +51,7 @@ type catalogState struct {
 	Excluded map[uint32][]exclusion `json:"excluded,omitempty"` // by OID
 	Layouts  map[uint32]layoutRange `json:"layouts,omitempty"`  // by OID
 	Drifts   map[string]drift       `json:"drifts,omitempty"`   // by topic
+	Columns  map[string][]string    `json:"columns,omitempty"`  // by topic, unless it gets all; see tablehooks.Host.Declared
 	Departed []departure            `json:"departed,omitempty"`
 	Tables   map[uint32]*tableState `json:"tables,omitempty"` // by OID
 }
@@ -124,7 +127,7 @@ type outboxState struct {
 // decodePosition decodes the position of a source with the given options.
 func decodePosition(data []byte, options *Options) (p position, err error) {
 	if err := json.Unmarshal(data, &p); err != nil || p.Format < 1 || hasNil(p.Tables) || hasNil(p.Behind) {
-		return p, stop("the position in Kafka, %.80q, was not written by package cdc; give each source its own Config.ID", data)
+		return p, stop("the position in Kafka was not written by package cdc; give each source its own Config.ID")
 	}
 	if p.Format > tablesFormat {
 		return p, stop("the position in Kafka has format %d, which needs a later version of Weir", p.Format)
@@ -147,7 +150,7 @@ func (p *position) tablesChanged() { p.encodedTables = nil }
 func (p *position) encode() (data []byte, err error) {
 	start := *p
 	start.catalogState = catalogState{}
-	if data, err = json.Marshal(&start); err != nil || len(p.Tables)+len(p.Excluded)+len(p.Drifts)+len(p.Departed) == 0 {
+	if data, err = json.Marshal(&start); err != nil || len(p.Tables)+len(p.Excluded)+len(p.Drifts)+len(p.Columns)+len(p.Departed) == 0 {
 		return data, err
 	}
 	tables, err := p.encodeTables()
@@ -228,6 +231,14 @@ func (p *position) setCursor(oid uint32, key []string) {
 func (p *position) setCopy(oid uint32, mode copyMode) {
 	p.Tables[oid].Copy = mode
 	delete(p.Cursors, oid)
+	p.tablesChanged()
+}
+
+func (p *position) setDrift(topic string, d drift) {
+	if p.Drifts == nil {
+		p.Drifts = map[string]drift{}
+	}
+	p.Drifts[topic] = d
 	p.tablesChanged()
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -16,6 +17,8 @@ import (
 type publication struct {
 	inserts, updates, deletes, truncates bool // which operations it publishes
 
+	version uint32 // the last transaction that altered its options
+
 	defaults []uint32 // see defaultsQuery
 
 	tables []*table // in the order of their OIDs
@@ -23,8 +26,9 @@ type publication struct {
 	labels map[uint32]map[uint32]string // for each type that contains enums, their labels by OID
 	enums  map[uint32]map[string]bool   // the labels of each enum
 
-	seen   visibility // the definition includes at least these transactions
-	readAt lsn        // the log's end after the catalog was read
+	seen     visibility // the definition includes at least these transactions
+	readAt   lsn        // the log's end after the catalog was read
+	readTime time.Time  // by the server's clock
 }
 
 // table is the current definition of a published table. If the publication does not set publish_via_partition_root, each partition
@@ -85,8 +89,9 @@ func (s *session) readPublication(ctx context.Context, previous publication) (p 
 		return p, fmt.Errorf("read the tables of publication %s: %w", s.publication, err)
 	}
 	var end string
-	err = s.conn.QueryRow(ctx, `SELECT pubinsert, pubupdate, pubdelete, pubtruncate, pg_current_wal_insert_lsn()::text, `+defaultsQuery+`
-		FROM pg_publication p WHERE pubname = $1`, s.publication).Scan(&p.inserts, &p.updates, &p.deletes, &p.truncates, &end, &p.defaults)
+	err = s.conn.QueryRow(ctx, `SELECT pubinsert, pubupdate, pubdelete, pubtruncate, pg_current_wal_insert_lsn()::text, now(), xmin::text::oid,
+		`+defaultsQuery+` FROM pg_publication p WHERE pubname = $1`, s.publication).
+		Scan(&p.inserts, &p.updates, &p.deletes, &p.truncates, &end, &p.readTime, &p.version, &p.defaults)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return p, s.missingPublication()
 	} else if err != nil {

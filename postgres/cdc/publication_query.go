@@ -72,6 +72,13 @@ WHERE CASE WHEN through_parent THEN c.relkind IN ('r', 'f') AND NOT p.pubviaroot
 	ELSE c.relpersistence = 'p' AND (c.relkind = 'r' OR c.relkind = 'p' AND p.pubviaroot) END
 ORDER BY c.oid`
 
+// rootsQuery returns the OID, the schema and the name of each partitioned table that is in publication $1, and is no partition itself.
+const rootsQuery = `
+SELECT c.oid, nspname::text, nspname || '.' || relname FROM pg_publication p, pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+WHERE pubname = $1 AND relkind = 'p' AND NOT relispartition AND (puballtables
+	OR EXISTS (SELECT FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = c.oid)
+	OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = n.oid))`
+
 // defaultsQuery returns the OIDs of all default partitions, if a partition can stay in publication p after it is detached.
 const defaultsQuery = `ARRAY(SELECT partdefid FROM pg_partitioned_table WHERE partdefid <> 0
 	AND (p.puballtables OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid)))`

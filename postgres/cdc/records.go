@@ -90,6 +90,23 @@ func (f *tablesFeed) writeRow(from *origin, e *event) (err error) {
 	return err
 }
 
+// writeDeletion writes the deletion of a row of which only the key of its record is known.
+func (f *tablesFeed) writeDeletion(from *origin, key string) {
+	b := &f.batch
+	b.reserve(2*len(key) + envelopeSize)
+	r, start := f.newRecord(from, deleteOperation), len(b.data)
+	b.data = append(b.data, key...)
+	if r.Key = b.since(start); f.debezium == nil {
+		b.add(r)
+		return
+	}
+	start = len(b.data)
+	b.data = f.debezium.appendDeletion(b.data, from, r.Key)
+	r.Value = b.since(start)
+	b.add(r)
+	f.writeTombstone(from, r)
+}
+
 // newRecord returns a record without a key and a value. The caller fills it in and adds it.
 func (f *tablesFeed) newRecord(from *origin, op *operation) *kgo.Record {
 	if f.lsn != from.lsn {

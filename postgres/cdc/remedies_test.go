@@ -48,6 +48,8 @@ func TestRemediesForOneTable(t *testing.T) {
 		newTopic = "map the table to a new topic"
 		removal  = "remove the table from the publication"
 		listed   = "ALTER PUBLICATION pub ADD TABLE t"
+
+		keepingRows = "; ALTER PUBLICATION pub SET (publish = 'insert, update, delete')" // which rules out a repair
 	)
 	remove := running("ALTER PUBLICATION pub DROP TABLE t")
 	for _, c := range []struct {
@@ -66,14 +68,14 @@ func TestRemediesForOneTable(t *testing.T) {
 		}},
 		{simpleTable + ";" + listed, "ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (n)", "has changed from",
 			map[string]remedyAction{newTopic: mapToNewTopic}},
-		{simpleTable + ";" + listed, "ALTER TABLE t ALTER id TYPE numeric(9, 2)", "the type or an enum label",
+		{simpleTable + ";" + listed + keepingRows, "ALTER TABLE t ALTER id TYPE numeric(9, 2)", "the type or an enum label",
 			map[string]remedyAction{newTopic: mapToNewTopic}},
-		{"CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL UNIQUE);" + listed,
+		{"CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL UNIQUE);" + listed + keepingRows,
 			"ALTER TABLE t REPLICA IDENTITY USING INDEX t_n_key; INSERT INTO t VALUES (1, 1); ALTER TABLE t REPLICA IDENTITY DEFAULT",
 			"was not identified by the key", map[string]remedyAction{newTopic: mapToNewTopic}},
 		{"CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL) PARTITION BY RANGE (id); CREATE TABLE t1 PARTITION OF t DEFAULT;" +
 			"CREATE UNIQUE INDEX u ON t1 (n); ALTER TABLE t1 REPLICA IDENTITY USING INDEX u;" +
-			"ALTER PUBLICATION pub SET (publish_via_partition_root);" + listed,
+			"ALTER PUBLICATION pub SET (publish_via_partition_root);" + listed + keepingRows,
 			"INSERT INTO t VALUES (1, 1); DELETE FROM t", "lacks the key column", map[string]remedyAction{
 				"give all partitions the table's replica identity": func(p *pipeline) {
 					p.exec("ALTER TABLE t1 REPLICA IDENTITY DEFAULT")

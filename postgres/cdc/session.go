@@ -28,7 +28,7 @@ type feed interface {
 	finish(ctx context.Context) error
 	ack(ctx context.Context) error
 
-	closeSnapshot()
+	close()
 }
 
 // session is the state of a source from Open to Close. It belongs to Ingest's goroutine, and must be closed after an error.
@@ -149,7 +149,7 @@ func (s *session) closeReader() {
 
 func (s *session) close() {
 	s.closeReader()
-	s.feed.closeSnapshot()
+	s.feed.close()
 	if s.conn != nil {
 		disconnect(s.conn.PgConn())
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/tablehooks"
+	"github.com/weirstream/weir/internal/kafka/stalekeys"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -29,7 +31,8 @@ type source struct {
 	snapshotAge            time.Duration
 	copyStall              time.Duration // see tableReader.send
 	tablesBytes            int
-	host                   *host // nil unless a SQL job runs the source
+	keyBytes               int              // see stalekeys.Finder.Limit
+	host                   *tablehooks.Host // nil unless a SQL job runs the source
 
 	session *session // from Open to Close; belongs to Ingest's goroutine
 }
@@ -37,7 +40,7 @@ type source struct {
 func newSource(dsn, slot, publication string, newFeed func(*session) feed) *source {
 	return &source{dsn: dsn, slot: slot, publication: publication, newFeed: newFeed, client: rand.Text()[:12],
 		interval: defaultInterval, batchRecords: maxBatchRecords, snapshotAge: maxSnapshotAge, copyStall: maxSnapshotAge,
-		tablesBytes: maxTablesBytes}
+		tablesBytes: maxTablesBytes, keyBytes: stalekeys.DefaultLimit}
 }
 
 var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)

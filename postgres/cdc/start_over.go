@@ -18,14 +18,8 @@ import (
 // by itself, if that can lose nothing: the slot is lost, and no topic has a record that the new copy could leave obsolete. A slot that
 // still works is never dropped, because it may be another job's.
 
-// host has the arguments of Host.
-type host struct {
-	topics    []string
-	startOver string
-}
-
 // Host implements tablehooks.HostedSource.
-func (s *source) Host(topics []string, startOver string) { s.host = &host{topics, startOver} }
+func (s *source) Host(h tablehooks.Host) { s.host = &h }
 
 func (s *source) language() remedy.Language {
 	if s.host != nil {
@@ -39,7 +33,7 @@ func (s *session) startOver() string {
 	switch {
 	case s.host != nil:
 		return fmt.Sprintf("%s, after dropping the slot with SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "+
-			"WHERE slot_name = %s;", s.host.startOver, quoteLiteral(s.slot))
+			"WHERE slot_name = %s;", s.host.StartOver, quoteLiteral(s.slot))
 	case s.pos.Outbox != nil:
 		return "drop the slot if it exists, and start with a new Config.ID, which publishes the events that are in weir_outbox"
 	}
@@ -49,7 +43,7 @@ func (s *session) startOver() string {
 // replaceSlot is startOver for a slot that is missing or invalidated.
 func (s *session) replaceSlot() string {
 	if s.host != nil {
-		return s.host.startOver
+		return s.host.StartOver
 	}
 	return s.startOver()
 }
@@ -73,7 +67,7 @@ func (s *session) discardLostPosition(ctx context.Context) error {
 	if !isInvalidated && !isMissing {
 		return nil // the later steps report what else is wrong
 	}
-	if areEmpty, err := ingest.AreEmpty(ctx, s.host.topics); err != nil || !areEmpty {
+	if areEmpty, err := ingest.AreEmpty(ctx, s.host.Topics); err != nil || !areEmpty {
 		return err
 	}
 	if isInvalidated {
@@ -87,16 +81,19 @@ func (s *session) discardLostPosition(ctx context.Context) error {
 	return nil
 }
 
-// abandonedTopics returns a drift for each earlier topic, so that a release that returns to one, as a rollback does, cannot continue it.
+// abandonedTopics returns a drift for each earlier topic, so that it is repaired if a release returns to it, as a rollback does. The
+// drifts have no LSN, because the new slot can be in another cluster.
 func (s *session) abandonedTopics() map[string]drift {
 	drifts := map[string]drift{}
-	maps.Copy(drifts, s.pos.Drifts)
+	for topic, d := range s.pos.Drifts {
+		drifts[topic] = drift{Cause: d.Cause, Repairable: d.Repairable}
+	}
 	for _, table := range s.pos.Tables {
 		if table.Topic != "" {
-			drifts[table.Topic] = drift{At: s.pos.LSN, Cause: slotWasLost}
+			drifts[table.Topic] = drift{Cause: slotWasLost, Repairable: true}
 		}
 	}
-	maps.DeleteFunc(drifts, func(topic string, _ drift) bool { return slices.Contains(s.host.topics, topic) }) // they are empty
+	maps.DeleteFunc(drifts, func(topic string, _ drift) bool { return slices.Contains(s.host.Topics, topic) }) // they are empty
 	return drifts
 }
 

@@ -24,7 +24,7 @@ func (p fixedProgress) IsEmpty(context.Context) (bool, error) { return p.isEmpty
 
 func TestHostedSourceStartsOverOnlyWithoutASlotAndWithEmptyTopics(t *testing.T) {
 	p := captureTables(t, simpleTable, publishT)
-	p.source.Host([]string{"t"}, "take new topics")
+	p.source.Host(tablehooks.Host{Topics: []string{"t"}, StartOver: "take new topics"})
 	check := func(isEmpty bool) error {
 		return p.source.CheckProgress(t.Context(), fixedProgress{position: p.position, isEmpty: isEmpty})
 	}

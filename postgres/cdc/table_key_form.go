@@ -65,7 +65,7 @@ func (t *table) reformedKey(earlier []string) string {
 }
 
 // compareLoggedKey returns an error if the key columns had another form in the log, as after a migration that was rolled back.
-func (f *tablesFeed) compareLoggedKey(ctx context.Context, txn *transaction, v *version, key []int, current *table) error {
+func (f *tablesFeed) compareLoggedKey(ctx context.Context, v *version, key []int, current *table) error {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	for n, k := range current.key.Columns {
@@ -77,8 +77,7 @@ func (f *tablesFeed) compareLoggedKey(ctx context.Context, txn *transaction, v *
 		logged := keyColumn{BaseType: base.oid, Modifier: max(base.modifier, c.Modifier)}
 		isCurrent := func(o column) bool { return o.Number == k.Number && o.Type == c.Type && o.Modifier == c.Modifier }
 		if !slices.ContainsFunc(current.Columns, isCurrent) && logged.form() != k.form() {
-			return stop("at %s, key column %s of table %s had another type, so its changes would not replace the records in topic %s; "+
-				"map the table to a new topic", txn.commit, c.Name, current.SQLName, current.topic)
+			return unkeyed("key column %s of table %s had another type", c.Name, current.SQLName)
 		}
 	}
 	return nil

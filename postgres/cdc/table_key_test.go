@@ -11,11 +11,8 @@ func TestKeyTypeThatIsChangedAndChangedBack(t *testing.T) {
 		"CREATE PUBLICATION pub FOR TABLE t, other")
 	p.expect(`t snapshot 1 {"id":1}`)
 	p.exec("ALTER TABLE t ALTER id TYPE numeric(10, 2)", "DELETE FROM t")
-	p.expectProblem("key column id")
 	p.exec("ALTER TABLE t ALTER id TYPE int")
-	p.expectProblem("had another type", "map the table to a new topic")
-	p.expect()
-	mapToNewTopic(p)
+	p.expect("t delete 1")
 	p.exec("ALTER TABLE t ADD n int")
 	p.expectWorking()
 }
@@ -41,7 +38,6 @@ func TestReplacedKeyColumnAfterARenameOfAQuietTable(t *testing.T) {
 		"ALTER TABLE t DROP CONSTRAINT t_pkey; ALTER TABLE t RENAME id TO old; ALTER TABLE t RENAME wide TO id; "+
 			"ALTER TABLE t ADD PRIMARY KEY (id)",
 		"DELETE FROM t")
-	p.acceptDrift(p.expectWarning("was replaced"))
 	require.NoError(t, p.catchUp())
 	require.Empty(t, p.problems)
 	require.Equal(t, []string{`t update 1 {"id":1,"wide":1}`, "t delete 1"}, p.take())

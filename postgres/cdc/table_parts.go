@@ -99,7 +99,7 @@ func (f *tablesFeed) compareFile(ctx context.Context, t *table, state *tableStat
 	switch {
 	case !t.canBeUnlogged():
 	case f.pos.Drifts[t.topic].isGapOf(p): // checkLogged has seen the reason
-	case cause == rowsTruncated && t.Partitioned && f.debezium == nil && !t.isKeyless(): // the log has only that of a whole table
+	case cause == rowsTruncated && t.Partitioned && f.removesRows(state): // the log has only that of a whole table
 		f.addDrift(t.topic, drift{At: f.published.readAt, Cause: "partition " + p.SQLName + " was truncated", Truncate: true})
 	case cause == rowsReloaded && t.isKeyless(), (cause == rowsReloaded || cause == unknownRewrite) && f.removesRows(state):
 		f.noteDrift(t.topic, "%s was rewritten, and the log lacks changes if it was unlogged or truncated", p.SQLName)

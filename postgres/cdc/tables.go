@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/weirstream/weir/internal/runtime/ingest"
 )
 
 // tablesFeed is the feed of [Tables]. It follows the catalog (tables_inspect.go), applies the log (tables_changes.go), copies tables
-// (tables_copy.go), keeps a problem with one table from stopping the others (tables_problems.go), and writes records (records.go).
+// (tables_copy.go), deletes the rows that they have lost (tables_repair.go), keeps a problem with one table from stopping the others
+// (tables_problems.go), and writes records (records.go).
 type tablesFeed struct {
 	*session
 	types    typeCatalog
@@ -28,11 +31,17 @@ type tablesFeed struct {
 	failures map[uint32]failure // from the log, by OID
 	reported map[string]bool    // the messages of the last report
 
+	lastProblems []error // of that report
+
 	waiting   map[uint32]*pendingCopy // by OID
 	copyAt    time.Time               // when to look for a table that can be copied; zero if none is pending
 	snapshot  *snapshot               // nil unless tables are being copied, or the log is being read up to the snapshot
 	copyTurn  bool                    // the last batch came from the log
-	undecided []undecidedKey          // see finish
+	undecided []undecidedKey          // see omitUncopied
+
+	repairs   map[string]*repair // by topic
+	sweep     *sweep             // nil unless a repair is at that step
+	sweepTurn bool               // the last batch did not come from the sweep
 
 	applying lsn // the commit of the last change from the log
 
@@ -43,7 +52,7 @@ type tablesFeed struct {
 func newTablesFeed(s *session) feed {
 	return &tablesFeed{
 		session: s, logged: map[uint32]*version{}, untracked: map[uint32]*untrackedTable{}, warned: map[[2]string]bool{},
-		failures: map[uint32]failure{}, waiting: map[uint32]*pendingCopy{},
+		failures: map[uint32]failure{}, waiting: map[uint32]*pendingCopy{}, repairs: map[string]*repair{},
 	}
 }
 
@@ -51,6 +60,7 @@ func (f *tablesFeed) open(ctx context.Context) error {
 	if f.pos.Outbox != nil {
 		return stop("the position in Kafka belongs to cdc.Outbox; give each source its own Config.ID and slot")
 	}
+	ingest.HidePosition(ctx) // a cursor is a key
 	f.pos.Format = tablesFormat
 	if f.pos.Tables == nil {
 		f.pos.Tables = map[uint32]*tableState{}
@@ -65,15 +75,22 @@ func (f *tablesFeed) open(ctx context.Context) error {
 	return err
 }
 
-// fill lets batches from the log and from a snapshot take turns.
+// fill lets batches from the log, from a snapshot and from a sweep take turns.
 func (f *tablesFeed) fill(ctx context.Context) error {
 	if err := f.inspectIfDue(ctx); err != nil {
 		return err
 	}
+	until, timeout := f.advanceRepairs(ctx), f.interval
+	if f.sweep != nil && (f.sweepTurn || f.sweep.isFull()) {
+		f.sweepTurn = false
+		return f.deleteStaleRows(ctx)
+	}
+	if f.sweepTurn = true; f.sweep != nil {
+		timeout = 0
+	}
 	if err := withTimeout(ctx, f.renewSnapshot); err != nil {
 		return err
 	}
-	until, timeout := lsn(0), f.interval
 	switch s := f.snapshot; {
 	case s == nil && !f.copyAt.IsZero():
 		timeout = min(timeout, time.Until(f.copyAt))
@@ -102,4 +119,28 @@ func (f *tablesFeed) fill(ctx context.Context) error {
 	return err
 }
 
-func (f *tablesFeed) ack(context.Context) error { return nil }
+func (f *tablesFeed) finish(ctx context.Context) error {
+	f.reportUntracked() // before the commit that passes their changes
+	if err := f.omitUncopied(ctx); err != nil {
+		return err
+	}
+	if f.sweepTurn {
+		f.sweep.noteWritten(f.batch.records)
+	}
+	if f.host != nil && f.unfinishedTopic() != nil { // its start is reported before the commit, and its end afterwards
+		f.publishProblems(ctx)
+	}
+	return nil
+}
+
+func (f *tablesFeed) ack(ctx context.Context) error {
+	if f.host != nil {
+		f.publishProblems(ctx)
+	}
+	return nil
+}
+
+func (f *tablesFeed) close() {
+	f.closeSnapshot()
+	f.closeSweep()
+}

@@ -82,10 +82,22 @@ func (f *tablesFeed) apply(ctx context.Context, txn *transaction, c *change) err
 		f.noteLoggedDrift(txn, state.Topic, "it lacks changes of table %s, which has left it", v.relation.name)
 	case !f.pos.followsLog(c.oid): // a later snapshot will include the change
 		f.abandonSnapshot(err)
-	default:
+	case !errors.As(err, new(unkeyedError)):
 		return f.failed(f.tables[c.oid], err)
+	case f.keepsRows(state.Topic):
+		return f.failed(f.tables[c.oid], stop("at %s, %w, so the change would not replace its record in topic %s; map the table to a new topic",
+			txn.commit, err, state.Topic))
+	default:
+		f.noteLoggedDrift(txn, state.Topic, "%v", err)
 	}
 	return nil
+}
+
+// An unkeyedError says why the log does not give the key of a change's record. A repair can take the place of such a change.
+type unkeyedError struct{ error }
+
+func unkeyed(format string, args ...any) error {
+	return stopError{unkeyedError{fmt.Errorf(format, args...)}}
 }
 
 // lacks reports whether a topic needs a change now.
@@ -171,13 +183,12 @@ func (f *tablesFeed) prepare(ctx context.Context, txn *transaction, v *version, 
 	}
 	key := v.findKey(state, current)
 	if key != nil && current != nil {
-		if err := f.compareLoggedKey(ctx, txn, v, key, current); err != nil {
+		if err := f.compareLoggedKey(ctx, v, key, current); err != nil {
 			return err
 		}
 	}
 	if key == nil {
-		return stop("at %s, table %s was not identified by the key (%s) that its records have; map the table to a new topic",
-			txn.commit, v.name, strings.Join(state.Key, ", "))
+		return unkeyed("table %s was not identified by the key (%s) that its records have", v.name, strings.Join(state.Key, ", "))
 	}
 	if current != nil && slices.Equal(key, findColumns(v.columns, current.key.names())) && !slices.Equal(state.Key, current.key.names()) {
 		state.Key = current.key.names()
@@ -250,8 +261,8 @@ func sameKey(key []int, a, b [][]byte) bool {
 func (o *origin) checkKey(row [][]byte) error {
 	for _, i := range o.format.key {
 		if row[i] == nil {
-			return stop("a change of table %s at %s lacks the key column %s; give all partitions the table's replica identity, and map "+
-				"the table to a new topic", o.table, o.lsn, o.format.columns[i].Name)
+			return unkeyed("a change of table %s lacks the key column %s (give all partitions the table's replica identity)",
+				o.table, o.format.columns[i].Name)
 		}
 	}
 	return nil

@@ -18,7 +18,7 @@ const (
 
 // compareRows applies that rule to a table that has records.
 func (f *tablesFeed) compareRows(ctx context.Context, t *table, state *tableState) {
-	republished := f.compareMembership(ctx, t, state)
+	republished := f.compareMembership(t, state)
 	parts := f.compareParts(ctx, t, state)
 	reshaped := state.knowsDefinition() && state.Shape != t.shape()
 	converted := parts.rewritten && state.knowsDefinition() && state.Altered != t.Altered
@@ -69,7 +69,7 @@ func (f *tablesFeed) willCopy(txn *transaction, t *table) bool {
 }
 
 // compareMembership reports whether a table was published again.
-func (f *tablesFeed) compareMembership(ctx context.Context, t *table, state *tableState) bool {
+func (f *tablesFeed) compareMembership(t *table, state *tableState) bool {
 	relisted := state.Membership != t.Membership
 	relinked := state.Attachment != t.Attachment && state.Attachment != t.attachmentWith(state.File)
 	// If the file is unknown, a rewrite looks like a new link.
@@ -77,10 +77,8 @@ func (f *tablesFeed) compareMembership(ctx context.Context, t *table, state *tab
 	switch {
 	case wasAway, state.Removed != 0:
 		f.noteDrift(t.topic, tableWasAway, t.SQLName)
-	case relisted && t.Filter != "" && t.Filter != state.Filter && f.removesRows(state):
-		f.noteDrift(t.topic, "table %s has another row filter", t.SQLName)
-	case relisted && !f.stayedListed(ctx, t, state):
-		f.noteDrift(t.topic, "table %s may have been outside of the publication for a while", t.SQLName)
+	case relisted && (f.published.deletes || state.isKeyless()):
+		f.noteDrift(t.topic, "table %s was published again, and may have been outside of the publication for a while", t.SQLName)
 	}
 	return relisted || relinked || state.Removed != 0
 }

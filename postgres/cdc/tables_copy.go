@@ -345,9 +345,8 @@ type undecidedKey struct {
 	key    []string
 }
 
-// finish removes the changes of keys that a copy has not reached.
-func (f *tablesFeed) finish(ctx context.Context) error {
-	f.reportUntracked() // before the commit that passes their changes
+// omitUncopied removes the changes of keys that a first copy has not reached.
+func (f *tablesFeed) omitUncopied(ctx context.Context) error {
 	records, keys := map[uint32][]int{}, map[uint32][][]string{}
 	for _, u := range f.undecided {
 		if u.record < len(f.batch.records) && f.pos.Tables[u.oid].Copy == firstCopy {

@@ -11,14 +11,20 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 )
 
-// drift is a possible difference between a topic and its tables that no copy can repair. Usually the topic has keys that the tables have
-// lost without a DELETE in the log. It is reported until Options.AcceptDrift covers it, and suspends the topic only if it is proven.
+// drift is a possible difference between a topic and its tables that a copy alone does not remove. Usually the topic has keys that the
+// tables have lost without a DELETE in the log. It is repaired if possible; see tables_repair.go. Otherwise it is reported until
+// Options.AcceptDrift covers it, and suspends the topic only if it is proven.
 //
 // The position keeps a drift even if no table has its topic, because a later table would find the old rows there.
 type drift struct {
 	At       lsn    `json:"at"` // not before the cause
 	Cause    string `json:"cause"`
 	Truncate bool   `json:"truncate,omitempty"` // the only cause is a TRUNCATE, so it ends if the publication omits that operation
+
+	// Repairable is false for a drift from before format 4, whose user may be relying on the rows that the topic has kept.
+	Repairable bool        `json:"repairable,omitempty"`
+	Mark       *repairMark `json:"mark,omitempty"`  // nil until the copies of the repair have begun
+	Again      bool        `json:"again,omitempty"` // there has been another cause since
 }
 
 // maxVacatedTopics is the number of drifts that the position keeps for topics without a table.
@@ -48,12 +54,36 @@ func (f *tablesFeed) acceptsEveryDrift(topic string) bool {
 	return f.options.acceptsDrift(topic, endOfLog)
 }
 
-func (d drift) problem(topic string) error {
-	return stop("topic %s may differ from its table in a way that no copy repairs, because %s"+remedy.List(
-		"map the table to a new topic",
-		"if the topic's rows are right or may stay, add %[1]s@%[3]s to Options.AcceptDrift or CDC_ACCEPT_DRIFT",
+// hasAcceptance reports whether Options.AcceptDrift has any entry for a topic.
+func (o *Options) hasAcceptance(topic string) bool { return o.acceptsDrift(topic, 0) }
+
+// keepsRows reports whether a topic is meant to keep some rows that its tables have lost. A repair would delete them along with the others.
+func (f *tablesFeed) keepsRows(topic string) bool {
+	return f.options.hasAcceptance(topic) || !f.published.deletes || !f.published.truncates || f.hasKeylessTable(topic)
+}
+
+func (f *tablesFeed) hasKeylessTable(topic string) bool {
+	return len(f.options.Keyless) > 0 && slices.ContainsFunc(f.published.tables, func(t *table) bool {
+		return t.topic == topic && t.isKeyless() && slices.Contains(f.options.Keyless, t.Name)
+	})
+}
+
+// driftError describes a drift that is not repaired.
+func (f *tablesFeed) driftError(t *table, d drift) error {
+	const deletion = "to delete the rows that the table has lost, "
+	exact := "map the table to a new topic"
+	switch {
+	case f.hasKeylessTable(t.topic):
+	case f.options.hasAcceptance(t.topic):
+		exact = deletion + "remove the topic's entries from Options.AcceptDrift or CDC_ACCEPT_DRIFT"
+	default: // see comparePublication
+		exact = deletion + "run ALTER PUBLICATION " + quoteIdentifier(f.publication) + " SET (publish = 'insert, update, delete, truncate');"
+	}
+	return stop("topic %s may differ from its table, because %s%s", t.topic, d.Cause, remedy.List(
+		exact,
+		fmt.Sprintf("if the topic's rows are right or may stay, add %s@%s to Options.AcceptDrift or CDC_ACCEPT_DRIFT", t.topic, d.At),
 		"to accept later differences too, add only the topic's name",
-	), topic, d.Cause, d.At)
+	))
 }
 
 // noteDrift records a drift that an inspection has found.
@@ -73,7 +103,7 @@ func (f *tablesFeed) noteLoggedDrift(txn *transaction, topic, format string, arg
 
 func (f *tablesFeed) addDrift(topic string, d drift) {
 	earlier, exists := f.pos.Drifts[topic]
-	if earlier.Cause == d.Cause { // the advice must not change while the operator follows it
+	if earlier.Cause == d.Cause && f.keepsRows(topic) { // the advice must not change while the operator follows it
 		return
 	}
 	if exists && !earlier.Truncate {
@@ -82,15 +112,33 @@ func (f *tablesFeed) addDrift(topic string, d drift) {
 	if earlier.isProven() && !d.isProven() && !f.options.acceptsDrift(topic, earlier.At) {
 		d.Cause = earlier.Cause
 	}
-	if f.pos.Drifts == nil {
-		f.pos.Drifts = map[string]drift{}
-	}
-	f.pos.Drifts[topic] = d
-	f.pos.tablesChanged()
+	d.Repairable, d.Mark, d.Again = true, earlier.Mark, earlier.Mark != nil
+	f.pos.setDrift(topic, d)
 }
 
-// reviewDrifts removes the drifts that are accepted, and makes each other one a problem or a warning of its topic's tables.
-func (f *tablesFeed) reviewDrifts() {
+// comparePublication handles a change of the publication's options that leaves all operations published. That is how a user asks for the
+// repair of a drift that has only been reported. The publication may also have omitted changes until then, which a program may have wanted,
+// but not a SQL job.
+func (f *tablesFeed) comparePublication() {
+	p := &f.published
+	isAltered := f.pos.Publication != 0 && f.pos.Publication != p.version
+	isComplete := p.inserts && p.updates && p.deletes && p.truncates
+	if f.pos.Publication = p.version; !isAltered || !isComplete {
+		return
+	}
+	for _, t := range f.tables {
+		d, exists := f.pos.Drifts[t.topic]
+		if f.host != nil && f.isInTopic(t) {
+			f.noteDrift(t.topic, "the publication was altered, and may have omitted changes")
+		} else if exists && !d.Repairable {
+			f.addDrift(t.topic, d)
+		}
+	}
+}
+
+// reviewDrifts removes the drifts that are accepted, and returns the tables of those that are to be repaired, by topic. Each other drift
+// becomes a problem or a warning of its topic's tables.
+func (f *tablesFeed) reviewDrifts() (repairs map[string][]*table) {
 	for topic, d := range f.pos.Drifts {
 		isOmitted := d.Truncate && !f.published.truncates
 		if isOmitted || f.options.acceptsDrift(topic, d.At) {
@@ -100,19 +148,35 @@ func (f *tablesFeed) reviewDrifts() {
 		}
 	}
 	vacated := maps.Clone(f.pos.Drifts)
-	for _, t := range f.tables {
-		switch d, exists := f.pos.Drifts[t.topic]; {
-		case d.isProven():
-			f.holdBack(t, d.problem(t.topic))
-		case exists && !t.stillCauses(d):
-			f.warn(t, d.problem(t.topic))
+	repairs = map[string][]*table{}
+	for _, t := range f.published.tables {
+		if _, exists := f.pos.Drifts[t.topic]; exists && f.tables[t.OID] != nil {
+			repairs[t.topic] = append(repairs[t.topic], t)
+			delete(vacated, t.topic)
 		}
-		delete(vacated, t.topic)
 	}
+	maps.DeleteFunc(repairs, func(topic string, tables []*table) bool { return !f.reviewDrift(topic, tables) })
 	oldestFirst := slices.SortedFunc(maps.Keys(vacated), func(a, b string) int { return cmp.Compare(vacated[a].At, vacated[b].At) })
 	for _, topic := range oldestFirst[:max(0, len(vacated)-maxVacatedTopics)] {
 		delete(f.pos.Drifts, topic)
 	}
+	return repairs
+}
+
+// reviewDrift reports whether the drift of a topic can be repaired now.
+func (f *tablesFeed) reviewDrift(topic string, tables []*table) bool {
+	d := f.pos.Drifts[topic]
+	if d.Repairable && !f.keepsRows(topic) {
+		return !slices.ContainsFunc(tables, func(t *table) bool { return t.stillCauses(d) })
+	}
+	for _, t := range tables {
+		if d.isProven() {
+			f.holdBack(t, f.driftError(t, d))
+		} else if !t.stillCauses(d) {
+			f.warn(t, f.driftError(t, d))
+		}
+	}
+	return false
 }
 
 // noteDepartures handles the rows that tables have left behind in their topics since the last inspection.
@@ -124,7 +188,7 @@ func (f *tablesFeed) noteDepartures() {
 			continue
 		}
 		f.log.Warn("a PostgreSQL table or partition was removed from the capture, or mapped to another topic; "+
-			"its rows stay in the topic that it had",
+			"its rows stay in the topic that it had, unless another table has that topic",
 			"oid", oid, "topic", state.Topic)
 		switch {
 		case len(f.relatives[oid]) > 0:

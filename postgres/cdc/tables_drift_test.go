@@ -68,7 +68,7 @@ func (p *pipeline) expectEqual() {
 	require.ElementsMatch(p.t, p.query(rowsOfT), p.compactedRows())
 }
 
-func TestPossibleDriftIsReportedUntilARemedyIsApplied(t *testing.T) {
+func TestPossibleDriftIsRepaired(t *testing.T) {
 	const remove = "DELETE FROM t1 WHERE id = 1"
 	unlogged := []string{"ALTER TABLE t1 SET UNLOGGED", remove, "ALTER TABLE t1 SET LOGGED"}
 	detached := []string{"ALTER TABLE t DETACH PARTITION t1", remove, "ALTER TABLE t ATTACH PARTITION t1 DEFAULT"}
@@ -81,9 +81,13 @@ func TestPossibleDriftIsReportedUntilARemedyIsApplied(t *testing.T) {
 		"converted key":  {plainT, "was rewritten", []string{"ALTER TABLE t ALTER id TYPE int USING id + 1"}},
 		"widened key":    {plainT, "was rewritten", []string{"ALTER TABLE t ALTER id TYPE bigint USING id + 1"}},
 		"replaced table": {plainT, "was dropped", []string{"DROP TABLE t", simpleTable, "ALTER PUBLICATION pub ADD TABLE t"}},
-		"row filter":     {plainT, "row filter", []string{"ALTER PUBLICATION pub SET TABLE t WHERE (id > 1)", "DELETE FROM t WHERE id = 1"}},
+		"row filter":     {plainT, "published again", []string{"ALTER PUBLICATION pub SET TABLE t WHERE (id > 1)", "DELETE FROM t WHERE id = 1"}},
 		"unpublished":    {leavesT, "for a while", []string{"ALTER PUBLICATION pub DROP TABLE t", remove, "ALTER PUBLICATION pub ADD TABLE t"}},
 
+		"other key type":      {plainT, "was rewritten", []string{"UPDATE t SET n = 0", "ALTER TABLE t ALTER id TYPE numeric(9, 1)"}},
+		"reloaded":            {plainT, "was truncated", []string{"TRUNCATE t; INSERT INTO t VALUES (2, 0), (3, 0)"}},
+		"away, then asked":    {plainT, "for a while", []string{unlistT, "DELETE FROM t WHERE id = 1", listT, unlistT + listT}},
+		"away, then migrated": {plainT, "for a while", []string{unlistT, "DELETE FROM t WHERE id = 1", convertN + ";" + listT}},
 		"unpublished briefly": {leavesT, "for a while", []string{unlistT + remove + ";" + listT}},
 
 		"to root":              {leavesT, "publish_via", []string{toRoot, remove}},
@@ -107,19 +111,11 @@ func TestPossibleDriftIsReportedUntilARemedyIsApplied(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := captured(t, c.setup)
 			p.exec(c.statements...)
-			problem := p.expectWarning("topic t may differ", c.cause)
-			p.crash()
-			p.exec("INSERT INTO t (id, n) VALUES (50, 50)")
-			p.expectWarning(problem.Error())
-			require.Equal(t, "50", string(p.records[len(p.records)-1].Key))
-
-			p.acceptDrift(problem)
-			require.Subset(t, p.compactedRows(), p.query(rowsOfT))
-			p.crash()
-			p.exec("ALTER PUBLICATION pub DROP TABLE t", "ALTER PUBLICATION pub ADD TABLE t")
-			p.expectWarning("for a while") // the entry does not cover a later drift
-			mapToNewTopic(p)
 			p.expectEqual()
+			require.Regexp(t, "may have rows that its table has lost.*"+c.cause, p.logs.String())
+			p.exec("INSERT INTO t (id, n) VALUES (50, 50)")
+			p.expectEqual()
+			require.NotContains(t, string(p.position), "drifts")
 			startOver(p)
 		})
 	}
@@ -147,6 +143,7 @@ func TestRepeatedRequestsForACopyDoNotSuspend(t *testing.T) {
 		p.take()
 		p.exec(request)
 		p.expectEqual()
+		require.Empty(t, deletedKeys(p.records))
 		p.crash()
 	}
 	startOver(p)
@@ -212,29 +209,21 @@ func TestUnloggedPartition(t *testing.T) {
 		p := captured(t, setup+"; CREATE TABLE b (id int PRIMARY KEY); ALTER PUBLICATION pub ADD TABLE b")
 		p.exec("CREATE UNLOGGED TABLE t3 PARTITION OF t FOR VALUES FROM (100) TO (200)", "INSERT INTO t VALUES (100, 0)")
 		p.runAdvice(p.expectWarning("public.t3 is unlogged"))
-		if setup == rootT { // a copy of the root can have read the partition
-			p.acceptDrift(p.expectWarning("was unlogged"))
-		}
 		p.expectEqual()
 
 		p.exec("CREATE UNLOGGED TABLE t4 PARTITION OF t DEFAULT")
 		p.expectWarning("public.t4 is unlogged", "detach it", "add t to Options.AcceptDrift")
 		p.exec("ALTER TABLE t DETACH PARTITION t4")
-		if setup == rootT {
-			p.acceptDrift(p.expectWarning("detached"))
-		}
 		p.expectEqual()
 
 		p.exec("ALTER TABLE t3 SET UNLOGGED", "DELETE FROM t3")
 		require.NoError(t, p.catchUp())
 		require.NotContains(t, p.problems[len(p.problems)-1].Error(), "new topic", "it would have the same drift")
 		p.runAdvice(p.problems[len(p.problems)-1])
-		p.expectWarning("while it was unlogged")
-		mapToNewTopic(p)
 		p.expectEqual()
 
 		p.exec("ALTER TABLE t ATTACH PARTITION t4 DEFAULT")
-		p.with(func(o *Options) { o.AcceptDrift = []string{"new"} }).expectWorking()
+		p.with(func(o *Options) { o.AcceptDrift = []string{"t"} }).expectWorking()
 	}
 }
 
@@ -298,9 +287,10 @@ func TestTablesShareATopicUntilAKeyOccursTwice(t *testing.T) {
 
 	p.with(func(o *Options) { o.DistinctKeys = nil }).exec("INSERT INTO u VALUES (1)")
 	p.expectProblem("can have the same key")
-	p.exec("DROP TABLE u") // a possible drift does not replace the proven one
-	p.expectProblem("have had the same key")
 	p.expect()
+	p.exec("DROP TABLE u")
+	require.ElementsMatch(t, p.query(rowsOfT), p.compactedRows())
+	require.Equal(t, []string{"3"}, deletedKeys(p.records))
 }
 
 func TestTableWithoutAKeyWaitsOnlyIfItsRowsWouldRepeat(t *testing.T) {

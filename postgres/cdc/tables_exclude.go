@@ -69,11 +69,14 @@ func (f *tablesFeed) readExclusions(ctx context.Context, p *publication) error {
 	f.pos.Excluded = found
 	f.updateLayouts(p)
 	for i, t := range p.tables {
-		if isStale := func(c column) bool { return c.excluded != f.isExcluded(t.OID, c.Number) }; slices.ContainsFunc(t.Columns, isStale) {
+		isOmitted := func(c column) bool {
+			return f.isExcluded(t.OID, c.Number) || len(f.pos.Columns) > 0 && f.isUnlisted(f.options.topic(t.Name), c.Name)
+		}
+		if slices.ContainsFunc(t.Columns, func(c column) bool { return c.excluded != isOmitted(c) }) {
 			t = new(*t) // a copy may be reading the old one
 			t.Columns = slices.Clone(t.Columns)
 			for n, c := range t.Columns {
-				t.Columns[n].excluded = f.isExcluded(t.OID, c.Number)
+				t.Columns[n].excluded = isOmitted(c)
 			}
 			p.tables[i], p.byOID[t.OID] = t, t
 			f.discardFormat(t.OID)

@@ -100,7 +100,7 @@ func TestExcludedColumnOfAPartitionThatHasLeft(t *testing.T) {
 	p.expect()
 	p.with(excluding("public.t.secret"))
 	p.exec("ALTER TABLE t ADD secret int, ADD n int", "INSERT INTO t VALUES (1, 4242, 0)", "DROP TABLE t1")
-	p.expect(`t insert 1 {"id":1,"n":0}`)
+	p.expect(`t insert 1 {"id":1,"n":0}`, "t delete 1")
 }
 
 func TestExcludedColumnOfAWaitingTableThatIsRenamed(t *testing.T) {
@@ -116,7 +116,6 @@ func TestDetachedPartitionKeepsTheExclusion(t *testing.T) {
 		"CREATE PUBLICATION pub FOR ALL TABLES").with(excluding("public.t.secret"))
 	p.expect()
 	p.exec("ALTER TABLE t DETACH PARTITION t1")
-	p.acceptDrift(p.expectWarning("topic t may differ"))
 	p.expect()
 	p.exec("INSERT INTO t VALUES (11, 4242, 0)", "INSERT INTO t1 VALUES (1, 4242, 0)")
 	p.expect(`t insert 11 {"id":11,"n":0}`, `t1 insert 1 {"id":1,"n":0}`)
@@ -184,9 +183,8 @@ func TestExcludedColumnWithTheNameOfTheKey(t *testing.T) {
 	p := captured(t, "CREATE TABLE t (secret int, id int PRIMARY KEY); ALTER TABLE t REPLICA IDENTITY FULL;"+publishT,
 		excluding("public.t.secret"))
 	p.exec(swap, "INSERT INTO t VALUES (4242, 1)", swap)
-	p.expectStop("may have been an excluded column")
-	mapToNewTopic(p)
-	p.expect(`new snapshot 1 {"id":1}`)
+	p.expect(`t snapshot 1 {"id":1}`)
+	require.Contains(t, p.logs.String(), "may have been an excluded column")
 }
 
 func TestExcludedColumnThatOnlyTheLogShowsUnderItsName(t *testing.T) {

@@ -20,12 +20,14 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 		err = f.readLabels(ctx, &published)
 	}
 	if err == nil {
+		f.listColumns(&published)
 		err = f.readExclusions(ctx, &published)
 	}
 	if err != nil {
 		return err
 	}
 	f.chooseTopics(published)
+	f.comparePublication()
 	f.noteDepartures()
 	if err := f.noteReturns(ctx); err != nil {
 		return err
@@ -53,7 +55,9 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 	if f.conn.IsClosed() { // the callers of probe tolerate its errors
 		return errors.New("the connection was lost during an inspection of the tables")
 	}
-	f.reviewDrifts()
+	if err := f.reviewRepairs(ctx, f.reviewDrifts()); err != nil {
+		return err
+	}
 	f.pos.tablesChanged()
 	if err := f.limitTables(); err != nil {
 		return err
@@ -250,16 +254,18 @@ func (f *tablesFeed) checkIdentity(t *table, isNew bool) error {
 	return nil
 }
 
-// compareKey returns an error if a table's rows no longer have the keys of their records.
+// compareKey handles a table whose rows no longer have the keys of their records. It returns an error if the keys have other columns or
+// another format, because the readers of the topic could not decode both kinds.
 func (f *tablesFeed) compareKey(t *table, state *tableState) error {
 	replaced := !slices.Equal(state.KeyNumbers, t.key.numbers())
 	if replaced && !slices.Equal(state.Key, t.key.names()) {
 		return stop("the key of table %s has changed from (%s) to (%s), so new records would not replace those in topic %s; "+
 			"map the table to a new topic", t.SQLName, strings.Join(state.Key, ", "), strings.Join(t.key.names(), ", "), t.topic)
 	}
-	if name := t.reformedKey(state.KeyForms); name != "" {
+	reformed := t.reformedKey(state.KeyForms)
+	if reformed != "" && f.keepsRows(t.topic) {
 		return stop("the type or an enum label of key column %s of table %s has changed, so new records may not replace those in topic %s; "+
-			"map the table to a new topic", name, t.SQLName, t.topic)
+			"map the table to a new topic", reformed, t.SQLName, t.topic)
 	}
 	if encoding := t.encoding(f.options.Debezium); encoding != state.Encoding {
 		const own = "Weir's format"
@@ -268,7 +274,9 @@ func (f *tablesFeed) compareKey(t *table, state *tableState) error {
 			"map the table to a new topic",
 		), t.SQLName, cmp.Or(encoding, own), t.topic, cmp.Or(state.Encoding, own))
 	}
-	if replaced {
+	if reformed != "" {
+		f.noteDrift(t.topic, "the type or an enum label of key column %s of table %s has changed", reformed, t.SQLName)
+	} else if replaced {
 		f.noteDrift(t.topic, "a key column of table %s was replaced by another of the same name, which may have other values", t.SQLName)
 	}
 	return nil

@@ -89,7 +89,7 @@ const newRowsQuery = `SELECT true FROM %s WHERE (tableoid, ctid) > (%s::oid, %s:
 // a topic with a proven drift does not resume.
 func (f *tablesFeed) resumesWithNewRows(t *table) bool {
 	isInterrupted := t.isKeyless() && f.pos.Cursors[t.OID] != nil && !f.snapshot.has(t.OID)
-	return isInterrupted && f.published.seen.xmax > math.MaxUint32 && !f.options.acceptsDrift(t.topic, 0) && !f.pos.Drifts[t.topic].isProven()
+	return isInterrupted && f.published.seen.xmax > math.MaxUint32 && !f.options.hasAcceptance(t.topic) && !f.pos.Drifts[t.topic].isProven()
 }
 
 // noteRepeats proves the drift of such a copy if the rest of the table has new rows. Like noteReturn, it assumes that there are some if

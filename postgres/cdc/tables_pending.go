@@ -102,7 +102,7 @@ func (f *tablesFeed) deniedError(t *table) error {
 // mayCopy reports whether p is current, and nothing in the database is known to prevent the copy.
 func (f *tablesFeed) mayCopy(p *pendingCopy) bool {
 	t := p.table
-	return f.waiting[t.OID] == p && f.pos.Behind[t.topic] == nil && t.isReadable() && !t.RowSecurity
+	return f.waiting[t.OID] == p && f.pos.Behind[t.topic] == nil && !f.awaitsMark(t.topic) && t.isReadable() && !t.RowSecurity
 }
 
 // noteWriter records that the log has passed a change of a table.

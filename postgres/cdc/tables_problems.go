@@ -125,7 +125,7 @@ func (f *tablesFeed) report(ctx context.Context) error {
 	var problems []error
 	previous, working := f.reported, false
 	f.reported = map[string]bool{}
-	for _, t := range f.published.tables {
+	for _, t := range f.knownTables() {
 		if t.topic == "" && f.warnings[t.OID] == nil {
 			continue
 		}
@@ -149,7 +149,8 @@ func (f *tablesFeed) report(ctx context.Context) error {
 			f.log.Error("a table cannot be copied", "table", t.SQLName, "topic", t.topic, "error", err)
 		}
 	}
-	ingest.HostOf(ctx).Report(problems)
+	f.lastProblems = problems
+	f.publishProblems(ctx)
 	problems = slices.DeleteFunc(slices.Clone(problems), ingest.IsWarning)
 	if working || len(problems) == 0 {
 		return nil

@@ -24,15 +24,16 @@ func TestSuspendedTopicLosesAndRepeatsNothing(t *testing.T) {
 			t.Run(fmt.Sprint(name, ", crashes ", crashes), func(t *testing.T) {
 				p := withBystander(t, simpleTable, "ALTER TABLE t REPLICA IDENTITY FULL")
 				p.source.batchRecords = 2
+				p.with(withTruncateEvents).compacted["t"] = true // which rejects the event
 				p.expect()
 				p.exec("INSERT INTO t VALUES (1, 0); INSERT INTO b VALUES (1); " + c.cause + "; INSERT INTO b VALUES (2)")
 				p.expectProblem(c.problem)
-				lines := p.take()
+				lines := p.events()
 				p.exec("INSERT INTO t VALUES (2, 0); INSERT INTO b VALUES (3); UPDATE t SET n = 1 WHERE id = 2; INSERT INTO t VALUES (3, 0)")
 				if crashes {
 					p.crash()
 				}
-				p.expect(`b insert 3 {"id":3}`)
+				require.Equal(t, []string{`b {"id":3} c null {"id":3}`}, p.events())
 				p.expectProblem(c.problem)
 
 				p.exec(c.remedy, "DELETE FROM t WHERE id = 2; INSERT INTO b VALUES (4)")
@@ -44,22 +45,23 @@ func TestSuspendedTopicLosesAndRepeatsNothing(t *testing.T) {
 				require.Empty(t, p.problems)
 				require.NotContains(t, string(p.position), "behind")
 				byTopic := map[byte][]string{}
-				for _, line := range append(lines, p.take()...) {
+				for _, line := range append(lines, p.events()...) {
 					byTopic[line[0]] = append(byTopic[line[0]], line[2:])
 				}
-				require.Equal(t, []string{`insert 1 {"id":1}`, `insert 2 {"id":2}`, `insert 4 {"id":4}`}, byTopic['b'])
-				require.Equal(t, []string{`insert 1 {"id":1,"n":0}`, `insert 2 {"id":2,"n":0}`, `update 2 {"id":2,"n":1}`,
-					`insert 3 {"id":3,"n":0}`, "delete 2"}, byTopic['t'])
+				require.Equal(t, []string{`{"id":1} c null {"id":1}`, `{"id":2} c null {"id":2}`, `{"id":4} c null {"id":4}`}, byTopic['b'])
+				require.Equal(t, []string{`{"id":1} c null {"id":1,"n":0}`, `{"id":2} c null {"id":2,"n":0}`,
+					`{"id":2} u {"id":2,"n":0} {"id":2,"n":1}`, `{"id":3} c null {"id":3,"n":0}`, `{"id":2} d {"id":2,"n":1} null`,
+					`{"id":2}`}, byTopic['t'])
 			})
 		}
 	}
 }
 
 func TestNewTopicOrNoTopicReleasesTheLog(t *testing.T) {
-	for topic, want := range map[string][]string{"v2": {`v2 snapshot 1 {"id":1,"n":1}`}, "": {`t insert 1 {"id":1,"n":1}`}} {
+	for topic, want := range map[string][]string{"v2": {`v2 snapshot 1 {"id":1,"n":1}`}, "": nil} {
 		p := withBystander(t, simpleTable)
 		p.expect()
-		p.exec("TRUNCATE t", "INSERT INTO t VALUES (1, 1)")
+		p.exec("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (n)", "INSERT INTO t VALUES (1, 1)")
 		p.expectProblem("map the table to a new topic")
 		const released = "SELECT confirmed_flush_lsn >= $1::text::pg_lsn FROM pg_replication_slots WHERE slot_name = $2"
 		end := p.source.session.pos.LSN.String()

@@ -157,19 +157,15 @@ func TestPartitionedTables(t *testing.T) {
 	}
 }
 
-func TestTruncateStopsTheSourceUntilARemedyIsApplied(t *testing.T) {
+func TestTruncateAndReloadNeedNoStep(t *testing.T) {
 	p := captureTables(t, simpleTable, publishT)
 	p.expect()
-	p.exec("INSERT INTO t VALUES (1, 1)", "INSERT INTO t VALUES (2, 2); TRUNCATE t; INSERT INTO t VALUES (3, 3)")
-	p.expectStop("public.t was truncated", "new topic", "ALTER PUBLICATION")
-	require.Equal(t, []string{`t insert 1 {"id":1,"n":1}`}, p.take(), "earlier transactions are delivered, and nothing of this one")
-	p.topics["public.t"] = "v2"
-	p.expect(`v2 snapshot 3 {"id":3,"n":3}`)
+	p.exec("INSERT INTO t VALUES (1, 1)", "INSERT INTO t VALUES (2, 2); TRUNCATE t; INSERT INTO t VALUES (2, 3)")
+	p.expect(`t insert 1 {"id":1,"n":1}`, `t insert 2 {"id":2,"n":2}`, `t insert 2 {"id":2,"n":3}`, `t snapshot 2 {"id":2,"n":3}`, "t delete 1")
+	require.Empty(t, p.problems)
 
-	p.exec("TRUNCATE t; INSERT INTO t VALUES (4, 4)")
-	p.expectStop("was truncated")
-	p.exec("ALTER PUBLICATION pub SET (publish = 'insert, update, delete')")
-	p.expect(`v2 insert 4 {"id":4,"n":4}`)
+	p.exec("TRUNCATE t; INSERT INTO t VALUES (4, 4)", "ALTER PUBLICATION pub SET (publish = 'insert, update, delete')")
+	p.expect(`t insert 4 {"id":4,"n":4}`)
 }
 
 func TestOnlyLargeTransactionsAreSplitAndEachPartIsWrittenOnce(t *testing.T) {

@@ -3,8 +3,6 @@ package cdc
 import (
 	"context"
 	"fmt"
-
-	"github.com/weirstream/weir/internal/data/remedy"
 )
 
 const keepTruncatedRows = "keep the old rows in topic %s with ALTER PUBLICATION %s SET (publish = 'insert, update, delete')"
@@ -26,25 +24,20 @@ func (f *tablesFeed) truncate(ctx context.Context, txn *transaction, c *change) 
 		}
 		switch {
 		case !f.pos.followsLog(oid):
-		case f.debezium != nil && !f.debezium.Truncates && !f.pos.Truncates:
-			f.log.Warn("skipping a TRUNCATE, as Debezium does by default; the rows stay in the topic",
-				"table", t.SQLName, "topic", t.topic, "lsn", txn.commit)
 		case !f.inspectedAfter(txn): // it may have been detached or dropped
 			return f.inspectFirst(ctx, txn)
 		case !f.published.truncates:
 			f.log.Warn("ignoring a TRUNCATE, because the publication no longer includes that operation; the rows stay in the topic",
 				"table", t.SQLName, "topic", t.topic, "lsn", txn.commit)
-		case f.debezium != nil:
+		case f.debezium != nil && (f.debezium.Truncates || f.pos.Truncates):
 			if err := f.writeTruncation(ctx, txn, c, t); err != nil {
 				return err
 			}
 		case t.isKeyless():
 			f.warnOnce(t.Name, notAppendOnly, "table", t.Name, "topic", t.topic, "lsn", txn.commit)
-		default:
-			return f.failed(t, stop("table %s was truncated at %s, and the log does not list the keys that need tombstones"+remedy.List(
-				"map the table to a new topic, which takes a new snapshot of it",
-				keepTruncatedRows,
-			), t.SQLName, txn.commit, t.topic, quoteIdentifier(f.publication)))
+		case !f.options.acceptsDrift(t.topic, txn.commit): // the log does not list the keys
+			f.addDrift(t.topic, drift{At: f.published.readAt, Cause: "table " + t.SQLName + " was truncated", Truncate: true})
+			f.inspectSoon()
 		}
 	}
 	return nil

@@ -11,22 +11,22 @@ import (
 // upgraded returns a stopped pipeline whose position began with format 2. Package capture tests the position of a real release.
 func upgraded(t *testing.T, setup string) *pipeline {
 	p := captured(t, setup, func(o *Options) { o.DistinctKeys = []string{"t"} })
-	p.position = bytes.Replace(p.position, []byte(`"format":3`), []byte(`"format":2`), 1)
+	p.position = bytes.Replace(p.position, []byte(`"format":4`), []byte(`"format":2`), 1)
 	p.with(func(o *Options) { o.DistinctKeys = nil })
 	require.NoError(t, p.catchUp())
-	require.Contains(t, string(p.position), `"format":3`)
+	require.Contains(t, string(p.position), `"format":4`)
 	p.crash()
 	return p
 }
 
-func TestUpgradedSourceCopiesAndReportsLikeANewOne(t *testing.T) {
+func TestUpgradedSourceCopiesAndRepairsLikeANewOne(t *testing.T) {
 	for _, setup := range []string{leavesT, rootT} {
 		p := upgraded(t, setup+emptyPartition)
 		require.Len(t, p.records, 3)
 		p.exec("ALTER TABLE t RENAME n TO m")
 		p.expectEqual()
 		p.exec("DROP TABLE t1")
-		p.expectWarning("topic t may differ")
+		p.expectEqual()
 		p.take()
 		p.exec("INSERT INTO t VALUES (12, 12)")
 		p.with(func(o *Options) { o.AcceptDrift = []string{"t"} }).expect(`t insert 12 {"id":12,"m":12}`)
@@ -47,9 +47,8 @@ func TestUpgradedSourceSuspendsPartitionsWhoseKeysCollide(t *testing.T) {
 		p.crash()
 	}
 	require.Len(t, p.records, 2)
-	p.exec("DELETE FROM t2 WHERE id = 5") // its tombstone would remove the other row
-	p.with(func(o *Options) { o.DistinctKeys = []string{"t", "new"} }).expectProblem("have had the same key")
-	mapToNewTopic(p)
+	p.exec("DELETE FROM t2 WHERE id = 5") // its tombstone removes the other row until the repair
+	p.with(func(o *Options) { o.DistinctKeys = []string{"t"} })
 	p.expectEqual()
 	startOver(p)
 }
@@ -75,9 +74,9 @@ func TestDetachWhileUpgradingFromFormat1(t *testing.T) {
 func TestSourceThatBeganBeforeFormat3KeepsItsTruncateEvents(t *testing.T) {
 	for format, want := range map[string][]string{"1": {"t t null null"}, "2": {"t t null null"}, "3": nil} {
 		p := captured(t, simpleTable+"; CREATE PUBLICATION pub FOR ALL TABLES", inDebeziumFormat)
-		p.position = bytes.Replace(p.position, []byte(`"format":3`), []byte(`"format":`+format), 1)
+		p.position = bytes.Replace(p.position, []byte(`"format":4`), []byte(`"format":`+format), 1)
 		p.expect()
-		require.Contains(t, string(p.position), `"format":3`)
+		require.Contains(t, string(p.position), `"format":4`)
 		p.crash()
 		p.exec("TRUNCATE t")
 		require.Equal(t, want, p.events(), "format %s", format)

@@ -29,11 +29,20 @@ type Progress interface {
 	EditedStatements(context.Context) ([]string, error)
 }
 
+// A Host describes the SQL job that runs a source.
+type Host struct {
+	// A job cannot choose another ID, so its source discards its position once its slot is lost and all its Topics are empty. StartOver
+	// tells the user how to get such topics.
+	Topics    []string
+	StartOver string
+	// A topic in Declared gets only the columns for which its function returns true, and those that it has had before.
+	Declared map[string]func(column string) bool
+}
+
 // A HostedSource is a source of package cdc, as a SQL job uses it.
 type HostedSource interface {
-	// Host precedes all other calls. A job cannot choose another ID, so its source discards its position once its slot is lost and all
-	// its topics are empty. startOver tells the user how to get such topics.
-	Host(topics []string, startOver string)
+	// Host precedes all other calls.
+	Host(Host)
 	// CheckProgress fails permanently if the source can neither continue from its position nor discard it.
 	CheckProgress(context.Context, Progress) error
 }

@@ -37,6 +37,7 @@ type Config struct {
 	Policy              flow.Policy
 	Log                 *slog.Logger
 	Terms               Terms
+	StateDir            string // for temporary files of the source; optional, and need not exist
 
 	// SourceKeepsBatch says that the source durably stores its current batch under its position, as the outbox does. Such a source is
 	// reopened after every error, and detects a lost position itself. Its position topic holds nothing but keys and values.

@@ -11,8 +11,12 @@ import (
 type Host interface {
 	// UnusableTopics returns the cause for each of the topics that is not known to accept its records, by name.
 	UnusableTopics(ctx context.Context, topics []Destination) map[string]error
-	// Report replaces the list of parts that are held back or have a Warning. The instance is not ready while a part is held back.
+	// Report replaces the list of parts that are held back, are Unfinished or have a Warning. Only a Warning leaves the instance ready.
 	Report(problems []error)
+	// Mark returns the present end of a topic, which follows all batches that have been acknowledged.
+	Mark(ctx context.Context, topic string) (Mark, error)
+	// History returns the records of a topic before a mark, and those from there to its present end.
+	History(ctx context.Context, topic string, mark Mark) (before, after Records, err error)
 }
 
 // A Warning is the problem of a part that is still being ingested, but may differ from its topic.
@@ -25,6 +29,12 @@ func IsWarning(problem error) bool {
 	_, is := problem.(Warning)
 	return is
 }
+
+// Unfinished says that a part is being ingested, but has yet to reach its topic completely. The instance is not ready until then, but
+// nobody has to act.
+type Unfinished struct{ Err error }
+
+func (u Unfinished) Error() string { return u.Err.Error() }
 
 // Destination is a topic to which a source is about to write.
 type Destination struct {
@@ -47,7 +57,7 @@ func WithHost(ctx context.Context, h Host) context.Context {
 	return context.WithValue(ctx, hostKey{}, h)
 }
 
-// HostOf returns the Host of a call. If the caller is not a [Loop], all topics exist and reports are discarded.
+// HostOf returns the Host of a call. If the caller is not a [Loop], all topics exist but cannot be read, and reports are discarded.
 func HostOf(ctx context.Context) Host {
 	if h, ok := ctx.Value(hostKey{}).(Host); ok {
 		return h
@@ -66,6 +76,21 @@ func DestinationID(ctx context.Context, topic string) (id [16]byte, _ error) {
 		return id, fmt.Errorf("look up the destination topic %s: %w%s", topic, err, h.kafka.cfg.remedy(err))
 	}
 	return topics[topic].ID, nil
+}
+
+// HidePosition keeps the position of a source out of the log, because it can contain keys.
+func HidePosition(ctx context.Context) {
+	if h, ok := HostOf(ctx).(sessionHost); ok {
+		h.loop.isPositionHidden = true
+	}
+}
+
+// StateDir returns Config.StateDir of the caller of a source, or "".
+func StateDir(ctx context.Context) string {
+	if h, ok := HostOf(ctx).(sessionHost); ok {
+		return h.loop.Config.StateDir
+	}
+	return ""
 }
 
 type noHost struct{}

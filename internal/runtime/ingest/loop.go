@@ -79,6 +79,8 @@ type Loop struct {
 	failures     int       // in a row
 	workingSince time.Time // zero until the current session has opened the source
 
+	isPositionHidden bool // see HidePosition
+
 	isOpen  bool
 	role    context.Context // the role in which the source was last used
 	at      Position        // the last one known to be committed
@@ -202,7 +204,11 @@ func (l *Loop) lead(ctx context.Context, kafka *Cluster, id Identity) error {
 		return err
 	}
 	l.workingSince = time.Now()
-	l.Observer.Working(l.at)
+	shown := l.at
+	if l.isPositionHidden {
+		shown.Value = []byte("hidden")
+	}
+	l.Observer.Working(shown)
 	for ctx.Err() == nil {
 		if err := l.next(ctx); err != nil {
 			return sourceError{err}

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,7 @@ type Monitor struct {
 	mu                         sync.Mutex
 	unready                    error
 	problems                   []error // of the parts that are held back; see Host.Report
+	unfinished                 error
 	warnings                   int
 	isActive                   bool
 	records, commits, restarts int64
@@ -62,15 +64,24 @@ func (m *Monitor) Ready() error {
 	if m.unready == nil && len(m.problems) > 0 {
 		return fmt.Errorf("a part of the source is not being ingested (problem 1 of %d): %w", len(m.problems), m.problems[0])
 	}
-	return m.unready
+	return cmp.Or(m.unready, m.unfinished)
 }
 
 // Report is the Loop's function of that name.
 func (m *Monitor) Report(problems []error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.problems = slices.DeleteFunc(slices.Clone(problems), IsWarning)
-	m.warnings = len(problems) - len(m.problems)
+	m.problems, m.unfinished, m.warnings = nil, nil, 0
+	for _, problem := range problems {
+		switch problem.(type) {
+		case Warning:
+			m.warnings++
+		case Unfinished:
+			m.unfinished = problem
+		default:
+			m.problems = append(m.problems, problem)
+		}
+	}
 }
 
 // setState reports whether the state has changed.

@@ -40,7 +40,7 @@ Publishes a PostgreSQL outbox, or the changes of tables, to Kafka until it is in
   CDC_SNAPSHOT              false continues an existing slot without copying the tables
   CDC_KEYLESS               tables that may lack a primary key, such as public.clicks,public.log
   CDC_EXCLUDE_COLUMNS       columns that values omit, such as public.users.password
-  CDC_ACCEPT_DRIFT          topics that may differ from their tables, such as db.events,db.orders@0/16B3748
+  CDC_ACCEPT_DRIFT          topics that keep rows that their tables lose, such as db.events,db.orders@0/16B3748
   CDC_DISTINCT_KEYS         topics whose tables or partitions never have the same key
   CDC_NEW_TOPIC_PARTITIONS  creates missing topics with this many partitions
   CDC_DEBEZIUM_PREFIX       selects Debezium's format, with this topic.prefix

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/postgres/cdc"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamsql/internal/plan"
+	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
 const (
@@ -27,13 +28,15 @@ type capture struct {
 	tables   []*plan.Table
 	calls    []plan.Declaration // of the whole file
 	warn     func(t *plan.Table, message string)
+
+	isCapturing bool // the check is a repeated one
 }
 
 // NewCapture returns the capture of the tables of one database. warn learns of results that may differ from the database's, at each check.
 func NewCapture(
 	database string, tables []*plan.Table, calls []plan.Declaration, warn func(t *plan.Table, message string),
 ) tablehooks.Capture {
-	c := capture{database, tables, calls, warn}
+	c := capture{database: database, tables: tables, calls: calls, warn: warn}
 	hook := tablehooks.Capture{Database: database, Check: c.checkStart, Source: c.source, SizeRemedies: c.sizeRemedies}
 	for _, t := range tables {
 		hook.Topics = append(hook.Topics, t.Topic)
@@ -49,9 +52,13 @@ func (c capture) slot(app string) string {
 // cdcSource reads the two variables that the errors of package cdc name.
 func (c capture) cdcSource(app string) stream.Source {
 	topics := map[string]string{}
+	declared := map[string]func(string) bool{}
 	var excluded []string
 	for _, t := range c.tables {
 		topics[t.Captured.String()] = t.Topic
+		if t.Excluded == nil {
+			declared[t.Topic] = func(name string) bool { return declares(t, name) }
+		}
 		for _, column := range t.Excluded {
 			excluded = append(excluded, t.Captured.String()+"."+column)
 		}
@@ -63,14 +70,22 @@ func (c capture) cdcSource(app string) stream.Source {
 		Topic: func(table string) string { return topics[table] }, AcceptDrift: list("CDC_ACCEPT_DRIFT"), DistinctKeys: list("CDC_DISTINCT_KEYS"),
 		ExcludeColumns: excluded,
 	})
-	source.(tablehooks.HostedSource).Host(slices.Collect(maps.Values(topics)), c.startOver())
+	host := tablehooks.Host{Topics: slices.Collect(maps.Values(topics)), StartOver: c.startOver(), Declared: declared}
+	source.(tablehooks.HostedSource).Host(host)
 	return source
+}
+
+// declares reports whether a table reads the database's column of a name.
+func declares(t *plan.Table, name string) bool {
+	return slices.ContainsFunc(t.Columns, func(c value.Column) bool { return !c.Generated && c.Matches(name) })
 }
 
 func (c capture) source(app string) any {
 	source := c.cdcSource(app)
+	c.isCapturing = true
 	check := func(ctx context.Context) error { return c.check(ctx, app, isRunning, nil) }
 	checked := &checkedSource{Source: source, LagReporter: source.(stream.LagReporter), tables: c.tables, check: check, warn: c.warn}
+	checked.catalog = catalogWatch{tables: c.tables, publication: c.slot(app)}
 	for _, t := range c.tables {
 		checked.roundings = append(checked.roundings, newRoundingCheck(t))
 	}
@@ -152,9 +167,21 @@ func (c capture) checkTables(ctx context.Context, conn *pgx.Conn, slot string, c
 		if err != nil {
 			return err
 		}
+		family, err := readFamily(ctx, conn, t.Captured, slot)
+		if err != nil {
+			return err
+		}
+		// No other advice may follow: publishing the table would publish its children too, whose updates then fail for lack of a key.
+		if err := family.checkInheritance(t); err != nil {
+			return stream.Permanent(err)
+		}
+		actual.published = actual.published || family.isPublishedRoot
 		tables[t] = actual
-		problems = append(problems, actual.compare(t), actual.checkExclusions(t, r.isFirst || !actual.published))
-		if !actual.published {
+		problems = append(problems, actual.compare(t))
+		if !c.isCapturing { // an excluded column stays excluded if it is renamed, and may be dropped
+			problems = append(problems, actual.checkExclusions(t))
+		}
+		if !actual.published && actual.exists {
 			unpublished = append(unpublished, qualifiedName(t.Captured))
 			partitions = append(partitions, actual.partitions...)
 		}
@@ -182,6 +209,7 @@ func checkPublication(name string, complete *bool, unpublished, partitions []str
 		identities.WriteString("ALTER TABLE " + table + " REPLICA IDENTITY FULL; ")
 	}
 	switch tables := strings.Join(unpublished, ", "); {
+	case complete == nil && tables == "": // none of the tables exists
 	case complete == nil:
 		return fmt.Errorf("publication %s does not exist; the owner of the tables can run: %sCREATE PUBLICATION %s FOR TABLE %s;",
 			name, &identities, sqlName(name), tables)

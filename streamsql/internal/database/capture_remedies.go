@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/streamsql/internal/plan"
-	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
 // foreignSlotError refuses a slot that the job has not created. Reading it would take the changes away from its owner.
@@ -17,7 +16,8 @@ func foreignSlotError(slot string) error {
 		"SELECT pg_drop_replication_slot('%[1]s');", slot)
 }
 
-// startOver says how to replace the topics of all tables. The old ones cannot continue, because a copy has no tombstones.
+// startOver says how to replace the topics of all tables. The source never continues the old ones by itself, because a missing slot
+// can also mean that the URL leads to the wrong database.
 func (c capture) startOver() string { return "to start over, " + c.moveToNewTopics(c.tables) }
 
 func (c capture) moveToNewTopics(tables []*plan.Table) string {
@@ -52,7 +52,7 @@ func (c capture) sizeRemedies(app, topic string, row []byte) (remedies []string)
 	t, column := c.tables[i], largestColumn(row)
 	limit := (len(row)/mebibyte + 2) * mebibyte // with room for the key and the headers
 	raise := fmt.Sprintf("set max.message.bytes=%d for topic %s", limit, topic)
-	if column == "" || slices.ContainsFunc(t.Columns, func(c value.Column) bool { return !c.Generated && c.Matches(column) }) {
+	if column == "" || declares(t, column) {
 		raise += fmt.Sprintf(", and before that for the job's topics %s-*-changelog and %[1]s-*-repartition, and those of its views", app)
 	} else {
 		var excluded []string

@@ -13,9 +13,13 @@ import (
 	"github.com/weirstream/weir/streamsql/internal/value"
 )
 
-const recheckTimeout = 30 * time.Second
+const (
+	recheckTimeout = 30 * time.Second
+	// watchInterval is the shortest time between two queries for the catalog's version.
+	watchInterval = time.Second
+)
 
-// A checkedSource fails instead of returning rows from which a migration has removed a declared column. Views would read it as NULL.
+// A checkedSource repeats the checks of the job's start when the catalog changes, and fails instead of returning rows until they pass.
 // It also fails for values to which a migration has given more digits than their declaration keeps.
 type checkedSource struct {
 	stream.Source
@@ -24,6 +28,10 @@ type checkedSource struct {
 	check    func(context.Context) error
 	warn     func(t *plan.Table, message string)
 	mismatch error // the result of the last check
+
+	catalog   catalogWatch
+	version   string // of the catalog, before the last check
+	watchedAt time.Time
 
 	roundings []*roundingCheck
 	hasOpened bool
@@ -38,10 +46,16 @@ func (s *checkedSource) Open(ctx context.Context, position []byte) error {
 		}
 		s.hasOpened = true
 	}
-	if err := s.Source.Open(ctx, position); err != nil || s.mismatch == nil {
+	// The check comes first, because it has the statements that also remove many errors of the source.
+	if err := s.recheckIfChanged(ctx); err != nil {
 		return err
 	}
-	return s.recheck(ctx)
+	return s.Source.Open(ctx, position)
+}
+
+func (s *checkedSource) Close() error {
+	s.catalog.close()
+	return s.Source.Close()
 }
 
 // Next lets the catalog decide, because a change from before a column was added lacks it too.
@@ -50,6 +64,11 @@ func (s *checkedSource) Next(ctx context.Context) ([]*kgo.Record, []byte, error)
 	isIncomplete := func(t *plan.Table) bool { return lastRowLacksColumn(records, t) }
 	if err == nil && slices.ContainsFunc(s.tables, isIncomplete) && s.recheck(ctx) != nil {
 		return nil, nil, s.mismatch
+	}
+	if err == nil && time.Since(s.watchedAt) >= watchInterval {
+		if err := s.recheckIfChanged(ctx); err != nil {
+			return nil, nil, err
+		}
 	}
 	for _, r := range s.roundings {
 		if err := s.checkRounding(ctx, r, records); err != nil {
@@ -84,6 +103,21 @@ func (s *checkedSource) checkRounding(ctx context.Context, r *roundingCheck, rec
 		r.accept(i)
 	}
 	return nil
+}
+
+func (s *checkedSource) recheckIfChanged(ctx context.Context) error {
+	limited, cancel := context.WithTimeout(ctx, recheckTimeout)
+	defer cancel()
+	version, err := s.catalog.version(limited)
+	if err != nil {
+		return err
+	}
+	s.watchedAt = time.Now()
+	if version == s.version && s.mismatch == nil {
+		return nil
+	}
+	s.version = version
+	return s.recheck(ctx)
 }
 
 func (s *checkedSource) recheck(ctx context.Context) error {

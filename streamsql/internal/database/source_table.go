@@ -75,27 +75,14 @@ func (s sourceTable) compare(t *plan.Table) error {
 	return errors.Join(problems...)
 }
 
-// checkExclusions keeps a column from reaching Kafka by mistake. Only a table that isNew needs the option, so that a migration that adds
-// a column does not prevent a restart.
-func (s sourceTable) checkExclusions(t *plan.Table, isNew bool) error {
+// checkExclusions keeps a column from reaching Kafka because its name is misspelled.
+func (s sourceTable) checkExclusions(t *plan.Table) error {
 	for _, name := range t.Excluded {
 		if s.exists && !s.column(value.Column{Name: name, Quoted: true}).Captured {
 			return t.At.Errorf("%s has no published column %s; correct the option exclude", t.Captured, sqlName(name))
 		}
 	}
-	var undeclared []string
-	for _, actual := range s.columns {
-		declares := func(c value.Column) bool { return !c.Generated && s.column(c) == actual }
-		if actual.Captured && !slices.ContainsFunc(t.Columns, declares) {
-			undeclared = append(undeclared, sqlName(actual.Name))
-		}
-	}
-	if !isNew || t.Excluded != nil || undeclared == nil {
-		return nil
-	}
-	return t.At.Errorf("topic %s would also get the undeclared columns of %s; list those that must stay out of Kafka, "+
-		"as in exclude = '%s', or write exclude = '' to copy all columns, so that you can declare them later",
-		t.Topic, t.Captured, strings.ReplaceAll(strings.Join(undeclared, ", "), "'", "''"))
+	return nil
 }
 
 // column matches names as a value.Decoder does. It returns the zero value if there is no such column.

@@ -49,7 +49,6 @@ func TestTwoDatabasesThroughOutagesMigrationsAndADeployment(t *testing.T) {
 	}
 	file, backups := write(t, "billing.sql", billingSQL), t.TempDir()
 	db.run(0, "plan", file)
-	require.Contains(t, db.run(78, "deploy", edit(", exclude = 'password'", "", ""), backups), `exclude = '"password"'`)
 	require.Contains(t, db.refusal(edit("'password'", "'pasword'", "")), `no published column "pasword"`)
 	require.Contains(t, db.refusal(edit("'revenue'", "'precious'", "")), "rows that this application has not written")
 

@@ -128,7 +128,9 @@ func TestCaptureStartsOverAfterALostSlotAndARecreatedDatabase(t *testing.T) {
 	f.replace("vault-accountsxx", "vault-accountsx")
 	f.text += "CALL backfill('accounts', 9);"
 	f.deploy()
-	f.awaitReadiness(f.job, "vault-accountsx .* while the slot was lost")
+	f.logged("(repaired a topic).*vault-accountsx")
+	f.await(f.job, "TABLE sums", vaultQuery)
+	f.awaitReadiness(f.job, "^ready")
 }
 
 const (

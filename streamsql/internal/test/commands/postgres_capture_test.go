@@ -1,0 +1,122 @@
+package commands
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+)
+
+const (
+	monthsSchema = `CREATE TABLE orders (id int, month int, cents int, PRIMARY KEY (id, month)) PARTITION BY LIST (month);
+		CREATE TABLE january PARTITION OF orders FOR VALUES IN (1); CREATE TABLE february PARTITION OF orders FOR VALUES IN (2);
+		INSERT INTO orders VALUES (1, 1, 1), (2, 1, 10), (3, 2, 100), (4, 2, 1000); CREATE PUBLICATION months_shop FOR TABLE orders`
+	monthsQuery = "SELECT month, count(*), sum(cents) FROM orders GROUP BY month"
+	monthsSQL   = `SET application_name = 'months';
+		CREATE TABLE orders (id int, month int, cents int, PRIMARY KEY (id, month))
+			WITH (topic = 'months-orders', database = 'shop', table = 'orders');
+		CREATE MATERIALIZED VIEW totals WITH (database = 'shop', table = 'totals') AS ` + monthsQuery + ";"
+)
+
+// awaitEqual waits until the job is ready, and its table totals has the result of a query.
+func (f *deployedFile) awaitEqual(query string) {
+	f.t.Helper()
+	f.await(f.job, "TABLE totals", query)
+	f.awaitReadiness(f.job, "^ready")
+}
+
+// runPrinted waits until /readyz has a problem, and runs the statements that the log has for it.
+func (f *deployedFile) runPrinted(problem string) {
+	f.t.Helper()
+	f.awaitReadiness(f.job, problem+".* run: ALTER")
+	f.exec(f.logged(problem + `.*? run: (ALTER .*;)`))
+}
+
+func TestViewsFollowATableThatLosesRowsWithoutADelete(t *testing.T) {
+	f := newDeployedFile(t, monthsSchema, monthsSQL)
+	f.restart()
+	f.awaitEqual(monthsQuery)
+
+	// The lock keeps the copy of the other partition from ending.
+	f.stop()
+	f.exec("DROP TABLE january")
+	go func() {
+		_, _ = f.try("BEGIN; LOCK february IN ROW EXCLUSIVE MODE; UPDATE february SET cents = 0; SELECT pg_sleep(600)")
+	}()
+	const sleeper = "FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+	kafkatest.Eventually(t, time.Minute, func() error {
+		_, err := f.try("SELECT 1 / count(*) " + sleeper)
+		return err
+	})
+	f.restart()
+	f.awaitReadiness(f.job, "table public.orders is being copied again.*was dropped")
+	f.exec("SELECT pg_terminate_backend(pid) " + sleeper)
+	f.awaitEqual(monthsQuery)
+
+	f.exec("TRUNCATE orders; INSERT INTO orders VALUES (4, 2, 7), (5, 2, 70)")
+	f.awaitEqual(monthsQuery)
+	f.exec("DROP TABLE february")
+	f.awaitEqual(monthsQuery)
+}
+
+const (
+	usersSchema = `CREATE TABLE users (id int PRIMARY KEY, cents int, region text NOT NULL DEFAULT 'north');
+		ALTER TABLE users REPLICA IDENTITY FULL; INSERT INTO users VALUES (1, 5), (2, 50);`
+	usersQuery = "SELECT id > 1 AS is_new, sum(cents) FROM users GROUP BY 1"
+	usersSQL   = `SET application_name = '%s';
+		CREATE TABLE users (id int PRIMARY KEY, cents int) WITH (topic = '%[1]s-users', database = 'shop', table = 'users');
+		CREATE MATERIALIZED VIEW totals WITH (database = 'shop', table = 'totals') AS ` + usersQuery + ";"
+)
+
+func TestJobIsNotReadyWhileADeclaredTableIsNotCapturedWhole(t *testing.T) {
+	const child = "CREATE TABLE staff () INHERITS (users); INSERT INTO staff VALUES (3, 100);"
+	f := newDeployedFile(t, usersSchema+child, fmt.Sprintf(usersSQL, "whole"))
+	refusal := f.refusal(f.path())
+	require.Contains(t, refusal, "other tables inherit from public.users")
+	require.NotRegexp(t, "PUBLICATION|REPLICA IDENTITY", refusal)
+	statements := regexp.MustCompile(`ALTER TABLE .*;`)
+	f.exec(statements.FindString(refusal))
+	f.exec(statements.FindString(f.refusal(f.path())))
+	f.restart()
+	f.awaitEqual(usersQuery)
+
+	f.exec("ALTER TABLE staff INHERIT users")
+	f.runPrinted("other tables inherit")
+	f.awaitEqual(usersQuery)
+
+	f.exec("ALTER PUBLICATION whole_shop DROP TABLE users; DELETE FROM users WHERE id = 1")
+	f.runPrinted("lacks a table")
+	f.awaitEqual(usersQuery)
+
+	f.exec("ALTER PUBLICATION whole_shop SET (publish = 'insert'); DELETE FROM users; INSERT INTO users VALUES (7, 7)")
+	f.runPrinted("omits some kinds")
+	f.awaitEqual(usersQuery)
+}
+
+func TestOnlyDeclaredColumnsReachKafka(t *testing.T) {
+	f := newDeployedFile(t, usersSchema+"CREATE PUBLICATION private_shop FOR TABLE users", fmt.Sprintf(usersSQL, "private"))
+	values := func() (all string) {
+		for _, r := range kafkatest.ReadAll(t, f.brokers, "private-users", kgo.ReadCommitted())[0] {
+			all += string(r.Value)
+		}
+		return all
+	}
+	f.restart()
+	f.awaitEqual(usersQuery)
+	f.exec("ALTER TABLE users ADD reset_token text; UPDATE users SET reset_token = 'secret', cents = cents + 1")
+	f.awaitEqual(usersQuery)
+	require.NotRegexp(t, "secret|north", values())
+
+	const regions = "SELECT region, sum(cents) FROM users GROUP BY 1"
+	f.replace("cents int)", "cents int, region text NOT NULL)")
+	f.text += "CREATE MATERIALIZED VIEW regions WITH (database = 'shop', table = 'regions') AS " + regions + "; CALL backfill('users', 1);"
+	f.deploy()
+	f.await(f.job, "TABLE regions", regions)
+	f.awaitEqual(usersQuery)
+	require.NotContains(t, values(), "secret")
+}
