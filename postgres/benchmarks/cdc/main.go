@@ -6,6 +6,11 @@
 // Each reader runs as a process of its own. After a warm-up, it drains a backlog of changes. Its output must have one record for each
 // change and must reproduce the table. The command prints one JSON object per run to standard output and a table of medians to
 // standard error. It exits with status 1 if a run fails or gives a wrong result.
+//
+//	cd postgres && go run ./benchmarks/cdc -repair 100000,1000000 [-reps 1]
+//
+// With -repair, it measures only how Weir copies a table of each size again, and deletes the tenth of its rows that a dropped partition
+// had. It prints one JSON object per run.
 package main
 
 import (
@@ -18,6 +23,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/internal/sys/port"
@@ -62,16 +68,27 @@ func main() {
 	n := flag.Int("n", 500_000, "number of changes to measure; the warm-up has half as many")
 	reps := flag.Int("reps", 1, "number of repetitions")
 	only := flag.String("only", strings.Join(names(), ","), "comma-separated readers to run")
+	var repairs []int
+	flag.Func("repair", "measure the repeated copy instead, for comma-separated numbers of `rows`", func(list string) error {
+		for text := range strings.SplitSeq(list, ",") {
+			rows, err := strconv.Atoi(text)
+			if err != nil || rows < 10 {
+				return errors.New("each number of rows must be at least 10")
+			}
+			repairs = append(repairs, rows)
+		}
+		return nil
+	})
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := benchmark(ctx, *n, *reps, strings.Split(*only, ",")); err != nil {
+	if err := benchmark(ctx, *n, *reps, strings.Split(*only, ","), repairs); err != nil {
 		fmt.Fprintln(os.Stderr, "cdc:", err)
 		os.Exit(1)
 	}
 }
 
-func benchmark(ctx context.Context, n, reps int, only []string) error {
+func benchmark(ctx context.Context, n, reps int, only []string, repairs []int) error {
 	for _, name := range only {
 		if !slices.Contains(names(), name) {
 			return fmt.Errorf("-only: unknown reader %s; choose from %s", name, strings.Join(names(), ", "))
@@ -98,14 +115,38 @@ func benchmark(ctx context.Context, n, reps int, only []string) error {
 		return err
 	}
 	defer server.Close()
+	template := run{port: tcpPort, brokers: broker.Addrs()}
+	if repairs != nil {
+		return benchmarkRepairs(ctx, template, reps, repairs)
+	}
+	return compareReaders(ctx, template, n, reps, only)
+}
+
+func benchmarkRepairs(ctx context.Context, template run, reps int, sizes []int) error {
+	for i, rows := range slices.Repeat(sizes, reps) {
+		r := template
+		r.name = fmt.Sprint("repair_", i)
+		measured, err := perform(ctx, &r, func(ctx context.Context) (repairResult, error) { return r.measureRepair(ctx, rows) })
+		if err != nil {
+			return fmt.Errorf("%d rows: %w", rows, err)
+		}
+		if err := json.NewEncoder(os.Stdout).Encode(measured); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func compareReaders(ctx context.Context, template run, n, reps int, only []string) error {
 	var results []result
 	for rep := range reps {
 		for i, c := range contenders {
 			if !slices.Contains(only, c.name) {
 				continue
 			}
-			r := &run{name: fmt.Sprintf("run_%d_%d", rep, i), port: tcpPort, brokers: broker.Addrs()}
-			measured, err := r.measure(ctx, c, n/changesPerTransaction)
+			r := template
+			r.name = fmt.Sprintf("run_%d_%d", rep, i)
+			measured, err := perform(ctx, &r, func(ctx context.Context) (result, error) { return r.measure(ctx, c, n/changesPerTransaction) })
 			if err != nil {
 				return fmt.Errorf("%s: %w", c.name, err)
 			}

@@ -57,7 +57,8 @@ func (r *run) launch(cmd *exec.Cmd) error {
 	return nil
 }
 
-func (r *run) measure(ctx context.Context, c contender, transactions int) (_ result, err error) {
+// perform calls measure with a new database, and returns its result.
+func perform[T any](ctx context.Context, r *run, measure func(context.Context) (T, error)) (none T, err error) {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
 	ctx, r.fail = context.WithCancelCause(ctx)
@@ -70,12 +71,16 @@ func (r *run) measure(ctx context.Context, c contender, transactions int) (_ res
 		}
 	}()
 	if r.dir, err = os.MkdirTemp("", "weir-cdc-"); err != nil {
-		return result{}, err
+		return none, err
 	}
 	defer os.RemoveAll(r.dir)
 	if err := r.createDatabase(ctx); err != nil {
-		return result{}, err
+		return none, err
 	}
+	return measure(ctx)
+}
+
+func (r *run) measure(ctx context.Context, c contender, transactions int) (result, error) {
 	out, err := c.start(ctx, r)
 	if err != nil {
 		return result{}, err
