@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,7 +32,8 @@ func TestPositionFormatsAreStable(t *testing.T) {
 		`{"format":1,` + start + orders + `"p":"ab","copy":"first","after":["42"],"removed":"2/0"}}}`: `{"format":4,` + start +
 			`"cursors":{"16384":["42"]},` + orders + `"copy":"first","removed":"2/0","p":"ab"}}}`,
 		`{"format":2,` + tables: `{"format":4,` + tables,
-		`{"format":3,` + start + `"truncates":true,"distinct":["orders"],` + drifts: `{"format":4,` + start + `"truncates":true,` + drifts,
+		`{"format":3,` + start + `"truncates":true,"distinct":["orders"],` + drifts: `{"format":4,` + start + `"truncates":true,` +
+			strings.Replace(drifts, `"rf":"ef",`, "", 1),
 	} {
 		p, err := decodePosition([]byte(stored), &Options{})
 		require.NoError(t, err)

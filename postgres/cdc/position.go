@@ -82,7 +82,6 @@ type tableState struct {
 	Values     uint32               `json:"v,omitempty"`  // see table.valueForms
 	KeyAltered uint32               `json:"kx,omitempty"` // see index.altered
 	KeyIndex   uint32               `json:"ki,omitempty"` // see index.OID
-	Filter     string               `json:"rf,omitempty"` // see table.Filter
 	Parts      map[uint32]partState `json:"ps,omitempty"` // of a partitioned table, by OID
 	Checked    *uint32              `json:"c,omitempty"`  // position.Checked of this state, while a problem prevents its update
 

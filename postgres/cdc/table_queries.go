@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/weirstream/weir/internal/data/redact"
 )
 
 var errRedefined = errors.New("the table was rewritten, replaced or altered after the snapshot; the source will take a new one")
@@ -38,7 +40,16 @@ func copyError(t *table, err error) error {
 	if hasCode(err, characterNotInRepertoire, untranslatableCharacter) {
 		return stop("table %s has text that cannot be converted to UTF-8: %w; correct the value", t.SQLName, err)
 	}
-	return fmt.Errorf("copy table %s: %w", t.SQLName, err)
+	return fmt.Errorf("copy table %s: %w", t.SQLName, withoutKeys(err))
+}
+
+// withoutKeys hides the value in a data exception. The server quotes a cursor or a key that no longer fits its column's type.
+func withoutKeys(err error) error {
+	const dataException = "22"
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(e.Code, dataException) {
+		return &pgconn.PgError{Severity: e.Severity, Code: e.Code, Message: redact.Literals(e.Message)}
+	}
+	return err
 }
 
 // selectColumns returns a query for the table's columns, with NULL for those that records omit, followed by more.

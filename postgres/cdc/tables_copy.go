@@ -333,7 +333,7 @@ func (f *tablesFeed) sortAfter(ctx context.Context, t *table, cursor []string, k
 		after[n-1] = true
 		return nil
 	}); err != nil {
-		return nil, fmt.Errorf("compare keys of table %s: %w", t.SQLName, err)
+		return nil, fmt.Errorf("compare keys of table %s: %w", t.SQLName, withoutKeys(err))
 	}
 	return after, nil
 }

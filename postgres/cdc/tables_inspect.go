@@ -228,7 +228,7 @@ func (f *tablesFeed) track(ctx context.Context, t *table) error {
 	state.Membership, state.Attachment, state.Root = t.Membership, t.Attachment, t.Root
 	state.Shape, state.File, state.Altered, state.Labels = t.shape(), t.File, t.Altered, f.published.labelForms(t)
 	state.Width, state.Values = t.Attributes.Width, t.valueForms(t.Attributes.Width)
-	state.KeyAltered, state.KeyIndex, state.Filter, state.Checked = t.key.altered(), t.key.OID, t.Filter, nil
+	state.KeyAltered, state.KeyIndex, state.Checked = t.key.altered(), t.key.OID, nil
 	if t.Partitioned {
 		state.Parts, state.formerTableState = statesOf(t.Parts), formerTableState{}
 	}

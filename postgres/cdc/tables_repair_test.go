@@ -248,3 +248,13 @@ func TestRepairInDebeziumsFormat(t *testing.T) {
 		startOver(p)
 	}
 }
+
+func TestErrorAboutACursorDoesNotShowIt(t *testing.T) {
+	p := captured(t, plainT)
+	p.expectEqual()
+	f := p.feed()
+	_, err := f.sortAfter(t.Context(), f.published.tables[0], []string{"ann@example.com"}, [][]string{{"1"}})
+	require.ErrorContains(t, err, "invalid input syntax")
+	require.NotContains(t, p.source.report(err).Error(), "ann@")
+	startOver(p)
+}

@@ -161,7 +161,8 @@ func TestTruncateAndReloadNeedNoStep(t *testing.T) {
 	p := captureTables(t, simpleTable, publishT)
 	p.expect()
 	p.exec("INSERT INTO t VALUES (1, 1)", "INSERT INTO t VALUES (2, 2); TRUNCATE t; INSERT INTO t VALUES (2, 3)")
-	p.expect(`t insert 1 {"id":1,"n":1}`, `t insert 2 {"id":2,"n":2}`, `t insert 2 {"id":2,"n":3}`, `t snapshot 2 {"id":2,"n":3}`, "t delete 1")
+	p.expect(`t insert 1 {"id":1,"n":1}`, `t insert 2 {"id":2,"n":2}`, `t insert 2 {"id":2,"n":3}`, `t snapshot 2 {"id":2,"n":3}`,
+		"t delete 1")
 	require.Empty(t, p.problems)
 
 	p.exec("TRUNCATE t; INSERT INTO t VALUES (4, 4)", "ALTER PUBLICATION pub SET (publish = 'insert, update, delete')")

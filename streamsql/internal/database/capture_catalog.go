@@ -69,7 +69,8 @@ func (w *catalogWatch) close() {
 
 // familyQuery returns the tables that inherit from table $1.$2, and whether it is a partitioned table in publication $3.
 const familyQuery = `
-WITH t AS (SELECT c.oid, relkind, relnamespace FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = $1 AND relname = $2)
+WITH t AS (
+  SELECT c.oid, relkind, relnamespace FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = $1 AND relname = $2)
 SELECT ARRAY(SELECT format('%I.%I', nspname, relname) FROM t JOIN pg_inherits ON inhparent = t.oid JOIN pg_class c ON c.oid = inhrelid
     JOIN pg_namespace n ON n.oid = c.relnamespace WHERE NOT c.relispartition AND c.relpersistence <> 't' ORDER BY 1),
   EXISTS (SELECT FROM t, pg_publication p WHERE relkind = 'p' AND pubname = $3 AND (puballtables
