@@ -63,7 +63,8 @@ func ByKey() FromOption {
 	}
 }
 
-// SkipGaps makes the source log a warning and continue when retention or an operator has deleted records that it has not read.
+// SkipGaps makes the source log a warning and continue when retention or an operator has deleted records that it has not read. The
+// source then does not look for tombstones that have expired unread either.
 func SkipGaps() FromOption { return func(s *fromSettings) { s.skipGaps = true } }
 
 // A source implements stream.Source. Lag is the only method that another goroutine calls, and it uses only committed.
@@ -96,6 +97,9 @@ func (s *source) Open(ctx context.Context, stored []byte) (err error) {
 	}
 	if err == nil {
 		err = s.consume(ctx)
+	}
+	if err == nil && stored != nil && !s.skipGaps {
+		err = s.checkTombstones(ctx)
 	}
 	if stored == nil { // later, a broker that has just started may not know the topic yet
 		err = requireTopic(err)

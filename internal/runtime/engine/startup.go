@@ -75,7 +75,10 @@ func (e *Engine) prepareFirstRound(ctx context.Context) error {
 	for _, w := range topicWarnings(e.cfg.Plan, e.catalog) {
 		w.log(e.cfg.Log)
 	}
-	tombstones.WarnAtRestart(ctx, e.topicManager, e.clientOptions())
+	restart := tombstones.Restart{Topics: e.topicManager, Options: e.clientOptions(), StateDir: e.cfg.StateDir}
+	if err := restart.Check(ctx); err != nil {
+		return err
+	}
 	e.metrics.OrderWait.WithLabelValues().Set(e.cfg.OrderWait.Seconds())
 	e.registerGauges()
 	e.health.setPhase("for transactions of a previous run to be aborted")

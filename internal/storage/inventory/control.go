@@ -73,4 +73,6 @@ type Restore struct {
 	Backup    string `json:"backup,omitempty"` // location of the savepoint of the replaced state
 	// Created lists the IDs of the topics that a completed restore wrote or kept. Local state of other topics is outdated by design.
 	Created []string `json:"created,omitempty"`
+	// GapAccepted is when a restore with --accept-gap completed. The job may lack tombstones from before that.
+	GapAccepted time.Time `json:"gap_accepted,omitzero"`
 }

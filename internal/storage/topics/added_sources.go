@@ -74,6 +74,14 @@ func (k *Manager) lossOf(ctx context.Context, topic string, left []checkpoint.Of
 	return releasecheck.LostTombstones, nil
 }
 
+// AcceptedGap returns the unread offsets of a topic that precede the last restore, if that has accepted gaps. It must follow Prepare.
+func (k *Manager) AcceptedGap(ctx context.Context, topic string) (topicio.Ranges, error) {
+	if k.current == nil || k.current.Restored == nil || k.current.Restored.GapAccepted.IsZero() {
+		return nil, nil
+	}
+	return k.Overdue(ctx, topic, time.Since(k.current.Restored.GapAccepted))
+}
+
 // Overdue returns the unread offsets of a topic that precede its first record younger than retention.
 func (k *Manager) Overdue(ctx context.Context, topic string, retention time.Duration) (topicio.Ranges, error) {
 	cutoff := time.Now().Add(-retention).UnixMilli()

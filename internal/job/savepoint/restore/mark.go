@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -187,6 +188,9 @@ func (r *restore) commit(ctx context.Context) error {
 			return ErrSuperseded
 		}
 		done := *inv.Restoring
+		if r.opts.AcceptGap {
+			done.GapAccepted = time.Now().UTC()
+		}
 		done.Created = slices.Sorted(maps.Values(ids))
 		restored.Control = inventory.Control{Generation: inv.Generation, Restored: &done, History: r.history(inv.History)}
 		restored.Identities = r.plan.IdentityPaths()

@@ -12,6 +12,7 @@ import (
 // A policy says when a topic loses its tombstones.
 type policy struct {
 	known, compacts bool
+	deletes         bool // by age or size, so that a key can be absent without a tombstone
 	retention       time.Duration
 }
 
@@ -23,7 +24,10 @@ func policyOf(catalog *client.Catalog, topic string) policy {
 	if !known {
 		return policy{compacts: true}
 	}
-	return policy{known: true, compacts: strings.Contains(cleanup, "compact"), retention: catalog.DeleteRetention(topic)}
+	return policy{
+		known: true, compacts: strings.Contains(cleanup, "compact"), deletes: strings.Contains(cleanup, "delete"),
+		retention: catalog.DeleteRetention(topic),
+	}
 }
 
 func (p policy) String() string {

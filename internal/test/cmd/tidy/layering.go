@@ -56,6 +56,8 @@ var sharedInternals = map[string][]string{
 	"internal/sys/sleep":        {"event"},
 	"internal/sys/version":      {"streamsql"},
 	"internal/kafka/client":     {"bridge"},
+	"internal/kafka/stalekeys":  {"bridge"},
+	"internal/kafka/topicio":    {"bridge"},
 	"internal/runtime/ingest":   {"bridge"},
 }
 

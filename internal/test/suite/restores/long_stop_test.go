@@ -20,27 +20,46 @@ func (m *members) restart(rows ...string) []string {
 	return log.Lines("level=WARN", expiryWarning)
 }
 
-func TestRestartWarnsOfAnExpiredTombstone(t *testing.T) {
-	for name, read := range map[string]memberReader{"table": asTable, "repartition": behindRepartition, "processor": inProcessor} {
+func TestRestartStopsIfAStoredRowHasLostItsTombstone(t *testing.T) {
+	for name, read := range map[string]memberReader{"table": asTable, "repartition": behindRepartition} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m := embeddedMembers(t, read, expireAtOnce)
 			m.deleteBob()
-			warnings := m.restart("ann", "bob", "cy", "dan")
-			require.Len(t, warnings, 1)
-			for _, text := range []string{"stores=[" + m.topic + "]", "offset 3 of partition 0", "write their tombstones again"} {
-				require.Contains(t, warnings[0], text)
+			err := m.build(m.release, nil).RunUntilEnd(t.Context())
+			for _, text := range []string{"offset 3 of partition 0", "lacks 1 of the store's keys", "write a tombstone"} {
+				require.ErrorContains(t, err, text)
 			}
+			require.NotContains(t, err.Error(), "bob")
 			m.write("bob")
 			require.Empty(t, m.restart("ann", "cy", "dan"))
 		})
 	}
 }
 
+func TestRestartWarnsOfAnExpiredTombstoneIfItCannotCompareKeys(t *testing.T) {
+	t.Parallel()
+	m := embeddedMembers(t, inProcessor, expireAtOnce)
+	m.deleteBob()
+	warnings := m.restart("ann", "bob", "cy", "dan")
+	require.Len(t, warnings, 1)
+	for _, text := range []string{"stores=[" + m.topic + "]", "offset 3 of partition 0", "write their tombstones again"} {
+		require.Contains(t, warnings[0], text)
+	}
+	m.write("bob")
+	require.Empty(t, m.restart("ann", "cy", "dan"))
+}
+
 func TestRestartIsSilentUnlessATombstoneMayHaveExpired(t *testing.T) {
 	t.Run("short stop", func(t *testing.T) {
 		t.Parallel()
 		m := embeddedMembers(t, asTable, expireInADay)
+		m.updateCy()
+		require.Empty(t, m.restart("ann", "bob", "cy", "dan"))
+	})
+	t.Run("only updates compacted", func(t *testing.T) {
+		t.Parallel()
+		m := embeddedMembers(t, asTable, expireAtOnce)
 		m.updateCy()
 		require.Empty(t, m.restart("ann", "bob", "cy", "dan"))
 	})
