@@ -29,10 +29,10 @@ func TestPositionFormatsAreStable(t *testing.T) {
 	for stored, want := range map[string]string{
 		outbox: outbox,
 		repair: repair,
-		`{"format":1,` + start + orders + `"p":"ab","copy":"first","after":["42"],"removed":"2/0"}}}`: `{"format":4,` + start +
+		`{"format":1,` + start + orders + `"p":"ab","copy":"first","after":["42"],"removed":"2/0"}}}`: `{"format":3,` + start +
 			`"cursors":{"16384":["42"]},` + orders + `"copy":"first","removed":"2/0","p":"ab"}}}`,
-		`{"format":2,` + tables: `{"format":4,` + tables,
-		`{"format":3,` + start + `"truncates":true,"distinct":["orders"],` + drifts: `{"format":4,` + start + `"truncates":true,` +
+		`{"format":2,` + tables: `{"format":3,` + tables,
+		`{"format":3,` + start + `"truncates":true,"distinct":["orders"],` + drifts: `{"format":3,` + start + `"truncates":true,` +
 			strings.Replace(drifts, `"rf":"ef",`, "", 1),
 	} {
 		p, err := decodePosition([]byte(stored), &Options{})

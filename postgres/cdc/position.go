@@ -12,7 +12,9 @@ import (
 // publish wrong ones.
 const (
 	outboxFormat = 1
-	tablesFormat = 4
+	tablesFormat = 3
+	// columnsFormat replaces tablesFormat once position.Columns has omitted a column.
+	columnsFormat = 4
 )
 
 // maxTablesBytes limits catalogState. It leaves room for what suspensions, copies and removals add, which cannot be refused.
@@ -128,7 +130,7 @@ func decodePosition(data []byte, options *Options) (p position, err error) {
 	if err := json.Unmarshal(data, &p); err != nil || p.Format < 1 || hasNil(p.Tables) || hasNil(p.Behind) {
 		return p, stop("the position in Kafka was not written by package cdc; give each source its own Config.ID")
 	}
-	if p.Format > tablesFormat {
+	if p.Format > columnsFormat {
 		return p, stop("the position in Kafka has format %d, which needs a later version of Weir", p.Format)
 	}
 	p.upgrade(options)

@@ -61,7 +61,7 @@ func (f *tablesFeed) open(ctx context.Context) error {
 		return stop("the position in Kafka belongs to cdc.Outbox; give each source its own Config.ID and slot")
 	}
 	ingest.HidePosition(ctx) // a cursor is a key
-	f.pos.Format = tablesFormat
+	f.pos.Format = max(f.pos.Format, tablesFormat)
 	if f.pos.Tables == nil {
 		f.pos.Tables = map[uint32]*tableState{}
 	}

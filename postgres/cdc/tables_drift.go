@@ -21,7 +21,7 @@ type drift struct {
 	Cause    string `json:"cause"`
 	Truncate bool   `json:"truncate,omitempty"` // the only cause is a TRUNCATE, so it ends if the publication omits that operation
 
-	// Repairable is false for a drift from before format 4, whose user may be relying on the rows that the topic has kept.
+	// Repairable is false for a drift from a version without repairs, whose user may be relying on the rows that the topic has kept.
 	Repairable bool        `json:"repairable,omitempty"`
 	Mark       *repairMark `json:"mark,omitempty"`  // nil until the copies of the repair have begun
 	Again      bool        `json:"again,omitempty"` // there has been another cause since

@@ -68,8 +68,12 @@ func (f *tablesFeed) listColumns(p *publication) {
 		hasAll := !wasListed && f.pos.followsLog(t.OID) && state.Topic == topic
 		for _, c := range t.Columns {
 			isInTopic := hasAll && (state.Width == 0 || c.Number <= state.Width) && !f.isExcluded(t.OID, c.Number)
-			if (isInTopic || isDeclared(c.Name)) && !slices.Contains(names, c.Name) {
+			switch {
+			case slices.Contains(names, c.Name):
+			case isInTopic || isDeclared(c.Name):
 				names = append(names, c.Name)
+			default:
+				f.pos.Format = columnsFormat
 			}
 		}
 		lists[topic] = names

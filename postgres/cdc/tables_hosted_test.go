@@ -1,7 +1,6 @@
 package cdc
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"testing"
@@ -69,11 +68,12 @@ func TestHostedSourceCapturesOnlyDeclaredColumns(t *testing.T) {
 func TestTopicKeepsTheColumnsThatItHadBeforeOnlyDeclaredOnesWereCaptured(t *testing.T) {
 	p := captured(t, leavesT+"; ALTER TABLE t ADD secret int DEFAULT 4242", excluding("public.t.secret"))
 	p.take()
-	p.position = bytes.Replace(p.position, []byte(`"format":4`), []byte(`"format":3`), 1)
+	require.Contains(t, string(p.position), `"format":3`)
 	p.exec("ALTER TABLE t ADD token int DEFAULT 4242", "UPDATE t SET n = 0 WHERE id = 1")
 	p.source.options.ExcludeColumns = nil
 	p.declare("id")
 	p.expect(`t update 1 {"id":1,"n":0}`)
+	require.Contains(t, string(p.position), `"format":4`, "an earlier version would publish the other columns")
 	p.crash()
 	p.exec("CREATE TABLE t3 PARTITION OF t DEFAULT; INSERT INTO t VALUES (100, 1)")
 	p.expect(`t snapshot 100 {"id":100,"n":1}`)

@@ -186,7 +186,6 @@ func TestDriftFromBeforeTheUpgradeIsRepairedOnlyOnRequest(t *testing.T) {
 	p.crash()
 	require.Contains(t, string(p.position), `"repairable"`)
 	p.position = regexp.MustCompile(`,"(repairable":true|publication":\d+|mark":\{[^}]*})`).ReplaceAll(p.position, nil)
-	p.position = []byte(strings.Replace(string(p.position), `"format":4`, `"format":3`, 1))
 	p.expectWarning("topic t may differ", "was dropped")
 	p.exec("ALTER TABLE t RENAME n TO m") // a copy alone deletes nothing
 	problem := p.expectWarning("topic t may differ")

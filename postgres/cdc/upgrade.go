@@ -8,7 +8,9 @@ import (
 
 // Version 5542c78c writes the position of Tables in format 1. Format 2, of c6150998, adds Behind and Cursors, and the Root, Shape, File and
 // Altered of each table. Format 3 adds Drifts and Layouts, and the fields from Width to Checked. Version 610407de keeps the number 2 for a
-// source that began before format 3, but writes those fields. Format 4 adds Columns, Publication, and the repair of a drift.
+// source that began before format 3, but writes those fields.
+//
+// Publication, Columns and the repair of a drift need no new number by themselves: a version that drops them reports the drift instead.
 //
 // The fields that a table lacks stay zero, which means unknown. Its next inspection compares only the others, and then records all.
 
@@ -21,13 +23,11 @@ type formerTableState struct {
 
 // upgrade converts a position that was just decoded to the current format.
 func (p *position) upgrade(options *Options) {
-	if p.Outbox != nil {
+	if p.Outbox != nil || p.Format >= tablesFormat {
 		return
 	}
-	if p.Format < 3 { // each TRUNCATE was an event in Debezium's format, and the consumers of this source may rely on that
-		p.Truncates = options.Debezium != nil
-	}
-	p.Format = tablesFormat
+	// Before format 3, each TRUNCATE was an event in Debezium's format. The consumers of this source may rely on that.
+	p.Format, p.Truncates = tablesFormat, options.Debezium != nil
 	for oid, state := range p.Tables {
 		if state.After != nil {
 			p.setCursor(oid, state.After)

@@ -11,10 +11,10 @@ import (
 // upgraded returns a stopped pipeline whose position began with format 2. Package capture tests the position of a real release.
 func upgraded(t *testing.T, setup string) *pipeline {
 	p := captured(t, setup, func(o *Options) { o.DistinctKeys = []string{"t"} })
-	p.position = bytes.Replace(p.position, []byte(`"format":4`), []byte(`"format":2`), 1)
+	p.position = bytes.Replace(p.position, []byte(`"format":3`), []byte(`"format":2`), 1)
 	p.with(func(o *Options) { o.DistinctKeys = nil })
 	require.NoError(t, p.catchUp())
-	require.Contains(t, string(p.position), `"format":4`)
+	require.Contains(t, string(p.position), `"format":3`)
 	p.crash()
 	return p
 }
@@ -74,9 +74,9 @@ func TestDetachWhileUpgradingFromFormat1(t *testing.T) {
 func TestSourceThatBeganBeforeFormat3KeepsItsTruncateEvents(t *testing.T) {
 	for format, want := range map[string][]string{"1": {"t t null null"}, "2": {"t t null null"}, "3": nil} {
 		p := captured(t, simpleTable+"; CREATE PUBLICATION pub FOR ALL TABLES", inDebeziumFormat)
-		p.position = bytes.Replace(p.position, []byte(`"format":4`), []byte(`"format":`+format), 1)
+		p.position = bytes.Replace(p.position, []byte(`"format":3`), []byte(`"format":`+format), 1)
 		p.expect()
-		require.Contains(t, string(p.position), `"format":4`)
+		require.Contains(t, string(p.position), `"format":3`)
 		p.crash()
 		p.exec("TRUNCATE t")
 		require.Equal(t, want, p.events(), "format %s", format)
