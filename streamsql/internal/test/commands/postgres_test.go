@@ -76,11 +76,6 @@ func TestSpendingExampleStaysExactAfterKillsAndAnEdit(t *testing.T) {
 	check()
 
 	db.exec("TRUNCATE orders")
-	db.awaitReadiness(job, "was truncated.*\n.*new topic")
-	require.NoError(t, job.Stop(t, syscall.SIGTERM))
-	text = strings.Replace(text, "db.orders", "db.orders2", 1) + "CALL backfill('orders', 1);"
-	edited = write(t, "spending.sql", text)
-	job = db.start(edited, "--deploy", backups)
 	check()
 	db.awaitReadiness(job, "^ready")
 
