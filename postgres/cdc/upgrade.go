@@ -10,6 +10,8 @@ import (
 // Altered of each table. Format 3 adds Drifts and Layouts, and the fields from Width to Checked. Version 610407de keeps the number 2 for a
 // source that began before format 3, but writes those fields.
 //
+// Publication, Columns and the repair of a drift need no new number by themselves: a version that drops them reports the drift instead.
+//
 // The fields that a table lacks stay zero, which means unknown. Its next inspection compares only the others, and then records all.
 
 // formerTableState holds the fields of tableState that other ones have replaced.
@@ -21,7 +23,7 @@ type formerTableState struct {
 
 // upgrade converts a position that was just decoded to the current format.
 func (p *position) upgrade(options *Options) {
-	if p.Outbox != nil || p.Format == tablesFormat {
+	if p.Outbox != nil || p.Format >= tablesFormat {
 		return
 	}
 	// Before format 3, each TRUNCATE was an event in Debezium's format. The consumers of this source may rely on that.

@@ -19,14 +19,14 @@ func upgraded(t *testing.T, setup string) *pipeline {
 	return p
 }
 
-func TestUpgradedSourceCopiesAndReportsLikeANewOne(t *testing.T) {
+func TestUpgradedSourceCopiesAndRepairsLikeANewOne(t *testing.T) {
 	for _, setup := range []string{leavesT, rootT} {
 		p := upgraded(t, setup+emptyPartition)
 		require.Len(t, p.records, 3)
 		p.exec("ALTER TABLE t RENAME n TO m")
 		p.expectEqual()
 		p.exec("DROP TABLE t1")
-		p.expectWarning("topic t may differ")
+		p.expectEqual()
 		p.take()
 		p.exec("INSERT INTO t VALUES (12, 12)")
 		p.with(func(o *Options) { o.AcceptDrift = []string{"t"} }).expect(`t insert 12 {"id":12,"m":12}`)
@@ -47,9 +47,8 @@ func TestUpgradedSourceSuspendsPartitionsWhoseKeysCollide(t *testing.T) {
 		p.crash()
 	}
 	require.Len(t, p.records, 2)
-	p.exec("DELETE FROM t2 WHERE id = 5") // its tombstone would remove the other row
-	p.with(func(o *Options) { o.DistinctKeys = []string{"t", "new"} }).expectProblem("have had the same key")
-	mapToNewTopic(p)
+	p.exec("DELETE FROM t2 WHERE id = 5") // its tombstone removes the other row until the repair
+	p.with(func(o *Options) { o.DistinctKeys = []string{"t"} })
 	p.expectEqual()
 	startOver(p)
 }
