@@ -27,16 +27,13 @@ type capture struct {
 	database string
 	tables   []*plan.Table
 	calls    []plan.Declaration // of the whole file
-	warn     func(t *plan.Table, message string)
 
 	isCapturing bool // the check is a repeated one
 }
 
-// NewCapture returns the capture of the tables of one database. warn learns of results that may differ from the database's, at each check.
-func NewCapture(
-	database string, tables []*plan.Table, calls []plan.Declaration, warn func(t *plan.Table, message string),
-) tablehooks.Capture {
-	c := capture{database: database, tables: tables, calls: calls, warn: warn}
+// NewCapture returns the capture of the tables of one database.
+func NewCapture(database string, tables []*plan.Table, calls []plan.Declaration) tablehooks.Capture {
+	c := capture{database: database, tables: tables, calls: calls}
 	hook := tablehooks.Capture{Database: database, Check: c.checkStart, Source: c.source, SizeRemedies: c.sizeRemedies}
 	for _, t := range tables {
 		hook.Topics = append(hook.Topics, t.Topic)
@@ -84,7 +81,7 @@ func (c capture) source(app string) any {
 	source := c.cdcSource(app)
 	c.isCapturing = true
 	check := func(ctx context.Context) error { return c.check(ctx, app, isRunning, nil) }
-	checked := &checkedSource{Source: source, LagReporter: source.(stream.LagReporter), tables: c.tables, check: check, warn: c.warn}
+	checked := &checkedSource{Source: source, LagReporter: source.(stream.LagReporter), tables: c.tables, check: check}
 	checked.catalog = catalogWatch{tables: c.tables, publication: c.slot(app)}
 	for _, t := range c.tables {
 		checked.roundings = append(checked.roundings, newRoundingCheck(t))

@@ -26,7 +26,6 @@ type checkedSource struct {
 	stream.LagReporter
 	tables   []*plan.Table
 	check    func(context.Context) error
-	warn     func(t *plan.Table, message string)
 	mismatch error // the result of the last check
 
 	catalog   catalogWatch
@@ -34,18 +33,9 @@ type checkedSource struct {
 	watchedAt time.Time
 
 	roundings []*roundingCheck
-	hasOpened bool
 }
 
 func (s *checkedSource) Open(ctx context.Context, position []byte) error {
-	if !s.hasOpened {
-		for _, r := range s.roundings {
-			if err := r.acceptPresentRounding(ctx); err != nil {
-				return err
-			}
-		}
-		s.hasOpened = true
-	}
 	// The check comes first, because it has the statements that also remove many errors of the source.
 	if err := s.recheckIfChanged(ctx); err != nil {
 		return err
@@ -91,16 +81,10 @@ func (s *checkedSource) checkRounding(ctx context.Context, r *roundingCheck, rec
 	}
 	for _, i := range columns {
 		column := actual.column(t.Columns[i])
-		d := roundingDoubt(t.Columns[i].Type, column)
-		if d == nil { // the value is from before a migration, which has rounded it too
-			continue
+		// Without a doubt, the value is from before a migration, which has rounded it too.
+		if d := roundingDoubt(t.Columns[i].Type, column); d != nil {
+			return d.errorAt(t.At, t.Owner.Name+" reads", t, column)
 		}
-		problem := d.errorAt(t.At, t.Owner.Name+" reads", t, column)
-		if _, hasScale := column.scale(); hasScale {
-			return problem
-		}
-		s.warn(t, problem.Error())
-		r.accept(i)
 	}
 	return nil
 }

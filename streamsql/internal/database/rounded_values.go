@@ -1,7 +1,6 @@
 package database
 
 import (
-	"context"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -48,27 +47,4 @@ func (r *roundingCheck) find(records []*kgo.Record) (found []int) {
 		}
 	}
 	return found
-}
-
-// acceptPresentRounding ends the check of the columns that have no scale in the database. Their job may be meant to round them.
-func (r *roundingCheck) acceptPresentRounding(ctx context.Context) error {
-	if len(r.columns) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
-	defer cancel()
-	actual, err := describeTable(ctx, r.table.Captured)
-	if err != nil {
-		return err
-	}
-	r.columns = slices.DeleteFunc(r.columns, func(i int) bool {
-		_, hasScale := actual.column(r.table.Columns[i]).scale()
-		return !hasScale
-	})
-	return nil
-}
-
-// accept ends the check of a column.
-func (r *roundingCheck) accept(column int) {
-	r.columns = slices.DeleteFunc(r.columns, func(i int) bool { return i == column })
 }

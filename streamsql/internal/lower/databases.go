@@ -36,14 +36,11 @@ func (j *Job) connectDatabases(p *plan.Job) {
 			j.declareBackfill(&v.Owner, name)
 		}
 	}
-	warnings := map[*plan.Table]*operator.TableWarnings{}
-	warn := func(t *plan.Table, message string) { warnings[t].MayDiffer(message) }
 	for _, t := range p.Captured {
-		warnings[t] = j.reader(t).Warnings
 		tables[t.Captured.Database] = append(tables[t.Captured.Database], t)
 	}
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
-		capture := database.NewCapture(name, tables[name], p.Declarations, warn)
+		capture := database.NewCapture(name, tables[name], p.Declarations)
 		if p.Serial {
 			capture = database.WithTransactionMarks(capture)
 		}

@@ -13,10 +13,9 @@ import (
 
 // TableWarnings logs schemas that suggest a mistake in the declaration of their table, once for each mistake.
 type TableWarnings struct {
-	table       *plan.Table
-	log         atomic.Pointer[slog.Logger]
-	absent      []sync.Once // by column
-	differences sync.Map    // has the messages of MayDiffer as keys
+	table  *plan.Table
+	log    atomic.Pointer[slog.Logger]
+	absent []sync.Once // by column
 }
 
 func newTableWarnings(t *plan.Table) *TableWarnings {
@@ -37,11 +36,4 @@ func (w *TableWarnings) NotInSchema(column int, fields []string) {
 		w.warn("the topic's latest schema has no field for a column, so it is NULL in such records; give the column the name of its "+
 			"field, and rename it in a view", "column", w.table.Columns[column].Name, "fields", fmt.Sprintf("%.500s", strings.Join(fields, ", ")))
 	})
-}
-
-// MayDiffer warns that a result can differ from that of the table's database.
-func (w *TableWarnings) MayDiffer(message string) {
-	if _, isRepeated := w.differences.LoadOrStore(message, true); !isRepeated {
-		w.warn("a result can differ from that of the source database", "cause", message)
-	}
 }

@@ -178,6 +178,7 @@ func (r *restore) commit(ctx context.Context) error {
 			restored.Matched = append(restored.Matched, in.topic)
 		}
 	}
+	restored.RecordFormerInputs(r.manifest.Inventory, func(string) (string, bool) { return "", true }) // the next start adds the IDs
 	slices.Sort(restored.Inputs)
 	slices.Sort(restored.Matched)
 	return r.updateInventory(ctx, func(inv *inventory.Inventory) error {

@@ -117,7 +117,9 @@ func TestEachColumnTypeEqualsTheDatabaseOrIsRefused(t *testing.T) {
 			assert.False(t, u.view == "copied" || strings.HasSuffix(u.sql, "IS NULL"), "%s only passes the column on", u.description)
 		}
 	}
-	meetsArrayConstant := func(u columnUse) bool { return strings.Contains(u.description, "[] text") && strings.Contains(u.sql, "'{") }
+	meetsArrayConstant := func(u columnUse) bool {
+		return strings.Contains(u.description, "[] text") && strings.Contains(u.sql, "'{")
+	}
 	assert.False(t, slices.ContainsFunc(accepted, meetsArrayConstant), "the job reads an array as JSON")
 	assert.Greater(t, len(accepted), len(slices.DeleteFunc(slices.Clone(uses), meetsArrayConstant))*3/4)
 
@@ -173,7 +175,7 @@ func TestDeployedJobIsRefusedAfterAMigrationAndWaitsAtARoundedValue(t *testing.T
 	db.exec("INSERT INTO film VALUES (3, 'NC-17', 'Tamil', 3, now())")
 	db.await(job, "TABLE v", query)
 
-	db.exec("ALTER TABLE film ALTER rate TYPE numeric(12,4); ALTER TABLE v ALTER rate TYPE numeric(12,4); UPDATE film SET rate = 0.0049")
+	db.exec("ALTER TABLE film ALTER rate TYPE numeric; ALTER TABLE v ALTER rate TYPE numeric(12,4); UPDATE film SET rate = 0.0049")
 	const rounds = `numeric\(12,2\) rounds its values; declare it as numeric`
 	db.awaitReadiness(job, rounds)
 	require.NoError(t, job.Stop(t, syscall.SIGTERM))
