@@ -102,7 +102,7 @@ func TestChangeCapture(t *testing.T) {
 	})
 }
 
-func TestLostPartitionIsReportedUntilItIsAccepted(t *testing.T) {
+func TestLostPartitionIsRepairedUnlessItsRowsAreKept(t *testing.T) {
 	pool := pgtest.SharedLogical(t).Pool(t, "CREATE TABLE visits (day int PRIMARY KEY) PARTITION BY LIST (day)",
 		"CREATE TABLE past PARTITION OF visits FOR VALUES IN (1); CREATE TABLE recent PARTITION OF visits DEFAULT",
 		"INSERT INTO visits VALUES (1), (2); CREATE PUBLICATION site FOR TABLE visits")
@@ -118,14 +118,16 @@ func TestLostPartitionIsReportedUntilItIsAccepted(t *testing.T) {
 	})
 	_, err := pool.Exec(t.Context(), "DROP TABLE past; INSERT INTO visits VALUES (3)")
 	require.NoError(t, err)
-	t.Run("reported", func(t *testing.T) {
+	t.Run("kept", func(t *testing.T) {
+		t.Setenv("CDC_ACCEPT_DRIFT", "public.visits@0/1") // an earlier drift, whose rows a repair would delete
 		address := start(t)
 		require.Equal(t, `3={"day":3}`, next())
 		await(t, address+"/readyz", http.StatusOK, "^ready$")
 		await(t, address+"/metrics", http.StatusOK, `^weir_ingest_warnings\S* 1$`, `^weir_ingest_problems\S* 0$`)
 	})
-	t.Setenv("CDC_ACCEPT_DRIFT", "public.visits")
-	await(t, start(t)+"/metrics", http.StatusOK, `^weir_ingest_active\S* 1$`, `^weir_ingest_warnings\S* 0$`)
+	address := start(t)
+	require.Equal(t, []string{`2={"day":2}`, `3={"day":3}`, "1="}, []string{next(), next(), next()})
+	await(t, address+"/metrics", http.StatusOK, `^weir_ingest_active\S* 1$`, `^weir_ingest_warnings\S* 0$`)
 }
 
 func TestHelpDoesNotStartTheRelay(t *testing.T) {
