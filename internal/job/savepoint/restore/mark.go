@@ -178,7 +178,9 @@ func (r *restore) commit(ctx context.Context) error {
 			restored.Matched = append(restored.Matched, in.topic)
 		}
 	}
-	restored.RecordFormerInputs(r.manifest.Inventory, func(string) (string, bool) { return "", true }) // the next start adds the IDs
+	restored.RecordFormerInputs(r.manifest.Inventory, func(topic string) (id string, isFormer bool) { // the next start adds the IDs
+		return "", !slices.ContainsFunc(r.inputs, func(in *input) bool { return in.topic == topic })
+	})
 	slices.Sort(restored.Inputs)
 	slices.Sort(restored.Matched)
 	return r.updateInventory(ctx, func(inv *inventory.Inventory) error {
