@@ -10,6 +10,18 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
+func ExampleTopology_Backfill_correction() {
+	top := stream.New("bank")
+	top.Stream(stream.NewTopic("payments", serde.String, serde.Int64)).
+		GroupByKey().Reduce("balances", func(a, b int64) int64 { return a + b }). // fixed in this release
+		Updates().To(stream.NewTopic("accounts", serde.String, serde.Int64))
+	top.Backfill("balances", 1)
+
+	_, err := top.Build(stream.Config{Brokers: []string{"localhost:9092"}, StateDir: "state", Deploy: "/backups"})
+	fmt.Println(err)
+	// Output: <nil>
+}
+
 func ExampleCorrectSinks() {
 	top := stream.New("bank")
 	top.Stream(stream.NewTopic("payments", serde.String, serde.Int64)).

@@ -45,8 +45,7 @@ type verifier struct {
 	*Shop
 	running   Release
 	partition map[int64]int32 // by payer
-	// The first and the last payment of each partition whose receipt Backfilled has written.
-	first, last map[int32]int64
+	last      map[int32]int64 // the last payment of each partition whose receipt Backfilled has written
 }
 
 // Verify waits for the running release to process the input, and checks all sinks from their start. The traffic must be stopped.
@@ -54,7 +53,7 @@ func (s *Shop) Verify(ctx context.Context, running Release) error {
 	if err := s.AwaitProcessed(ctx, running); err != nil {
 		return err
 	}
-	v := &verifier{Shop: s, running: running, partition: map[int64]int32{}, first: map[int32]int64{}, last: map[int32]int64{}}
+	v := &verifier{Shop: s, running: running, partition: map[int64]int32{}, last: map[int32]int64{}}
 	if err := v.checkReceipts(ctx); err != nil {
 		return err
 	}
@@ -116,9 +115,7 @@ func (v *verifier) checkReceipts(ctx context.Context) error {
 		id := result{keyOf(r), c.Payment, c.Owner}
 		got[id], v.partition[id.Payer] = v.count(got[id], r), r.Partition
 		if c.By == Backfilled {
-			if v.last[r.Partition] = c.Payment; lastBy[r.Partition] != Backfilled {
-				v.first[r.Partition] = c.Payment
-			}
+			v.last[r.Partition] = c.Payment
 		}
 		lastBy[r.Partition] = c.By
 	})
@@ -137,20 +134,15 @@ func (v *verifier) isFilled(payer, n int64) bool {
 	return ok && n <= last
 }
 
-// checkSpending expects a correction to show with the next payment of an account, and to outlast a rollback that keeps the state.
+// checkSpending expects the sink to equal the state, in which a correction outlasts a rollback without a replay.
 func (v *verifier) checkSpending(ctx context.Context) error {
-	want, corrections := map[int64]total{}, map[int64]int64{}
+	want := map[int64]total{}
 	for n := range v.input.sent {
 		payer, p := v.input.payment(n)
-		t := want[payer]
-		t.Count, t.Cents = t.Count+1, t.Cents+max(p.Cents, -p.Cents)
-		if p.Cents < 0 && v.replay == nil && v.isFilled(payer, n) {
-			corrections[payer] += 2 * p.Cents
+		if v.replay != nil || !v.isFilled(payer, n) {
+			p.Cents = max(p.Cents, -p.Cents)
 		}
-		if n >= v.first[v.partition[payer]] {
-			t.Cents, corrections[payer] = t.Cents+corrections[payer], 0
-		}
-		want[payer] = t
+		want[payer] = total{want[payer].Count + 1, want[payer].Cents + p.Cents}
 	}
 	return v.checkLastUpdates(ctx, spending, want)
 }
