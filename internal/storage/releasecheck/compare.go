@@ -271,7 +271,7 @@ func (c *comparer) compareOrphans() {
 			change.Action = Dropped
 		case c.facts.Empty[name]:
 			change.note("empty")
-		case t.Role == inventory.DatabaseLog && addsDatabase && change.statement == nil && t.Unused == nil && !c.facts.Savepoint:
+		case t.Role == inventory.DatabaseLog && addsDatabase && c.language == remedy.Go && t.Unused == nil && !c.facts.Savepoint:
 			change.refuse("%s is not in the topology, but its log %s may have records that the database lacks", change.subject(), name).
 				Advise(remedy.Rename.With(change.Name).For("if it was renamed"), dropRemedy(change.Name, "").For("to give them up"))
 		case t.Role != inventory.Changelog:

@@ -129,7 +129,7 @@ CREATE MATERIALIZED VIEW owed WITH (topic = 'APP-best', format = 'avro') AS
 		}
 		return isCheck
 	})
-	third := s.file(strings.Replace(second, "sum(amount)", "sum(amount)::text", 1))
+	third := s.file(strings.Replace(second, "sum(amount)", "sum(amount)::text", 1) + "CALL backfill('owed', 1);")
 	refusal := s.run(1, "deploy", third, t.TempDir())
 	require.Regexp(t, `(?s)shop.sql:4.*-best-value: the schema is incompatible.*total.*cast the column`, refusal)
 	s.put(rowSchema, 2, 1, 30)

@@ -162,7 +162,8 @@ func TestDeployedJobIsRefusedAfterAMigrationAndWaitsAtARoundedValue(t *testing.T
 	const causes = "(?s)another order than its values.*trailing spaces"
 	require.Regexp(t, causes, db.refusal(file(tests)), "an edit")
 	db.exec("ALTER TABLE film ALTER rating TYPE text, ALTER language TYPE text") // the edit is accepted for these types
-	job = db.start(file(tests))
+	text += "CALL backfill('v', 1);"
+	job = db.start(file(tests), "--deploy", t.TempDir())
 	job.AwaitOutput(t, &job.Err, `msg="task (runs|started)"`)
 	db.exec("INSERT INTO film VALUES (4, 'G', 'Icelandic', 4, now())")
 	db.await(job, "SELECT id FROM v", "SELECT id FROM film")
@@ -170,8 +171,9 @@ func TestDeployedJobIsRefusedAfterAMigrationAndWaitsAtARoundedValue(t *testing.T
 	db.exec("ALTER TABLE film ALTER rating TYPE rating USING rating::rating, ALTER language TYPE char(9)")
 	require.Regexp(t, causes, db.refusal(file(tests)), "a deployed view")
 
+	text += "CALL backfill('v', 2);"
 	remedied := file(strings.NewReplacer("rating <=", "rating::text <=", "language <>", "rtrim(language) <>").Replace(tests))
-	job = db.start(remedied)
+	job = db.start(remedied, "--deploy", t.TempDir())
 	db.exec("INSERT INTO film VALUES (3, 'NC-17', 'Tamil', 3, now())")
 	db.await(job, "TABLE v", query)
 
