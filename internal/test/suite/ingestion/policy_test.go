@@ -94,8 +94,11 @@ func TestRejectedRecordsAreSkippedOrDeadLettered(t *testing.T) {
 
 func TestUnwritableDeadLetterStopsIngest(t *testing.T) {
 	t.Parallel()
-	for topic, want := range map[string]string{"missing": "cannot use the dead-letter topic", strict: "cannot write a dead letter"} {
+	for topic, want := range map[string]string{
+		"missing": "cannot use the dead-letter topic", strict: "is compacted", "small": "cannot write a dead letter",
+	} {
 		cfg, s := withStrictTopic(t), (&server{size: 2}).add(1).put(badRecords()[0].record)
+		kafkatest.CreateTopic(t, cfg.Brokers, "small", 1, map[string]string{"max.message.bytes": "100"})
 		cfg.OnError = stream.DeadLetter(topic)
 		require.ErrorContains(t, start(t, cfg, &source{t: t, server: s}).run.Wait(), want)
 		require.Zero(t, s.acked)
