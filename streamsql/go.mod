@@ -12,9 +12,9 @@ require (
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
 	github.com/twmb/franz-go/pkg/sr v1.9.0
-	github.com/weirstream/weir v0.0.0-20270105181739-620ac9500518
-	github.com/weirstream/weir/postgres v0.0.0-20270105181739-620ac9500518
-	github.com/weirstream/weir/registry v0.0.0-20270105181739-620ac9500518
+	github.com/weirstream/weir v0.0.0-20270105221317-a803c9777f2d
+	github.com/weirstream/weir/postgres v0.0.0-20270105221317-a803c9777f2d
+	github.com/weirstream/weir/registry v0.0.0-20270105221317-a803c9777f2d
 	google.golang.org/protobuf v1.36.12
 )
 
