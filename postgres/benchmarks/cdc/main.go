@@ -10,7 +10,7 @@
 //	cd postgres && go run ./benchmarks/cdc -repair 100000,1000000 [-reps 1]
 //
 // With -repair, it measures only how Weir copies a table of each size again, and deletes the tenth of its rows that a dropped partition
-// had. It prints one JSON object per run.
+// had. It prints one JSON object and one row of the table per run.
 package main
 
 import (
@@ -123,6 +123,8 @@ func benchmark(ctx context.Context, n, reps int, only []string, repairs []int) e
 }
 
 func benchmarkRepairs(ctx context.Context, template run, reps int, sizes []int) error {
+	table := "| Rows | Deleted | Seconds until copied | Seconds until deleted | Peak MiB of the first copy | Peak MiB |\n" +
+		"|--:|--:|--:|--:|--:|--:|\n"
 	for i, rows := range slices.Repeat(sizes, reps) {
 		r := template
 		r.name = fmt.Sprint("repair_", i)
@@ -133,7 +135,10 @@ func benchmarkRepairs(ctx context.Context, template run, reps int, sizes []int) 
 		if err := json.NewEncoder(os.Stdout).Encode(measured); err != nil {
 			return err
 		}
+		table += fmt.Sprintf("| %d | %d | %.1f | %.1f | %.0f | %.0f |\n",
+			rows, measured.Deleted, measured.CopyS, measured.TotalS, measured.FirstCopyPeakMiB, measured.PeakMiB)
 	}
+	fmt.Fprint(os.Stderr, table)
 	return nil
 }
 
