@@ -80,7 +80,8 @@ func (f *tablesFeed) fill(ctx context.Context) error {
 	if err := f.inspectIfDue(ctx); err != nil {
 		return err
 	}
-	until, timeout := f.advanceRepairs(ctx), f.interval
+	until := f.advanceRepairs(ctx)
+	timeout := min(f.interval, time.Until(f.inspectAt)) // a quiet log must not delay the next inspection
 	if f.sweep != nil && (f.sweepTurn || f.sweep.isFull()) {
 		f.sweepTurn = false
 		return f.deleteStaleRows(ctx)

@@ -70,7 +70,11 @@ func (f *tablesFeed) inspect(ctx context.Context) error {
 	f.reviewSuspensions(ctx)
 	f.reviewCopies()
 	f.forgetDropped()
-	return f.report(ctx)
+	if err := f.report(ctx); err != nil {
+		return err
+	}
+	f.log.Debug("checked the catalog", "xmin", published.seen.xmin)
+	return nil
 }
 
 // chooseTopics applies the options to a new definition of the publication.
