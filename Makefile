@@ -139,6 +139,9 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 . ./outbox
 	cd postgres && WEIR_CASES=500 go test -timeout 2h -count=1 ./cdc -run TestGeneratedMigrations
 	cd postgres && PATH="$$(internal/pgtest/install18.sh):$$PATH" WEIR_CASES=500 go test -timeout 2h -count=1 ./cdc -run TestGeneratedMigrations
+	WEIR_CASES=250 go test -timeout 2h -count=1 -parallel 10 ./streamsql/internal/test/commands -run GeneratedHistories
+	PATH="$$(postgres/internal/pgtest/install18.sh):$$PATH" WEIR_CASES=250 WEIR_SEED=18 go test -timeout 2h -count=1 -parallel 10 \
+	  ./streamsql/internal/test/commands -run GeneratedHistories
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./internal/test/suite/brokers ./internal/test/suite/queries ./internal/test/suite/manual
 	go test -race -timeout 2h -count=1 -p 1 ./internal/test/suite/restores ./internal/test/suite/deployments \
 	  ./bridge/kafka ./bridge/nats ./bridge/rabbitmq ./bridge/sqs

@@ -78,6 +78,9 @@ func (p *Process) Wait(t *testing.T) error {
 	return p.child.Wait()
 }
 
+// Alive reports whether the process has yet to exit.
+func (p *Process) Alive() bool { return p.child.Alive() }
+
 // Stop sends a signal, waits for the process to exit and returns its status.
 func (p *Process) Stop(t *testing.T, s syscall.Signal) error {
 	t.Helper()

@@ -97,31 +97,40 @@ func (db *database) start(file string, more ...string) *streamruntest.Process {
 	return db.launch(append([]string{"run", file, "--brokers", db.brokers[0], "--state-dir", db.state, "--http", db.http}, more...)...)
 }
 
-// await waits until two queries have the same rows, as text.
+// await waits until two queries have the same rows.
 func (db *database) await(job *streamruntest.Process, got, want string) {
 	db.t.Helper()
-	job.Eventually(db.t, func() error {
-		differences, err := db.try(fmt.Sprintf(`WITH got AS (SELECT r::text FROM (%s) r), want AS (SELECT r::text FROM (%s) r)
-			SELECT string_agg(left(r, 300), E'\n') FROM (SELECT 'surplus ' || r AS r FROM (TABLE got EXCEPT ALL TABLE want) a
-			UNION ALL SELECT 'missing ' || r FROM (TABLE want EXCEPT ALL TABLE got) b LIMIT 10) d`, got, want))
-		if differences != "" {
-			return fmt.Errorf("%s differs:\n%s", got, differences)
-		}
-		return err
-	})
+	job.Eventually(db.t, func() error { return db.compare(got, want) })
+}
+
+// compare fails unless two queries have the same rows, as text.
+func (db *database) compare(got, want string) error {
+	differences, err := db.try(fmt.Sprintf(`WITH got AS (SELECT r::text FROM (%s) r), want AS (SELECT r::text FROM (%s) r)
+		SELECT string_agg(left(r, 300), E'\n') FROM (SELECT 'surplus ' || r AS r FROM (TABLE got EXCEPT ALL TABLE want) a
+		UNION ALL SELECT 'missing ' || r FROM (TABLE want EXCEPT ALL TABLE got) b LIMIT 10) d`, got, want))
+	if differences != "" {
+		return fmt.Errorf("%s differs:\n%s", got, differences)
+	}
+	return err
+}
+
+// readiness returns the text of /readyz.
+func (db *database) readiness() (string, error) {
+	response, err := http.Get("http://" + db.http + "/readyz")
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	require.NotContains(db.t, string(text), password)
+	return string(text), err
 }
 
 func (db *database) awaitReadiness(job *streamruntest.Process, pattern string) {
 	db.t.Helper()
 	job.Eventually(db.t, func() error {
-		response, err := http.Get("http://" + db.http + "/readyz")
-		if err != nil {
-			return err
-		}
-		defer response.Body.Close()
-		text, err := io.ReadAll(response.Body)
-		require.NotContains(db.t, string(text), password)
-		if !regexp.MustCompile(pattern).Match(text) {
+		text, err := db.readiness()
+		if err == nil && !regexp.MustCompile(pattern).MatchString(text) {
 			return fmt.Errorf("/readyz returns %s", text)
 		}
 		return err
