@@ -20,6 +20,7 @@ import (
 var (
 	instancePID       = regexp.MustCompile(`pid=(\d+)`)
 	checkedCatalog    = regexp.MustCompile(`msg="checked the catalog".* xmin=(\d+)`)
+	obsoleteCall      = regexp.MustCompile(`(CALL \w+\(.*?\)):.* remove the call`)
 	printedStatements = regexp.MustCompile(`run:? ((?:ALTER|CREATE) .*;)`)
 )
 
@@ -146,7 +147,7 @@ func (h *history) awaitWithRemedies(condition func() error) {
 		case text == h.answered:
 		case h.runStatements(text):
 			h.answered = text
-		case h.addCalls(text):
+		case h.editCalls(text):
 			h.release()
 		}
 		if err := condition(); err != nil {
@@ -169,16 +170,22 @@ func (h *history) runStatements(advice string) bool {
 	return matches != nil
 }
 
-// addCalls adds the calls that a text advises to the file, and reports whether any is new.
-func (h *history) addCalls(advice string) (isNew bool) {
+// editCalls removes or adds the calls that a text advises, and reports whether that has changed the file.
+func (h *history) editCalls(advice string) bool {
+	before := h.calls
+	if match := obsoleteCall.FindStringSubmatch(advice); match != nil {
+		h.calls = strings.Replace(h.calls, match[1]+";", "", 1)
+	}
 	for _, call := range printedCall.FindAllString(advice, -1) {
 		if !strings.Contains(h.calls, call) {
-			h.t.Log("remedy:", call)
-			h.remedies++
-			h.calls, isNew = h.calls+"\n"+call, true
+			h.calls += "\n" + call
 		}
 	}
-	return isNew
+	if h.calls != before {
+		h.t.Log("remedy:", h.calls)
+		h.remedies++
+	}
+	return h.calls != before
 }
 
 // release deploys the file, follows the advice of each refusal, and replaces the job.
@@ -189,7 +196,7 @@ func (h *history) release() {
 			break
 		}
 		refusal := p.Out.String() + p.Err.String()
-		require.True(h.t, attempt < 5 && (h.addCalls(refusal) || h.runStatements(refusal)), "no remedy lets the deployment pass")
+		require.True(h.t, attempt < 5 && (h.editCalls(refusal) || h.runStatements(refusal)), "no remedy lets the deployment pass")
 	}
 	if h.job.Alive() {
 		require.NoError(h.t, h.job.Stop(h.t, syscall.SIGTERM))

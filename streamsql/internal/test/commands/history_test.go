@@ -263,9 +263,9 @@ func (h *history) edit() {
 	h.awaitRemedies()
 	i := h.rng.IntN(len(historyViews))
 	view := historyViews[i]
-	if h.versions[i] = (h.versions[i] + 1) % len(view.versions); view.versions[h.versions[i]] == "" {
+	h.versions[i] = (h.versions[i] + 1) % len(view.versions)
+	h.t.Logf("view %s becomes: %s", view.name, view.versions[h.versions[i]])
+	if h.release(); view.versions[h.versions[i]] == "" {
 		h.step("DROP TABLE IF EXISTS " + view.name)
 	}
-	h.t.Logf("view %s becomes: %s", view.name, view.versions[h.versions[i]])
-	h.release()
 }
