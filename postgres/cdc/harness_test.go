@@ -49,6 +49,8 @@ type pipeline struct {
 	records  []*kgo.Record // committed, and not yet returned by take
 	log      []*kgo.Record // all that were committed
 	batches  []int         // sizes of the committed batches that had records
+
+	order map[string]map[int32]lsn // by topic
 }
 
 var slots atomic.Int64
@@ -135,7 +137,7 @@ func (p *pipeline) History(_ context.Context, topic string, mark ingest.Mark) (b
 }
 
 func (p *pipeline) use(from stream.Source) *pipeline {
-	p.source = from.(*source)
+	p.source, p.order = from.(*source), map[string]map[int32]lsn{}
 	p.source.interval = 50 * time.Millisecond
 	p.t.Cleanup(func() { from.Close() })
 	return p
@@ -204,12 +206,24 @@ func (p *pipeline) commit() error {
 		for _, h := range r.Headers {
 			c.Headers = append(c.Headers, kgo.RecordHeader{Key: h.Key, Value: bytes.Clone(h.Value)})
 		}
+		p.checkOrder(c)
 		p.records, p.log = append(p.records, c), append(p.log, c)
 	}
 	if p.position = bytes.Clone(position); len(records) > 0 {
 		p.batches = append(p.batches, len(records))
 	}
 	return nil
+}
+
+// checkOrder checks what sweepEvidence relies on.
+func (p *pipeline) checkOrder(r *kgo.Record) {
+	if r.Key == nil { // its topic is never swept
+		return
+	}
+	if p.order[r.Topic] == nil {
+		p.order[r.Topic] = map[int32]lsn{}
+	}
+	require.NoError(p.t, sweepEvidence{latest: p.order[r.Topic]}.check(r))
 }
 
 // step commits and acknowledges the next batch. After an error, the source is closed.

@@ -23,6 +23,7 @@ func startOver(p *pipeline) {
 	p.release()
 	p.exec("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = " + quoteLiteral(p.source.slot))
 	p.position, p.records = nil, nil
+	clear(p.order)
 }
 
 // expectWorking checks that the application can insert, update and delete in table t, and that the source captures that.

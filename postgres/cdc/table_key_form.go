@@ -64,6 +64,19 @@ func (t *table) reformedKey(earlier []string) string {
 	return ""
 }
 
+// reformsOnlyStrings reports whether each key column that does not keep its earlier form was and is a text, a UUID or an enum.
+func (t *table) reformsOnlyStrings(earlier []string) bool {
+	isString := func(form string) bool {
+		return form == "s" || strings.HasPrefix(form, "e") || form == keyColumn{BaseType: pgtype.UUIDOID, Modifier: -1}.form()
+	}
+	for i, k := range t.key.Columns {
+		if i < len(earlier) && !k.keeps(earlier[i]) && (!isString(earlier[i]) || !isString(k.form())) {
+			return false
+		}
+	}
+	return true
+}
+
 // compareLoggedKey returns an error if the key columns had another form in the log, as after a migration that was rolled back.
 func (f *tablesFeed) compareLoggedKey(ctx context.Context, v *version, key []int, current *table) error {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)

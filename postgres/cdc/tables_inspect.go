@@ -263,7 +263,8 @@ func (f *tablesFeed) compareKey(t *table, state *tableState) error {
 			"map the table to a new topic", t.SQLName, strings.Join(state.Key, ", "), strings.Join(t.key.names(), ", "), t.topic)
 	}
 	reformed := t.reformedKey(state.KeyForms)
-	if reformed != "" && f.keepsRows(t.topic) {
+	// Readers of Debezium's format take the keys 1 and "1" for the same, so deleting the old one would delete the copied row.
+	if reformed != "" && (f.keepsRows(t.topic) || f.debezium != nil && !t.reformsOnlyStrings(state.KeyForms)) {
 		return stop("the type or an enum label of key column %s of table %s has changed, so new records may not replace those in topic %s; "+
 			"map the table to a new topic", reformed, t.SQLName, t.topic)
 	}

@@ -159,7 +159,7 @@ func (f *tablesFeed) beginCopies(ctx context.Context, topic string) {
 // maySweep reports whether all tables of a topic have been copied since its mark.
 func (f *tablesFeed) maySweep(topic string) bool {
 	r := f.repairs[topic]
-	return r != nil && f.pos.Behind[topic] == nil && !slices.ContainsFunc(r.tables, func(t *table) bool {
+	return r != nil && f.pos.Drifts[topic].Mark != nil && f.pos.Behind[topic] == nil && !slices.ContainsFunc(r.tables, func(t *table) bool {
 		state := f.pos.Tables[t.OID]
 		return state == nil || state.Copy != copied
 	})
@@ -176,6 +176,10 @@ func (f *tablesFeed) beginSweep(ctx context.Context, topic string, mark *repairM
 		finder := stalekeys.Finder{Dir: ingest.StateDir(ctx), Limit: f.keyBytes}
 		if f.debezium != nil {
 			finder.HasRow = envelopeHasRow
+		}
+		if f.host == nil { // a SQL job checks its topics at its start, and can return to one after it has started over on another server
+			evidence := sweepEvidence{isDebezium: f.debezium != nil, latest: map[int32]lsn{}}
+			before, after = evidence.checking(before), evidence.checking(after)
 		}
 		f.sweep = startSweep(topic, before, after, finder)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/kafka/stalekeys"
 )
 
@@ -246,6 +247,64 @@ func TestRepairInDebeziumsFormat(t *testing.T) {
 		require.Equal(t, want, values)
 		startOver(p)
 	}
+}
+
+func TestRepairDoesNotDeleteTheRowsOfAnotherSource(t *testing.T) {
+	for _, at := range []string{"0/1", "FF/0"} { // behind and ahead of this source's log
+		p := captured(t, leavesT)
+		p.log = append(p.log, &kgo.Record{Topic: "t", Key: []byte("7"), Value: []byte(`{"id":7}`),
+			Headers: []kgo.RecordHeader{{Key: LSNHeader, Value: []byte(at)}}})
+		p.exec("DROP TABLE t1")
+		p.expectWarning("the rows of another source", "AcceptDrift")
+		require.Empty(t, deletedKeys(p.records))
+		p.take()
+		mapToNewTopic(p)
+		p.expect(`new snapshot 11 {"id":11,"n":11}`)
+		require.Empty(t, p.problems)
+		startOver(p)
+	}
+}
+
+func TestRedrivenRecordIsNoSignOfAnotherSource(t *testing.T) {
+	p := captured(t, leavesT)
+	p.exec("UPDATE t SET n = 0")
+	p.expectEqual()
+	redriven := *p.log[0]
+	redriven.Headers = append(slices.Clone(redriven.Headers), kgo.RecordHeader{Key: flow.HeaderOrigin, Value: []byte("t")})
+	p.log = append(p.log, &redriven)
+	p.exec("DROP TABLE t1")
+	p.expectEqual()
+	require.Empty(t, p.problems)
+	startOver(p)
+}
+
+// debezium.Table decodes each of these pairs of keys as one, so it would lose a row when the old key is deleted after the copy.
+func TestRepairInDebeziumsFormatDeletesNoOtherFormOfALiveKey(t *testing.T) {
+	p := captured(t, plainT, inDebeziumFormat)
+	p.take()
+	p.exec("ALTER TABLE t ALTER id TYPE text")
+	p.expectStop("key column id", "new topic")
+	require.Empty(t, p.records)
+	startOver(p)
+
+	p = captured(t, leavesT+";"+toRoot, inDebeziumFormat)
+	p.log = append(p.log, &kgo.Record{Topic: "t", Key: []byte(`{"schema":{},"payload":{"id":11}}`), Value: []byte(`{"payload":{"op":"c"}}`)})
+	p.exec("DROP TABLE t1")
+	p.expectWarning("has a schema", "new topic")
+	require.Empty(t, deletedKeys(p.records))
+	startOver(p)
+}
+
+func TestKeyThatStaysAStringIsRepairedInDebeziumsFormat(t *testing.T) {
+	p := captured(t, "CREATE TYPE mood AS ENUM ('ok'); CREATE TABLE t (id mood PRIMARY KEY); INSERT INTO t VALUES ('ok');"+publishT,
+		inDebeziumFormat)
+	for _, migration := range []string{"ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'", "ALTER TABLE t ALTER id TYPE text"} {
+		p.exec(migration)
+		require.NoError(t, p.catchUp())
+		require.Empty(t, p.problems)
+		require.Equal(t, []string{`{"id":"ok"}`}, deletedKeys(p.records))
+	}
+	startOver(p)
 }
 
 func TestErrorAboutACursorDoesNotShowIt(t *testing.T) {
