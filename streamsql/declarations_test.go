@@ -58,6 +58,13 @@ func TestRecordsThatOnlyResembleAMistakeAreRead(t *testing.T) {
 		strings.Join(j.appended(), " "))
 }
 
+func TestATabTellsJSONsNullFromNULL(t *testing.T) {
+	j := start(t, topology(t, `CREATE TABLE t (doc jsonb, n int) WITH (topic = 't');`+view+`SELECT doc, doc IS NULL AS absent, n FROM t`))
+	j.put("t", "", "{\"doc\":null\t,\"n\":null\t}")
+	j.put("t", "", "{\n\t\"doc\":\tnull,\n\t\"n\": null\n}")
+	require.Equal(t, []string{"{\"doc\":null\t,\"absent\":false,\"n\":null}", `{"doc":null,"absent":true,"n":null}`}, j.appended())
+}
+
 func TestCorrectedDeclarationsReadTheRejectedRecords(t *testing.T) {
 	for _, c := range []struct{ columns, query, want string }{
 		{"id int, n int, ts timestamp", "SELECT sum(n) FROM (SELECT DISTINCT ON (id) n FROM t ORDER BY id, ts DESC) latest", `{"sum":105}`},

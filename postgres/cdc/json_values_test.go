@@ -23,6 +23,7 @@ var valueCases = []struct{ sqlType, literal, json string }{
 	{"interval", "1 year 2 days 3.5 seconds", `"P1Y2DT3.5S"`},
 	{"uuid", "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11", `"a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"`},
 	{"json", `{"b": 1,  "b": [1e400]}`, `{"b": 1,  "b": [1e400]}`}, {"jsonb", `{"b":1.10,"a":null}`, `{"a": null, "b": 1.10}`},
+	{"jsonb", "null", "null\t"}, {"json", " null ", " null \t"},
 	{"int[]", "{{1,2},{NULL,4}}", "[[1,2],[null,4]]"}, {"int[]", "{}", "[]"}, {"int[]", "[0:1]={7,8}", "[7,8]"},
 	{"text[]", `{"NULL",NULL,"","a,b","{\"\\}",é}`, `["NULL",null,"","a,b","{\"\\}","é"]`},
 	{"bytea[]", `{"\\x01",NULL}`, `["AQ==",null]`}, {"numeric[]", "{1.50,NaN}", `[1.50,"NaN"]`}, {"bool[]", "{t,f}", "[true,false]"},

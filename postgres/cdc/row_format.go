@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -63,6 +64,9 @@ func (f *rowFormat) appendObject(dst []byte, row [][]byte, fields []int, labels 
 		}
 		if dst, err = f.types[i].appendJSON(append(dst, labels[i]...), row[i]); err != nil {
 			return dst, fmt.Errorf("column %s: %w", f.columns[i].Name, err)
+		}
+		if f.types[i].kind == jsonValue && string(bytes.TrimSpace(row[i])) == "null" {
+			dst = append(dst, '\t') // by which a SQL table tells JSON's null from NULL; other readers ignore it
 		}
 	}
 	return append(dst, '}'), nil

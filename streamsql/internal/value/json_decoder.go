@@ -187,6 +187,8 @@ func (d *Decoder) column(s *scanner, likely int) (index int, ok bool) {
 
 func (s *scanner) typed(t *Type) (Value, error) {
 	switch first := s.peek(); {
+	case first == 'n' && t.Kind == JSONB && s.accept(jsonbNull):
+		return NewJSONB("null"), nil
 	case first == 'n' && s.accept("null"):
 		return Value{}, nil
 	case t.Kind == JSONB:

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// jsonbNull is the field of a jsonb column that has JSON's null. The tab tells it from NULL, and other readers of JSON ignore it.
+const jsonbNull = "null\t"
+
 // Encoder writes rows as JSON objects, in the forms of postgres/cdc. It is safe for concurrent use.
 type Encoder struct {
 	labels []string // the text before each value
@@ -27,7 +30,11 @@ func jsonLabel(name string) string { return string(appendJSONString(nil, name)) 
 func (e *Encoder) Append(dst []byte, r Row) []byte {
 	dst = append(dst, '{')
 	for i, label := range e.labels {
-		dst = appendJSON(append(dst, label...), r[i])
+		if dst = append(dst, label...); r[i].kind == JSONB && r[i].s == "null" {
+			dst = append(dst, jsonbNull...)
+		} else {
+			dst = appendJSON(dst, r[i])
+		}
 	}
 	return append(dst, '}')
 }
