@@ -99,6 +99,9 @@ func (s *session) abandonedTopics() map[string]drift {
 
 // CheckProgress implements tablehooks.HostedSource.
 func (s *source) CheckProgress(ctx context.Context, p tablehooks.Progress) (err error) {
+	if err := s.checkNewTopics(ctx, p); err != nil {
+		return s.report(err)
+	}
 	check := &session{source: s}
 	if check.config, err = connectionConfig(s.dsn, "check"); err != nil {
 		return s.report(err)

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/runtime/ingest"
 )
 
@@ -43,6 +45,45 @@ func (f *tablesFeed) unfinishedTopic() error {
 		}
 	}
 	return nil
+}
+
+// checkNewTopics refuses a topic that has records although the source has never had it. Their rows would stay in the views, and the
+// capture of another job would replace rows with ones that have only its own columns.
+func (s *source) checkNewTopics(ctx context.Context, p tablehooks.Progress) error {
+	cluster, ok := p.(ingest.Progress)
+	if !ok {
+		return nil
+	}
+	var written []string
+	for _, topic := range slices.Sorted(slices.Values(s.host.Topics)) {
+		cluster.Topics = []string{topic}
+		if isEmpty, err := cluster.IsEmpty(ctx); err != nil {
+			return err
+		} else if !isEmpty && !s.options.hasAcceptance(topic) { // the position forgets the former topics that keep their rows
+			written = append(written, topic)
+		}
+	}
+	var pos position
+	stored, err := p.Position(ctx) // after the topics, because another instance may start meanwhile
+	if err == nil && len(stored) > 0 {
+		pos, err = decodePosition(stored, &s.options)
+	}
+	if written = slices.DeleteFunc(written, pos.knowsTopic); err != nil || len(written) == 0 {
+		return err
+	}
+	return stop("another job or program has written to topic %s, and its rows would be mixed with those of the table; "+
+		"write a new topic in the file in its place", strings.Join(written, " and to topic "))
+}
+
+// knowsTopic reports whether a table has or had a topic.
+func (p *position) knowsTopic(topic string) bool {
+	for _, state := range p.Tables {
+		if state.Topic == topic {
+			return true
+		}
+	}
+	_, hasDrift := p.Drifts[topic]
+	return hasDrift || p.Columns[topic] != nil
 }
 
 // listColumns updates position.Columns. It must run before the position's exclusions are updated.

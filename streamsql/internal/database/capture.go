@@ -99,13 +99,14 @@ func (c capture) checkStart(ctx context.Context, app string, p tablehooks.Progre
 		return err
 	}
 	// A job that only continues may start although its capture cannot, because the backfill that starts over has to drain it.
-	hasNewInput, err := p.HasNewInput(ctx)
-	if err != nil || !hasNewInput {
+	hasNewInput, errInput := p.HasNewInput(ctx)
+	hasStarted, errStart := p.HasStarted(ctx) // a job that was restored on another cluster has offsets, but no position
+	if err := errors.Join(errInput, errStart); err != nil || hasStarted && !hasNewInput {
 		return err
 	}
 	if err := c.cdcSource(app).(tablehooks.HostedSource).CheckProgress(ctx, p); err != nil {
 		return fmt.Errorf("this release cannot start or be deployed, because its views would be computed from topics that no longer "+
-			"follow the database; the capture of the database's changes cannot continue: %w", err)
+			"follow the database, or never have: %w", err)
 	}
 	return nil
 }
