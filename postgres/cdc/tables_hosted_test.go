@@ -35,6 +35,18 @@ func TestHostedSourceIsUnfinishedWheneverItsTopicIsIncomplete(t *testing.T) {
 	startOver(p)
 }
 
+func TestHostedSourceThatKeepsRowsByChoiceReportsNothing(t *testing.T) {
+	p := captureTables(t, leavesT)
+	p.source.options.AcceptDrift = []string{"t"}
+	p.declare("id", "n")
+	p.expectEqual()
+	p.take()
+	p.exec("DROP TABLE t1", "TRUNCATE t", "INSERT INTO t VALUES (12, 12)")
+	p.expect(`t insert 12 {"id":12,"n":12}`)
+	require.Empty(t, p.problems)
+	startOver(p)
+}
+
 func TestHostedSourceRepairsWhatThePublicationHasOmitted(t *testing.T) {
 	p := captureTables(t, plainT)
 	p.declare("id", "n")

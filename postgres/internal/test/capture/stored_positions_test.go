@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/postgres/cdc"
@@ -102,7 +103,11 @@ func (r *replay) storePosition() {
 }
 
 func (r *replay) resume(options cdc.Options) *stream.Ingester {
-	in, err := stream.NewIngester(stream.Config{Brokers: r.brokers, ID: replaySlot}, cdc.TablesWith(r.Address(), replaySlot, "pub", options))
+	return r.resumeWith(cdc.TablesWith(r.Address(), replaySlot, "pub", options))
+}
+
+func (r *replay) resumeWith(source stream.Source) *stream.Ingester {
+	in, err := stream.NewIngester(stream.Config{Brokers: r.brokers, ID: replaySlot}, source)
 	require.NoError(r.t, err)
 	apptest.Start(r.t, in.Run)
 	return in
@@ -145,12 +150,27 @@ func TestPositionsOfFormats2And3Resume(t *testing.T) {
 	}
 }
 
-func resumePartitions(t *testing.T, commit string, viaRoot bool) {
-	options := cdc.Options{ExcludeColumns: []string{"public.t.secret"}}
-	name, rootKey, ownKey, key, prefix := "partitions", "", "(PRIMARY KEY (id))", "%d", ""
+// The position has no list of columns, so the topic keeps those that it had, and gets no new ones.
+func TestSQLJobResumesAPositionOfFormat3(t *testing.T) {
+	r, next := storedPartitions(t, "610407de", false)
+	r.run("ALTER TABLE t ADD token int; UPDATE t1 SET n = 1, token = 1")
+	source := cdc.TablesWith(r.Address(), replaySlot, "pub", cdc.Options{DistinctKeys: []string{"public.t"}})
+	source.(tablehooks.HostedSource).Host(tablehooks.Host{
+		Topics: []string{"public.t", "public.u"}, Declared: map[string]func(string) bool{"public.t": func(c string) bool { return c == "id" }},
+	})
+	in := r.resumeWith(source)
+	require.Equal(t, []string{"public.t update 1"}, next(1))
+	kafkatest.Eventually(t, deadline, in.Ready)
+	records := kafkatest.ReadAll(t, r.brokers, "public.t", kgo.ReadCommitted())[0]
+	require.Len(t, records, 1, "the table was copied again")
+	require.Equal(t, `{"id":1,"day":1,"n":1}`, string(records[0].Value))
+}
+
+// storedPartitions returns a replay up to the stored position, and a reader of its topics.
+func storedPartitions(t *testing.T, commit string, viaRoot bool) (*replay, func(int) []string) {
+	name, rootKey, ownKey, prefix := "partitions", "", "(PRIMARY KEY (id))", ""
 	if viaRoot {
-		name, rootKey, ownKey, key, prefix = "root", ", PRIMARY KEY (id, day)", "", `{"id":%d,"day":%[1]d}`, "shop"
-		options.Debezium, options.Topic = &cdc.Debezium{Prefix: prefix}, func(table string) string { return table }
+		name, rootKey, ownKey, prefix = "root", ", PRIMARY KEY (id, day)", "", "shop"
 	}
 	r := newReplay(t, commit, name, "public.t", "public.u", "public.last")
 	r.run("CREATE TABLE t (id int, day int, junk int, secret int, n int"+rootKey+") PARTITION BY LIST (day)",
@@ -165,7 +185,17 @@ func resumePartitions(t *testing.T, commit string, viaRoot bool) {
 	}
 	r.releaseRuns(func() { next(3) }, env...)
 	r.storePosition()
+	return r, next
+}
 
+func resumePartitions(t *testing.T, commit string, viaRoot bool) {
+	options := cdc.Options{ExcludeColumns: []string{"public.t.secret"}}
+	ownKey, key := "(PRIMARY KEY (id))", "%d"
+	if viaRoot {
+		ownKey, key = "", `{"id":%d,"day":%[1]d}`
+		options.Debezium, options.Topic = &cdc.Debezium{Prefix: "shop"}, func(table string) string { return table }
+	}
+	r, next := storedPartitions(t, commit, viaRoot)
 	r.run("CREATE TABLE t3 PARTITION OF t "+ownKey+" DEFAULT", "INSERT INTO t VALUES (3, 3); UPDATE t1 SET n = 1",
 		"CREATE TABLE last (id int PRIMARY KEY); INSERT INTO last VALUES (1)")
 	want := []string{fmt.Sprintf("public.t snapshot "+key, 3), fmt.Sprintf("public.t update "+key, 1)}
