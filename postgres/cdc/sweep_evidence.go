@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -17,8 +18,19 @@ import (
 
 // sweepEvidence checks the records of one sweep, which come in offset order per partition.
 type sweepEvidence struct {
-	isDebezium bool
-	latest     map[int32]lsn // by partition
+	keyStarts [][]byte      // in Debezium's format, what precedes the first value in the keys of each table
+	latest    map[int32]lsn // by partition
+}
+
+func (f *tablesFeed) newSweepEvidence(topic string) sweepEvidence {
+	e := sweepEvidence{latest: map[int32]lsn{}}
+	for _, t := range f.repairs[topic].tables {
+		if fields := f.pos.Tables[t.OID].KeyFields; f.debezium != nil && len(fields) > 0 {
+			e.keyStarts = append(e.keyStarts, appendJacksonString([]byte("{"), []byte(fields[0])))
+		}
+	}
+	e.keyStarts = slices.CompactFunc(e.keyStarts, bytes.Equal)
+	return e
 }
 
 // checking returns records that end with the first error of check.
@@ -39,9 +51,10 @@ func (e sweepEvidence) checking(records ingest.Records) ingest.Records {
 
 // check relies on one source writing a topic in the order of its log. The logs of two servers are unrelated.
 func (e sweepEvidence) check(r *kgo.Record) error {
-	if e.isDebezium && r.Value != nil && bytes.HasPrefix(r.Key, []byte(`{"schema":{`)) {
-		return fmt.Errorf("the key at offset %d of partition %d has a schema, so readers would take its deletion for that of the same key "+
-			"without one; map the table to a new topic", r.Offset, r.Partition)
+	beginsKey := func(start []byte) bool { return bytes.HasPrefix(r.Key, start) }
+	if len(e.keyStarts) > 0 && r.Key != nil && r.Value != nil && !slices.ContainsFunc(e.keyStarts, beginsKey) {
+		return fmt.Errorf("the key at offset %d of partition %d has a schema or another column name, and readers would take its deletion "+
+			"for that of the present key with the same value; map the table to a new topic", r.Offset, r.Partition)
 	}
 	headers := stream.Headers(r.Headers)
 	text := headers.Get(LSNHeader)

@@ -178,7 +178,7 @@ func (f *tablesFeed) beginSweep(ctx context.Context, topic string, mark *repairM
 			finder.HasRow = envelopeHasRow
 		}
 		if f.host == nil { // a SQL job checks its topics at its start, and can return to one after it has started over on another server
-			evidence := sweepEvidence{isDebezium: f.debezium != nil, latest: map[int32]lsn{}}
+			evidence := f.newSweepEvidence(topic)
 			before, after = evidence.checking(before), evidence.checking(after)
 		}
 		f.sweep = startSweep(topic, before, after, finder)

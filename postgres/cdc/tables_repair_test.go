@@ -287,12 +287,14 @@ func TestRepairInDebeziumsFormatDeletesNoOtherFormOfALiveKey(t *testing.T) {
 	require.Empty(t, p.records)
 	startOver(p)
 
-	p = captured(t, leavesT+";"+toRoot, inDebeziumFormat)
-	p.log = append(p.log, &kgo.Record{Topic: "t", Key: []byte(`{"schema":{},"payload":{"id":11}}`), Value: []byte(`{"payload":{"op":"c"}}`)})
-	p.exec("DROP TABLE t1")
-	p.expectWarning("has a schema", "new topic")
-	require.Empty(t, deletedKeys(p.records))
-	startOver(p)
+	for _, key := range []string{`{"schema":{},"payload":{"id":11}}`, `{"former_id":11}`} { // from the connector
+		p := captured(t, rootT, inDebeziumFormat)
+		p.log = append(p.log, &kgo.Record{Topic: "t", Key: []byte(key), Value: []byte(`{"op":"c"}`)})
+		p.exec("DROP TABLE t1")
+		p.expectWarning("has a schema or another column name", "new topic")
+		require.Empty(t, deletedKeys(p.records))
+		startOver(p)
+	}
 }
 
 func TestKeyThatStaysAStringIsRepairedInDebeziumsFormat(t *testing.T) {

@@ -16,8 +16,8 @@ const storeSchema = `ALTER DATABASE postgres SET timezone = 'Europe/Berlin';
 	CREATE TABLE march PARTITION OF orders FOR VALUES FROM ('2026-03-01') TO ('2026-04-01');
 	INSERT INTO customers SELECT n, 'c' || n, (ARRAY['de', 'fr', NULL])[n % 3 + 1], ARRAY['a "b"', NULL, n::text], '{"mail": true}'
 		FROM generate_series(1, 20) n;
-	INSERT INTO orders SELECT n, timestamptz '2026-02-20 00:30' + n * INTERVAL '2 hours', n % 23, (enum_range(NULL::state))[n % 2 + 1], n * 1.25
-		FROM generate_series(1, 300) n;
+	INSERT INTO orders SELECT n, timestamptz '2026-02-20 00:30' + n * INTERVAL '2 hours', n % 23, (enum_range(NULL::state))[n % 2 + 1],
+		n * 1.25 FROM generate_series(1, 300) n;
 	CREATE TABLE profiles (id int PRIMARY KEY, country text, tags text[], settings jsonb, notes text);`
 
 var storeViews = map[string]string{
