@@ -128,6 +128,24 @@ func TestOtherColumnsOfClosedWindowsNeedANewTopic(t *testing.T) {
 	require.NotContains(t, text, "new topic")
 }
 
+func TestOtherFiltersOfClosedWindowsNeedANewTopic(t *testing.T) {
+	const hours = `SELECT window_start, count(*) AS n FROM tumble(events, ts, INTERVAL '1 hour') WHERE n > 1 GROUP BY 1`
+	for query, isRefused := range map[string]bool{
+		view + hours: true,
+		`CREATE VIEW hours AS ` + hours + `;` + view + `SELECT * FROM hours`: true,
+		view + hours + ` EMIT ON WINDOW CLOSE`:                               false,
+	} {
+		stored, release := inventoryOf(t, query), strings.Replace(query, "n > 1", "n > 2", 1)
+		if isRefused {
+			_, refusal := compare(t, stored, release)
+			require.Contains(t, refusal, "give the view a new topic")
+			release = strings.Replace(release, "'out'", "'new'", 1)
+		}
+		verdict, text := compare(t, stored, release)
+		require.Equal(t, releasecheck.Rolling, verdict, text)
+	}
+}
+
 func TestNewTopicOfAViewNeedsItsRows(t *testing.T) {
 	stored, release := inventoryOf(t, deployed), strings.Replace(deployed, "'out'", "'new'", 1)
 	verdict, refusal := compare(t, stored, release)

@@ -24,7 +24,9 @@ func (c *comparer) compareViewRows() {
 		if i := slices.IndexFunc(s.stores, func(n *graph.Node) bool { return n.Declared() == s.Name }); i >= 0 && s.Columns != nil {
 			c.compareViewTable(c.changeOf(s.stores[i]), hasOtherColumns)
 		} else if hasOtherColumns {
-			c.checkClosedWindows(s)
+			c.checkClosedWindows(s, "columns")
+		} else if s.Columns != nil && c.readsThroughOtherFilters(s) {
+			c.checkClosedWindows(s, "filters")
 		}
 	}
 }
@@ -39,7 +41,7 @@ func (c *comparer) compareViewTable(table *Change, hasOtherColumns bool) {
 			continue
 		}
 		store := c.changeOf(n)
-		hasOtherFilters := s.deployed.Filters != "" && s.deployed.Filters != s.Filters && !c.isNew(store)
+		hasOtherFilters := s.hasOtherFilters() && !c.isNew(store)
 		isStale := hasOtherFilters || store == table && (lacksPast || hasOtherColumns && !c.isNew(table))
 		if isStale && store.Action != Backfilled && len(store.Refusals) == 0 && !c.isDiscarded(store) {
 			store.refuseIncomplete("%s would not equal its query", store.subject())
@@ -47,12 +49,29 @@ func (c *comparer) compareViewTable(table *Change, hasOtherColumns bool) {
 	}
 }
 
+func (s *statement) hasOtherFilters() bool {
+	return s.deployed.Filters != "" && s.deployed.Filters != s.Filters
+}
+
+// readsThroughOtherFilters includes the views that a statement reads, because they can have its windows.
+func (c *comparer) readsThroughOtherFilters(s *statement) bool {
+	names := []string{s.Name}
+	for i := 0; i < len(names); i++ {
+		in := c.statements.find(func(other *statement) bool { return other.Name == names[i] })
+		if in.hasOtherFilters() {
+			return true
+		}
+		names = append(names, slices.DeleteFunc(slices.Clone(in.Reads), func(name string) bool { return slices.Contains(names, name) })...)
+	}
+	return false
+}
+
 func (c *comparer) hasReadInputOf(store *graph.Node) bool {
 	return slices.ContainsFunc(c.plan.RecordSources(store), func(source *graph.Node) bool { return c.hasRead(source.Topic) })
 }
 
-// checkClosedWindows refuses other columns in the sink of a windowed view. A backfill with a start time declares that the past may differ.
-func (c *comparer) checkClosedWindows(s *statement) {
+// checkClosedWindows refuses an edit of a windowed view that keeps its sink. A backfill with a start time lets the past differ.
+func (c *comparer) checkClosedWindows(s *statement, edited string) {
 	keepsSink := func(option string) bool {
 		sink := s.Clauses[graph.OptionClause+option]
 		return sink != "" && sink == s.deployed.Clauses[graph.OptionClause+option]
@@ -61,7 +80,7 @@ func (c *comparer) checkClosedWindows(s *statement) {
 		return c.changeOf(n).Action == Backfilled && !c.Backfill.Since.IsZero()
 	})
 	if (keepsSink("topic") || keepsSink("table")) && !hasStartTime {
-		p := c.refuse("%s has other columns, but the rows of its closed windows would keep the old ones", s.subject())
+		p := c.refuse("%s has other %s, but the rows of its closed windows would keep the old ones", s.subject(), edited)
 		p.Subject, p.Language = s.Name, remedy.SQL
 		p.Advise(remedy.NewViewSink.With(), remedy.RevertEdit.With())
 	}
