@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicname"
+	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
@@ -30,7 +31,7 @@ func AwaitCluster(ctx context.Context, cfg *Config) (*Cluster, error) {
 	return c, err
 }
 
-// CreateTopics creates those of some compacted topics that do not exist.
+// CreateTopics creates those of some compacted topics that do not exist, and keeps the others from losing rows.
 func (c *Cluster) CreateTopics(ctx context.Context, names []string, settings NewTopic) error {
 	ctx, cancel := context.WithTimeout(ctx, createTimeout)
 	defer cancel()
@@ -38,7 +39,31 @@ func (c *Cluster) CreateTopics(ctx context.Context, names []string, settings New
 	for _, name := range names {
 		topics = append(topics, Destination{Name: name, Create: &settings})
 	}
-	return errors.Join(slices.Collect(maps.Values(c.unusableTopics(ctx, topics)))...)
+	problems := slices.Collect(maps.Values(c.unusableTopics(ctx, topics)))
+	for i := 0; i < len(names) && errors.Join(problems...) == nil; i++ {
+		problems = append(problems, c.keepRows(ctx, names[i]))
+	}
+	return errors.Join(problems...)
+}
+
+// keepRows removes the default retention of a table's topic, because a repair cannot delete a row whose records have expired. A denied
+// change refuses only a first start, because stopping a deployed job would not save the records.
+func (c *Cluster) keepRows(ctx context.Context, topic string) error {
+	retention, err := client.FindDefaultRetention(ctx, c.admin, topic)
+	if err != nil {
+		return err
+	}
+	isDenied, cause := retention.Remove(ctx, c.admin.AlterTopicConfigs)
+	if !isDenied {
+		return cause
+	}
+	if hasStarted, err := (Progress{Kafka: c}).HasStarted(ctx); err != nil {
+		return err
+	} else if !hasStarted {
+		return errclass.Refused(fmt.Errorf("%w; %s", cause, retention.Remedy()))
+	}
+	c.warn("the rows of a captured table can expire", "topic", topic, "problem", cause, "fix", retention.Remedy())
+	return nil
 }
 
 // findDestinations returns the cause for each of the topics that is not known to exist.

@@ -3,12 +3,18 @@ package commands
 import (
 	"fmt"
 	"regexp"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
@@ -96,6 +102,38 @@ func TestJobIsNotReadyWhileADeclaredTableIsNotCapturedWhole(t *testing.T) {
 	f.exec("ALTER PUBLICATION whole_shop SET (publish = 'insert'); DELETE FROM users; INSERT INTO users VALUES (7, 7)")
 	f.runPrinted("omits some kinds")
 	f.awaitEqual(usersQuery)
+}
+
+// The test has its own broker, because the default retention of the shared one is unlimited.
+func TestRowsOfACapturedTableDoNotExpireByDefault(t *testing.T) {
+	const topic = "lasting-users"
+	f := newDeployedFile(t, usersSchema+"CREATE PUBLICATION lasting_shop FOR TABLE users", fmt.Sprintf(usersSQL, "lasting"))
+	cluster := kafkatest.Fake(t, kfake.SeedTopics(1, topic))
+	f.brokers = cluster.ListenAddrs()
+	var mayAlter atomic.Bool
+	cluster.ControlKey(int16(kmsg.IncrementalAlterConfigs), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
+		resp.Resources = []kmsg.IncrementalAlterConfigsResponseResource{{ErrorCode: kerr.TopicAuthorizationFailed.Code}}
+		return resp, nil, !mayAlter.Load()
+	})
+	require.Contains(t, f.refusal(f.path()), "--topic lasting-users --add-config retention.ms=-1")
+
+	mayAlter.Store(true)
+	f.restart()
+	f.awaitEqual(usersQuery)
+	admin := kadm.NewClient(kafkatest.NewClient(t, f.brokers))
+	retention, err := client.FindDefaultRetention(t.Context(), admin, topic)
+	require.NoError(t, err)
+	require.Empty(t, retention.Limits)
+
+	_, err = admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "retention.ms"}}, topic)
+	require.NoError(t, err)
+	mayAlter.Store(false)
+	f.restart()
+	f.logged("(can expire)")
+	f.exec("DELETE FROM users WHERE id = 1")
+	f.awaitEqual(usersQuery) // a deployed job keeps running
 }
 
 func TestOnlyDeclaredColumnsReachKafka(t *testing.T) {
