@@ -1,6 +1,10 @@
 package graph
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/data/remedy"
+)
 
 // CanCorrect reports whether the topic of a sink holds a table, so that only the last record of each key counts. Every sink of that topic
 // must write the updates of a table without windows, under the table's keys and in the partitions that those determine.
@@ -65,6 +69,16 @@ func (s *Selection) mayCorrect(n *Node) bool {
 
 // ReceivesRows reports whether a sink receives all updates of a table without windows, so that its readers expect it to equal that table.
 func (n *Node) ReceivesRows() bool { return n.IsSink() && n.Parents[0].carriesRows() }
+
+// ViewTopics returns the topics of such sinks in a SQL job.
+func (p *Plan) ViewTopics() (topics []string) {
+	for _, n := range p.Nodes {
+		if n.Kind == Sink && remedy.IsSQL(n.Where) && n.ReceivesRows() {
+			topics = append(topics, n.Topic)
+		}
+	}
+	return topics
+}
 
 // KeepsOldUpdates reports whether an existing sink has received the Updates of a filled table, and is not corrected.
 func (s *Selection) KeepsOldUpdates(sink *Node) bool {

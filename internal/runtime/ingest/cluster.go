@@ -22,6 +22,7 @@ type Cluster struct {
 	destinations    sync.Map                 // *flow.Topic by name, for topics that exist; also read by producers
 	partitionCounts map[string]int32         // by topic, for those whose records have chosen partitions
 	awaited         map[string]bool          // missing topics that were given time to appear
+	kept            map[string]bool          // topics for which keepRows has done what it can
 }
 
 // Connect returns a Cluster once a broker responds. Its error explains missing TLS or SASL settings.
@@ -36,7 +37,8 @@ func Connect(ctx context.Context, cfg *Config, warn func(message string, args ..
 		cl.Close()
 		return nil, fmt.Errorf("cannot connect to brokers %v: %w", cfg.Brokers, err)
 	}
-	c := &Cluster{cfg: cfg, warn: warn, client: cl, admin: kadm.NewClient(cl), awaited: map[string]bool{}, partitionCounts: map[string]int32{}}
+	c := &Cluster{cfg: cfg, warn: warn, client: cl, admin: kadm.NewClient(cl),
+		awaited: map[string]bool{}, kept: map[string]bool{}, partitionCounts: map[string]int32{}}
 	c.userLimit = cl.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)
 	return c, nil
 }

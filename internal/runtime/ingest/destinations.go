@@ -170,7 +170,7 @@ func (c *Cluster) keepDeadLetters(ctx context.Context, isFirstStart bool) error 
 	}
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
-	topic := client.DeadLetterTopic{Name: c.cfg.Policy.Topic, Admin: c.admin, IsFirstStart: func() (bool, error) { return isFirstStart, nil }}
+	topic := client.LastingTopic{Name: c.cfg.Policy.Topic, Admin: c.admin, IsFirstStart: func() (bool, error) { return isFirstStart, nil }}
 	_, risk, err := topic.Keep(ctx)
 	switch {
 	case risk == nil:

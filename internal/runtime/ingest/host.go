@@ -39,7 +39,7 @@ func (u Unfinished) Error() string { return u.Err.Error() }
 // Destination is a topic to which a source is about to write.
 type Destination struct {
 	Name    string
-	Keyless bool      // its records have no keys
+	Keyless bool      // its records have no keys; otherwise they are rows, which must not expire
 	Create  *NewTopic // nil if the topic is not to be created
 }
 
@@ -119,8 +119,12 @@ func (c *Cluster) unusableTopics(ctx context.Context, topics []Destination) map[
 		maps.Copy(unusable, c.awaitDestinations(ctx, created))
 	}
 	for _, d := range topics {
-		if d.Keyless && unusable[d.Name] == nil {
-			if err := c.acceptsNoKey(ctx, d.Name); err != nil {
+		prepare := c.keepRows
+		if d.Keyless {
+			prepare = c.acceptsNoKey
+		}
+		if unusable[d.Name] == nil {
+			if err := prepare(ctx, d.Name); err != nil {
 				unusable[d.Name] = err
 			}
 		}

@@ -39,30 +39,24 @@ func (c *Cluster) CreateTopics(ctx context.Context, names []string, settings New
 	for _, name := range names {
 		topics = append(topics, Destination{Name: name, Create: &settings})
 	}
-	problems := slices.Collect(maps.Values(c.unusableTopics(ctx, topics)))
-	for i := 0; i < len(names) && errors.Join(problems...) == nil; i++ {
-		problems = append(problems, c.keepRows(ctx, names[i]))
-	}
-	return errors.Join(problems...)
+	return errors.Join(slices.Collect(maps.Values(c.unusableTopics(ctx, topics)))...)
 }
 
-// keepRows removes the default retention of a table's topic, because a repair cannot delete a row whose records have expired. A denied
-// change refuses only a first start, because stopping a deployed job would not save the records.
-func (c *Cluster) keepRows(ctx context.Context, topic string) error {
-	retention, err := client.FindDefaultRetention(ctx, c.admin, topic)
-	if err != nil {
+// keepRows removes the default retention of a table's known topic, because a repair cannot delete a row whose records have expired.
+func (c *Cluster) keepRows(ctx context.Context, name string) error {
+	if c.destination(name).Keyed || c.kept[name] {
+		return nil
+	}
+	isEmpty := func() (bool, error) { return Progress{Kafka: c, Topics: []string{name}}.IsEmpty(ctx) }
+	switch _, risk, err := (client.LastingTopic{Name: name, HasRows: true, Admin: c.admin, IsFirstStart: isEmpty}).Keep(ctx); {
+	case err != nil:
 		return err
+	case risk != nil && risk.Refuses:
+		return errclass.Refused(fmt.Errorf("%v; %s", risk.Cause, risk.Remedy))
+	case risk != nil:
+		c.warn("the rows of a captured table can expire", "topic", name, "problem", risk.Cause, "fix", risk.Remedy)
 	}
-	isDenied, cause := retention.Remove(ctx, c.admin.AlterTopicConfigs)
-	if !isDenied {
-		return cause
-	}
-	if hasStarted, err := (Progress{Kafka: c}).HasStarted(ctx); err != nil {
-		return err
-	} else if !hasStarted {
-		return errclass.Refused(fmt.Errorf("%w; %s", cause, retention.Remedy()))
-	}
-	c.warn("the rows of a captured table can expire", "topic", topic, "problem", cause, "fix", retention.Remedy())
+	c.kept[name] = true
 	return nil
 }
 

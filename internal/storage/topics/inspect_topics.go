@@ -69,7 +69,7 @@ func (k *Manager) inspectLayout(ctx context.Context) (problems []Problem, _ *Lay
 		}
 	}
 	problems = append(problems, k.inspectLateTopic(ctx)...)
-	found, err := k.checkDeadLetterTopics(ctx, true)
+	found, err := k.checkLastingTopics(ctx, true)
 	if problems = append(problems, found...); err != nil {
 		return problems, nil, err
 	}

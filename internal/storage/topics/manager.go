@@ -73,7 +73,7 @@ func (k *Manager) Prepare(ctx context.Context) (*Layout, error) {
 	if errs := k.checkCompactedSinks(layout); errs != nil {
 		return nil, errclass.Refused(errors.Join(errs...))
 	}
-	if err := k.keepDeadLetters(ctx); err != nil {
+	if err := k.keepRecords(ctx); err != nil {
 		return nil, err
 	}
 	if err = k.prepareInternal(ctx, layout); err == nil {

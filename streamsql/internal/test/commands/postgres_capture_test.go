@@ -136,6 +136,21 @@ func TestRowsOfACapturedTableDoNotExpireByDefault(t *testing.T) {
 	f.awaitEqual(usersQuery) // a deployed job keeps running
 }
 
+func TestRowsOfAnUpdatingViewDoNotExpireByDefault(t *testing.T) {
+	brokers := kafkatest.Fake(t, kfake.SeedTopics(1, "clicks", "events", "counts")).ListenAddrs()
+	kafkatest.CreateTopic(t, brokers, "chosen", 1, map[string]string{"cleanup.policy": "compact,delete"})
+	run(t, 0, "run", "--once", "--brokers", brokers[0], "--state-dir", t.TempDir(), write(t, "job.sql", `SET application_name = 'lasting';
+		CREATE TABLE clicks (n int) WITH (topic = 'clicks');
+		CREATE MATERIALIZED VIEW events WITH (topic = 'events') AS SELECT n FROM clicks;
+		CREATE MATERIALIZED VIEW counts WITH (topic = 'counts') AS SELECT n, count(*) FROM clicks GROUP BY n;
+		CREATE MATERIALIZED VIEW chosen WITH (topic = 'chosen') AS SELECT n, sum(n) FROM clicks GROUP BY n;`))
+	for topic, expires := range map[string]bool{"clicks": true, "events": true, "counts": false, "chosen": true} {
+		retention, err := client.FindDefaultRetention(t.Context(), kadm.NewClient(kafkatest.NewClient(t, brokers)), topic)
+		require.NoError(t, err)
+		require.Equal(t, expires, len(retention.Limits) > 0, topic)
+	}
+}
+
 func TestOnlyDeclaredColumnsReachKafka(t *testing.T) {
 	f := newDeployedFile(t, usersSchema+"CREATE PUBLICATION private_shop FOR TABLE users", fmt.Sprintf(usersSQL, "private"))
 	values := func() (all string) {
