@@ -28,8 +28,8 @@ import (
 // Among the instances with the same cfg.ID, one is active and the others stand by. The ID is required. With the suffix "-ingest" it
 // names the transactional ID, the group that elects the active instance, and a compacted topic that holds the position.
 //
-// Ingest also uses the Brokers, Client, Instance, Replication, InternalTopicConfig, SessionTimeout, TransactionTimeout, Logger and
-// Metrics fields of cfg. See [Ingester] for probes, [IngestMain] for a standalone program, and docs/integrations/ingest.md.
+// Ingest also uses the Brokers, Client, Instance, Replication, InternalTopicConfig, SessionTimeout, TransactionTimeout, MemoryLimit,
+// Logger and Metrics fields of cfg. See [Ingester] for probes, [IngestMain] for a standalone program, and docs/integrations/ingest.md.
 func Ingest(ctx context.Context, cfg Config, from Source) error {
 	in, err := NewIngester(cfg, from)
 	if err != nil {
@@ -69,7 +69,8 @@ func NewIngester(cfg Config, from Source) (*Ingester, error) {
 		App: cfg.ID, Name: cfg.ID + "-ingest", Brokers: cfg.Brokers, Client: client.UsableOptions(cfg.Client, log),
 		Replication: cmp.Or(cfg.Replication, -1), InternalTopicConfig: cfg.InternalTopicConfig, Policy: cfg.OnError.p, Log: log,
 		TransactionTimeout: cmp.Or(cfg.TransactionTimeout, 30*time.Second), MaxBackoff: 5 * time.Second, StateDir: cfg.StateDir,
-		Terms: ingest.Terms{Subject: "Ingest", PositionTopic: "position topic", Destination: "destination topic", Record: describeIngested},
+		MemoryLimit: cfg.MemoryLimit,
+		Terms:       ingest.Terms{Subject: "Ingest", PositionTopic: "position topic", Destination: "destination topic", Record: describeIngested},
 	}
 	if err := c.Check(); err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)

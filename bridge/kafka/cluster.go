@@ -34,7 +34,7 @@ type Cluster struct {
 var creating sync.Mutex
 
 // newClient returns a client with defaults that the user's options override, and with required options that override those.
-func (c Cluster) newClient(defaults []kgo.Opt, required ...kgo.Opt) (*kgo.Client, error) {
+func (c Cluster) newClient(defaults []kgo.Opt, required ...kgo.Opt) (*client.Consumer, error) {
 	if len(c.Brokers) == 0 || slices.Contains(c.Client, nil) {
 		return nil, stream.Permanent(errors.New("Cluster.Brokers must not be empty, and Cluster.Client must not contain nil"))
 	}
@@ -46,7 +46,7 @@ func (c Cluster) newClient(defaults []kgo.Opt, required ...kgo.Opt) (*kgo.Client
 	if err != nil {
 		return nil, stream.Permanent(fmt.Errorf("invalid option in Cluster.Client: %w", err))
 	}
-	if name := unsupportedOption(cl); name != "" {
+	if name := unsupportedOption(cl.Client); name != "" {
 		cl.Close()
 		return nil, stream.Permanent(fmt.Errorf("Cluster.Client must not contain kgo.%s; the bridge decides that itself", name))
 	}
@@ -90,6 +90,8 @@ func classify(err error) error {
 		return stream.Permanent(fmt.Errorf("%w; correct kgo.SASL in Cluster.Client", err))
 	case errors.Is(err, kerr.InvalidTopicException):
 		return stream.Permanent(fmt.Errorf("%w; correct the topic's name", err))
+	case errors.Is(err, kgo.ErrMaxDecompress):
+		return stream.Permanent(err)
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/bridge/internal/partitioning"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/runtime/ingest"
 	"github.com/weirstream/weir/stream"
 )
@@ -73,7 +74,7 @@ type source struct {
 	cluster           Cluster
 	otherTopic, topic string
 
-	client    *kgo.Client
+	client    *client.Consumer
 	read      position      // after the last batch that Next returned
 	isStored  bool          // Next has returned read
 	fetched   []*kgo.Record // after read
@@ -110,7 +111,7 @@ func (s *source) Open(ctx context.Context, stored []byte) (err error) {
 // consume checks s.read against the topic, and starts a new client there.
 func (s *source) consume(ctx context.Context) (err error) {
 	s.closeClient()
-	s.client, err = s.cluster.newClient([]kgo.Opt{kgo.FetchMaxBytes(fetchBytes)},
+	s.client, err = s.cluster.newClient([]kgo.Opt{kgo.FetchMaxBytes(fetchBytes), client.LimitBatches(ingest.MemoryLimit(ctx))},
 		// Transaction markers advance the position, or their deletion would look like a gap.
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
 	if err != nil {
@@ -118,7 +119,7 @@ func (s *source) consume(ctx context.Context) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	logs, err := readLogs(ctx, s.client, s.otherTopic)
+	logs, err := readLogs(ctx, s.client.Client, s.otherTopic)
 	if err != nil {
 		return err
 	}
@@ -129,7 +130,7 @@ func (s *source) consume(ctx context.Context) (err error) {
 		return err
 	}
 	s.partitioning.WarnIfMixed(ctx, s.otherTopic, len(s.read.Partitions))
-	useEpochs, err := validatesEpochs(ctx, s.client)
+	useEpochs, err := validatesEpochs(ctx, s.client.Client)
 	if err != nil {
 		return err
 	}
@@ -141,7 +142,7 @@ func (s *source) consume(ctx context.Context) (err error) {
 	}
 	s.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{s.otherTopic: offsets})
 	s.isStored, s.watched = false, time.Now()
-	s.committed.Store(&progress{s.client, s.read.clone()})
+	s.committed.Store(&progress{s.client.Client, s.read.clone()})
 	return nil
 }
 
@@ -218,7 +219,7 @@ func (s *source) fetch(ctx context.Context) (err error) {
 func (s *source) watch(ctx context.Context) error {
 	bounded, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	topic, err := describe(bounded, s.client, s.otherTopic)
+	topic, err := describe(bounded, s.client.Client, s.otherTopic)
 	if err != nil {
 		return err
 	}
@@ -262,7 +263,7 @@ func sizeOf(r *kgo.Record) int {
 
 // Ack implements stream.Source.
 func (s *source) Ack(context.Context) error {
-	s.committed.Store(&progress{s.client, s.read.clone()})
+	s.committed.Store(&progress{s.client.Client, s.read.clone()})
 	return nil
 }
 

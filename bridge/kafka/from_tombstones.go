@@ -56,7 +56,7 @@ func (s *source) checkTombstones(ctx context.Context) error {
 func (s *source) overdue(ctx context.Context) (topicio.Ranges, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	admin, configs := kadm.NewClient(s.client), map[string]string{}
+	admin, configs := kadm.NewClient(s.client.Client), map[string]string{}
 	described, _ := admin.DescribeTopicConfigs(ctx, s.otherTopic) // the other cluster may deny that, or not support it
 	for _, resource := range described {
 		for _, c := range resource.Configs {
@@ -90,7 +90,7 @@ func (s *source) countAbsentKeys(ctx context.Context, opts []kgo.Opt) (absent in
 	if err != nil {
 		return 0, err
 	}
-	logs, err := topicio.Bounds(ctx, s.client, topicio.LastStable, s.otherTopic)
+	logs, err := topicio.Bounds(ctx, s.client.Client, topicio.LastStable, s.otherTopic)
 	if err != nil {
 		return 0, err
 	}

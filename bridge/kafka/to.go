@@ -34,7 +34,7 @@ func (s *sink) Check(ctx context.Context) error {
 	defer cancel()
 	p, err := s.take(ctx)
 	if err == nil {
-		_, err = describe(ctx, p.client, s.topic)
+		_, err = describe(ctx, p.client.Client, s.topic)
 		s.idle.Put(p)
 	}
 	return s.describe(requireTopic(err))

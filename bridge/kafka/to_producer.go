@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -32,7 +33,7 @@ const (
 //   - While the client does not know the topic, it buffers records only after the flush has begun.
 //   - The client itself rejects a record that is too large, and buffers the next ones nevertheless.
 type producer struct {
-	client     *kgo.Client
+	client     *client.Consumer
 	topic      string
 	batchBytes atomic.Int32 // the client reads it once
 	knowsTopic bool
@@ -70,10 +71,10 @@ func byKeyOrTask(topic string) func(*kgo.Record, int) int {
 
 // readLimit returns the topic's max.message.bytes, or the default if the brokers refuse to tell.
 func (p *producer) readLimit(ctx context.Context) (int32, error) {
-	if _, err := describe(ctx, p.client, p.topic); err != nil {
+	if _, err := describe(ctx, p.client.Client, p.topic); err != nil {
 		return 0, err
 	}
-	described, err := kadm.NewClient(p.client).DescribeTopicConfigs(ctx, p.topic)
+	described, err := kadm.NewClient(p.client.Client).DescribeTopicConfigs(ctx, p.topic)
 	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return 0, fmt.Errorf("cannot read its configuration: %w", err)
 	}

@@ -33,6 +33,7 @@ type Config struct {
 	TransactionTimeout time.Duration
 	FetchMaxBytes      int32                    // per partition
 	BufferBytes        int64                    // size of the fetch buffer and of the produce buffer
+	Batches            *BatchBudget             // shared by the workers; see ReleaseBatches
 	Assigned           func(map[string][]int32) // called before fetching begins
 	Blocked            func()                   // called when a rebalance is waiting for the worker
 }
@@ -49,6 +50,7 @@ type Client struct {
 
 	throttles throttles
 	fetches   fetchBudget
+	large     *largeBatches
 
 	parts *assignment
 
@@ -66,9 +68,12 @@ func New(cfg Config) (*Client, error) {
 	var life context.Context
 	life, c.cancel = context.WithCancel(context.Background())
 	protocol := []kgo.Opt{kgo.MaxVersions(cfg.Brokers.workerVersions(c.protocol)), kgo.WithHooks(&c.requests, &c.throttles)}
-	var err error
-	c.kgo, err = newConsumer(cfg.BufferBytes/decodeOverhead, &c.fetches, slices.Concat(c.options(life), cfg.Last, protocol))
-	return c, err
+	consumer, err := newConsumer(cfg.BufferBytes/decodeOverhead, cfg.Batches, &c.fetches, slices.Concat(c.options(life), cfg.Last, protocol))
+	if err != nil {
+		return c, err
+	}
+	c.kgo, c.large = consumer.Client, consumer.large
+	return c, nil
 }
 
 // Init initializes the transactional producer. This fences the previous producer with the same ID and ends its open
@@ -119,8 +124,12 @@ func placeholderOffsets(_ context.Context, offsets map[string]map[int32]kgo.Offs
 
 // Poll waits for fetched records until ctx is done. It blocks rebalances until AllowRebalance is called.
 func (c *Client) Poll(ctx context.Context, maxRecords int) kgo.Fetches {
-	return c.kgo.PollRecords(ctx, maxRecords)
+	return c.large.explain(c.kgo.PollRecords(ctx, maxRecords))
 }
+
+// ReleaseBatches returns the memory of the large batches that were polled completely to Config.Batches. If there are any, it first calls
+// drop, which reports whether the worker now holds none of the records that it has polled, apart from copies.
+func (c *Client) ReleaseBatches(drop func() bool) { c.large.release(drop) }
 
 // RespondingBrokers returns the broker of each fetch response that has records. It assumes that partitions are fetched from their leaders.
 func (c *Client) RespondingBrokers(fetches kgo.Fetches) (brokers []int32) {

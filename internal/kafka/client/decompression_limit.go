@@ -1,8 +1,8 @@
 package client
 
 import (
+	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,40 +12,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ReaderBytes is the decompression limit for clients that read changelogs and global tables.
-const ReaderBytes = 8 << 20
-
-// NewConsumer returns a client whose fetch responses decompress to about the given number of bytes at most, or to one batch if that is
-// larger. Kafka's fetch limits apply to compressed bytes, and franz-go decompresses a whole response at once.
-func NewConsumer(decompressedBytes int64, opts ...kgo.Opt) (*kgo.Client, error) {
-	return newConsumer(decompressedBytes, nil, opts)
-}
-
-// newConsumer is like NewConsumer. A budget, unless nil, can lower the fetch sizes further.
-func newConsumer(decompressedBytes int64, fetches *fetchBudget, opts []kgo.Opt) (*kgo.Client, error) {
-	// franz-go builds its decompressor from the options, and exposes it only through a client.
-	probe, err := inspect(optionsNamed(opts, "WithDecompressor", "MaxDecompressBatchBytes")...)
-	if err != nil {
-		return nil, err
-	}
-	defer probe.Close()
-	l := &decompressionLimit{
-		inner: probe.OptValue(kgo.WithDecompressor).(kgo.Decompressor), budget: decompressedBytes, responses: map[int32]*responseSize{},
-		fetches: fetches,
-	}
-	return NewKgo(append(slices.Clip(opts), kgo.WithDecompressor(l), kgo.WithHooks(l))...)
-}
-
 // decompressionLimit stops decoding a response that exceeds its budget; franz-go then fetches the rest again. To make that rare, it
 // also lowers the fetch size to what recent responses allowed. It is safe for concurrent use.
 type decompressionLimit struct {
-	inner   kgo.Decompressor
+	large   *largeBatches
 	budget  int64
 	fetches *fetchBudget // nil except for a worker
 
 	// reject makes the next Decompress fail. Decompress is not told which response a batch belongs to, but OnFetchBatchRead is, and
 	// runs after every batch. If a concurrent response takes the rejection, it only fetches some batches again.
 	reject atomic.Bool
+	// missedTurn makes the next OnFetchBatchRead reject the rest of its response, in which each large batch would wait again.
+	missedTurn atomic.Bool
 
 	mu                     sync.Mutex
 	resize                 resizeFunc
@@ -72,7 +50,11 @@ func (l *decompressionLimit) Decompress(src []byte, codec kgo.CompressionCodecTy
 	if l.reject.Swap(false) {
 		return nil, errOverBudget
 	}
-	return l.inner.Decompress(src, codec)
+	out, err := l.large.decompress(src, codec)
+	if errors.Is(err, errOverBudget) {
+		l.missedTurn.Store(true)
+	}
+	return out, err
 }
 
 // OnNewClient implements kgo.HookNewClient.
@@ -81,11 +63,15 @@ func (l *decompressionLimit) OnNewClient(cl *kgo.Client) {
 	defer l.mu.Unlock()
 	l.maxBytes, l.maxPartBytes = cl.OptValue(kgo.FetchMaxBytes).(int32), cl.OptValue(kgo.FetchMaxPartitionBytes).(int32)
 	l.fetchBytes, l.resize = l.maxBytes, cl.UpdateFetchMaxBytes
+	l.large.buffered = cl.BufferedFetchRecords
 	if l.fetches != nil {
 		l.resize = l.fetches.attach(l.resize)
 		l.resize(l.maxBytes, l.maxPartBytes)
 	}
 }
+
+// OnClientClosed implements kgo.HookClientClosed.
+func (l *decompressionLimit) OnClientClosed(*kgo.Client) { l.large.close() }
 
 // OnBrokerRead implements kgo.HookBrokerRead. It starts the count for a new response.
 func (l *decompressionLimit) OnBrokerRead(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
@@ -93,6 +79,7 @@ func (l *decompressionLimit) OnBrokerRead(broker kgo.BrokerMetadata, key int16, 
 		return
 	}
 	l.reject.Store(false)
+	l.large.onResponse(broker.NodeID)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	previous := l.response(broker)
@@ -104,6 +91,7 @@ func (l *decompressionLimit) OnBrokerRead(broker kgo.BrokerMetadata, key int16, 
 
 // OnFetchBatchRead implements kgo.HookFetchBatchRead.
 func (l *decompressionLimit) OnFetchBatchRead(broker kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
+	l.large.onRead(broker.NodeID, m.UncompressedBytes)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r, target := l.response(broker), l.budget*3/4
@@ -113,6 +101,9 @@ func (l *decompressionLimit) OnFetchBatchRead(broker kgo.BrokerMetadata, _ strin
 		if r.decompressed += int64(m.UncompressedBytes); before < target && r.decompressed >= target {
 			l.setFetchBytes(min(r.wire, int64(l.fetchBytes)))
 		}
+	}
+	if l.missedTurn.Swap(false) {
+		r.decompressed = max(r.decompressed, l.budget)
 	}
 	if r.decompressed >= l.budget {
 		l.reject.Store(true)
@@ -137,6 +128,7 @@ func (l *decompressionLimit) setFetchBytes(n int64) {
 
 var _ interface {
 	kgo.HookNewClient
+	kgo.HookClientClosed
 	kgo.HookBrokerRead
 	kgo.HookFetchBatchRead
 } = (*decompressionLimit)(nil)

@@ -90,8 +90,6 @@ func (c *Config) settingHint(ctx context.Context, admin *kadm.Client, err error)
 	case errors.Is(err, kerr.GroupMaxSizeReached):
 		return fmt.Sprintf("group %s has reached the maximum size of %s; every worker of every instance is a member, so run "+
 			"fewer workers (Config.Workers)", c.Group, brokerSetting(ctx, admin, "group.max.size"))
-	case errors.Is(err, kgo.ErrMaxDecompress):
-		return "a decompressed record batch exceeds the client's size limit; raise it with kgo.MaxDecompressBatchBytes in Config.Client"
 	case errors.Is(err, kerr.OffsetMetadataTooLarge):
 		return fmt.Sprintf("offset commit metadata exceeds the broker limit of %s; restore the default of 4096 bytes",
 			brokerSetting(ctx, admin, "offset.metadata.max.bytes"))

@@ -26,9 +26,11 @@ type Range struct{ From, To int64 }
 type Ranges map[client.TopicPartition]Range
 
 // NewConsumer returns a client for one call of [ScanWith]. It may be used for other requests before.
-func NewConsumer(opts ...kgo.Opt) (*kgo.Client, error) { return newConsumer(kgo.ReadCommitted(), opts) }
+func NewConsumer(opts ...kgo.Opt) (*client.Consumer, error) {
+	return newConsumer(kgo.ReadCommitted(), opts)
+}
 
-func newConsumer(isolation kgo.IsolationLevel, opts []kgo.Opt) (*kgo.Client, error) {
+func newConsumer(isolation kgo.IsolationLevel, opts []kgo.Opt) (*client.Consumer, error) {
 	// The last record of a range is often a transaction marker, without which the end of the range would go unnoticed.
 	return client.NewConsumer(client.ReaderBytes, append(slices.Clip(opts),
 		kgo.FetchIsolationLevel(isolation), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
@@ -57,7 +59,7 @@ func ScanAt(ctx context.Context, isolation kgo.IsolationLevel, opts []kgo.Opt, r
 }
 
 // ScanWith is [Scan] with a client from [NewConsumer].
-func ScanWith(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq2[*kgo.Record, error] {
+func ScanWith(ctx context.Context, consumer *client.Consumer, ranges Ranges) iter.Seq2[*kgo.Record, error] {
 	return func(yield func(*kgo.Record, error) bool) {
 		for record, err := range scanLog(ctx, consumer, ranges) {
 			wanted := err != nil || !record.Attrs.IsControl() && record.Offset < ranges[client.Partition(record.Topic, record.Partition)].To
@@ -70,13 +72,13 @@ func ScanWith(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq
 
 // scanLog yields all that the consumer receives, including markers. If the last offset of a range is skipped, it also yields the first
 // record beyond the range.
-func scanLog(ctx context.Context, consumer *kgo.Client, ranges Ranges) iter.Seq2[*kgo.Record, error] {
+func scanLog(ctx context.Context, consumer *client.Consumer, ranges Ranges) iter.Seq2[*kgo.Record, error] {
 	return scanLogUntil(ctx, consumer, ranges, func(client.TopicPartition) bool { return false })
 }
 
 // scanLogUntil is scanLog, but also ends a range if isDone returns true after one of its records.
 func scanLogUntil(
-	ctx context.Context, consumer *kgo.Client, ranges Ranges, isDone func(client.TopicPartition) bool,
+	ctx context.Context, consumer *client.Consumer, ranges Ranges, isDone func(client.TopicPartition) bool,
 ) iter.Seq2[*kgo.Record, error] {
 	return func(yield func(*kgo.Record, error) bool) {
 		left := Ranges{}
@@ -118,7 +120,7 @@ func scanLogUntil(
 }
 
 // poll returns the next records, or an error that names a partition of left.
-func poll(ctx context.Context, consumer *kgo.Client, left Ranges) (kgo.Fetches, error) {
+func poll(ctx context.Context, consumer *client.Consumer, left Ranges) (kgo.Fetches, error) {
 	limited, cancel := context.WithTimeout(ctx, StallTimeout)
 	defer cancel()
 	fetches := consumer.PollFetches(limited)

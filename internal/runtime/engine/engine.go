@@ -85,6 +85,7 @@ type Engine struct {
 	// Set by New.
 	declared     *graph.Plan // cfg.Plan before its patterns are expanded
 	memory       budget
+	batches      client.BatchBudget // of the workers and the global tables
 	workers      *workerSet
 	health       *health
 	local        *localState

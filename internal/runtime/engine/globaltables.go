@@ -28,7 +28,7 @@ func (e *Engine) loadGlobals(ctx context.Context) error {
 	fetchBytes := int32(min(max(e.memory.buffers/4, 1<<20), 16<<20))
 	e.globals = &globaltable.Reader{
 		Options: append([]kgo.Opt{kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(fetchBytes)}, e.clientOptions()...),
-		Admin:   e.admin, Ends: e.ends(), Log: e.cfg.Log, OnWait: e.health.setPhase,
+		Batches: &e.batches, Admin: e.admin, Ends: e.ends(), Log: e.cfg.Log, OnWait: e.health.setPhase,
 		Count: e.recordGlobalMetrics, OnTruncated: e.countTruncation, IgnoreEpochs: !e.brokers.ValidatesEpochs(),
 		OnBlocked: func(cause error) { e.health.globalErr.Store(&cause) },
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -29,7 +30,8 @@ func (q clientLogger) Level() kgo.LogLevel {
 func (q clientLogger) Log(level kgo.LogLevel, msg string, keyvals ...any) {
 	at := slog.LevelDebug
 	if level == kgo.LogLevelError || level == kgo.LogLevelWarn {
-		if at = slog.LevelWarn; q.muted.Load() || slices.ContainsFunc(keyvals, isCanceled) {
+		advisesSkipping := strings.HasPrefix(msg, "batch decompresses larger") // the reader's error has a remedy that loses nothing
+		if at = slog.LevelWarn; q.muted.Load() || advisesSkipping || slices.ContainsFunc(keyvals, isCanceled) {
 			at = slog.LevelDebug
 		}
 	}

@@ -181,6 +181,7 @@ func (e *Engine) clientOptions() []kgo.Opt {
 	return append([]kgo.Opt{
 		kgo.SeedBrokers(e.cfg.Brokers...), kgo.ClientID("weir-" + e.declared.App), kgo.MetadataMinAge(metadataMinAge),
 		kgo.WithLogger(clientLogger{e.cfg.Log, &e.health.connecting}), kgo.DisableClientMetrics(), // client telemetry would delay Close
+		client.LimitBatches(e.cfg.MemoryLimit),
 	}, append(e.cfg.Client, e.cfg.Replaced.Client...)...)
 }
 

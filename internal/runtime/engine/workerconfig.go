@@ -48,7 +48,7 @@ func (e *Engine) workerConfig(i int, end func(string, int32) int64) worker.Confi
 		Client: client.Config{
 			Common: e.clientOptions(), Last: c.Replaced.Client, Group: c.Plan.App, Instance: name, Topics: read, Catalog: e.catalog,
 			Transactional: c.ExactlyOnce, SessionTimeout: c.SessionTimeout, TransactionTimeout: c.TransactionTimeout,
-			FetchMaxBytes: c.FetchMaxBytes, BufferBytes: buffer, Brokers: e.brokers,
+			FetchMaxBytes: c.FetchMaxBytes, BufferBytes: buffer, Batches: &e.batches, Brokers: e.brokers,
 		},
 		OrderWait: c.OrderWait, SpillDir: c.spillDir(), WrapSpillFile: c.Replaced.SpillFile,
 		CommitInterval: c.CommitInterval, CheckpointAge: c.CheckpointAge,

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/topics"
 )
 
@@ -37,6 +38,7 @@ type Config struct {
 	Policy              flow.Policy
 	Log                 *slog.Logger
 	Terms               Terms
+	MemoryLimit         int64  // limits the batches that Kafka clients fetch, also those of the source; 0 for the default
 	StateDir            string // for temporary files of the source; optional, and need not exist
 
 	// SourceKeepsBatch says that the source durably stores its current batch under its position, as the outbox does. Such a source is
@@ -86,7 +88,7 @@ func (c *Config) clientOptions(defaults ...kgo.Opt) []kgo.Opt {
 	}
 	return slices.Concat([]kgo.Opt{
 		kgo.ProducerBatchCompression(codecs...), kgo.ProducerBatchMaxBytesFn(unlimited),
-		kgo.MetadataMinAge(metadataAge),
+		kgo.MetadataMinAge(metadataAge), client.LimitBatches(c.MemoryLimit),
 	}, defaults, c.Client, []kgo.Opt{kgo.SeedBrokers(c.Brokers...)})
 }
 

@@ -93,6 +93,14 @@ func StateDir(ctx context.Context) string {
 	return ""
 }
 
+// MemoryLimit returns Config.MemoryLimit of the caller of a source, or 0.
+func MemoryLimit(ctx context.Context) int64 {
+	if h, ok := HostOf(ctx).(sessionHost); ok {
+		return h.loop.Config.MemoryLimit
+	}
+	return 0
+}
+
 type noHost struct{}
 
 func (noHost) UnusableTopics(context.Context, []Destination) map[string]error { return nil }

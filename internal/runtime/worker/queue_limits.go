@@ -156,3 +156,15 @@ func (f *fetcher) releaseResponses() {
 		}
 	}
 }
+
+// dropFetched replaces all queued records by copies, so that a large batch becomes garbage. It returns false instead while the ready tasks
+// have more than the queues should hold, because those copies would take as much memory as the batch.
+func (f *fetcher) dropFetched() bool {
+	if _, queued := f.tasks.pendingWork(); queued > 2*f.queues.records(f.queueBytes()) {
+		return false
+	}
+	for _, t := range f.tasks.running {
+		t.CopyQueued()
+	}
+	return true
+}

@@ -162,7 +162,7 @@ func (f *follower) follow(ctx context.Context) error {
 	}
 	defer log.close()
 	w := &Writer{Node: f.node, Claim: claim, Task: f.task, Sleep: sleep.For, Held: f.recordPosition,
-		Deliver: func(ctx context.Context) error { return f.deadLetters.deliver(ctx, f.reader.client) }}
+		Deliver: func(ctx context.Context) error { return f.deadLetters.deliver(ctx, f.reader.client.Client) }}
 	var commits commitBuffer
 	for {
 		fetched, err := log.poll(ctx, f.batchSize)

@@ -27,8 +27,8 @@ const (
 // topic. It never waits for a follower: it queues the records, and pauses a partition whose queue is full.
 type logReader struct {
 	topic      string
-	batchBytes int         // size of keys and values at which a poll returns no further records
-	client     *kgo.Client // also produces dead letters
+	batchBytes int              // size of keys and values at which a poll returns no further records
+	client     *client.Consumer // also produces dead letters
 
 	// These fields belong to run.
 	assigned   map[int32]bool // a partition without a subscription stays assigned, and is paused

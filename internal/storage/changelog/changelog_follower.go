@@ -24,7 +24,7 @@ type Follower struct {
 	JoinDelay time.Duration
 
 	restorer *Restorer
-	client   *kgo.Client
+	client   *client.Consumer
 	jobs     map[client.TopicPartition]*job
 	delayed  map[*job]*delayQueue
 	removed  map[client.TopicPartition]bool // partitions that the client has yet to stop consuming

@@ -58,7 +58,7 @@ func (s *Slots) release(c *consumer) {
 // A consumer is the Kafka client of a slot. franz-go reads metadata whenever a partition is added, but not for a seek. So the client is
 // assigned whole topics, and the partitions that are not being replayed are paused.
 type consumer struct {
-	client     *kgo.Client      // nil before the first seek and after close
+	client     *client.Consumer // nil before the first seek and after close
 	partitions map[string]int32 // number of assigned partitions, by topic
 }
 

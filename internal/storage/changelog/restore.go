@@ -232,7 +232,7 @@ func (r *Restorer) readerBytes() int64 {
 
 // reader returns a read_committed consumer for changelogs. It holds two responses at a time, and small records take several times their
 // size once they are decoded. Its pool is its own, so that the memory is free for the caches after a restore.
-func (r *Restorer) reader() (*kgo.Client, error) {
+func (r *Restorer) reader() (*client.Consumer, error) {
 	bytes := r.readerBytes()
 	opts := append([]kgo.Opt{kgo.FetchMaxPartitionBytes(int32(bytes / 8)), client.Pools(bytes / 2)}, r.Options...)
 	opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))

@@ -21,15 +21,16 @@ type Table struct {
 	Node *graph.Node
 	flow.Global
 
-	ctx       flow.Context
-	stored    *store.Global
-	extent    store.Extent
-	ends      map[int32]int64 // last known end offset by partition
-	changes   []store.Change  // not written yet
-	dirty     bool            // rows or position have changed since the last write
-	queryable bool            // has caught up once, so interactive queries are allowed
-	read      int64           // records since TakeCounts
-	lag       atomic.Int64
+	ctx          flow.Context
+	stored       *store.Global
+	extent       store.Extent
+	ends         map[int32]int64 // last known end offset by partition
+	changes      []store.Change  // not written yet
+	changedBytes int             // of their keys and values
+	dirty        bool            // rows or position have changed since the last write
+	queryable    bool            // has caught up once, so interactive queries are allowed
+	read         int64           // records since TakeCounts
+	lag          atomic.Int64
 }
 
 // Topic describes the current state of a global table's topic.
@@ -75,7 +76,7 @@ func (t *Table) Begin(topic Topic, now int64) (reason string, err error) {
 		}
 		t.extent = store.Extent{From: from, Next: map[int32]int64{}, Epochs: map[int32]int32{}, Whole: now}
 	}
-	t.dirty, t.changes = true, nil
+	t.dirty, t.changes, t.changedBytes = true, nil, 0
 	for p, end := range topic.Ends {
 		if _, ok := t.extent.Next[int32(p)]; !ok {
 			t.extent.Next[int32(p)] = topic.Starts[p]
@@ -122,8 +123,8 @@ func (t *Table) readTo() kadm.Offsets {
 // Next returns the next offset to read for each partition. The caller must not modify the map.
 func (t *Table) Next() map[int32]int64 { return t.extent.Next }
 
-// batchSize is the number of changes per write.
-const batchSize = 2000
+// A write has at most this many changes, and ends with the one that reaches this many bytes.
+const batchSize, batchBytes = 2000, 2 << 20
 
 // Take applies records from a partition whose last known end offset is end. It skips records already applied, so a
 // batch can be retried after a transient error.
@@ -137,7 +138,7 @@ func (t *Table) Take(partition int32, recs []*kgo.Record, end int64) error {
 			return err
 		}
 		t.extent.Next[partition], t.extent.Epochs[partition], t.dirty = r.Offset+1, r.LeaderEpoch, true
-		if len(t.changes) >= batchSize {
+		if len(t.changes) >= batchSize || t.changedBytes >= batchBytes {
 			if err := t.write(); err != nil {
 				return err
 			}
@@ -164,6 +165,7 @@ func (t *Table) apply(r *kgo.Record) error {
 	t.read++
 	if ok {
 		t.changes = append(t.changes, change)
+		t.changedBytes += len(change.Key) + len(change.Value)
 	}
 	return nil
 }
@@ -195,7 +197,7 @@ func (t *Table) flush(now int64) error {
 func (t *Table) write() error {
 	err := t.Write(t.changes, t.extent)
 	clear(t.changes)
-	t.changes, t.dirty = t.changes[:0], false
+	t.changes, t.changedBytes, t.dirty = t.changes[:0], 0, false
 	if err != nil {
 		return fmt.Errorf("global table %s: %w", t.Node.Name, err)
 	}

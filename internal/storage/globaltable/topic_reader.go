@@ -18,7 +18,8 @@ import (
 // then Follow.
 type Reader struct {
 	Tables        []*Table
-	Options       []kgo.Opt // Kafka client options
+	Options       []kgo.Opt           // Kafka client options
+	Batches       *client.BatchBudget // optional
 	Admin         *kadm.Client
 	Ends          client.OffsetLister
 	IgnoreEpochs  bool // see client.Capabilities.ValidatesEpochs
@@ -29,7 +30,7 @@ type Reader struct {
 	OnBlocked     func(why error)    // optional; called with a transient serde error, and with nil on recovery
 	CheckInterval time.Duration      // interval of checks for recreated topics and new partitions; 0 for the default
 
-	client *kgo.Client
+	client *client.Consumer
 }
 
 const defaultCheckInterval = 30 * time.Second
@@ -87,7 +88,7 @@ func (r *Reader) load(ctx context.Context) error {
 		}
 	}
 	var err error
-	r.client, err = client.NewConsumer(client.ReaderBytes, append(append([]kgo.Opt{}, r.Options...), kgo.ConsumePartitions(from),
+	r.client, err = r.Batches.NewConsumer(client.ReaderBytes, append(append([]kgo.Opt{}, r.Options...), kgo.ConsumePartitions(from),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
 	if err != nil {
 		return fmt.Errorf("cannot create a Kafka client: %w", err)
@@ -214,10 +215,8 @@ func (r *Reader) fetchErrors(fetches kgo.Fetches) (fatal error) {
 		case class == client.FetchTruncated:
 			fatal = fmt.Errorf("global table of topic %s, partition %d: %w; restart the application to reload the table: %w",
 				topic, partition, errTruncated, err)
-		case errors.Is(err, kgo.ErrMaxDecompress): // franz-go stops fetching the partition
-			fatal = fmt.Errorf("global table of topic %s, partition %d: a record batch is too large to decompress; "+
-				"raise kgo.MaxDecompressBatchBytes in Config.Client: %w",
-				topic, partition, err)
+		case errors.Is(err, kgo.ErrMaxDecompress):
+			fatal = fmt.Errorf("global table of topic %s, partition %d: %w", topic, partition, err)
 		case class == client.FetchPermanent:
 			fatal = fmt.Errorf("global table of topic %s, partition %d: cannot fetch records, so its rows would be outdated; "+
 				"check the credentials and the Read ACL, and restart the application: %w", topic, partition, err)

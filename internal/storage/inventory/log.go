@@ -40,7 +40,7 @@ func (l *Log) Read(ctx context.Context) (inv *Inventory, end int64, stale string
 		return nil, 0, "", err
 	}
 	defer consumer.Close()
-	bounds, err := topicio.Bounds(ctx, consumer, topicio.HighWatermark, l.Topic)
+	bounds, err := topicio.Bounds(ctx, consumer.Client, topicio.HighWatermark, l.Topic)
 	if err != nil {
 		return nil, 0, "", err
 	}

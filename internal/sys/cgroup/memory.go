@@ -17,6 +17,9 @@ func Memory() (limit int64, file string) { return memory(os.DirFS("/")) }
 // MinBudget is the smallest memory budget of an application, in bytes.
 const MinBudget = 16 << 20
 
+// DefaultBudget is the memory budget of an application outside a container, in bytes.
+const DefaultBudget = 512 << 20
+
 // ForApp returns the memory budget of each of apps applications that share a container. It reserves 10% of the limit
 // for the kernel and for other commands run in the container.
 func ForApp(limit int64, apps int) int64 { return max((limit-limit/10)/int64(apps), MinBudget) }

@@ -82,8 +82,16 @@ func ClientOptions(v settings.Values) ([]kgo.Opt, error) {
 	own, err := v.Client()
 	return append([]kgo.Opt{
 		kgo.SeedBrokers(v.List("brokers")...), kgo.ClientID("streamrun"), kgo.MetadataMinAge(100 * time.Millisecond),
-		kgo.DisableClientMetrics(), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.DisableClientMetrics(), kgo.RecordPartitioner(kgo.ManualPartitioner()), LimitBatches(v),
 	}, own...), err
+}
+
+// LimitBatches returns the option that limits a command's fetched batches by memory-limit, as it does those of a job.
+func LimitBatches(v settings.Values) kgo.Opt {
+	if _, given := v["memory-limit"]; !given {
+		return client.LimitBatches(0)
+	}
+	return client.LimitBatches(v.Bytes("memory-limit"))
 }
 
 // Close closes the client.

@@ -50,6 +50,7 @@ type options struct {
 	saves      []fileexport.Spec // made from saveFlags
 	connection settings.Values   // the settings.Connection values for --brokers; empty for the embedded broker
 	client     []kgo.Opt         // made from connection
+	batches    kgo.Opt           // limits what streamrun itself fetches
 }
 
 // Command returns the streamrun dev command.
@@ -188,7 +189,8 @@ func (o *options) validate(cmd *cobra.Command) error {
 
 // readConnection reads the Kafka client settings. The embedded broker needs none, so it ignores those in the environment.
 func (o *options) readConnection(cmd *cobra.Command, flags *cli.Settings) error {
-	o.connection = settings.Values{}
+	v, _, err := flags.Values()
+	o.connection, o.batches = settings.Values{}, cli.LimitBatches(v)
 	if len(o.brokers) == 0 {
 		for _, s := range settings.Connection {
 			if cmd.Flags().Changed(s.Name) {
@@ -198,7 +200,6 @@ func (o *options) readConnection(cmd *cobra.Command, flags *cli.Settings) error 
 		}
 		return nil
 	}
-	v, _, err := flags.Values()
 	if err != nil {
 		return err
 	}
@@ -208,6 +209,9 @@ func (o *options) readConnection(cmd *cobra.Command, flags *cli.Settings) error 
 	o.client, err = o.connection.Client()
 	return err
 }
+
+// ownClient returns the options of streamrun's own clients, as opposed to the job's.
+func (o *options) ownClient() []kgo.Opt { return append([]kgo.Opt{o.batches}, o.client...) }
 
 func (o *options) parseGuarantee() (stream.Guarantee, error) {
 	for _, g := range []stream.Guarantee{stream.ExactlyOnce, stream.AtLeastOnce} {

@@ -88,7 +88,7 @@ func (s *session) run(ctx context.Context) error {
 	defer stopConsole()
 	s.printBanner(loaded, url)
 
-	v, err := newViewer(s.brokers, s.job, s.o.client...)
+	v, err := newViewer(s.brokers, s.job, s.o.ownClient()...)
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (s *session) openBrokers(ctx context.Context) (stop func(), err error) {
 		}
 	}
 	defaults = append(defaults, kgo.SeedBrokers(s.brokers...), kgo.ClientID("streamrun"))
-	s.client, err = client.NewKgo(append(defaults, s.o.client...)...)
+	s.client, err = client.NewKgo(append(defaults, s.o.ownClient()...)...)
 	if err != nil {
 		stop()
 		return nil, fmt.Errorf("--brokers: %w", err)

@@ -15,7 +15,7 @@ import (
 // A viewer consumes the job's committed output from the earliest offset and displays it, in its own goroutine.
 type viewer struct {
 	job        job
-	client     *kgo.Client
+	client     *client.Consumer
 	cancel     context.CancelFunc
 	ended      chan struct{} // closed when the goroutine exits; err is valid afterwards
 	err        error
@@ -27,7 +27,7 @@ type viewer struct {
 
 // newViewer starts displaying the job's results.
 func newViewer(brokers []string, j job, opts ...kgo.Opt) (*viewer, error) {
-	cl, err := client.NewKgo(append([]kgo.Opt{
+	cl, err := client.NewConsumer(client.ReaderBytes, append([]kgo.Opt{
 		kgo.SeedBrokers(brokers...), kgo.ConsumeTopics(j.topics()[1:]...), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ClientID("streamrun-viewer"),
 	}, opts...)...)

@@ -65,7 +65,7 @@ func (s *session) checkSaves(top *describe.Topology) error {
 // saveResults writes the files of --save. It has no context, because Ctrl-C has usually ended the run; a second one ends the process.
 func (s *session) saveResults() (err error) {
 	for _, file := range s.files {
-		summary, serr := file.Save(context.Background(), s.client, append([]kgo.Opt{kgo.SeedBrokers(s.brokers...)}, s.o.client...))
+		summary, serr := file.Save(context.Background(), s.client, append([]kgo.Opt{kgo.SeedBrokers(s.brokers...)}, s.o.ownClient()...))
 		if err = errors.Join(err, serr); serr == nil {
 			fmt.Fprintln(s.out, summary)
 		}

@@ -179,7 +179,7 @@ func (s *session) runJob(ctx context.Context, p *program.Program, args []string,
 	}
 	defer stopConsole()
 	s.printJobBanner(top, loaded, address)
-	v, err := newViewer(s.brokers, s.job, s.o.client...)
+	v, err := newViewer(s.brokers, s.job, s.o.ownClient()...)
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func newTopicWriter(ctx context.Context, client *kgo.Client, topic, data string)
 }
 
 func originOf(ctx context.Context, cl *kgo.Client, topic string, partition int32) (o origin, err error) {
-	reader, err := client.NewKgo(append(cl.Opts(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{
+	reader, err := client.NewConsumer(client.ReaderBytes, append(cl.Opts(), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{
 		topic: {partition: kgo.NewOffset().AtStart()},
 	}))...)
 	if err != nil {

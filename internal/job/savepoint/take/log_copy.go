@@ -24,7 +24,7 @@ import (
 type logCopy struct {
 	subject *subject
 	dir     string
-	client  *kgo.Client
+	client  *client.Consumer
 	spools  map[client.TopicPartition]*spool
 }
 

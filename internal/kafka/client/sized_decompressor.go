@@ -1,0 +1,106 @@
+package client
+
+import (
+	"bytes"
+	"io"
+	"runtime"
+	"runtime/metrics"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
+	"github.com/pierrec/lz4/v4"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// A sizedDecompressor measures a batch first, and then allocates its memory at once. A buffer that grows would leave up to four times its
+// size as garbage, faster than the collector frees it. A batch beyond the limit takes no memory.
+//
+// It is not safe for concurrent use.
+type sizedDecompressor struct {
+	inner    kgo.Decompressor
+	limit    int64
+	capacity int64 // for the current batch
+}
+
+// spareBytes is the room that decoders want beyond their output.
+const spareBytes = 256 << 10
+
+func newSizedDecompressor(limit int64) (kgo.Decompressor, error) {
+	d := &sizedDecompressor{limit: limit}
+	var err error
+	d.inner, err = decompressorOf(kgo.WithDecompressor(kgo.DefaultDecompressor(d)), kgo.MaxDecompressBatchBytes(int(limit)))
+	return d, err
+}
+
+// decompressorOf returns the decompressor that franz-go builds from options, and exposes only through a client.
+func decompressorOf(opts ...kgo.Opt) (kgo.Decompressor, error) {
+	probe, err := inspect(opts...)
+	if err != nil {
+		return nil, err
+	}
+	defer probe.Close()
+	return probe.OptValue(kgo.WithDecompressor).(kgo.Decompressor), nil
+}
+
+// Decompress implements kgo.Decompressor.
+func (d *sizedDecompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	size, err := d.measure(src, codec)
+	switch {
+	case err != nil:
+		return nil, err
+	case size > d.limit:
+		return nil, kgo.ErrMaxDecompress
+	case size > 0:
+		size += spareBytes
+	}
+	d.capacity = size
+	collectBefore(size)
+	return d.inner.Decompress(src, codec)
+}
+
+// collectBefore runs the garbage collection that an allocation would trigger. Otherwise the heap would first exceed its goal, and so the Go
+// memory limit, by that allocation.
+func collectBefore(bytes int64) {
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/goal:bytes"}}
+	metrics.Read(heap)
+	if heap[0].Value.Uint64()+uint64(bytes) > heap[1].Value.Uint64() {
+		runtime.GC()
+	}
+}
+
+// measure returns the decompressed size, or a number beyond the limit. It returns 0 for Snappy, whose decoder allocates once.
+func (d *sizedDecompressor) measure(src []byte, codec kgo.CompressionCodecType) (_ int64, err error) {
+	var r io.Reader = bytes.NewReader(src)
+	switch codec {
+	case kgo.CodecGzip:
+		r, err = gzip.NewReader(r)
+	case kgo.CodecLz4:
+		r = lz4.NewReader(r)
+	case kgo.CodecZstd:
+		if h := (zstd.Header{}); h.Decode(src) == nil && h.HasFCS {
+			return int64(min(h.FrameContentSize, uint64(d.limit+1))), nil
+		}
+		z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxMemory(uint64(d.limit)))
+		if err != nil {
+			return 0, err
+		}
+		defer z.Close()
+		r = z
+	default:
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	return io.Copy(io.Discard, io.LimitReader(r, d.limit+1))
+}
+
+// GetDecompressBytes implements kgo.PoolDecompressBytes.
+func (d *sizedDecompressor) GetDecompressBytes([]byte, kgo.CompressionCodecType) []byte {
+	return make([]byte, 0, d.capacity)
+}
+
+// PutDecompressBytes implements kgo.PoolDecompressBytes.
+func (d *sizedDecompressor) PutDecompressBytes([]byte) {}
+
+var _ kgo.PoolDecompressBytes = (*sizedDecompressor)(nil)
