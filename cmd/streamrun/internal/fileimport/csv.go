@@ -23,14 +23,15 @@ type csvReader struct {
 	rowOffset       int64 // byte offset of the current row, including preceding blank lines
 }
 
-// openCSV detects the layout from the start of text and reads the header.
-func openCSV(text io.Reader, s Spec, known []string, notify func(string, ...any)) (*csvReader, error) {
+// openCSV detects the layout from the start of text and reads the header. text reads from limited.
+func openCSV(text io.Reader, limited *rowLimiter, s Spec, known []string, notify func(string, ...any)) (*csvReader, error) {
 	in := bufio.NewReaderSize(text, headSize)
-	for range s.Skip {
+	for i := range s.Skip {
+		limited.startRow()
 		if _, err := in.ReadString('\n'); errors.Is(err, io.EOF) {
 			return nil, fmt.Errorf("?skip=%d skips the entire file", s.Skip)
 		} else if err != nil {
-			return nil, err
+			return nil, atLine(i+1, err)
 		}
 	}
 	head, err := in.Peek(headSize)
@@ -47,7 +48,8 @@ func openCSV(text io.Reader, s Spec, known []string, notify func(string, ...any)
 	if l.above > 0 && l.title != "" {
 		notify("CSV data starts on line %d; skipping the title %q", t.skippedLines+1, l.title)
 	}
-	t.csv = csv.NewReader(in)
+	first := t.skippedLines + 1
+	t.csv = csv.NewReader(&columnLimiter{in: in, separator: string(l.separator), line: first, rowLine: first})
 	t.csv.Comma, t.csv.FieldsPerRecord, t.csv.ReuseRecord = l.separator, -1, true
 	t.csv.TrimLeadingSpace = l.separator != '\t' && strings.Contains(string(head), string(l.separator)+` "`)
 	if t.explicitColumns {
@@ -131,8 +133,9 @@ func usedColumns(s Spec, known []string) func(name string) bool {
 // columns.
 func (t *csvReader) findDuplicate(isRead func(string) bool, all bool) (first, second int) {
 	for i, name := range t.columns {
-		duplicate := slices.IndexFunc(t.columns[:i], func(c string) bool { return c == name || isRead(name) && sameName(c, name) })
-		if duplicate >= 0 && name != "" && (all || isRead(name)) {
+		isUsed := isRead(name)
+		duplicate := slices.IndexFunc(t.columns[:i], func(c string) bool { return c == name || (isUsed && sameName(c, name)) })
+		if duplicate >= 0 && name != "" && (all || isUsed) {
 			return duplicate, i
 		}
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
-	"github.com/vmihailenco/msgpack/v5"
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 
@@ -250,7 +249,7 @@ func TestMessagePack(t *testing.T) {
 	}{{sales("msgpack-map"), csv}, {sales("msgpack-map"), jsonl}, {untyped, csv + "?number=price"}, {untyped, jsonl}} {
 		records, _, err := loadRecords(t, c.topic, c.file)
 		require.NoError(t, err)
-		r, err := (&msgpackRows{d: msgpack.NewDecoder(bytes.NewReader(records[0].Value))}).next()
+		r, err := openMsgpack(bytes.NewReader(records[0].Value)).next()
 		require.NoError(t, err)
 		var got []string
 		for _, m := range r.value.(object) { // sorted by name

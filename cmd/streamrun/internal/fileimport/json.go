@@ -24,7 +24,7 @@ func openJSON(text io.Reader, scan *scanner, shape *describe.Shape, notify func(
 			return &jsonLines{lineReader: lineReader{in: in}}, nil
 		}
 		if err != nil {
-			return nil, err
+			return nil, atLine(above+1, err)
 		}
 		if c == '\n' {
 			above++
@@ -97,7 +97,9 @@ func (j *jsonLines) next() (row, error) {
 		if j.tryFastPath(&r) {
 			return r, nil
 		}
-		if r.value, err = j.parse(r.raw); err != nil {
+		if r.value, err = j.parse(r.raw); errors.Is(err, errTooManyValues) {
+			return row{}, atLine(r.line, err)
+		} else if err != nil {
 			r.value, r.parseErr = nil, fmt.Errorf("invalid JSON: %w", cause(err))
 		}
 		return r, nil
@@ -118,7 +120,7 @@ func (j *jsonValues) next() (row, error) {
 			return row{}, j.withLine(err)
 		}
 		if _, err := j.values.ReadToken(); !errors.Is(err, io.EOF) {
-			return row{}, fmt.Errorf("line %d: unexpected data after the JSON array", j.in.at(j.values.InputOffset()))
+			return row{}, fmt.Errorf("line %d: unexpected data after the JSON array", j.lineAt(j.values.InputOffset()))
 		}
 		return row{}, io.EOF
 	}
@@ -126,11 +128,11 @@ func (j *jsonValues) next() (row, error) {
 	if err != nil {
 		return row{}, j.withLine(err)
 	}
-	r := row{line: j.in.at(j.values.InputOffset() - int64(len(raw))), raw: bytes.Clone(raw)}
+	r := row{line: j.lineAt(j.values.InputOffset()) - bytes.Count(raw, newline), raw: bytes.Clone(raw)}
 	if !j.tryFastPath(&r) {
 		r.value, err = j.parse(r.raw)
 	}
-	return r, err
+	return r, atLine(r.line, err)
 }
 
 func (j *jsonValues) withLine(err error) error {
@@ -139,10 +141,13 @@ func (j *jsonValues) withLine(err error) error {
 	switch {
 	case errors.As(err, &e):
 		return e
+	case errors.As(err, new(*limitError)):
+		unread := j.values.UnreadBuffer()
+		return atLine(j.in.line-bytes.Count(bytes.TrimLeft(unread, ", \t\r\n"), newline), err)
 	case errors.As(err, &s):
-		return fmt.Errorf("line %d: invalid JSON: %w", j.in.at(s.ByteOffset), cause(err))
+		return fmt.Errorf("line %d: invalid JSON: %w", j.lineAt(s.ByteOffset), cause(err))
 	case errors.Is(err, io.EOF) && j.isArray:
-		return fmt.Errorf("line %d: unterminated JSON array; the file may be truncated", j.in.at(j.values.InputOffset()))
+		return fmt.Errorf("line %d: unterminated JSON array; the file may be truncated", j.lineAt(j.values.InputOffset()))
 	}
 	return err
 }
@@ -156,43 +161,36 @@ func cause(err error) error {
 	return err
 }
 
-// A lineCounter maps recently read byte offsets to line numbers.
+var newline = []byte{'\n'}
+
+// A lineCounter counts the lines that were read.
 type lineCounter struct {
 	io.Reader
-	read     int64
-	line     int     // line of the offset last passed to at
-	newlines []int64 // offsets of the newlines after that offset
+	line int // of the next byte
 }
 
 func (l *lineCounter) Read(b []byte) (int, error) {
 	n, err := l.Reader.Read(b)
-	for i, c := range b[:n] {
-		if c == '\n' {
-			l.newlines = append(l.newlines, l.read+int64(i))
-		}
-	}
-	l.read += int64(n)
+	l.line += bytes.Count(b[:n], newline)
 	return n, err
 }
 
-// at returns the line number of offset. Offsets must not decrease between calls.
-func (l *lineCounter) at(offset int64) int {
-	passed := 0
-	for passed < len(l.newlines) && l.newlines[passed] < offset {
-		passed++
-	}
-	l.line += passed
-	l.newlines = append(l.newlines[:0], l.newlines[passed:]...)
-	return l.line
+// lineAt returns the line number of an offset that the decoder has not passed.
+func (j *jsonValues) lineAt(offset int64) int {
+	unread := j.values.UnreadBuffer()
+	ahead := min(max(offset-j.values.InputOffset(), 0), int64(len(unread)))
+	return j.in.line - bytes.Count(unread[ahead:], newline)
 }
 
 // A parser decodes JSON into row values, preserving member order.
 type parser struct {
-	d  *jsontext.Decoder
-	in bytes.Buffer
+	d     *jsontext.Decoder
+	in    bytes.Buffer
+	count int // of the values so far
 }
 
 func (p *parser) reset(raw []byte) {
+	p.count = 0
 	p.in = *bytes.NewBuffer(raw) // the decoder reads in place
 	if p.d == nil {
 		p.d = jsontext.NewDecoder(&p.in, lenient...)
@@ -212,6 +210,9 @@ func (p *parser) parse(raw []byte) (any, error) {
 }
 
 func (p *parser) value() (any, error) {
+	if p.count++; p.count > maxValues {
+		return nil, errTooManyValues
+	}
 	switch p.d.PeekKind() {
 	case '{':
 		return p.object()
@@ -252,6 +253,7 @@ func (p *parser) object() (any, error) {
 		if name, err = p.d.ReadToken(); err != nil {
 			break
 		}
+		p.count++
 		m := member{name: name.String()}
 		m.value, err = p.value()
 		o = append(o, m)

@@ -38,7 +38,8 @@ func Table(ctx context.Context, path string, columns []string, named string) (ta
 	}
 	var out bytes.Buffer
 	err = readFile(ctx, path, func(r io.Reader) error {
-		t, err := openCSV(toUTF8(r, ""), specs[0], columns, func(string, ...any) {})
+		limited := &rowLimiter{in: r}
+		t, err := openCSV(toUTF8(limited, ""), limited, specs[0], columns, func(string, ...any) {})
 		if err != nil {
 			return err
 		}
@@ -60,6 +61,7 @@ func Table(ctx context.Context, path string, columns []string, named string) (ta
 			return err
 		}
 		for {
+			limited.startRow()
 			r, err := t.next()
 			if errors.Is(err, io.EOF) {
 				return nil

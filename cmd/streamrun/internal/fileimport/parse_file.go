@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/vmihailenco/msgpack/v5"
 	"golang.org/x/text/transform"
 
 	"github.com/weirstream/weir/internal/job/describe"
@@ -51,14 +50,15 @@ func (f *file) valueShape() *describe.Shape {
 }
 
 // open determines the file's format and returns a reader for its rows.
-func (f *file) open(r io.Reader) (rowReader, error) {
+func (f *file) open(limited *rowLimiter) (rowReader, error) {
+	var r io.Reader = limited
 	format := f.spec.Format
 	if format == "" {
 		format = formats[extension(f.spec.File)]
 	}
 	f.isMsgpack = format == "msgpack"
 	if f.isMsgpack {
-		return &msgpackRows{d: msgpack.NewDecoder(bufio.NewReader(r))}, nil
+		return openMsgpack(r), nil
 	}
 	if format == "text" && f.topic.Value == "bytes" && f.spec.Encoding == "" {
 		return &textLines{lineReader{in: bufio.NewReader(r)}}, nil // raw bytes need no charset conversion
@@ -87,7 +87,7 @@ func (f *file) open(r io.Reader) (rowReader, error) {
 				known = append(known, field.Name)
 			}
 		}
-		return openCSV(text, f.spec, known, f.notify)
+		return openCSV(text, limited, f.spec, known, f.notify)
 	}
 	return &textLines{lineReader{in: text}}, nil
 }
@@ -120,12 +120,14 @@ func (f *file) each(ctx context.Context, use func(*kgo.Record) error) error {
 	defer in.Close()
 	f.count, f.missing, f.invalid, f.firstInvalid = 0, 0, 0, nil
 	f.coercer.startPass()
-	list, err := f.open(in)
+	limited := &rowLimiter{in: in}
+	list, err := f.open(limited)
 	if err != nil {
 		return f.wrapError(0, err)
 	}
 	last := kgo.Record{Timestamp: f.spec.DefaultTime}
 	for {
+		limited.startRow()
 		r, err := list.next()
 		if errors.Is(err, io.EOF) {
 			return nil
