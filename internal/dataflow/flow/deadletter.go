@@ -17,7 +17,7 @@ import (
 const (
 	HeaderPrefix    = "weir.dlq."
 	HeaderApp       = HeaderPrefix + "app"
-	HeaderTopic     = HeaderPrefix + "topic" // source topic of the failed record; absent for a computed result
+	HeaderTopic     = HeaderPrefix + "topic" // source topic of the failed record; absent for a computed result; see HeaderOmitted
 	HeaderPartition = HeaderPrefix + "partition"
 	HeaderOffset    = HeaderPrefix + "offset"
 	HeaderTime      = HeaderPrefix + "timestamp" // record timestamp, or event time of a computed result, in ms
@@ -94,34 +94,49 @@ func (c *Context) sendLetter(l letter, failure *Failure) {
 		c.Fail(fmt.Errorf("dead-letter topic of operator %s: %w", l.operator, err))
 		return
 	}
+	if !l.fits(t, WithBriefError(l.headers)) {
+		if smaller, ok := l.withoutValue(c.Env.owner()); ok && smaller.fits(t, WithBriefError(smaller.headers)) {
+			c.logRedrive("a dead letter has no room for the record's value, so it can be redriven only while the source topic keeps the "+
+				"record; raise max.message.bytes of the dead-letter topic", t.Name)
+			l = smaller
+		}
+	}
 	if failure != nil {
 		l.headers = c.withRoute(t, l, *failure)
 	}
 	if !l.fits(t, l.headers) {
-		l.headers = withBriefError(l.headers)
+		l.headers = WithBriefError(l.headers)
 	}
 	now := c.Env.Now()
 	if rejection := t.CheckRecord(l.key, l.value, l.headers, now, now); rejection != nil {
 		c.Fail(&RecordError{Operator: l.operator, Where: c.Where(), Err: fmt.Errorf(
-			"dead letter %s (original error: %w)", rejection.Text, l.cause)})
+			"dead letter %s%s (original error: %w)", rejection.Text, SizeRemedy(rejection, "restart the job"), l.cause)})
 		return
 	}
 	c.Env.DeadLetters[l.topic]++
 	c.Env.Out.Send(t, l.partition%t.Partitions, l.key, l.value, now, l.headers)
 }
 
+// SizeRemedy returns the advice that follows the text of a rejection for size, or "" for another one.
+func SizeRemedy(rejection *RejectionError, then string) string {
+	if rejection.Reason != TooLarge {
+		return ""
+	}
+	return "; raise that limit, and " + then
+}
+
 // withRoute returns the headers of a letter with as much of its route as fits: a redrive that needs consent is better than a stopped job.
 func (c *Context) withRoute(t *Topic, l letter, f Failure) []kgo.RecordHeader {
 	headers := l.headersWith(f)
 	switch {
-	case l.fits(t, withBriefError(headers)):
+	case l.fits(t, WithBriefError(headers)):
 		return headers
 	case f.Shapes != nil:
 		f.Shapes = nil
 		return c.withRoute(t, l, f)
 	case f.Input != nil:
 		return c.withRoute(t, l, f.withoutInput("the input of the failed operator exceeds max.message.bytes of topic "+t.Name))
-	case l.fits(t, withBriefError(l.headers)):
+	case l.fits(t, WithBriefError(l.headers)):
 		c.Env.Log.Warn("dead letter is too large, so the header that records its path through the topology was omitted and a "+
 			"redrive can find the failed operator only by its name, which may need --"+ForceFlag+"; raise max.message.bytes of "+
 			"the dead-letter topic", "topic", t.Name, "record", c.Where())
@@ -138,8 +153,8 @@ func (l letter) fits(t *Topic, headers []kgo.RecordHeader) bool {
 	return t.MaxBytes <= 0 || RecordSize(l.key, l.value, headers) <= int(t.MaxBytes)
 }
 
-// withBriefError returns a copy of headers with only the start of the error and the stack trace, which a redrive does not need.
-func withBriefError(headers []kgo.RecordHeader) []kgo.RecordHeader {
+// WithBriefError returns a copy of headers with only the start of the error and the stack trace, which a redrive does not need.
+func WithBriefError(headers []kgo.RecordHeader) []kgo.RecordHeader {
 	headers = slices.Clone(headers)
 	for i, h := range headers {
 		if h.Key == HeaderError || h.Key == HeaderStack {

@@ -64,7 +64,7 @@ func (c *Context) sendResult(l letter, f Failure) {
 		whole.key = f.Result.Row
 	}
 	in.Headers, f.Input = nil, &in // the dead letter has them
-	if whole.headers = l.headersWith(f); whole.fits(t, withBriefError(whole.headers)) {
+	if whole.headers = l.headersWith(f); whole.fits(t, WithBriefError(whole.headers)) {
 		l = whole
 	}
 	c.sendLetter(l, nil)

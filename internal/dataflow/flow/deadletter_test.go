@@ -2,6 +2,7 @@ package flow
 
 import (
 	"errors"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -72,4 +73,34 @@ func TestDeadLetterSizeLimits(t *testing.T) {
 	c = redrivenContext(&lastRecordOutput{max: 300})
 	c.Reject(toDead, 0, TooLarge, errors.New(strings.Repeat("x", 300)), 1)
 	require.ErrorContains(t, c.Err, "topic dead accepts at most 300 (max.message.bytes)")
+}
+
+func TestDeadLetterOmitsItsValueAsTheLastStep(t *testing.T) {
+	reject := func(topic string, limit int) (*lastRecordOutput, error) {
+		w := &lastRecordOutput{max: int32(limit)}
+		c := redrivenContext(w)
+		c.Env.Log = slog.New(slog.DiscardHandler)
+		c.Source.Topic, c.Source.Value = topic, make([]byte, 5000)
+		c.Reject(toDead, 0, Failed, errors.New("wrong"), 1)
+		return w, c.Err
+	}
+	w, _ := reject("in", 0)
+	size := RecordSize(nil, w.value, nil)
+	for key, value := range w.headers {
+		size += len(key) + len(value) + 6
+	}
+	w, err := reject("in", size)
+	require.NoError(t, err)
+	require.Len(t, w.value, 5000)
+
+	w, err = reject("in", size-1)
+	require.NoError(t, err)
+	require.Nil(t, w.value)
+	require.Equal(t, &Omission{1, "in", 5000, Digest(make([]byte, 5000))}, ParseOmission([]byte(w.headers[HeaderOmitted])))
+	require.NotContains(t, w.headers, HeaderTopic, "earlier versions would redrive a tombstone")
+
+	for _, purged := range []string{"app-by-repartition", "app-rows-changelog"} {
+		_, err = reject(purged, size-1)
+		require.ErrorContains(t, err, "(max.message.bytes); raise that limit, and restart the job")
+	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/internal/test/kit/fuzztest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
@@ -126,6 +127,6 @@ func TestDecodedBytesCountsRecordsAndHeaders(t *testing.T) {
 }
 
 func FuzzDecodedBytes(f *testing.F) {
-	f.Add(encodeRecord(kmsg.Record{Key: []byte("k"), Headers: make([]kmsg.Header, 2)}))
-	f.Fuzz(func(t *testing.T, batch []byte) { require.GreaterOrEqual(t, decodedBytes(batch), int64(len(batch))) })
+	fuzztest.Decoder(f, func(t *testing.T, batch []byte) { require.GreaterOrEqual(t, decodedBytes(batch), int64(len(batch))) },
+		encodeRecord(kmsg.Record{Key: []byte("k"), Headers: make([]kmsg.Header, 2)}))
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/data/redact"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
@@ -144,7 +143,7 @@ func (p *Producer) applyPolicy(b *Batch) error {
 		case cfg.Policy.Action == flow.Skip:
 			continue
 		case cfg.Policy.Action == flow.DeadLetter:
-			p.copies[i] = cfg.deadLetter(r, rejection)
+			p.copies[i] = cfg.deadLetter(r, rejection, p.kafka.batchLimit(cfg.Policy.Topic))
 		default:
 			return permanent(rejection.Err)
 		}
@@ -172,8 +171,7 @@ func (p *Producer) produce(ctx context.Context, b *Batch) error {
 		case i >= len(b.Records):
 			err = cfg.positionTopicError("write", p.id.Name, cause)
 		case rejected:
-			err = fmt.Errorf("cannot write a dead letter to topic %s: %w%s (original error: %v)", cfg.Policy.Topic, cause,
-				cfg.remedy(cause), redact.Text(rejection.Err))
+			err = cfg.deadLetterError(&p.copies[i], rejection, cause)
 		case brokerReason(cause) != "":
 			if b.suspects = append(b.suspects, i); content == nil {
 				content = cfg.writeError(b.Records[i], cause)

@@ -171,8 +171,8 @@ func (p *Producer) findRejections(ctx context.Context, b *Batch) error {
 }
 
 // deadLetter returns the dead letter of a record. Its timestamp is the failure time, so that retention does not delete it early. It
-// names no source topic, because a redrive needs a partition.
-func (c *Config) deadLetter(r *kgo.Record, rejection Rejection) kgo.Record {
+// names no source topic, because a redrive needs a partition. It always has the value, which the source may delete after the commit.
+func (c *Config) deadLetter(r *kgo.Record, rejection Rejection, maxBytes int32) kgo.Record {
 	now := time.Now()
 	letter := kgo.Record{Topic: c.Policy.Topic, Key: r.Key, Value: r.Value, Timestamp: now}
 	for _, h := range r.Headers {
@@ -194,7 +194,21 @@ func (c *Config) deadLetter(r *kgo.Record, rejection Rejection) kgo.Record {
 	} {
 		letter.Headers = append(letter.Headers, kgo.RecordHeader{Key: h[0], Value: []byte(h[1])})
 	}
+	if flow.RecordSize(letter.Key, letter.Value, letter.Headers) > int(maxBytes) {
+		letter.Headers = flow.WithBriefError(letter.Headers)
+	}
 	return letter
+}
+
+// deadLetterError explains why a dead letter cannot be written.
+func (c *Config) deadLetterError(letter *kgo.Record, rejection Rejection, cause error) error {
+	advice := c.remedy(cause)
+	if brokerReason(cause) == flow.TooLarge.String() {
+		advice = fmt.Sprintf("; the source still has the record; raise max.message.bytes of that topic, and any size limit of the client, "+
+			"to at least %d, and restart", flow.RecordSize(letter.Key, letter.Value, letter.Headers))
+	}
+	return fmt.Errorf("cannot write a dead letter to topic %s: %w%s (original error: %v)", c.Policy.Topic, cause, advice,
+		redact.Text(rejection.Err))
 }
 
 // errIsolated ends the session in which a batch's suspects were tried, because that transaction must be aborted.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
@@ -41,7 +41,7 @@ func (in *appInputs) hasInventory() bool { return in.inventory != nil }
 func (in *appInputs) lacks(topic string) bool {
 	inv := in.inventory
 	switch {
-	case isDatabaseLog(in.app, topic): // it is read outside of the group
+	case flow.IsDatabaseLog(in.app, topic): // it is read outside of the group
 		return inv != nil && inv.Topics[topic].Unused != nil
 	case len(in.subscribed) > 0:
 		return !slices.Contains(in.subscribed, topic)
@@ -49,9 +49,4 @@ func (in *appInputs) lacks(topic string) bool {
 		return false
 	}
 	return !inv.Outline.Reads(topic) && !slices.Contains(inv.Matched, topic)
-}
-
-// isDatabaseLog applies to the origin of a dead letter, which is never the changelog of a store.
-func isDatabaseLog(app, topic string) bool {
-	return strings.HasPrefix(topic, app+"-") && strings.HasSuffix(topic, "-changelog")
 }

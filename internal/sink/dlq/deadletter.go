@@ -68,6 +68,8 @@ type Letter struct {
 	First string
 	// Route is the value of flow.HeaderRoute, or empty.
 	Route string
+	// Omitted is nil unless the value did not fit into the dead letter; see Topic.LoadValue.
+	Omitted *flow.Omission `json:",omitempty"`
 
 	Key, Value []byte
 	Headers    []kgo.RecordHeader // the original record's headers
@@ -151,11 +153,18 @@ func Parse(r *kgo.Record) *Letter {
 			l.First = string(h.Value)
 		case flow.HeaderRoute:
 			l.Route = string(h.Value)
+		case flow.HeaderOmitted:
+			l.Omitted = flow.ParseOmission(h.Value)
 		case editedHeader:
 			l.Edited = time.UnixMilli(number(h)).UTC()
 		default:
 			l.Headers = append(l.Headers, h)
 		}
+	}
+	if l.LacksValue() && l.Omitted.Topic != "" {
+		from.Topic = l.Omitted.Topic
+	} else {
+		l.Omitted = nil
 	}
 	if from.Topic != "" {
 		l.Origin = &from

@@ -25,5 +25,6 @@ func FuzzDeadLetter(f *testing.F) {
 		require.True(t, 0 <= counts.untracked && counts.untracked <= 6, "%d open dead letters", counts.untracked)
 	},
 		[]byte(flow.HeaderTopic+"=in\n"+flow.HeaderOffset+"=7\n"+flow.HeaderTime+"=-1\n"+flow.HeaderAttempts+"=2"),
+		[]byte(flow.HeaderOmitted+`={"format":1,"topic":"in","bytes":5,"digest":7}`),
 		[]byte(markHeader+"=purged\n"+offsetsHeader+"=3,5-9223372036854775807"))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/kafka/assignor"
 )
 
@@ -128,7 +129,7 @@ func (x *groupIndex) addShareGroups(ctx context.Context, admin *kadm.Client, gro
 // checkGroups returns the doubt of a record that another group would receive, or that no job would.
 func (d *redrive) checkGroups(ctx context.Context, l *Letter) (doubt string) {
 	topic, f := l.Destination(), l.Failure()
-	if isRepartitionTopic(l.App, topic) || isDatabaseLog(l.App, topic) {
+	if flow.IsRepartitionTopic(l.App, topic) || flow.IsDatabaseLog(l.App, topic) {
 		return ""
 	}
 	if d.groups == nil {

@@ -1,9 +1,8 @@
 package dlq
 
 import (
-	"strings"
-
 	"github.com/weirstream/weir/internal/data/shape"
+	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
 // A Part is an encoded key or value in a dead letter.
@@ -51,7 +50,7 @@ func (l *Letter) Set(part Part, e Encoded) {
 		l.Key = e.Bytes
 		return
 	case Value:
-		l.Value = e.Bytes
+		l.Value, l.Omitted = e.Bytes, nil
 		if !l.IsResult() {
 			return
 		}
@@ -71,9 +70,5 @@ func (l *Letter) IsInternal(part Part) bool {
 		return true
 	}
 	topic := l.Destination()
-	return isRepartitionTopic(l.App, topic) || isDatabaseLog(l.App, topic)
-}
-
-func isRepartitionTopic(app, topic string) bool {
-	return strings.HasPrefix(topic, app+"-") && strings.HasSuffix(topic, "-repartition")
+	return flow.IsRepartitionTopic(l.App, topic) || flow.IsDatabaseLog(l.App, topic)
 }

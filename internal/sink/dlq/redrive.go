@@ -30,6 +30,9 @@ func (t *Topic) Redrive(l *Letter) (*kgo.Record, error) {
 		return nil, &RedriveError{l.ID, fmt.Sprintf("is a result of operator %s and has no source topic to redrive to",
 			l.Operator)}
 	}
+	if l.LacksValue() {
+		return nil, l.missingValue("that value was not read from " + l.Origin.String())
+	}
 	r, f := l.Record(t.Name), l.Failure()
 	to, err := t.catalog.Topic(r.Topic)
 	switch {
@@ -51,7 +54,7 @@ func (t *Topic) Redrive(l *Letter) (*kgo.Record, error) {
 	}
 	switch {
 	case f.Input == nil || l.IsResult() || rejected.Reason != flow.TooLarge:
-		return nil, &RedriveError{l.ID, rejected.Text}
+		return nil, &RedriveError{l.ID, rejected.Text + flow.SizeRemedy(rejected, "run the command again")}
 	case !f.Forced:
 		return nil, &RedriveError{l.ID, rejected.Text + "; --" + flow.ForceFlag + " leaves out the saved input of its operator"}
 	}
@@ -74,7 +77,7 @@ func (l *Letter) Doubt() string {
 		return "its route is invalid, so every branch would receive the record again"
 	case f.Doubt != "" || l.IsResult():
 		return f.Doubt
-	case f.Input != nil && f.Digest != flow.Digest(l.Key, l.Value):
+	case f.Input != nil && !l.LacksValue() && f.Digest != flow.Digest(l.Key, l.Value):
 		return "it was edited, so the stateful operators upstream of " + l.Operator + " would apply the record again"
 	case l.Route == "" && generatedName.MatchString(l.Operator) && !strings.Contains(l.Origin.Topic, l.Operator):
 		return "it has no route, and the name " + l.Operator + " may belong to another operator by now"

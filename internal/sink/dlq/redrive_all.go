@@ -86,6 +86,9 @@ func (d *redrive) run(ctx context.Context) error {
 }
 
 func (d *redrive) send(ctx context.Context, l *Letter) error {
+	if err := d.topic.LoadValue(ctx, l); err != nil {
+		return err
+	}
 	r, doubts, err := d.prepare(l)
 	if err != nil {
 		return err

@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
 // canBeUndone reports whether l was redriven to a repartition topic. A restore replaces those, whereas it reads a source again.
 func (l *Letter) canBeUndone() bool {
-	return l.Status == Redriven && isRepartitionTopic(l.App, l.Destination())
+	return l.Status == Redriven && flow.IsRepartitionTopic(l.App, l.Destination())
 }
 
 // failureID is the same for a dead letter, its edits and the copies that Reopen writes.

@@ -154,7 +154,11 @@ func (l *Letter) asNewLetter(dlq string, now time.Time) *kgo.Record {
 	add(flow.HeaderAttempts, strconv.Itoa(l.Attempts))
 	add(flow.HeaderFirstSeen, strconv.FormatInt(l.FirstSeen.UnixMilli(), 10))
 	if o := l.Origin; o != nil {
-		add(flow.HeaderTopic, o.Topic)
+		if l.LacksValue() {
+			headers = append(headers, l.Omitted.Header())
+		} else {
+			add(flow.HeaderTopic, o.Topic)
+		}
 		add(flow.HeaderPartition, strconv.Itoa(int(o.Partition)))
 		add(flow.HeaderOffset, strconv.FormatInt(o.Offset, 10))
 		add(flow.HeaderTime, strconv.FormatInt(o.Time.UnixMilli(), 10))

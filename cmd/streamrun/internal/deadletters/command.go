@@ -90,7 +90,8 @@ func topicAndID(cmd *cobra.Command, args []string) error {
 }
 
 // findLetter reads the dead letter identified by the TOPIC and ID arguments. The caller must call Close, even after an error.
-func (a target) findLetter(ctx context.Context, args []string) (*dlq.Letter, error) {
+func (a target) findLetter(cmd *cobra.Command, args []string) (*dlq.Letter, error) {
+	ctx := cmd.Context()
 	id, err := dlq.ParseID(strings.TrimSuffix(args[1], inputSuffix))
 	if err != nil {
 		return nil, err
@@ -105,5 +106,11 @@ func (a target) findLetter(ctx context.Context, args []string) (*dlq.Letter, err
 		return nil, cli.Failed(err)
 	}
 	l, err := topic.Find(ctx, id)
-	return l, cli.Failed(err)
+	if err != nil {
+		return nil, cli.Failed(err)
+	}
+	if err := topic.LoadValue(ctx, l); err != nil { // an edit can still supply a value
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", err)
+	}
+	return l, nil
 }

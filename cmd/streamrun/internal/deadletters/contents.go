@@ -3,6 +3,7 @@ package deadletters
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"regexp"
 	"slices"
 
@@ -99,7 +100,12 @@ func (c *Contents) text(part dlq.Part) []byte {
 }
 
 // Printable returns a part for display.
-func (c *Contents) Printable(part dlq.Part) string { return cli.Printable(c.text(part)) }
+func (c *Contents) Printable(part dlq.Part) string {
+	if part == dlq.Value && c.letter.LacksValue() {
+		return fmt.Sprintf("(%d bytes, which did not fit into the dead letter)", c.letter.Omitted.Bytes)
+	}
+	return cli.Printable(c.text(part))
+}
 
 // decoded returns the JSON of the parts that Weir has encoded.
 func (c *Contents) decoded() map[dlq.Part]json.RawMessage {

@@ -46,7 +46,7 @@ encoded. The job's own flags follow --. An ID such as 0:17/input selects the sav
 				return errors.New("--value cannot be combined with --value-file")
 			}
 			defer e.Close()
-			l, err := e.findLetter(cmd.Context(), args)
+			l, err := e.findLetter(cmd, args)
 			if err != nil {
 				return err
 			}

@@ -25,7 +25,7 @@ func showCommand() *cobra.Command {
 		Args:    topicAndID,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			defer a.Close()
-			l, err := a.findLetter(cmd.Context(), args)
+			l, err := a.findLetter(cmd, args)
 			if err != nil {
 				return err
 			}

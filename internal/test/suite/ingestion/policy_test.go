@@ -2,7 +2,9 @@ package ingestion
 
 import (
 	"errors"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -190,4 +192,23 @@ func TestRejectedAcceptsNilRecord(t *testing.T) {
 	t.Parallel()
 	s := (&server{size: 1}).put(stream.Rejected(nil, errors.New("unreadable")))
 	require.ErrorContains(t, start(t, fake(t), &source{t: t, server: s}).run.Wait(), "cannot convert a record without a key: unreadable")
+}
+
+func TestDeadLetterThatDoesNotFitStopsIngestUntilItsLimitIsRaised(t *testing.T) {
+	t.Parallel()
+	value := make([]byte, 2000)
+	cfg := fake(t)
+	s := (&server{size: 1}).put(stream.Rejected(&kgo.Record{Topic: out, Value: value}, errors.New(strings.Repeat("long ", 500))))
+	kafkatest.CreateTopic(t, cfg.Brokers, "small", 1, map[string]string{"max.message.bytes": "2000"})
+	cfg.OnError = stream.DeadLetter("small")
+	err := start(t, cfg, &source{t: t, server: s}).run.Wait()
+	require.ErrorContains(t, err, "the source still has the record; raise max.message.bytes")
+	require.Zero(t, s.acked)
+
+	needed := regexp.MustCompile(`to at least (2\d\d\d),`).FindStringSubmatch(err.Error()) // with a brief error
+	require.NotNil(t, needed, "%v", err)
+	kafkatest.SetTopicConfigs(t, cfg.Brokers, "small", map[string]string{"max.message.bytes": needed[1]})
+	start(t, cfg, &source{t: t, server: s})
+	await(t, "the dead letter", func() bool { return len(committed(t, cfg, "small")) == 1 })
+	require.Equal(t, value, committed(t, cfg, "small")[0].Value)
 }

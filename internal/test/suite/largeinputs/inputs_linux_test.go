@@ -1,8 +1,9 @@
-package largebatches
+package largeinputs
 
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/sink/dlq"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/proc"
 	"github.com/weirstream/weir/internal/test/kit/tier"
@@ -23,7 +25,7 @@ import (
 const (
 	limitMiB    = 230 // that of a container of 256 MiB
 	partitions  = 4
-	jobVariable = "LARGE_BATCHES_JOB"
+	jobVariable = "LARGE_INPUTS_JOB"
 )
 
 func TestMain(m *testing.M) {
@@ -42,6 +44,11 @@ func TestMain(m *testing.M) {
 		case "stream": // only some records have output, which keeps the test's broker small
 			hasShortKey := func(r stream.Record[string, string]) bool { return len(r.Key) <= 2 }
 			top.Stream(text("large")).FilterRecord(hasShortKey).Map(length).To(text("out"))
+		case "numbers":
+			numbers := stream.NewTopic("large", serde.String, serde.Int64)
+			top.Stream(numbers, stream.OnError(stream.DeadLetter("dead"))).Map(func(int64) string { return "" }).To(text("out"))
+		case "repaired":
+			top.Stream(text("large"), stream.OnError(stream.DeadLetter("dead"))).Map(length).To(text("out"))
 		case "global":
 			rowLength := func(_, row string) string { return length(row) }
 			top.Stream(text("keys")).JoinGlobal(top.GlobalTable(text("large")), self, rowLength).To(text("out"))
@@ -58,7 +65,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) fixture {
 	addrs := kafkatest.Fake(t, kfake.NumBrokers(3)).ListenAddrs()
-	for _, topic := range []string{"large", "keys", "out"} {
+	for _, topic := range []string{"large", "keys", "out", "dead"} {
 		kafkatest.CreateTopic(t, addrs, topic, partitions, nil)
 	}
 	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "keys", Key: []byte("k"), Value: []byte("7")})
@@ -126,4 +133,23 @@ func TestWorkersTakeTurnsOnLargeBatches(t *testing.T) {
 	}
 	require.NoError(t, f.run("stream", limitMiB).Wait())
 	f.requireOutput(batches*100, line)
+}
+
+func TestRecordWhoseDeadLetterDoesNotFitIsRedrivenFromItsSource(t *testing.T) {
+	f, value := newFixture(t), make([]byte, 1_048_400)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
+	producer := kafkatest.NewClient(t, f.addrs, kgo.ProducerBatchMaxBytes(2<<20))
+	require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "large", Key: []byte("k"), Value: value}).FirstErr())
+	require.NoError(t, f.run("numbers", limitMiB).Wait())
+
+	redrive := func() (skipped string) {
+		_, err := dlq.RedriveAll(t.Context(), f.client, "dead", dlq.RedriveOptions{Skip: func(e *dlq.RedriveError) { skipped += e.Error() }})
+		require.NoError(t, err)
+		return skipped
+	}
+	require.Contains(t, redrive(), "topic large accepts at most 1048588 (max.message.bytes); raise that limit")
+	kafkatest.SetTopicConfigs(t, f.addrs, "large", map[string]string{"max.message.bytes": "1100000"})
+	require.Empty(t, redrive())
+	require.NoError(t, f.run("repaired", limitMiB).Wait())
+	f.requireOutput(1, value)
 }
