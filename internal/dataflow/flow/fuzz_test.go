@@ -25,3 +25,12 @@ func FuzzDatabaseLogEntry(f *testing.F) {
 		}
 	}, seed.AppendEntry(nil))
 }
+
+func FuzzPartialStamp(f *testing.F) {
+	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
+		if stamp, _, ok := ParsePartial([]kgo.RecordHeader{{Key: StampedHeader, Value: data}}); ok {
+			again, _, _ := ParsePartial([]kgo.RecordHeader{{Key: StampedHeader, Value: stamp.Append(nil)}})
+			require.Equal(t, stamp, again)
+		}
+	}, PartialStamp{PartialID{1, 2}, 300}.Append(nil))
+}

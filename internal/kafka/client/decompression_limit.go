@@ -63,7 +63,7 @@ func (l *decompressionLimit) OnNewClient(cl *kgo.Client) {
 	defer l.mu.Unlock()
 	l.maxBytes, l.maxPartBytes = cl.OptValue(kgo.FetchMaxBytes).(int32), cl.OptValue(kgo.FetchMaxPartitionBytes).(int32)
 	l.fetchBytes, l.resize = l.maxBytes, cl.UpdateFetchMaxBytes
-	l.large.buffered = cl.BufferedFetchRecords
+	l.large.client = cl
 	if l.fetches != nil {
 		l.resize = l.fetches.attach(l.resize)
 		l.resize(l.maxBytes, l.maxPartBytes)

@@ -77,8 +77,8 @@ func TestConsumerHonorsTheUsersBatchLimit(t *testing.T) {
 
 func TestFetchSizeFollowsTheCompressionRatio(t *testing.T) {
 	var size int32
-	l := &decompressionLimit{large: new(largeBatches), budget: 4 << 20, maxBytes: 4 << 20, fetchBytes: 4 << 20, responses: map[int32]*responseSize{},
-		resize: func(n, _ int32) { size = n }}
+	l := &decompressionLimit{large: new(largeBatches), budget: 4 << 20, maxBytes: 4 << 20, fetchBytes: 4 << 20,
+		responses: map[int32]*responseSize{}, resize: func(n, _ int32) { size = n }}
 	respond := func(ratio int) {
 		l.OnBrokerRead(kgo.BrokerMetadata{}, 1, 0, 0, 0, nil)
 		for range l.fetchBytes / 1000 {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // largeBatches decompresses the batches of one consumer, and takes the memory for large ones from a BatchBudget.
@@ -19,12 +21,12 @@ import (
 //
 // It is safe for concurrent use.
 type largeBatches struct {
-	budget   *BatchBudget
-	limit    batchLimit
-	share    int64 // a batch that takes more is large
-	trial    kgo.Decompressor
-	full     func() (kgo.Decompressor, error) // only for the batch that has the turn
-	buffered func() int64                     // the records in franz-go's buffer
+	budget *BatchBudget
+	limit  batchLimit
+	share  int64 // a batch that takes more is large
+	trial  kgo.Decompressor
+	full   func() (kgo.Decompressor, error) // only for the batch that has the turn
+	client *kgo.Client
 
 	failedBytes atomic.Int64 // see try
 	hasRefused  atomic.Bool  // a batch was beyond the limit
@@ -147,10 +149,9 @@ func (b *largeBatches) refuse() error {
 
 func (b *largeBatches) awaitTurn(batch *largeBatch, deadline time.Time) bool {
 	for !b.budget.admits(batch, b.limit.bytes) {
-		if !time.Now().Before(deadline) {
+		if !time.Now().Before(deadline) || sleep.For(b.client.Context(), turnCheckInterval) != nil {
 			return false
 		}
-		time.Sleep(turnCheckInterval)
 		b.release(b.isPolling.Load) // a poll does not return for a batch that was aborted or discarded
 	}
 	return true
@@ -200,7 +201,7 @@ func (b *largeBatches) release(drop func() bool) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	now, isEmpty := time.Now(), b.buffered() == 0
+	now, isEmpty := time.Now(), b.client.BufferedFetchRecords() == 0
 	hasLeft := func(batch *largeBatch) bool { return batch.isReplaced || (isEmpty && now.After(batch.bufferedBy)) }
 	if slices.ContainsFunc(b.held, hasLeft) && drop() {
 		b.forget(hasLeft)

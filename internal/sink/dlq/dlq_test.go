@@ -196,7 +196,8 @@ func TestRedriveErrors(t *testing.T) {
 	require.Equal(t, []string{
 		"dead letter 0:0 came from topic gone, which no longer exists",
 		"dead letter 0:1 came from partition 7 of topic in, which now has only 1 partitions",
-		"dead letter 0:2 has 4000164 bytes, but topic in accepts at most 4000000 (max.message.bytes); raise that limit, and run the command again",
+		"dead letter 0:2 has 4000164 bytes, but topic in accepts at most 4000000 (max.message.bytes); " +
+			"raise that limit, and run the command again",
 		"dead letter 0:4 is a result of operator parse and has no source topic to redrive to",
 	}, stay)
 	require.ErrorContains(t, a.CheckLimits(&kgo.Record{Value: make([]byte, 5_000_000)}), "topic dead accepts at most 5000000")

@@ -83,7 +83,7 @@ func (a *Actor) Close(ctx context.Context, l *Letter, records ...*kgo.Record) er
 	a.closed[l.ID.Partition] = append(a.closed[l.ID.Partition], l.ID.Offset)
 	a.count++
 	for _, r := range records {
-		a.bytes += len(r.Key) + len(r.Value) + 200
+		a.bytes += flow.RecordSize(r.Key, r.Value, r.Headers)
 	}
 	if a.count >= maxLetters || a.bytes >= maxBytes {
 		return a.Commit(ctx)

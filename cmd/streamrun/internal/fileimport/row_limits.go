@@ -68,7 +68,7 @@ func (l *rowLimiter) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// A columnLimiter fails once a row of a delimited file has more than maxColumns. Package csv would take 40 bytes for each before it returns.
+// A columnLimiter fails once a row of a delimited file has more than maxColumns. Package csv would first take 40 bytes for each.
 type columnLimiter struct {
 	in        io.Reader
 	separator string

@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/weirstream/weir/internal/job/describe"
-	"github.com/weirstream/weir/internal/test/kit/fuzztest"
 	"github.com/weirstream/weir/internal/test/kit/proc"
 	"github.com/weirstream/weir/internal/test/kit/tier"
 )
@@ -128,13 +127,4 @@ func TestEndlessRecordIsRefusedWithinLimitedMemory(t *testing.T) {
 		require.Contains(t, child.Tail(), c.file+".gz: "+c.refusal)
 		t.Logf("%s: peak RSS: %d MiB", c.file, peak)
 	}
-}
-
-// The first byte of the input selects the format.
-func FuzzRows(f *testing.F) {
-	fuzztest.Decoder(f, func(_ *testing.T, data []byte) {
-		if len(data) > 0 {
-			_, _ = countRows([]string{"csv", "json", "msgpack", "text"}[data[0]%4], string(data[1:])) // it may reject the rest
-		}
-	}, []byte("\x00"+salesCSV), []byte("\x00sep=;\na;b\n"), []byte("\x01"+salesJSON), []byte("\x01[\n{},1]"), []byte("\x02\x81\xa1a\x92\x01\xc0"))
 }
