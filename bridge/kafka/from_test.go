@@ -289,3 +289,20 @@ func TestFromLimitsDecompressedBytes(t *testing.T) {
 	firstBatch(t, other, nil)
 	require.Less(t, read.Load(), int64(20<<20), "two responses of about 8 MiB")
 }
+
+func TestFromStopsAtABatchBeyondItsMemoryLimit(t *testing.T) {
+	t.Parallel()
+	other, own := newSite(t, 1, nil), newSite(t, 1, nil)
+	kafkatest.ProduceBatch(t, other.client, topic, 0, kafkatest.ZstdBatch(t, 20, make([]byte, 500_000)))
+	cfg := own.config("app")
+	cfg.MemoryLimit = 32 << 20
+	err := stream.Ingest(t.Context(), cfg, kafka.From(other.Cluster, topic, topic))
+	require.ErrorContains(t, err, "partition 0: the compressed batch at offsets 0 to 19 needs more than 8 MiB")
+	own.ingest("app", other)
+	kafkatest.Eventually(t, timeout, func() error {
+		if n := len(own.records()[0]); n != 20 {
+			return fmt.Errorf("%d of 20 records are copied", n)
+		}
+		return nil
+	})
+}

@@ -49,6 +49,9 @@ func TestMain(m *testing.M) {
 			top.Stream(numbers, stream.OnError(stream.DeadLetter("dead"))).Map(func(int64) string { return "" }).To(text("out"))
 		case "repaired":
 			top.Stream(text("large"), stream.OnError(stream.DeadLetter("dead"))).Map(length).To(text("out"))
+		case "join":
+			rows := top.Stream(text("rows")).Map(length).ToTable("lengths")
+			top.Stream(text("large")).JoinTable(rows, func(_, row string) string { return row }).To(text("out"))
 		case "global":
 			rowLength := func(_, row string) string { return length(row) }
 			top.Stream(text("keys")).JoinGlobal(top.GlobalTable(text("large")), self, rowLength).To(text("out"))
@@ -65,7 +68,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) fixture {
 	addrs := kafkatest.Fake(t, kfake.NumBrokers(3)).ListenAddrs()
-	for _, topic := range []string{"large", "keys", "out", "dead"} {
+	for _, topic := range []string{"large", "rows", "keys", "out", "dead"} {
 		kafkatest.CreateTopic(t, addrs, topic, partitions, nil)
 	}
 	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "keys", Key: []byte("k"), Value: []byte("7")})
@@ -152,4 +155,17 @@ func TestRecordWhoseDeadLetterDoesNotFitIsRedrivenFromItsSource(t *testing.T) {
 	require.Empty(t, redrive())
 	require.NoError(t, f.run("repaired", limitMiB).Wait())
 	f.requireOutput(1, value)
+}
+
+// Each task waits for one input while it has a batch of the other, and the budget has room for only one of them.
+func TestJoinOfTwoInputsWithLargeBatches(t *testing.T) {
+	f, value := newFixture(t), bytes.Repeat([]byte("a"), 500_000)
+	for _, topic := range []string{"rows", "large"} {
+		batch := kafkatest.ZstdBatch(t, 80, value)
+		for i := range int32(2 * partitions) {
+			kafkatest.ProduceBatch(t, f.client, topic, i%partitions, batch)
+		}
+	}
+	require.NoError(t, f.run("join", limitMiB).Wait())
+	f.requireOutput(2*partitions*80, value)
 }
