@@ -23,7 +23,8 @@ func LimitBatches(memoryLimit int64) kgo.Opt {
 		memoryLimit = defaultMemory()
 	}
 	bytes := min(max(memoryLimit/4, minBatchLimit), math.MaxInt32)
-	return batchLimit{Opt: kgo.MaxDecompressBatchBytes(int(bytes)), bytes: bytes}
+	defaults := kgo.MaxDecompressBatchBytes(int(bytes))
+	return batchLimit{Opt: defaults, bytes: bytes}
 }
 
 var defaultMemory = sync.OnceValue(func() int64 {

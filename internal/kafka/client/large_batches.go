@@ -67,8 +67,7 @@ func newLargeBatches(budget *BatchBudget, share int64, opts []kgo.Opt) (*largeBa
 	}
 	b := &largeBatches{budget: budget, limit: limit, share: share}
 	b.full = sync.OnceValues(func() (kgo.Decompressor, error) { return newSizedDecompressor(limit.bytes) })
-	trialLimit := kgo.MaxDecompressBatchBytes(int(min(limit.bytes, minBatchLimit))) // it does not apply to a decompressor of the user
-	b.trial, err = decompressorOf(append(optionsNamed(opts, "WithDecompressor"), trialLimit)...)
+	b.trial, err = decompressorOf(min(limit.bytes, minBatchLimit), optionsNamed(opts, "WithDecompressor")...)
 	return b, err
 }
 

@@ -16,31 +16,12 @@ import (
 )
 
 // consumerOf returns a consumer with a limit of 10 MiB per batch, for a new topic with the given batches.
-func consumerOf(t *testing.T, batches ...[]byte) *Consumer {
+func consumerOf(t *testing.T, budget *BatchBudget, batches ...[]byte) *Consumer {
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, "t", 1, nil)
 	for _, batch := range batches {
 		kafkatest.ProduceBatch(t, kafkatest.NewClient(t, addrs), "t", 0, batch)
 	}
-	return newLimitedConsumer(t, nil, addrs)
-}
-
-// consumerOfSnappy is like consumerOf, with batches of six records of 1 MiB. The zstd decoder does not work in simulated time.
-func consumerOfSnappy(t *testing.T, budget *BatchBudget, batches int) *Consumer {
-	addrs := kafkatest.Fake(t).ListenAddrs()
-	kafkatest.CreateTopic(t, addrs, "t", 1, nil)
-	producer := kafkatest.NewClient(t, addrs,
-		kgo.ProducerBatchCompression(kgo.SnappyCompression()), kgo.ProducerBatchMaxBytes(8<<20), kgo.ManualFlushing())
-	for range batches {
-		for range 6 {
-			producer.Produce(t.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 1<<20)}, nil)
-		}
-		require.NoError(t, producer.Flush(t.Context()))
-	}
-	return newLimitedConsumer(t, budget, addrs)
-}
-
-func newLimitedConsumer(t *testing.T, budget *BatchBudget, addrs []string) *Consumer {
 	cl, err := budget.NewConsumer(2<<20, kgo.SeedBrokers(addrs...), kgo.Dialer(kafkatest.Dial), kgo.ConsumeTopics("t"), LimitBatches(40<<20))
 	require.NoError(t, err)
 	t.Cleanup(cl.Close)
@@ -55,7 +36,7 @@ func TestBatchLimitIsAQuarterOfTheMemoryLimit(t *testing.T) {
 		"small records": {limit / (overhead + 35), 20, limit / (overhead + 30), 20},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cl := consumerOf(t,
+			cl := consumerOf(t, nil,
 				kafkatest.ZstdBatch(t, c.count, make([]byte, c.size)), kafkatest.ZstdBatch(t, c.beyondCount, make([]byte, c.beyondSize)))
 			require.Equal(t, c.count, cl.PollFetches(t.Context()).NumRecords())
 			err := cl.PollFetches(t.Context()).Err()
@@ -68,13 +49,14 @@ func TestBatchLimitIsAQuarterOfTheMemoryLimit(t *testing.T) {
 
 func TestZstdWindowCountsTowardTheBatchLimit(t *testing.T) {
 	value := make([]byte, 300_000) // several blocks, or the encoder would shrink the window
-	cl := consumerOf(t,
+	cl := consumerOf(t, nil,
 		kafkatest.ZstdBatch(t, 1, value, zstd.WithWindowSize(8<<20)), kafkatest.ZstdBatch(t, 1, value, zstd.WithWindowSize(16<<20)))
 	require.Equal(t, 1, cl.PollFetches(t.Context()).NumRecords())
 	require.ErrorContains(t, cl.PollFetches(t.Context()).Err(), "batch at offsets 1 to 1 needs more than 10 MiB")
 }
 
 func TestLargeBatchWaitsUntilAnotherConsumerHasFinished(t *testing.T) {
+	batch := kafkatest.SnappyBatch(6, make([]byte, 1<<20))
 	poll := func(cl *Consumer, limit int) int {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
@@ -87,9 +69,9 @@ func TestLargeBatchWaitsUntilAnotherConsumerHasFinished(t *testing.T) {
 	} {
 		t.Run(name, kafkatest.Simulated(func(t *testing.T) {
 			budget := new(BatchBudget)
-			first := consumerOfSnappy(t, budget, 1)
+			first := consumerOf(t, budget, batch)
 			require.Equal(t, 1, poll(first, 1))
-			second := consumerOfSnappy(t, budget, 2)
+			second := consumerOf(t, budget, batch, batch)
 			require.Zero(t, poll(second, 0))
 			finish(first)
 			poll(first, 0)

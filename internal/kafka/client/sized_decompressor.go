@@ -28,13 +28,14 @@ const spareBytes = 256 << 10
 func newSizedDecompressor(limit int64) (kgo.Decompressor, error) {
 	d := &sizedDecompressor{limit: limit}
 	var err error
-	d.inner, err = decompressorOf(kgo.WithDecompressor(kgo.DefaultDecompressor(d)), kgo.MaxDecompressBatchBytes(int(limit)))
+	d.inner, err = decompressorOf(limit, kgo.WithDecompressor(kgo.DefaultDecompressor(d)))
 	return d, err
 }
 
-// decompressorOf returns the decompressor that franz-go builds from options, and exposes only through a client.
-func decompressorOf(opts ...kgo.Opt) (kgo.Decompressor, error) {
-	probe, err := inspect(opts...)
+// decompressorOf returns the decompressor that franz-go builds from options, and exposes only through a client. The limit does not apply
+// to one that the user has written.
+func decompressorOf(limit int64, opts ...kgo.Opt) (kgo.Decompressor, error) {
+	probe, err := inspect(append([]kgo.Opt{kgo.MaxDecompressBatchBytes(int(limit))}, opts...)...)
 	if err != nil {
 		return nil, err
 	}

@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"testing"
 	"time"
 
+	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -23,19 +25,34 @@ func ZstdBatch(t testing.TB, count int, value []byte, opts ...zstd.EOption) []by
 	var compressed bytes.Buffer
 	w, err := zstd.NewWriter(&compressed, append(opts, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))...)
 	require.NoError(t, err)
+	writeRecords(w, count, value)
+	require.NoError(t, w.Close())
+	return encodeBatch(kgo.CodecZstd, count, compressed.Bytes())
+}
+
+// SnappyBatch is like ZstdBatch. Unlike zstd, Snappy can be decoded in simulated time.
+func SnappyBatch(count int, value []byte) []byte {
+	var records bytes.Buffer
+	writeRecords(&records, count, value)
+	return encodeBatch(kgo.CodecSnappy, count, s2.EncodeSnappy(nil, records.Bytes()))
+}
+
+func writeRecords(w io.Writer, count int, value []byte) {
 	var encoded []byte
 	for i := range count {
 		r := kmsg.Record{OffsetDelta: int32(i), Key: fmt.Append(nil, i), Value: value}
 		encoded = r.AppendTo(encoded[:0])
 		r.Length = int32(len(encoded) - 1) // without the length itself, which was 0
 		encoded = r.AppendTo(encoded[:0])
-		_, _ = w.Write(encoded) // Close reports errors
+		_, _ = w.Write(encoded) // a buffer cannot fail, and a compressor reports errors on Close
 	}
-	require.NoError(t, w.Close())
+}
+
+func encodeBatch(codec kgo.CompressionCodecType, count int, records []byte) []byte {
 	now := time.Now().UnixMilli()
 	batch := kmsg.RecordBatch{
-		PartitionLeaderEpoch: -1, Magic: 2, Attributes: int16(kgo.CodecZstd), LastOffsetDelta: int32(count - 1), FirstTimestamp: now,
-		MaxTimestamp: now, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: int32(count), Records: compressed.Bytes(),
+		PartitionLeaderEpoch: -1, Magic: 2, Attributes: int16(codec), LastOffsetDelta: int32(count - 1), FirstTimestamp: now,
+		MaxTimestamp: now, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: int32(count), Records: records,
 	}
 	const afterLength, afterCRC = 12, 21
 	raw := batch.AppendTo(nil)
