@@ -83,7 +83,7 @@ func (a *Actor) Close(ctx context.Context, l *Letter, records ...*kgo.Record) er
 	a.closed[l.ID.Partition] = append(a.closed[l.ID.Partition], l.ID.Offset)
 	a.count++
 	for _, r := range records {
-		a.bytes += len(r.Key) + len(r.Value) + 200
+		a.bytes += flow.RecordSize(r.Key, r.Value, r.Headers)
 	}
 	if a.count >= maxLetters || a.bytes >= maxBytes {
 		return a.Commit(ctx)
@@ -154,7 +154,11 @@ func (l *Letter) asNewLetter(dlq string, now time.Time) *kgo.Record {
 	add(flow.HeaderAttempts, strconv.Itoa(l.Attempts))
 	add(flow.HeaderFirstSeen, strconv.FormatInt(l.FirstSeen.UnixMilli(), 10))
 	if o := l.Origin; o != nil {
-		add(flow.HeaderTopic, o.Topic)
+		if l.LacksValue() {
+			headers = append(headers, l.Omitted.Header())
+		} else {
+			add(flow.HeaderTopic, o.Topic)
+		}
 		add(flow.HeaderPartition, strconv.Itoa(int(o.Partition)))
 		add(flow.HeaderOffset, strconv.FormatInt(o.Offset, 10))
 		add(flow.HeaderTime, strconv.FormatInt(o.Time.UnixMilli(), 10))
