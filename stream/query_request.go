@@ -34,10 +34,9 @@ func (q queryClient) execute(ctx context.Context, r query.Request) (query.Result
 
 // pages yields the rows of all pages.
 func (q queryClient) pages(ctx context.Context, r query.Request, keys query.KeyRange) iter.Seq2[query.Row, error] {
-	execute := func(r query.Request) (query.Result, error) { return q.execute(ctx, r) }
 	return func(yield func(query.Row, error) bool) {
 		for r.Store, r.Limit = q.store, pageRows; ; {
-			a, err := keys.Page(r, query.MaxSortedRows, execute)
+			a, err := q.page(ctx, r, keys)
 			if err != nil {
 				yield(query.Row{}, err)
 				return
@@ -52,6 +51,13 @@ func (q queryClient) pages(ctx context.Context, r query.Request, keys query.KeyR
 			}
 		}
 	}
+}
+
+// page reads one page. It then belongs to the caller, and no longer counts toward the memory for queries.
+func (q queryClient) page(ctx context.Context, r query.Request, keys query.KeyRange) (query.Result, error) {
+	ctx, end := query.BudgetOf(q.router).Begin(ctx)
+	defer end()
+	return keys.Page(ctx, r, query.MaxSortedRows, func(r query.Request) (query.Result, error) { return q.execute(ctx, r) })
 }
 
 // withAfter returns a copy of q that also waits for the given records to be processed.

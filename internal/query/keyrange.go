@@ -1,6 +1,7 @@
 package query
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"reflect"
@@ -90,8 +91,9 @@ func ByteRange(from, to []byte) KeyRange {
 }
 
 // Page returns the page of the range at r.Page. It has up to r.Limit rows, or up to sortedLimit if they had to be sorted, which
-// costs a scan per page. If there are several segments, a cursor starts with the number of its segment.
-func (k KeyRange) Page(r Request, sortedLimit int, fetch func(Request) (Result, error)) (a Result, err error) {
+// costs a scan per page. If there are several segments, a cursor starts with the number of its segment. fetch must read with ctx, or a
+// context derived from it.
+func (k KeyRange) Page(ctx context.Context, r Request, sortedLimit int, fetch func(Request) (Result, error)) (a Result, err error) {
 	if len(k.segments) == 0 { // the store is still queried, for its errors and for AsOf
 		k = ByteRange([]byte{0}, []byte{0})
 	}
@@ -106,7 +108,7 @@ func (k KeyRange) Page(r Request, sortedLimit int, fetch func(Request) (Result, 
 			r.Page = nil
 		}
 		if k.segments[n].unsorted {
-			a, err = k.sortedPage(r, sortedLimit, fetch)
+			a, err = k.sortedPage(ctx, r, sortedLimit, fetch)
 		} else {
 			a, err = k.storedPage(r, fetch)
 		}
@@ -152,12 +154,12 @@ func (k KeyRange) storedPage(r Request, fetch func(Request) (Result, error)) (Re
 }
 
 // sortedPage scans a whole segment and returns its smallest rows after the cursor. AsOf is that of the first read.
-func (k KeyRange) sortedPage(r Request, limit int, fetch func(Request) (Result, error)) (result Result, err error) {
+func (k KeyRange) sortedPage(ctx context.Context, r Request, limit int, fetch func(Request) (Result, error)) (result Result, err error) {
 	cursor, ok := k.parseSortedCursor(r.Page)
 	if !ok {
 		return result, errInvalidCursor(r.Store)
 	}
-	batch := keyorder.Batch{Compare: k.order.compare.Total, MaxItems: limit, MaxBytes: maxSortedBytes}
+	batch := keyorder.Batch{Compare: k.order.compare.Total, MaxItems: limit, MaxBytes: Reserve(ctx, maxSortedBytes).Bytes}
 	skip := cursor.rows
 	add := func(key keyorder.Key, row Row) {
 		switch {
@@ -165,7 +167,7 @@ func (k KeyRange) sortedPage(r Request, limit int, fetch func(Request) (Result, 
 		case skip > 0 && key.Encoded == cursor.key.Encoded:
 			skip--
 		default:
-			batch.Add(keyorder.Item{Key: key, Value: row, Bytes: len(row.Key) + len(row.Value)})
+			batch.Add(keyorder.Item{Key: key, Value: row, Bytes: store.Selected(row).Size()})
 		}
 	}
 	for r.Page, r.Limit = nil, store.MaxSelected; ; {
@@ -176,6 +178,7 @@ func (k KeyRange) sortedPage(r Request, limit int, fetch func(Request) (Result, 
 		if err != nil {
 			return result, err
 		}
+		Hold(ctx, max(batch.MaxBytes*rowCopies, batch.Bytes()))
 		if r.Page == nil {
 			result.AsOf, result.Watermark = a.AsOf, a.Watermark
 		}

@@ -9,6 +9,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/window"
 )
 
@@ -42,6 +43,20 @@ type Request struct {
 	Page  []byte        `msgpack:"Page"`  // cursor from the previous Result.Next; nil for the first page
 	Stale time.Duration `msgpack:"Stale"` // maximum staleness of a standby replica; 0 allows only the active task
 	After []Offset      `msgpack:"After"` // input records whose effects must be committed before the query runs
+
+	// MaxBytes is the size after which a page ends; 0 means the holder's page size. Holders of earlier versions ignore it.
+	MaxBytes int `msgpack:"MaxBytes,omitempty"`
+}
+
+// PageBytes returns the size after which a page of r ends, however much memory is free.
+func (r Request) PageBytes() int {
+	switch {
+	case r.Kind == Get:
+		return 1 // it has one row
+	case r.MaxBytes > 0:
+		return min(r.MaxBytes, store.MaxPageBytes)
+	}
+	return store.MaxPageBytes
 }
 
 // Offset identifies a record in a topic.

@@ -25,7 +25,7 @@ func ReadView(ctx context.Context, s Store, v *store.View, r Request, wake func(
 	for {
 		asOf := time.Now()
 		opened := v.Opened()
-		p, err := selectPage(ctx, v, r)
+		p, err := readPage(ctx, v, r)
 		switch {
 		case err == nil:
 			return s.resultOf(p, r, asOf)
@@ -90,11 +90,32 @@ func kindNames(kinds []Kind) string {
 	return "key and range queries because it is not windowed"
 }
 
+// readPage reads a page that fits in the Budget.
+func readPage(ctx context.Context, v *store.View, r Request) (store.Page, error) {
+	end, err := beginRead(ctx)
+	if err != nil {
+		return store.Page{}, err
+	}
+	defer end()
+	memory := Reserve(ctx, r.PageBytes())
+	r.MaxBytes = memory.Bytes
+	p, err := selectPage(ctx, v, r)
+	if err != nil {
+		memory.Cancel()
+		return store.Page{}, err
+	}
+	size := 0
+	for _, row := range p.Rows {
+		size += row.Size()
+	}
+	return p, memory.Resize(size)
+}
+
 func selectPage(ctx context.Context, v *store.View, r Request) (store.Page, error) {
 	if r.Kind == Get {
 		return v.Get(string(r.Key))
 	}
-	s := store.Selection{From: r.From, To: r.To, Start: math.MinInt64, End: math.MaxInt64, After: r.Page, Limit: r.Limit}
+	s := store.Selection{From: r.From, To: r.To, Start: math.MinInt64, End: math.MaxInt64, After: r.Page, Limit: r.Limit, MaxBytes: r.MaxBytes}
 	switch r.Kind {
 	case Windows:
 		s.ByKey, s.Key, s.Start, s.End = true, r.Key, r.Start, r.End

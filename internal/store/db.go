@@ -58,7 +58,8 @@ type DB struct {
 	joins       *joinfiles.Dir // replaced whenever Pebble is reopened
 	checkpoints sync.WaitGroup // started by limitJoinBacklog
 
-	pageSize int // page size for packed rows, in bytes
+	pageSize   int // page size for packed rows, in bytes
+	queryBytes int64
 
 	files atomic.Int64 // counter for scratchFile names
 
@@ -98,7 +99,7 @@ func Open(o Options) (*DB, error) {
 	e.cache = e.options.Cache
 	d := &DB{
 		engine: e, log: o.Logger, fs: o.FS, dir: o.Dir, leases: map[string]*Partition{},
-		pageSize: packed.PageSizeFor(o.MemoryLimit), spillLimit: spillFactor * o.MemoryLimit,
+		pageSize: packed.PageSizeFor(o.MemoryLimit), spillLimit: spillFactor * o.MemoryLimit, queryBytes: o.MemoryLimit / 4,
 	}
 	d.openFiles = divideOpenFiles(disk.OpenFileLimit())
 	e.options.MaxOpenFiles = d.openFiles.pebble

@@ -1,9 +1,11 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/store/rowcodec"
 	"github.com/weirstream/weir/window"
@@ -20,15 +22,20 @@ type Selection struct {
 	AllKeys    bool   // processor stores: select the value of Piece for every record key instead; From and To must be nil
 	After      []byte // Page.Next of the previous page
 	Limit      int    // maximum rows; 0 or more than MaxSelected means MaxSelected
+	MaxBytes   int    // the page ends with the row that reaches this size; 0 means MaxPageBytes
 
 	prefix string // row key prefix for Piece and Key
 }
 
 // Size limits for one page of query results.
 const (
-	MaxSelected      = 10_000  // rows
-	maxSelectedBytes = 4 << 20 // keys and values; the last row may exceed it
+	MaxSelected  = 10_000  // rows
+	MaxPageBytes = 4 << 20 // see Selected.Size; the last row may exceed it
 )
+
+// QueryBytes returns the memory for the rows that all queries in progress may hold: a quarter of Options.MemoryLimit, in addition to it.
+// Most jobs get no queries, so the engine does not set it aside. Its caches shrink while those rows are alive.
+func (d *DB) QueryBytes() int64 { return d.queryBytes }
 
 // A Selected is a committed row returned by a query.
 type Selected struct {
@@ -37,6 +44,9 @@ type Selected struct {
 	Value  []byte
 	Time   int64 // event time of the latest update, ms; NoTime if the store has no timestamps
 }
+
+// Size returns the approximate memory of a row.
+func (r Selected) Size() int { return int(unsafe.Sizeof(r)) + len(r.Key) + len(r.Value) }
 
 // NoTime is the Selected.Time of rows that have no timestamp.
 const NoTime = math.MinInt64
@@ -95,7 +105,7 @@ func (it *viewIterator) page(s *Selection) (Page, error) {
 		var r Selected
 		matched, next := it.snapshot.layout.match(s, it, &r)
 		switch {
-		case matched && (len(p.Rows) == s.Limit || size >= maxSelectedBytes):
+		case matched && (len(p.Rows) == s.Limit || size >= cmp.Or(s.MaxBytes, MaxPageBytes)):
 			p.Next = []byte(last)
 			return p, nil
 		case matched:
@@ -106,7 +116,7 @@ func (it *viewIterator) page(s *Selection) (Page, error) {
 				return p, it.view.part.fail("read a version history", err)
 			}
 			p.Rows, last = append(p.Rows, r), it.key
-			size += len(r.Key) + len(r.Value)
+			size += r.Size()
 			ok, err = it.next()
 		case next == "":
 			return p, nil

@@ -32,6 +32,9 @@ func (b *Batch) Add(item Item) {
 	}
 }
 
+// Bytes returns the size of the items that the batch holds now.
+func (b *Batch) Bytes() int { return b.bytes }
+
 // Sorted returns the items kept, and whether greater ones were dropped.
 func (b *Batch) Sorted() (items []Item, more bool) {
 	b.trim()

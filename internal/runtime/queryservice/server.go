@@ -86,6 +86,9 @@ func (s *Service) CheckPort() error {
 func (s *Service) Start(res Resources) (stop func(), err error) {
 	s.res, s.started = res, time.Now()
 	s.metrics.Store(res.Metrics)
+	if res.DB != nil {
+		s.router.Budget().Add(res.DB.QueryBytes())
+	}
 	if s.cfg.Address == nil {
 		return s.router.Close, nil
 	}
@@ -129,7 +132,12 @@ func (s *Service) Start(res Resources) (stop func(), err error) {
 func (s *Service) portHandler(warn *warnings) http.Handler {
 	limit := cmp.Or(s.cfg.ClientLimit, defaultClientLimit)
 	forwarded := func(stores query.Holder) http.Handler {
-		return route.Handler(s.cfg.App, s.res.Instance, stores, maxConcurrentQueries)
+		serve := route.Handler(s.cfg.App, s.res.Instance, stores, maxConcurrentQueries)
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			ctx, end := s.router.Budget().Begin(r.Context())
+			defer end()
+			serve.ServeHTTP(w, r.WithContext(ctx))
+		})
 	}
 	api, mux := s.withOperatorRoutes(s.Handler()), http.NewServeMux()
 	mux.Handle("/", &guard{

@@ -101,7 +101,7 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, credentials: access.New(cfg.Security, cfg.Log)}
 	s.router = route.New(route.Config{
 		App: cfg.App, Stores: s, Local: s, Generation: cfg.Workers.Generation, Group: s.describeGroup, Observe: s.observe,
-		Instance: func() string { return s.res.Instance },
+		Instance: func() string { return s.res.Instance }, Budget: query.NewBudget(),
 		Secure: func(base *http.Transport) http.RoundTripper {
 			return s.credentials.Transport(base, cfg.Security.ServesTLS())
 		},

@@ -51,11 +51,14 @@ const (
 	Failed   Outcome = "failed"
 )
 
+// IsBusy reports whether a query has failed because of the other queries in progress.
+func IsBusy(err error) bool { return errors.Is(err, ErrBusy) || errors.Is(err, query.ErrNoMemory) }
+
 func outcomeOf(err error) Outcome {
 	switch {
 	case err == nil:
 		return Answered
-	case errors.Is(err, ErrBusy):
+	case IsBusy(err):
 		return Busy
 	case errors.Is(err, query.ErrNotReady):
 		return Moving

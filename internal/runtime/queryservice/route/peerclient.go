@@ -14,6 +14,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/weirstream/weir/internal/query"
+	"github.com/weirstream/weir/internal/store"
 )
 
 // Limits on requests to other instances.
@@ -73,8 +74,7 @@ func WithForwardSlots(ctx context.Context, slots chan struct{}) context.Context 
 
 // query runs a request against one partition on another instance.
 func (p *peerClient) query(ctx context.Context, m Member, partition int32, r query.Request) (query.Result, error) {
-	address := m.Address
-	if err := p.recentFailure(address); err != nil {
+	if err := p.recentFailure(m.Address); err != nil {
 		return query.Result{}, err
 	}
 	if slots, ok := ctx.Value(forwardSlotsKey{}).(chan struct{}); ok {
@@ -85,6 +85,18 @@ func (p *peerClient) query(ctx context.Context, m Member, partition int32, r que
 			return query.Result{}, ctx.Err()
 		}
 	}
+	memory := query.Reserve(ctx, r.PageBytes())
+	r.MaxBytes = memory.Bytes
+	a, err := p.exchange(ctx, m, partition, r, &memory)
+	if err != nil {
+		memory.Cancel()
+	}
+	return a, err
+}
+
+// exchange sends a request, and reads the reply if there is memory for it.
+func (p *peerClient) exchange(ctx context.Context, m Member, partition int32, r query.Request, memory *query.Reservation) (query.Result, error) {
+	address := m.Address
 	body, err := msgpack.Marshal(request{App: p.app, Instance: m.Instance, Partition: partition, Request: r})
 	if err != nil {
 		return query.Result{}, err
@@ -103,6 +115,13 @@ func (p *peerClient) query(ctx context.Context, m Member, partition int32, r que
 		return query.Result{}, p.recordFailure(ctx, address, err)
 	}
 	defer resp.Body.Close()
+	size := min(resp.ContentLength, maxReplyBytes)
+	if size < 0 { // earlier versions do not announce the size of a large reply
+		size = store.MaxPageBytes
+	}
+	if err := memory.Resize(int(size)); err != nil {
+		return query.Result{}, err
+	}
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxReplyBytes+1))
 	switch {
 	case err != nil:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -34,22 +35,24 @@ func Handler(app, instance string, local query.Holder, maxConcurrent int) http.H
 		default:
 			resp = replyOf(query.Result{}, ErrBusy)
 		}
-		writeReply(w, http.StatusOK, resp)
+		writeReply(r.Context(), w, http.StatusOK, resp)
 	})
 }
 
 // Refuse answers a forwarded query with an error, without reading it.
 func Refuse(w http.ResponseWriter, err error) {
-	writeReply(w, access.Status(w.Header(), err), replyOf(query.Result{}, err))
+	writeReply(context.Background(), w, access.Status(w.Header(), err), replyOf(query.Result{}, err))
 }
 
-func writeReply(w http.ResponseWriter, status int, resp reply) {
+func writeReply(ctx context.Context, w http.ResponseWriter, status int, resp reply) {
 	body, err := msgpack.Marshal(resp)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
+	query.Hold(ctx, cap(body))
 	w.Header().Set("Content-Type", contentType)
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // the client may have disconnected
 }

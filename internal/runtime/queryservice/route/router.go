@@ -18,7 +18,8 @@ import (
 type Config struct {
 	App    string
 	Stores query.Stores
-	Local  query.Holder // serves the partitions that this instance hosts
+	Local  query.Holder  // serves the partitions that this instance hosts
+	Budget *query.Budget // may be nil
 	// Instance returns the ID of this instance. It is called only after Stores has returned a store.
 	Instance func() string
 	// Group fetches the app's consumer group from the brokers; see GroupOf.
@@ -57,6 +58,9 @@ func New(cfg Config) *Router {
 // Close closes the idle connections to other instances.
 func (r *Router) Close() { r.peers.close() }
 
+// Budget returns Config.Budget; see query.BudgetOf.
+func (r *Router) Budget() *query.Budget { return r.cfg.Budget }
+
 // Query implements query.Router. It skips empty pages. It retries an unavailable partition until the deadline of ctx,
 // or for Config.Timeout if there is none, and then returns an *UnavailableError.
 func (r *Router) Query(ctx context.Context, q query.Request) (a query.Result, err error) {
@@ -67,6 +71,8 @@ func (r *Router) Query(ctx context.Context, q query.Request) (a query.Result, er
 		defer cancel()
 	}
 	defer func() { r.cfg.Observe(outcomeOf(err), time.Since(began)) }()
+	ctx, end := r.cfg.Budget.Begin(ctx)
+	defer end()
 	s, err := r.store(ctx, q.Store)
 	if err != nil {
 		return query.Result{}, err

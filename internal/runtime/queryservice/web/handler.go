@@ -34,10 +34,12 @@ func (h Handler) Mux() http.Handler {
 			select {
 			case slots <- struct{}{}:
 				defer func() { <-slots }()
-				body, err := serve(r)
-				write(w, body, err)
+				ctx, end := query.BudgetOf(h.Router).Begin(r.Context())
+				defer end()
+				body, err := serve(r.WithContext(ctx))
+				write(ctx, w, body, err)
 			default:
-				write(w, nil, fmt.Errorf("%w: the limit per instance is %d concurrent queries", route.ErrBusy, h.MaxConcurrent))
+				writeFailure(w, fmt.Errorf("%w: the limit per instance is %d concurrent queries", route.ErrBusy, h.MaxConcurrent))
 			}
 		})
 	}
@@ -234,12 +236,25 @@ func (h Handler) list(r *http.Request, s query.Store, p *parameters, q query.Req
 	return body, nil
 }
 
-// write sends body as JSON, or err with the matching HTTP status.
-func write(w http.ResponseWriter, body any, err error) {
+// write sends body as JSON, or err. While a slow client reads the body, the query of ctx holds only its text.
+func write(ctx context.Context, w http.ResponseWriter, body any, err error) {
+	if err != nil {
+		writeFailure(w, err)
+		return
+	}
+	text, err := encodeJSON(body)
+	if err != nil {
+		writeFailure(w, fmt.Errorf("cannot encode the response as JSON: %w", err))
+		return
+	}
+	query.Hold(ctx, cap(text))
+	writeJSON(w, http.StatusOK, text)
+}
+
+// writeFailure sends err with the matching HTTP status.
+func writeFailure(w http.ResponseWriter, err error) {
 	var invalid *badRequest
 	switch {
-	case err == nil:
-		writeJSON(w, http.StatusOK, body)
 	case errors.As(err, &invalid):
 		writeError(w, http.StatusBadRequest, "request", err.Error())
 	case errors.Is(err, query.ErrRejected):
@@ -249,7 +264,7 @@ func write(w http.ResponseWriter, body any, err error) {
 	case errors.Is(err, query.ErrNotReady), errors.Is(err, route.ErrBusy):
 		w.Header().Set("Retry-After", "1")
 		code := "moving"
-		if errors.Is(err, route.ErrBusy) {
+		if route.IsBusy(err) {
 			code = "busy"
 		}
 		writeError(w, http.StatusServiceUnavailable, code, err.Error())
@@ -265,24 +280,26 @@ func Refuse(w http.ResponseWriter, err error) {
 	writeError(w, status, codes[status], err.Error())
 }
 
-func writeError(w http.ResponseWriter, status int, code, text string) {
-	writeJSON(w, status, struct {
+func writeError(w http.ResponseWriter, status int, code, message string) {
+	text, _ := encodeJSON(struct { // strings can always be encoded
 		Code  string `json:"code"`
 		Error string `json:"error"`
-	}{code, text})
+	}{code, message})
+	writeJSON(w, status, text)
 }
 
-func writeJSON(w http.ResponseWriter, status int, body any) {
+func encodeJSON(body any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(body); err != nil {
-		writeError(w, http.StatusInternalServerError, "failed", "cannot encode the response as JSON: "+err.Error())
-		return
-	}
+	err := e.Encode(body)
+	return b.Bytes(), err
+}
+
+func writeJSON(w http.ResponseWriter, status int, text []byte) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.WriteHeader(status)
-	_, _ = w.Write(b.Bytes()) // the client may have disconnected
+	_, _ = w.Write(text) // the client may have disconnected
 }

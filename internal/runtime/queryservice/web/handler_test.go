@@ -181,6 +181,7 @@ func TestErrorResponses(t *testing.T) {
 	}{
 		{&route.UnavailableError{Store: "counts", Partition: 3, Cause: query.ErrNotLocal}, "503 moving partition 3 of store counts is moving"},
 		{fmt.Errorf("a: %w", route.ErrBusy), "503 busy a: too many"},
+		{fmt.Errorf("%w: %w", query.ErrNotReady, query.ErrNoMemory), "503 busy the store is not ready: the responses to other queries"},
 		{fmt.Errorf("a: %w", query.ErrRejected), "400 refused a: "},
 		{errors.New("other"), "500 failed other"},
 	} {

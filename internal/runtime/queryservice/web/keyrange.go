@@ -15,5 +15,5 @@ func (h Handler) queryPage(r *http.Request, s query.Store, p *parameters, q quer
 	if err != nil {
 		return query.Result{}, err
 	}
-	return keys.Page(q, q.Limit, func(q query.Request) (query.Result, error) { return h.query(r, p, q) })
+	return keys.Page(r.Context(), q, q.Limit, func(q query.Request) (query.Result, error) { return h.query(r, p, q) })
 }

@@ -17,13 +17,13 @@ func Tasks(report func(ctx context.Context, onlyLocal bool) (any, error)) http.H
 		if err == nil {
 			body, err = report(r.Context(), p.Get("local") == "true")
 		}
-		write(w, body, err)
+		write(r.Context(), w, body, err)
 	})
 }
 
 // Job returns the handler of the /job route, which responds with the result of describe.
 func Job(describe func() any) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { write(w, describe(), nil) })
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { write(r.Context(), w, describe(), nil) })
 }
 
 // Locate returns the handler of the /locate route, which responds with the result of locate.
@@ -38,6 +38,6 @@ func Locate(locate func(store, key string) (any, error)) http.Handler {
 		default:
 			body, err = locate(p.Get("store"), p.Get("key"))
 		}
-		write(w, body, err)
+		write(r.Context(), w, body, err)
 	})
 }
