@@ -15,11 +15,12 @@ type keyValue struct {
 	rows       map[string]*rowBase
 	ring       []*rowBase // ring for CLOCK eviction
 	hand       int
-	dead       int        // number of ring rows that are no longer cached
-	freeRows   []*rowBase // dead ring rows available for reuse
-	created    int        // rows created since the last flush
-	freeTarget int        // decaying maximum of created: the number of free rows to keep
-	cold       bool       // Pebble may hold rows that are neither cached nor packed
+	dead       int                // number of ring rows that are no longer cached
+	freeRows   []*rowBase         // dead ring rows available for reuse
+	created    int                // rows created since the last flush
+	freeTarget int                // decaying maximum of created: the number of free rows to keep
+	cold       bool               // Pebble may hold rows that are neither cached nor packed
+	cleared    clearedCollections // nil except in a processor's store
 	evicted    evictedKeys
 	reuse      cacheReuse
 
@@ -59,7 +60,12 @@ func (s *keyValue) open(w *writeback) (err error) {
 func (s *keyValue) enableDeadlines(deadlineOf func(*rowBase) (Deadline, bool)) error {
 	s.due = &deadlines{deadlineOf: deadlineOf}
 	s.hooks.onWrite = s.due.updateIndex
-	s.hooks.deleteObsolete = func(b *batch) error { return s.due.deleteStale(s, b) }
+	s.hooks.deleteObsolete = func(b *batch) error {
+		if err := s.deleteHidden(b); err != nil {
+			return err
+		}
+		return s.due.deleteStale(s, b)
+	}
 	return s.due.open(s.part)
 }
 
@@ -162,6 +168,14 @@ func (s *keyValue) find(key []byte) (*rowBase, error) {
 	if !s.cold || !s.evicted.mayContain(key) {
 		return nil, nil
 	}
+	if len(s.cleared) > 0 && s.cleared.hides(string(key)) { // the first test saves a copy of the key
+		return nil, nil
+	}
+	return s.loadRow(key)
+}
+
+// loadRow reads a row that is not cached from Pebble, and caches it. It returns nil if there is none.
+func (s *keyValue) loadRow(key []byte) (*rowBase, error) {
 	var r *rowBase
 	_, err := s.part.get(string(key), func(v []byte) error {
 		r = s.newRow(key)
@@ -368,5 +382,8 @@ func (s *keyValue) All(f func(key string, r *rowBase) bool) error {
 		return err
 	}
 	sortByKey(cached)
-	return s.merge("", "", cached, func(r *rowBase) (bool, error) { return f(r.key, r), nil })
+	return s.merge("", "", cached, func(r *rowBase) (bool, error) {
+		isHidden := s.rows[r.key] == nil && s.cleared.hides(r.key)
+		return isHidden || f(r.key, r), nil
+	})
 }

@@ -162,6 +162,9 @@ func (d *deadlines) loadDue(s *keyValue, c Clock, time int64) error {
 		if err != nil {
 			return b.discard(err)
 		}
+		if r == nil && s.cleared.hides(entry[9:]) {
+			continue // deleteHidden deletes the entry
+		}
 		if r == nil || r.due == nil || !r.due.indexed {
 			d.stale = append(d.stale, entry)
 		} else if now := indexKey(r.due.indexedAt, r.key); now != entry {

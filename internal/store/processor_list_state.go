@@ -41,12 +41,7 @@ func (l *List[T]) All() iter.Seq[T] {
 }
 
 // Clear removes all elements from the list of the record key being processed.
-func (l *List[T]) Clear() {
-	l.each(l, fullRange, false, func(suffix string, _ cell) bool {
-		l.remove(suffix)
-		return true
-	})
-}
+func (l *List[T]) Clear() { l.clear() }
 
 func (l *List[T]) decode(suffix string, raw []byte) (cell, error) {
 	if suffix == "" {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/weirstream/weir/internal/data/deepcopy"
 	"github.com/weirstream/weir/internal/data/keyorder"
-	"github.com/weirstream/weir/internal/store/keys"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -122,8 +121,8 @@ func (d decodedRange) run(sc *scan, f func(keyorder.Key, cell) bool) bool {
 // changes, so its copies all see the map as it is now.
 func (d decodedRange) snapshot() (sc *scan, release func()) {
 	p := d.variable.base()
-	prefix := string(p.rowKey(""))
-	sc = &scan{variable: d.variable, prefix: prefix, lo: prefix, hi: keys.PrefixEnd(prefix), before: map[string]undoEntry{}}
+	sc = new(newScan(d.variable))
+	sc.before = map[string]undoEntry{}
 	p.store.scans = append(p.store.scans, sc)
 	return sc, func() { p.store.unregister([]*scan{sc}) }
 }

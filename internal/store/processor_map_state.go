@@ -78,12 +78,7 @@ func (m *Map[K, V]) visitor(yield func(K, V) bool) func(suffix string, c cell) b
 }
 
 // Clear removes all entries.
-func (m *Map[K, V]) Clear() {
-	m.each(m, fullRange, false, func(suffix string, _ cell) bool {
-		m.remove(suffix)
-		return true
-	})
-}
+func (m *Map[K, V]) Clear() { m.clear() }
 
 // keySuffix encodes k as a row key suffix. On error it fails the current call and returns false.
 func (m *Map[K, V]) keySuffix(k K) (string, bool) {

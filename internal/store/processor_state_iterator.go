@@ -15,6 +15,14 @@ type scan struct {
 	lo, hi   string // remaining row keys: [lo, hi)
 	backward bool
 	before   map[string]undoEntry
+
+	onlyCached bool // the rows in Pebble were hidden when the scan began; see clearedCollections
+}
+
+// newScan returns a scan of all rows of a variable for the current key.
+func newScan(d Declared) scan {
+	prefix := string(d.base().rowKey(""))
+	return scan{variable: d, prefix: prefix, lo: prefix, hi: keys.PrefixEnd(prefix), onlyCached: d.base().store.kv.cleared[prefix] != nil}
 }
 
 // An element is a row returned by a scan.
@@ -33,12 +41,16 @@ const (
 func (s *Pieces) beforeChange(r *Row[cell], existed bool) {
 	s.logUndo(r, existed)
 	for _, sc := range s.scans {
-		if _, known := sc.before[r.key]; !known && sc.lo <= r.key && r.key < sc.hi {
-			if sc.before == nil {
-				sc.before = map[string]undoEntry{}
-			}
-			sc.before[r.key] = undoEntry{r, r.Value, r.Time, existed}
+		sc.beforeChange(r, existed)
+	}
+}
+
+func (sc *scan) beforeChange(r *Row[cell], existed bool) {
+	if _, known := sc.before[r.key]; !known && sc.lo <= r.key && r.key < sc.hi {
+		if sc.before == nil {
+			sc.before = map[string]undoEntry{}
 		}
+		sc.before[r.key] = undoEntry{r, r.Value, r.Time, existed}
 	}
 }
 
@@ -50,12 +62,13 @@ var fullRange = []suffixRange{{}}
 // each calls f with the suffix and value of the variable's unexpired rows for the current key. It scans the ranges in
 // the given order, each ascending or backward, from a snapshot.
 func (p *variable) each(d Declared, ranges []suffixRange, backward bool, f func(suffix string, c cell) bool) {
-	s, prefix := p.store, string(p.rowKey(""))
+	s, whole := p.store, newScan(d)
 	var scans []*scan
 	for _, at := range ranges {
-		sc := &scan{variable: d, prefix: prefix, lo: prefix + at.lo, hi: prefix + at.hi, backward: backward}
-		if at.hi == "" {
-			sc.hi = keys.PrefixEnd(prefix)
+		sc := new(whole)
+		sc.lo, sc.backward = sc.prefix+at.lo, backward
+		if at.hi != "" {
+			sc.hi = sc.prefix + at.hi
 		}
 		if sc.lo < sc.hi {
 			scans = append(scans, sc)
@@ -139,7 +152,7 @@ func (s *Pieces) walk(sc *scan, f func(r *Row[cell], encoded int) (bool, error))
 		more = more && err == nil
 		return more
 	}
-	if s.kv.cold {
+	if s.kv.cold && !sc.onlyCached {
 		failed := s.wb.part.walk(rowKind, sc.lo, sc.hi, sc.backward, func(k, v []byte) (bool, error) {
 			for cached != nil && cached.key != string(k) && (cached.key < string(k)) != sc.backward {
 				if !emit() {

@@ -98,6 +98,7 @@ type Pieces struct {
 	callHeaders *[]kgo.RecordHeader // see UseHeaders
 	deferred    int                 // number of timers that a bounded run left for the next run
 	usage       Usage
+	clearRows   int // the most rows that clearing a collection loads from Pebble
 
 	// State of the current processor call.
 	active    bool
@@ -115,6 +116,8 @@ type Pieces struct {
 	journaled bool
 	err       error
 	rowKeys   []byte // scratch
+
+	clearedInCall []string // the prefixes that the call has added to keyValue.cleared
 }
 
 // An undoEntry is the state of a row before the current call changed it.
@@ -134,7 +137,9 @@ func OpenPieces(p *Partition, log Changelog, declared []Declared) (*Pieces, erro
 		return nil, err
 	}
 	p.view.enable(RowsByPiece(p.desc.Pieces), func() Progress { return Progress{} })
-	s := &Pieces{KeyValue: kv, declared: map[string]Declared{}, groups: map[string]*sortedRows{}}
+	s := &Pieces{KeyValue: kv, declared: map[string]Declared{}, groups: map[string]*sortedRows{}, clearRows: maxScanRows}
+	s.kv.cleared = clearedCollections{}
+	p.view.cleared = s.kv.cleared
 	for _, d := range declared {
 		d.base().store = s
 		s.declared[d.base().name] = d
@@ -200,7 +205,10 @@ func (s *Pieces) Revoke() {
 		c.row.Value, c.row.Time, c.row.Deleted = c.value, c.time, false
 		s.Touch(c.row)
 	}
-	s.journal, s.rejected = s.journal[:0], nil
+	for _, prefix := range s.clearedInCall {
+		delete(s.kv.cleared, prefix)
+	}
+	s.journal, s.rejected, s.clearedInCall = s.journal[:0], nil, nil
 	for _, p := range s.counted {
 		p.count.keys = p.count.before
 	}
@@ -208,8 +216,12 @@ func (s *Pieces) Revoke() {
 
 // End finishes the processor call started by Begin, and returns the first state read error, if any.
 func (s *Pieces) End() error {
+	const maxRetained = 4096 // entries; clearing a collection adds one for each cached row
 	clear(s.journal)
-	s.journal, s.active = s.journal[:0], false
+	if cap(s.journal) > maxRetained {
+		s.journal = nil
+	}
+	s.journal, s.active, s.clearedInCall = s.journal[:0], false, nil
 	return s.err
 }
 
@@ -275,6 +287,10 @@ func (p *variable) put(suffix string, c cell) {
 // update applies f to a row, creating the row if necessary.
 func (p *variable) update(suffix string, f func(r *Row[cell], existed bool)) {
 	key, s := p.rowKey(suffix), p.store
+	if err := s.deleteIfHidden(key); err != nil {
+		s.fail(err)
+		return
+	}
 	r, existed, err := s.Upsert(key)
 	if err != nil {
 		s.fail(err)

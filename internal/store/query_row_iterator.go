@@ -8,6 +8,8 @@ import (
 
 	"github.com/RaduBerinde/btreemap"
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/weirstream/weir/internal/store/keys"
 )
 
 // A viewIterator iterates over the rows of a partition as of one commit, in key order, by merging the overlay with
@@ -80,10 +82,14 @@ func (it *viewIterator) close() error {
 
 // seek moves to the first row whose key is >= key, and reports whether there is one.
 func (it *viewIterator) seek(key string) (bool, error) {
-	it.seekTo = append(append(append(it.seekTo[:0], it.view.part.prefix...), rowKind), key...)
-	it.onDisk = it.disk.SeekGE(it.seekTo)
+	it.seekOnDisk(key)
 	it.peek(btreemap.GE(key))
 	return it.findVisible()
+}
+
+func (it *viewIterator) seekOnDisk(key string) {
+	it.seekTo = append(append(append(it.seekTo[:0], it.view.part.prefix...), rowKind), key...)
+	it.onDisk = it.disk.SeekGE(it.seekTo)
 }
 
 // next moves to the next row.
@@ -111,6 +117,12 @@ func (it *viewIterator) findVisible() (bool, error) {
 	for it.onDisk || it.inOverlay {
 		if err := it.checkDeadline(); err != nil {
 			return false, err
+		}
+		if it.onDisk && len(it.snapshot.cleared) > 0 {
+			if prefix := it.snapshot.cleared.prefixOf(string(it.disk.Key()[it.prefix:])); prefix != "" {
+				it.seekOnDisk(keys.PrefixEnd(prefix))
+				continue
+			}
 		}
 		order := 1 // the overlay row comes first
 		if it.onDisk {

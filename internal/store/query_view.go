@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"errors"
+	"maps"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -41,6 +42,7 @@ type viewSnapshot struct {
 	layout    Layout
 	rows      rowTree                           // a nil row is a tombstone
 	hides     func(key string, row []byte) bool // matches closed or expired rows that await deletion; may be nil
+	cleared   clearedCollections                // hides rows in Pebble, but not those in rows
 }
 
 // An overlay tracks the committed rows that are not in Pebble yet. Only the store's goroutine uses it.
@@ -58,8 +60,9 @@ type overlay struct {
 
 // viewMeta is the store metadata that is maintained even while the view is closed.
 type viewMeta struct {
-	layout    Layout          // nil if the store cannot be queried
-	progress  func() Progress // returns how far windows have been closed
+	layout    Layout             // nil if the store cannot be queried
+	progress  func() Progress    // returns how far windows have been closed
+	cleared   clearedCollections // the store's own; all committed whenever the view is published
 	commit    int64
 	watermark int64   // watermark at that commit
 	offsets   []int64 // input offsets of the task at that commit
@@ -176,6 +179,9 @@ func (v *View) publish() {
 	}
 	m := &viewSnapshot{commit: v.commit, watermark: v.watermark, offsets: v.offsets, layout: v.layout, rows: cloneTree(v.rows)}
 	m.hides = v.layout.hides(v.progress(), v.watermark)
+	if len(v.cleared) > 0 {
+		m.cleared = maps.Clone(v.cleared)
+	}
 	if v.current.Swap(m) == nil {
 		v.notify(nil)
 	}

@@ -27,6 +27,17 @@ func (l *changelog) Append(key string, value []byte, ms int64) {
 	l.send(flow.View(key), value, ms)
 }
 
+// AppendTombstones is called by a store for more tombstones than a buffer should hold. Without transactions, their keys are read only
+// when they may be sent.
+func (l *changelog) AppendTombstones(each func(yield func(key string)) error, ms int64) error {
+	send := func() error { return each(func(key string) { l.send(flow.View(key), nil, ms) }) }
+	if l.buffer == nil {
+		return send()
+	}
+	l.buffer.deferred = append(l.buffer.deferred, send)
+	return nil
+}
+
 // send produces a record. Restoration reads event time from the row, never from the Kafka timestamp, so the
 // timestamp can be clamped to the topic's limits.
 func (l *changelog) send(key, value []byte, ms int64) {

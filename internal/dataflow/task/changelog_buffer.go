@@ -13,6 +13,7 @@ type changelogBuffer struct {
 	deleted map[string]int // the keys whose last record is a tombstone, with its index
 	expired map[string]int // the keys whose last value has expired, with its index if expire added it, and otherwise -1
 
+	deferred []func() error  // send further tombstones; there are none without records
 	expiries []delayedExpiry // the tombstones that drain left for drainExpiries
 }
 
@@ -77,7 +78,7 @@ func (b *changelogBuffer) size() int64 {
 
 // drain passes the records to send and empties the buffer. Tombstones come last, because a crash can keep any prefix: data that moves to
 // another row, as when sessions merge, is then in both rows instead of neither. Tombstones of expired values are left for drainExpiries.
-func (b *changelogBuffer) drain(send func(key, value []byte, ms int64)) {
+func (b *changelogBuffer) drain(send func(key, value []byte, ms int64)) error {
 	for _, r := range b.records {
 		if !r.tombstone && !r.replaced {
 			send(b.key(r), b.data[r.value:r.end], r.ms)
@@ -93,11 +94,17 @@ func (b *changelogBuffer) drain(send func(key, value []byte, ms int64)) {
 			send(b.key(r), nil, r.ms)
 		}
 	}
+	for _, sendTombstones := range b.deferred {
+		if err := sendTombstones(); err != nil {
+			return err
+		}
+	}
 	if b.size() > maxRetainedBytes {
 		*b = changelogBuffer{expiries: b.expiries}
 	} else {
 		*b = changelogBuffer{data: b.data[:0], records: b.records[:0], expiries: b.expiries}
 	}
+	return nil
 }
 
 func (b *changelogBuffer) drainExpiries(send func(key, value []byte, ms int64)) {

@@ -15,19 +15,22 @@ import (
 
 // SendChangelogs sends the buffered changelog records of the stores that are furthest downstream.
 // The task must be flushed, and all records that it has sent must be acknowledged. A commit repeats that until nothing is left.
-func (s *operatorSet) SendChangelogs() {
+func (s *operatorSet) SendChangelogs() error {
 	for _, level := range slices.Backward(s.changelogLevels) {
 		sent := false
 		for _, log := range level {
 			if log.buffer.size() > 0 {
-				log.buffer.drain(log.send)
+				if err := log.buffer.drain(log.send); err != nil {
+					return err
+				}
 				sent = true
 			}
 		}
 		if sent {
-			return
+			break
 		}
 	}
+	return nil
 }
 
 // HasExpiries reports whether SendChangelogs has left tombstones for SendExpiries.

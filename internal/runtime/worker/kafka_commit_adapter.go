@@ -55,7 +55,9 @@ func (l *commitLog) writeChangelogs(ctx context.Context) error {
 			return err
 		}
 		for _, t := range l.tasks {
-			t.SendChangelogs()
+			if err := t.SendChangelogs(); err != nil {
+				return wrapTaskError(t, err)
+			}
 		}
 		if err := l.Fence.Flush(ctx); err != nil {
 			return err

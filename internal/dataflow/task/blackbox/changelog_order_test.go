@@ -16,7 +16,7 @@ import (
 // writeSteps flushes a task without transactions, and returns the records of each step of its commit.
 func (f *fixture) writeSteps(tk *task.Task) (steps []string) {
 	require.NoError(f.t, tk.Flush(1))
-	for ; len(f.sent) > 0; tk.SendChangelogs() {
+	for ; len(f.sent) > 0; require.NoError(f.t, tk.SendChangelogs()) {
 		var step []string
 		for _, r := range f.sent {
 			step = append(step, strings.TrimSuffix(strings.TrimPrefix(r.Topic, "app-"), "-changelog"))
@@ -72,7 +72,7 @@ func TestChangelogSendsTombstonesLast(t *testing.T) {
 	}
 	require.Len(t, f.values("out"), 6)
 	require.Empty(t, f.sent)
-	tk.SendChangelogs()
+	require.NoError(t, tk.SendChangelogs())
 	var got []string
 	for _, r := range f.sent {
 		got = append(got, map[bool]string{true: "-", false: "+"}[r.Value == nil]+string(r.Key))

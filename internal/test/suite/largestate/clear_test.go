@@ -1,0 +1,58 @@
+package largestate
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+)
+
+const appendsPerRecord = 100
+
+// A collector appends to a list, or emits its length and clears it.
+type collector struct{ list *state.List[string] }
+
+func (c *collector) Process(ctx *stream.Context[string], r stream.Record[string, string]) error {
+	if r.Value == "append" {
+		for range appendsPerRecord {
+			c.list.Append(strings.Repeat(".", 130))
+		}
+		return nil
+	}
+	length := 0
+	for range c.list.All() {
+		length++
+	}
+	c.list.Clear()
+	ctx.Emit(strconv.Itoa(length))
+	return nil
+}
+
+func declareList(top *stream.Topology) {
+	top.Stream(in).Process("collect", func(op *stream.Operator) *collector { return &collector{op.List[string]("list")} }).To(out)
+}
+
+func TestClearOfALongList(t *testing.T) {
+	const elements = 500_000
+	for _, guarantee := range []string{"exactly_once", "at_least_once"} {
+		t.Run(guarantee, func(t *testing.T) {
+			f := newFixture(t, 1)
+			f.send("k", append(slices.Repeat([]string{"append"}, elements/appendsPerRecord), "clear")...)
+			job := f.start("list", t.TempDir(), "-guarantee", guarantee)
+			f.requireOutput(job, strconv.Itoa(elements))
+			f.send("k", "append", "clear", "append")
+			f.requireOutput(job, strconv.Itoa(elements), strconv.Itoa(appendsPerRecord))
+			f.requireWithinLimit(job)
+			require.NoError(t, job.Stop())
+
+			f.send("k", "clear")
+			restored := f.start("list", t.TempDir(), "-guarantee", guarantee)
+			f.requireOutput(restored, strconv.Itoa(elements), strconv.Itoa(appendsPerRecord), strconv.Itoa(appendsPerRecord))
+		})
+	}
+}
