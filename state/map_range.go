@@ -16,7 +16,7 @@ import (
 // still be iterated without bounds, in the order of its encoded keys.
 //
 // Iteration is efficient if the key serde preserves sort order (see serde.OrderOf) or is serde.Float64. Otherwise, the
-// whole map is read once for every 16,384 entries returned.
+// whole map is read once for every 16,384 entries or 16 MiB returned.
 //
 // Strings, byte slices, booleans and UUIDs are ordered bytewise, and floats numerically with NaN first. As bounds, -0 and
 // 0 are equal, except that 0 comes After -0.

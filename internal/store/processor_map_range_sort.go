@@ -11,10 +11,10 @@ import (
 	"github.com/weirstream/weir/serde"
 )
 
-// Limits on the entries, and on the bytes of their keys, that one pass over a map sorts.
+// Limits on the entries, and on their bytes, that one pass over a map sorts.
 const (
-	sortedEntries  = 16 << 10
-	sortedKeyBytes = 16 << 20
+	sortedEntries = 16 << 10
+	sortedBytes   = 16 << 20
 )
 
 type boundKind uint8
@@ -162,10 +162,10 @@ func (d decodedRange) eachSorted(batchSize int, f func(encoded string, c cell) b
 	snapshot, release := d.snapshot()
 	defer release()
 	for last := (*keyorder.Key)(nil); ; {
-		sc, batch := *snapshot, keyorder.Batch{Compare: order, MaxItems: batchSize, MaxBytes: sortedKeyBytes}
+		sc, batch := *snapshot, keyorder.Batch{Compare: order, MaxItems: batchSize, MaxBytes: sortedBytes}
 		complete := d.run(&sc, func(k keyorder.Key, c cell) bool {
 			if last == nil || order(k, *last) > 0 {
-				batch.Add(keyorder.Item{Key: k, Value: c, Bytes: len(k.Encoded)})
+				batch.Add(keyorder.Item{Key: k, Value: c, Bytes: len(k.Encoded) + c.heapSize()})
 			}
 			return true
 		})

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -79,6 +80,22 @@ func TestSortedMapRangeIsSnapshotAcrossPasses(t *testing.T) {
 	require.Equal(t, want, got)
 	require.Empty(t, s.scans)
 	require.NoError(t, s.End())
+}
+
+func TestSortedMapRangeCountsTheBytesOfValues(t *testing.T) {
+	for size, wantPasses := range map[int]int{sortedBytes / 3: 1, sortedBytes / 2: 2} {
+		m, value, decoded := NewMap("m", serde.JSON[int64](), serde.String, 0), strings.Repeat(".", size), 0
+		beginCall(t, m)
+		for k := range int64(3) {
+			m.Put(k, value)
+		}
+		decode := func(key string) (any, error) { decoded++; return m.entryKey(key) }
+		d := decodedRange{variable: m, decode: decode, compare: keyorder.Of(reflect.TypeFor[int64]())}
+		var got []int64
+		d.eachSorted(sortedEntries, m.visitor(func(k int64, _ string) bool { got = append(got, k); return true }))
+		require.Equal(t, []int64{0, 1, 2}, got)
+		require.Equal(t, 3*wantPasses, decoded)
+	}
 }
 
 func TestMapRangePrefixOverJSONStrings(t *testing.T) {
