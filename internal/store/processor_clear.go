@@ -153,18 +153,20 @@ func (s *keyValue) deleteHidden(b *batch) error {
 	return nil
 }
 
-// deleteIndexEntries deletes the time index entries of the rows with a prefix, except those that a cached row maintains.
+// deleteIndexEntries deletes the time index entries of the rows with a prefix.
 func (s *keyValue) deleteIndexEntries(b *batch, prefix string) error {
 	return s.part.scan(rowKind, prefix, keys.PrefixEnd(prefix), func(key, row []byte) (bool, error) {
-		if r := s.rows[string(key)]; r != nil && r.due != nil && r.due.indexed {
-			return true, nil
-		}
-		entry, _, err := s.part.indexKeyOf(false, string(key), row)
+		entry, isIndexed, err := s.part.indexKeyOf(false, string(key), row)
 		if err != nil {
 			return false, s.part.undecodable(string(key), err)
 		}
-		if err := b.delete(indexKind, entry); err != nil {
-			return false, err
+		if r := s.rows[string(key)]; r != nil && r.due != nil {
+			r.due.indexed = false // it is unwritten, and gets a new entry when that changes
+		}
+		if isIndexed {
+			if err := b.delete(indexKind, entry); err != nil {
+				return false, err
+			}
 		}
 		return true, b.commitIfFull()
 	})
