@@ -95,7 +95,9 @@ func (p *peerClient) query(ctx context.Context, m Member, partition int32, r que
 }
 
 // exchange sends a request, and reads the reply if there is memory for it.
-func (p *peerClient) exchange(ctx context.Context, m Member, partition int32, r query.Request, memory *query.Reservation) (query.Result, error) {
+func (p *peerClient) exchange(
+	ctx context.Context, m Member, partition int32, r query.Request, memory *query.Reservation,
+) (query.Result, error) {
 	address := m.Address
 	body, err := msgpack.Marshal(request{App: p.app, Instance: m.Instance, Partition: partition, Request: r})
 	if err != nil {

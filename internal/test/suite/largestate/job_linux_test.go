@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime"
 	"testing"
 	"time"
 
@@ -49,9 +48,6 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T, partitions int32) *fixture {
-	if runtime.GOOS != "linux" {
-		t.Skip("peak memory can be measured only on Linux")
-	}
 	addrs := kafkatest.Fake(t).ListenAddrs()
 	kafkatest.CreateTopic(t, addrs, in.Name, partitions, nil)
 	kafkatest.CreateTopic(t, addrs, out.Name, 1, nil)
