@@ -22,7 +22,8 @@ func (c *Client) options(life context.Context) []kgo.Opt {
 		kgo.FetchMaxBytes(int32(min(max(cfg.BufferBytes/decodeOverhead, int64(cfg.FetchMaxBytes)), 50<<20))),
 		kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.ProducerLinger(5 * time.Millisecond),
-		kgo.MaxBufferedRecords(1 << 20), kgo.MaxBufferedBytes(int(cfg.BufferBytes)),
+		kgo.MaxBufferedBytes(int(cfg.BufferBytes)),
+		kgo.MaxBufferedRecords(int(max(cfg.BufferBytes/RecordOverhead, 10_000))), // franz-go counts only their keys, values and headers
 	}, cfg.Common...)
 	opts = append(opts,
 		kgo.ConsumerGroup(cfg.Group), kgo.InstanceID(cfg.Instance), kgo.Balancers(cfg.Balancer), kgo.ConsumeTopics(cfg.Topics...),
