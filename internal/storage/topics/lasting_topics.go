@@ -34,7 +34,8 @@ func (k *Manager) checkLastingTopics(ctx context.Context, dry bool) (problems []
 		if k.Catalog.Known(topic) == nil || k.Plan.Slice != nil {
 			continue
 		}
-		t := client.LastingTopic{Name: topic, HasRows: slices.Contains(viewTopics, topic), Admin: k.Admin, DryRun: dry, IsFirstStart: isFirstStart}
+		hasRows := slices.Contains(viewTopics, topic)
+		t := client.LastingTopic{Name: topic, HasRows: hasRows, Admin: k.Admin, DryRun: dry, IsFirstStart: isFirstStart}
 		removed, risk, err := t.Keep(ctx)
 		switch {
 		case err != nil:
