@@ -3,6 +3,7 @@ package store
 import (
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 )
@@ -39,4 +40,22 @@ func TestRangesAndDiscard(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, ranges, 1)
 	require.EqualValues(t, 7, ranges[0].Partition, "the leased partition is kept")
+}
+
+func TestClearWritesARangeTombstoneOnlyIfThereAreKeys(t *testing.T) {
+	db := tempDB(t)
+	p := lease(t, db, "key-value")
+	defer p.Release()
+	clearAndCount := func() (tombstones int) {
+		require.NoError(t, p.Clear())
+		count := func(_, _ []byte, _ pebble.SeqNum) error { tombstones++; return nil }
+		require.NoError(t, pebbleOf(db).ScanInternal(t.Context(), 0, p.prefix, p.key(0xff, ""), nil, count, nil, nil, nil))
+		return tombstones
+	}
+	require.Zero(t, clearAndCount())
+	require.NoError(t, p.Restore(nil, Position{Offset: 3}, false))
+	require.Equal(t, 1, clearAndCount())
+	_, hasPosition, err := p.Position()
+	require.NoError(t, err)
+	require.False(t, hasPosition)
 }

@@ -80,6 +80,16 @@ func iterate(p *Partition, kind byte, lo, hi string) (*pebble.Iterator, error) {
 	return pebbleOf(p.db).NewIter(&pebble.IterOptions{LowerBound: p.key(kind, lo), UpperBound: p.upperBound(kind, hi)})
 }
 
+// isEmpty reports whether the partition is known to have no key of any kind.
+func (p *Partition) isEmpty() bool {
+	it, err := pebbleOf(p.db).NewIter(&pebble.IterOptions{LowerBound: p.prefix, UpperBound: p.key(0xff, "")})
+	if err != nil {
+		return false
+	}
+	hasKey := it.First()
+	return it.Close() == nil && !hasKey
+}
+
 // releaseReader closes the iterator cached by get.
 func (p *Partition) releaseReader() {
 	p.mu.RLock()

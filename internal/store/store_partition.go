@@ -153,7 +153,11 @@ func (p *Partition) Rows(f func(key, row []byte) error) error {
 func (p *Partition) Clear() error {
 	p.mark, p.savedMark = Mark{}, Mark{}
 	b := p.newBatch()
-	b.clear()
+	// After each range tombstone, Pebble sorts all those in its memtable again. With one for each empty partition, a first start would take
+	// time in the square of their number.
+	if !p.isEmpty() {
+		b.clear()
+	}
 	if p.desc.usesJoinFiles() {
 		p.joins = nil
 		b.onCommit = func() { p.db.retireJoinFiles(p.prefix) }
