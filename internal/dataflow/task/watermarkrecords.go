@@ -130,7 +130,9 @@ func (r *reportedTopic) nextReport(upstream func(topic string) int32, nowMs int6
 	next.lag.ProcessedUntil = math.MaxInt64
 	for i, t := range r.writers {
 		next.tasks[i] = t.reporter.progress(r.sink, tasks)
-		t.reporter.addLag(r.sink, &next.lag)
+		if r.schedule.readers.WallClockTimers { // otherwise nothing needs it, and it can take two bytes for each writer
+			t.reporter.addLag(r.sink, &next.lag)
+		}
 		isDue = isDue || t.reporter.isWithdrawn && t.Changed()
 	}
 	return next, isDue || r.schedule.isDue(next, first.cfg.Partitions(r.name), nowMs)
