@@ -19,7 +19,6 @@ func TestTranscripts(t *testing.T) {
 	machines := map[string]func(*testing.T, *datadriven.TestData) func(event) string{
 		"partition": newPartitionScript,
 		"task":      newTaskScript,
-		"upstreams": newUpstreamsScript,
 		"idleness":  newIdlenessScript,
 	}
 	datadriven.Walk(t, "testdata/transcripts", func(t *testing.T, path string) {
@@ -127,23 +126,7 @@ func newTaskScript(t *testing.T, d *datadriven.TestData) func(event) string {
 		if m.Idle() {
 			return fmt.Sprintf("watermark %s, all idle", showMark(m.Watermark()))
 		}
-		return fmt.Sprintf("watermark %s, held by %d", showMark(m.Watermark()), m.Holder())
-	}
-}
-
-// newUpstreamsScript: "task I of N at W", followed by "idle" or nothing.
-func newUpstreamsScript(t *testing.T, d *datadriven.TestData) func(event) string {
-	u := eventtime.NewUpstreams(int(arg(t, d, "tasks", 1)), arg(t, d, "floor", eventtime.None))
-	return func(e event) string {
-		p := eventtime.Progress{Task: int32(e.after("task")), Tasks: int32(e.after("of")), Watermark: e.after("at"), Idle: e.has("idle")}
-		if err := u.Hear(p); err != nil {
-			return "error: " + err.Error()
-		}
-		if u.Idle() {
-			return fmt.Sprintf("watermark %s, all idle", showMark(u.Watermark()))
-		}
-		task, heard := u.Holder()
-		return fmt.Sprintf("watermark %s, held by %d%s", showMark(u.Watermark()), task, map[bool]string{false: " (not heard)"}[heard])
+		return "watermark " + showMark(m.Watermark())
 	}
 }
 

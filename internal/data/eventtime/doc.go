@@ -2,7 +2,7 @@
 //
 // A watermark w means that no record older than w is expected. Each source [Partition] derives one from its highest
 // event time minus the out-of-order bound. Watermark records propagate it through repartition topics
-// ([Upstreams]), and [Merge] takes the minimum over the inputs of a task. A partition is excluded from the minimum only
+// ([Progress]), and [Merge] takes the minimum over the inputs of a task. A partition is excluded from the minimum only
 // once it is confirmed to be idle ([Idleness]).
 //
 // Each record also has a carried watermark: the watermark of its source partition just before the record was read. It

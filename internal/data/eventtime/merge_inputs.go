@@ -1,5 +1,7 @@
 package eventtime
 
+import "slices"
+
 // Merge computes a task's watermark as the minimum over its non-idle inputs. The result never decreases or falls below
 // the committed watermark, and is [Infinite] only once all inputs are, idle or not.
 //
@@ -8,11 +10,9 @@ package eventtime
 //
 // The minimum is kept in a tournament tree, so an update takes logarithmic time, or linear time while all inputs are idle.
 type Merge struct {
-	// The second half of tree has the leaves: each is the minimum over the non-idle ones of 1<<shift consecutive inputs, or Infinite.
-	// In the first half, tree[j] = min(tree[2j], tree[2j+1]).
+	// The second half of tree has the leaves: the watermark of each input, or Infinite if it is idle. In the first half,
+	// tree[j] = min(tree[2j], tree[2j+1]).
 	tree       []int64
-	shift      uint8
-	watermarks []int64 // by input; as a field of input, padding would nearly double its size
 	inputs     []input
 	active     int // inputs that are not idle
 	unfinished int // inputs that have not reached Infinite
@@ -21,34 +21,19 @@ type Merge struct {
 
 // input is the last reported state of one input.
 type input struct {
-	idle     bool
-	excluded bool
+	watermark int64
+	idle      bool
+	excluded  bool
 }
-
-// Sharing leaves takes time for each update, so it is done only for many inputs. It saves memory that grows with the square of the
-// partition count: each reader of a repartition topic has an input for each writer.
-const (
-	minInputsToShareLeaves = 128
-	sharedLeafShift        = 3
-)
 
 // NewMerge returns a [Merge] that combines the watermarks of a task's inputs, which are numbered 0 to inputs-1.
 // committed is the initial watermark: the last one that the task committed, or [None]. The inputs cannot advance it
 // until each has reported a watermark or become idle. A Merge without inputs is idle.
 func NewMerge(inputs int, committed int64) *Merge {
-	m := &Merge{watermarks: make([]int64, inputs), inputs: make([]input, inputs), active: inputs, unfinished: inputs, watermark: committed}
-	if inputs >= minInputsToShareLeaves {
-		m.shift = sharedLeafShift
+	return &Merge{
+		tree: slices.Repeat([]int64{None}, 2*inputs), inputs: slices.Repeat([]input{{watermark: None}}, inputs),
+		active: inputs, unfinished: inputs, watermark: committed,
 	}
-	leaves := (inputs-1)>>m.shift + 1
-	m.tree = make([]int64, 2*leaves)
-	for i := range m.tree {
-		m.tree[i] = None
-	}
-	for i := range m.inputs {
-		m.watermarks[i] = None
-	}
-	return m
 }
 
 // Set updates the watermark of input i. For an idle input, it takes effect when the input becomes active again, or when
@@ -56,14 +41,14 @@ func NewMerge(inputs int, committed int64) *Merge {
 func (m *Merge) Set(i int, w int64) {
 	in := &m.inputs[i]
 	switch {
-	case m.watermarks[i] == w:
+	case in.watermark == w:
 		return
 	case w == Infinite:
 		m.unfinished--
-	case m.watermarks[i] == Infinite:
+	case in.watermark == Infinite:
 		m.unfinished++
 	}
-	m.watermarks[i] = w
+	in.watermark = w
 	if in.idle {
 		m.raise()
 		return
@@ -83,7 +68,7 @@ func (m *Merge) SetIdle(i int, idle bool) {
 		m.updateLeaf(i, Infinite)
 	} else {
 		m.active++
-		m.updateLeaf(i, m.watermarks[i])
+		m.updateLeaf(i, in.watermark)
 	}
 }
 
@@ -97,10 +82,6 @@ func (m *Merge) SetAside(i int) {
 
 // updateLeaf applies w as the value of input i to its leaf, recomputes the ancestors until one is unchanged, and updates the result.
 func (m *Merge) updateLeaf(i int, w int64) {
-	if m.shift > 0 {
-		i >>= m.shift
-		w = m.lowestInLeaf(i)
-	}
 	node := len(m.tree)/2 + i
 	m.tree[node] = w
 	for node > 1 {
@@ -112,16 +93,6 @@ func (m *Merge) updateLeaf(i int, w int64) {
 		m.tree[node] = w
 	}
 	m.raise()
-}
-
-func (m *Merge) lowestInLeaf(leaf int) int64 {
-	w, end := Infinite, min((leaf+1)<<m.shift, len(m.inputs))
-	for i := leaf << m.shift; i < end; i++ {
-		if !m.inputs[i].idle {
-			w = min(w, m.watermarks[i])
-		}
-	}
-	return w
 }
 
 // raise raises the watermark to the minimum of the active inputs or, if there are none, to the maximum of the idle ones.
@@ -138,9 +109,9 @@ func (m *Merge) raise() {
 // highest returns the highest watermark of the inputs that are not set aside.
 func (m *Merge) highest() int64 {
 	w := None
-	for i, in := range m.inputs {
+	for _, in := range m.inputs {
 		if !in.excluded {
-			w = max(w, m.watermarks[i])
+			w = max(w, in.watermark)
 		}
 	}
 	return w
@@ -161,18 +132,4 @@ func (m *Merge) Idle() bool {
 // [watermark.Strategy.AdvanceWhenIdle] and at the end of a bounded run.
 func (m *Merge) Advance(to int64) {
 	m.watermark = max(m.watermark, to)
-}
-
-// Holder returns the index of the non-idle input with the lowest watermark, or -1 if all inputs are idle.
-func (m *Merge) Holder() int {
-	if m.active == 0 {
-		return -1
-	}
-	holder := -1
-	for i, in := range m.inputs {
-		if !in.idle && (holder < 0 || m.watermarks[i] < m.watermarks[holder]) {
-			holder = i
-		}
-	}
-	return holder
 }

@@ -52,15 +52,6 @@ func (m *naive) allIdle() bool {
 }
 
 // holds reports whether input i is active and has the lowest watermark.
-func (m *naive) holds(i int) bool {
-	for j, w := range m.inputs {
-		if !m.idle[j] && w < m.inputs[i] {
-			return false
-		}
-	}
-	return !m.idle[i]
-}
-
 func TestMergeMatchesNaive(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(0, 9).Draw(t, "inputs")
@@ -87,11 +78,6 @@ func TestMergeMatchesNaive(t *testing.T) {
 			}
 			require.Equal(t, want.at, got.Watermark())
 			require.Equal(t, want.allIdle(), got.Idle())
-			if holder := got.Holder(); holder >= 0 {
-				require.True(t, want.holds(holder))
-			} else {
-				require.True(t, want.allIdle())
-			}
 		}
 	})
 }

@@ -12,18 +12,15 @@ import (
 func TestCoarseReportTellsAReaderTheSame(t *testing.T) {
 	type view struct {
 		watermark int64
-		holder    int
+		holder    int32
 		awaited   Rank
 	}
 	read := func(entries []Progress) view {
-		up, lanes := eventtime.NewUpstreams(len(entries), eventtime.None), NewLanes(nil, "t", 0, newWriters(int32(len(entries))), Start)
-		for _, p := range entries {
-			require.NoError(t, up.Hear(p.Progress))
-			lanes.writers.applyToOrder(p, true)
-		}
-		holder, _ := up.Holder()
+		writers := newWriters(int32(len(entries)))
+		lanes := NewLanes(nil, "t", 0, writers, Start)
+		require.NoError(t, writers.Apply(report(0, entries...)))
 		awaited, _ := lanes.Next(0, true)
-		return view{up.Watermark(), holder, awaited}
+		return view{writers.Watermark(), writers.watermarks.lowest(writers.rows), awaited}
 	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 300 {

@@ -8,16 +8,14 @@ import (
 // laneQueues holds the records of all lanes, and finds the lowest of their heads. A job has a lane for each pair of a writer and a reader,
 // and most are empty, so only the others have a queue.
 type laneQueues struct {
-	pool     *spill.Pool
-	byWriter []*laneQueue // nil for an empty lane
-	spare    []*laneQueue // empty, but they may still have a buffer
-	len      int
-	highest  int64 // order time that was put in a lane
+	pool    *spill.Pool
+	rows    *table       // of Writers; only laneQueues changes row.lane
+	spare   []*laneQueue // empty, but they may still have a buffer
+	len     int
+	highest int64 // order time that was put in a lane
 
-	// A leaf of these trees is the minimum over 1<<shift consecutive writers.
 	orders     minTree // order time of each lane's first record
 	watermarks minTree // the writer's watermark before that record
-	shift      uint8
 }
 
 // A laneQueue is the unprocessed records of one writer.
@@ -27,32 +25,38 @@ type laneQueue struct {
 	last    int64 // order time of the last record
 }
 
-// From manyWriters on, writers share leaves and spare queues are limited. Both save memory, but take time for each record.
-const (
-	manyWriters     = 128
-	sharedLeafShift = 3
-	maxSpareQueues  = 32
-)
+// maxSpareQueues applies from manyWriters on.
+const maxSpareQueues = 32
 
-func newLaneQueues(pool *spill.Pool, writers int32) laneQueues {
-	s := laneQueues{pool: pool, highest: eventtime.None}
-	if writers >= manyWriters {
-		s.shift = sharedLeafShift
-	}
-	s.grow(int(writers))
+func newLaneQueues(pool *spill.Pool, rows *table) laneQueues {
+	s := laneQueues{pool: pool, rows: rows, highest: eventtime.None}
+	s.grow(int32(len(*rows)))
 	return s
 }
 
-func (s *laneQueues) grow(writers int) {
-	s.byWriter = append(s.byWriter, make([]*laneQueue, writers-len(s.byWriter))...)
-	leaves := (writers-1)>>s.shift + 1
-	s.orders, s.watermarks = s.orders.grown(leaves), s.watermarks.grown(leaves)
+func (s *laneQueues) grow(writers int32) {
+	*s.rows = s.rows.grown(writers)
+	s.orders = newMinTree(*s.rows, func(r *row) int64 {
+		if r.lane == nil {
+			return eventtime.Infinite
+		}
+		return r.lane.head.order
+	})
+	s.watermarks = newMinTree(*s.rows, func(r *row) int64 {
+		if r.lane == nil {
+			return eventtime.Infinite
+		}
+		return r.lane.head.watermark
+	})
 }
 
-func (s *laneQueues) isEmpty(writer int32) bool { return s.byWriter[writer] == nil }
+// of returns the queue of a writer, or nil if its lane is empty.
+func (s *laneQueues) of(writer int32) *laneQueue { return (*s.rows)[writer].lane }
+
+func (s *laneQueues) isEmpty(writer int32) bool { return s.of(writer) == nil }
 
 func (s *laneQueues) push(writer int32, order int64, entry []byte) error {
-	q := s.byWriter[writer]
+	q := s.of(writer)
 	if q == nil {
 		q = s.acquire()
 	}
@@ -62,18 +66,18 @@ func (s *laneQueues) push(writer int32, order int64, entry []byte) error {
 	q.last, s.highest = order, max(s.highest, order)
 	s.len++
 	if s.isEmpty(writer) {
-		s.byWriter[writer], q.head = q, headOf(entry)
-		s.updateLeaf(writer)
+		s.rows.own(writer).lane, q.head = q, headOf(entry)
+		s.updateHead(writer)
 	}
 	return nil
 }
 
 func (s *laneQueues) pop(writer int32) error {
-	q := s.byWriter[writer]
+	q := s.of(writer)
 	q.entries.Pop()
 	s.len--
 	if q.entries.Len() == 0 {
-		s.byWriter[writer] = nil
+		s.rows.own(writer).lane = nil
 		s.release(q)
 	} else {
 		entry, err := q.entries.Peek()
@@ -82,7 +86,7 @@ func (s *laneQueues) pop(writer int32) error {
 		}
 		q.head = headOf(entry)
 	}
-	s.updateLeaf(writer)
+	s.updateHead(writer)
 	return nil
 }
 
@@ -97,49 +101,40 @@ func (s *laneQueues) acquire() *laneQueue {
 }
 
 func (s *laneQueues) release(q *laneQueue) {
-	if len(s.byWriter) < manyWriters || len(s.spare) < maxSpareQueues {
+	if len(*s.rows) < manyWriters || len(s.spare) < maxSpareQueues {
 		s.spare = append(s.spare, q)
 	} else {
 		q.entries.Clear()
 	}
 }
 
-func (s *laneQueues) updateLeaf(writer int32) {
-	leaf, order, w := writer>>s.shift, eventtime.Infinite, eventtime.Infinite
-	for _, q := range s.byWriter[leaf<<s.shift : min(int(leaf+1)<<s.shift, len(s.byWriter))] {
-		if q != nil {
-			order, w = min(order, q.head.order), min(w, q.head.watermark)
-		}
-	}
-	s.orders.set(leaf, order)
-	s.watermarks.set(leaf, w)
+func (s *laneQueues) updateHead(writer int32) {
+	s.orders.update(*s.rows, writer)
+	s.watermarks.update(*s.rows, writer)
 }
 
 // lowest returns the lowest rank in the lanes, which must not all be empty.
 func (s *laneQueues) lowest() Rank {
-	for writer := s.orders.lowest() << s.shift; ; writer++ {
-		if q := s.byWriter[writer]; q != nil && q.head.order == s.orders.min() {
-			return Rank{q.head.order, writer, q.head.offset}
-		}
-	}
+	writer := s.orders.lowest(*s.rows)
+	return Rank{s.orders.min(), writer, s.of(writer).head.offset}
 }
 
 // oldest returns the writer whose first record has the lowest offset, or -1.
 func (s *laneQueues) oldest() int32 {
-	oldest := -1
-	for writer, q := range s.byWriter {
-		if q != nil && (oldest < 0 || q.head.offset < s.byWriter[oldest].head.offset) {
-			oldest = writer
+	oldest := int32(-1)
+	for writer, r := range *s.rows {
+		if r.lane != nil && (oldest < 0 || r.lane.head.offset < s.of(oldest).head.offset) {
+			oldest = int32(writer)
 		}
 	}
-	return int32(oldest)
+	return oldest
 }
 
 // close returns all memory and file space to the pool. The heads remain readable.
 func (s *laneQueues) close() {
-	for _, q := range s.byWriter {
-		if q != nil {
-			q.entries.Clear()
+	for _, r := range *s.rows {
+		if r.lane != nil {
+			r.lane.entries.Clear()
 		}
 	}
 	for _, q := range s.spare {

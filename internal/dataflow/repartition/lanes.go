@@ -38,7 +38,7 @@ const UnknownWriter = -1
 
 // NewLanes returns empty lanes that wait for no writer; see Writers.AwaitAll.
 func NewLanes(pool *spill.Pool, topic string, partition int32, writers *Writers, at Position) *Lanes {
-	l := &Lanes{queues: newLaneQueues(pool, writers.cfg.Count), writers: writers, cut: at.Cut, reread: at.Read, oldest: -1}
+	l := &Lanes{queues: newLaneQueues(pool, &writers.rows), writers: writers, cut: at.Cut, reread: at.Read, oldest: -1}
 	l.decoder.record = kgo.Record{Topic: topic, Partition: partition}
 	writers.trackOrder(&l.queues)
 	return l
@@ -55,19 +55,19 @@ func (l *Lanes) Add(r *kgo.Record) (taken bool, err error) {
 	if s, r.Headers[0], err = parseStamp(r); err != nil {
 		return false, err
 	}
-	if int(s.Writer) >= len(l.queues.byWriter) { // a pattern has lost one of its topics, so nothing waits for this writer
-		l.queues.grow(int(s.Writer) + 1)
+	if int(s.Writer) >= len(l.writers.rows) { // a pattern has lost one of its topics, so nothing waits for this writer
+		l.queues.grow(s.Writer + 1)
 	}
 	l.writers.applyStamp(s)
 	rank := Rank{s.Order, s.Writer, r.Offset}
 	switch isPassed := !l.cut.Before(rank); {
 	case isPassed && r.Offset < l.reread:
-		l.writers.updateAwaited(s.Writer)
-	case isPassed || !l.queues.isEmpty(s.Writer) && s.Order < l.queues.byWriter[s.Writer].last:
+	case isPassed || !l.queues.isEmpty(s.Writer) && s.Order < l.queues.of(s.Writer).last:
 		l.refused, l.hasRefused, l.refusedAt = rank, true, s.Watermark
 	default:
 		err = l.push(s, r)
 	}
+	l.writers.updateAwaited(s.Writer)
 	return !l.hasRefused, err
 }
 
@@ -79,11 +79,7 @@ func (l *Lanes) push(s Stamp, r *kgo.Record) error {
 	if len(entry) <= maxKeptEntry {
 		l.entry = entry
 	}
-	if err := l.queues.push(s.Writer, s.Order, entry); err != nil {
-		return err
-	}
-	l.writers.updateAwaited(s.Writer)
-	return nil
+	return l.queues.push(s.Writer, s.Order, entry)
 }
 
 // A State tells where the next record of a partition is.
@@ -137,7 +133,7 @@ func (l *Lanes) Holder(w, until int64) (writer int32, isAwaited bool) {
 
 // Peek returns the first record of a lane. It is valid until Pop.
 func (l *Lanes) Peek(writer int32) (*kgo.Record, error) {
-	entry, err := l.queues.byWriter[writer].entries.Peek()
+	entry, err := l.queues.of(writer).entries.Peek()
 	if err != nil {
 		return nil, err
 	}
@@ -149,12 +145,12 @@ func (l *Lanes) Stamped(writer int32) int64 {
 	if l.queues.isEmpty(writer) {
 		return l.refusedAt
 	}
-	return l.queues.byWriter[writer].head.watermark
+	return l.queues.of(writer).head.watermark
 }
 
 // Pop removes the record for which Next has returned InLane.
 func (l *Lanes) Pop(writer int32) error {
-	head := &l.queues.byWriter[writer].head
+	head := &l.queues.of(writer).head
 	l.cut = Rank{head.order, writer, head.offset}
 	if l.oldest == writer {
 		l.oldest = -1
@@ -196,7 +192,7 @@ func (l *Lanes) Oldest() (offset int64, epoch int32) {
 	if l.oldest < 0 {
 		l.oldest = l.queues.oldest()
 	}
-	head := l.queues.byWriter[l.oldest].head
+	head := l.queues.of(l.oldest).head
 	return head.offset, head.epoch
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/spill"
 )
 
@@ -33,12 +34,12 @@ func TestBytesPerWriterAndReader(t *testing.T) {
 	for i := range tables {
 		tables[i] = newWriters(writers)
 	}
-	requireAtMost(14, "watermarks")
+	requireAtMost(11, "watermarks")
 	var all [readers]*Lanes
 	for i := range all {
 		all[i] = NewLanes(pool, "topic", 0, tables[i], Start)
 	}
-	requireAtMost(76, "with empty lanes")
+	requireAtMost(15, "with empty lanes")
 	fill := func(lanes *Lanes, ms int64) {
 		for w := range int32(writers) {
 			_, err := lanes.Add(logEntry{Rank: Rank{Time: ms, Writer: w, Offset: ms*writers + int64(w)}}.record())
@@ -51,11 +52,19 @@ func TestBytesPerWriterAndReader(t *testing.T) {
 			require.NoError(t, lanes.Pop(w))
 		}
 	}
-	requireAtMost(80, "with emptied lanes")
+	requireAtMost(70, "with emptied lanes")
+	var entries []Progress
+	for w := range int32(writers) {
+		entries = append(entries, Progress{Progress: eventtime.Progress{Task: w, Tasks: writers, Watermark: 1}, Order: 2})
+	}
+	for _, w := range tables {
+		require.NoError(t, w.Apply(report(0, entries...)))
+	}
+	requireAtMost(20, "after the next report")
 	for _, lanes := range all {
 		fill(lanes, 2)
 	}
-	requireAtMost(210, "with a record in each lane")
+	requireAtMost(200, "with a record in each lane")
 	for _, lanes := range all {
 		require.NoError(t, lanes.Pop(0)) // leaves a spare queue
 		lanes.Close()

@@ -100,14 +100,16 @@ func (r *reader) restart() {
 
 func (r *reader) readOn() {
 	if r.read == int64(len(r.log)) { // writers repeat their reports
+		var all []Progress
 		for w := range r.writers {
-			r.lanes.writers.applyToOrder(Unordered(eventtime.Progress{Task: w}), true)
+			all = append(all, Unordered(eventtime.Progress{Task: w}))
 		}
+		r.lanes.writers.applyToOrder(all, true)
 		return
 	}
 	e := r.log[r.read]
 	if e.isReport {
-		r.lanes.writers.applyToOrder(Progress{Progress: eventtime.Progress{Task: e.Writer}, Order: e.Time}, true)
+		r.lanes.writers.applyToOrder([]Progress{{Progress: eventtime.Progress{Task: e.Writer}, Order: e.Time}}, true)
 	} else if taken, err := r.lanes.Add(e.record()); !taken || err != nil {
 		require.NoError(r.t, err)
 		return
@@ -204,7 +206,7 @@ func TestReportFromBeforeAnOutageReleasesOnlyTheRecordsBeforeIt(t *testing.T) {
 	}
 	add(10)
 	requireNext(10, Awaited)
-	lanes.writers.applyToOrder(Unordered(eventtime.Progress{}), false)
+	lanes.writers.applyToOrder([]Progress{Unordered(eventtime.Progress{})}, false)
 	add(20)
 	requireNext(10, InLane)
 	require.NoError(t, lanes.Pop(1))
@@ -214,10 +216,10 @@ func TestReportFromBeforeAnOutageReleasesOnlyTheRecordsBeforeIt(t *testing.T) {
 func TestOnlyACurrentReportEndsTheWaitForAWriter(t *testing.T) {
 	lanes := NewLanes(spill.NewPool("", 0), "topic", 0, newWriters(1), Start)
 	lanes.writers.AwaitAll()
-	lanes.writers.applyToOrder(Unordered(eventtime.Progress{}), false)
+	lanes.writers.applyToOrder([]Progress{Unordered(eventtime.Progress{})}, false)
 	_, state := lanes.Next(1, true)
 	require.Equal(t, Awaited, state)
-	lanes.writers.applyToOrder(Unordered(eventtime.Progress{}), true)
+	lanes.writers.applyToOrder([]Progress{Unordered(eventtime.Progress{})}, true)
 	_, state = lanes.Next(2, true)
 	require.Equal(t, Exhausted, state)
 }

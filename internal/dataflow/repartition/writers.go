@@ -19,15 +19,15 @@ import (
 //   - Up to when may wall-clock timers fire?
 //   - Must the reader request reports?
 //
-// It is a table with a row for each writer. A job has such a row for each pair of a writer and a reader, so the table is stored by
-// column, and a column exists only if the reader needs it.
+// The answers are computed when a report arrives, and kept up to date for each record.
 type Writers struct {
-	cfg WritersConfig
+	cfg  WritersConfig
+	rows table // it grows beyond cfg.Count for the lanes of writers that no longer exist
 
-	status     []status
-	watermarks *eventtime.Upstreams
-	order      *orderColumn // nil unless the reader has lanes
-	timers     *timerColumn // nil unless the job has wall-clock timers
+	watermark  int64
+	watermarks minTree       // of countedWatermark
+	order      *orderSummary // nil unless the reader has lanes
+	timers     *timerSummary // nil unless the job has wall-clock timers
 
 	current  Since
 	requests requests
@@ -37,31 +37,6 @@ type Writers struct {
 	// clock is the timestamp of the last watermark record, or eventtime.None. On the reader's own clock, a renewal could end while the
 	// reports of the other writers are still unread. The writer that woke sends a record when the time is up.
 	clock int64
-}
-
-// A status is the flags of one writer.
-type status uint8
-
-const (
-	isIdle            status = 1 << iota // its last report said so
-	isKnown                              // it has sent a report that the reader can use, so none need be requested
-	isLagging                            // it is not known to keep up with its input; see Progress.CaughtUp
-	hasStartupBacklog                    // it has yet to report that it has processed what it found when it opened
-)
-
-func (s status) has(flag status) bool { return s&flag != 0 }
-
-// set returns by how much the number of writers with the flag has changed.
-func (s *status) set(flag status, on bool) (change int) {
-	switch {
-	case s.has(flag) == on:
-		return 0
-	case on:
-		*s |= flag
-		return 1
-	}
-	*s &^= flag
-	return -1
 }
 
 // A WritersConfig describes the writers of a topic.
@@ -83,14 +58,17 @@ type WritersConfig struct {
 	RunStart int64
 }
 
-// NewWriters returns a table in which no writer has reported.
+// NewWriters returns the state in which no writer has reported.
 func NewWriters(cfg WritersConfig) *Writers {
-	n := int(cfg.Count)
-	return &Writers{
-		cfg: cfg, status: make([]status, n), watermarks: eventtime.NewUpstreams(n, cfg.Watermark), renewal: idle.NewRenewal(n),
-		clock: eventtime.None,
+	w := &Writers{
+		cfg: cfg, rows: table{}.grown(cfg.Count), watermark: cfg.Watermark, renewal: idle.NewRenewal(int(cfg.Count)), clock: eventtime.None,
 	}
+	w.watermarks = newMinTree(w.rows, w.countedWatermark)
+	return w
 }
+
+// expected returns the rows of the writers that exist.
+func (w *Writers) expected() table { return w.rows[:w.cfg.Count] }
 
 // Since tells which watermark records are current: those that were written after the last outage. The offset alone would do, but each
 // task that opens later than its writers would then have to request their reports.
@@ -107,10 +85,11 @@ func (s Since) includes(r *kgo.Record) bool {
 // is the wall-clock time from which it expects those reports. Watermarks, idleness and the reports for timers remain valid.
 func (w *Writers) Forget(current Since, now int64) {
 	w.current = current
-	w.requests.expectedSince, w.requests.sentAt = now, 0
-	for writer := range w.status {
-		w.requests.known += w.status[writer].set(isKnown, false)
-	}
+	w.requests.expectedSince, w.requests.sentAt, w.requests.known = now, 0, 0
+	w.expected().updateAll(func(r row) row {
+		r.status.set(isKnown, false)
+		return r
+	})
 	if w.order != nil {
 		w.AwaitAll()
 	}
@@ -140,26 +119,39 @@ func (w *Writers) Apply(r *kgo.Record) error {
 }
 
 func (w *Writers) applyReport(r *kgo.Record, entries []Progress) error {
+	entries, err := w.ofExpected(entries)
+	if err != nil {
+		return err
+	}
 	if err := w.applyToTimers(r, entries); err != nil {
 		return err
 	}
 	if r.Offset < w.cfg.RunStart {
 		entries = slices.DeleteFunc(entries, func(p Progress) bool { return p.Watermark == eventtime.Infinite })
 	}
-	if err := w.applyToWatermark(entries, r.Timestamp.UnixMilli()); err != nil {
-		return err
-	}
+	w.applyToWatermark(entries, r.Timestamp.UnixMilli())
 	isCurrent := w.current.includes(r)
-	for _, p := range entries {
-		if p.Task >= w.cfg.Count {
-			continue
-		}
-		if w.order != nil {
-			w.applyToOrder(p, isCurrent)
-		}
-		if isCurrent || !w.cfg.IsOrdered {
-			w.requests.known += w.status[p.Task].set(isKnown, true)
-		}
+	w.applyToOrder(entries, isCurrent)
+	if (isCurrent || !w.cfg.IsOrdered) && w.requests.known < int(w.cfg.Count) {
+		w.rows.update(entries, func(r row, _ Progress) row {
+			r.status.set(isKnown, true)
+			return r
+		})
+		w.requests.known = w.expected().count(isKnown)
 	}
 	return nil
+}
+
+// ofExpected returns the entries of the writers that exist. A report may have a lower task count than the reader, because it may predate
+// new source partitions. It has a higher one if a topic that matched a pattern has been deleted since.
+func (w *Writers) ofExpected(entries []Progress) ([]Progress, error) {
+	i := slices.IndexFunc(entries, func(p Progress) bool { return p.Tasks > w.cfg.Count })
+	switch {
+	case i < 0:
+		return entries, nil
+	case w.cfg.CountVaries:
+		return slices.DeleteFunc(entries, func(p Progress) bool { return p.Task >= w.cfg.Count }), nil
+	}
+	return nil, fmt.Errorf("upstream task %d reports a task count of %d, but the topology has %d; another version of the program writes to "+
+		"this topic, or the partition count of a source has changed", entries[i].Task, entries[i].Tasks, w.cfg.Count)
 }

@@ -1,95 +1,92 @@
 package repartition
 
-import (
-	"slices"
+import "github.com/weirstream/weir/internal/data/eventtime"
 
-	"github.com/weirstream/weir/internal/data/eventtime"
-)
+// An orderSummary is what Writers knows about the records to come.
+type orderSummary struct {
+	queues *laneQueues // the records that have come; only Lanes changes them
 
-// An orderColumn is what Writers knows about the records to come.
-type orderColumn struct {
-	promises []promise   // by writer
-	queues   *laneQueues // the records that have come; only Lanes changes them
-
-	awaited minTree // promise.from of the writers whose lanes are empty
+	awaited minTree // row.from of the writers whose lanes are empty
 	lagging int     // writers with isLagging
 	final   int64   // the highest Progress.Final
 	holder  int32   // the last result of holder, which usually remains valid
 }
 
-// A promise has the lower bounds for the next record of one writer.
-type promise struct {
-	from      int64 // see Progress.Order
-	watermark int64 // the highest that counts for the watermark of the partition
-	silentTo  int64 // it had caught up before an outage, so records below this order time need not wait for it
-}
-
-// trackOrder adds the column, in which no writer is awaited.
+// trackOrder begins the summary, in which no writer is awaited.
 func (w *Writers) trackOrder(queues *laneQueues) {
-	none := promise{from: eventtime.Infinite, watermark: eventtime.None, silentTo: eventtime.None}
-	w.order = &orderColumn{
-		promises: slices.Repeat([]promise{none}, len(w.status)), queues: queues, awaited: minTree(nil).grown(len(w.status)),
-		final: eventtime.None,
-	}
+	awaited := newMinTree(w.expected(), func(r *row) int64 {
+		if r.lane != nil {
+			return eventtime.Infinite
+		}
+		return r.from
+	})
+	w.order = &orderSummary{queues: queues, awaited: awaited, final: eventtime.None}
 }
 
 // AwaitAll assumes that each writer has a backlog, until it reports. The reader must have lanes.
 func (w *Writers) AwaitAll() {
-	for writer := range w.cfg.Count {
-		w.expect(writer, eventtime.None, false)
-	}
+	w.expected().updateAll(func(r row) row { return r.expecting(eventtime.None, false) })
+	w.summarizeOrder()
 }
 
-// applyToOrder applies one entry of a watermark record.
+func (r row) expecting(from int64, caughtUp bool) row {
+	r.from = from
+	r.status.set(isLagging, !caughtUp)
+	return r
+}
+
+func (w *Writers) summarizeOrder() {
+	w.order.awaited.updateAll(w.expected())
+	w.order.lagging = w.expected().count(isLagging)
+}
+
+// applyToOrder applies the entries of a watermark record.
 //
 // isCurrent is false if the record may be from before an outage. The writer may since have got a backlog with old times, which its promise
 // does not cover. But the report still releases the records that precede it in the log, as it would have without the outage. Otherwise a
 // reader that restarts with lag would have to spill all of that before it could process anything.
-func (w *Writers) applyToOrder(p Progress, isCurrent bool) {
+func (w *Writers) applyToOrder(entries []Progress, isCurrent bool) {
 	o := w.order
-	next := &o.promises[p.Task]
-	next.watermark = max(next.watermark, p.Watermark)
-	switch {
-	case p.Watermark == eventtime.Infinite:
-		o.final = max(o.final, p.Final)
-		w.expect(p.Task, eventtime.Infinite, true)
-	case isCurrent:
-		w.expect(p.Task, p.Order, p.CaughtUp)
-	case !p.CaughtUp:
-		w.expect(p.Task, min(p.Order, max(next.from, o.queues.highest+1)), false)
-	case o.queues.len > 0:
-		next.silentTo = min(p.Order, o.queues.highest+1)
-		w.expect(p.Task, max(next.from, next.silentTo), false)
+	if o == nil {
+		return
 	}
+	w.rows.update(entries, func(r row, p Progress) row {
+		switch {
+		case p.Watermark == eventtime.Infinite:
+			o.final = max(o.final, p.Final)
+			return r.expecting(eventtime.Infinite, true)
+		case isCurrent:
+			return r.expecting(p.Order, p.CaughtUp)
+		case !p.CaughtUp:
+			return r.expecting(min(p.Order, max(r.from, o.queues.highest+1)), false)
+		case o.queues.len > 0:
+			r.silentTo = min(p.Order, o.queues.highest+1)
+			return r.expecting(max(r.from, r.silentTo), false)
+		}
+		return r
+	})
+	w.summarizeOrder()
 }
 
-// applyStamp applies the stamp of the next data record of the log. An idle writer rejoins the watermark only by a report.
+// applyStamp applies the stamp of the next data record of the log, and must be followed by updateAwaited. An idle writer rejoins the
+// watermark only by a report.
 func (w *Writers) applyStamp(s Stamp) {
 	if s.Writer >= w.cfg.Count {
 		return
 	}
-	next := &w.order.promises[s.Writer]
-	next.from = max(next.from, s.Order)
-	if s.Watermark > next.watermark && !w.status[s.Writer].has(isIdle) {
-		next.watermark = s.Watermark
-		w.raiseWatermark(s.Writer, s.Watermark)
+	r := w.rows.own(s.Writer)
+	r.from = max(r.from, s.Order)
+	if s.Watermark > r.watermark && !r.status.has(isIdle) {
+		r.watermark = s.Watermark
+		w.watermarks.update(w.expected(), s.Writer)
+		w.raiseWatermark()
 	}
-}
-
-func (w *Writers) expect(writer int32, from int64, caughtUp bool) {
-	w.order.lagging += w.status[writer].set(isLagging, !caughtUp)
-	w.order.promises[writer].from = from
-	w.updateAwaited(writer)
 }
 
 // updateAwaited follows a change of a writer's promise or lane.
 func (w *Writers) updateAwaited(writer int32) {
-	switch o := w.order; {
-	case writer >= w.cfg.Count:
-	case o.queues.isEmpty(writer):
-		o.awaited.set(writer, o.promises[writer].from)
-	default:
-		o.awaited.set(writer, eventtime.Infinite)
+	if writer < w.cfg.Count {
+		w.order.awaited.update(w.expected(), writer)
 	}
 }
 
@@ -99,7 +96,7 @@ func (w *Writers) awaitedBy(until int64) (writer int32, from int64, ok bool) {
 	if from > until || from == eventtime.Infinite {
 		return 0, 0, false
 	}
-	return w.order.awaited.lowest(), from, true
+	return w.order.awaited.lowest(w.expected()), from, true
 }
 
 // holder implements Lanes.Holder.
@@ -108,12 +105,12 @@ func (w *Writers) holder(deadline, until int64) (writer int32, isAwaited bool) {
 	if o.lagging == 0 && o.awaited.min() > until {
 		return 0, false
 	}
-	for range o.promises {
-		next, status := &o.promises[o.holder], w.status[o.holder]
-		counts := status.has(isLagging) || !status.has(isIdle)
-		if counts && next.watermark < deadline {
-			maySend := next.from <= until || status.has(isLagging)
-			return o.holder, maySend && next.silentTo <= until
+	for range w.cfg.Count {
+		r := w.rows[o.holder]
+		counts := r.status.has(isLagging) || !r.status.has(isIdle)
+		if counts && r.watermark < deadline {
+			maySend := r.from <= until || r.status.has(isLagging)
+			return o.holder, maySend && r.silentTo <= until
 		}
 		o.holder = (o.holder + 1) % w.cfg.Count
 	}

@@ -14,7 +14,7 @@ func (w *Writers) NeedsRequest(first, again, now int64) bool {
 	if w.requests.sentAt != 0 {
 		since, timeout = w.requests.sentAt, again
 	}
-	return w.requests.known < len(w.status) && (now < since || now-since >= timeout)
+	return w.requests.known < int(w.cfg.Count) && (now < since || now-since >= timeout)
 }
 
 // Requested notes that a request has been sent.

@@ -9,9 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/data/eventtime"
 )
 
-// A timerColumn tracks up to when each writer has processed its input; see Lag. Times are those of the writers' clocks.
-type timerColumn struct {
-	until    []int64      // by writer
+// A timerSummary tracks up to when the writers have processed their input; see Lag. Times are those of the writers' clocks.
+type timerSummary struct {
 	position func() int64 // the offset of the reader's first unprocessed record
 
 	withBacklog int   // writers with hasStartupBacklog
@@ -24,17 +23,17 @@ type timerColumn struct {
 // A processedAt is the lowest time of all writers, as of the report at an offset.
 type processedAt struct{ until, offset int64 }
 
-// TrackTimers adds the column for wall-clock timers. end is the end offset of the partition when the reader opened, and position returns
+// TrackTimers begins the summary for wall-clock timers. end is the end offset of the partition when the reader opened, and position returns
 // the offset of its first unprocessed record.
 func (w *Writers) TrackTimers(end int64, position func() int64) {
 	if w.cfg.Count == 0 {
 		return
 	}
-	none := slices.Repeat([]int64{eventtime.None}, len(w.status))
-	w.timers = &timerColumn{until: none, reached: eventtime.None, position: position, backlogEnd: end}
-	for writer := range w.status {
-		w.timers.withBacklog += w.status[writer].set(hasStartupBacklog, true)
-	}
+	w.timers = &timerSummary{reached: eventtime.None, position: position, backlogEnd: end, withBacklog: int(w.cfg.Count)}
+	w.expected().updateAll(func(r row) row {
+		r.status.set(hasStartupBacklog, true)
+		return r
+	})
 }
 
 func (w *Writers) applyToTimers(r *kgo.Record, entries []Progress) error {
@@ -46,37 +45,44 @@ func (w *Writers) applyToTimers(r *kgo.Record, entries []Progress) error {
 	if err != nil {
 		return err
 	}
-	endsBacklogs := t.withBacklog > 0 && r.Offset >= t.backlogEnd
-	if endsBacklogs {
+	before := w.rows[w.Slowest()].processedUntil
+	// Without a time in the header, the writers that it does not list as behind may have lag too.
+	until := lag.ProcessedUntil
+	if until == eventtime.None && len(lag.Behind) == 0 {
+		until = writtenAt
+	}
+	if until != eventtime.None {
+		w.rows.update(entries, func(r row, _ Progress) row {
+			r.processedUntil = until
+			return r
+		})
+		lag.Behind = nil
+	}
+	if t.withBacklog > 0 && r.Offset >= t.backlogEnd {
 		t.backlogEnd = r.Offset // lanes may still hold the records before it
+		w.endStartupBacklogs(entries, lag.Behind)
 	}
-	before := slices.Min(t.until)
-	for _, p := range entries {
-		if p.Task < w.cfg.Count && t.apply(p.Task, lag, writtenAt) && endsBacklogs {
-			t.withBacklog += w.status[p.Task].set(hasStartupBacklog, false)
-		}
-	}
-	if lowest := slices.Min(t.until); lowest != before {
+	if lowest := w.rows[w.Slowest()].processedUntil; lowest != before {
 		t.pending = append(t.pending, processedAt{lowest, r.Offset})
 	}
 	t.applyPending()
 	return nil
 }
 
-// apply applies the report of one writer, and returns whether that shows it to be beyond its startup backlog.
-func (t *timerColumn) apply(writer int32, lag Lag, writtenAt int64) bool {
-	switch {
-	case lag.ProcessedUntil != eventtime.None:
-		t.until[writer] = lag.ProcessedUntil
-	case len(lag.Behind) == 0:
-		t.until[writer] = writtenAt
-	default: // the other writers of the record may have lag too
-		return !slices.Contains(lag.Behind, writer)
-	}
-	return true
+func (w *Writers) endStartupBacklogs(entries []Progress, except []int32) {
+	slices.Sort(except)
+	ended := slices.DeleteFunc(slices.Clone(entries), func(p Progress) bool {
+		_, isBehind := slices.BinarySearch(except, p.Task)
+		return isBehind
+	})
+	w.rows.update(ended, func(r row, _ Progress) row {
+		r.status.set(hasStartupBacklog, false)
+		return r
+	})
+	w.timers.withBacklog = w.expected().count(hasStartupBacklog)
 }
 
-func (t *timerColumn) applyPending() {
+func (t *timerSummary) applyPending() {
 	for len(t.pending) > 0 && t.pending[0].offset < t.position() {
 		t.reached, t.pending = t.pending[0].until, t.pending[1:]
 	}
@@ -105,5 +111,11 @@ func (w *Writers) Slowest() int {
 	if w.timers == nil {
 		return UnknownWriter
 	}
-	return slices.Index(w.timers.until, slices.Min(w.timers.until))
+	slowest := 0
+	for writer, r := range w.expected() {
+		if r.processedUntil < w.rows[slowest].processedUntil {
+			slowest = writer
+		}
+	}
+	return slowest
 }

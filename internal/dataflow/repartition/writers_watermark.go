@@ -1,74 +1,75 @@
 package repartition
 
-import "github.com/weirstream/weir/internal/data/eventtime"
+import (
+	"slices"
 
-// Watermark returns the minimum over the writers that count. It ignores the records in lanes; see Lanes.Watermark.
-func (w *Writers) Watermark() int64 { return w.watermarks.Watermark() }
+	"github.com/weirstream/weir/internal/data/eventtime"
+)
+
+// Watermark returns the minimum over the writers that count, or the maximum if none does, as in eventtime.Merge. It never decreases, and
+// ignores the records in lanes; see Lanes.Watermark.
+func (w *Writers) Watermark() int64 { return w.watermark }
 
 // Idle reports whether the last report of every writer was that it is idle.
 func (w *Writers) Idle() bool { return w.renewal.AllIdle() }
 
 // AnyIdle reports whether the last report of some writer was that it is idle.
-func (w *Writers) AnyIdle() bool { return w.renewal.Active() < len(w.status) }
+func (w *Writers) AnyIdle() bool { return w.renewal.Active() < int(w.cfg.Count) }
 
 // applyToWatermark applies the entries of one watermark record. They describe one instant, so all writers that are active again rejoin
-// the minimum before any watermark moves.
-func (w *Writers) applyToWatermark(entries []Progress, writtenAt int64) error {
+// the minimum before any watermark moves. A writer that has become idle leaves it afterwards, so its last watermark counts.
+func (w *Writers) applyToWatermark(entries []Progress, writtenAt int64) {
 	if w.clock == eventtime.None {
 		w.renewal.Begin(writtenAt)
 	}
 	w.clock = writtenAt
-	for _, p := range entries {
-		if p.Idle {
-			continue
-		}
-		p.Watermark = eventtime.None
-		if err := w.setWatermark(p.Progress); err != nil {
-			return err
-		}
-	}
-	for _, p := range entries {
-		if err := w.setWatermark(p.Progress); err != nil {
-			return err
-		}
+	hasNewIdle := false
+	w.rows.update(entries, func(r row, p Progress) row {
+		hasNewIdle = hasNewIdle || p.Idle && !r.status.has(isIdle)
+		r.watermark = max(r.watermark, p.Watermark) // a lower one can follow a restart
+		r.status.set(isIdle, p.Idle && r.status.has(isIdle))
+		return r
+	})
+	w.followRows()
+	if hasNewIdle {
+		w.rows.update(entries, func(r row, p Progress) row {
+			r.status.set(isIdle, p.Idle)
+			return r
+		})
+		w.followRows()
 	}
 	if w.renewal.InProgress() && !w.renewal.Covers(w.cfg.IdleTimeout, w.clock) {
 		w.renewal.End()
-		w.applyRenewal()
+		w.followRows()
 	}
-	return nil
 }
 
-func (w *Writers) setWatermark(p eventtime.Progress) error {
-	if w.cfg.CountVaries && p.Tasks > w.cfg.Count { // the task count shrank because a matched topic was deleted
-		if p.Task >= w.cfg.Count {
-			return nil
+// followRows updates the renewal and the watermark after a change of any number of rows.
+func (w *Writers) followRows() {
+	for active := int(w.cfg.Count) - w.expected().count(isIdle); w.renewal.Active() != active; {
+		w.renewal.Change(w.renewal.Active() > active, w.clock)
+	}
+	w.watermarks.updateAll(w.expected())
+	w.raiseWatermark()
+}
+
+// countedWatermark does not look at the clock, so that a renewal ends for all writers at once, after those of a record have rejoined.
+func (w *Writers) countedWatermark(r *row) int64 {
+	if r.status.has(isIdle) && !w.cfg.CountsIdle && !w.renewal.InProgress() {
+		return eventtime.Infinite
+	}
+	return r.watermark
+}
+
+func (w *Writers) raiseWatermark() {
+	to := w.watermarks.min()
+	if to == eventtime.Infinite { // every writer is idle, or has reached the end of its input
+		to = eventtime.None
+		for _, r := range w.expected() {
+			to = max(to, r.watermark)
 		}
-		p.Tasks = w.cfg.Count
 	}
-	if p.Task < w.cfg.Count { // otherwise Hear fails
-		hasChanged := w.status[p.Task].set(isIdle, p.Idle) != 0
-		if hasChanged && w.renewal.Change(p.Idle, w.clock) {
-			w.applyRenewal()
-		}
-		p.Idle = w.ignores(p.Task)
+	if to != eventtime.Infinite || !slices.ContainsFunc(w.expected(), func(r *row) bool { return r.watermark != eventtime.Infinite }) {
+		w.watermark = max(w.watermark, to)
 	}
-	return w.watermarks.Hear(p)
-}
-
-// applyRenewal tells the watermark which writers to ignore now.
-func (w *Writers) applyRenewal() {
-	for writer := range w.cfg.Count {
-		w.raiseWatermark(writer, eventtime.None)
-	}
-}
-
-func (w *Writers) raiseWatermark(writer int32, to int64) {
-	p := eventtime.Progress{Task: writer, Tasks: w.cfg.Count, Watermark: to, Idle: w.ignores(writer)}
-	_ = w.watermarks.Hear(p) // it fails only for an invalid task number
-}
-
-// ignores does not look at the clock, so that a renewal ends for all writers at once, after those of a record have rejoined.
-func (w *Writers) ignores(writer int32) bool {
-	return w.status[writer].has(isIdle) && !w.cfg.CountsIdle && !w.renewal.InProgress()
 }

@@ -109,7 +109,7 @@ func TestBadRecordsOfInternalTopicsStopTheTask(t *testing.T) {
 			&kgo.Record{Topic: "app-again-repartition", Offset: 8, Headers: control,
 				Value: reportOf(eventtime.Progress{Task: 0, Tasks: 3})},
 			"app-again-repartition, partition 0, offset 8: invalid watermark record (expecting 2 upstream tasks): " +
-				"watermark: upstream task 0 reports a task count of 3",
+				"upstream task 0 reports a task count of 3",
 		},
 		"corrupt": {&kgo.Record{Topic: "app-again-repartition", Headers: control, Value: []byte{9}}, "watermark record has version 9"},
 	} {
