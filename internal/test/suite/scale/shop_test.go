@@ -128,7 +128,7 @@ func (w *world) verify() {
 	w.pass(salesWindow)
 	closing := time.Now().Truncate(salesWindow).Unix()
 	w.orderInEachPartition()
-	w.pass(time.Second + time.Duration(w.partitions)*8*time.Millisecond) // two urgent reports
+	w.pass(time.Second + w.urgentReports(2))
 	for _, r := range kafkatest.ReadAll(w.t, w.addrs, "sales", kgo.ReadCommitted())[0] {
 		if field(1)(string(r.Value)) != fmt.Sprint(closing) {
 			gotSales = append(gotSales, string(r.Value))

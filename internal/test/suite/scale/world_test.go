@@ -77,9 +77,15 @@ func simulate(t *testing.T, s setup, test func(*world)) {
 // pass advances simulated time.
 func (w *world) pass(d time.Duration) { <-time.After(d) }
 
-// settle waits until the sources have become idle, each worker has reported that, and the others have answered its report.
+// urgentReports returns how long a worker may take for n reports that readers wait for.
+func (w *world) urgentReports(n int) time.Duration {
+	return time.Duration(n*w.partitions) * 4 * time.Millisecond
+}
+
+// settle waits until the sources have become idle, each worker has reported that, and the others have answered its report. Before that,
+// one report releases the last records, and another ends the promises that their readers have requested.
 func (w *world) settle() {
-	w.pass(idleTimeout + 2*task.MaxWatermarkInterval*time.Millisecond + time.Second)
+	w.pass(idleTimeout + w.urgentReports(2) + 2*task.MaxWatermarkInterval*time.Millisecond + time.Second)
 }
 
 func (w *world) config(name string) stream.Config {
