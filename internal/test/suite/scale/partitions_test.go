@@ -66,14 +66,14 @@ func lifecycle(t *testing.T, s setup) map[string]cost {
 	return costs
 }
 
-// checkLinear checks that s costs at most fifteen times as much as a tenth of its partitions, in each phase of run.
+// checkLinear checks that s costs at most twelve times as much as a tenth of its partitions, in each phase of run.
 func checkLinear(t *testing.T, s setup, run func(*testing.T, setup) map[string]cost) (few, many map[string]cost) {
 	tenth := s
 	tenth.partitions /= 10
 	few, many = run(t, tenth), run(t, s)
 	for phase := range few {
-		assert.LessOrEqual(t, total(many[phase].requests), 15*total(few[phase].requests), "requests for %s", phase)
-		assert.LessOrEqual(t, total(many[phase].bytes), 15*total(few[phase].bytes), "bytes for %s", phase)
+		assert.LessOrEqual(t, total(many[phase].requests), 12*total(few[phase].requests), "requests for %s", phase)
+		assert.LessOrEqual(t, total(many[phase].bytes), 12*total(few[phase].bytes), "bytes for %s", phase)
 	}
 	return few, many
 }
