@@ -78,7 +78,7 @@ func (b *bench) run() (err error) {
 		return err
 	}
 	fmt.Println("| Partitions | Job | System | Repartition writes | When idle | Traffic of the first start | First start | Next start " +
-		"| Savepoint | Output |\n|--:|---|---|--:|--:|--:|--:|--:|--:|---|")
+		"| CPU and memory for a backlog | Savepoint | Output |\n|--:|---|---|--:|--:|--:|--:|--:|--:|--:|---|")
 	var failure error
 	for _, s := range b.setups() {
 		cells, err := b.measureRow(ctx, s)
@@ -115,8 +115,8 @@ func (b *bench) setups() (all []setup) {
 
 // A row has the cells of one run. Those of phases that did not run are empty.
 type row struct {
-	steadyWrites, idleWrites, startTraffic   string
-	firstStart, nextStart, savepoint, output string
+	steadyWrites, idleWrites, startTraffic            string
+	firstStart, nextStart, backlog, savepoint, output string
 }
 
 func (r row) print(s setup) {
@@ -124,7 +124,7 @@ func (r row) print(s setup) {
 		s.system += ", stores in memory"
 	}
 	fmt.Printf("| %d | %s | %s |", s.partitions, s.job, s.system)
-	for _, cell := range []string{r.steadyWrites, r.idleWrites, r.startTraffic, r.firstStart, r.nextStart, r.savepoint, r.output} {
+	for _, cell := range []string{r.steadyWrites, r.idleWrites, r.startTraffic, r.firstStart, r.nextStart, r.backlog, r.savepoint, r.output} {
 		fmt.Printf(" %s |", cmp.Or(cell, "–"))
 	}
 	fmt.Println()

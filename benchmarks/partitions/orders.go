@@ -79,6 +79,15 @@ func (l *ledger) writeSteadily(ctx context.Context, d time.Duration) error {
 	return sent.Err()
 }
 
+// writeBacklog spreads its orders over all partitions of the source and of the topic by product.
+func (l *ledger) writeBacklog(ctx context.Context, count int) error {
+	orders := make([]*kgo.Record, count)
+	for n := range orders {
+		orders[n] = l.order(l.customers[n%len(l.customers)], l.products[l.random.IntN(len(l.products))], fmt.Sprint("r", n%steadyRegions))
+	}
+	return l.client.ProduceSync(ctx, orders...).FirstErr()
+}
+
 // writeRound writes an order for every task, so that no store is empty.
 func (l *ledger) writeRound(ctx context.Context) error {
 	var orders []*kgo.Record

@@ -22,6 +22,7 @@ const (
 	idleTimeout    = 15 * time.Second // of Weir's source; longer than the gap between the orders of one of 1,024 partitions
 	idlePeriod     = 10 * time.Second // twice Weir's longest interval between progress records
 	maxIdlePeriods = 4
+	backlogOrders  = 100_000
 )
 
 var errOverLimit = errors.New("the time limit has passed")
@@ -81,6 +82,7 @@ func (r *run) runPhases(ctx context.Context) error {
 		{"steady input", &r.row.steadyWrites, r.steadyInput},
 		{"idleness", &r.row.idleWrites, r.idleness},
 		{"next start", &r.row.nextStart, r.nextStart},
+		{"backlog", &r.row.backlog, r.backlog},
 		{"verification", &r.row.output, r.verify},
 		{"savepoint", &r.row.savepoint, r.savepoint}, // late, so that its time limit costs no other measurement
 		{"last stop", &r.row.output, r.lastStop},
@@ -171,6 +173,25 @@ func (r *run) nextStart(ctx context.Context) (string, error) {
 		return "", err
 	}
 	return r.timed(ctx, r.startJob)
+}
+
+// backlog returns the CPU time of a new process, from its start to the last result of the orders that waited for it.
+func (r *run) backlog(ctx context.Context) (string, error) {
+	if err := r.process.Stop(); err != nil {
+		return "", err
+	}
+	if err := r.ledger.writeBacklog(ctx, backlogOrders); err != nil {
+		return "", err
+	}
+	if _, err := r.timed(ctx, r.startJob); err != nil {
+		return "", err
+	}
+	if err := r.feed(ctx, func(context.Context) error { return nil }); err != nil {
+		return "", err
+	}
+	cpu, cpuErr := proc.CPU(r.process.Pid())
+	peak, err := proc.PeakMiB(r.process.Pid())
+	return fmt.Sprintf("%s s, %d MiB", measure.Formatted(cpu.Seconds()), peak), errors.Join(cpuErr, err)
 }
 
 func (r *run) verify(ctx context.Context) (string, error) {
