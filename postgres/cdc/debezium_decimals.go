@@ -29,6 +29,9 @@ func (m DecimalMode) numeric(modifier int32) converter {
 				"Debezium.Decimals or CDC_DEBEZIUM_DECIMALS", text)
 		}
 		whole, fraction, _ := strings.Cut(string(text), ".")
+		if whole == "" {
+			return dst, errMalformedValue
+		}
 		if modifier >= 0 { // the server gives as many fractional digits as the scale, and pads a negative scale with zeros
 			padding := max(0, -numericScale(modifier))
 			return appendUnscaled(dst, whole[:max(1, len(whole)-padding)]+fraction)

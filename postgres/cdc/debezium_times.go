@@ -93,7 +93,7 @@ func parseClock(text string) (time.Time, error) {
 // appendZonedTime converts a time such as 04:05:06.5+05:30 to UTC.
 func appendZonedTime(dst, text []byte) ([]byte, error) {
 	i := bytes.LastIndexAny(text, "+-")
-	if i < 0 {
+	if i < 0 || len(text[i:]) < len("+00") {
 		return dst, errMalformedValue
 	}
 	if string(text) == "24:00:00+00" {

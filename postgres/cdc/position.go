@@ -125,9 +125,15 @@ type outboxState struct {
 	Newest time.Time `json:"newest,omitzero"` // their greatest created_at
 }
 
+// isValid reports whether s, which may be nil, can be encoded. JSON decodes some times that it does not encode.
+func (s *outboxState) isValid() bool {
+	_, err := json.Marshal(s)
+	return err == nil
+}
+
 // decodePosition decodes the position of a source with the given options.
 func decodePosition(data []byte, options *Options) (p position, err error) {
-	if err := json.Unmarshal(data, &p); err != nil || p.Format < 1 || hasNil(p.Tables) || hasNil(p.Behind) {
+	if err := json.Unmarshal(data, &p); err != nil || p.Format < 1 || hasNil(p.Tables) || hasNil(p.Behind) || !p.Outbox.isValid() {
 		return p, stop("the position in Kafka was not written by package cdc; give each source its own Config.ID")
 	}
 	if p.Format > columnsFormat {

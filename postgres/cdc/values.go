@@ -66,7 +66,7 @@ func parseTime(text string) (Time, error) {
 	if !strings.Contains(rest, "T") {
 		rest += "T00:00:00"
 	}
-	year, errYear := strconv.Atoi(digits)
+	year, errYear := strconv.ParseInt(digits, 10, 32)
 	inYear, err := time.Parse("01-02T15:04:05", rest) // in the year 0, which has a 29 February
 	if errYear != nil || err != nil {
 		return Time{}, fmt.Errorf("cdc: %q is not a date or timestamp", text)
@@ -74,7 +74,7 @@ func parseTime(text string) (Time, error) {
 	if isBC {
 		year = 1 - year
 	}
-	return Time{Time: inYear.AddDate(year, 0, 0)}, nil
+	return Time{Time: inYear.AddDate(int(year), 0, 0)}, nil
 }
 
 // MarshalJSON writes the value as the source writes a timestamptz.

@@ -25,12 +25,16 @@ func readVisibility(ctx context.Context, conn *pgconn.PgConn) (v visibility, err
 	if err != nil {
 		return v, err
 	}
-	v.text, v.running = row[0], map[uint64]bool{}
-	for i, field := range strings.FieldsFunc(row[0], func(r rune) bool { return r == ':' || r == ',' }) { // xmin:xmax:xid,xid
+	return parseVisibility(row[0])
+}
+
+func parseVisibility(text string) (visibility, error) {
+	v := visibility{text: text, running: map[uint64]bool{}}
+	for i, field := range strings.FieldsFunc(text, func(r rune) bool { return r == ':' || r == ',' }) { // xmin:xmax:xid,xid
 		xid, err := strconv.ParseUint(field, 10, 64)
 		switch {
 		case err != nil:
-			return v, fmt.Errorf("unexpected snapshot %q", row[0])
+			return v, fmt.Errorf("unexpected snapshot %q", text)
 		case i == 0:
 			v.xmin = xid
 		case i == 1:
