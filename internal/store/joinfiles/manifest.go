@@ -3,6 +3,7 @@ package joinfiles
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/internal/store/rowcodec"
@@ -52,8 +53,10 @@ func (l *Log) decodeManifest(b []byte) error {
 		return d.corrupt(fmt.Errorf("its manifest has format %d, want %d", version, format))
 	}
 	l.Tag, l.rows.end, l.tail.from, l.tail.rows = d.Varint(), d.Varint(), d.Varint(), int(d.Varint())
+	d.Require(0 <= l.tail.rows && l.tail.rows <= l.owner.dir.sectionEntries())
 	for n := d.Varint(); n > 0 && d.Err == nil; n-- {
 		s := segment{start: d.Varint(), end: d.Varint(), times: span{d.Varint(), d.Varint()}}
+		d.Require(0 <= s.start && s.start <= s.end)
 		s.file = d.file(s.end - s.start)
 		l.rows.list = append(l.rows.list, s)
 	}
@@ -65,6 +68,9 @@ func (l *Log) decodeManifest(b []byte) error {
 	return nil
 }
 
+// maxRunEntries keeps the size of a run's file from overflowing.
+const maxRunEntries = math.MaxInt64 / (4 * entryBytes)
+
 type manifestDecoder struct {
 	rowcodec.Decoder
 	owner owner
@@ -74,6 +80,7 @@ func (d *manifestDecoder) runs(outputs []*run) (runs []*run) {
 	dir := d.owner.dir
 	for n := d.Varint(); n > 0 && d.Err == nil; n-- {
 		r := &run{entries: int(d.Varint()), times: span{d.Varint(), d.Varint()}, merged: int(d.Varint())}
+		d.Require(0 <= r.merged && r.merged <= r.entries && int64(r.entries) <= maxRunEntries)
 		if into := d.Varint(); into >= 0 && into < int64(len(outputs)) {
 			r.into = outputs[into]
 		}
