@@ -3,6 +3,7 @@ package value
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"strings"
 )
 
@@ -17,11 +18,27 @@ func ParseKey(key string, types []Type) (Row, error) {
 		if text == nil {
 			continue
 		}
-		if row[i], err = Parse(types[i], *text); err != nil {
+		if row[i], err = parseKeyPart(types[i], *text); err != nil {
 			return nil, err
 		}
 	}
 	return row, nil
+}
+
+// parseKeyPart is Parse, except for an interval whose days overflow. A key counts months and whole days of hours as days.
+func parseKeyPart(t Type, text string) (Value, error) {
+	p := intervalParser{cursor: cursor{text}}
+	if t.Kind != Interval || !p.accept('P') || !p.iso() || p.months != 0 || fitsInt32(p.days) {
+		return Parse(t, text)
+	}
+	clamp := func(n int64) int64 { return min(max(n, math.MinInt32), math.MaxInt32) }
+	months := clamp(p.days / 30)
+	days := clamp(p.days - 30*months)
+	p.addProduct(&p.micros, p.days-30*months-days, Day)
+	if p.overflow {
+		return Value{}, OutOfRange(Interval)
+	}
+	return CheckedInterval(months, days, p.micros)
 }
 
 // splitKey returns the text of each value, or nil for NULL.

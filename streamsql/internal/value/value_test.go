@@ -6,11 +6,14 @@ import (
 	"encoding/hex"
 	"math/big"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/data/avrohooks"
 )
 
 // ascending lists values in order, with = between equal ones.
@@ -87,11 +90,23 @@ func FuzzParse(f *testing.F) {
 			f.Add(uint8(kind), v.String())
 		}
 	}
+	f.Add(uint8(Interval), "2147483647 mons 2147483647 days 2562047788:00:54")
+	f.Add(uint8(Interval), "-2147483648 mons -2147483648 days -2562047788:00:54")
 	f.Fuzz(func(t *testing.T, kind uint8, text string) {
 		if v, err := Parse(Type{Kind: Kind(kind) % (JSONB + 1)}, text); err == nil {
 			requireRoundTrips(t, v)
+			requireKeyRoundTrips(t, Row{v})
+			requireKeyRoundTrips(t, Row{v, {}})
 		}
+		_, _ = ParseKey(text, []Type{{Kind: Kind(kind) % (JSONB + 1)}, {Kind: Text}})
 	})
+}
+
+func requireKeyRoundTrips(t *testing.T, row Row) {
+	key := string(AppendKey(nil, row))
+	parsed, err := ParseKey(key, slices.Repeat([]Type{{Kind: row[0].kind}}, len(row)))
+	require.NoError(t, err)
+	require.Equal(t, key, string(AppendKey(nil, parsed)))
 }
 
 func FuzzDecodeRow(f *testing.F) {
@@ -100,7 +115,15 @@ func FuzzDecodeRow(f *testing.F) {
 			f.Add(AppendRow(nil, Row{v, {}}))
 		}
 	}
+	f.Add([]byte("\x02\x0e\x04ab\x80\x01\x06"))
+	avro := NewDecoder(testColumns).ForAvro([]avrohooks.Field{
+		{Name: "userid", Kind: avrohooks.Long, Null: 0}, {Name: "S", Kind: avrohooks.String, Null: -1},
+		{Name: "ts", Kind: avrohooks.Millis, Null: -1}, {Name: "unused", Kind: avrohooks.Int, Null: -1},
+	})
 	f.Fuzz(func(t *testing.T, data []byte) {
+		if avro.Decode(data) != nil {
+			require.Nil(t, avro.Decode(data[:len(data)-1]), "truncated Avro")
+		}
 		row, rest, err := DecodeRow(data)
 		if err != nil {
 			return
