@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -193,6 +194,7 @@ func FuzzPatterns(f *testing.F) {
 	f.Add(`(&|^)id=([^&[:space:]]{1,3})\d*`, "a&id=1")
 	f.Add(`(?:^|&)(.?)id=`, "xxxéid=&éid=")
 	f.Add(`(^.)id`, "abid")
+	f.Add(`(a)|b*`, `ab\1\9\&\\\`)
 	f.Add(`FMDay "at" HH24%_\`, "2024-02-03")
 	f.Fuzz(func(t *testing.T, pattern, text string) {
 		if finder, err := compileCapturing(pattern, false); err == nil && utf8.ValidString(text) {
@@ -202,6 +204,11 @@ func FuzzPatterns(f *testing.F) {
 			if e, err := Call(name, Literal(text), Literal(pattern)); err == nil {
 				require.NotEmpty(t, e.String())
 			}
+		}
+		_, _ = Call("regexp_replace", Literal(text), Literal(pattern), Literal(text), Literal("g"))
+		if !strings.Contains(pattern+text, itemEnd) {
+			item := fmt.Sprintf("00 %d %s%s%s", len(pattern), pattern, text, itemEnd)
+			require.Equal(t, text+pattern+text, joinItems(item+item))
 		}
 	})
 }

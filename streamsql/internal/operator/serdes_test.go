@@ -35,7 +35,14 @@ func TestStoredFormats(t *testing.T) {
 }
 
 func FuzzStateDecoders(f *testing.F) {
-	fuzztest.Decoder(f, func(_ *testing.T, data []byte) {
+	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
+		if text, err := (integerKey{}).Decode(data); err == nil {
+			encoded, err := integerKey{}.Append(nil, text)
+			require.NoError(t, err)
+			again, err := integerKey{}.Decode(encoded)
+			require.NoError(t, err)
+			require.Equal(t, text, again)
+		}
 		_, _ = changeSerde{}.Decode(data)
 		_, _ = accumulatorSerde{}.Decode(data)
 		_, _ = entriesSerde{}.Decode(data)
