@@ -2,11 +2,15 @@ package operator
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/test/kit/fuzztest"
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/window"
 )
 
 // fuzzEnvelope checks that whatever s accepts can be written and read again. The seed must be valid.
@@ -75,3 +79,24 @@ func FuzzSortedRow(f *testing.F) {
 }
 
 func FuzzRankingResult(f *testing.F) { fuzzEnvelope(f, rankingResultSerde{}, "\x02\x01a\x02bc") }
+
+// The input is tried as the key and as the header of a pending record's row.
+func FuzzDurableRecord(f *testing.F) {
+	decode := func(headers []kgo.RecordHeader) (storedRecord, error) {
+		return decodeStoredRecord(&store.Row[[]byte]{Headers: headers})
+	}
+	seed := storedRecord{since: 5, window: window.Millis(0, 10), idempotencyKey: "i", headers: []kgo.RecordHeader{{Key: "h"}}}
+	seed.source = &kgo.Record{Topic: "in", Offset: 7, Timestamp: time.UnixMilli(3), Key: []byte("k"), Headers: []kgo.RecordHeader{{}}}
+	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
+		if p, err := parsePendingKey(string(data)); err == nil {
+			again, err := parsePendingKey(p.rowKey)
+			require.NoError(t, err)
+			require.Equal(t, p, again)
+		}
+		if s, err := decode([]kgo.RecordHeader{{Key: pendingHeader, Value: data}}); err == nil {
+			again, err := decode(s.encode())
+			require.NoError(t, err)
+			require.Equal(t, s, again)
+		}
+	}, seed.encode()[0].Value, []byte(newPendingRecord([]byte("k"), 7, true).rowKey))
+}
