@@ -288,6 +288,9 @@ func TestExpiredKeepsWhatARollbackNeeds(t *testing.T) {
 
 func FuzzRecords(f *testing.F) {
 	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
+		partition, key := SplitPlacedKey(data)
+		samePartition, sameKey := SplitPlacedKey(PlacedKey(partition, key))
+		require.Equal(t, []any{partition, string(key)}, []any{samePartition, string(sameKey)})
 		for d := NewDecoder(bytes.NewReader(data)); ; {
 			if _, err := d.Decode(); err != nil {
 				return
