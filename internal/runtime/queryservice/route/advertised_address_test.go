@@ -2,9 +2,12 @@ package route
 
 import (
 	"net"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/weirstream/weir/internal/test/kit/fuzztest"
 )
 
 func TestParseAddress(t *testing.T) {
@@ -34,4 +37,17 @@ func TestParseAddress(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, a.OnlyLocal(), given)
 	}
+}
+
+// The input is the two addresses, separated by a space. Nothing listens on them.
+func FuzzAddress(f *testing.F) {
+	listener := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8090}
+	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
+		listen, advertised, _ := strings.Cut(string(data), " ")
+		if a, err := ParseAddress(listen, advertised); err == nil {
+			again, err := ParseAddress(a.Listen, a.Advertised(listener))
+			require.NoError(t, err)
+			require.Equal(t, []string{a.Listen, a.Advertised(listener)}, []string{again.Listen, again.Advertised(listener)})
+		}
+	}, []byte(":0"), []byte("0.0.0.0:8090 pod.example"), []byte("[::]:8090 [::1]:9000"), []byte("localhost:1 ::1"))
 }
