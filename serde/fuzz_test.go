@@ -67,6 +67,10 @@ func FuzzTimeWindowed(f *testing.F) {
 	fuzz(f, serde.TimeWindowed(serde.String, time.Minute), windowKey("k", 0, 60_000))
 }
 
+func FuzzStoreWindowed(f *testing.F) {
+	fuzz(f, serde.StoreWindowed(serde.String, time.Minute), windowKey("k", 0, 60_000))
+}
+
 func FuzzWindowed(f *testing.F) {
 	fuzz(f, serde.Windowed(serde.Int64), windowKey(int64(7), -5, 60_000))
 }
