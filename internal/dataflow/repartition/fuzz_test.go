@@ -23,9 +23,7 @@ func FuzzLagAndLaneEntry(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if lag.ProcessedUntil > timestamp || slices.ContainsFunc(lag.Behind, func(writer int32) bool { return writer < 0 }) {
-			return // an item has overflowed, and Append writes no such item
-		}
+		require.LessOrEqual(t, lag.ProcessedUntil, int64(timestamp))
 		again, err := parseLag(lag.Append(nil, timestamp), timestamp)
 		require.NoError(t, err)
 		if lag.ProcessedUntil == timestamp && len(lag.Behind) == 0 { // the timestamp says the same

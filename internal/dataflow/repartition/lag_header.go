@@ -3,6 +3,7 @@ package repartition
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 
 	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -37,7 +38,7 @@ func parseLag(list []byte, timestamp int64) (Lag, error) {
 	for len(list) > 0 {
 		item, n := binary.Uvarint(list)
 		switch {
-		case n <= 0:
+		case n <= 0, item >= maxWriters && item < lagBase, item > math.MaxInt64:
 			return l, fmt.Errorf("watermark record header %s is not a list of task numbers, so the record is corrupt; "+
 				"only this application may write to the topic", flow.ControlHeader)
 		case item >= lagBase:
