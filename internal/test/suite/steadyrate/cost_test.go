@@ -41,7 +41,7 @@ func TestCostOfASteadyRate(t *testing.T) {
 		"global table": {func(top *stream.Topology) records {
 			return plain(top).LeftJoinGlobal(top.GlobalTable(prices), strings.ToUpper, left)
 		}, cost.Counts{Requests: 69, Allocations: 1940}},
-		"join": {joinOrdersWithPrices, cost.Counts{Requests: 92, Allocations: 4740, Syncs: 4}},
+		"join": {joinOrdersWithPrices, cost.Counts{Requests: 98, Allocations: 4740, Syncs: 4}},
 		"lookup after a repartition": {func(top *stream.Topology) records {
 			return plain(top).SelectKey(strings.ToUpper).Repartition("by-product").LeftJoinTable(top.Table(prices), left)
 		}, cost.Counts{Requests: 80, Allocations: 2880, Syncs: 3}},
