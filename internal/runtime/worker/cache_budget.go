@@ -12,6 +12,8 @@ type cacheBudget struct {
 	cfg    *Config
 	cut    int64  // bytes by which the caches stay below Config.CacheBytes
 	cycles uint64 // garbage collections at the last adjustment
+
+	rowBytes int64 // by how much each changed row has grown the caches in recent flushes
 }
 
 func (b *cacheBudget) bytes() int64 { return b.cfg.CacheBytes - b.cut }
@@ -35,4 +37,17 @@ func (b *cacheBudget) adjust(cycles uint64, live int64) {
 	}
 	excess := float64(live-b.cfg.MaxLiveHeap) / float64(b.cfg.MaxLiveHeap)
 	b.cycles, b.cut = cycles, min(max(b.cut+int64(excess*float64(b.cfg.CacheBytes)), 0), b.cfg.CacheBytes*3/4)
+}
+
+// minRowBytes is the estimate for a changed row that was already cached.
+const minRowBytes = 256
+
+// dirtyBytes estimates the memory of changed rows. A store knows their size only once it has encoded them, which it does in a flush.
+func (b *cacheBudget) dirtyBytes(rows int) int64 { return int64(rows) * max(b.rowBytes, minRowBytes) }
+
+// observeFlush learns from a flush that has grown the caches by the given bytes. A few commits of small rows do not undo that.
+func (b *cacheBudget) observeFlush(rows int, growth int64) {
+	if rows > 0 {
+		b.rowBytes = max(growth/int64(rows), b.rowBytes-b.rowBytes/8)
+	}
 }
