@@ -39,7 +39,7 @@ func (a *App) Plan(ctx context.Context) (Plan, error) {
 // Savepoint takes a savepoint of the whole application under dest, a directory or URL, and returns its location. It works like
 // "streamrun savepoint take": the app must have the deployed topology, and may be running or not. All instances pause briefly.
 //
-// It copies the state from Kafka to a temporary directory, and its memory does not count toward Config.MemoryLimit.
+// It copies the state from Kafka to a temporary directory, and takes up to Config.MemoryLimit of memory in addition to a running app.
 // See docs/operations/savepoints.md.
 func (a *App) Savepoint(ctx context.Context, dest string) (location string, err error) {
 	switch {

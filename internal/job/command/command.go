@@ -39,6 +39,7 @@ type Job struct {
 	Replication         int16 // -1 for the default of client.CreateDurableTopic
 	InternalTopicConfig map[string]string
 	OrderWait           time.Duration
+	MemoryLimit         int64 // 0 for the default
 
 	FS vfs.FS // for scratch databases; nil selects the default
 

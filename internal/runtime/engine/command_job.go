@@ -18,7 +18,7 @@ func (e *Engine) CommandJob() *command.Job {
 	return &command.Job{
 		Plan: e.declared, Client: e.clientOptions(), ExactlyOnce: e.cfg.ExactlyOnce, TransactionTimeout: e.cfg.TransactionTimeout,
 		Replication: e.cfg.Replication, InternalTopicConfig: e.cfg.InternalTopicConfig, Log: e.cfg.Log, FS: e.cfg.Replaced.FS,
-		Release: e.release(), NewSideRun: e.newSideRun, OrderWait: e.cfg.OrderWait,
+		Release: e.release(), NewSideRun: e.newSideRun, OrderWait: e.cfg.OrderWait, MemoryLimit: e.cfg.MemoryLimit,
 	}
 }
 

@@ -50,12 +50,9 @@ func Run(ctx context.Context, job *command.Job, r Request) error {
 	return fmt.Errorf("the job has no command \"savepoint %s\"; rebuild it with a newer version of Weir", r.Action)
 }
 
-// goMemoryLimit leaves room within 512 MiB for the binary and for Pebble's allocations outside the Go heap.
-const goMemoryLimit = 352 << 20
-
 func take(ctx context.Context, job *command.Job, r Request) error {
 	if debug.SetMemoryLimit(-1) == math.MaxInt64 { // GOMEMLIMIT is not set
-		defer debug.SetMemoryLimit(debug.SetMemoryLimit(goMemoryLimit))
+		defer debug.SetMemoryLimit(debug.SetMemoryLimit(budgetOf(job).heap))
 	}
 	r.Take.Dest = r.Location
 	sp, err := Take(ctx, job, r.Take)

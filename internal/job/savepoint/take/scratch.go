@@ -11,16 +11,27 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/kafka/client"
+	"github.com/weirstream/weir/internal/sys/cgroup"
 )
 
-// Memory budget. None of these sizes depends on the size of the state.
-const (
-	pebbleBytes = 64 << 20
-	sortBytes   = 32 << 20 // per concurrent copy
-	fetchBytes  = 4 << 20  // per fetch request, compressed
-	concurrency = 3        // tasks that are copied at a time
-)
+// concurrency is the number of tasks that are copied at a time.
+const concurrency = 3
+
+// A budget is the division of the job's memory limit, in bytes. None of its parts depends on the size of the state.
+type budget struct {
+	pebble int64
+	copy   int64 // for the sort buffer of each concurrent copy, and as much for its fetched records
+	fetch  int32 // per fetch request, compressed
+	heap   int64 // leaves room for the binary, and for Pebble's allocations outside the Go heap
+}
+
+// budgetOf uses at most the default limit, because more would not be faster.
+func budgetOf(job *command.Job) budget {
+	limit := min(cmp.Or(job.MemoryLimit, cgroup.DefaultBudget), cgroup.DefaultBudget)
+	return budget{pebble: limit / 8, copy: limit / 16, fetch: int32(limit / 128), heap: limit * 11 / 16}
+}
 
 // fetchWait is short because a partition that is not part of a fetch request must wait for its response, which prolongs the pause.
 const fetchWait = 25 * time.Millisecond

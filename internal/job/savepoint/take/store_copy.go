@@ -28,15 +28,16 @@ type storeCopy struct {
 }
 
 func openStoreCopy(t *taker, s *subject, dir string) (*storeCopy, error) {
-	db, err := store.Open(store.Options{Dir: dir, FS: t.job.FS, MemoryLimit: pebbleBytes, Logger: t.job.Log, Owned: true})
+	memory := budgetOf(t.job)
+	db, err := store.Open(store.Options{Dir: dir, FS: t.job.FS, MemoryLimit: memory.pebble, Logger: t.job.Log, Owned: true})
 	if err != nil {
 		return nil, err
 	}
 	db.OptimizeForScans()
 	c := &storeCopy{taker: t, db: db, stores: map[client.TopicPartition]changelog.Store{}}
 	c.restorer = &changelog.Restorer{
-		Options: t.consumerOptions(), Client: t.client, Log: command.WarningsOnly(t.job.Log),
-		Now: time.Now, Progress: &changelog.Progress{}, BulkBytes: sortBytes, Scratch: true, Slots: changelog.NewSlots(concurrency),
+		Options: t.consumerOptions(), Client: t.client, Log: command.WarningsOnly(t.job.Log), Now: time.Now,
+		Progress: &changelog.Progress{}, BulkBytes: memory.copy, ReaderBytes: memory.copy, Scratch: true, Slots: changelog.NewSlots(concurrency),
 	}
 	if err = c.lease(s); err == nil {
 		c.follower, err = c.restorer.NewFollower()

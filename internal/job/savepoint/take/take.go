@@ -228,7 +228,7 @@ func (t *taker) retry(ctx context.Context, do func() error) error {
 // consumerOptions returns the options of a client that reads committed records and reports a gap instead of skipping it.
 func (t *taker) consumerOptions(more ...kgo.Opt) []kgo.Opt {
 	return slices.Concat(t.job.Client, []kgo.Opt{
-		kgo.FetchMaxBytes(fetchBytes), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
+		kgo.FetchMaxBytes(budgetOf(t.job).fetch), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchMinBytes(1), kgo.FetchMaxWait(fetchWait),
 	}, more)
 }
