@@ -33,24 +33,24 @@ func (c *collector) Process(ctx *stream.Context[string], r stream.Record[string,
 	return nil
 }
 
-func declareList(top *stream.Topology) {
-	top.Stream(in).Process("collect", func(op *stream.Operator) *collector { return &collector{op.List[string]("list")} }).To(out)
-}
+func newCollector(op *stream.Operator) *collector { return &collector{op.List[string]("list")} }
+
+func declareList(top *stream.Topology) { top.Stream(in).Process("collect", newCollector).To(out) }
 
 func TestClearOfALongList(t *testing.T) {
 	const elements = 500_000
 	for _, guarantee := range []string{"exactly_once", "at_least_once"} {
 		t.Run(guarantee, func(t *testing.T) {
 			f := newFixture(t, 1)
-			f.send("k", append(slices.Repeat([]string{"append"}, elements/appendsPerRecord), "clear")...)
+			f.send(in.Name, "k", append(slices.Repeat([]string{"append"}, elements/appendsPerRecord), "clear")...)
 			job := f.start("list", t.TempDir(), "-guarantee", guarantee)
 			f.requireOutput(job, strconv.Itoa(elements))
-			f.send("k", "append", "clear", "append")
+			f.send(in.Name, "k", "append", "clear", "append")
 			f.requireOutput(job, strconv.Itoa(elements), strconv.Itoa(appendsPerRecord))
 			f.requireWithinLimit(job)
 			require.NoError(t, job.Stop())
 
-			f.send("k", "clear")
+			f.send(in.Name, "k", "clear")
 			restored := f.start("list", t.TempDir(), "-guarantee", guarantee)
 			f.requireOutput(restored, strconv.Itoa(elements), strconv.Itoa(appendsPerRecord), strconv.Itoa(appendsPerRecord))
 		})

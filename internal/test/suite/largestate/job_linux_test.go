@@ -26,7 +26,9 @@ const (
 var (
 	in   = stream.NewTopic("in", serde.String, serde.String)
 	out  = stream.NewTopic("out", serde.String, serde.String)
-	jobs = map[string]func(*stream.Topology){"tables": declareTables, "list": declareList}
+	jobs = map[string]func(*stream.Topology){
+		"tables": declareTables, "list": declareList, "combined": declareCombined, "wide": declareWide,
+	}
 )
 
 func TestMain(m *testing.M) {
@@ -55,18 +57,24 @@ func newFixture(t *testing.T, partitions int32) *fixture {
 }
 
 func (f *fixture) start(job, stateDir string, flags ...string) *proc.Child {
-	self, err := os.Executable()
-	require.NoError(f, err)
-	cmd := exec.Command(self, append(flags, "-brokers", f.addrs[0], "-state-dir", stateDir, "-workers", "1", "-log-level", "warn",
-		"-memory-limit", fmt.Sprint(limitMiB, "MiB"))...)
-	cmd.Env = append(os.Environ(), jobVariable+"="+job, "GOGC=", "GOMEMLIMIT=")
-	return proc.StartInTest(f.T, cmd)
+	return proc.StartInTest(f.T, f.command(job, stateDir, flags...))
 }
 
-func (f *fixture) send(key string, values ...string) {
+func (f *fixture) command(job, stateDir string, flags ...string) *exec.Cmd {
+	self, err := os.Executable()
+	require.NoError(f, err)
+	usual := []string{
+		"-brokers", f.addrs[0], "-state-dir", stateDir, "-workers", "1", "-log-level", "warn", "-memory-limit", fmt.Sprint(limitMiB, "MiB"),
+	}
+	cmd := exec.Command(self, append(usual, flags...)...)
+	cmd.Env = append(os.Environ(), jobVariable+"="+job, "GOGC=", "GOMEMLIMIT=")
+	return cmd
+}
+
+func (f *fixture) send(topic, key string, values ...string) {
 	var records []*kgo.Record
 	for _, value := range values {
-		records = append(records, &kgo.Record{Topic: in.Name, Key: []byte(key), Value: []byte(value)})
+		records = append(records, &kgo.Record{Topic: topic, Key: []byte(key), Value: []byte(value)})
 	}
 	kafkatest.Produce(f, f.addrs, records...)
 }

@@ -97,15 +97,19 @@ func (f *fixture) readAtOnce(url string, clients int) {
 	}
 }
 
-// Each table has one task, so each instance forwards the queries for one of them.
-func TestManyClientsEachGetAPage(t *testing.T) {
-	f := newFixture(t, 1)
+func (f *fixture) sendRows() {
 	var records []*kgo.Record
 	for i := range tableRows {
 		key := []byte(strconv.Itoa(i))
 		records = append(records, &kgo.Record{Topic: in.Name, Key: key, Value: key})
 	}
-	kafkatest.Produce(t, f.addrs, records...)
+	kafkatest.Produce(f, f.addrs, records...)
+}
+
+// Each table has one task, so each instance forwards the queries for one of them.
+func TestManyClientsEachGetAPage(t *testing.T) {
+	f := newFixture(t, 1)
+	f.sendRows()
 	var urls []string
 	for range 2 {
 		address, err := port.ReserveAddress()
