@@ -135,7 +135,6 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	go run ./internal/test/cmd/mistakes -generated -seeds $(CHAOS_CASES)
 	go run ./internal/test/cmd/mistakes -stamps -seeds $(CHAOS_CASES)
 	WEIR_TESTS=thorough go test -timeout 1h -count=1 ./internal/store/... ./streamtest ./internal/test/suite/faults ./examples/... ./serde ./streamsql
-	WEIR_TESTS=thorough $(AS_PACKAGED) go test -timeout 1h -count=1 ./internal/test/suite/largestate
 	WEIR_TESTS=thorough go test -timeout 4h -count=1 ./internal/test/suite/faultmatrix
 	cd postgres && WEIR_TESTS=thorough go test -timeout 1h -count=1 . ./outbox
 	cd postgres && WEIR_CASES=500 go test -timeout 2h -count=1 ./cdc -run TestGeneratedMigrations
@@ -150,6 +149,7 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	go run ./internal/test/cmd/mistakes -checkout
 	go run ./internal/test/cmd/mistakes -sagas
 	WEIR_TESTS=thorough go test -timeout 3h -count=1 -p 1 -parallel 1 ./bridge/... ./bridge/pulsar
+	WEIR_TESTS=thorough $(AS_PACKAGED) go test -timeout 1h -count=1 ./internal/test/suite/largestate
 
 pauses: ## measure task downtime when instances are stopped, killed or added (ARGS="-state 1g" for large state)
 	@go run ./benchmarks/downtime $(ARGS)
