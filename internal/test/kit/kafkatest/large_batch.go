@@ -22,10 +22,16 @@ import (
 // not state its decompressed size, and may be far larger than max.message.bytes once it is decompressed.
 func ZstdBatch(t testing.TB, count int, value []byte, opts ...zstd.EOption) []byte {
 	t.Helper()
+	return ZstdBatchFrom(t, 0, count, value, opts...)
+}
+
+// ZstdBatchFrom is ZstdBatch with keys that begin at firstKey.
+func ZstdBatchFrom(t testing.TB, firstKey, count int, value []byte, opts ...zstd.EOption) []byte {
+	t.Helper()
 	var compressed bytes.Buffer
 	w, err := zstd.NewWriter(&compressed, append(opts, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))...)
 	require.NoError(t, err)
-	writeRecords(w, count, value)
+	writeRecords(w, firstKey, count, value)
 	require.NoError(t, w.Close())
 	return encodeBatch(kgo.CodecZstd, count, compressed.Bytes())
 }
@@ -33,14 +39,14 @@ func ZstdBatch(t testing.TB, count int, value []byte, opts ...zstd.EOption) []by
 // SnappyBatch is like ZstdBatch. Unlike zstd, Snappy can be decoded in simulated time.
 func SnappyBatch(count int, value []byte) []byte {
 	var records bytes.Buffer
-	writeRecords(&records, count, value)
+	writeRecords(&records, 0, count, value)
 	return encodeBatch(kgo.CodecSnappy, count, s2.EncodeSnappy(nil, records.Bytes()))
 }
 
-func writeRecords(w io.Writer, count int, value []byte) {
+func writeRecords(w io.Writer, firstKey, count int, value []byte) {
 	var encoded []byte
 	for i := range count {
-		r := kmsg.Record{OffsetDelta: int32(i), Key: fmt.Append(nil, i), Value: value}
+		r := kmsg.Record{OffsetDelta: int32(i), Key: fmt.Append(nil, firstKey+i), Value: value}
 		encoded = r.AppendTo(encoded[:0])
 		r.Length = int32(len(encoded) - 1) // without the length itself, which was 0
 		encoded = r.AppendTo(encoded[:0])

@@ -160,10 +160,10 @@ func TestRecordWhoseDeadLetterDoesNotFitIsRedrivenFromItsSource(t *testing.T) {
 // Each task waits for one input while it has a batch of the other, and the budget has room for only one of them.
 func TestJoinOfTwoInputsWithLargeBatches(t *testing.T) {
 	f, value := newFixture(t), bytes.Repeat([]byte("a"), 500_000)
-	for _, topic := range []string{"rows", "large"} {
-		batch := kafkatest.ZstdBatch(t, 80, value)
-		for i := range int32(2 * partitions) {
-			kafkatest.ProduceBatch(t, f.client, topic, i%partitions, batch)
+	for p := range partitions {
+		batch := kafkatest.ZstdBatchFrom(t, 80*p, 80, value) // a key must be in one partition
+		for _, topic := range []string{"rows", "rows", "large", "large"} {
+			kafkatest.ProduceBatch(t, f.client, topic, int32(p), batch)
 		}
 	}
 	require.NoError(t, f.run("join", limitMiB).Wait())
