@@ -43,8 +43,7 @@ type Options struct {
 //
 //   - After corruption, such as a bad checksum or a missing file, the engine calls [DB.Mend], and restores the deleted partitions
 //     without restarting the process.
-//   - After any other failure, such as a full disk, the application exits with the cause and the remedy. Batches that wait for a flush
-//     are abandoned.
+//   - After any other failure, such as a full disk, the application exits with the cause and the remedy.
 //   - A write, a sync or a change of a directory that takes a minute counts as such a failure. Pebble watches its own files, and
 //     timeoutFS the others.
 type DB struct {

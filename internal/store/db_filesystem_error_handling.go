@@ -5,44 +5,45 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A failStopFS rejects all writes after the database has failed. The disk then looks as after a crash at that moment,
-// from which Pebble can recover. Create blocks until the database is closed, because Pebble would retry in a tight
-// loop.
+// A failStopFS lets no write reach the disk after the database has failed. The disk then looks as after a crash at that moment,
+// from which Pebble can recover.
+//
+// Pebble cannot be closed while a commit waits for a flush, and it retries a failed flush in a tight loop. So Create blocks until the
+// database is closed, and a flush that commits still wait for then succeeds, with its output discarded.
 type failStopFS struct {
 	vfs.FS
 	h *health
 }
 
+// Pebble's write categories.
+const (
+	flushCategory      vfs.DiskWriteCategory = "pebble-memtable-flush"
+	compactionCategory vfs.DiskWriteCategory = "pebble-compaction"
+	manifestCategory   vfs.DiskWriteCategory = "pebble-manifest"
+)
+
 // Unwrap implements vfs.FS.
 func (f failStopFS) Unwrap() vfs.FS { return f.FS }
 
-func (f failStopFS) blockIfFailed() error {
-	f.h.mu.Lock()
-	failure, open := f.h.failure, f.h.open
-	f.h.mu.Unlock()
-	switch {
-	case failure == nil:
-		return nil
-	case open:
-		<-f.h.ended
-	}
-	return failure
-}
-
 // Create implements vfs.FS.
 func (f failStopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	if err := f.blockIfFailed(); err != nil {
-		return nil, err
+	if failure := f.h.firstFailure(); failure != nil {
+		if f.h.awaitClose(c == flushCategory) {
+			return nil, failure
+		}
+		file, err := vfs.NewMem().Create("discarded", c)
+		return discardingFile{file}, err
 	}
 	file, err := f.FS.Create(name, c)
 	if err != nil {
 		return nil, err
 	}
-	return failStopFile{file, f.h, c == compactionCategory}, nil
+	return failStopFile{file, f.h, c}, nil
 }
 
-// compactionCategory is the write category of sstables produced by compactions.
-const compactionCategory vfs.DiskWriteCategory = "pebble-compaction"
+type discardingFile struct{ vfs.File }
+
+func (discardingFile) Write(b []byte) (int, error) { return len(b), nil }
 
 // Open implements vfs.FS.
 func (f failStopFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
@@ -89,8 +90,8 @@ func (f failStopFS) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 // A failStopFile rejects writes after a failure, and compaction writes during Close.
 type failStopFile struct {
 	vfs.File
-	h            *health
-	isCompaction bool
+	h        *health
+	category vfs.DiskWriteCategory
 }
 
 // errClosing cancels running compactions during Close, which would otherwise wait seconds for them on a large database.
@@ -99,7 +100,17 @@ var errClosing = pebble.ErrCancelledCompaction
 
 // Write implements vfs.File.
 func (f failStopFile) Write(b []byte) (int, error) {
-	if f.isCompaction && f.h.closing.Load() {
+	n, err := f.write(b)
+	if err != nil && f.category == manifestCategory && f.h.isOpen() {
+		// Pebble would never write to this manifest again, and so never complete a flush.
+		f.h.onBackgroundError(err)
+		return len(b), nil
+	}
+	return n, err
+}
+
+func (f failStopFile) write(b []byte) (int, error) {
+	if f.category == compactionCategory && f.h.closing.Load() {
 		return 0, errClosing
 	}
 	if failure := f.h.firstFailure(); failure != nil {

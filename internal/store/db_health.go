@@ -125,7 +125,6 @@ type health struct {
 
 	failed chan struct{} // closed by the first failure
 	hung   chan struct{} // closed, under mu and after failed, when a disk operation has exceeded hangsAfter
-	ended  chan struct{} // closed just before Pebble is closed
 
 	closing atomic.Bool // the final flush is done; running compactions are canceled
 
@@ -135,15 +134,15 @@ type health struct {
 	mu          sync.Mutex
 	failure     *Failure
 	open        bool       // pebble.Open has returned; until then, nothing would release a blocked call
-	committing  int        // number of batch commits in progress
-	ingesting   int        // how many of them are ingestions
-	stalled     bool       // a commit is in a write stall
+	committing  int        // number of batch commits and ingestions in progress
+	draining    bool       // Close waits for them
+	ended       bool       // they have finished, and Pebble is being closed
 	lastWarning time.Time  // time of the last slow-disk warning
-	changed     *sync.Cond // signals changes of committing, stalled and hung
+	changed     *sync.Cond // signals changes of the fields above, and of hung
 }
 
 func newHealth(dir, folder string, fs vfs.FS, log *slog.Logger) *health {
-	h := &health{dir: dir, pebbleDir: folder, log: log, failed: make(chan struct{}), hung: make(chan struct{}), ended: make(chan struct{})}
+	h := &health{dir: dir, pebbleDir: folder, log: log, failed: make(chan struct{}), hung: make(chan struct{})}
 	h.fs = timeoutFS{fs, h}
 	h.changed = sync.NewCond(&h.mu)
 	return h
@@ -168,6 +167,7 @@ func (h *health) failLocked(f *Failure) {
 	if h.failure == nil {
 		h.failure = f
 		close(h.failed)
+		h.changed.Broadcast()
 	}
 }
 
@@ -269,13 +269,13 @@ func (h *health) flush(start func() (done <-chan struct{}, _ error)) error {
 		}
 		select {
 		case <-done:
-			return nil
 		case <-h.failed:
-			return h.firstFailure()
 		}
+		return nil
 	})
 }
 
+// run returns the error of f, or the failure of the database. A success of f proves nothing after a failure: see failStopFS.
 func (h *health) run(f func() error) error {
 	done := make(chan error, 1)
 	go func() {
@@ -284,10 +284,15 @@ func (h *health) run(f func() error) error {
 	}()
 	select {
 	case err := <-done:
-		return h.observe(err)
+		if err != nil {
+			return h.observe(err)
+		}
 	case <-h.failed:
-		return h.firstFailure()
 	}
+	if failure := h.firstFailure(); failure != nil {
+		return failure
+	}
+	return nil
 }
 
 // recoverIfFailed, when deferred, suppresses a Pebble panic after a failure. The call has been abandoned by then, and
@@ -311,24 +316,16 @@ func (h *health) commit(b pebbleBatch) error {
 	})
 }
 
-// ingest is wait for an ingestion. It can wait for a flush without a write stall, and then blocks all later commits.
+// ingest is wait for an ingestion, which can wait for a flush as a commit can.
 func (h *health) ingest(f func() error) error {
 	if failure := h.firstFailure(); failure != nil {
 		return failure
 	}
-	h.addIngesting(1)
+	h.addCommitting(1)
 	return h.run(func() error {
-		defer h.addIngesting(-1)
+		defer h.addCommitting(-1)
 		return f()
 	})
-}
-
-func (h *health) addIngesting(n int) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.committing += n
-	h.ingesting += n
-	h.changed.Broadcast()
 }
 
 func (h *health) addCommitting(n int) {
@@ -338,25 +335,44 @@ func (h *health) addCommitting(n int) {
 	h.changed.Broadcast()
 }
 
-func (h *health) setStalled(stalled bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.stalled = stalled
-	h.changed.Broadcast()
-}
+// drainTimeout limits the wait for the commits of a failed database. It suffices to discard all memtables.
+const drainTimeout = 10 * time.Second
 
-// drain waits for commits in progress and reports whether they finished, so that Pebble can be closed. A commit never
-// finishes if the disk hangs, or if it waits for a flush after a failure: in a write stall, or because of an ingestion.
+// drain waits for commits in progress and reports whether they finished, so that Pebble can be closed. They never finish if the disk
+// hangs, or if they wait for a compaction after a failure.
 func (h *health) drain() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for h.committing > 0 && !h.isHung() && !(h.failure != nil && (h.stalled || h.ingesting > 0)) {
+	for h.committing > 0 && h.failure == nil {
 		h.changed.Wait()
 	}
-	if h.committing > 0 || h.isHung() {
-		return false
+	h.draining = true
+	h.changed.Broadcast()
+	defer time.AfterFunc(drainTimeout, func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.draining = false
+		h.changed.Broadcast()
+	}).Stop()
+	for h.committing > 0 && h.draining && !h.isHung() {
+		h.changed.Wait()
 	}
-	close(h.ended)
+	h.draining, h.ended = false, h.committing == 0 && !h.isHung()
+	h.changed.Broadcast()
+	return h.ended
+}
+
+// awaitClose holds up the background work of a failed database until Pebble is closed, and then returns true. A flush continues earlier,
+// with false, when drain needs it.
+func (h *health) awaitClose(isFlush bool) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for h.open && !h.ended {
+		if isFlush && h.draining {
+			return false
+		}
+		h.changed.Wait()
+	}
 	return true
 }
 
@@ -393,8 +409,6 @@ func listener(h *health) *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: h.onBackgroundError,
 		DataCorruption:  h.onCorruption,
-		WriteStallBegin: func(pebble.WriteStallBeginInfo) { h.setStalled(true) },
-		WriteStallEnd:   func() { h.setStalled(false) },
 		LowDiskSpace: func(i pebble.LowDiskSpaceInfo) {
 			if i.AvailBytes >= ampleFreeBytes && i.PercentThreshold > 1 {
 				return
@@ -436,6 +450,12 @@ func (h *health) markOpen() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.open = true
+}
+
+func (h *health) isOpen() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.open
 }
 
 // checkDirMissing reports whether the Pebble directory is missing, and records a failure if so.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -34,16 +35,17 @@ func TestLowDiskSpaceWarning(t *testing.T) {
 }
 
 // Pebble's Close would wait forever for the lock that the stalled call holds.
-func TestFlushInAWriteStallPreventsClosingPebble(t *testing.T) {
-	h, release := newHealth("state", "pebble", nil, nil), make(chan struct{})
-	defer close(release)
-	require.Error(t, h.flush(func() (<-chan struct{}, error) {
-		h.setStalled(true)
-		h.fail(&Failure{Err: errDirMissing})
-		<-release
-		return release, nil
-	}))
-	require.False(t, h.drain())
+func TestStallThatNeverEndsPreventsClosingPebble(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, release := newHealth("state", "pebble", nil, nil), make(chan struct{})
+		defer close(release)
+		require.Error(t, h.flush(func() (<-chan struct{}, error) {
+			h.fail(&Failure{Err: errDirMissing})
+			<-release
+			return release, nil
+		}))
+		require.False(t, h.drain())
+	})
 }
 
 // With all memtables in use, an ingestion waits for their flush, and later commits wait for the ingestion. Pebble reports no write stall.
@@ -83,4 +85,5 @@ func TestCloseReturnsIfTheDiskFailsDuringAnIngestion(t *testing.T) {
 	require.ErrorIs(t, <-results, syscall.ENOSPC)
 	require.ErrorIs(t, <-results, syscall.ENOSPC)
 	require.NoError(t, db.Close())
+	require.True(t, db.health.ended, "Pebble was not closed")
 }

@@ -216,18 +216,24 @@ func TestOpenKeepsForeignDatabase(t *testing.T) {
 	}
 }
 
-// The disk fills up during a write stall. The write fails instead of blocking, and the database reopens intact once
-// there is space.
+// The disk fills up during a write stall. The write fails instead of blocking, Close leaves no goroutine behind, and the database
+// reopens intact once there is space.
 //
 //weir:race
 func TestDiskFull(t *testing.T) {
+	for file, kind := range map[string]errorfs.OpKind{".sst": errorfs.OpCreate, "MANIFEST": errorfs.OpFileWrite} {
+		t.Run(file, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { fillDisk(t, file, kind) }) })
+	}
+}
+
+func fillDisk(t *testing.T, file string, kind errorfs.OpKind) {
 	disk, full, logs := vfs.NewMem(), make(chan struct{}), &logBuffer{}
 	o := logs.options("state")
 	var filling atomic.Bool
 	o.FS = errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if filling.Load() && op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, ".sst") {
+		if filling.Load() && op.Kind == kind && strings.Contains(op.Path, file) {
 			<-full
-			return &os.PathError{Op: "create", Path: op.Path, Err: syscall.ENOSPC}
+			return &os.PathError{Op: "write", Path: op.Path, Err: syscall.ENOSPC}
 		}
 		return nil
 	}))
@@ -252,15 +258,11 @@ func TestDiskFull(t *testing.T) {
 			}
 		}
 	}()
-	db.health.mu.Lock()
-	for !db.health.stalled {
-		db.health.changed.Wait()
-	}
-	db.health.mu.Unlock()
+	synctest.Wait()
 	close(full)
 	err = <-ended
 	require.ErrorIs(t, err, syscall.ENOSPC)
-	require.ErrorContains(t, err, ": create state/pebble/")
+	require.ErrorContains(t, err, ": write state/pebble/")
 	require.ErrorContains(t, err, ": no space left on device: the disk is full: free some space, then restart the application")
 	require.False(t, db.Failure().Damaged)
 	require.ErrorIs(t, db.Checkpoint(), syscall.ENOSPC)
