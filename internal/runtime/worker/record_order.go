@@ -45,10 +45,11 @@ func (m *taskManager) noteGeneration(generation int32) {
 // renewProgress makes progress records due if the group has rebalanced since the last call.
 //
 // A writer that a drain has suspended sends none, not even the periodic ones, so a reader that reopens would wait until the drain fails.
-// Such a writer is resumed with its sources still held. The caller commits its report, and suspends it again.
+// Such a writer is resumed with its sources still held. The caller commits its report, and suspends it again. That happens only when the
+// drain has stopped advancing, because the report sets it back to the first repartition topic.
 func (w *Worker) renewProgress(pause *inventory.Pause) {
 	isDraining := pause != nil && pause.Drain
-	if !isDraining {
+	if !isDraining || w.pause == nil || !slices.Equal(pause.Subs, w.pause.Subs) {
 		w.progressRenewed = time.Now()
 	}
 	isOverdue := time.Since(w.progressRenewed) >= task.MaxWatermarkInterval*time.Millisecond

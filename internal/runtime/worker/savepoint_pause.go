@@ -45,10 +45,10 @@ func (w *Worker) commitIfDue(ctx context.Context) error {
 
 // applyPause resumes the tasks that pause does not cover, and returns those that must be suspended now.
 func (w *Worker) applyPause(pause *inventory.Pause) (suspend []*task.Task) {
-	if pause == nil && !w.paused {
+	if pause == nil && w.pause == nil {
 		return nil
 	}
-	w.paused = pause != nil
+	w.pause = pause
 	for _, t := range w.tasks.running {
 		w.tasks.limitInputs(t, pause)
 		switch {

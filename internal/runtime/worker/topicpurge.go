@@ -31,7 +31,7 @@ const PurgeEvery = 10 * time.Second
 // uncommitted work. It does nothing while a savepoint copies the topics, or if the worker may have been evicted from the group: the topics
 // may then have been recreated.
 func (w *Worker) purgeWhileIdle() {
-	if !w.txn.lastCommitEnd.IsZero() && !w.paused && w.session.client.IsMember() {
+	if !w.txn.lastCommitEnd.IsZero() && w.pause == nil && w.session.client.IsMember() {
 		w.purger.purge(w.tasks.running)
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/txn"
 	"github.com/weirstream/weir/internal/metrics"
 	"github.com/weirstream/weir/internal/storage/changelog"
+	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/store"
 	"github.com/weirstream/weir/internal/sys/sleep"
@@ -136,7 +137,7 @@ type Worker struct {
 	purger       *purger
 	diagnostics  *diagnostics
 	keys         *keySamples
-	paused       bool // tasks may be suspended; see commitIfDue
+	pause        *inventory.Pause // nil unless tasks may be suspended; see commitIfDue
 	failures     commitFailures
 	mayRebalance bool // nothing has been processed since allowRebalance
 

@@ -141,7 +141,7 @@ func (t taskProgress) hasBacklog() bool {
 // A pause for a savepoint must not wait for a deferred task.
 func (w *Worker) alignWriters() {
 	a := &w.tasks.alignment
-	if w.paused || len(a.writers) < 2 {
+	if w.pause != nil || len(a.writers) < 2 {
 		a.release()
 		return
 	}
