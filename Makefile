@@ -149,6 +149,7 @@ chaos: chaos-jobs ## run chaos-jobs under each transaction protocol, then the ex
 	go run ./internal/test/cmd/mistakes -checkout
 	go run ./internal/test/cmd/mistakes -sagas
 	WEIR_TESTS=thorough go test -timeout 3h -count=1 -p 1 -parallel 1 ./bridge/... ./bridge/pulsar
+	WEIR_TESTS=thorough $(AS_PACKAGED) go test -timeout 1h -count=1 ./internal/test/suite/largestate
 
 pauses: ## measure task downtime when instances are stopped, killed or added (ARGS="-state 1g" for large state)
 	@go run ./benchmarks/downtime $(ARGS)

@@ -1,8 +1,11 @@
 package client
 
 import (
+	"runtime"
+	"runtime/metrics"
 	"slices"
 	"sync"
+	"time"
 )
 
 // A BatchBudget is the memory for large batches, those that alone exceed the share of their consumer. Together, the large batches of all
@@ -14,6 +17,62 @@ type BatchBudget struct {
 	queue  []*largeBatch // the first has the turn
 	used   int64
 	latest int64 // the size of the latest large batch
+
+	largest           int64     // the size of the largest recent batch; see Expected
+	firstSeen, seenAt time.Time // when a batch of about that size was first and last seen
+}
+
+const (
+	// expectedFor is for how long after a large batch another one is expected.
+	expectedFor = time.Minute
+	// maxRoomWait limits the wait for the caches to shrink, because the heap may be full of something else.
+	maxRoomWait = 3 * time.Second
+)
+
+// Expected returns the memory that the caches must leave free for large batches, beyond what those take now. No memory is set aside for
+// them otherwise, because few jobs ever read one. A nil budget expects none.
+func (b *BatchBudget) Expected() int64 {
+	if b == nil {
+		return 0
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if time.Since(b.seenAt) > expectedFor {
+		return 0
+	}
+	return max(b.largest-b.used, 0)
+}
+
+// expect notes the size of a batch, and returns for how long such batches have been expected.
+func (b *BatchBudget) expect(bytes int64) time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	if now.Sub(b.seenAt) > expectedFor || bytes > b.largest+b.largest/8 {
+		b.largest, b.firstSeen = bytes, now
+	}
+	if bytes >= b.largest-b.largest/8 {
+		b.largest, b.seenAt = max(b.largest, bytes), now
+	}
+	return now.Sub(b.firstSeen)
+}
+
+// makeRoom reports whether a batch may be allocated now. It runs the garbage collection that the allocation would trigger. Otherwise the
+// heap would first exceed its goal, and so the Go memory limit, by that allocation.
+func (b *BatchBudget) makeRoom(bytes int64) bool {
+	hasWaited := b.expect(bytes) >= maxRoomWait
+	if readMetric("/memory/classes/heap/objects:bytes")+bytes <= readMetric("/gc/heap/goal:bytes") {
+		return true
+	}
+	runtime.GC()
+	// The collector counts up to a fifth of the limit for fragmentation and its own structures.
+	return hasWaited || readMetric("/gc/heap/live:bytes")+bytes <= readMetric("/gc/gomemlimit:bytes")/5*4
+}
+
+func readMetric(name string) int64 {
+	sample := []metrics.Sample{{Name: name}}
+	metrics.Read(sample)
+	return int64(sample[0].Value.Uint64())
 }
 
 func (b *BatchBudget) enqueue(batch *largeBatch) {

@@ -66,7 +66,7 @@ func newLargeBatches(budget *BatchBudget, share int64, opts []kgo.Opt) (*largeBa
 		return nil, err
 	}
 	b := &largeBatches{budget: budget, limit: limit, share: share}
-	b.full = sync.OnceValues(func() (kgo.Decompressor, error) { return newSizedDecompressor(limit.bytes) })
+	b.full = sync.OnceValues(func() (kgo.Decompressor, error) { return newSizedDecompressor(budget, limit.bytes) })
 	b.trial, err = decompressorOf(min(limit.bytes, minBatchLimit), optionsNamed(opts, "WithDecompressor")...)
 	return b, err
 }
@@ -135,7 +135,7 @@ func (b *largeBatches) decompressFully(src []byte, codec kgo.CompressionCodecTyp
 	if exceedsDecompressor(err) {
 		return nil, b.refuse()
 	}
-	if len(out) <= minBatchLimit {
+	if err == nil && len(out) <= minBatchLimit {
 		b.failedBytes.Store(0)
 	}
 	return out, err
@@ -158,6 +158,7 @@ func (b *largeBatches) awaitTurn(batch *largeBatch, deadline time.Time) bool {
 
 func (b *largeBatches) hold(batch *largeBatch, decompressed int) {
 	b.budget.add(batch.bytes)
+	b.budget.expect(batch.bytes)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	batch.decompressed, batch.bufferedBy = decompressed, time.Now().Add(decodingTime)

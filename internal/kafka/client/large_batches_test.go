@@ -3,7 +3,9 @@ package client
 import (
 	"bytes"
 	"context"
+	"runtime/debug"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -84,7 +86,7 @@ func TestLargeBatchWaitsUntilAnotherConsumerHasFinished(t *testing.T) {
 
 func TestLargeBatchIsAllocatedOnce(t *testing.T) {
 	const limit = 4 << 20
-	d, err := newSizedDecompressor(limit)
+	d, err := newSizedDecompressor(new(BatchBudget), limit)
 	require.NoError(t, err)
 	for _, codec := range []kgo.CompressionCodec{kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
 		compressor, err := kgo.DefaultCompressor(codec)
@@ -96,6 +98,36 @@ func TestLargeBatchIsAllocatedOnce(t *testing.T) {
 		_, err = d.Decompress(compressor.Compress(new(bytes.Buffer), make([]byte, limit+1)))
 		require.True(t, exceedsDecompressor(err), "%v", err)
 	}
+}
+
+func TestCachesLeaveRoomForRecentLargeBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		budget := new(BatchBudget)
+		require.Zero(t, budget.Expected())
+		require.True(t, budget.makeRoom(50<<20))
+		require.EqualValues(t, 50<<20, budget.Expected())
+		budget.add(20 << 20) // which is part of the live heap
+		require.EqualValues(t, 30<<20, budget.Expected())
+		budget.add(-20 << 20)
+
+		<-time.After(expectedFor / 2)
+		require.True(t, budget.makeRoom(10<<20))
+		require.EqualValues(t, 50<<20, budget.Expected())
+		<-time.After(expectedFor)
+		require.Zero(t, budget.Expected())
+	})
+}
+
+func TestLargeBatchWaitsForRoomOnlyForAWhile(t *testing.T) {
+	const limit = 1 << 40
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(limit))
+	synctest.Test(t, func(t *testing.T) {
+		budget := new(BatchBudget)
+		require.True(t, budget.makeRoom(limit/2))
+		require.False(t, budget.makeRoom(limit))
+		<-time.After(maxRoomWait)
+		require.True(t, budget.makeRoom(limit))
+	})
 }
 
 func encodeRecord(r kmsg.Record) []byte {

@@ -3,8 +3,6 @@ package client
 import (
 	"bytes"
 	"io"
-	"runtime"
-	"runtime/metrics"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
@@ -18,6 +16,7 @@ import (
 // It is not safe for concurrent use.
 type sizedDecompressor struct {
 	inner    kgo.Decompressor
+	budget   *BatchBudget
 	limit    int64
 	capacity int64 // for the current batch
 }
@@ -25,8 +24,8 @@ type sizedDecompressor struct {
 // spareBytes is the room that decoders want beyond their output.
 const spareBytes = 256 << 10
 
-func newSizedDecompressor(limit int64) (kgo.Decompressor, error) {
-	d := &sizedDecompressor{limit: limit}
+func newSizedDecompressor(budget *BatchBudget, limit int64) (kgo.Decompressor, error) {
+	d := &sizedDecompressor{budget: budget, limit: limit}
 	var err error
 	d.inner, err = decompressorOf(limit, kgo.WithDecompressor(kgo.DefaultDecompressor(d)))
 	return d, err
@@ -54,19 +53,11 @@ func (d *sizedDecompressor) Decompress(src []byte, codec kgo.CompressionCodecTyp
 	case size > 0:
 		size += spareBytes
 	}
-	d.capacity = size
-	collectBefore(size)
-	return d.inner.Decompress(src, codec)
-}
-
-// collectBefore runs the garbage collection that an allocation would trigger. Otherwise the heap would first exceed its goal, and so the Go
-// memory limit, by that allocation.
-func collectBefore(bytes int64) {
-	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/gc/heap/goal:bytes"}}
-	metrics.Read(heap)
-	if heap[0].Value.Uint64()+uint64(bytes) > heap[1].Value.Uint64() {
-		runtime.GC()
+	if !d.budget.makeRoom(size) {
+		return nil, errOverBudget
 	}
+	d.capacity = size
+	return d.inner.Decompress(src, codec)
 }
 
 // measure returns the decompressed size, or a number beyond the limit. It returns 0 for Snappy, whose decoder allocates once.

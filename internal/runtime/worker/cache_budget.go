@@ -18,12 +18,12 @@ type cacheBudget struct {
 
 func (b *cacheBudget) bytes() int64 { return b.cfg.CacheBytes - b.cut }
 
-// update takes the latest collection into account, and returns the new budget.
+// update takes the latest collection and the room for large batches into account, and returns the new budget.
 func (b *cacheBudget) update() int64 {
 	if b.cfg.MaxLiveHeap > 0 {
 		s := [...]metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}, {Name: "/gc/heap/live:bytes"}}
 		metrics.Read(s[:])
-		b.adjust(s[0].Value.Uint64(), int64(s[1].Value.Uint64()))
+		b.adjust(s[0].Value.Uint64(), int64(s[1].Value.Uint64())+b.cfg.Client.Batches.Expected())
 	}
 	return b.bytes()
 }
