@@ -308,6 +308,13 @@ func (d *DB) releaseAll() {
 	}
 }
 
+// DropCachedBlocks empties Pebble's block cache, which later reads fill again.
+func (d *DB) DropCachedBlocks() {
+	cache := engineOf(d).cache
+	release := cache.Reserve(int(cache.MaxSize()))
+	release()
+}
+
 // DiskBytes returns the size of the database files in bytes, or 0 while the database is failed or under repair.
 func (d *DB) DiskBytes() uint64 {
 	d.mu.Lock()

@@ -249,6 +249,7 @@ func (op *Join[K, L, R, O]) emitMatches(c *flow.Context, k K, current joindef.Ro
 	}
 	ms, carried, headers, span := c.Time, c.Carried, c.Headers, c.Window
 	outerPair, replays := c.Pair, c.Replays(op.Spec.Node)
+	var fanOut flow.FanOut
 	for previous, nth := int64(0), -1; c.Err == nil; {
 		r, lag, value := op.nextRow(c)
 		if r == nil {
@@ -268,6 +269,7 @@ func (op *Join[K, L, R, O]) emitMatches(c *flow.Context, k K, current joindef.Ro
 		_, c.Carried = joindef.Pair(current, other, op.outputLag)
 		c.Time, c.Window = op.window.PairTime(current, other), window.Span{}
 		found = op.emitPair(c, k, current.Side, r, value) || found
+		fanOut.Add(c, op.Spec.Node, 1)
 	}
 	c.Time, c.Carried, c.Headers, c.Window, c.Pair = ms, carried, headers, span, outerPair
 	return found

@@ -16,6 +16,7 @@ func (c *Call) InPieces(rest func(forward func() error) error) { c.rest = rest }
 func (op *processor) runInPieces(c *flow.Context) bool {
 	call, rest := op.user.Call, op.user.Call.rest
 	defer func() { call.rest, call.forwarded = nil, 0 }()
+	var fanOut flow.FanOut
 	forward := func() error {
 		if err := cmp.Or(op.Broken(), op.usageError()); err != nil {
 			return err
@@ -24,6 +25,7 @@ func (op *processor) runInPieces(c *flow.Context) bool {
 		op.deliver(c)
 		call.forwarded += count
 		c.Operator = op.user.Node
+		fanOut.Add(c, op.user.Node, count)
 		return c.Err
 	}
 	err := rest(forward)

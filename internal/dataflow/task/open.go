@@ -57,7 +57,7 @@ func (t *opener) openEnv() {
 		env.CallSite = func(node int32) string { return cfg.Plan.Nodes[node].Where }
 	}
 	env.DueBound, t.protectsTimers = cfg.Plan.DueBound(sub), slices.ContainsFunc(sub.Stores, (*graph.Node).ProtectsDueTimers)
-	env.Trace, env.Calls = cfg.Trace, cfg.Calls
+	env.Trace, env.Calls, env.FreeMemory = cfg.Trace, cfg.Calls, cfg.FreeMemory
 	env.App, env.Now, env.Sleep, env.Delays = cfg.Plan.App, cfg.Now, cfg.Sleep, sub.Delays
 	env.Synchronous, env.Router, env.History, env.LateTopics = sub.Synchronous, cfg.Plan, cfg.History, cfg.Plan.LateTopics(sub)
 	env.IdempotencyScheme = func(node int) *flow.IdempotencyScheme { return cfg.Plan.IdempotencyScheme(cfg.Plan.Nodes[node]) }

@@ -55,6 +55,8 @@ type Config struct {
 	// Launch and Random override the fields of flow.Env if they are not nil.
 	Launch func(call func())
 	Random func() uint64
+	// FreeMemory is that of flow.Env.
+	FreeMemory func()
 	// Calls lets MapDurable calls outlive the task. It is optional.
 	Calls *flow.CallScope
 	// AtLeastOnce is set if Out does not use transactions. A commit must then call SendChangelogs.

@@ -28,6 +28,9 @@ func (a *arena[T]) take(n int) []T {
 	return taken
 }
 
+// abandon leaves the chunks, and all allocations until the next reset, to the garbage collector.
+func (a *arena[T]) abandon() { *a = arena[T]{chunk: a.chunk, full: true} }
+
 // Each reset releases up to 1/shrinkDivisor of the retained chunks if they were unused.
 const shrinkDivisor = 16
 

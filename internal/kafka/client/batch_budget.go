@@ -1,11 +1,11 @@
 package client
 
 import (
-	"runtime"
-	"runtime/metrics"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/weirstream/weir/internal/sys/heap"
 )
 
 // A BatchBudget is the memory for large batches, those that alone exceed the share of their consumer. Together, the large batches of all
@@ -57,22 +57,10 @@ func (b *BatchBudget) expect(bytes int64) time.Duration {
 	return now.Sub(b.firstSeen)
 }
 
-// makeRoom reports whether a batch may be allocated now. It runs the garbage collection that the allocation would trigger. Otherwise the
-// heap would first exceed its goal, and so the Go memory limit, by that allocation.
+// makeRoom reports whether a batch may be allocated now.
 func (b *BatchBudget) makeRoom(bytes int64) bool {
 	hasWaited := b.expect(bytes) >= maxRoomWait
-	if readMetric("/memory/classes/heap/objects:bytes")+bytes <= readMetric("/gc/heap/goal:bytes") {
-		return true
-	}
-	runtime.GC()
-	// The collector counts up to a fifth of the limit for fragmentation and its own structures.
-	return hasWaited || readMetric("/gc/heap/live:bytes")+bytes <= readMetric("/gc/gomemlimit:bytes")/5*4
-}
-
-func readMetric(name string) int64 {
-	sample := []metrics.Sample{{Name: name}}
-	metrics.Read(sample)
-	return int64(sample[0].Value.Uint64())
+	return heap.CollectBefore(bytes) || hasWaited
 }
 
 func (b *BatchBudget) enqueue(batch *largeBatch) {

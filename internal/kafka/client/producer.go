@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/store"
+	"github.com/weirstream/weir/internal/sys/heap"
 	"github.com/weirstream/weir/serde"
 )
 
@@ -35,6 +36,7 @@ type output struct {
 	headers arena[kgo.RecordHeader]
 	size    int64            // bytes produced in this interval
 	sent    int64            // records produced in this interval
+	checkAt int64            // the size at which to call yieldMemory
 	final   map[string]int64 // records committed since TakeCommitted, by topic
 	taken   map[string]int64 // map last returned by TakeCommitted
 
@@ -134,6 +136,9 @@ func (o *output) send(t *flow.Topic, partition int32, key, value []byte, ms int6
 	if !o.records.full && o.size+o.sent*RecordOverhead > o.c.cfg.BufferBytes/2 {
 		o.stopRetaining()
 	}
+	if o.records.full && o.size >= o.checkAt {
+		o.yieldMemory()
+	}
 	tr := o.tracker(t, partition)
 	tr.sent++
 	r := &o.records.take(1)[0]
@@ -150,7 +155,17 @@ const RecordOverhead = int64(unsafe.Sizeof(kgo.Record{}))
 // stopRetaining makes the rest of the interval's records collectable once they are acknowledged. The worker usually commits before
 // that is needed, but it cannot commit between the results of one input record, such as the matches of a hot join key.
 func (o *output) stopRetaining() {
-	o.bytes.full, o.records.full, o.headers.full = true, true, true
+	o.bytes.abandon()
+	o.records.abandon()
+	o.headers.abandon()
+}
+
+// yieldMemory waits for the acknowledgements of an interval that has outgrown its buffers, if the rows that it has changed fill the heap.
+func (o *output) yieldMemory() {
+	const checkEvery = 1 << 20
+	if o.checkAt = o.size + checkEvery; !heap.Fits(o.c.cfg.BufferBytes / 2) {
+		_ = o.c.kgo.Flush(o.c.cfg.Context) // the records report their errors
+	}
 }
 
 // copy returns a copy of b that lives until the interval has ended; nil stays nil.
@@ -301,7 +316,7 @@ func (c *Client) Flush(ctx context.Context) error {
 
 // reset prepares for the next commit interval. All records must have been acknowledged or discarded.
 func (o *output) reset() {
-	o.open, o.size, o.sent = false, 0, 0
+	o.open, o.size, o.sent, o.checkAt = false, 0, 0, 0
 	for _, trs := range o.tracked {
 		for _, tr := range trs {
 			tr.sent = 0

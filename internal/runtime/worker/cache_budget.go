@@ -51,3 +51,11 @@ func (b *cacheBudget) observeFlush(rows int, growth int64) {
 		b.rowBytes = max(growth/int64(rows), b.rowBytes-b.rowBytes/8)
 	}
 }
+
+// freeMemory returns the function for flow.Env.FreeMemory.
+func (c *Config) freeMemory() func() {
+	if c.MaxLiveHeap == 0 || c.DB == nil {
+		return nil
+	}
+	return c.DB.DropCachedBlocks
+}

@@ -27,7 +27,7 @@ var (
 	in   = stream.NewTopic("in", serde.String, serde.String)
 	out  = stream.NewTopic("out", serde.String, serde.String)
 	jobs = map[string]func(*stream.Topology){
-		"tables": declareTables, "list": declareList, "combined": declareCombined, "wide": declareWide,
+		"tables": declareTables, "list": declareList, "combined": declareCombined, "wide": declareWide, "fan-out": declareFanOut,
 	}
 )
 
