@@ -34,28 +34,23 @@ type keyBound struct {
 	next *keyBound
 }
 
-// needsDecoding reports whether keys have an order that their encoding does not preserve.
-func (m *Map[K, V]) needsDecoding() bool {
-	return serde.OrderOf(m.key) == serde.Unordered && keyorder.Of(reflect.TypeFor[K]()) != nil
-}
-
 func (r MapRange[K, V]) withBound(kind boundKind, k K) MapRange[K, V] {
 	key := keyorder.Key{Decoded: deepcopy.For[K]().Of(k)} // the loop may change the caller's key in place
 	// The bytes only break ties. A bound that cannot be encoded, such as infinity in JSON, ties with no stored key.
-	if b, err := r.m.key.Append(nil, k); err == nil {
+	if b, err := r.key.Append(nil, k); err == nil {
 		key.Encoded = string(b)
 	}
 	if _, ok := keyText(k); kind == boundPrefix && !ok {
-		r.err = fmt.Errorf("map keys of type %T do not support Prefix; use string or []byte keys", k)
+		r.keys.err = fmt.Errorf("map keys of type %T do not support Prefix; use string or []byte keys", k)
 	}
-	r.bounds = &keyBound{kind, key, r.bounds}
+	r.keys.bounds = &keyBound{kind, key, r.keys.bounds}
 	return r
 }
 
-func (r MapRange[K, V]) eachDecoded(f func(encoded string, c cell) bool) {
+func (m *Map[K, V]) eachDecoded(r KeyRange, f func(encoded string, c cell) bool) {
 	t := reflect.TypeFor[K]()
-	d := decodedRange{variable: r.m, decode: r.m.entryKey, compare: keyorder.Of(t), bounds: r.bounds, backward: r.backward}
-	if keyorder.IsFloat64(t, serde.Describe(r.m.key)) {
+	d := decodedRange{variable: m, decode: m.entryKey, keySelection: keySelection{keyorder.Of(t), r.bounds, r.backward}}
+	if keyorder.IsFloat64(t, serde.Describe(m.key)) {
 		d.eachFloat(f)
 	} else {
 		d.eachSorted(sortedEntries, f)
@@ -93,9 +88,7 @@ func (b *keyBound) admits(compare keyorder.Compare, k keyorder.Key) bool {
 type decodedRange struct {
 	variable Declared
 	decode   func(encoded string) (any, error)
-	compare  keyorder.Compare
-	bounds   *keyBound
-	backward bool
+	keySelection
 }
 
 // run calls f with the entries of a scan that are within the bounds. It reports whether the scan reached its end.
@@ -108,12 +101,7 @@ func (d decodedRange) run(sc *scan, f func(keyorder.Key, cell) bool) bool {
 			return false
 		}
 		k := keyorder.Key{Decoded: decoded, Encoded: encoded}
-		for b := d.bounds; b != nil; b = b.next {
-			if !b.admits(d.compare, k) {
-				return true
-			}
-		}
-		return f(k, c)
+		return !d.admits(k) || f(k, c)
 	})
 }
 
@@ -129,22 +117,9 @@ func (d decodedRange) snapshot() (sc *scan, release func()) {
 
 // eachFloat reads only the requested range, and negative numbers against the order of their bytes.
 func (d decodedRange) eachFloat(f func(encoded string, c cell) bool) {
-	var lo, hi any
-	for b := d.bounds; b != nil; b = b.next {
-		k, isLower := b.key.Decoded, b.kind == boundFrom || b.kind == boundAfter
-		if isLower && (lo == nil || d.compare(k, lo) > 0) {
-			lo = k
-		} else if !isLower && (hi == nil || d.compare(k, hi) < 0) {
-			hi = k
-		}
-	}
-	segments := keyorder.FloatSegments(lo, hi)
-	if d.backward {
-		slices.Reverse(segments)
-	}
 	snapshot, release := d.snapshot()
 	defer release()
-	for _, s := range segments {
+	for _, s := range d.floatSegments() {
 		sc := *snapshot
 		sc.lo, sc.hi, sc.backward = sc.prefix+string(s.From), sc.prefix+string(s.To), s.Descending != d.backward
 		if !d.run(&sc, func(k keyorder.Key, c cell) bool { return f(k.Encoded, c) }) {
@@ -155,26 +130,72 @@ func (d decodedRange) eachFloat(f func(encoded string, c cell) bool) {
 
 // eachSorted scans the whole map once for every batchSize entries that it yields.
 func (d decodedRange) eachSorted(batchSize int, f func(encoded string, c cell) bool) {
-	order := d.compare.Total
-	if d.backward {
-		order = func(a, b keyorder.Key) int { return d.compare.Total(b, a) }
-	}
 	snapshot, release := d.snapshot()
 	defer release()
-	for last := (*keyorder.Key)(nil); ; {
-		sc, batch := *snapshot, keyorder.Batch{Compare: order, MaxItems: batchSize, MaxBytes: sortedBytes}
-		complete := d.run(&sc, func(k keyorder.Key, c cell) bool {
-			if last == nil || order(k, *last) > 0 {
-				batch.Add(keyorder.Item{Key: k, Value: c, Bytes: len(k.Encoded) + c.heapSize()})
-			}
+	pass := func(add func(keyorder.Item)) bool {
+		sc := *snapshot
+		return d.run(&sc, func(k keyorder.Key, c cell) bool {
+			add(keyorder.Item{Key: k, Value: c, Bytes: len(k.Encoded) + c.heapSize()})
 			return true
+		})
+	}
+	d.sortInPasses(batchSize, pass, func(item keyorder.Item) bool { return f(item.Key.Encoded, item.Value.(cell)) })
+}
+
+// A keySelection filters and orders decoded keys, for maps and for global tables.
+type keySelection struct {
+	compare  keyorder.Compare
+	bounds   *keyBound
+	backward bool
+}
+
+func (s keySelection) admits(k keyorder.Key) bool {
+	for b := s.bounds; b != nil; b = b.next {
+		if !b.admits(s.compare, k) {
+			return false
+		}
+	}
+	return true
+}
+
+// floatSegments returns where serde.Float64 stores the selected keys, in iteration order.
+func (s keySelection) floatSegments() []keyorder.Segment {
+	var lo, hi any
+	for b := s.bounds; b != nil; b = b.next {
+		k, isLower := b.key.Decoded, b.kind == boundFrom || b.kind == boundAfter
+		if isLower && (lo == nil || s.compare(k, lo) > 0) {
+			lo = k
+		} else if !isLower && (hi == nil || s.compare(k, hi) < 0) {
+			hi = k
+		}
+	}
+	segments := keyorder.FloatSegments(lo, hi)
+	if s.backward {
+		slices.Reverse(segments)
+	}
+	return segments
+}
+
+// sortInPasses calls f with items in iteration order, and calls pass once for every batchSize of them. Each pass must add the same
+// items, and report whether it reached its end.
+func (s keySelection) sortInPasses(batchSize int, pass func(add func(keyorder.Item)) bool, f func(keyorder.Item) bool) {
+	order := s.compare.Total
+	if s.backward {
+		order = func(a, b keyorder.Key) int { return s.compare.Total(b, a) }
+	}
+	for last := (*keyorder.Key)(nil); ; {
+		batch := keyorder.Batch{Compare: order, MaxItems: batchSize, MaxBytes: sortedBytes}
+		complete := pass(func(item keyorder.Item) {
+			if last == nil || order(item.Key, *last) > 0 {
+				batch.Add(item)
+			}
 		})
 		if !complete {
 			return
 		}
 		items, more := batch.Sorted()
 		for _, item := range items {
-			if !f(item.Key.Encoded, item.Value.(cell)) {
+			if !f(item) {
 				return
 			}
 		}
