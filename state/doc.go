@@ -8,6 +8,8 @@
 //   - [Map]: a map, with range scans through [MapRange]
 //   - [Series]: a time series
 //
+// A [Global] is not scoped to a key: it reads a global table.
+//
 // Timers are declared in the same way, and have the type stream.Timer. [TTL] expires entries that have not been written for a given
 // time:
 //

@@ -6,8 +6,8 @@ import (
 	"github.com/weirstream/weir/internal/store"
 )
 
-// A MapRange selects the entries of a [Map] whose keys lie between optional bounds. Start with [Map.Range], add bounds,
-// and iterate with All. Each method that adds a bound returns a new range:
+// A MapRange selects the entries of a [Map] or [Global] whose keys lie between optional bounds. Start with [Map.Range] or
+// [Global.Range], add bounds, and iterate with All. Each method that adds a bound returns a new range:
 //
 //	for k, v := range m.Range().From(low).Before(high).All() { ... }
 //

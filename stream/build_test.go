@@ -123,7 +123,7 @@ var invalidTopologies = []struct {
 	{"unused global table", func(top *stream.Topology) {
 		top.GlobalTable(orders) // unused global table
 	}, "global-table orders: the global table is never used; do one of these:\n" +
-		"  - join it with JoinGlobal\n  - mark it as Queried\n  - remove it"},
+		"  - join it with JoinGlobal\n  - read it in a processor with Operator.Global\n  - mark it as Queried\n  - remove it"},
 	{"global table and table", func(top *stream.Topology) {
 		top.Table(orders)
 		top.Stream(totals).JoinGlobal(top.GlobalTable(orders), text, plus).To(totals) // global table and table

@@ -35,7 +35,8 @@ import (
 //   - Timers may fire at another time after a crash, or be canceled first.
 //   - The output of stream joins and stateful processors depends on the order in which topics are read. Inside Process,
 //     the input record does have a key.
-//   - The output of a FlatMap after a table lookup changes with the table.
+//   - The output of a FlatMap after a table lookup changes with the table. So does that of a processor that reads a
+//     global table.
 //   - In merged branches that can both contain a record, the copies cannot be distinguished. The two sides of a Split are
 //     not affected.
 //

@@ -55,7 +55,7 @@ func (a *App) Global[K, V any](t GlobalTable[K, V]) Store[K, V] {
 	return s
 }
 
-// Queried marks the table as used by interactive queries (see [App.Global]), so that Build accepts it without a join.
+// Queried marks the table as used by interactive queries (see [App.Global]), so that Build accepts it without a reader.
 func (t GlobalTable[K, V]) Queried[_ OnDemand]() GlobalTable[K, V] {
 	t.n.Use()
 	return t

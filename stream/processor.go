@@ -86,11 +86,12 @@ func (top *Topology) addProcessor(
 
 // checkProcessor calls declare, validates the declared state and timers, and records them in n.
 func (top *Topology) checkProcessor(n *graph.Node, types processorTypes, declare func(*Operator) any) error {
+	declared := len(top.graph.Nodes)
 	op, _, err := top.callDeclare(n, declare)
 	if err != nil {
 		return err
 	}
-	errs := op.errs
+	errs := append(op.errs, op.linkGlobals(declared))
 	n.SharedStores, n.Timers, n.StrictTimeouts, n.Computes = nil, op.timerNames, op.strictTimeouts, op.computed
 	for _, s := range op.shared {
 		n.SharedStores = append(n.SharedStores, s.node)
@@ -184,6 +185,9 @@ func (top *Topology) startProcessor(
 		p.config.Loader, _ = user.(callhooks.Loader)
 	}
 	if p.config.Shared, err = op.openShared(t); err != nil {
+		return nil, err
+	}
+	if err := op.openGlobals(t, &p.call.Call); err != nil {
 		return nil, err
 	}
 	return p, callOpen(t, n, user)

@@ -26,6 +26,7 @@ type Operator struct {
 	rowTypes     []*graph.RowType // of the state variables that hold values
 	timerNames   []string         // as declared, without schedules
 	shared       []sharedStoreRef
+	globals      []globalTableRef
 	hasSchedules bool
 	keyed        bool // the processor has per-key state or timers
 	computed     bool // see ComputedOutput

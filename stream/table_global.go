@@ -2,6 +2,7 @@ package stream
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
@@ -12,7 +13,7 @@ import (
 )
 
 // GlobalTable is a table that is fully replicated on every instance. A stream can look up any key in it without being
-// co-partitioned; see [Stream.JoinGlobal].
+// co-partitioned; see [Stream.JoinGlobal]. A processor can also iterate over it; see [Operator.Global].
 type GlobalTable[K, V any] struct {
 	_   [0]func(K, V)
 	top *Topology
@@ -56,6 +57,7 @@ func (top *Topology) GlobalTable[K, V any](t Topic[K, V], opts ...SourceOption) 
 	n.Key, n.Value = serde.Describe(t.Key), serde.Describe(t.Value)
 	n.Unused = "the global table is never used" + remedy.List(
 		"join it with JoinGlobal",
+		"read it in a processor with Operator.Global",
 		"mark it as Queried",
 		"remove it",
 	)
@@ -65,6 +67,7 @@ func (top *Topology) GlobalTable[K, V any](t Topic[K, V], opts ...SourceOption) 
 	n.NewGlobal = func(rows *store.Global, bytes int64) flow.Global {
 		return operator.NewGlobal(operator.GlobalSpec[K, V]{
 			Node: int32(n.ID), Policy: n.Policy, Key: t.Key, Value: t.Value, Store: rows, Bytes: bytes,
+			Scanned: slices.ContainsFunc(top.graph.ReadersOf(n), (*graph.Node).IsProcessor),
 		})
 	}
 	g := GlobalTable[K, V]{top: top, n: n, key: t.Key, value: t.Value}
@@ -165,7 +168,6 @@ func joinGlobal[K, V, L, K2, V2, R any](
 	if g.top != top {
 		top.graph.Fail(n, errOtherTopology)
 	} else {
-		g.n.Use()
 		n.Globals = []*graph.Node{g.n}
 	}
 	out := &outlet[K, R]{node: n}

@@ -97,7 +97,7 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 		if n.Policy == nil || n.Policy == g.defaultPolicy {
 			n.Policy = defaultPolicy
 		}
-		if n.Kind != Sink && n.Kind != RepartitionSink && n.Kind != Database && !n.used {
+		if n.Kind != Sink && n.Kind != RepartitionSink && n.Kind != Database && n.Kind != Global && !n.used {
 			report(n, errors.New(cmp.Or(n.Unused, "the operator's output is unused: write it to a topic with To")))
 		}
 		if n.Check != nil {
@@ -108,6 +108,11 @@ func (g *Graph) Build(app string, defaultPolicy *flow.Policy) (*Plan, error) {
 	errs = append(errs, g.resolveNames(p)...)
 	for _, n := range g.unusedSharedStores() {
 		report(n, errSharedStoreUnused)
+	}
+	for _, n := range g.Nodes { // after the checks, in which processors declare their global tables
+		if n.Kind == Global && !n.used && len(g.ReadersOf(n)) == 0 {
+			report(n, errors.New(cmp.Or(n.Unused, "the global table is never used")))
+		}
 	}
 	g.defaultPolicy = defaultPolicy
 	p.checkPatterns(report)

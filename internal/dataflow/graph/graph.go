@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -81,7 +82,7 @@ type Node struct {
 	Parents      []*Node
 	LookupTable  *Node   // the parent that serves only lookups and sends no records
 	SharedStores []*Node // stores used in addition to the node's own; see IsSharedStore
-	Globals      []*Node // global tables used for lookups
+	Globals      []*Node // global tables that a join or a processor reads
 	Twin         *Node   // the other end of a repartition topic
 	LateOf       *Node   // the aggregation that emits an Output of late records; only its ID is valid in a derived plan
 
@@ -276,6 +277,11 @@ func (n *Node) RecordInput(port int, push reflect.Type) {
 
 // Use marks the output of n as consumed.
 func (n *Node) Use() { n.used = true }
+
+// ReadersOf returns the joins and processors that read a global table. Processors are known once Build has checked them.
+func (g *Graph) ReadersOf(table *Node) []*Node {
+	return filter(g.Nodes, func(n *Node) bool { return slices.Contains(n.Globals, table) })
+}
 
 // Fail records a topology error at n, which Build reports.
 func (g *Graph) Fail(n *Node, err error) {

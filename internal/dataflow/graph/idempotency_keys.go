@@ -106,8 +106,11 @@ func (p *Plan) noIdempotencyReason(upstream map[*Node]int) string {
 	return ""
 }
 
-// dependsOnLookups reports whether an operator upstream of n performs table lookups.
+// dependsOnLookups reports whether n reads a global table, or an operator upstream of n performs table lookups.
 func (n *Node) dependsOnLookups() bool {
+	if len(n.Globals) > 0 {
+		return true
+	}
 	for up := range n.upstreamPaths() {
 		if !up.isRoot() && (up.LooksUp() || len(up.Globals) > 0) {
 			return true

@@ -19,6 +19,8 @@ type GlobalSpec[K, V any] struct {
 	Value  serde.Serde[V]
 	Store  *store.Global
 	Bytes  int64 // size of the cache of decoded rows
+
+	Scanned bool // a processor may iterate over the rows
 }
 
 // A Global implements flow.Global: it holds the latest value of each key in all partitions of a topic. Rows are stored
@@ -28,11 +30,19 @@ type Global[K, V any] struct {
 	schemas *SchemaHeaders
 	raw     bool // the key serde is canonical, so keys need no re-encoding
 	cache   *rowCache[V]
+	scanner *store.GlobalScanner
 }
 
 // NewGlobal returns a global table backed by s.Store.
 func NewGlobal[K, V any](s GlobalSpec[K, V]) *Global[K, V] {
-	return &Global[K, V]{spec: s, schemas: SchemaHeadersOf(s.Key, s.Value), raw: serde.Canonical(s.Key), cache: newRowCache[V](s.Bytes)}
+	var scanBytes int64
+	if s.Scanned {
+		scanBytes = s.Bytes / 2
+	}
+	return &Global[K, V]{
+		spec: s, schemas: SchemaHeadersOf(s.Key, s.Value), raw: serde.Canonical(s.Key),
+		cache: newRowCache[V](s.Bytes - scanBytes), scanner: store.NewGlobalScanner(s.Store, s.Key, s.Value, scanBytes),
+	}
 }
 
 // Change implements flow.Global. Records with null keys are dropped and counted. Records are decoded here to apply the
@@ -78,11 +88,15 @@ func (g *Global[K, V]) Change(c *flow.Context, rec *kgo.Record) (store.Change, b
 func (g *Global[K, V]) Write(changes []store.Change, e store.Extent) error {
 	g.cache.begin(changes)
 	defer g.cache.end(changes)
+	if len(changes) > 0 {
+		g.scanner.BeginWrite()
+		defer g.scanner.EndWrite()
+	}
 	return g.spec.Store.Write(changes, e)
 }
 
-// find returns the row of an encoded key.
-func (g *Global[K, V]) find(c *flow.Context, key []byte) Entry[V] {
+// find returns the row of an encoded key. The value is shared with other tasks.
+func (g *Global[K, V]) find(key []byte) (Entry[V], error) {
 	shard := g.cache.shard(key)
 	r, known, written := shard.get(key)
 	if !known {
@@ -94,12 +108,11 @@ func (g *Global[K, V]) find(c *flow.Context, key []byte) Entry[V] {
 			return err
 		})
 		if err != nil {
-			c.Fail(err)
-			return Entry[V]{}
+			return Entry[V]{}, err
 		}
 		shard.put(key, r, written)
 	}
-	return Entry[V]{Value: r.value, Present: r.present}
+	return Entry[V]{Value: r.value, Present: r.present}, nil
 }
 
 // Show implements flow.Global.

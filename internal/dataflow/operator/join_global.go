@@ -45,7 +45,8 @@ func GlobalJoin[K, V, K2, V2, R any](s GlobalJoinSpec[K, V, K2, V2, R]) flow.Pus
 					"make the key function return only keys that the table's key serde accepts", err), 1)
 				return
 			}
-			if row = s.Table.find(c, key); c.Err != nil {
+			if row, err = s.Table.find(key); err != nil {
+				c.Fail(err)
 				return
 			}
 		}

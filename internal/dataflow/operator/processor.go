@@ -58,6 +58,9 @@ type Call struct {
 	forwarded int                              // number of outputs in earlier pieces
 
 	usedWatermark bool // see countWatermarkUse
+
+	isRunning bool  // a user function has been called and has not returned
+	globalErr error // the first error of that function in reading a global table
 }
 
 // A stagedOutput is a record that is forwarded once the call has succeeded.
@@ -282,10 +285,8 @@ func (op *processor) run(c *flow.Context, watermark int64, f func() error) bool 
 	return c.Try(op.user.Policy, op.user.Node, func() (err error) {
 		done := false
 		defer func() {
-			if op.Pieces != nil && op.Broken() != nil { // a store read error overrides any error or panic that it caused
-				_ = recover()
-				err = op.Broken()
-			} else if broken := op.user.Shared.readError(); broken != nil {
+			call.isRunning = false
+			if broken := op.readError(); broken != nil { // it overrides any error or panic that it caused
 				_ = recover()
 				err = broken
 			}
@@ -293,13 +294,24 @@ func (op *processor) run(c *flow.Context, watermark int64, f func() error) bool 
 				op.rollBack()
 			}
 		}()
-		call.Headers, call.Time = c.Headers, c.Time
+		call.Headers, call.Time, call.isRunning, call.globalErr = c.Headers, c.Time, true, nil
 		err = f()
 		if done = true; err == nil {
 			err = op.usageError()
 		}
 		return err
 	})
+}
+
+// readError returns the error that the user function met in reading a store or a global table, or nil.
+func (op *processor) readError() error {
+	if op.Pieces != nil && op.Broken() != nil {
+		return op.Broken()
+	}
+	if err := op.user.Shared.readError(); err != nil {
+		return err
+	}
+	return op.user.Call.globalErr
 }
 
 // usageError returns the first invalid operation that the user function performed, or nil.
