@@ -177,6 +177,8 @@ func (b *builder) lookUp(n node, s records) records {
 		return s.LeftJoinTable(b.tables[other], leftOuter)
 	case n.Op == batch.JoinTable:
 		return s.JoinTable(b.tables[other], inner)
+	case n.Op == batch.JoinGlobal && n.is(1, 3):
+		return joinInProcessor(n, s, b.globals[other])
 	case n.Op == batch.JoinGlobal && n.is(1, 2) && isLeft:
 		return s.LeftJoinGlobalRecord(b.globals[other], onRecord(keyOf(n)), func(r record, row *int64) int64 { return leftOuter(r.Value, row) })
 	case n.Op == batch.JoinGlobal && n.is(1, 2):
