@@ -320,3 +320,38 @@ func Example_sortByTime() {
 	fmt.Println(d.Latest(statuses))
 	// Output: map[order-1:paid]
 }
+
+// limitCheck emits the name of each limit that an amount exceeds.
+type limitCheck struct{ limits *state.Global[string, int64] }
+
+func (p limitCheck) Process(ctx *stream.Context[string], r stream.Record[string, int64]) error {
+	for name, limit := range p.limits.All() {
+		if r.Value > limit {
+			ctx.Emit(name)
+		}
+	}
+	return nil
+}
+
+func Example_globalTableInProcessor() {
+	payments := stream.NewTopic("payments", serde.String, serde.Int64)
+	limitsTopic := stream.NewTopic("limits", serde.String, serde.Int64)
+	alerts := stream.NewTopic("alerts", serde.String, serde.String)
+	top := stream.New("bank")
+	limits := top.GlobalTable(limitsTopic)
+	top.Stream(payments).Process("check", func(op *stream.Operator) limitCheck { return limitCheck{op.Global(limits)} }).To(alerts)
+
+	d := streamtest.New(&testing.T{}, top)
+	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	d.Send(limitsTopic, "review", 100, noon)
+	d.Send(payments, "ann", 500, noon)
+	d.Send(limitsTopic, "block", 400, noon)
+	d.Send(payments, "bob", 500, noon)
+	for _, r := range d.Received(alerts) {
+		fmt.Println(r.Key, r.Value)
+	}
+	// Output:
+	// ann review
+	// bob block
+	// bob review
+}
