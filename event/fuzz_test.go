@@ -22,7 +22,7 @@ func FuzzUnionAndEnvelope(f *testing.F) {
 			headers = append(headers, stream.Header{Key: string(key), Value: value})
 		}
 		meta, err := event.Read(headers)
-		if year := meta.Time.Year(); err != nil || year < 0 || year > 9999 { // RFC 3339 cannot write such a year in UTC
+		if err != nil {
 			return
 		}
 		for _, written := range []stream.Headers{meta.Headers(), meta.CloudEvents()} {

@@ -180,5 +180,9 @@ func (r *headerReader) time(field int) time.Time {
 	if err != nil {
 		r.err = cmp.Or(r.err, fmt.Errorf("header %s is %.40q, which is not an RFC 3339 timestamp", r.name, text))
 	}
-	return t.UTC()
+	if t = t.UTC(); t.Year() < 0 || t.Year() > 9999 { // RFC 3339 could not write it again
+		r.err = cmp.Or(r.err, fmt.Errorf("header %s is %.40q, which in UTC is outside the years 0 to 9999", r.name, text))
+		return time.Time{}
+	}
+	return t
 }

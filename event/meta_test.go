@@ -66,6 +66,21 @@ func TestReadRejectsMalformedHeaders(t *testing.T) {
 	}
 }
 
+func TestReadAcceptsOnlyTimesThatCanBeWrittenAgain(t *testing.T) {
+	for _, text := range []string{"0000-01-01T00:00:00Z", "9999-12-31T23:59:59.999999999Z"} {
+		h := headers("event-id", "1", "event-time", text)
+		m, err := event.Read(h)
+		require.NoError(t, err)
+		require.Equal(t, h, m.Headers())
+	}
+	for _, text := range []string{"0000-01-01T00:00:00+00:01", "9999-12-31T23:59:00-00:01"} {
+		m, err := event.Read(headers("event-id", "1", "event-time", text))
+		require.ErrorContains(t, err, "outside the years 0 to 9999")
+		require.True(t, flow.IsPermanent(err))
+		require.Equal(t, event.Meta{ID: "1"}, m)
+	}
+}
+
 func TestReplaceKeepsOtherHeadersAndItsInput(t *testing.T) {
 	in := headers("event-id", "old", "traceparent", "t", "ce_custom", "x", "tenant", "old")
 	require.Equal(t, headers("traceparent", "t", "event-id", "new"), event.Meta{ID: "new"}.Replace(in))

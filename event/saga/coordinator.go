@@ -68,6 +68,7 @@ func (d *definition[S]) newCoordinator(op *stream.Operator) *coordinator[S] {
 
 // Process implements stream.Processor.
 func (c *coordinator[S]) Process(ctx *stream.Context[Status[S]], r stream.Record[string, input[S]]) error {
+	c.store.corruption = nil
 	switch {
 	case r.Deleted && r.Origin.Topic == c.replies:
 		c.discard(ctx, stream.DropUndecodable, errors.New("malformed saga reply: the record has no value"))
@@ -77,11 +78,13 @@ func (c *coordinator[S]) Process(ctx *stream.Context[Status[S]], r stream.Record
 		ctx.SetTime(ctx.Now())
 		ctx.EmitTo(timeoutsTag, r.Value.Message)
 	case r.Value.IsStart:
-		return c.onStart(ctx, &r)
+		if err := c.onStart(ctx, &r); err != nil {
+			return err
+		}
 	default:
 		c.onMessage(ctx, r.Key, r.Value.Message, r.Time)
 	}
-	return nil
+	return c.store.corruption
 }
 
 func (c *coordinator[S]) onTimer(ctx *stream.Context[Status[S]], key string, at time.Time) error {
@@ -93,11 +96,12 @@ func (c *coordinator[S]) onTimer(ctx *stream.Context[Status[S]], key string, at 
 }
 
 func (c *coordinator[S]) onSharedTimer(ctx *stream.Context[Status[S]], key string, at time.Time) error {
+	c.store.corruption = nil
 	c.store.fireShared(at, func(saga row, tr trace) {
 		c.begin(saga, notBefore(at, ctx.Now())).fire()
 		c.finish(ctx, key, tr)
 	})
-	return nil
+	return c.store.corruption
 }
 
 // deleteIfExpired deletes a saga whose Retain had passed when a record was written, and reports whether it did.

@@ -27,3 +27,11 @@ func FuzzReplyAndCommand(f *testing.F) {
 	}, []byte(`{"action":"cancel","reason":"late"}`), []byte(`{"command":"a/1","outcome":"failed","error":"no","data":{"n":1}}`),
 		[]byte(idHeader+"=a:1\n"+replyToHeader+"=r\n"+attemptHeader+"=2\n"+startedHeader+"=1700000000000\n"+forgottenHeader+"=-1\ntenant=t"))
 }
+
+func FuzzDeadlineKey(f *testing.F) {
+	fuzztest.Decoder(f, func(t *testing.T, data []byte) {
+		if at, id, ok := parseDeadlineKey(string(data)); ok {
+			require.Equal(t, string(data), deadlineKey(at, id))
+		}
+	}, []byte(deadlineKey(1.8e12, "id")), []byte(deadlineKey(-1, "")))
+}

@@ -49,6 +49,7 @@ type store struct {
 	deadlines      *state.Map[string, trace]    // by deadlineKey, for each secondary saga that is not stuck
 	sharedTimer    *stream.Timer                // set to the first of deadlines
 	firing         bool                         // in the callback of sharedTimer, which may set it only to a later time
+	corruption     error                        // what the current call has found in deadlines; the coordinator resets and returns it
 }
 
 // A row is a saga as it was loaded.
@@ -195,10 +196,23 @@ const deadlineDigits = 16
 // deadlineKey sorts by time.
 func deadlineKey(at int64, id string) string { return fmt.Sprintf("%0*x%s", deadlineDigits, at, id) }
 
+// parseDeadlineKey accepts only what deadlineKey returns. No transition would delete another key, so it would fire without end.
+func parseDeadlineKey(key string) (at int64, id string, ok bool) {
+	if len(key) < deadlineDigits {
+		return 0, "", false
+	}
+	at, err := strconv.ParseInt(key[:deadlineDigits], 16, 64)
+	id = key[deadlineDigits:]
+	return at, id, err == nil && key == deadlineKey(at, id)
+}
+
 func (s *store) firstDeadline() (_ deadline, exists bool) {
 	for key, tr := range s.deadlines.Range().All() {
-		at, _ := strconv.ParseInt(key[:deadlineDigits], 16, 64)
-		return deadline{at, key[deadlineDigits:], tr}, true
+		at, id, ok := parseDeadlineKey(key)
+		if !ok {
+			s.corruption = fmt.Errorf("entry %.100q of state variable %s is corrupt; restore a savepoint", key, tenantDeadlineVariable)
+		}
+		return deadline{at, id, tr}, ok
 	}
 	return deadline{}, false
 }
