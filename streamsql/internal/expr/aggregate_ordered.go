@@ -1,7 +1,9 @@
 package expr
 
 import (
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +27,21 @@ const (
 	// the error policy instead of stopping the job. It decides which stored groups have a row, so it must never change.
 	maxListBytes = 256 << 10
 )
+
+var errCorruptList = errors.New("the stored values of a string_agg or jsonb_agg are corrupt; stop the instance and delete its state " +
+	"directory, and if the error recurs, restore a savepoint with streamrun restore")
+
+// isCorrupt reports whether the list of a state disagrees with its size, or lacks its end. Updates leave such a state corrupt, so that
+// its result fails instead of being wrong.
+func isCorrupt(state []value.Value) bool {
+	list, size := state[itemList].Text(), state[listSize].Int()
+	if state[itemList].IsNull() {
+		return size < 0 || size > math.MaxInt64/2 // sizes must not overflow when they are added
+	}
+	return size != int64(len(list)) || !strings.HasSuffix(list, itemEnd)
+}
+
+func markCorrupt(state []value.Value) { state[itemList] = value.NewText("") }
 
 // IsOrdered reports whether an aggregate needs ORDER BY, and takes an [Item] as its argument.
 func IsOrdered(name string) bool { return name == "string_agg" || name == "jsonb_agg" }
@@ -96,7 +113,7 @@ func ItemKey(item value.Value) value.Value {
 
 // NeedsRefill reports whether the state of an ordered aggregate has dropped its items, and has room for them again after a Remove.
 func NeedsRefill(state []value.Value) bool {
-	return state[itemList].IsNull() && !state[listSize].IsNull() && state[listSize].Int() <= maxListBytes
+	return state[itemList].IsNull() && state[listSize].Int() > 0 && state[listSize].Int() <= maxListBytes
 }
 
 // Refill gives all its items to a state that NeedsRefill.
@@ -116,14 +133,21 @@ func orderedAggregate(name string) *Aggregate {
 	}
 	a.Result = func(state []value.Value) (value.Value, error) {
 		switch {
+		case isCorrupt(state):
+			return null, errCorruptList
 		case state[listSize].IsNull():
 			return null, nil
 		case state[itemList].IsNull():
 			return null, listTooLong(name)
-		case a.Type.Kind == value.JSONB:
-			return value.NewJSONB("[" + joinItems(state[itemList].Text()) + "]"), nil
 		}
-		return value.NewText(joinItems(state[itemList].Text())), nil
+		switch text, ok := joinItems(state[itemList].Text()); {
+		case !ok:
+			return null, errCorruptList
+		case a.Type.Kind == value.JSONB:
+			return value.NewJSONB("[" + text + "]"), nil
+		default:
+			return value.NewText(text), nil
+		}
 	}
 	return a
 }
@@ -133,13 +157,15 @@ func listTooLong(name string) error {
 		"use smaller groups or windows, or aggregate a top N", name, maxListBytes>>10)
 }
 
-// DeferLimit splits an ordered aggregate into one that never fails, and a function that turns its result into that of a, or fails.
+// DeferLimit splits an ordered aggregate into one that has no limit, and a function that turns its result into that of a, or fails.
 // The text between them is empty for a group beyond the limit, and otherwise "=" and the result.
 func (a *Aggregate) DeferLimit() (*Aggregate, *Function) {
 	deferred := *a
 	deferred.Name, deferred.Type = "deferred "+a.Name, typeOf(value.Text)
 	deferred.Result = func(state []value.Value) (value.Value, error) {
 		switch result, err := a.Result(state); {
+		case errors.Is(err, errCorruptList):
+			return null, err
 		case err != nil:
 			return value.NewText(""), nil
 		case result.IsNull():
@@ -178,6 +204,10 @@ func searchItem(list, item string) int {
 }
 
 func mergeItems(into, other []value.Value) {
+	if isCorrupt(into) || isCorrupt(other) {
+		markCorrupt(into)
+		return
+	}
 	increase(&into[listSize], other[listSize].Int())
 	if into[listSize].IsNull() || into[listSize].Int() > maxListBytes {
 		into[itemList] = null
@@ -199,26 +229,32 @@ func mergeItems(into, other []value.Value) {
 
 func removeItem(state []value.Value, item value.Value) {
 	list, size := state[itemList].Text(), len(item.Text())+1
+	at := min(searchItem(list, item.Text()), len(list))
+	if isCorrupt(state) || list != "" && !strings.HasPrefix(list[at:], item.Text()+itemEnd) {
+		markCorrupt(state)
+		return
+	}
 	increase(&state[listSize], -int64(size))
-	state[itemList] = null
-	if len(list) > size {
-		at := searchItem(list, item.Text())
+	if state[itemList] = null; len(list) > size {
 		state[itemList] = value.NewText(list[:at] + list[at+size:])
 	}
 }
 
-// joinItems returns the values of a list, each but the first after its delimiter.
-func joinItems(list string) string {
+// joinItems returns the values of a list, each but the first after its delimiter. It fails if an item is malformed.
+func joinItems(list string) (_ string, ok bool) {
 	var out strings.Builder
 	first := true
 	for item := range strings.SplitSeq(strings.TrimSuffix(list, itemEnd), itemEnd) {
 		_, rest, _ := strings.Cut(item, " ")
-		length, text, _ := strings.Cut(rest, " ")
+		length, text, found := strings.Cut(rest, " ")
+		delimiter, err := strconv.Atoi(length)
+		if !found || err != nil || delimiter < 0 || delimiter > len(text) {
+			return "", false
+		}
 		if first {
-			delimiter, _ := strconv.Atoi(length)
 			text, first = text[delimiter:], false
 		}
 		out.WriteString(text)
 	}
-	return out.String()
+	return out.String(), true
 }

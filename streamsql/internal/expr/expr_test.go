@@ -208,7 +208,9 @@ func FuzzPatterns(f *testing.F) {
 		_, _ = Call("regexp_replace", Literal(text), Literal(pattern), Literal(text), Literal("g"))
 		if !strings.Contains(pattern+text, itemEnd) {
 			item := fmt.Sprintf("00 %d %s%s%s", len(pattern), pattern, text, itemEnd)
-			require.Equal(t, text+pattern+text, joinItems(item+item))
+			joined, ok := joinItems(item + item)
+			require.True(t, ok)
+			require.Equal(t, text+pattern+text, joined)
 		}
 	})
 }
