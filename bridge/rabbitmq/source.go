@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync/atomic"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/runtime/ingest"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -52,7 +54,7 @@ type fromSettings struct {
 func Key(f func(amqp.Delivery) []byte) FromOption { return func(s *fromSettings) { s.key = f } }
 
 // Prefetch sets how many unacknowledged messages [From] holds in memory, from 1 to 65,535. The default is 2,000. RabbitMQ cannot limit
-// their total size, so lower it for large messages.
+// their total size. If they exceed an eighth of Config.MemoryLimit, the source reconnects, and from then on holds fewer.
 func Prefetch(n int) FromOption { return func(s *fromSettings) { s.prefetch = n } }
 
 // source implements stream.Source. The fields from link on belong to the goroutine of Ingest.
@@ -64,6 +66,7 @@ type source struct {
 
 	link       *link
 	deliveries <-chan amqp.Delivery
+	memory     *prefetchMemory
 	unacked    uint64 // delivery tag of the last message of the current batch, or 0
 	warned     bool   // about the delivery count, since Open
 	cautious   bool   // the consumer is cautiousConsumer
@@ -90,8 +93,12 @@ func (s *source) Open(ctx context.Context, _ []byte) error {
 	if err := s.validate(); err != nil {
 		return stream.Permanent(err)
 	}
-	buffered := make(chan amqp.Delivery, 1)
-	l, err := connect(ctx, s.dial, func(l *link) error { return s.consume(l, cautiousConsumer, buffered) })
+	if s.memory != nil && s.memory.fitting.Load() > 0 {
+		s.prefetch = int(s.memory.fitting.Load())
+	}
+	buffered, memory := make(chan amqp.Delivery, 1), &prefetchMemory{limit: ingest.MemoryLimit(ctx) / 8}
+	s.memory = memory
+	l, err := connect(ctx, s.dial, func(l *link) error { return s.consume(l, cautiousConsumer, buffered, memory) })
 	if err != nil {
 		return err
 	}
@@ -101,10 +108,10 @@ func (s *source) Open(ctx context.Context, _ []byte) error {
 
 // prefetchFully replaces the cautious consumer, whose message is not acknowledged yet, so that no other is on its way to it.
 func (s *source) prefetchFully(ctx context.Context) error {
-	l, buffered := s.link, make(chan amqp.Delivery, s.prefetch)
+	l, buffered, memory := s.link, make(chan amqp.Delivery, s.prefetch), s.memory
 	s.deliveries, s.cautious = buffered, false
 	return l.run(ctx, func() error {
-		if err := s.consume(l, fullConsumer, buffered); err != nil {
+		if err := s.consume(l, fullConsumer, buffered, memory); err != nil {
 			return err
 		}
 		return l.channel.Cancel(cautiousConsumer, false)
@@ -113,7 +120,7 @@ func (s *source) prefetchFully(ctx context.Context) error {
 
 // consume forwards the queue's messages to buffered, and closes it when the consumer ends. Its capacity is the prefetch count, so sending
 // to it never blocks. The client's own channel is unbuffered, so Next could not tell from it how many messages have arrived.
-func (s *source) consume(l *link, consumer string, buffered chan<- amqp.Delivery) error {
+func (s *source) consume(l *link, consumer string, buffered chan<- amqp.Delivery, memory *prefetchMemory) error {
 	if err := l.channel.Qos(cap(buffered), 0, false); err != nil {
 		return fmt.Errorf("cannot set the prefetch count for RabbitMQ queue %s: %w", s.queue, err)
 	}
@@ -128,10 +135,40 @@ func (s *source) consume(l *link, consumer string, buffered chan<- amqp.Delivery
 	go func() {
 		defer close(buffered)
 		for d := range deliveries {
+			if !memory.admits(&d, len(buffered)) {
+				l.abort() // nothing else stops the server, and the client queues without a limit
+				return
+			}
 			buffered <- d
 		}
 	}()
 	return nil
+}
+
+// A prefetchMemory counts the bytes of one connection's messages that wait for Next. It is safe for concurrent use.
+type prefetchMemory struct {
+	limit int64
+	used  atomic.Int64
+	// fitting is the next prefetch count, or 0 while the limit holds. It at least halves, so that the reconnections of a source stay
+	// well below the delivery limit of a quorum queue.
+	fitting atomic.Int64
+}
+
+func (m *prefetchMemory) admits(d *amqp.Delivery, waiting int) bool {
+	if m.used.Add(int64(len(d.Body))) > m.limit && waiting > 0 {
+		m.fitting.Store(int64(max(waiting/2, 1)))
+		return false
+	}
+	return true
+}
+
+// explain adds the reason to an error of a connection that the source has closed itself.
+func (m *prefetchMemory) explain(err error) error {
+	if n := m.fitting.Load(); n > 0 {
+		return fmt.Errorf("the prefetched messages exceeded %d MiB, an eighth of the memory limit, so the source reconnects and "+
+			"prefetches %d; set rabbitmq.Prefetch to that, to avoid this after a restart: %w", m.limit>>20, n, err)
+	}
+	return err
 }
 
 func (s *source) Next(ctx context.Context) ([]*kgo.Record, []byte, error) {
@@ -144,10 +181,11 @@ func (s *source) Next(ctx context.Context) ([]*kgo.Record, []byte, error) {
 	}
 	if !open || s.link.channel.IsClosed() { // the server has requeued the buffered messages
 		err := s.link.cause(errors.New("the server canceled the consumer; the queue may have been deleted"))
-		return nil, nil, fmt.Errorf("cannot receive from RabbitMQ queue %s: %w", s.queue, err)
+		return nil, nil, fmt.Errorf("cannot receive from RabbitMQ queue %s: %w", s.queue, s.memory.explain(err))
 	}
 	records, size := make([]*kgo.Record, 0, min(1+len(s.deliveries), maxBatchRecords)), 0
 	for {
+		s.memory.used.Add(-int64(len(d.Body)))
 		s.checkDeliveryCount(ctx, &d)
 		r := s.record(&d)
 		records, size, s.unacked = append(records, r), size+recordSize(r), d.DeliveryTag
@@ -206,7 +244,8 @@ func (s *source) Ack(ctx context.Context) error {
 		err = l.run(ctx, func() error { return l.channel.Ack(tag, true) })
 	}
 	if err != nil {
-		return fmt.Errorf("cannot acknowledge messages of RabbitMQ queue %s, so they will be delivered again: %w", s.queue, l.cause(err))
+		return fmt.Errorf("cannot acknowledge messages of RabbitMQ queue %s, so they will be delivered again: %w", s.queue,
+			s.memory.explain(l.cause(err)))
 	}
 	return nil
 }

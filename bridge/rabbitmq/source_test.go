@@ -1,6 +1,7 @@
 package rabbitmq
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"math"
@@ -86,6 +87,38 @@ func TestPrefetchLeavesTheRestInTheQueueAsLag(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+func TestLargeMessagesLowerThePrefetchCount(t *testing.T) {
+	const messages, size, fitting = 40, 100_000, 10
+	f := newFixture(t, nil)
+	for i := range messages {
+		require.NoError(t, f.publish(bounded(t), []string{"key"}, amqp.Publishing{Body: bytes.Repeat([]byte{byte(i)}, size)}))
+	}
+	s := f.open().(*source)
+	s.memory.limit = fitting * size
+	got := next(t, s)
+	_ = s.Ack(bounded(t)) // prefetching begins, and may close the connection before the acknowledgement is sent
+	kafkatest.Eventually(t, timeout, func() error {
+		if !s.link.channel.IsClosed() {
+			return fmt.Errorf("%d messages are prefetched", len(s.deliveries))
+		}
+		return nil
+	})
+	require.Len(t, s.deliveries, fitting)
+	_, _, err := s.Next(bounded(t))
+	require.ErrorContains(t, err, "the source reconnects and prefetches 5")
+	require.NoError(t, s.Close())
+
+	require.NoError(t, s.Open(bounded(t), nil))
+	s.memory.limit = fitting * size
+	seen := map[byte]bool{got[0].Value[0]: true}
+	for len(seen) < messages {
+		for _, r := range next(t, s) {
+			seen[r.Value[0]] = true
+		}
+		require.NoError(t, s.Ack(bounded(t)))
+	}
 }
 
 func TestSourceConvertsHeadersAndProperties(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
+
+	"github.com/weirstream/weir/internal/sys/cgroup"
 )
 
 // A Host gives a source with independent parts, such as the tables of a database, the means to hold back one part while the others
@@ -93,12 +95,15 @@ func StateDir(ctx context.Context) string {
 	return ""
 }
 
-// MemoryLimit returns Config.MemoryLimit of the caller of a source, or 0.
+// MemoryLimit returns Config.MemoryLimit of the caller of a source, or its default.
 func MemoryLimit(ctx context.Context) int64 {
-	if h, ok := HostOf(ctx).(sessionHost); ok {
+	if h, ok := HostOf(ctx).(sessionHost); ok && h.loop.Config.MemoryLimit > 0 {
 		return h.loop.Config.MemoryLimit
 	}
-	return 0
+	if container, _ := cgroup.Memory(); container > 0 {
+		return min(cgroup.ForApp(container, 1), cgroup.DefaultBudget)
+	}
+	return cgroup.DefaultBudget
 }
 
 type noHost struct{}
