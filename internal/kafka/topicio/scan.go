@@ -19,6 +19,10 @@ import (
 // transaction timeouts of Weir and of Kafka's producer.
 const StallTimeout = 90 * time.Second
 
+// responseBytes keeps an uncompressed response of small records within about client.ReaderBytes once it is decoded. franz-go's default
+// is 50 MiB for each broker.
+const responseBytes = client.ReaderBytes / 8
+
 // A Range holds the offsets from From up to, but excluding, To.
 type Range struct{ From, To int64 }
 
@@ -31,9 +35,11 @@ func NewConsumer(opts ...kgo.Opt) (*client.Consumer, error) {
 }
 
 func newConsumer(isolation kgo.IsolationLevel, opts []kgo.Opt) (*client.Consumer, error) {
+	defaults := []kgo.Opt{kgo.FetchMaxBytes(responseBytes)}
 	// The last record of a range is often a transaction marker, without which the end of the range would go unnoticed.
-	return client.NewConsumer(client.ReaderBytes, append(slices.Clip(opts),
-		kgo.FetchIsolationLevel(isolation), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
+	return client.NewConsumer(client.ReaderBytes, slices.Concat(defaults, opts, []kgo.Opt{
+		kgo.FetchIsolationLevel(isolation), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
+	})...)
 }
 
 // Scan yields the committed data records in the ranges, in offset order per partition. No range may end beyond its log. An error is

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,10 +18,11 @@ import (
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/kafka/txn"
+	"github.com/weirstream/weir/internal/sys/cgroup"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// Limits of the producer. Together they bound the memory of a restore.
+// Limits of the producer. A low memory limit leaves it less; see producer.bufferBytes.
 const (
 	bufferedBytes    = 32 << 20
 	bufferedRecords  = 1 << 17
@@ -42,6 +44,8 @@ type producer struct {
 	app     string
 	maxAge  time.Duration // of a transaction
 	written map[string][]*written
+	// bufferBytes is the memory for unacknowledged records. It is not franz-go's limit, which would also reject a larger record.
+	bufferBytes int64
 
 	open         bool
 	began        time.Time
@@ -62,6 +66,7 @@ type written struct {
 // newProducer initializes the transactional ID, which fences earlier restores and aborts their open transaction.
 func newProducer(ctx context.Context, job *command.Job, admin *kgo.Client, maxBytes func(topic string) int32) (*producer, error) {
 	p := &producer{app: job.Plan.App, maxAge: job.TransactionTimeout / 4, written: map[string][]*written{}}
+	p.bufferBytes = cmp.Or(job.MemoryLimit, cgroup.DefaultBudget) / 16 // requests and garbage take three times as much again
 	defaults := []kgo.Opt{kgo.ProducerLinger(20 * time.Millisecond)}
 	var err error
 	p.client, err = topicio.NewProducer(transactionalID(p.app), slices.Concat(defaults, job.Client, []kgo.Opt{
@@ -101,6 +106,9 @@ func (p *producer) send(ctx context.Context, topic string, partition int32, key,
 	p.client.Produce(ctx, r, p.acknowledge)
 	if p.records++; p.bytes >= transactionBytes || p.failure.Load() != nil || time.Since(p.began) > p.maxAge {
 		return p.commit(ctx)
+	}
+	if p.client.BufferedProduceBytes()+p.client.BufferedProduceRecords()*client.RecordOverhead > p.bufferBytes {
+		return p.client.Flush(ctx)
 	}
 	return nil
 }
