@@ -82,6 +82,9 @@ func dispatchJobCommand(ctx context.Context, request string, top *Topology, cfg 
 		return err
 	}
 	job.Out, job.Progress = stdout, stderr
+	if r.Name == deploy.Command { // a backfill runs the engine beside a savepoint, and its caches yield only under a Go memory limit
+		defer configureGC(job.MemoryLimit)()
+	}
 	return run(ctx, job, r.Args)
 }
 

@@ -1,6 +1,7 @@
 package backfill
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -15,10 +16,13 @@ import (
 	"github.com/weirstream/weir/internal/storage/releasecheck"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/store"
+	"github.com/weirstream/weir/internal/sys/cgroup"
 )
 
-// correctionMemory is the budget of the database in which sinks are compared.
-const correctionMemory = 32 << 20
+// correctionMemory returns the budget of the database in which sinks are compared. More than at the default limit would not be faster.
+func correctionMemory(memoryLimit int64) int64 {
+	return min(cmp.Or(memoryLimit, cgroup.DefaultBudget), cgroup.DefaultBudget) / 16
+}
 
 // hasKeysOf reports whether the deployed release has a table, with the keys encoded as in a sink.
 func hasKeysOf(c *releasecheck.Comparison, table, sink *graph.Node) bool {
@@ -93,7 +97,8 @@ func (r *Run) startCorrections(ctx context.Context) (err error) {
 	if err := os.RemoveAll(dir); err != nil { // the copies of an earlier attempt may have missed tombstones
 		return err
 	}
-	if r.copies, err = store.Open(store.Options{Dir: dir, FS: r.job.FS, MemoryLimit: correctionMemory, Logger: r.job.Log}); err != nil {
+	options := store.Options{Dir: dir, FS: r.job.FS, MemoryLimit: correctionMemory(r.job.MemoryLimit), Logger: r.job.Log}
+	if r.copies, err = store.Open(options); err != nil {
 		return err
 	}
 	for _, topic := range slices.Sorted(maps.Keys(corrected)) {
