@@ -69,7 +69,7 @@ func (e *Engine) newDatabases() *database.Manager {
 	k := database.New(database.Config{
 		Plan: e.cfg.Plan, Catalog: e.catalog, Admin: e.admin, Ends: e.ends(), Options: e.clientOptions(), Fetch: e.databaseFetchBytes(),
 		Log: e.cfg.Log, Metrics: e.metrics, LogIDs: e.layout.LogIDs, MostWaiting: e.cfg.Replaced.MaxSinkLag,
-		QueueBytes: e.databaseQueueBytes(), History: e.layout.History, Outline: e.layout.Outline,
+		QueueBytes: e.databaseQueueBytes(), CommitBytes: e.databaseCommitBytes(), History: e.layout.History, Outline: e.layout.Outline,
 	})
 	e.databases.Store(k)
 	return k
@@ -93,6 +93,13 @@ func (e *Engine) databaseQueueBytes() int64 {
 		sinks += len(s.Databases)
 	}
 	return max(e.memory.buffers/4/int64(sinks), minQueueBytes)
+}
+
+// databaseCommitBytes returns the memory for the largest commit that a sink writes in one database transaction. Writing it takes about
+// four times as much. Only the rare large commit needs that, so it is not set aside: the caches shrink meanwhile.
+func (e *Engine) databaseCommitBytes() int64 {
+	const maxCommitBytes = 64 << 20 // the write must not time out
+	return min(e.memory.buffers/2, maxCommitBytes)
 }
 
 // minFetchBytes is the smallest fetch size that justifies a round trip.

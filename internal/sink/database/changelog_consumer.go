@@ -42,6 +42,7 @@ type follower struct {
 	batchSize   int          // current maximum records per write
 	epochs      epochHistory // leader epochs of the records read
 	aheadSince  time.Time    // since when the database's position has exceeded the high watermark
+	hasSplit    bool         // a commit was written in parts, and that is logged
 
 	position *kafkaPosition // nil unless the target is at-least-once
 }
@@ -163,21 +164,18 @@ func (f *follower) follow(ctx context.Context) error {
 	defer log.close()
 	w := &Writer{Node: f.node, Claim: claim, Task: f.task, Sleep: sleep.For, Held: f.recordPosition,
 		Deliver: func(ctx context.Context) error { return f.deadLetters.deliver(ctx, f.reader.client.Client) }}
-	var commits commitBuffer
+	commits := commitBuffer{ownBytes: f.manager.cfg.QueueBytes / 2, maxBytes: f.manager.cfg.CommitBytes, turn: f.manager.largeCommit}
+	defer commits.endTurn()
 	for {
 		fetched, err := log.poll(ctx, f.batchSize)
 		if err != nil {
 			return err
 		}
-		batch := fetched
-		if f.node.Database.WholeCommits {
-			batch = commits.add(fetched)
-		}
-		if err := f.writeBatch(ctx, w, batch); err != nil {
+		if err := f.writeBatch(ctx, w, f.writable(&commits, fetched)); err != nil {
 			f.batchSize = max(1, f.batchSize/2) // smaller batches may avoid statement timeouts and lock conflicts
 			return f.wrapError("write failed", err)
 		}
-		if err := ctx.Err(); err != nil {
+		if err := commits.settle(ctx); err != nil {
 			return err
 		}
 		if err := f.position.recommit(ctx); err != nil {
@@ -187,6 +185,20 @@ func (f *follower) follow(ctx context.Context) error {
 			f.health.markHealthy(f.partition)
 		}
 	}
+}
+
+// writable returns the records that may be written now.
+func (f *follower) writable(commits *commitBuffer, fetched []*kgo.Record) []*kgo.Record {
+	if !f.node.Database.WholeCommits {
+		return fetched
+	}
+	complete, isPart := commits.add(fetched)
+	if isPart && !f.hasSplit {
+		f.hasSplit = true
+		f.manager.cfg.Log.Warn("a commit is too large for one database transaction, so readers of the table can see a part of it; "+
+			"the limit is a sixteenth of memory-limit, and at most 64 MiB", "into", f.node.Name, "limit_bytes", commits.maxBytes)
+	}
+	return complete
 }
 
 // claim claims the partition. The result has a position even if the target cannot store one.

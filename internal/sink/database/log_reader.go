@@ -24,11 +24,14 @@ const (
 )
 
 // A logReader reads a sink's log topic for all followers of an instance, because each Kafka client loads the metadata of the whole
-// topic. It never waits for a follower: it queues the records, and pauses a partition whose queue is full.
+// topic. It queues the records, and pauses a partition whose queue is full. It waits for the followers only at maxBytes, because
+// each of many partitions could otherwise hold a whole batch in its queue, and another in its write.
 type logReader struct {
 	topic      string
 	batchBytes int              // size of keys and values at which a poll returns no further records
 	client     *client.Consumer // also produces dead letters
+	maxBytes   int64            // of all queued records and those being written, at which it stops fetching
+	released   chan struct{}    // signals that usedBytes has shrunk
 
 	// These fields belong to run.
 	assigned   map[int32]bool // a partition without a subscription stays assigned, and is paused
@@ -38,6 +41,7 @@ type logReader struct {
 	subscriptions map[int32]*subscription
 	pending       map[int32]*subscription // not yet assigned
 	freeBytes     int64                   // negative if the queues exceed their budget
+	usedBytes     int64                   // see maxBytes
 	interrupt     context.CancelFunc      // ends the current poll
 }
 
@@ -56,6 +60,7 @@ func newLogReader(c *Config, topic string) (*logReader, error) {
 	return &logReader{
 		topic: topic, client: cl, assigned: map[int32]bool{}, subscriptions: map[int32]*subscription{}, pending: map[int32]*subscription{},
 		batchBytes: max(int(c.Fetch), minBatchBytes), freeBytes: c.QueueBytes, interrupt: func() {},
+		maxBytes: 2 * c.QueueBytes, released: make(chan struct{}, 1),
 	}, nil
 }
 
@@ -93,7 +98,7 @@ func (r *logReader) nextAssignment() time.Time {
 	return r.assignedAt.Add(fetchWait + time.Duration(len(r.assigned))*assignDelayPerPartition)
 }
 
-// poll waits for records, for a new subscription, or until the pending ones are due.
+// poll waits for records or memory for them, for a new subscription, or until the pending ones are due.
 func (r *logReader) poll(ctx context.Context) kgo.Fetches {
 	var cancel context.CancelFunc
 	r.mu.Lock()
@@ -103,9 +108,26 @@ func (r *logReader) poll(ctx context.Context) kgo.Fetches {
 		ctx, cancel = context.WithCancel(ctx)
 		r.interrupt = cancel
 	}
+	isFull := r.usedBytes >= r.maxBytes
 	r.mu.Unlock()
 	defer cancel()
-	return r.client.PollFetches(ctx)
+	if !isFull {
+		return r.client.PollFetches(ctx)
+	}
+	select {
+	case <-r.released:
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// release ends the use of memory. The caller must hold r.mu.
+func (r *logReader) release(bytes int64) {
+	r.usedBytes -= bytes
+	select {
+	case r.released <- struct{}{}:
+	default:
+	}
 }
 
 func (r *logReader) assignPending() {

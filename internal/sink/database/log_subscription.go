@@ -24,6 +24,7 @@ type subscription struct {
 
 	queue  []*kgo.Record
 	bytes  int64 // memory of queue
+	taken  int64 // memory of the records that the last poll returned
 	paused bool
 	err    error
 }
@@ -36,7 +37,7 @@ func (s *subscription) notify() {
 }
 
 // isFull reports whether the queue takes more memory than is left for all queues. A single busy partition can thus use half of the
-// budget, and an empty queue can always receive one fetch, however many others are blocked.
+// budget, and an empty queue can receive one fetch while others are blocked, unless those hold logReader.maxBytes.
 func (s *subscription) isFull() bool { return s.bytes > max(s.reader.freeBytes, 0) }
 
 func (s *subscription) account(bytes int64) {
@@ -48,6 +49,7 @@ func (s *subscription) add(records []*kgo.Record, err error) {
 	for _, r := range records {
 		detach(r)
 		s.account(memoryOf(r))
+		s.reader.usedBytes += memoryOf(r)
 	}
 	s.queue = append(s.queue, records...)
 	if err != nil && s.err == nil {
@@ -57,7 +59,7 @@ func (s *subscription) add(records []*kgo.Record, err error) {
 }
 
 // poll returns up to limit records, or none after pollTimeout. An error takes precedence over queued records, which a truncated log may
-// have lost.
+// have lost. The caller must have finished with the records of the previous call.
 func (s *subscription) poll(ctx context.Context, limit int) ([]*kgo.Record, error) {
 	for timeout := time.After(pollTimeout); ctx.Err() == nil; {
 		s.reader.mu.Lock()
@@ -77,7 +79,8 @@ func (s *subscription) poll(ctx context.Context, limit int) ([]*kgo.Record, erro
 }
 
 func (s *subscription) take(limit int) ([]*kgo.Record, error) {
-	if s.err != nil {
+	s.reader.release(s.taken)
+	if s.taken = 0; s.err != nil {
 		return nil, s.err
 	}
 	n := 0
@@ -88,8 +91,9 @@ func (s *subscription) take(limit int) ([]*kgo.Record, error) {
 	clear(s.queue[:n])
 	s.queue = s.queue[n:]
 	for _, r := range records {
-		s.account(-memoryOf(r))
+		s.taken += memoryOf(r)
 	}
+	s.account(-s.taken)
 	if s.paused && !s.isFull() {
 		s.paused = false
 		s.reader.client.ResumeFetchPartitions(map[string][]int32{s.reader.topic: {s.partition}})
@@ -102,6 +106,8 @@ func (s *subscription) close() {
 	r := s.reader
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.release(s.bytes + s.taken)
+	s.taken = 0
 	s.account(-s.bytes)
 	if r.pending[s.partition] == s {
 		delete(r.pending, s.partition)

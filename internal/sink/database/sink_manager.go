@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -40,6 +41,7 @@ type Config struct {
 	Outline *inventory.Outline // may be nil
 
 	QueueBytes  int64 // memory for the queued records of each sink
+	CommitBytes int64 // memory for the records of one Kafka transaction, if a sink writes those together
 	MostWaiting int64 // overrides defaultMaxLag if not 0
 }
 
@@ -57,7 +59,8 @@ type Manager struct {
 	epochs  client.SharedCommits
 	commits positionCommits
 
-	watches map[int]*lossWatch // by node; constant
+	watches     map[int]*lossWatch // by node; constant
+	largeCommit chan struct{}      // see commitBuffer.turn
 
 	running   sync.WaitGroup
 	mu        sync.Mutex
@@ -76,7 +79,7 @@ type sinkPartition struct {
 // New returns a manager without followers. The caller must call Close.
 func New(cfg Config) *Manager {
 	k := &Manager{cfg: cfg, assigned: map[string][]task.ID{}, followers: map[sinkPartition]*follower{}, health: map[int]*health{}}
-	k.readers, k.watches = map[int]*logReader{}, map[int]*lossWatch{}
+	k.readers, k.watches, k.largeCommit = map[int]*logReader{}, map[int]*lossWatch{}, make(chan struct{}, 1)
 	k.logs.Client = cfg.Ends.Client
 	k.epochs = client.SharedCommits{Client: cfg.Ends.Client, Catalog: cfg.Catalog, Log: cfg.Log}
 	k.failed, k.fail = context.WithCancelCause(context.Background())
@@ -151,6 +154,10 @@ func (k *Manager) startFollower(at sinkPartition) {
 		if err != nil {
 			k.fail(err)
 			return
+		}
+		// Such a sink has one partition. If it had more, those that wait for their turn could stop the one that has it.
+		if n.Database.WholeCommits {
+			r.maxBytes = math.MaxInt64
 		}
 		k.readers[n.ID] = r
 		k.running.Go(func() { r.run(k.life) })
