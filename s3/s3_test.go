@@ -20,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"github.com/stretchr/testify/require"
@@ -231,4 +232,13 @@ func TestInvalidLocationsAreRejectedWithoutQuotingSecrets(t *testing.T) {
 		require.ErrorContains(t, err, want)
 		require.NotContains(t, err.Error(), "secret")
 	}
+}
+
+// The upload starts with all but one of its parts, which would take 156 GiB.
+func TestUploadEndsAtTheLastPartThatS3Allows(t *testing.T) {
+	u := &upload{ctx: t.Context(), bucket: newServer(t).open(t, "backups/a"), key: "x", buffer: []byte("x")}
+	u.parts = make([]types.CompletedPart, 9_999)
+	require.NoError(t, u.sendPart())
+	require.EqualValues(t, 10_000, *u.parts[9_999].PartNumber)
+	require.ErrorContains(t, u.sendPart(), "exceeds the limit of 156 GiB")
 }

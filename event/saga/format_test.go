@@ -150,3 +150,13 @@ func FuzzReplyKeepsData(f *testing.F) {
 		require.Equal(t, string(data), string(m.data()))
 	})
 }
+
+func TestDataMayHave512KiB(t *testing.T) {
+	d := definition[string]{dataSerde: func() (serde.Serde[string], error) { return serde.String, nil }}
+	largest := strings.Repeat("x", 512<<10)
+	encoded, err := d.encode(nil, largest)
+	require.NoError(t, err)
+	require.True(t, largest == string(encoded))
+	_, err = d.encode(nil, largest+"x")
+	require.ErrorContains(t, err, "the limit is 524288")
+}

@@ -170,3 +170,13 @@ func TestPositionTopicDeletedWhileRunning(t *testing.T) {
 	require.ErrorContains(t, in.run.Wait(), "has no position although this ID has run before")
 	require.Equal(t, indexes(4), keys(committed(t, cfg, out)))
 }
+
+func TestPositionMayHave16MiB(t *testing.T) {
+	t.Parallel()
+	cfg, largest := fake(t), strings.Repeat("p", 16<<20)
+	_, err := play(t, cfg, batch{nil, largest})
+	require.NoError(t, err)
+	s, err := play(t, cfg, batch{nil, largest + "p"})
+	require.ErrorContains(t, err, "return a shorter position")
+	require.True(t, largest == string(s.opened), "opened with %d bytes", len(s.opened))
+}
