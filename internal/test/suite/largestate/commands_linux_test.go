@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
+	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/internal/test/kit/proc"
 	"github.com/weirstream/weir/stream"
@@ -120,7 +121,7 @@ func TestRestoreOfLargeState(t *testing.T) {
 	// The broker is slow, so that the producer's buffer fills. With other partitions, each file has rows for all of them.
 	fake := kafkatest.Fake(t)
 	fake.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
-		fake.SleepControl(func() { time.Sleep(100 * time.Millisecond) })
+		fake.SleepControl(func() { _ = sleep.For(t.Context(), 100*time.Millisecond) }) // ends early only with the test
 		return nil, nil, false
 	})
 	target := &fixture{t, fake.ListenAddrs()}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/data/tablehooks"
+	"github.com/weirstream/weir/internal/sys/sleep"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/stream"
 )
@@ -49,7 +50,7 @@ func (db *countingDatabase) Claim(_ context.Context, log stream.Log) (stream.Cla
 }
 
 // Apply copies the rows twice, as the sink of a SQL view does to convert and to send them.
-func (db *countingDatabase) Apply(_ context.Context, _ stream.Claim, records []stream.Record[string, string], _ int64) error {
+func (db *countingDatabase) Apply(ctx context.Context, _ stream.Claim, records []stream.Record[string, string], _ int64) error {
 	var texts []string
 	for _, r := range records {
 		texts = append(texts, strings.Clone(r.Value))
@@ -57,7 +58,9 @@ func (db *countingDatabase) Apply(_ context.Context, _ stream.Claim, records []s
 	message := strings.Join(texts, ",")
 	db.mu.Lock()
 	defer db.mu.Unlock()
-	time.Sleep(db.hang)
+	if err := sleep.For(ctx, db.hang); err != nil {
+		return err
+	}
 	db.hang = 0
 	db.rows += len(texts)
 	fmt.Printf("%s has %d rows after a write of %d bytes\n", db.name, db.rows, len(message))
