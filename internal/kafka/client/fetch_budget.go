@@ -12,7 +12,8 @@ import (
 //
 // It is safe for concurrent use.
 type fetchBudget struct {
-	bytes int64 // for all responses; 0 if the user has chosen the fetch sizes
+	bytes   int64 // for all responses; 0 if the user has chosen the fetch sizes
+	leaders int   // the brokers that may answer the first requests
 
 	mu        sync.Mutex
 	resize    resizeFunc
@@ -36,14 +37,16 @@ type fetchSample struct {
 const (
 	// sampleBytes is the amount of decoded records after which the fetch sizes are adjusted.
 	sampleBytes = 256 << 10
-	// firstFetchBytes limits the responses until the expansion is known.
+	// firstFetchBytes limits the responses until the expansion is known. So does firstExpansion, that of short, compressed records.
 	firstFetchBytes = 512 << 10
+	firstExpansion  = 32
 )
 
 func (b *fetchBudget) init(cfg *Config) {
 	if len(optionsNamed(cfg.Common, "FetchMaxBytes", "FetchMaxPartitionBytes")) == 0 {
 		b.bytes = max(cfg.BufferBytes/2, decodeOverhead*int64(cfg.FetchMaxBytes))
 	}
+	b.leaders = cfg.Catalog.leaderCount()
 }
 
 // partitionFetchBytes returns FetchMaxBytes, or the size of the largest batch if that is only a little more, as it is by default.
@@ -131,7 +134,7 @@ func (b *fetchBudget) apply() {
 	switch {
 	case b.bytes == 0:
 	case b.expansion == 0:
-		response = min(response, firstFetchBytes)
+		response = min(response, firstFetchBytes, max(b.bytes/firstExpansion/int64(max(b.leaders, 1)), minFetchBytes))
 	default:
 		response = min(response, onWire(b.bytes/int64(len(b.brokers))))
 		if b.partition > 0 { // a broker exceeds this limit only for the first batch of a response, so less would waste round trips

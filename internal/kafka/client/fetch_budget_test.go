@@ -4,7 +4,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 )
 
 // sizedClient records the fetch sizes that a budget chooses, within 16 MiB per response and 1 MiB per partition.
@@ -50,6 +54,18 @@ func TestDecodedResponsesOfAllBrokersFitTheBudget(t *testing.T) {
 
 	c.allow(5000, 5000)
 	require.EqualValues(t, 5000, c.response, "the limit on decompression still applies")
+}
+
+func TestFirstResponsesFitTheBudgetWithShortRecords(t *testing.T) {
+	const budget, brokers, recordBytes = 4 << 20, 6, 6
+	addrs := kafkatest.Fake(t, kfake.NumBrokers(brokers)).ListenAddrs()
+	kafkatest.CreateTopic(t, addrs, "t", 200, nil)
+	catalog := NewCatalog(kadm.NewClient(kafkatest.NewClient(t, addrs)))
+	require.NoError(t, catalog.Load(t.Context(), "t"))
+	c := newSizedClient(0)
+	c.fetches.init(&Config{BufferBytes: 2 * budget, Catalog: catalog})
+	c.allow(16<<20, 1<<20)
+	require.InEpsilon(t, budget, brokers*int64(c.response)/recordBytes*(recordBytes+RecordOverhead), 0.2)
 }
 
 func TestResponsesStaySmallForATopicWithABacklog(t *testing.T) {

@@ -28,6 +28,7 @@ type Catalog struct {
 	ids       map[string]kadm.TopicID
 	names     map[kadm.TopicID]string
 	configs   map[string]topicConfigs
+	leaders   map[int32]bool  // the brokers that have led a partition of these topics
 	denied    map[string]bool // keyed by operation and topic; see MarkDenied
 	clockSkew int64           // estimated from rejected timestamps, in ms
 }
@@ -42,7 +43,7 @@ type topicConfigs struct {
 func NewCatalog(admin *kadm.Client) *Catalog {
 	return &Catalog{
 		admin: admin, topics: map[string]*flow.Topic{}, ids: map[string]kadm.TopicID{}, names: map[kadm.TopicID]string{},
-		configs: map[string]topicConfigs{}, denied: map[string]bool{}, limit: func(*flow.Topic) {},
+		configs: map[string]topicConfigs{}, leaders: map[int32]bool{}, denied: map[string]bool{}, limit: func(*flow.Topic) {},
 	}
 }
 
@@ -74,6 +75,7 @@ func (c *Catalog) Load(ctx context.Context, names ...string) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	details.EachPartition(func(p kadm.PartitionDetail) { c.leaders[p.Leader] = true })
 	for _, name := range exist {
 		d := details[name]
 		t := &flow.Topic{Name: name, Partitions: int32(len(d.Partitions)), Limits: flow.Unlimited}
@@ -242,6 +244,13 @@ func (c *Catalog) MaxBytes(topic string) int32 {
 
 // DefaultMaxMessageBytes is Kafka's default for max.message.bytes, assumed if the broker does not report its own.
 const DefaultMaxMessageBytes = 1_048_588
+
+// leaderCount returns the number of brokers that a client of these topics may fetch from.
+func (c *Catalog) leaderCount() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.leaders)
+}
 
 // largestBatch returns the largest max.message.bytes of the topics. Unlike MaxBytes, it ignores the limits of this client's producer.
 func (c *Catalog) largestBatch(topics []string) (bytes int32) {
