@@ -41,7 +41,9 @@ func TestNestingLimitOfAvro(t *testing.T) {
 func TestNestingLimitOfJSON(t *testing.T) {
 	s := newServer(t)
 	id := s.add("links", sr.TypeJSON, `{"type":"object"}`)
-	links := func(n int) []byte { return withID(id, []byte(strings.Repeat(`{"next":`, n)+"null"+strings.Repeat("}", n))) }
+	links := func(n int) []byte {
+		return withID(id, []byte(strings.Repeat(`{"next":`, n)+"null"+strings.Repeat("}", n)))
+	}
 	values := registry.JSON[link](s.open())
 	got, err := decode(t, values, links(1000))
 	require.NoError(t, err)

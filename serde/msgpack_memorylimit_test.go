@@ -43,7 +43,9 @@ func TestGeneratedDecoderGetsCheckedInput(t *testing.T) {
 func TestMsgPackDecodesUpToItsMemoryLimit(t *testing.T) {
 	const pageBytes = 1 << 20
 	s := serde.MsgPack[[][pageBytes + 63]byte]() // each element takes a byte of the input, which allows 64 more
-	nils := func(n int) []byte { return append([]byte{0xdc, byte(n >> 8), byte(n)}, bytes.Repeat([]byte{0xc0}, n)...) }
+	nils := func(n int) []byte {
+		return append([]byte{0xdc, byte(n >> 8), byte(n)}, bytes.Repeat([]byte{0xc0}, n)...)
+	}
 	got, err := s.Decode(nils(256))
 	require.NoError(t, err)
 	require.Equal(t, 256, len(got))
