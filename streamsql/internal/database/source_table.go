@@ -11,10 +11,11 @@ import (
 
 // A sourceTable is the definition of a captured table in the database.
 type sourceTable struct {
-	exists, published bool
-	columns           []sourceColumn
-	key               []string
-	partitions        []string // quoted
+	exists     bool
+	published  bool // with all its partitions
+	columns    []sourceColumn
+	key        []string
+	partitions []string // quoted
 }
 
 type sourceColumn struct {

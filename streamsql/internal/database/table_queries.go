@@ -31,10 +31,12 @@ described AS (
 	sourceTableQuery = withColumns + `,
 t AS (SELECT oid FROM named WHERE relkind IN ('r', 'p') AND NOT relispartition),
 published AS (
-  SELECT attnames FROM pg_publication_tables JOIN pg_namespace n ON nspname = schemaname
+  SELECT c.oid, attnames FROM pg_publication_tables JOIN pg_namespace n ON nspname = schemaname
   JOIN pg_class c ON relnamespace = n.oid AND relname = tablename JOIN t ON t.oid = coalesce(pg_partition_root(c.oid), c.oid)
-  WHERE pubname = $3)
-SELECT EXISTS (TABLE t), EXISTS (TABLE published),
+  WHERE pubname = $3),
+unpublished_partitions AS (
+  SELECT relid FROM t, pg_partition_tree(t.oid) WHERE isleaf EXCEPT SELECT relid FROM published, pg_partition_tree(published.oid))
+SELECT EXISTS (TABLE t), EXISTS (TABLE published) AND NOT EXISTS (TABLE unpublished_partitions),
   (SELECT json_agg(fields || jsonb_build_object('Collation', l.oid::regcollation::text, 'IsDeterministic', collisdeterministic, 'Captured',
       (attgenerated = '' OR current_setting('server_version_num')::int >= 180000)
       AND NOT EXISTS (SELECT FROM published WHERE attname <> ALL (attnames))) ORDER BY attnum)

@@ -104,6 +104,26 @@ func TestJobIsNotReadyWhileADeclaredTableIsNotCapturedWhole(t *testing.T) {
 	f.awaitEqual(usersQuery)
 }
 
+// A table that becomes the first partition of its successor stays in the publication, which the successor does not join.
+func TestJobIsNotReadyWhileAPartitionIsNotPublished(t *testing.T) {
+	f := newDeployedFile(t, usersSchema+"CREATE PUBLICATION divided_shop FOR TABLE users", fmt.Sprintf(usersSQL, "divided"))
+	f.restart()
+	f.awaitEqual(usersQuery)
+
+	f.exec(`ALTER TABLE users RENAME TO early; CREATE TABLE users (LIKE early INCLUDING ALL) PARTITION BY RANGE (id);
+		ALTER TABLE users ATTACH PARTITION early FOR VALUES FROM (0) TO (10)`)
+	f.restart()
+	f.exec("INSERT INTO users VALUES (3, 500)")
+	f.awaitEqual(usersQuery) // the only partition is published
+
+	f.exec("CREATE TABLE late PARTITION OF users FOR VALUES FROM (10) TO (20); INSERT INTO users VALUES (10, 5000)")
+	f.runPrinted("lacks a table")
+	f.awaitEqual(usersQuery)
+
+	f.exec("ALTER TABLE users DETACH PARTITION early; UPDATE early SET cents = 0")
+	f.awaitEqual(usersQuery)
+}
+
 // The test has its own broker, because the default retention of the shared one is unlimited.
 func TestRowsOfACapturedTableDoNotExpireByDefault(t *testing.T) {
 	const topic = "lasting-users"
