@@ -52,9 +52,12 @@ func (c capture) sizeRemedies(app, topic string, row []byte) (remedies []string)
 	t, column := c.tables[i], largestColumn(row)
 	limit := (len(row)/mebibyte + 2) * mebibyte // with room for the key and the headers
 	raise := fmt.Sprintf("set max.message.bytes=%d for topic %s", limit, topic)
-	if column == "" || declares(t, column) {
+	switch {
+	case column == "" || declares(t, column):
 		raise += fmt.Sprintf(", and before that for the job's topics %s-*-changelog and %[1]s-*-repartition, and those of its views", app)
-	} else {
+	case t.Excluded == nil: // the option exclude would send all other undeclared columns to Kafka
+		remedies = append(remedies, "to omit the row's largest column, which the file does not declare, "+c.moveToNewTopics(c.tables[i:i+1]))
+	default:
 		var excluded []string
 		for _, name := range append(slices.Clone(t.Excluded), column) {
 			excluded = append(excluded, strings.ReplaceAll(sqlName(name), "'", "''"))

@@ -193,3 +193,25 @@ func TestOnlyDeclaredColumnsReachKafka(t *testing.T) {
 	f.awaitEqual(usersQuery)
 	require.NotContains(t, values(), "secret")
 }
+
+// A topic keeps getting a column that the file no longer declares.
+func TestWayPastALargeUndeclaredColumnPublishesNoOtherColumn(t *testing.T) {
+	f := newDeployedFile(t, fmt.Sprintf(archiveSchema, "narrow"), fmt.Sprintf(archiveSQL, "narrow"))
+	f.restart()
+	f.awaitReadiness(f.job, "^ready")
+	f.replace(", exclude = ''", "")
+	f.restart()
+	f.exec("UPDATE docs SET title = 'a'")
+	f.await(f.job, "TABLE titles", archiveQuery)
+
+	f.exec(`ALTER TABLE docs ADD reset_token text DEFAULT 'secret';
+		UPDATE docs SET title = 'b', body = (SELECT string_agg(md5(n::text), '') FROM generate_series(1, 40000) n) WHERE id = 1`)
+	advice := f.logged("omit the row's largest column.*?" + newTopicsAdvice)
+	require.NotContains(t, f.job.Err.String(), "option exclude")
+	f.moveToNewTopics(advice)
+	f.deploy()
+	f.await(f.job, "TABLE titles", archiveQuery)
+	for _, r := range kafkatest.ReadAll(t, f.brokers, "narrow-docsx", kgo.ReadCommitted())[0] {
+		require.NotRegexp(t, "secret|body", string(r.Value))
+	}
+}
