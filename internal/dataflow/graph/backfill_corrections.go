@@ -80,11 +80,22 @@ func (p *Plan) ViewTopics() (topics []string) {
 	return topics
 }
 
-// KeepsOldUpdates reports whether an existing sink has received the Updates of a filled table, and is not corrected.
+// KeepsOldUpdates reports whether an existing sink has received what a filled store has published of its rows, and is not corrected.
 func (s *Selection) KeepsOldUpdates(sink *Node) bool {
 	return sink.IsSink() && !s.Filled[sink.ID] && slices.ContainsFunc(sink.upstreamToStores(), func(up *Node) bool {
-		return up.FromUpdates && slices.ContainsFunc(up.InputStores(), func(table *Node) bool { return s.Filled[table.ID] })
+		return slices.ContainsFunc(up.publishedStores(), func(store *Node) bool { return s.Filled[store.ID] })
 	})
+}
+
+// publishedStores returns the stores whose rows n may emit: the tables of Updates, or the state of a processor.
+func (n *Node) publishedStores() []*Node {
+	switch {
+	case n.FromUpdates:
+		return n.InputStores()
+	case n.IsProcessor() && n.Properties().State == UserState:
+		return append([]*Node{n}, n.SharedStores...)
+	}
+	return n.SharedStores
 }
 
 // Corrected returns the sinks for which Corrects is true, by topic.

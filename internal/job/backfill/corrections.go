@@ -51,7 +51,7 @@ func (ch *checker) checkCorrectedSink(ctx context.Context, sink *graph.Node) err
 	return nil
 }
 
-// checkCompactedSinks refuses to fill a table if a topic would keep its old updates as rows. The comparison has judged exact copies.
+// checkCompactedSinks refuses to fill a store if a topic would keep its old updates as rows. The comparison has judged exact copies.
 func (ch *checker) checkCompactedSinks(ctx context.Context) error {
 	for _, sink := range ch.Plan.Nodes {
 		if sink.Kind != graph.Sink || sink.Topic == "" || sink.ReceivesRows() || remedy.IsSQL(sink.Where) || !ch.selection.KeepsOldUpdates(sink) {

@@ -78,7 +78,7 @@ func (c *comparer) checkDeclaredSinks(declared *graph.Node) {
 	}
 }
 
-// checkStaleRows refuses to fill a table if an existing sink of its rows cannot be corrected. compareTableSinks judges those of SQL, and
+// checkStaleRows refuses to fill a store if an existing sink of its rows cannot be corrected. compareTableSinks judges those of SQL, and
 // package backfill the topics that hold rows only because they are compacted.
 func (c *comparer) checkStaleRows() {
 	for _, sink := range c.plan.Nodes {

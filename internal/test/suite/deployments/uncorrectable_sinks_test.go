@@ -2,11 +2,13 @@ package deployments
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/internal/job/deploy"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -47,6 +49,71 @@ func TestBackfillIsRefusedIfATopicOfRowsCannotBeCorrected(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestBackfillOfAProcessorIsRefusedOnlyIfItsSinkHoldsRows(t *testing.T) {
+	for state, balances := range map[string]func(*stream.Topology, paymentStream) paymentStream{
+		"own state": func(_ *stream.Topology, s paymentStream) paymentStream {
+			return s.Process("kept", func(op *stream.Operator) teller { return teller{op.Map[string, int64]("balances")} })
+		},
+		"shared store": func(top *stream.Topology, s paymentStream) paymentStream {
+			shared := top.SharedMap[string, int64]("kept")
+			return s.Process("teller", func(op *stream.Operator) teller { return teller{op.Shared(shared)} })
+		},
+	} {
+		for _, sink := range []string{"compacted", "upsert", "events"} {
+			t.Run(state+", "+sink, func(t *testing.T) {
+				simulate(t, func(t *testing.T, w *world) {
+					if sink == "compacted" {
+						kafkatest.SetTopicConfigs(t, w.addrs, "out", map[string]string{"cleanup.policy": "compact"})
+					}
+					tables := map[string]upsertingDatabase{"out": newUpsertingDatabase(), "new": newUpsertingDatabase()}
+					sums := func(least int64, to string) release {
+						return func(top *stream.Topology) {
+							rows := balances(top, top.Stream(topic("in")).Filter(func(n int64) bool { return n >= least }))
+							if sink == "upsert" {
+								rows.Into(to, tables[to])
+							} else {
+								rows.To(topic(to))
+							}
+						}
+					}
+					w.start(sums(0, "out"))
+					w.send("in", 0, "ann=1", "ann=10")
+					w.settle()
+					if sink == "events" {
+						w.deploy(sums(10, "out").backfill("kept", 1))
+						w.send("in", 1, "ann=20")
+						w.hasRecords("out", "ann=1", "ann=11", "ann=30")
+						return
+					}
+					w.refused(sums(10, "out").backfill("kept", 1), deploy.Options{}, "write the past to a new sink")
+					w.deploy(sums(10, "new").backfill("kept", 1))
+					if w.settle(); sink == "upsert" {
+						require.Equal(t, map[string]string{"ann": "10"}, tables["new"].rows())
+					} else {
+						w.hasRows("new", "ann=10")
+					}
+				})
+			})
+		}
+	}
+}
+
+// A guard passes the records of its input, so a compacted sink has none of its rows.
+func TestBackfillOfAGuardLeavesACompactedSinkAlone(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		kafkatest.SetTopicConfigs(t, w.addrs, "out", map[string]string{"cleanup.policy": "compact"})
+		var once release = func(top *stream.Topology) {
+			top.Stream(topic("in")).Deduplicate("seen", func(n int64) int64 { return n }, time.Hour).To(topic("out"))
+		}
+		w.start(once)
+		w.send("in", 0, "ann=1")
+		w.settle()
+		w.deploy(once.backfill("seen", 1))
+		w.send("in", 1, "ann=1", "ann=2")
+		w.hasRecords("out", "ann=1", "ann=2")
+	})
 }
 
 func TestBackfillLeavesATopicOfAlertsAlone(t *testing.T) {
