@@ -3,6 +3,8 @@ package brokers
 import (
 	"context"
 	"fmt"
+	"net"
+	"sync"
 	"testing"
 	"time"
 
@@ -10,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/stream"
 )
@@ -93,6 +97,60 @@ func TestStatelessJobRefusesLostOffsets(t *testing.T) {
 	kafkatest.Eventually(t, time.Minute, func() error { return admin.CommitAllOffsets(t.Context(), "payouts", offsets.Offsets()) })
 	newApp(t, addrs, "").runUntilEnd(t, copying("payouts"))
 	require.Equal(t, []string{"k=1", "k=2", "k=3", "k=4"}, read(t, addrs, "payouts-out"))
+}
+
+// A pausableConn blocks its writes while pause is locked.
+type pausableConn struct {
+	net.Conn
+	pause *sync.RWMutex
+}
+
+func (c pausableConn) Write(b []byte) (int, error) {
+	c.pause.RLock()
+	defer c.pause.RUnlock()
+	return c.Conn.Write(b)
+}
+
+// The process is in its first run, so the inventory that it has read at startup knows of no offsets.
+func TestPausedStatelessJobRefusesADeletedGroup(t *testing.T) {
+	t.Parallel()
+	addrs := kafkatest.Shared(t).Addrs()
+	cl := kafkatest.NewClient(t, addrs)
+	kafkatest.CreateTopic(t, addrs, "paused-in", 1, nil)
+	kafkatest.CreateTopic(t, addrs, "paused-out", 1, nil)
+	write(t, addrs, "paused-in", "k=1", "k=2", "k=3")
+	var pause sync.RWMutex
+	a := newApp(t, addrs, "")
+	a.Client = []kgo.Opt{kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return pausableConn{conn, &pause}, nil
+	})}
+	built, err := copying("paused").Build(a.Config)
+	require.NoError(t, err)
+	run := apptest.Start(t, built.Run)
+	kafkatest.Eventually(t, time.Minute, func() error {
+		inv, _, _, err := (&inventory.Log{Topic: inventory.TopicOf("paused"), Options: cl.Opts()}).Read(t.Context())
+		if copied := read(t, addrs, "paused-out"); inv == nil || len(inv.Inputs) == 0 || len(copied) < 3 {
+			return fmt.Errorf("the job has copied %v, or has not recorded its input: %v", copied, err)
+		}
+		return nil
+	})
+
+	func() {
+		pause.Lock()
+		defer pause.Unlock()
+		kafkatest.Eventually(t, time.Minute, func() error { // until the session has expired
+			_, err := kadm.NewClient(cl).DeleteGroup(t.Context(), "paused")
+			return err
+		})
+	}()
+	deadline := time.AfterFunc(2*time.Minute, run.Cancel)
+	defer deadline.Stop()
+	require.ErrorContains(t, run.Wait(), "has committed offsets for that topic before")
+	require.Equal(t, []string{"k=1", "k=2", "k=3"}, read(t, addrs, "paused-out"))
 }
 
 // The first segment has had a recent record, which was deleted. The broker searches no other.
