@@ -234,9 +234,7 @@ func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
 	})
 	crashed = isCrash(err)
 	err = outcome(ctx, bounded, err)
-	if errors.Is(err, worker.ErrMisplacedKeys) { // so that the corrected release can tell its new inputs from those that lost their offsets
-		e.tryUpdateInventory(ctx)
-	}
+	e.updateInventoryAfterFailure(ctx, err)
 	if err == nil {
 		if bounded {
 			e.tryUpdateInventory(ctx) // a short run may finish before the background update does

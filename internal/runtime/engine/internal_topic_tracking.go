@@ -2,8 +2,11 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"time"
 
+	"github.com/weirstream/weir/internal/dataflow/flow"
+	"github.com/weirstream/weir/internal/runtime/worker"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/sys/sleep"
@@ -38,6 +41,15 @@ func (e *Engine) updateInventory(ctx context.Context) error {
 		if e.workers.anyRunning() && e.tryUpdateInventory(ctx) {
 			return nil
 		}
+	}
+}
+
+// updateInventoryAfterFailure makes up for updateInventory if err can stop every start before that has run. Otherwise the corrected
+// release could not tell a new input from one that has lost its offsets.
+func (e *Engine) updateInventoryAfterFailure(ctx context.Context, err error) {
+	_, hasRecordFailed := errors.AsType[*flow.RecordError](err)
+	if errors.Is(err, worker.ErrMisplacedKeys) || hasRecordFailed && e.topicManager.IsFirstRun() {
+		e.tryUpdateInventory(ctx)
 	}
 }
 

@@ -54,6 +54,12 @@ func (k *Manager) MarkUsage(ctx context.Context, l *Layout) error {
 	return nil
 }
 
+// IsFirstRun reports whether a task has opened, although the inventory listed no inputs at startup.
+func (k *Manager) IsFirstRun() bool {
+	defer k.admission.lock()()
+	return k.admission.marked && k.current != nil && k.current.Inputs == nil
+}
+
 // writeUsage updates the inventory and warns of the changes. inputs is the result of committedInputs.
 func (k *Manager) writeUsage(ctx context.Context, l *Layout, inputs []string) error {
 	found, err := k.Admin.ListTopics(ctx, k.current.Names()...)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/job/deploy"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
@@ -83,6 +84,29 @@ func TestRemediesForTheLostOffsetsOfAStatelessJob(t *testing.T) {
 				w.start(r)
 				w.hasRecords("out", want...)
 			})
+		})
+	}
+}
+
+// The first run stops at ann's record, before the inventory is updated in the background. Its other task has written bob's record.
+func TestStatelessJobThatHasFailedInItsFirstRunRefusesLostOffsets(t *testing.T) {
+	failingAt := func(bad int64) release {
+		return func(top *stream.Topology) { top.Stream(topic("in")).TryMap(rejecting(bad)).To(topic("out")) }
+	}
+	for _, isLost := range []bool{false, true} {
+		simulate(t, func(t *testing.T, w *world) {
+			w.produce(&kgo.Record{Topic: "in", Partition: 0, Key: []byte("bob"), Value: []byte("1")},
+				&kgo.Record{Topic: "in", Partition: 1, Key: []byte("ann"), Value: []byte("13")})
+			require.ErrorContains(t, w.runFails(failingAt(13)), "rejected")
+			w.hasRecords("out", "bob=1")
+			if isLost {
+				w.expireOffsets("in")
+				require.ErrorContains(t, w.runFails(failingAt(0)), "has committed offsets for that topic before")
+				w.hasRecords("out", "bob=1")
+			} else {
+				w.start(failingAt(0))
+				w.hasRecords("out", "bob=1", "ann=13")
+			}
 		})
 	}
 }
