@@ -306,7 +306,9 @@ func TestFromReadsAddedPartitions(t *testing.T) {
 
 func TestFromKeepsPartitionsOnlyForANewCopy(t *testing.T) {
 	d := newDriver(t, 2)
-	brokers := kafkatest.Fake(t, kfake.SeedTopics(2, "new", "old")).ListenAddrs()
+	brokers := kafkatest.Start(t).Addrs()
+	kafkatest.CreateTopic(t, brokers, "new", 2, nil)
+	kafkatest.CreateTopic(t, brokers, "old", 2, nil)
 	ingest := func(id, topic string, opts ...FromOption) *apptest.Run {
 		cfg := stream.Config{Brokers: brokers, ID: id, Logger: new(apptest.Log).Logger()}
 		return apptest.Start(t, func(ctx context.Context) error {
