@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/kafka/assignor"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/storage/resume"
 	"github.com/weirstream/weir/internal/storage/topics"
 	"github.com/weirstream/weir/internal/sys/errclass"
 	"github.com/weirstream/weir/internal/sys/sleep"
@@ -44,7 +45,8 @@ func (e *Engine) shouldRestart(ctx, round context.Context, err error) (more bool
 	case err == nil:
 		return false, nil
 	}
-	if grown := e.growthBehind(ctx, err); grown != nil {
+	change := e.topicChangeBehind(ctx, err)
+	if grown := resumableGrowth(change); grown != nil {
 		e.cfg.Log.Info("a topic has gained partitions; restarting the workers from the last commit",
 			"topic", grown.Topic, "from", grown.From, "to", grown.To)
 		e.grownAt, e.mismatchSince = time.Now(), time.Time{}
@@ -58,18 +60,21 @@ func (e *Engine) shouldRestart(ctx, round context.Context, err error) (more bool
 			"error", err)
 		return true, nil
 	}
+	if _, cannotResume := errors.AsType[*resume.Error](err); cannotResume && change != nil {
+		return false, errors.Join(change, err)
+	}
 	return false, err
 }
 
-// growthBehind returns the resumable growth that may have ended a round with err, or nil. An instance that was cut off from the brokers
-// can meet the consequences first: a group that rejects its tasks, or watermarks of writers that it does not know.
-func (e *Engine) growthBehind(ctx context.Context, err error) *topics.GrowthError {
+// topicChangeBehind returns the change of a topic that may have ended a round with err, or nil. The workers can meet its consequences
+// before the watch has confirmed it: a group that rejects their tasks, watermarks of unknown writers, or missing offsets.
+func (e *Engine) topicChangeBehind(ctx context.Context, err error) error {
 	if _, known := errors.AsType[*topics.GrowthError](err); known {
-		return resumableGrowth(err)
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, sourceCheckTimeout)
 	defer cancel()
-	return resumableGrowth(e.watch.Check(ctx))
+	return e.watch.Check(ctx)
 }
 
 func resumableGrowth(err error) *topics.GrowthError {

@@ -89,6 +89,30 @@ func awaitFirstRecord(t *testing.T, addrs []string, group string, partition int3
 	})
 }
 
+// The brokers delete the offsets with their topic. A task that is committing often finds that out before the watch confirms the change.
+func TestRecreatedSourceIsNamedAsTheCauseOfLostOffsets(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Fake(t, kfake.SeedTopics(1, "from", "to"))
+	addrs := c.ListenAddrs()
+	counting := func() *stream.Topology {
+		top := stream.New("counting")
+		top.Stream(stream.NewTopic("from", serde.String, serde.String)).
+			TryMap(func(value string) (string, error) {
+				if value == "recreate" {
+					return value, errors.Join(c.DeleteTopic("from"), c.CreateTopic("from", 1, nil))
+				}
+				return value, nil
+			}).
+			GroupByKey().Count("counts").Updates().To(stream.NewTopic("to", serde.String, serde.Int64))
+		return top
+	}
+	i := start(t, &instance{cfg: configOf(addrs), top: counting, watchEvery: time.Second}, (*stream.App).Run)
+	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "from", Key: []byte("a"), Value: []byte("count")})
+	awaitFirstRecord(t, addrs, "counting", 0)
+	kafkatest.Produce(t, addrs, &kgo.Record{Topic: "from", Key: []byte("a"), Value: []byte("recreate")})
+	require.Regexp(t, "^topic from was deleted and recreated", i.wait())
+}
+
 // Added partitions are read from the beginning, regardless of the From option.
 func TestAddedPartitionsAreReadFromStart(t *testing.T) {
 	t.Parallel()
