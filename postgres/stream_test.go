@@ -5,10 +5,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/internal/data/redact"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/postgres/internal/pgtest"
+	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -38,10 +40,16 @@ func TestRejectedRowStaysOutOfTheLog(t *testing.T) {
 	pool := pgtest.Shared(t).Pool(t, "CREATE TABLE views (page text, minute timestamptz, views bigint CHECK (views <> 3))")
 	table := Insert(New(pool), "views", toView)
 	require.NoError(t, table.Check(t.Context()))
-	top := stream.New("app")
-	top.Stream(numbers).Into("views", table)
-	d, log := streamtest.New(t, top, streamtest.Partitions(1)), new(apptest.Log)
-	redact.Logger(log.Logger()).Error("stopped", "error", d.Fails(func() { d.Send(numbers, "secret", 3, time.UnixMilli(1)) }))
-	require.Len(t, log.Lines("partition 0, offset 0", "views_views_check"), 1, log.String())
+	brokers, log := kafkatest.Shared(t).Addrs(), new(apptest.Log)
+	kafkatest.CreateTopic(t, brokers, "rejected-numbers", 1, nil)
+	value, err := serde.Int64.Append(nil, 3)
+	require.NoError(t, err)
+	kafkatest.Produce(t, brokers, &kgo.Record{Topic: "rejected-numbers", Key: []byte("secret"), Value: value})
+	top := stream.New("rejected-row")
+	top.Stream(stream.NewTopic("rejected-numbers", serde.String, serde.Int64)).Into("views", table)
+	app, err := top.Build(stream.Config{Brokers: brokers, StateDir: t.TempDir(), Logger: log.Logger()})
+	require.NoError(t, err)
+	log.Logger().Error("stopped", "error", apptest.Start(t, app.Run).Wait())
+	require.Len(t, log.Lines("msg=stopped", "partition 0, offset 0", "views_views_check"), 1, log.String())
 	require.NotContains(t, log.String(), "secret")
 }
