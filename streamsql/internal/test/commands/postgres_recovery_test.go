@@ -150,7 +150,7 @@ func startArchive(t *testing.T, app string) *deployedFile {
 }
 
 func TestPrintedBackfillRefillsATableAfterADropAndARollback(t *testing.T) {
-	f := startArchive(t, "refilled")
+	f := startArchive(t, "retitled")
 	f.stop()
 	f.exec("DROP TABLE titles; UPDATE docs SET title = 'new' WHERE id = 1")
 	f.restart()
