@@ -9,13 +9,12 @@ import (
 )
 
 // A Limit says where a task stops reading one input. Bounded runs, pauses, drains and side runs all stop a task in this way, and differ
-// only in the limits that they compute. Other inputs do not wait for one that has reached its limit.
+// only in the limits that they compute. Other inputs do not wait for one that has reached its offset, unless that is provisional.
 type Limit struct {
 	Offset int64 // records from here on are not processed
 
-	// OrderTime stops the input at its first record with a later time, unless it is 0. In a drain, readers must process all that their
-	// writers have sent, which keeps the order only if all sources stop at the same time. So it applies only to a task that reads or
-	// writes an ordered topic.
+	// OrderTime stops a source at its first record with a later time, unless it is 0. Other inputs and tasks still wait for that record. In a
+	// drain, readers must process all that their writers have sent, which keeps the order only if all sources stop at the same time.
 	OrderTime int64
 
 	// IsFinal means that the input ends: a source at Offset, and a repartition topic with its writers. Its watermark then becomes infinite,
@@ -31,6 +30,11 @@ type Limit struct {
 
 	// Continues announces that the offsets of the sources are about to move, so that the readers of ordered topics keep waiting for the task.
 	Continues bool
+
+	// IsProvisional means that the offsets of the sources will move again. To keep the order, records then wait even for a source that has
+	// reached its limit: for its next record, or for Promise if it has none below End. No record waits if Promise is Infinite.
+	IsProvisional bool
+	End, Promise  int64
 }
 
 // NoLimit is the limit of an ordinary input.
@@ -54,9 +58,6 @@ func (t *Task) SetLimits(limitOf func(*Input) Limit) {
 		if r, ok := in.kind.(*repartitionInput); ok && wasDraining && !in.limit.IsDraining { // its writers have promised to send nothing
 			r.writers.Forget(repartition.Since{Offset: math.MaxInt64, Time: t.cfg.Now()}, t.cfg.Now())
 		}
-		if !t.order.spansTasks() {
-			in.limit.OrderTime = 0
-		}
 	}
 	if t.suspended || !slices.ContainsFunc(t.inputs, (*Input).willEnd) {
 		return
@@ -68,6 +69,25 @@ func (t *Task) SetLimits(limitOf func(*Input) Limit) {
 		}
 		t.feed.decideEnd(u)
 	})
+}
+
+// SharesOrder reports whether the order of an input's records matters to other tasks, or that of theirs to this one.
+func (t *Task) SharesOrder(in *Input) bool {
+	return t.order.matters && (t.order.stamps || len(t.order.laned) > 0) && !in.isWaived
+}
+
+// HasBacklogUntil reports whether a source has a record to process that may be of an order time or earlier.
+func (in *Input) HasBacklogUntil(ms int64) bool {
+	if in.done || in.Held() || in.Queued() == 0 && !in.awaitsFetch() {
+		return false
+	}
+	next, _ := in.kind.head()
+	return max(next.Time, in.orderTime) <= ms
+}
+
+// HoldsSources reports whether all sources are at limits that may move.
+func (t *Task) HoldsSources() bool {
+	return !slices.ContainsFunc(t.sources, func(in *sourceInput) bool { return !in.Held() })
 }
 
 func (l *Limit) endsBefore(offset int64) bool { return l.IsFinal && offset >= l.Offset }

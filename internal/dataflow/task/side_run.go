@@ -2,7 +2,12 @@ package task
 
 import (
 	"math"
+	"slices"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/data/eventtime"
+	"github.com/weirstream/weir/internal/dataflow/repartition"
 	"github.com/weirstream/weir/internal/dataflow/scheduler"
 )
 
@@ -10,22 +15,29 @@ import (
 type Pacer interface {
 	// Limits returns the limits of a task's inputs, and a number that changes with them.
 	Limits(id ID, inputs int) (limits []Limit, version int)
-	// Report tells the pacedPosition of each input. A task is settled if it has committed all that it can do under that version
-	// with the records that it has fetched.
-	Report(id ID, version int, positions []int64, settled bool)
+	// Report tells the progress of each input. A task is settled if it has committed all that it can do under that version with the
+	// records that it has fetched. Under provisional limits, it must also have fetched all that it is known to need.
+	Report(id ID, version int, inputs []Progress, settled bool)
 	// CountOutOfOrder receives the results of Task.TakeOutOfOrder, because a side run exports no metrics.
 	CountOutOfOrder(records int64)
+}
+
+// Progress is how far a paced task has come in one input.
+type Progress struct {
+	Processed int64 // the offset of the first unprocessed record
+	Seen      int64 // the offset below which the Pacer need not wait for a repartition topic; see seenPosition
 }
 
 func (t *Task) loadLimits() (version int) {
 	limits, version := t.cfg.Pacer.Limits(t.ID, len(t.inputs))
 	for _, in := range t.sources {
-		if in.limit.Continues { // the task must not count as caught up just because no fetch has shown the new records
-			in.end = max(in.end, limits[in.index].Offset)
+		// The task must not count as caught up just because no fetch has shown the new records.
+		if next := limits[in.index]; in.limit.Continues || next.IsProvisional {
+			in.end = max(in.end, next.Offset, next.End)
 		}
 	}
 	for i, in := range t.inputs {
-		if in.limit.Continues != limits[i].Continues {
+		if old, next := in.limit, limits[i]; old.Continues != next.Continues || (old.IsProvisional || next.IsProvisional) && old != next {
 			t.mustCommit = true // the task has not settled before its progress record says so
 		}
 		in.limit = limits[i]
@@ -51,21 +63,58 @@ func (t *Task) followPacer() {
 		}
 		t.feed.followLanes(u)
 	})
-	read := t.positions()
-	for _, in := range t.repartitions {
-		read[in.index] = in.pacedPosition()
+	progress := make([]Progress, len(t.inputs))
+	for i, in := range t.inputs {
+		progress[i] = Progress{Processed: in.Position(), Seen: in.seenPosition()}
 	}
-	t.cfg.Pacer.Report(t.ID, version, read, !t.Changed() && !t.hasWork())
+	t.cfg.Pacer.Report(t.ID, version, progress, t.isSettled())
 }
 
-// pacedPosition returns the offset below which a Pacer need not wait for the input. While a round is only announced, that is not what has
-// been processed: the task may be waiting for the round, with records in its lanes, and in the queues of the inputs that it does not await.
-func (in *repartitionInput) pacedPosition() int64 {
+func (t *Task) isSettled() bool {
+	if t.Changed() || t.hasWork() {
+		return false
+	}
+	// The offsets do not show a task that backs off or fetches, if it may stay below them anyway.
+	needsFetch := func(in *Input) bool { return in.NeedsRecords() && in.Unfetched() > 0 }
+	return !t.inputs[0].limit.IsProvisional || !t.order.next(&head{}) && !slices.ContainsFunc(t.inputs, needsFetch)
+}
+
+// seenPosition is beyond Position if the task may be waiting for the next round, with records in its lanes, and in the queues of the inputs
+// that it does not await.
+func (in *Input) seenPosition() int64 {
 	switch {
-	case !in.limit.Continues:
+	case !in.limit.IsProvisional && !in.limit.Continues:
 		return in.Position()
 	case in.Queued() > 0:
 		return math.MaxInt64
 	}
 	return in.next
+}
+
+// headBeyondLimit returns the head of a stopped input.
+func (o *inputOrder) headBeyondLimit(in *Input) (repartition.Rank, repartition.State) {
+	next := unknownRank
+	if !in.limit.IsProvisional || in.limit.Promise == eventtime.Infinite || !o.isTracked || in.isWaived {
+		return next, repartition.Exhausted
+	}
+	queue := in.queue[in.first:]
+	switch first := slices.IndexFunc(queue, func(r *kgo.Record) bool { return !r.Attrs.IsControl() }); {
+	case first < 0 && in.Unfetched() > 0:
+	case first < 0:
+		next.Time = max(in.limit.Promise, in.orderTime)
+	case in.timeOfQueued(first) == eventtime.None: // it has no place in the order
+		return next, repartition.Exhausted
+	case first == 0:
+		next, _ = in.kind.head()
+	default:
+		next.Time = in.timeOfQueued(first)
+	}
+	return next, repartition.Awaited
+}
+
+func (in *Input) timeOfQueued(i int) int64 {
+	if i == 0 {
+		return in.ownTime()
+	}
+	return in.timeOf(in.queue[in.first+i])
 }

@@ -117,9 +117,11 @@ func describeLoss(p client.TopicPartition, offset int64) string {
 
 // checkCompactedPasts fails if compaction may have been faster than the round that has led to a position.
 func (r *Run) checkCompactedPasts(ctx context.Context, pos *position) error {
+	now := r.pacer.read()
+	read := func(p client.TopicPartition) int64 { return min(pos.limitOf(p), now.processed(p)) }
 	for _, past := range r.pasts {
 		var loss string
-		if err := r.retry(ctx, func() (err error) { loss, err = past.findLoss(ctx, pos.limitOf); return err }); err != nil {
+		if err := r.retry(ctx, func() (err error) { loss, err = past.findLoss(ctx, read); return err }); err != nil {
 			return err
 		} else if loss != "" {
 			p := remedy.Problem{Cause: cannotBackfill + loss, Remedies: past.remedies(), Language: r.topics.Plan.Language()}

@@ -24,6 +24,14 @@
 //
 // The last round leads to the cut of the stopped and drained application. Run.Merge then adds the filled stores to its savepoint.
 //
+// # Order
+//
+// The offsets of a position are not all of one time. If the side run merges several partitions by time, its limits are therefore
+// provisional: records wait for the first one beyond each limit, as they would for a source with lag, and the round ends with some left
+// over. Step 3 would make those late, so the round first follows the application until it has passed them; see Run.pass.
+//
+// Nothing may be left over in the last round, so the drain stops the merged sources at one time; see Run.SourcesToAlign.
+//
 // # Why a side run
 //
 // Replaying the past inside the live tasks would need a second offset and a second watermark for each input: in repartition records, in

@@ -33,9 +33,10 @@ type merger struct {
 }
 
 // Merge brings the side run to the stopped application, and adds what it has filled to a handover that is being written. m is the
-// manifest of the application's drained cut, without the topics that the backfill replaces.
-func (r *Run) Merge(ctx context.Context, out *savepoint.Savepoint, m *savepoint.Manifest) error {
-	if _, err := r.round(ctx); err != nil {
+// manifest of the application's drained cut, without the topics that the backfill replaces. untilMs is the order time at which the
+// drain has stopped the sources, or 0.
+func (r *Run) Merge(ctx context.Context, out *savepoint.Savepoint, m *savepoint.Manifest, untilMs int64) error {
+	if err := r.lastRound(ctx, untilMs); err != nil {
 		return err
 	}
 	side, err := r.save(ctx)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/kafka/topicio"
@@ -24,6 +25,7 @@ type position struct {
 	at      time.Time
 	offsets map[client.TopicPartition]checkpoint.Offset // of the new release's inputs, as far as the application has committed any
 	ends    map[client.TopicPartition]int64             // of the side run's sources
+	written map[client.TopicPartition]int64             // the high watermarks of its merged sources, which were listed before ends
 }
 
 // readPosition reads the position of an application that may be running. Its tasks commit independently, so the order matters:
@@ -44,6 +46,10 @@ func (r *Run) readPosition(ctx context.Context) (*position, error) {
 		}
 	}
 	maps.DeleteFunc(pos.offsets, func(p client.TopicPartition, _ checkpoint.Offset) bool { return r.hasObsoleteOffsets(p.Topic) })
+	var err error
+	if pos.written, err = r.listOffsets(ctx, topicio.HighWatermark, func(n *graph.Node) bool { return r.merged[n] }); err != nil {
+		return nil, err
+	}
 	// The markers of a commit may reach a changelog after its offsets have become stable, so its limit is the high watermark.
 	ends, err := r.listOffsets(ctx, topicio.HighWatermark, func(n *graph.Node) bool { return r.isCopy(n) })
 	if err == nil {
@@ -125,10 +131,24 @@ func (r *Run) listOffsets(
 
 // limitOf returns the offset up to which the side run may read a source. That is the end of a topic that the application does not read.
 func (pos *position) limitOf(p client.TopicPartition) int64 {
-	if _, isRead := pos.offsets[client.Partition(p.Topic, 0)]; isRead {
+	if pos.isRead(p.Topic) {
 		return pos.offsets[p].Offset // 0 for a partition that was added since
 	}
 	return pos.ends[p]
+}
+
+// isRead reports whether the application reads a source.
+func (pos *position) isRead(topic string) bool {
+	_, ok := pos.offsets[client.Partition(topic, 0)]
+	return ok
+}
+
+// promiseOf returns the lowest order time of a record beyond the end of a merged source. An open transaction may hide earlier ones.
+func (pos *position) promiseOf(p client.TopicPartition, wait time.Duration) int64 {
+	if pos.written[p] > pos.ends[p] {
+		return eventtime.None
+	}
+	return pos.at.Add(-wait).UnixMilli()
 }
 
 // ceilingOf returns how far the application has fired in the task and stage of an input, or math.MaxInt64 if the task is new. If the new

@@ -1,9 +1,17 @@
 package backfill
 
 import (
+	"context"
+	"fmt"
 	"slices"
+	"time"
 
+	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/dataflow/task"
+	"github.com/weirstream/weir/internal/kafka/topicio"
+	"github.com/weirstream/weir/internal/storage/inventory"
+	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
 // currentRowSources returns the sources of the slice that each round reads before the others; see loadCurrentRows.
@@ -38,13 +46,148 @@ func (r *Run) waiveOrderOfCurrentRows() {
 	}
 }
 
-// warnOfDisorder logs the records that this process has handled out of order. A round ends at the offsets of the application, which are not
-// all of the same time, so the next round can bring records whose place has passed.
+// mergedBy returns the sources whose records the tasks of a sub-topology put in order, if those come from several partitions. The copy of
+// a changelog and a table of CurrentRows have no place in that order.
+func (r *Run) mergedBy(sub *graph.Sub) (sources []*graph.Node) {
+	if !sub.Ordered {
+		return nil
+	}
+	first, partitions := r.currentRowSources(), int32(0)
+	for _, in := range sub.Sources {
+		if in.OrderWaived || in.Kind == graph.RepartitionSource && !in.Ordered {
+			continue
+		}
+		for _, n := range r.slice.Upstream(in) {
+			if n.Kind != graph.Source || r.isCopy(n) || first[n] || n.ServesEdits() || slices.Contains(sources, n) {
+				continue
+			}
+			if sources, partitions = append(sources, n), partitions+1; n != in {
+				partitions += r.layout.Partitions(n.Topic) - 1
+			}
+		}
+	}
+	if partitions < 2 {
+		return nil
+	}
+	return sources
+}
+
+// mergedSources returns the results of mergedBy for the whole slice.
+func (r *Run) mergedSources() map[*graph.Node]bool {
+	merged := map[*graph.Node]bool{}
+	for _, sub := range r.slice.Subs {
+		for _, n := range r.mergedBy(sub) {
+			merged[n] = true
+		}
+	}
+	return merged
+}
+
+// SourcesToAlign returns the topics that the application must stop reading at one order time, because the side run merges them and has to
+// stop where the application does. That needs no step if the same tasks read them all directly in both. deployed may be nil.
+func (r *Run) SourcesToAlign(deployed *inventory.Outline) (topics []string) {
+	for _, sub := range r.slice.Subs {
+		var merged []string
+		isDirect := true
+		for _, n := range r.mergedBy(sub) {
+			merged, isDirect = append(merged, n.Topic), isDirect && slices.Contains(sub.Sources, n)
+		}
+		if !isDirect || deployed == nil || countReaders(deployed, merged) > 1 {
+			topics = append(topics, merged...)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(topics)))
+}
+
+// countReaders returns the number of sub-topologies that read any of the topics.
+func countReaders(outline *inventory.Outline, topics []string) (n int) {
+	for _, sub := range outline.Subs {
+		if slices.ContainsFunc(sub.Inputs, func(topic string) bool { return slices.Contains(topics, topic) }) {
+			n++
+		}
+	}
+	return n
+}
+
+// passMargin is the time for the application to commit the records that others wait for, beyond OrderWait.
+const passMargin = 2 * time.Second
+
+// pass makes the side run process all records up to a position, and what follows from them. The latest of those wait for records beyond the
+// position, so it follows the application further. It reports false if that does not get there soon, as when one partition has lag.
+func (r *Run) pass(ctx context.Context, pos *position) (bool, error) {
+	if len(r.merged) == 0 {
+		return true, nil
+	}
+	for _, depth := range r.pacer.distinct(func(in input) int { return in.depth }) {
+		ends, err := r.listOffsets(ctx, topicio.HighWatermark, func(n *graph.Node) bool { return n.Kind == graph.RepartitionSource })
+		if err != nil {
+			return false, err
+		}
+		target := func(in input) int64 {
+			switch {
+			case in.depth != depth:
+				return 0
+			case in.node.Kind == graph.Source:
+				return pos.limitOf(in.TopicPartition)
+			}
+			return ends[in.TopicPartition]
+		}
+		deadline := time.Now().Add(r.job.OrderWait + passMargin)
+		for latest := pos; !r.pacer.read().hasProcessed(target); {
+			if latest.at.After(deadline) {
+				return false, nil
+			}
+			if err := sleep.For(ctx, passMargin/10); err != nil {
+				return false, err
+			}
+			if latest, _, err = r.advance(ctx, 0); err != nil {
+				return false, err
+			}
+		}
+	}
+	return true, nil
+}
+
+// stopWaiting lets the side run process the records up to the last position without waiting for any beyond it.
+//
+// If records are left that must follow one beyond the position, it refuses unless a drain has stopped the sources at untilMs. After that,
+// only a record with a wrong or old time can be in the way, and another cut would be no better.
+//
+// A source that the application does not read need not reach its end. Unless records are left that may need its rows, it stays where the
+// order has brought it, because the new release would otherwise look up rows from the future.
+func (r *Run) stopWaiting(ctx context.Context, pos *position, untilMs int64) error {
+	if len(r.merged) == 0 {
+		return nil
+	}
+	ends, err := r.listOffsets(ctx, topicio.HighWatermark, func(n *graph.Node) bool { return n.Kind == graph.RepartitionSource })
+	if err != nil {
+		return err
+	}
+	now := r.pacer.read()
+	isNew := func(in input) bool { return r.merged[in.node] && !pos.isRead(in.Topic) }
+	isComplete := now.hasProcessed(func(in input) int64 {
+		if in.node.Kind == graph.Source && !isNew(in) {
+			return pos.limitOf(in.TopicPartition)
+		}
+		return ends[in.TopicPartition]
+	})
+	if !isComplete && untilMs == 0 {
+		return fmt.Errorf("the backfill cannot keep the order of its records, because application %s has stopped with its source "+
+			"partitions at different times; %s", r.topics.Plan.App, remedy.RunToDrain.In(r.topics.Plan.Language()))
+	}
+	r.pacer.move(func(in input, l *task.Limit) {
+		if l.IsProvisional, l.OrderTime = false, 0; isNew(in) && isComplete {
+			l.Offset = now.positions[in].Processed
+		}
+	})
+	return r.settle(ctx)
+}
+
+// warnOfDisorder logs the records that this process has handled out of order.
 func (r *Run) warnOfDisorder() {
 	if n := r.pacer.outOfOrder.Swap(0); n > 0 {
 		r.job.Log.Warn("the backfill has processed records out of order, so a replay may give other results", "records", n,
-			"hint", "a backfill reads in rounds, each as far as the deployed release has read, and orders records only within a "+
-				"round; to repeat it in order, raise the revision of Backfill, and deploy while the job has no lag; "+
-				"docs/concepts/order.md lists the other causes")
+			"hint", "set order-wait above the time that records take from their event time to Kafka, and raise the revision of "+
+				"Backfill to repeat it; docs/concepts/order.md lists the other causes")
 	}
 }

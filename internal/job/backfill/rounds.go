@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
@@ -41,40 +42,72 @@ func (r *Run) Follow(ctx context.Context) error {
 	}
 }
 
-// round brings the side run to the present position of the application; see the package comment. It returns the time of step 2.
+// round brings the side run to the present position of the application, as far as the order of the records allows; see the package comment.
+// It returns the time of step 2.
 func (r *Run) round(ctx context.Context) (reading time.Duration, err error) {
-	if err := r.announceRound(ctx); err != nil {
-		return 0, err
-	}
-	pos, err := r.readPosition(ctx)
+	pos, reading, err := r.advance(ctx, 0)
 	if err != nil {
 		return 0, err
 	}
+	return reading, r.completeRound(ctx, pos, func() (bool, error) { return r.pass(ctx, pos) })
+}
+
+// lastRound brings the side run to the very position of the stopped application. untilMs is as for Merge.
+func (r *Run) lastRound(ctx context.Context, untilMs int64) error {
+	pos, _, err := r.advance(ctx, untilMs)
+	if err == nil {
+		err = r.stopWaiting(ctx, pos, untilMs)
+	}
+	if err != nil {
+		return err
+	}
+	return r.completeRound(ctx, pos, func() (bool, error) { return true, nil })
+}
+
+// advance performs steps 1 and 2, and returns the time of step 2. Unless untilMs is 0, the merged sources that are new stop at that time.
+func (r *Run) advance(ctx context.Context, untilMs int64) (pos *position, reading time.Duration, err error) {
+	if err := r.announceRound(ctx); err != nil {
+		return nil, 0, err
+	}
+	if pos, err = r.readPosition(ctx); err != nil {
+		return nil, 0, err
+	}
 	if err := r.loadCurrentRows(ctx, pos); err != nil {
-		return 0, err
+		return nil, 0, err
 	}
 	r.pacer.move(func(in input, l *task.Limit) {
-		l.Ceiling, l.Continues = r.ceilingOf(pos, in), false
+		l.Ceiling, l.Continues, l.IsProvisional = r.ceilingOf(pos, in), false, len(r.merged) > 0
 		if in.node.Kind == graph.Source {
 			l.Offset = pos.limitOf(in.TopicPartition)
+		}
+		if r.merged[in.node] {
+			l.End, l.Promise = pos.ends[in.TopicPartition], pos.promiseOf(in.TopicPartition, r.job.OrderWait)
+		}
+		if r.merged[in.node] && !pos.isRead(in.Topic) {
+			l.OrderTime = untilMs
 		}
 	})
 	began := time.Now()
 	if err := r.settle(ctx); err != nil {
-		return 0, err
+		return nil, 0, err
 	}
-	if err := r.awaitDatabases(ctx); err != nil {
-		return 0, err
+	err = r.awaitDatabases(ctx)
+	return pos, time.Since(began), err
+}
+
+// completeRound performs step 3, as long as pass reports that no record up to the position is left.
+func (r *Run) completeRound(ctx context.Context, pos *position, pass func() (bool, error)) error {
+	isRaised, err := r.raiseWatermarks(ctx, pos, pass)
+	if err != nil {
+		return err
 	}
-	reading = time.Since(began)
-	if err := r.raiseWatermarks(ctx, pos); err != nil {
-		return 0, err
+	if err := errors.Join(r.awaitDatabases(ctx), r.checkCompactedPasts(ctx, pos), r.followSinks(ctx), r.checkTombstones()); err != nil {
+		return err
 	}
-	if err := errors.Join(r.checkCompactedPasts(ctx, pos), r.followSinks(ctx), r.checkTombstones()); err != nil {
-		return 0, err
+	if isRaised {
+		r.record.Read = pos.at.UTC()
 	}
-	r.record.Read = pos.at.UTC()
-	return reading, nil
+	return nil
 }
 
 // announceRound makes the readers of ordered topics wait for all their writers, which reported at the end of the last round that they had
@@ -83,7 +116,11 @@ func (r *Run) announceRound(ctx context.Context) error {
 	if !r.isOrdered() {
 		return nil
 	}
-	r.pacer.move(func(_ input, l *task.Limit) { l.Continues = true })
+	r.pacer.move(func(in input, l *task.Limit) {
+		if l.Continues = true; r.merged[in.node] {
+			l.Promise = eventtime.None
+		}
+	})
 	return r.settle(ctx)
 }
 
@@ -105,24 +142,22 @@ func (r *Run) loadCurrentRows(ctx context.Context, pos *position) error {
 	return r.announceRound(ctx)
 }
 
-// raiseWatermarks is step 3 of a round.
-func (r *Run) raiseWatermarks(ctx context.Context, pos *position) error {
-	var ranks []int
-	for _, in := range r.pacer.inputs {
-		ranks = append(ranks, in.rank)
-	}
-	slices.Sort(ranks)
-	for _, rank := range slices.Compact(ranks) {
+// raiseWatermarks reports whether it has raised those of all ranks.
+func (r *Run) raiseWatermarks(ctx context.Context, pos *position, pass func() (bool, error)) (bool, error) {
+	for _, rank := range r.pacer.distinct(func(in input) int { return in.rank }) {
+		if hasPassed, err := pass(); !hasPassed {
+			return false, err
+		}
 		r.pacer.move(func(in input, l *task.Limit) {
-			if in.rank == rank && l.Ceiling != math.MaxInt64 && r.mayRaise(pos, in) {
-				l.Floor = l.Ceiling
+			if ceiling := r.ceilingOf(pos, in); in.rank == rank && ceiling != math.MaxInt64 && r.mayRaise(pos, in) {
+				l.Floor = ceiling
 			}
 		})
 		if err := r.settle(ctx); err != nil {
-			return err
+			return false, err
 		}
 	}
-	return r.awaitDatabases(ctx)
+	return true, nil
 }
 
 // awaitDatabases outlasts a rebalance among the workers of the instance, which a short round can coincide with.
@@ -156,7 +191,8 @@ func (r *Run) settle(ctx context.Context) error {
 		now := r.pacer.read()
 		if r.progress.observe(now); now.settled {
 			ends, err := r.listOffsets(ctx, topicio.HighWatermark, isInternal)
-			if err != nil || !slices.ContainsFunc(r.pacer.inputs, func(in input) bool { return now.positions[in] < ends[in.TopicPartition] }) {
+			isBehind := func(in input) bool { return now.positions[in].Seen < ends[in.TopicPartition] }
+			if err != nil || !slices.ContainsFunc(r.pacer.inputs, isBehind) {
 				return err
 			}
 		}

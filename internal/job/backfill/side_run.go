@@ -33,7 +33,8 @@ type Run struct {
 	comparison *releasecheck.Comparison
 	selection  *graph.Selection
 	slice      *graph.Plan
-	layout     *topics.Layout // of the slice
+	layout     *topics.Layout       // of the slice
+	merged     map[*graph.Node]bool // see mergedSources
 	pacer      *pacer
 	pasts      []*compactedPast
 	record     inventory.SideRun
@@ -113,7 +114,9 @@ func New(ctx context.Context, job *command.Job, k *topics.Manager, c *releaseche
 	if err != nil {
 		return nil, err
 	}
-	r.layout, r.pacer = layout, newPacer(r.slice, layout, r.isOrdered())
+	r.layout = layout
+	r.merged = r.mergedSources()
+	r.pacer = newPacer(r.slice, layout, r.isOrdered(), r.merged)
 	r.slice.Slice.Compacted, r.record.Databases = map[string]bool{}, nil
 	for _, n := range r.slice.Nodes {
 		if n.Kind == graph.Database && !n.HoldsTable() {

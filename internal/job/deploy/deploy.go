@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/sagacheck"
+	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/sink/database"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -40,9 +41,10 @@ type deployment struct {
 	sagas      sagacheck.Checker
 
 	// Set while the lease is held.
-	lease *lease
-	dir   string // scratch space
-	side  *backfill.Run
+	lease     *lease
+	dir       string // scratch space
+	side      *backfill.Run
+	alignment take.Alignment // of the last drain
 }
 
 // Run deploys the job's release, unless it is deployed. It returns the deployment, or nil if it had nothing to do. If the release cannot

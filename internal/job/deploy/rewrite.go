@@ -83,7 +83,7 @@ func (d *deployment) writeHandover(ctx context.Context, dest string) (*savepoint
 		return handover.CopyFile(ctx, cut, f, f.Topic)
 	})
 	if err == nil && d.side != nil {
-		err = d.side.Merge(ctx, handover, m)
+		err = d.side.Merge(ctx, handover, m, d.alignment.UntilMs)
 	}
 	if err == nil {
 		err = handover.Commit(ctx, m)

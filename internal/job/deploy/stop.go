@@ -42,6 +42,7 @@ func (d *deployment) leaveGroup(ctx context.Context) error {
 
 // drainAndStop is step 3. It reports whether the application was running.
 func (d *deployment) drainAndStop(ctx context.Context) (running bool, err error) {
+	d.alignment = take.Alignment{}
 	if err := d.retry(ctx, func() (err error) { running, err = d.topics.HasMembers(ctx); return err }); err != nil {
 		return false, err
 	}
@@ -49,7 +50,10 @@ func (d *deployment) drainAndStop(ctx context.Context) (running bool, err error)
 		return running, d.stop(ctx)
 	}
 	d.report(ctx, "stop", "draining the deployed release")
-	return true, take.WhileDrained(ctx, d.quietJob(), func() error {
+	if d.side != nil {
+		d.alignment.Sources = d.side.SourcesToAlign(d.deployed)
+	}
+	return true, take.WhileDrained(ctx, d.quietJob(), &d.alignment, func() error {
 		if err := d.reach(AfterDrain); err != nil {
 			return err
 		}

@@ -54,7 +54,7 @@ func (w *Worker) applyPause(pause *inventory.Pause) (suspend []*task.Task) {
 		switch {
 		case !pause.Covers(t.ID.Sub):
 			t.Suspend(false)
-		case !t.Suspended() && !(pause.Drain && t.Due()):
+		case !t.Suspended() && (!pause.Drain || t.HoldsSources() && !t.Due()):
 			suspend = append(suspend, t)
 		}
 	}

@@ -40,8 +40,10 @@ type Pause struct {
 	Subs  []int32 `json:"sub_topologies,omitempty"`
 	// Held lists the sub-topologies of a drain that keep running, but read only their repartition topics.
 	Held []int32 `json:"held,omitempty"`
-	// UntilMs is the order time after which no task at either end of an ordered topic reads its sources during a drain.
+	// UntilMs is the order time up to which the tasks at either end of an ordered topic read their sources during a drain.
 	UntilMs int64 `json:"until_ms,omitempty"`
+	// Aligned lists the sources that stop at UntilMs in every task, because the next release needs their order.
+	Aligned []string `json:"aligned,omitempty"`
 }
 
 // MaxLease is the longest pause that an instance accepts.
@@ -57,13 +59,8 @@ func leaseDuration(ms int64) time.Duration {
 // Holds reports whether the tasks of a sub-topology must not read their source topics. p may be nil.
 func (p *Pause) Holds(sub int32) bool { return p != nil && slices.Contains(p.Held, sub) }
 
-// SourcesEnd returns UntilMs, or 0 if p is nil.
-func (p *Pause) SourcesEnd() int64 {
-	if p == nil {
-		return 0
-	}
-	return p.UntilMs
-}
+// HasBegun reports whether a drain is more than announced. Until then, UntilMs may rise.
+func (p *Pause) HasBegun() bool { return len(p.Subs)+len(p.Held) > 0 }
 
 // Covers reports whether the tasks of a sub-topology must be suspended. p may be nil.
 func (p *Pause) Covers(sub int32) bool { return p != nil && (!p.Drain || slices.Contains(p.Subs, sub)) }

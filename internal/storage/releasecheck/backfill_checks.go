@@ -324,8 +324,8 @@ func (c *comparer) describeBackfill() {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("the backfill lacks the records of any deleted topic that has matched %q", n.Name))
 		}
 		if n.LookupTable != nil && slices.ContainsFunc(c.plan.Upstream(n), isOutOfOrder) {
-			c.Warnings = append(c.Warnings, c.SubjectOf(n)+" has an input behind a repartition topic or Updates, so old records may not see "+
-				"the rows of their time; JoinAsOf is exact")
+			c.Warnings = append(c.Warnings, c.SubjectOf(n)+" has an input behind Updates or a repartition topic without order, so old "+
+				"records may not see the rows of their time; JoinAsOf is exact")
 		}
 		if s.Filled[n.ID] && n.Kind == graph.Stateful {
 			for _, to := range s.Unfilled(n) {
@@ -352,4 +352,6 @@ func (c *comparer) describeBackfill() {
 }
 
 // isOutOfOrder reports whether the records of a node can reach a task later than their event time says.
-func isOutOfOrder(n *graph.Node) bool { return n.Kind == graph.RepartitionSource || n.FromUpdates }
+func isOutOfOrder(n *graph.Node) bool {
+	return n.Kind == graph.RepartitionSource && !n.Ordered || n.FromUpdates
+}

@@ -71,7 +71,7 @@ func (t *taker) findCut(ctx context.Context, s *subject, scratch *scratch, pause
 		if time.Now().After(pause.deadline) {
 			return nil, fmt.Errorf("no consistent cut within the lease of %v (the savepoint may pause the job for that long, and found "+
 				"no moment at which the job was at rest): %w; the job is unaffected. Try again, with a longer --lease if this "+
-				"recurs. If a transaction stays open, find it with streamrun txn list", t.opts.Lease, err)
+				"recurs. If a transaction stays open, find it with streamrun txn list%s", t.opts.Lease, err, pause.drainHint())
 		}
 		if err := sleep.For(ctx, retryDelay); err != nil {
 			return nil, err

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
@@ -71,32 +70,6 @@ func (s *subject) drainState(at *positions) drainState {
 	})
 }
 
-// alignMargin is the time for a request to reach all instances, and again for their last records to pass the repartition topics.
-const alignMargin = time.Second
-
-// alignSources chooses the order time at which the sources stop for a drain. Earlier records may still be on their way to Kafka,
-// so it announces that time, and lets the job reach it before any task is suspended.
-func (p *pause) alignSources(ctx context.Context) error {
-	if !p.request.Drain {
-		return nil
-	}
-	t, now := p.taker, time.Now()
-	wait := t.job.OrderWait + 2*alignMargin
-	if !slices.ContainsFunc(p.subject.plan.Subs, (*graph.Sub).WritesOrdered) || t.opts.Lease+wait > inventory.MaxLease {
-		p.request.UntilMs = now.UnixMilli()
-		return nil
-	}
-	p.request.UntilMs, p.request.LeaseMs = now.Add(alignMargin).UnixMilli(), (t.opts.Lease + wait).Milliseconds()
-	announcement := p.request
-	announcement.Subs, announcement.Held = nil, nil
-	if err := p.write(ctx, announcement); err != nil {
-		return err
-	}
-	p.since = now // so that an interrupt withdraws it
-	t.progress.printf("waiting %v for the sources of %s to stop at one time", wait, t.app)
-	return sleep.For(ctx, wait)
-}
-
 // advanceDrain pauses the sub-topologies that have drained. It also resumes one whose upstream tasks wrote more before they paused.
 func (p *pause) advanceDrain(ctx context.Context, at *positions) error {
 	if !p.request.Drain {
@@ -115,9 +88,14 @@ const quietPeriod = 100 * time.Millisecond
 
 // WhileDrained drains a running application of any release, and calls stop before it ends the pause. The drain includes watermark
 // records, because they make a task emit results. Only a savepoint of the stopped application proves that it has held.
-func WhileDrained(ctx context.Context, job *command.Job, stop func() error) error {
+//
+// align, which may be nil, names further sources that must stop at one time, and receives that time.
+func WhileDrained(ctx context.Context, job *command.Job, align *Alignment, stop func() error) error {
 	t := newTaker(job, Options{Drain: true, AnyRelease: true, Lease: DefaultDrainLease})
 	t.stopping = true
+	if align != nil {
+		t.aligned = align.Sources
+	}
 	s, err := t.connect(ctx)
 	if err != nil {
 		return err
@@ -132,6 +110,9 @@ func WhileDrained(ctx context.Context, job *command.Job, stop func() error) erro
 	if err := t.retry(ctx, func() error { return t.awaitDrained(ctx, s, pause) }); err != nil {
 		return err
 	}
+	if align != nil {
+		align.UntilMs = pause.request.UntilMs
+	}
 	return stop()
 }
 
@@ -144,9 +125,9 @@ func (t *taker) awaitDrained(ctx context.Context, s *subject, pause *pause) erro
 	}
 	for busyAt := time.Now(); time.Since(busyAt) < quietPeriod; {
 		if time.Now().After(pause.deadline) {
-			return fmt.Errorf("application %s was %w within %v: it still had records in repartition topics, an open "+
-				"transaction or windows to close; streamrun lag shows which repartition topic is behind; try again when it has "+
-				"caught up",
+			return fmt.Errorf("application %s was %w within %v: it still had a source with lag, records in "+
+				"repartition topics, an open transaction or windows to close; streamrun lag shows which topic is behind; try again "+
+				"when it has caught up",
 				t.app, ErrNotDrained, t.opts.Lease)
 		}
 		at, err := t.readPositions(ctx, s, client.CommittedSoFar)
@@ -156,7 +137,7 @@ func (t *taker) awaitDrained(ctx context.Context, s *subject, pause *pause) erro
 		if err := errors.Join(pause.advanceDrain(ctx, at), sleep.For(ctx, retryDelay)); err != nil {
 			return err
 		}
-		if !s.drainState(at).complete || at.checkNoTransaction(s) != nil || at.checkNotClosing(s) != nil {
+		if pause.hasBacklog(at) || !s.drainState(at).complete || at.checkNoTransaction(s) != nil || at.checkNotClosing(s) != nil {
 			busyAt = time.Now()
 		}
 	}

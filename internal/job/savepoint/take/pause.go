@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/internal/data/remedy"
+	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
@@ -17,22 +18,24 @@ import (
 type pause struct {
 	taker    *taker
 	subject  *subject
-	tail     *inventory.Tail // nil if the job has no internal topics, and therefore needs no pause
+	tail     *inventory.Tail // nil if the job needs no pause
 	request  inventory.Pause
 	since    time.Time // when the request was first sent; zero while the job is stopped
 	written  bool      // the inventory holds request
 	deadline time.Time // when to give up
+
+	backlog map[client.TopicPartition]int64 // see noteBacklog
 }
 
 // newPause reads the inventory topic to its end, so that this time is not part of the pause.
 func (t *taker) newPause(ctx context.Context, s *subject) (p *pause, err error) {
 	p = &pause{taker: t, subject: s}
-	p.request = inventory.Pause{ID: uuid.NewString(), LeaseMs: t.opts.Lease.Milliseconds(), Drain: t.opts.Drain}
+	p.request = inventory.Pause{ID: uuid.NewString(), LeaseMs: t.opts.Lease.Milliseconds(), Drain: t.opts.Drain, Aligned: t.aligned}
 	if t.opts.Drain {
 		first := s.drainState(nil)
 		p.request.Subs, p.request.Held = first.paused, first.held
 	}
-	if len(s.internal) == 0 {
+	if len(s.internal)+len(t.aligned) == 0 {
 		return p, nil
 	}
 	if p.tail, err = t.inventoryLog().Tail(); err != nil {
@@ -123,4 +126,12 @@ func (p *pause) explainNotDrained(reason error) error {
 		"omit --drain",
 	),
 		p.taker.app, ErrNotDrained, reason.Error())
+}
+
+// drainHint is the end of the error of a cut that has timed out.
+func (p *pause) drainHint() string {
+	if !p.request.Drain {
+		return ""
+	}
+	return ". A drain also needs each source partition to catch up with the fastest; streamrun why names one that is behind"
 }

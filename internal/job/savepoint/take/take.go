@@ -89,7 +89,8 @@ type taker struct {
 	client   *kgo.Client
 	admin    *kadm.Client
 	progress *progress
-	stopping bool // the pause ends with a stop, not with a cut
+	stopping bool     // the pause ends with a stop, not with a cut
+	aligned  []string // see Alignment
 }
 
 func newTaker(job *command.Job, opts Options) *taker {

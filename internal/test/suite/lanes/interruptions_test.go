@@ -122,7 +122,7 @@ func TestBacklogOfPauseIsOrdered(t *testing.T) {
 		f.start()
 		job := hooks.JobOf(f.newApp())
 		job.Progress = io.Discard
-		require.NoError(t, take.WhileDrained(t.Context(), job, func() error { return f.write(1, 100) }))
+		require.NoError(t, take.WhileDrained(t.Context(), job, nil, func() error { return f.write(1, 100) }))
 		f.requireExact(100)
 	})
 }
@@ -139,7 +139,7 @@ func TestDrainKeepsLiveOrder(t *testing.T) {
 		sp, err := take.Take(t.Context(), job, take.Options{Dest: t.TempDir(), Drain: true})
 		require.NoError(t, err)
 		require.True(t, sp.Manifest.Drained)
-		require.NoError(t, take.WhileDrained(t.Context(), job, func() error { return nil }))
+		require.NoError(t, take.WhileDrained(t.Context(), job, nil, func() error { return nil }))
 		require.NoError(t, load.Wait())
 		f.requireExact(800)
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
@@ -80,22 +81,41 @@ func TestRestoreWithTwiceTheWritersContinuesTheOrder(t *testing.T) {
 	})
 }
 
-// The readers cannot wait for a writer that the drain has stopped. Its remaining records are out of order, even after a merge.
-func TestDrainEmptiesLanes(t *testing.T) {
+// The drain needs the odd numbers up to 199, but not the later ones.
+func TestDrainLetsTheSlowerSourceCatchUp(t *testing.T) {
 	for _, wait := range []time.Duration{0, time.Minute} {
 		t.Run(fmt.Sprint("OrderWait ", wait), kafkatest.Simulated(func(t *testing.T) {
 			f := newFixture(t)
 			f.config.OrderWait = wait
-			run := f.startSkewed()
+			f.startSkewed()
+			f.send(&kgo.Record{Topic: "in", Partition: 1, Key: []byte("k"), Value: []byte("201"), Timestamp: time.Now().Add(-time.Minute)})
+			time.AfterFunc(wait+10*time.Second, func() { f.stopAt.Store(0) })
 			sp, inFlight := f.take(true)
 			require.Zero(t, inFlight)
-			run.Stop()
-			f.readers = 1
-			f.restoreAndStart(sp)
-			f.requireEachOnce(200)
-			f.awaitMetric("records_out_of_order_total", 50)
+			for _, o := range sp.Manifest.Offsets {
+				require.True(t, o.Topic != "in" || o.Offset == 100, o)
+			}
+			require.Equal(t, inOrder(201), f.awaitOutput(201))
+			require.Zero(t, f.metric("records_out_of_order_total"))
 		}))
 	}
+}
+
+func TestDrainFailsWhileASourceIsStuck(t *testing.T) {
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.startSkewed()
+		_, err := take.Take(t.Context(), f.command(), take.Options{Dest: t.TempDir(), Drain: true})
+		require.ErrorContains(t, err, "catch up with the fastest")
+		err = take.WhileDrained(t.Context(), f.command(), nil, func() error { return nil })
+		require.ErrorIs(t, err, take.ErrNotDrained)
+		f.awaitOutput(99)
+
+		f.stopAt.Store(0)
+		_, inFlight := f.take(true)
+		require.Zero(t, inFlight)
+		require.Equal(t, inOrder(200), f.awaitOutput(200))
+	})
 }
 
 // On its new worker, the reader does not trust the report that a writer sent before it was suspended.
@@ -103,18 +123,17 @@ func TestDrainSurvivesMoveOfReader(t *testing.T) {
 	kafkatest.Simulate(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.produce(200, func(n int64) int32 { return alternating(n + 1) })
-		f.stopAt.Store(101) // in task 0_0, which stays with the first instance
 		f.start()
-		f.awaitOutput(99)
+		f.awaitOutput(200)
 		f.config.StateDir = t.TempDir()
 		second := f.start()
 		<-time.After(10 * time.Second) // simulated: half of the tasks move
 		f.readersStop.Store(true)
+		f.sendStamped(1, time.Now().UnixMilli()) // it keeps the drain from completing, and waits for a report of task 0_0
 		job := f.command()
-		drain := apptest.Start(t, func(ctx context.Context) error { return take.WhileDrained(ctx, job, func() error { return nil }) })
-		<-time.After(time.Second) // the writers are suspended
+		drain := apptest.Start(t, func(ctx context.Context) error { return take.WhileDrained(ctx, job, nil, func() error { return nil }) })
+		<-time.After(4 * time.Second) // the writers are suspended
 
-		f.sendStamped(1, time.Now().UnixMilli()) // as if 0_1 had been suspended later than 0_0
 		second.Stop()
 		f.readersStop.Store(false)
 		require.NoError(t, drain.Wait())
@@ -126,8 +145,10 @@ func TestDrainOfDeploymentCompletes(t *testing.T) {
 		f := newFixture(t)
 		f.config.OrderWait = time.Second
 		run := f.startSkewed()
-		require.NoError(t, take.WhileDrained(t.Context(), f.command(), run.TryStop))
+		time.AfterFunc(10*time.Second, func() { f.stopAt.Store(0) })
+		require.NoError(t, take.WhileDrained(t.Context(), f.command(), nil, run.TryStop))
 		_, inFlight := f.take(false)
 		require.Zero(t, inFlight)
+		require.Equal(t, inOrder(200), f.awaitOutput(200))
 	})
 }
