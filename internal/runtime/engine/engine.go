@@ -234,7 +234,6 @@ func (e *Engine) Run(ctx context.Context, bounded bool) (err error) {
 	})
 	crashed = isCrash(err)
 	err = outcome(ctx, bounded, err)
-	e.updateInventoryAfterFailure(ctx, err)
 	if err == nil {
 		if bounded {
 			e.tryUpdateInventory(ctx) // a short run may finish before the background update does
@@ -268,6 +267,7 @@ func (e *Engine) process(ctx context.Context, end func(string, int32) int64) err
 		round, stop := e.patterns.watch(ctx, e.bounded)
 		if err == nil {
 			err = e.runWorkers(round, end)
+			e.updateInventoryAfterRound(ctx, err)
 		}
 		stop()
 		err = e.local.repair(ctx, err, func() {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/runtime/worker"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/storage/topics"
@@ -44,11 +43,18 @@ func (e *Engine) updateInventory(ctx context.Context) error {
 	}
 }
 
-// updateInventoryAfterFailure makes up for updateInventory if err can stop every start before that has run. Otherwise the corrected
-// release could not tell a new input from one that has lost its offsets.
-func (e *Engine) updateInventoryAfterFailure(ctx context.Context, err error) {
-	_, hasRecordFailed := errors.AsType[*flow.RecordError](err)
-	if errors.Is(err, worker.ErrMisplacedKeys) || hasRecordFailed && e.topicManager.IsFirstRun() {
+// lastUpdateTimeout bounds how long updateInventoryAfterRound delays a shutdown.
+const lastUpdateTimeout = 3 * time.Second
+
+// updateInventoryAfterRound makes up for updateInventory if the workers of a first run have stopped before that has succeeded, or if err
+// can stop every start that early. Otherwise the next start could not tell a new input from one that has lost its offsets.
+func (e *Engine) updateInventoryAfterRound(ctx context.Context, err error) {
+	if isCrash(err) || errors.Is(err, inventory.ErrMustWait) { // a deployment may already be replacing the inventory
+		return
+	}
+	if errors.Is(err, worker.ErrMisplacedKeys) || e.topicManager.IsUnrecordedFirstRun() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastUpdateTimeout)
+		defer cancel()
 		e.tryUpdateInventory(ctx)
 	}
 }

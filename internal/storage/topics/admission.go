@@ -25,6 +25,8 @@ type admission struct {
 	layout *Layout // nil if no update is waiting
 	facts  releasecheck.Facts
 	marked bool // MarkUsage has succeeded
+
+	hasRecordedInputs bool // RecordUsage has written them
 }
 
 // lock uses a channel because it is held during requests, and simulated time stops while a goroutine waits for a mutex.

@@ -34,6 +34,8 @@ func (k *Manager) RecordUsage(ctx context.Context, l *Layout) (bool, error) {
 	if err := k.writeUsage(ctx, l, inputs); err != nil {
 		return denied(err), err
 	}
+	defer k.admission.lock()()
+	k.admission.hasRecordedInputs = inputs != nil
 	return inputs != nil, nil
 }
 
@@ -54,10 +56,11 @@ func (k *Manager) MarkUsage(ctx context.Context, l *Layout) error {
 	return nil
 }
 
-// IsFirstRun reports whether a task has opened, although the inventory listed no inputs at startup.
-func (k *Manager) IsFirstRun() bool {
+// IsUnrecordedFirstRun reports whether a task has opened, although the inventory listed no inputs at startup, and RecordUsage has not
+// written them since.
+func (k *Manager) IsUnrecordedFirstRun() bool {
 	defer k.admission.lock()()
-	return k.admission.marked && k.current != nil && k.current.Inputs == nil
+	return k.admission.marked && k.current != nil && k.current.Inputs == nil && !k.admission.hasRecordedInputs
 }
 
 // writeUsage updates the inventory and warns of the changes. inputs is the result of committedInputs.

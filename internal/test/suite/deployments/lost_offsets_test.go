@@ -111,6 +111,28 @@ func TestStatelessJobThatHasFailedInItsFirstRunRefusesLostOffsets(t *testing.T) 
 	}
 }
 
+// The first run is stopped at its first record, before the inventory is updated in the background.
+func TestStatelessJobThatWasStoppedInItsFirstRunRefusesLostOffsets(t *testing.T) {
+	for _, isLost := range []bool{false, true} {
+		simulate(t, func(t *testing.T, w *world) {
+			w.send("in", 0, "ann=1")
+			ctx, stop := context.WithCancel(t.Context())
+			defer stop()
+			require.NoError(t, w.build(func(top *stream.Topology) {
+				top.Stream(topic("in")).Map(func(n int64) int64 { stop(); return n }).To(topic("out"))
+			}).Run(ctx))
+			w.hasRecords("out", "ann=1")
+			if isLost {
+				w.expireOffsets("in")
+				require.ErrorContains(t, w.runFails(copying("in")), "has committed offsets for that topic before")
+			} else {
+				w.start(copying("in"))
+			}
+			w.hasRecords("out", "ann=1")
+		})
+	}
+}
+
 func TestSourceThatIsAddedBack(t *testing.T) {
 	const refusal = "no committed offset for topic other, which an earlier release has read"
 	both := copying("in", "other")
