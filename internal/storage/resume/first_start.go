@@ -66,13 +66,13 @@ func (c Checker) CheckReturning(ctx context.Context, in Input) error {
 
 const noTask = math.MaxInt32
 
-// firstStartedTask returns the lowest partition with a committed offset in the other input topics of the sub-topology, or noTask. For a
-// named topic, it ignores the inputs that this release adds, which start even if the offsets of the others were lost.
+// firstStartedTask returns the lowest partition with a committed offset in the other input topics of the sub-topology, or noTask. It
+// ignores added inputs, including new matches of a pattern, which start even if the offsets of the others were lost.
 func (c Checker) firstStartedTask(ctx context.Context, in Input) (int32, error) {
 	first := int32(noTask)
 	for _, n := range in.Sub.Sources {
 		topic := c.Plan.TopicOf(n)
-		if topic == in.Topic || first == 0 || c.Added[topic] && !c.isPatternSource(in.Topic) {
+		if topic == in.Topic || first == 0 || c.Added[topic] {
 			continue
 		}
 		got, err := c.Logs.Committed(ctx, topic)

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -129,6 +130,34 @@ func TestStatelessJobThatWasStoppedInItsFirstRunRefusesLostOffsets(t *testing.T)
 				w.start(copying("in"))
 			}
 			w.hasRecords("out", "ann=1")
+		})
+	}
+}
+
+// While the job is stopped, a topic with more partitions appears. Its last task reads no other topic, and commits an offset.
+func TestNewMatchOfAPatternDoesNotHideLostOffsets(t *testing.T) {
+	var forwarding release = func(top *stream.Topology) {
+		top.StreamPattern(stream.NewTopicPattern("in|in-.*", serde.String, serde.JSON[int64]())).To(topic("out"))
+	}
+	for _, isLost := range []bool{false, true} {
+		simulate(t, func(t *testing.T, w *world) {
+			w.start(forwarding)
+			w.send("in", 0, "ann=1")
+			w.hasRecords("out", "ann=1")
+			w.stopAndLeave()
+			kafkatest.CreateTopic(t, w.addrs, "in-eu", partitions+1, nil)
+			w.send("in-eu", 1, "bob=2")
+			if isLost {
+				w.expireOffsets("in")
+				started := kadm.Offsets{}
+				started.AddOffset("in-eu", partitions, 0, -1)
+				require.NoError(t, w.admin.CommitAllOffsets(t.Context(), app, started))
+				require.ErrorContains(t, w.runFails(forwarding), "has committed offsets for that topic before")
+				w.hasRecords("out", "ann=1")
+				w.commitEnds(app, "in")
+			}
+			w.start(forwarding)
+			w.hasRecords("out", "ann=1", "bob=2")
 		})
 	}
 }
