@@ -1,6 +1,7 @@
 package deployments
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
@@ -153,4 +154,40 @@ func TestRestoreFromBeforeABackfillOfAnotherSinkStarts(t *testing.T) {
 		w.send("in", 1, "dan=4")
 		w.hasRecords("out", append(rows, "dan=4")...)
 	})
+}
+
+// A rollback computes a sink from its table, without calls or lookups. So a backfill corrects only a sink whose table follows those.
+func TestRollbackUndoesTheCorrectionOfASinkDownstreamOfACallOrLookup(t *testing.T) {
+	for name, test := range map[string]struct {
+		multiply func(top *stream.Topology, s numbers, factor int64) numbers
+		option   stream.BackfillOption
+	}{
+		"call": {func(_ *stream.Topology, s numbers, factor int64) numbers {
+			return s.MapAsync(1, func(_ context.Context, n int64) (int64, error) { return n * factor, nil })
+		}, stream.RepeatCalls()},
+		"global table": {func(top *stream.Topology, s numbers, factor int64) numbers {
+			return s.LeftJoinGlobal(top.GlobalTable(topic("other")), all, func(n int64, _ *int64) int64 { return n * factor })
+		}, stream.CurrentRows("other")},
+	} {
+		times := func(factor int64) release {
+			return func(top *stream.Topology) {
+				products := test.multiply(top, top.Stream(topic("in")).GroupByKey().Reduce("balances", add).Updates(), factor)
+				products.To(topic("new"))
+				products.ToTable("products").Updates().To(topic("out"))
+			}
+		}
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *world) {
+				w.start(times(1))
+				w.send("in", 0, "ann=9")
+				w.hasRows("out", "ann=9")
+				w.refused(times(10).backfill("new", 1, test.option), deploy.Options{}, "the deployed release already writes sink new")
+				id := w.deploy(times(10).backfill("balances", 1, test.option))
+				w.hasRows("out", "ann=90")
+				w.hasRecords("new", "ann=9")
+				w.deployWith(times(1), deploy.Options{Rollback: id, ReplayOutputs: true})
+				w.hasRows("out", "ann=9")
+			})
+		})
+	}
 }
