@@ -26,7 +26,8 @@ func (p runningTotal) Process(ctx *stream.Context[string], r stream.Record[strin
 	return nil
 }
 
-// The first release omits ann's 10, and counts bob's refund. Another job has written eve's row to the sink of the table.
+// The first release omits ann's 10, and counts bob's refund. Another job has written eve's row to the sink of the table. A rollback
+// undoes the correction.
 func TestBackfillLeavesNoOldRowInASink(t *testing.T) {
 	t.Parallel()
 	const in, ofTable, ofProcessor, ofProcessorAgain = "filled-in", "filled-other-out", "filled-points", "filled-points-2"
@@ -50,13 +51,12 @@ func TestBackfillLeavesNoOldRowInASink(t *testing.T) {
 		top.Backfill("points", 1)
 		return top
 	}
-	deployTo := func(points string) error {
-		built, err := corrected(points).Build(newApp(t, addrs, dir).Config)
+	deployWith := func(top *stream.Topology, o deploy.Options) (*inventory.Deployment, error) {
+		built, err := top.Build(newApp(t, addrs, dir).Config)
 		require.NoError(t, err)
 		job := hooks.JobOf(built)
-		job.Out, job.Progress = io.Discard, io.Discard
-		_, err = deploy.Run(t.Context(), job, deploy.Options{Dest: t.TempDir()})
-		return err
+		job.Out, job.Progress, o.Dest = io.Discard, io.Discard, t.TempDir()
+		return deploy.Run(t.Context(), job, o)
 	}
 	write(t, addrs, in, "ann=90", "ann=10", "bob=-5")
 	write(t, addrs, "filled-other-in", "eve=7")
@@ -64,13 +64,18 @@ func TestBackfillLeavesNoOldRowInASink(t *testing.T) {
 	newApp(t, addrs, "").runUntilEnd(t, copying("filled-other"))
 	require.Equal(t, map[string]string{"ann": "90", "bob": "-5", "eve": "7"}, lastRows(t, addrs, ofTable))
 
-	err := deployTo(ofProcessor)
+	_, err := deployWith(corrected(ofProcessor), deploy.Options{})
 	require.ErrorAs(t, err, new(*inventory.RefusedError))
 	require.ErrorContains(t, err, "the compacted sink topic "+ofProcessor+" would keep the old rows")
-	require.NoError(t, deployTo(ofProcessorAgain))
+	deployed, err := deployWith(corrected(ofProcessorAgain), deploy.Options{})
+	require.NoError(t, err)
 	newApp(t, addrs, dir).runUntilEnd(t, corrected(ofProcessorAgain))
 	require.Equal(t, map[string]string{"ann": "100", "eve": "7"}, lastRows(t, addrs, ofTable))
 	require.Equal(t, map[string]string{"ann": "100"}, lastRows(t, addrs, ofProcessorAgain))
+
+	_, err = deployWith(release(10, ofProcessor), deploy.Options{Rollback: deployed.ID, ReplayOutputs: true})
+	require.NoError(t, err)
+	require.Equal(t, map[string]string{"ann": "90", "bob": "-5", "eve": "7"}, lastRows(t, addrs, ofTable))
 }
 
 // lastRows returns the last value of each key that has no tombstone.
