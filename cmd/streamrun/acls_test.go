@@ -31,7 +31,7 @@ import (
 // With the ACLs that describe --acls prints, a stateful exactly-once application runs without warnings. If any single
 // ACL is revoked, the application reports that ACL.
 func TestPrintedACLsAreSufficientAndNecessary(t *testing.T) {
-	g := startSCRAMBroker(t)
+	g := startSCRAMBroker(t, "log.retention.bytes=1000000000") // dead letters would expire
 	g.createTopics(t)
 	_, err := g.run(t)
 	var missing *acl.MissingError
@@ -83,6 +83,12 @@ func TestPrintedACLsAreSufficientAndNecessary(t *testing.T) {
 		})
 	}
 	require.Len(t, useful, len(optional))
+	revoked(useful[slices.IndexFunc(useful, func(a kadm.DescribedACL) bool {
+		return a.Name == clickstream.Dead && a.Operation == kmsg.ACLOperationAlterConfigs
+	})], func(string) {
+		_, err := g.run(t)
+		require.ErrorContains(t, err, "--topic "+clickstream.Dead+" --add-config retention.bytes=-1")
+	})
 
 	g.click(t, "2024-05-01T10:00:00Z", "2024-05-01T10:00:30Z")
 	log, err := g.run(t)

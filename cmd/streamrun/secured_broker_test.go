@@ -52,13 +52,13 @@ func startSecuredBroker(t *testing.T, protocol, superuser string, settings ...st
 }
 
 // startSCRAMBroker starts a broker to which the application authenticates with SASL/SCRAM.
-func startSCRAMBroker(t *testing.T) *securedBroker {
+func startSCRAMBroker(t *testing.T, settings ...string) *securedBroker {
 	const login = "org.apache.kafka.common.security."
-	b := startSecuredBroker(t, "SASL_PLAINTEXT", "User:root",
+	b := startSecuredBroker(t, "SASL_PLAINTEXT", "User:root", append(settings,
 		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256", "sasl.mechanism.inter.broker.protocol=PLAIN",
 		"listener.name.plaintext.plain.sasl.jaas.config="+login+
 			`plain.PlainLoginModule required username="root" password="root" user_root="root";`,
-		"listener.name.plaintext.scram-sha-256.sasl.jaas.config="+login+"scram.ScramLoginModule required;")
+		"listener.name.plaintext.scram-sha-256.sasl.jaas.config="+login+"scram.ScramLoginModule required;")...)
 	g := &securedBroker{Broker: b, principal: "User:clicks", config: filepath.Join(t.TempDir(), "admin.properties")}
 	require.NoError(t, os.WriteFile(g.config, []byte("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="+login+
 		`plain.PlainLoginModule required username="root" password="root";`+"\n"), 0o600))
