@@ -116,11 +116,12 @@ func (p *pacer) move(change func(input, *task.Limit)) {
 
 // A reading is what the tasks have reported.
 type reading struct {
-	positions map[input]task.Progress
-	started   bool  // every task has reported its positions
-	settled   bool  // every task has settled at them, and every source is at its limit unless that is provisional
-	read      int64 // the sum of the positions in the sources
-	remaining int64 // offsets up to the limits of the sources
+	positions     map[input]task.Progress
+	started       bool  // every task has reported its positions
+	settled       bool  // every task has settled at them, and every source is at its limit unless that is provisional
+	isProvisional bool  // see task.Limit
+	read          int64 // the sum of the positions in the sources
+	remaining     int64 // offsets up to the limits of the sources
 }
 
 func (p *pacer) read() reading {
@@ -129,7 +130,8 @@ func (p *pacer) read() reading {
 	r := reading{positions: maps.Clone(p.positions), started: len(p.positions) == len(p.inputs)}
 	r.settled = true
 	for in, at := range p.positions {
-		if limit := p.limits[in]; in.node.Kind == graph.Source {
+		limit := p.limits[in]
+		if r.isProvisional = limit.IsProvisional; in.node.Kind == graph.Source {
 			r.read, r.remaining = r.read+at.Processed, r.remaining+max(limit.Offset-at.Processed, 0)
 			r.settled = r.settled && (limit.IsProvisional || at.Processed >= limit.Offset)
 		}

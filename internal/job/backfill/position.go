@@ -129,6 +129,11 @@ func (r *Run) listOffsets(
 	})
 }
 
+// repartitionEnds lists the high watermarks of the side run's repartition topics.
+func (r *Run) repartitionEnds(ctx context.Context) (map[client.TopicPartition]int64, error) {
+	return r.listOffsets(ctx, topicio.HighWatermark, func(n *graph.Node) bool { return n.Kind == graph.RepartitionSource })
+}
+
 // limitOf returns the offset up to which the side run may read a source. That is the end of a topic that the application does not read.
 func (pos *position) limitOf(p client.TopicPartition) int64 {
 	if pos.isRead(p.Topic) {

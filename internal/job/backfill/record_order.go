@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
-	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/storage/inventory"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
@@ -112,37 +111,36 @@ func countReaders(outline *inventory.Outline, topics []string) (n int) {
 // passMargin is the time for the application to commit the records that others wait for, beyond OrderWait.
 const passMargin = 2 * time.Second
 
-// pass makes the side run process all records up to a position, and what follows from them. The latest of those wait for records beyond the
-// position, so it follows the application further. It reports false if that does not get there soon, as when one partition has lag.
-func (r *Run) pass(ctx context.Context, pos *position) (bool, error) {
-	if len(r.merged) == 0 {
+// pass makes the selected inputs process their records: a source up to a position, and a repartition topic up to its present end. The
+// latest of those wait for records beyond the position, so it follows the application further. It reports false if that has not got there
+// within patience, as when one partition has lag.
+func (r *Run) pass(ctx context.Context, pos *position, patience time.Duration, selected func(input) bool) (bool, error) {
+	if !r.pacer.read().isProvisional {
 		return true, nil
 	}
-	for _, depth := range r.pacer.distinct(func(in input) int { return in.depth }) {
-		ends, err := r.listOffsets(ctx, topicio.HighWatermark, func(n *graph.Node) bool { return n.Kind == graph.RepartitionSource })
-		if err != nil {
+	ends, err := r.repartitionEnds(ctx)
+	if err != nil {
+		return false, err
+	}
+	target := func(in input) int64 {
+		switch {
+		case !selected(in):
+			return 0
+		case in.node.Kind == graph.Source:
+			return pos.limitOf(in.TopicPartition)
+		}
+		return ends[in.TopicPartition]
+	}
+	deadline := time.Now().Add(patience)
+	for latest := pos; !r.pacer.read().hasProcessed(target); {
+		if patience == 0 || latest.at.After(deadline) {
+			return false, nil
+		}
+		if err := sleep.For(ctx, passMargin/10); err != nil {
 			return false, err
 		}
-		target := func(in input) int64 {
-			switch {
-			case in.depth != depth:
-				return 0
-			case in.node.Kind == graph.Source:
-				return pos.limitOf(in.TopicPartition)
-			}
-			return ends[in.TopicPartition]
-		}
-		deadline := time.Now().Add(r.job.OrderWait + passMargin)
-		for latest := pos; !r.pacer.read().hasProcessed(target); {
-			if latest.at.After(deadline) {
-				return false, nil
-			}
-			if err := sleep.For(ctx, passMargin/10); err != nil {
-				return false, err
-			}
-			if latest, _, err = r.advance(ctx, 0); err != nil {
-				return false, err
-			}
+		if latest, _, err = r.advance(ctx, 0); err != nil {
+			return false, err
 		}
 	}
 	return true, nil
@@ -159,7 +157,7 @@ func (r *Run) stopWaiting(ctx context.Context, pos *position, untilMs int64) err
 	if len(r.merged) == 0 {
 		return nil
 	}
-	ends, err := r.listOffsets(ctx, topicio.HighWatermark, func(n *graph.Node) bool { return n.Kind == graph.RepartitionSource })
+	ends, err := r.repartitionEnds(ctx)
 	if err != nil {
 		return err
 	}

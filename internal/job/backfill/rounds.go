@@ -13,7 +13,6 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/kafka/client"
-	"github.com/weirstream/weir/internal/kafka/topicio"
 	"github.com/weirstream/weir/internal/sink/database"
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
@@ -49,7 +48,13 @@ func (r *Run) round(ctx context.Context) (reading time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
-	return reading, r.completeRound(ctx, pos, func() (bool, error) { return r.pass(ctx, pos) })
+	// Passing the position takes several more advances. That pays only if much has been read, whose windows would otherwise close in the stop.
+	patience := time.Duration(0)
+	if !r.hasRead || reading >= slowReading {
+		patience = r.job.OrderWait + passMargin
+	}
+	r.hasRead = true
+	return reading, r.completeRound(ctx, pos, patience)
 }
 
 // lastRound brings the side run to the very position of the stopped application. untilMs is as for Merge.
@@ -61,7 +66,7 @@ func (r *Run) lastRound(ctx context.Context, untilMs int64) error {
 	if err != nil {
 		return err
 	}
-	return r.completeRound(ctx, pos, func() (bool, error) { return true, nil })
+	return r.completeRound(ctx, pos, 0)
 }
 
 // advance performs steps 1 and 2, and returns the time of step 2. Unless untilMs is 0, the merged sources that are new stop at that time.
@@ -95,9 +100,9 @@ func (r *Run) advance(ctx context.Context, untilMs int64) (pos *position, readin
 	return pos, time.Since(began), err
 }
 
-// completeRound performs step 3, as long as pass reports that no record up to the position is left.
-func (r *Run) completeRound(ctx context.Context, pos *position, pass func() (bool, error)) error {
-	isRaised, err := r.raiseWatermarks(ctx, pos, pass)
+// completeRound performs step 3 as far as it can. patience is as for pass.
+func (r *Run) completeRound(ctx context.Context, pos *position, patience time.Duration) error {
+	isRaised, err := r.raiseWatermarks(ctx, pos, patience)
 	if err != nil {
 		return err
 	}
@@ -142,10 +147,16 @@ func (r *Run) loadCurrentRows(ctx context.Context, pos *position) error {
 	return r.announceRound(ctx)
 }
 
-// raiseWatermarks reports whether it has raised those of all ranks.
-func (r *Run) raiseWatermarks(ctx context.Context, pos *position, pass func() (bool, error)) (bool, error) {
+// raiseWatermarks reports whether it has raised those of all ranks. It stops where a record that waits for its turn would become late.
+func (r *Run) raiseWatermarks(ctx context.Context, pos *position, patience time.Duration) (bool, error) {
+	for _, depth := range r.pacer.distinct(func(in input) int { return in.depth }) {
+		if hasPassed, err := r.pass(ctx, pos, patience, func(in input) bool { return in.depth == depth }); !hasPassed {
+			return false, err
+		}
+	}
 	for _, rank := range r.pacer.distinct(func(in input) int { return in.rank }) {
-		if hasPassed, err := pass(); !hasPassed {
+		// The lower ranks have emitted results meanwhile.
+		if hasPassed, err := r.pass(ctx, pos, patience, func(in input) bool { return in.rank == rank }); !hasPassed {
 			return false, err
 		}
 		r.pacer.move(func(in input, l *task.Limit) {
@@ -183,14 +194,13 @@ func (r *Run) awaitDatabases(ctx context.Context) error {
 // in response to input. So if no repartition topic ends beyond those positions afterwards, none ever will, except for watermark records
 // that repeat earlier ones.
 func (r *Run) settle(ctx context.Context) error {
-	isInternal := func(n *graph.Node) bool { return n.Kind == graph.RepartitionSource }
 	for {
 		if r.pacer.outgrown.Load() {
 			return ErrOutgrown
 		}
 		now := r.pacer.read()
 		if r.progress.observe(now); now.settled {
-			ends, err := r.listOffsets(ctx, topicio.HighWatermark, isInternal)
+			ends, err := r.repartitionEnds(ctx)
 			isBehind := func(in input) bool { return now.positions[in].Seen < ends[in.TopicPartition] }
 			if err != nil || !slices.ContainsFunc(r.pacer.inputs, isBehind) {
 				return err

@@ -38,6 +38,7 @@ type Run struct {
 	pacer      *pacer
 	pasts      []*compactedPast
 	record     inventory.SideRun
+	hasRead    bool // this process has completed a round
 
 	// Set by Start.
 	dir      string
