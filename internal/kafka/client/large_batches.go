@@ -47,8 +47,8 @@ type largeBatch struct {
 }
 
 const (
-	// ordinaryBytes is the decompressed size up to which a batch is not examined. Kafka accepts as much without compression.
-	ordinaryBytes = 1 << 20
+	// ordinaryBytes is the decompressed size up to which a batch is not examined. The shortest records make 3 MiB of it.
+	ordinaryBytes = 128 << 10
 
 	// maxTurnWait limits a wait for the budget, during which franz-go can neither seek nor rebalance. The batch is then fetched again.
 	maxTurnWait       = 250 * time.Millisecond

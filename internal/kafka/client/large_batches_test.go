@@ -84,6 +84,24 @@ func TestLargeBatchWaitsUntilAnotherConsumerHasFinished(t *testing.T) {
 	}
 }
 
+func TestBatchOfShortRecordsWaitsLikeALargeOne(t *testing.T) {
+	const records = 40_000 // 0.6 MB, which take 7 MB once they are decoded
+	kafkatest.Simulated(func(t *testing.T) {
+		budget, batch := new(BatchBudget), kafkatest.SnappyBatch(records, nil)
+		poll := func(cl *Consumer, limit int) int {
+			ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+			defer cancel()
+			return cl.PollRecords(ctx, limit).NumRecords()
+		}
+		first := consumerOf(t, budget, batch)
+		require.Equal(t, 1, poll(first, 1))
+		second := consumerOf(t, budget, batch)
+		require.Zero(t, poll(second, 0))
+		first.Close()
+		require.Equal(t, records, poll(second, 0))
+	})(t)
+}
+
 func TestLargeBatchIsAllocatedOnce(t *testing.T) {
 	const limit = 4 << 20
 	d, err := newSizedDecompressor(new(BatchBudget), limit)
