@@ -15,7 +15,7 @@ import (
 // An error from f is handled by the stream's error policy; see [Stream.OnError]. Each task runs up to n calls
 // concurrently, in separate goroutines; calls for the same key run sequentially. Results are emitted in input order, so
 // downstream operators see the same output as with TryMap. A slow call delays the records after it, of which up to 4n
-// are buffered.
+// are buffered. Large records or results lower both numbers, so that they fit in the memory limit.
 //
 // If records from another topic reach the same downstream operator (a join, or an aggregation after Merge), they wait
 // for all earlier calls to finish. If the results rejoin another branch of the same input (Split followed by Merge),

@@ -1,9 +1,10 @@
 package operator
 
 import (
+	"bytes"
 	"fmt"
 	"math"
-	"sync/atomic"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -30,8 +31,8 @@ type MapAsync[K, V, U any] struct {
 // the head of the queue.
 const queuedPerCall = 4
 
-// async is a task's MapAsync operator. Its mutable fields, except running, are owned by the task's goroutine. A running
-// call owns its pending entry until it sets done.
+// async is a task's MapAsync operator. Its mutable fields are owned by the task's goroutine. A running call owns the outcome in its
+// pending entry until it sends the entry to returned.
 type async[K, V, U any] struct {
 	noStore
 	user        MapAsync[K, V, U]
@@ -43,23 +44,26 @@ type async[K, V, U any] struct {
 	records     int                          // number of queue entries that are not watermarks
 	unstarted   []*pending[K, V, U]          // queued records whose calls have not started
 	last        map[string]*pending[K, V, U] // most recent queued record, by key
-	running     atomic.Int64                 // number of calls in flight
-	key         []byte                       // scratch
+	running     int                          // number of calls that have started and not been taken from returned
+	returned    chan *pending[K, V, U]       // has room for all running calls
+	memory      callMemory
+	key         []byte // scratch
 }
 
 // A pending is a queue entry: a record awaiting its result, or a watermark.
 type pending[K, V, U any] struct {
 	context     flow.Context // copied on arrival
 	isWatermark bool
-	watermark   int64      // valid if isWatermark is set
-	source      kgo.Record // a copy, because the original is recycled
+	watermark   int64 // valid if isWatermark is set
+	claim       callClaim
+	done        bool
 	key         K
 	id          string // the encoded key; empty if it has none
 	value       V
 	seed        uint64            // for jitter
 	previous    *pending[K, V, U] // preceding record with the same key; nil once this call starts
 
-	done     atomic.Bool // publishes the fields below to the task's goroutine
+	// The outcome of the call.
 	result   U
 	err      error
 	attempts int
@@ -70,8 +74,9 @@ type pending[K, V, U any] struct {
 func (m MapAsync[K, V, U]) Open(t *flow.Env) flow.Push[K, V] {
 	op := &async[K, V, U]{
 		noStore: noStore{node: int(m.Node)}, user: m, exec: t.Async(), task: t, synchronous: t.Synchronous[int(m.Node)],
-		last: map[string]*pending[K, V, U]{}, retry: retryCopier[V](m.Policy),
+		last: map[string]*pending[K, V, U]{}, retry: retryCopier[V](m.Policy), returned: make(chan *pending[K, V, U], m.Calls),
 	}
+	op.memory.open(t)
 	if t.Router != nil && t.Router.SavesInput(int(m.Node)) { // a dead letter needs the value as it was before the call
 		op.retry = ArgumentCopier[V]()
 	}
@@ -87,18 +92,17 @@ func (op *async[K, V, U]) push(c *flow.Context, k K, v V) {
 	if op.user.Policy.Retry > 0 {
 		w.seed = c.JitterSeed()
 	}
-	if c.Source != nil {
-		w.source = *c.Source
-		w.context.Source = &w.source
-	}
 	if !c.Deleted && !op.chainByKey(c, w) {
 		return
 	}
+	var latest *kgo.Record
+	if len(op.queue) > 0 {
+		latest = op.queue[len(op.queue)-1].context.Source
+	}
+	op.memory.holdInput(&w.claim, detach(&w.context, latest)+sizeAt(&w.key)+sizeAt(&w.value))
 	op.queue = append(op.queue, w)
 	op.records++
-	if c.Deleted {
-		w.done.Store(true)
-	} else {
+	if w.done = c.Deleted; !w.done {
 		op.unstarted = append(op.unstarted, w)
 	}
 	if op.start(); op.synchronous {
@@ -107,12 +111,41 @@ func (op *async[K, V, U]) push(c *flow.Context, k K, v V) {
 	for w.predecessors() >= queuedPerCall && c.Err == nil {
 		op.drain(c, op.records-1)
 	}
+	for op.memory.isFull() && op.records > 0 && c.Err == nil {
+		op.memory.budget.NeedsCommit = true
+		op.drain(c, op.records-1)
+		op.start()
+	}
+}
+
+// detach copies the bytes that a context shares with a fetch response, and returns their number. Otherwise each queued record could keep
+// a whole response in memory. The results of a FlatMap share one copy of their source, which is latest.
+func detach(c *flow.Context, latest *kgo.Record) int64 {
+	own := flow.CopyRecord(&kgo.Record{Key: c.RawKey, Headers: c.Headers})
+	c.RawKey, c.Headers = own.Key, own.Headers
+	size := flow.RecordSize(c.RawKey, nil, c.Headers)
+	switch r := c.Source; {
+	case r == nil:
+	case latest != nil && isSameRecord(latest, r):
+		c.Source = latest
+	default:
+		c.Source = flow.CopyRecord(r)
+		size += flow.RecordSize(r.Key, r.Value, r.Headers)
+	}
+	return int64(size)
+}
+
+// isSameRecord also compares what operators upstream may change in a source for its dead letters: they omit its value, or add a header.
+func isSameRecord(a, b *kgo.Record) bool {
+	isSameHeader := func(x, y kgo.RecordHeader) bool { return x.Key == y.Key && bytes.Equal(x.Value, y.Value) }
+	return a.Offset == b.Offset && a.Partition == b.Partition && a.Topic == b.Topic && len(a.Value) == len(b.Value) &&
+		slices.EqualFunc(a.Headers, b.Headers, isSameHeader)
 }
 
 // predecessors counts the unfinished earlier records with the same key. push keeps this small, because their calls run
 // sequentially and a commit waits for all of them.
 func (w *pending[K, V, U]) predecessors() (n int) {
-	for b := w.previous; b != nil && !b.done.Load(); b = b.previous {
+	for b := w.previous; b != nil && !b.done; b = b.previous {
 		n++
 	}
 	return n
@@ -136,32 +169,42 @@ func (op *async[K, V, U]) chainByKey(c *flow.Context, w *pending[K, V, U]) bool 
 	return true
 }
 
-// start starts the calls that have no unfinished predecessor, up to the concurrency limit.
+// start starts the calls that have no unfinished predecessor, up to the limits on concurrency and memory. The oldest call needs no free
+// memory, because only its result can release any.
 func (op *async[K, V, U]) start() {
+	op.collect()
 	kept := op.unstarted[:0]
 	for i, w := range op.unstarted {
-		if op.running.Load() >= int64(op.user.Calls) {
+		if op.running >= op.user.Calls || op.memory.isFull() && w != op.queue[0] {
 			kept = append(kept, op.unstarted[i:]...)
 			break
 		}
-		if w.previous != nil && !w.previous.done.Load() {
+		if w.previous != nil && !w.previous.done {
 			kept = append(kept, w)
 			continue
 		}
 		w.previous = nil
-		op.running.Add(1)
+		op.running++
+		op.memory.reserveResult(&w.claim)
 		op.exec.Go(func() { op.call(w) })
 	}
 	clear(op.unstarted[len(kept):])
 	op.unstarted = kept
 }
 
+// collect marks the entries whose calls have returned.
+func (op *async[K, V, U]) collect() {
+	for len(op.returned) > 0 {
+		w := <-op.returned
+		w.done = true
+		op.running--
+		op.memory.holdResult(&w.claim, sizeAt(&w.result))
+	}
+}
+
 // call runs the user function, retrying according to the policy. It may run on another goroutine.
 func (op *async[K, V, U]) call(w *pending[K, V, U]) {
-	defer func() {
-		op.running.Add(-1)
-		w.done.Store(true)
-	}()
+	defer func() { op.returned <- w }()
 	for w.attempts = 1; ; w.attempts++ {
 		w.result, w.err = op.attempt(w)
 		if w.err == nil || w.attempts > op.user.Policy.Retry || flow.IsPermanent(w.err) {
@@ -185,7 +228,7 @@ func (op *async[K, V, U]) attempt(w *pending[K, V, U]) (u U, err error) {
 
 // emitCompleted emits queue entries up to the first unfinished one.
 func (op *async[K, V, U]) emitCompleted(c *flow.Context) {
-	for len(op.queue) > 0 && op.queue[0].done.Load() && c.Err == nil {
+	for op.collect(); len(op.queue) > 0 && op.queue[0].done && c.Err == nil; op.collect() {
 		op.emitHead(c)
 	}
 }
@@ -193,7 +236,7 @@ func (op *async[K, V, U]) emitCompleted(c *flow.Context) {
 // drain emits results, blocking until at most limit records remain queued.
 func (op *async[K, V, U]) drain(c *flow.Context, limit int) {
 	for op.emitCompleted(c); op.records > limit && c.Err == nil; op.emitCompleted(c) {
-		if op.start(); !op.queue[0].done.Load() {
+		if op.start(); !op.queue[0].done {
 			if err := op.wait(); err != nil {
 				c.Fail(err)
 				return
@@ -225,6 +268,7 @@ func (op *async[K, V, U]) emitHead(c *flow.Context) {
 		op.task.Pass(op.node, w.watermark)
 	} else {
 		op.records--
+		op.memory.release(w.claim)
 		op.emitResult(c, w)
 	}
 	saved.Err = c.Err
@@ -255,8 +299,7 @@ func (op *async[K, V, U]) Wait(c *flow.Context, watermark int64) {
 		return
 	}
 	context := flow.Context{Fired: c.Fired, Order: c.Order, Due: math.MinInt64, Bounded: c.Bounded, Env: c.Env}
-	w := &pending[K, V, U]{context: context, isWatermark: true, watermark: watermark}
-	w.done.Store(true)
+	w := &pending[K, V, U]{context: context, isWatermark: true, watermark: watermark, done: true}
 	op.queue = append(op.queue, w)
 }
 

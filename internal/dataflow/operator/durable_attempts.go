@@ -21,7 +21,12 @@ const (
 // Ready implements flow.Durable.
 func (op *durable) Ready() bool {
 	return op.set.completed.any.Load() || len(op.returned) > 0 ||
-		op.set.running < op.calls && (len(op.runnable) > 0 || len(op.byDue) > 0 && op.byDue.lowest() <= op.task.Now())
+		op.mayStart() && (len(op.runnable) > 0 || len(op.byDue) > 0 && op.byDue.lowest() <= op.task.Now())
+}
+
+// mayStart reports whether the limits allow another call. One always may run, so that calls that hang in other tasks do not stop this one.
+func (op *durable) mayStart() bool {
+	return op.set.running < op.calls && (op.memory.held == 0 || !op.memory.isFull())
 }
 
 // NextRetry implements flow.Durable.
@@ -50,7 +55,7 @@ func (op *durable) Step(c *flow.Context, limit int) (changed bool, err error) {
 		op.byDue.remove(slot)
 		op.runnable = append(op.runnable, slot.record)
 	}
-	for c.Operator = op.node; op.set.running < op.calls && len(op.runnable) > 0; {
+	for c.Operator = op.node; op.mayStart() && len(op.runnable) > 0; {
 		p := op.runnable[0]
 		op.runnable[0], op.runnable = nil, op.runnable[1:]
 		if err := op.start(p); err != nil {
@@ -80,7 +85,10 @@ func (op *durable) start(p *pendingRecord) error {
 	set, life := op.set, op.life
 	set.latest[p.rowKey] = a
 	set.running++
-	if a.err = op.decode(a); a.err != nil || p.deleted {
+	a.err = op.decode(a)
+	op.memory.holdInput(&a.claim, a.claim.input+int64(flow.RecordSize(nil, r.Value, r.Headers)))
+	op.memory.reserveResult(&a.claim)
+	if a.err != nil || p.deleted {
 		a.undecodable = a.err != nil
 		set.completed.add(a)
 		return nil
@@ -123,6 +131,7 @@ func (op *durable) settle(c *flow.Context, a *attempt) error {
 	c.Fired, c.Order, c.Bounded, c.Operator = min(saved.Fired, p.limit.value), saved.Order, saved.Bounded, op.node
 	switch {
 	case a.err == nil:
+		op.memory.holdResult(&a.claim, sizeAt(a.result))
 		op.emit(c, a)
 	case a.undecodable:
 		c.Reject(op.policy, op.node, flow.Undecodable, a.err, p.retries.attempts)

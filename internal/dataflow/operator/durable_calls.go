@@ -32,6 +32,7 @@ type attempt struct {
 	result  any // a *callResult
 	err     error
 
+	claim       callClaim      // held until the outcome is committed
 	pending     *pendingRecord // in the current operator; nil if the record is no longer stored
 	returned    bool           // the attempt was taken from completions
 	undecodable bool           // err is from a serde, and there was no call

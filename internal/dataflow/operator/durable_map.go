@@ -64,7 +64,7 @@ type callResult[K, U any] struct {
 func (m MapDurable[K, V, U]) bind(a *attempt) error {
 	k, v, err := m.decode(a.context.RawKey, a.value, a.context.Deleted)
 	result, call := &callResult[K, U]{key: k}, m.Call
-	a.result = result
+	a.result, a.claim.input = result, sizeAt(&k)+sizeAt(&v)
 	a.call = func(ctx context.Context) (err error) {
 		result.value, err = call(ctx, &a.context, a.record.idempotencyKey, k, v)
 		return err

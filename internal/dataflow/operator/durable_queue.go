@@ -46,6 +46,7 @@ type durable struct {
 	runnable  []*pendingRecord          // records that wait only for a free slot
 
 	set      *callSet
+	memory   callMemory
 	life     context.Context // of the calls
 	returned []*attempt      // outcomes to handle; each record is the first of its key
 
@@ -105,6 +106,7 @@ func (op *durable) open(d store.Descriptor) error {
 		op.set = &callSet{}
 	}
 	op.life, scope.Calls[op.node] = scope.Life, op.set
+	op.memory.open(t)
 	t.Register(op)
 	return op.load()
 }
@@ -132,6 +134,9 @@ func (op *durable) load() error {
 	}
 	slices.SortStableFunc(all, func(a, b *pendingRecord) int { return cmp.Compare(a.sequence, b.sequence) })
 	op.set.adopt(all)
+	for _, a := range op.set.latest {
+		op.memory.add(a.claim.input + a.claim.result)
+	}
 	for _, p := range all {
 		op.index(p)
 		op.markCommitted(p)
@@ -290,7 +295,10 @@ func (op *durable) Flush(_ *flow.Context, commit, _ int64) error {
 func (op *durable) Committed(commit int64, pos store.Position) {
 	op.store.Committed(commit, pos)
 	op.added.commit(op.markCommitted)
-	op.settled.commit(op.set.release)
+	op.settled.commit(func(a *attempt) {
+		op.set.release(a)
+		op.memory.release(a.claim)
+	})
 }
 
 // Pending implements flow.Durable.

@@ -76,6 +76,7 @@ func (t *opener) openEnv() {
 	if cfg.Random != nil {
 		env.Random = cfg.Random
 	}
+	env.CallBudget = cmp.Or(cfg.CallBudget, env.CallBudget)
 	env.Globals, env.AtLeastOnce, env.ExactBackoff = cfg.Globals, cfg.AtLeastOnce, cfg.ExactBackoff
 	env.ForcedCombining, env.Partials.Dropped = cfg.Plan.ForcedCombining, cfg.Plan.Dropped
 	env.Groupings = cfg.Plan.Groupings(sub, cfg.History, cfg.Revisions)

@@ -52,9 +52,10 @@ type Config struct {
 	Trace *flow.Tracer
 	// Async creates an executor for asynchronous calls. The default is flow.Inline.
 	Async func() flow.Executor
-	// Launch and Random override the fields of flow.Env if they are not nil.
-	Launch func(call func())
-	Random func() uint64
+	// Launch, Random and CallBudget override the fields of flow.Env if they are not nil.
+	Launch     func(call func())
+	Random     func() uint64
+	CallBudget *flow.CallBudget
 	// FreeMemory is that of flow.Env.
 	FreeMemory func()
 	// Calls lets MapDurable calls outlive the task. It is optional.

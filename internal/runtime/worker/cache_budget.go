@@ -14,9 +14,14 @@ type cacheBudget struct {
 	cycles uint64 // garbage collections at the last adjustment
 
 	rowBytes int64 // by how much each changed row has grown the caches in recent flushes
+	forCalls int64 // the most that calls have held in the last interval; no memory is set aside for them
 }
 
-func (b *cacheBudget) bytes() int64 { return b.cfg.CacheBytes - b.cut }
+func (b *cacheBudget) bytes() int64 {
+	return b.cfg.CacheBytes - max(b.cut, min(b.forCalls, b.maxCut()))
+}
+
+func (b *cacheBudget) maxCut() int64 { return b.cfg.CacheBytes * 3 / 4 }
 
 // update takes the latest collection and the room for large batches into account, and returns the new budget.
 func (b *cacheBudget) update() int64 {
@@ -36,7 +41,7 @@ func (b *cacheBudget) adjust(cycles uint64, live int64) {
 		return
 	}
 	excess := float64(live-b.cfg.MaxLiveHeap) / float64(b.cfg.MaxLiveHeap)
-	b.cycles, b.cut = cycles, min(max(b.cut+int64(excess*float64(b.cfg.CacheBytes)), 0), b.cfg.CacheBytes*3/4)
+	b.cycles, b.cut = cycles, min(max(b.cut+int64(excess*float64(b.cfg.CacheBytes)), 0), b.maxCut())
 }
 
 // minRowBytes is the estimate for a changed row that was already cached.

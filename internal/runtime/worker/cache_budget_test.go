@@ -30,3 +30,10 @@ func TestCacheBudgetReadsTheHeapOnlyWithALimit(t *testing.T) {
 		require.Equal(t, want, b.update())
 	}
 }
+
+func TestCachesYieldTheMemoryOfCalls(t *testing.T) {
+	for forCalls, want := range map[int64]int64{0: 400, 100: 300, 1000: 100} {
+		b := &cacheBudget{cfg: &Config{CacheBytes: 400}, forCalls: forCalls}
+		require.Equal(t, want, b.update())
+	}
+}

@@ -10,6 +10,8 @@ func (w *Worker) postCommit() error {
 	if err := w.writeBehind(); err != nil {
 		return err
 	}
+	calls := &w.tasks.callBudget
+	w.caches.forCalls, calls.Peak, calls.NeedsCommit = calls.Peak, calls.Used, false
 	if err := w.tasks.evict(w.caches.update()); err != nil {
 		return err
 	}

@@ -42,19 +42,21 @@ type taskManager struct {
 	owesProgress bool                     // see renewProgress
 
 	// These fields persist across sessions.
-	lanes     *spill.Pool
-	alignment writerAlignment
-	rereads   rereads
-	starting  startQueue
-	idleSince time.Time                 // when processing paused to allow a rebalance; zero during processing
-	retries   map[task.ID]*flow.Backoff // backoff state of tasks with transient errors
-	failed    map[task.ID]bool          // tasks with fatal errors; nil until startDrain
-	drained   func()                    // ends the drain; see Worker.drainAfterFailure
+	lanes      *spill.Pool
+	callBudget flow.CallBudget
+	alignment  writerAlignment
+	rereads    rereads
+	starting   startQueue
+	idleSince  time.Time                 // when processing paused to allow a rebalance; zero during processing
+	retries    map[task.ID]*flow.Backoff // backoff state of tasks with transient errors
+	failed     map[task.ID]bool          // tasks with fatal errors; nil until startDrain
+	drained    func()                    // ends the drain; see Worker.drainAfterFailure
 }
 
 func newTaskManager(cfg *Config, status *status, waker *waker, pause *atomic.Bool) *taskManager {
 	return &taskManager{
-		cfg: cfg, offsets: newStartOffsets(cfg), status: status, waker: waker, pause: pause,
+		callBudget: flow.CallBudget{Limit: cfg.Client.BufferBytes},
+		cfg:        cfg, offsets: newStartOffsets(cfg), status: status, waker: waker, pause: pause,
 		opened: make(chan openResult, 16), retries: map[task.ID]*flow.Backoff{},
 		lanes: cfg.newLanePool(), alignment: newWriterAlignment(cfg.Plan), rereads: newRereads(),
 	}

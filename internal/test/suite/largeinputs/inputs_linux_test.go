@@ -52,6 +52,8 @@ func TestMain(m *testing.M) {
 		case "join":
 			rows := top.Stream(text("rows")).Map(length).ToTable("lengths")
 			top.Stream(text("large")).JoinTable(rows, func(_, row string) string { return row }).To(text("out"))
+		case "calls":
+			declareCalls(top.Stream(text("large"))).To(text("out"))
 		case "global":
 			rowLength := func(_, row string) string { return length(row) }
 			top.Stream(text("keys")).JoinGlobal(top.GlobalTable(text("large")), self, rowLength).To(text("out"))
