@@ -232,3 +232,30 @@ func TestClearLoadsOneBatch(t *testing.T) {
 		require.EqualValues(t, rows-2, *tombstones)
 	}
 }
+
+func TestClearLoadsUpTo256KiB(t *testing.T) {
+	const elements = 3
+	for size, wantLoaded := range map[int]int{127 << 10: elements, 128 << 10: elements - 1} {
+		m := NewMap("m", serde.Int64, serde.String, 0)
+		p, err := tempDB(t).Lease(processor(m), 0)
+		require.NoError(t, err)
+		tombstones := new(tombstoneCount)
+		s, err := OpenPieces(p, tombstones, []Declared{m})
+		require.NoError(t, err)
+		s.Begin([]byte("k"), 0, 0, false)
+		for k := range int64(elements) {
+			m.Put(k, string(make([]byte, size)))
+		}
+		require.NoError(t, s.End())
+		require.NoError(t, s.Flush(1, nil))
+		s.Committed(1, Position{Offset: 1})
+		evict(t, s)
+
+		s.Begin([]byte("k"), 0, 0, false)
+		m.Clear()
+		require.NoError(t, s.End())
+		require.Equal(t, wantLoaded, s.Dirty())
+		require.NoError(t, s.Flush(2, nil))
+		require.EqualValues(t, elements, *tombstones)
+	}
+}

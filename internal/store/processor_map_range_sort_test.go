@@ -82,6 +82,21 @@ func TestSortedMapRangeIsSnapshotAcrossPasses(t *testing.T) {
 	require.NoError(t, s.End())
 }
 
+func TestOnePassOfSortedMapRangeHas16384Entries(t *testing.T) {
+	for entries, wantPasses := range map[int]int{16_384: 1, 16_385: 2} {
+		m, decoded, visited := NewMap("m", serde.JSON[int64](), serde.Int64, 0), 0, 0
+		beginCall(t, m)
+		for k := range int64(entries) {
+			m.Put(k, k)
+		}
+		decode := func(key string) (any, error) { decoded++; return m.entryKey(key) }
+		d := decodedRange{variable: m, decode: decode, compare: keyorder.Of(reflect.TypeFor[int64]())}
+		d.eachSorted(sortedEntries, m.visitor(func(int64, int64) bool { visited++; return true }))
+		require.Equal(t, entries, visited)
+		require.Equal(t, entries*wantPasses, decoded)
+	}
+}
+
 func TestSortedMapRangeCountsTheBytesOfValues(t *testing.T) {
 	for size, wantPasses := range map[int]int{sortedBytes / 3: 1, sortedBytes / 2: 2} {
 		m, value, decoded := NewMap("m", serde.JSON[int64](), serde.String, 0), strings.Repeat(".", size), 0
