@@ -187,6 +187,7 @@ func (op *async[K, V, U]) start() {
 		op.running++
 		op.memory.reserveResult(&w.claim)
 		op.exec.Go(func() { op.call(w) })
+		op.collect() // an executor may finish calls in Go, and then does not report them in Wait
 	}
 	clear(op.unstarted[len(kept):])
 	op.unstarted = kept
