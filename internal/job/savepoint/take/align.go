@@ -100,9 +100,16 @@ func (s *subject) feedsRepartition(topic string) bool {
 
 // noteBacklog lists how far the aligned sources must come to reach the present. A task that is still on its way would otherwise go
 // unnoticed, because no records wait for it.
+//
+// It then lets a job without lag get there. A listed record whose time is ahead of the clock could not be processed during the drain.
 func (p *pause) noteBacklog(ctx context.Context) (err error) {
 	read := slices.DeleteFunc(slices.Clone(p.request.Aligned), func(topic string) bool { return !p.subject.required[topic] })
 	p.backlog, err = topicio.List(ctx, p.taker.client, topicio.LastStable, read...)
+	for began := time.Now(); err == nil && time.Since(began) < alignMargin; err = sleep.For(ctx, retryDelay) {
+		if at, err := p.taker.readPositions(ctx, p.subject, client.CommittedSoFar); err != nil || !p.hasBacklog(at) {
+			return err
+		}
+	}
 	return err
 }
 

@@ -3,6 +3,7 @@ package lanes
 import (
 	"context"
 	"fmt"
+	"io"
 	"testing"
 	"time"
 
@@ -13,9 +14,12 @@ import (
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/job/savepoint/restore"
 	"github.com/weirstream/weir/internal/job/savepoint/take"
+	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/internal/storage/savepoint"
 	"github.com/weirstream/weir/internal/test/kit/apptest"
 	"github.com/weirstream/weir/internal/test/kit/kafkatest"
+	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/stream"
 )
 
 func (f *fixture) take(drain bool) (sp *savepoint.Savepoint, inFlight int) {
@@ -150,5 +154,28 @@ func TestDrainOfDeploymentCompletes(t *testing.T) {
 		_, inFlight := f.take(false)
 		require.Zero(t, inFlight)
 		require.Equal(t, inOrder(200), f.awaitOutput(200))
+	})
+}
+
+// A job without lag is still processing a record from a producer whose clock is ahead. The drain must not both exclude and await it.
+func TestDrainAlignsASourceWhoseTimesAreAhead(t *testing.T) {
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f := newFixture(t)
+		kafkatest.CreateTopic(t, f.addrs, "copy", 2, nil)
+		top, numbers := stream.New(app), serde.JSON[int64]()
+		top.Stream(stream.NewTopic[string, int64]("in", serde.String, gate[int64]{numbers, f.stops})).
+			To(stream.NewTopic("copy", serde.String, numbers))
+		f.produce(2, alternating)
+		running := f.appOf(top)
+		apptest.Start(t, running.Run)
+		f.awaitCommitted(0, 1)
+		f.awaitCommitted(1, 1)
+
+		f.stopAt.Store(3)
+		f.send(&kgo.Record{Topic: "in", Key: []byte("k"), Value: []byte("3"), Timestamp: time.Now().Add(10 * time.Second)})
+		time.AfterFunc(50*time.Millisecond, func() { f.stopAt.Store(0) })
+		job := hooks.JobOf(running)
+		job.Out, job.Progress = io.Discard, io.Discard
+		require.NoError(t, take.WhileDrained(t.Context(), job, &take.Alignment{Sources: []string{"in"}}, func() error { return nil }))
 	})
 }
