@@ -35,6 +35,8 @@ type Limit struct {
 	// reached its limit: for its next record, or for Promise if it has none below End. No record waits if Promise is Infinite.
 	IsProvisional bool
 	End, Promise  int64
+
+	NeedsTimes bool // the Pacer asks for the times in Progress
 }
 
 // NoLimit is the limit of an ordinary input.

@@ -1,8 +1,10 @@
 package task
 
 import (
+	"iter"
 	"math"
 	"slices"
+	"sort"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -26,6 +28,8 @@ type Pacer interface {
 type Progress struct {
 	Processed int64 // the offset of the first unprocessed record
 	Seen      int64 // the offset below which the Pacer need not wait for a repartition topic; see seenPosition
+
+	Before, Beyond int64 // see timesAtLimit; only set if Limit.NeedsTimes
 }
 
 func (t *Task) loadLimits() (version int) {
@@ -66,6 +70,9 @@ func (t *Task) followPacer() {
 	progress := make([]Progress, len(t.inputs))
 	for i, in := range t.inputs {
 		progress[i] = Progress{Processed: in.Position(), Seen: in.seenPosition()}
+		if in.limit.NeedsTimes {
+			progress[i].Before, progress[i].Beyond = in.timesAtLimit()
+		}
 	}
 	t.cfg.Pacer.Report(t.ID, version, progress, t.isSettled())
 }
@@ -89,6 +96,26 @@ func (in *Input) seenPosition() int64 {
 		return math.MaxInt64
 	}
 	return in.next
+}
+
+// timesAtLimit returns the order times of a source's last record before its limit, and of its first beyond it, which is Infinite if there
+// is none. Both are lower bounds until the records have been fetched.
+func (in *Input) timesAtLimit() (before, beyond int64) {
+	queue := in.queue[in.first:]
+	at := sort.Search(len(queue), func(i int) bool { return queue[i].Offset >= in.limit.Offset })
+	firstTime := func(records iter.Seq2[int, *kgo.Record]) int64 {
+		for _, r := range records {
+			if ms := in.timeOf(r); ms != eventtime.None && (r.Value != nil || !in.untimedTombstones) {
+				return ms
+			}
+		}
+		return eventtime.None
+	}
+	before, beyond = max(in.orderTime, firstTime(slices.Backward(queue[:at]))), firstTime(slices.All(queue[at:]))
+	if beyond == eventtime.None && in.Unfetched() <= 0 {
+		return before, eventtime.Infinite
+	}
+	return before, max(before, beyond)
 }
 
 // headBeyondLimit returns the head of a stopped input.

@@ -44,7 +44,7 @@ func (r *Run) Follow(ctx context.Context) error {
 // round brings the side run to the present position of the application, as far as the order of the records allows; see the package comment.
 // It returns the time of step 2.
 func (r *Run) round(ctx context.Context) (reading time.Duration, err error) {
-	pos, reading, err := r.advance(ctx, 0)
+	pos, reading, err := r.advance(ctx, false)
 	if err != nil {
 		return 0, err
 	}
@@ -59,7 +59,7 @@ func (r *Run) round(ctx context.Context) (reading time.Duration, err error) {
 
 // lastRound brings the side run to the very position of the stopped application. untilMs is as for Merge.
 func (r *Run) lastRound(ctx context.Context, untilMs int64) error {
-	pos, _, err := r.advance(ctx, untilMs)
+	pos, _, err := r.advance(ctx, untilMs != 0)
 	if err == nil {
 		err = r.stopWaiting(ctx, pos, untilMs)
 	}
@@ -69,8 +69,8 @@ func (r *Run) lastRound(ctx context.Context, untilMs int64) error {
 	return r.completeRound(ctx, pos, 0)
 }
 
-// advance performs steps 1 and 2, and returns the time of step 2. Unless untilMs is 0, the merged sources that are new stop at that time.
-func (r *Run) advance(ctx context.Context, untilMs int64) (pos *position, reading time.Duration, err error) {
+// advance performs steps 1 and 2, and returns the time of step 2. If holdsNew is set, the merged sources that are new stay where they are.
+func (r *Run) advance(ctx context.Context, holdsNew bool) (pos *position, reading time.Duration, err error) {
 	if err := r.announceRound(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -88,8 +88,8 @@ func (r *Run) advance(ctx context.Context, untilMs int64) (pos *position, readin
 		if r.merged[in.node] {
 			l.End, l.Promise = pos.ends[in.TopicPartition], pos.promiseOf(in.TopicPartition, r.job.OrderWait)
 		}
-		if r.merged[in.node] && !pos.isRead(in.Topic) {
-			l.OrderTime = untilMs
+		if holdsNew && r.isNew(pos, in) {
+			l.OrderTime = 1 // 0 would be no limit
 		}
 	})
 	began := time.Now()

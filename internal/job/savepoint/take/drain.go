@@ -110,7 +110,9 @@ func WhileDrained(ctx context.Context, job *command.Job, align *Alignment, stop 
 	if err := t.retry(ctx, func() error { return t.awaitDrained(ctx, s, pause) }); err != nil {
 		return err
 	}
-	if align != nil {
+	if align != nil && pause.tail == nil { // the job needs no pause, and reads until the stop
+		align.UntilMs = time.Now().UnixMilli()
+	} else if align != nil {
 		align.UntilMs = pause.request.UntilMs
 	}
 	return stop()
