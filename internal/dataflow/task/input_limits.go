@@ -78,12 +78,17 @@ func (t *Task) SharesOrder(in *Input) bool {
 	return t.order.matters && (t.order.stamps || len(t.order.laned) > 0) && !in.isWaived
 }
 
-// HasBacklogUntil reports whether a source has a record to process that may be of an order time or earlier.
+// HasBacklogUntil reports whether a source has a record to process that may be of an order time or earlier. That includes the records of
+// an open transaction.
 func (in *Input) HasBacklogUntil(ms int64) bool {
-	if in.done || in.Held() || in.Queued() == 0 && !in.awaitsFetch() {
+	source, ok := in.kind.(*sourceInput)
+	switch {
+	case !ok || in.done || in.Held():
 		return false
+	case in.Queued() == 0 && !in.awaitsFetch():
+		return source.waitsForClock() && source.promised() <= ms && len(source.listings.pending) > 0
 	}
-	next, _ := in.kind.head()
+	next, _ := source.head()
 	return max(next.Time, in.orderTime) <= ms
 }
 
