@@ -68,16 +68,16 @@ func (p *pause) alignSources(ctx context.Context) error {
 	})
 }
 
-// fastestOrderTime returns the highest committed order time of the tasks that write repartition topics, or None. It is Infinite if an
-// aligned source has none, because the sources can then agree only on the present.
+// fastestOrderTime returns the highest committed order time of the tasks that write repartition topics or read aligned sources, or None.
+// It is Infinite unless the application merges all aligned sources by time, because they can then agree only on the present.
 func (p *pause) fastestOrderTime(ctx context.Context) (int64, error) {
 	offsets, err := p.taker.readOffsets(ctx, p.subject, client.CommittedSoFar)
 	if err != nil {
 		return eventtime.None, err
 	}
-	fastest, isOrdered := eventtime.None, map[string]bool{}
+	aligned, fastest, isOrdered := p.request.Aligned, eventtime.None, map[string]bool{}
 	for at, o := range offsets {
-		if o.Meta.Order == "" || !p.subject.feedsRepartition(at.Topic) {
+		if o.Meta.Order == "" || !p.subject.feedsRepartition(at.Topic) && !slices.Contains(aligned, at.Topic) {
 			continue
 		}
 		position, err := repartition.ParsePosition(o.Meta.Order)
@@ -86,7 +86,7 @@ func (p *pause) fastestOrderTime(ctx context.Context) (int64, error) {
 		}
 		fastest, isOrdered[at.Topic] = max(fastest, position.Order, position.Cut.Time), true
 	}
-	if slices.ContainsFunc(p.request.Aligned, func(topic string) bool { return !isOrdered[topic] }) {
+	if len(aligned) > 0 && !p.subject.merges(aligned) || slices.ContainsFunc(aligned, func(topic string) bool { return !isOrdered[topic] }) {
 		return eventtime.Infinite, nil
 	}
 	return fastest, nil
@@ -95,6 +95,18 @@ func (p *pause) fastestOrderTime(ctx context.Context) (int64, error) {
 func (s *subject) feedsRepartition(topic string) bool {
 	return slices.ContainsFunc(s.outline.Subs, func(sub inventory.SubOutline) bool {
 		return len(sub.Repartitions) > 0 && slices.Contains(sub.Inputs, topic)
+	})
+}
+
+// merges reports whether one sub-topology receives the records of all the sources, some through a repartition topic. Records wait there for
+// the slowest source, so the drain cannot complete before that has caught up.
+func (s *subject) merges(sources []string) bool {
+	return slices.ContainsFunc(s.outline.Subs, func(sub inventory.SubOutline) bool {
+		received, repartitions := slices.Clone(sub.Inputs), upstreamTopics(s.outline.Subs, sub)
+		for _, topic := range repartitions {
+			received = append(received, writerOf(s.outline.Subs, topic).Inputs...)
+		}
+		return len(repartitions) > 0 && !slices.ContainsFunc(sources, func(topic string) bool { return !slices.Contains(received, topic) })
 	})
 }
 

@@ -199,3 +199,43 @@ func TestBackfillClosesWindowsBehindASilentPartitionBeforeTheStop(t *testing.T) 
 		require.Equal(t, values("copy"), values("out"))
 	})
 }
+
+// The deployed release orders each of two topics, but not one against the other. The next release merges them.
+func TestBackfillAlignsSourcesThatAreOrderedApart(t *testing.T) {
+	kafkatest.Simulate(t, func(t *testing.T) {
+		f := newFixture(t)
+		for _, topic := range []string{"odd", "copy", "odd-copy"} {
+			kafkatest.CreateTopic(t, f.addrs, topic, 2, nil)
+		}
+		release := func(backfills bool) *stream.Topology {
+			top, stops := stream.New(app), func(n int64) bool { return !backfills && f.stops(n) }
+			read := func(from, to string) stream.Stream[string, int64] {
+				numbers := top.Stream(stream.NewTopic[string, int64](from, serde.String, gate[int64]{serde.JSON[int64](), stops})).
+					SelectKey(keyOf).Repartition(from + "-rekeyed")
+				numbers.To(stream.NewTopic(to, serde.String, serde.JSON[int64]()))
+				return numbers
+			}
+			if even, odd := read("in", "copy"), read("odd", "odd-copy"); backfills {
+				even.Merge(odd).To(stream.NewTopic("out", serde.String, serde.JSON[int64]()))
+				top.Backfill("out", 1)
+			}
+			return top
+		}
+		records := backlog(200, func(int64) int32 { return 0 })
+		for i := 0; i < len(records); i += 2 {
+			records[i].Topic = "odd"
+		}
+		f.send(records...)
+		f.stopAt.Store(101)
+		apptest.Start(t, f.appOf(release(false)).Run)
+		f.awaitCommitted(0, 100)
+		require.NoError(t, f.deploy(release(true), t.TempDir(), func(at restore.Point) error {
+			if at == deploy.AfterSavepoint {
+				time.AfterFunc(15*time.Second, func() { f.stopAt.Store(0) }) // during the drain
+			}
+			return nil
+		}))
+		apptest.Start(t, f.appOf(release(true)).Run)
+		require.Equal(t, inOrder(200), f.awaitOutput(200))
+	})
+}
