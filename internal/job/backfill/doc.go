@@ -30,7 +30,7 @@
 // provisional: records wait for the first one beyond each limit, as they would for a source with lag, and the round ends with some left
 // over. Step 3 would make those late, so the round first follows the application until it has passed them; see Run.pass.
 //
-// Nothing may be left over in the last round, so the drain stops the merged sources at one time; see Run.SourcesToAlign. Those
+// Nothing may be left over in the last round, so the drain stops the merged sources at one time; see Run.SourcesToAlign. The sources
 // that the application does not read stop at that time too; see Run.alignNewSources.
 //
 // # Why a side run

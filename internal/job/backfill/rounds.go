@@ -57,18 +57,6 @@ func (r *Run) round(ctx context.Context) (reading time.Duration, err error) {
 	return reading, r.completeRound(ctx, pos, patience)
 }
 
-// lastRound brings the side run to the very position of the stopped application. untilMs is as for Merge.
-func (r *Run) lastRound(ctx context.Context, untilMs int64) error {
-	pos, _, err := r.advance(ctx, untilMs != 0)
-	if err == nil {
-		err = r.stopWaiting(ctx, pos, untilMs)
-	}
-	if err != nil {
-		return err
-	}
-	return r.completeRound(ctx, pos, 0)
-}
-
 // advance performs steps 1 and 2, and returns the time of step 2. If holdsNew is set, the merged sources that are new stay where they are.
 func (r *Run) advance(ctx context.Context, holdsNew bool) (pos *position, reading time.Duration, err error) {
 	if err := r.announceRound(ctx); err != nil {
