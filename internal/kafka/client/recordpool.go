@@ -40,6 +40,7 @@ func (p *pool) GetRecords(n int) []kgo.Record {
 
 // PutRecords implements kgo.PoolRecords. It evicts the oldest slices when the pool is full.
 func (p *pool) PutRecords(recs []kgo.Record) {
+	clear(recs) // a fetch that begins within a batch skips records, which are never recycled, and would keep all of the batch in memory
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.free, p.kept = append(p.free, recs), p.kept+cap(recs)

@@ -37,3 +37,9 @@ func TestPoolIsBounded(t *testing.T) {
 	}
 	require.Equal(t, keepBatches, p.kept)
 }
+
+func TestPoolKeepsNoBytesOfABatch(t *testing.T) {
+	p := pool{limit: 1000}
+	p.PutRecords([]kgo.Record{{Value: []byte("skipped")}, {}})
+	require.Equal(t, make([]kgo.Record, 2), p.GetRecords(2)[:2])
+}
