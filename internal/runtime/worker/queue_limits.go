@@ -29,6 +29,7 @@ type queueLimits struct {
 	waiting     int   // records of the tasks that are not ready, as of the last poll
 	sharing     int   // the number of shares
 	isRationed  bool
+	hasObserved bool  // recordBytes is known
 	round       int64 // the client's DecodedBytes divided by the budget, as of the last poll
 
 	ofReady, ofWaiting int // the last results of rationQueues
@@ -49,7 +50,7 @@ func (q *queueLimits) observe(records []*kgo.Record) {
 			bytes += int(unsafe.Sizeof(h)) + len(h.Key) + len(h.Value)
 		}
 	}
-	q.recordBytes = max(int64(bytes/len(records)), q.recordBytes-q.recordBytes/64)
+	q.recordBytes, q.hasObserved = max(int64(bytes/len(records)), q.recordBytes-q.recordBytes/64), true
 }
 
 // records returns how many records fit in the given number of bytes.
@@ -85,7 +86,10 @@ func (f *fetcher) queueCapacity() int {
 // pollLimit lowers the limit of a poll, whose records may all be for waiting tasks, to what those may still queue.
 func (f *fetcher) pollLimit(limit int) int {
 	q := &f.queues
-	if q.isRationed {
+	switch {
+	case !q.hasObserved: // a batch of large records could otherwise be queued whole
+		return min(limit, minQueued)
+	case q.isRationed:
 		return min(limit, q.records(f.shareBytes()))
 	}
 	return min(limit, max(q.records(f.queueBytes())-q.waiting, minQueued))
