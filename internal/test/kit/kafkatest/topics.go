@@ -96,7 +96,8 @@ func Produce(t testing.TB, addrs []string, records ...*kgo.Record) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), helperTimeout)
 	defer cancel()
-	client := NewClient(t, addrs, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	// Scheduling would otherwise decide whether short records form a batch that is too large for a test's small memory limit.
+	client := NewClient(t, addrs, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MaxBufferedRecords(10_000))
 	if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil {
 		t.Fatalf("produce %d records: %v", len(records), err)
 	}
