@@ -20,6 +20,8 @@ var commandACLs = map[string]string{
 	"streamrun lag":    "Describe on the app's group and its topics",
 	"streamrun tasks":  "Describe on the app's group and its topics; with its name instead of the JOB, Read on APP-weir-inventory",
 	"streamrun topics": "Describe on the app's group and its topics",
+	"streamrun pause":  "Describe on the app's group; Read and Write on APP-weir-inventory",
+	"streamrun resume": "Read and Write on APP-weir-inventory",
 	"streamrun reset": "Describe and Delete on the app's group, and on its changelogs, repartition topics and APP-weir-late; " +
 		"Describe, Read and Delete on APP-weir-inventory",
 	"streamrun txn list": "Describe on transactional ids; with --topic, Read on the topic and DescribeConfigs on the cluster",

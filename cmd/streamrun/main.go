@@ -50,7 +50,8 @@ func rootCommand() *cobra.Command {
 		root.AddCommand(commands...)
 	}
 	addGroup("Develop a job", initCommand(), dev.Command(), describeCommand(), buildCommand())
-	addGroup("Check and run it", doctorCommand(), schema.Command(), planCommand(), runCommand(), deployCommand())
+	addGroup("Check and run it", doctorCommand(), schema.Command(), planCommand(), runCommand(), deployCommand(), pauseCommand(),
+		resumeCommand())
 	addGroup("Watch it", statusCommand(), lagCommand(), tasksCommand(), topicsCommand(), monitor.TopCommand(), monitor.WhyCommand(),
 		console.Command(), get.Command())
 	addGroup("Back up and repair it", savepointCommand(), restoreCommand(), deadletters.Command(), stateCommand(), sagas.Command(),

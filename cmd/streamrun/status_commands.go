@@ -221,7 +221,7 @@ func statusCommand() *cobra.Command {
 	return viewCommand(&cobra.Command{
 		Use:   "status APP|JOB",
 		Short: "Check an application's health; exit with 0 if it is healthy",
-		Long: `status summarizes an application: instances, tasks, lag, lowest watermark and deployment. The exit code is 0 if the
+		Long: `status summarizes an application: instances, tasks, lag, lowest watermark, pause and deployment. The exit code is 0 if the
 application is running and every task is assigned, and 1 otherwise. It also warns about source partitions whose
 watermark is more than a day ahead of the wall clock; this does not affect the exit code.
 
@@ -249,7 +249,7 @@ and in denied_topics with --json. To detect them for a stopped application, spec
 		fmt.Fprintf(w, "lag        %d offsets\n", app.Lag())
 		fmt.Fprintf(w, "watermark  %s (lowest committed watermark of all tasks)\n", cli.EventTime(app.Watermark()))
 		printOpenLetters(w, a)
-		deployment := printDeployment(w, a)
+		deployment := printControl(w, a)
 		printFutureInputs(w, app.FutureInputs(time.Now()))
 		switch {
 		case len(app.Members) == 0 && deployment.Outage != "":
@@ -266,9 +266,12 @@ and in denied_topics with --json. To detect them for a stopped application, spec
 	})
 }
 
-// printDeployment returns what it has printed, or zero.
-func printDeployment(w io.Writer, a *cli.Connection) inspect.Deployment {
+// printControl prints the pause and the deployment that the inventory records. It returns the deployment, or zero.
+func printControl(w io.Writer, a *cli.Connection) inspect.Deployment {
 	inv, err := inspect.Inventory(context.Background(), a.Client, a.App)
+	if inv != nil && !inv.Paused.IsZero() {
+		fmt.Fprintf(w, "paused     since %s; streamrun resume %s ends the pause\n", inv.Paused.UTC().Format(time.RFC3339), a.App)
+	}
 	switch d := inspect.DeploymentOf(inv); {
 	case err != nil:
 		fmt.Fprintf(w, "deployment unknown: %v\n", err)

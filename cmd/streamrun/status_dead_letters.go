@@ -28,7 +28,7 @@ func countOpenLetters(a *cli.Connection) (counts []openLetters) {
 	var topics []string
 	if a.Topology != nil {
 		topics = a.Topology.DeadLetterTopics()
-	} else if inv, _ := inspect.Inventory(ctx, a.Client, a.App); inv != nil { // printDeployment reports an error
+	} else if inv, _ := inspect.Inventory(ctx, a.Client, a.App); inv != nil { // printControl reports an error
 		topics = inv.DeadLetters
 	}
 	for _, name := range topics {
@@ -72,10 +72,12 @@ func printOpenLetters(w io.Writer, a *cli.Connection) {
 	}
 }
 
-// statusJSON returns the application's status with its open dead letters.
+// statusJSON returns the application's status with its pause and its open dead letters.
 func statusJSON(a *cli.Connection, app *inspect.App) (any, error) {
+	inv, err := inspect.Inventory(context.Background(), a.Client, a.App)
 	return struct {
 		*inspect.App
+		Paused      time.Time     `json:"paused,omitzero"`
 		DeadLetters []openLetters `json:"dead_letters,omitempty"`
-	}{app, countOpenLetters(a)}, nil
+	}{app, inv.Clone().Paused, countOpenLetters(a)}, err
 }

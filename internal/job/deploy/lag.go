@@ -53,6 +53,9 @@ func (d *deployment) awaitLowLag(ctx context.Context) (running bool, _ error) {
 		if err := d.retry(ctx, func() (err error) { running, err = d.topics.HasMembers(ctx); return err }); err != nil || !running {
 			return false, err
 		}
+		if err := inv.CheckDrainable(d.job.Plan.App); err != nil {
+			return true, err
+		}
 		var lag time.Duration
 		var slowest client.TopicPartition
 		err := d.retry(ctx, func() (err error) { lag, slowest, err = d.measureLag(ctx, names); return err })

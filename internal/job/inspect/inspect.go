@@ -142,6 +142,25 @@ func member(m kadm.DescribedGroupMember) Member {
 	return out
 }
 
+// InstancesNotPaused returns the sorted IDs of the instances that have not confirmed a pause. During a rebalance, brokers may omit the
+// metadata of the members, and then none has.
+func InstancesNotPaused(ctx context.Context, admin *kadm.Client, name, pauseID string) ([]string, error) {
+	group, err := Group(ctx, admin, name)
+	if err != nil {
+		return nil, err
+	}
+	if group.Err != nil && !errors.Is(group.Err, kerr.GroupIDNotFound) {
+		return nil, fmt.Errorf("cannot describe consumer group %s: %w", name, group.Err)
+	}
+	var active App
+	for _, m := range group.Members {
+		if joined, ok := m.Join.AsConsumer(); !ok || assignor.ObservedPause(joined) != pauseID {
+			active.Members = append(active.Members, member(m))
+		}
+	}
+	return active.Instances(), nil
+}
+
 // computeLag fills a.Inputs from the committed offsets and the high watermarks.
 func (a *App) computeLag(ctx context.Context, admin *kadm.Client, offsets kadm.Offsets) error {
 	topics := slices.Sorted(maps.Keys(offsets))

@@ -12,6 +12,12 @@ func Assigned(assignment []byte) ([]Task, error) {
 	return d.tasks, err
 }
 
+// ObservedPause returns what Config.Pause returned when a member last joined, or "" if its metadata cannot be read.
+func ObservedPause(joined *kmsg.ConsumerMemberMetadata) string {
+	member, _ := parseMember(joined.AppendTo(nil))
+	return member.pause
+}
+
 // MemberInfo describes a worker, as decoded from a DescribeGroups response.
 type MemberInfo struct {
 	Instance string

@@ -23,6 +23,7 @@ type memberData struct {
 	address     string             // interactive query address, or empty
 	stores      string             // see storeList; empty if unknown
 	aliases     string             // see Config.Aliases; empty likewise
+	pause       string             // see Config.Pause
 }
 
 // Section tags in member metadata.
@@ -32,6 +33,7 @@ const (
 	storesTag  = 3 // state stores; in an assignment, those of the group
 	aliasesTag = 4 // field aliases; in an assignment, those of the group
 	formatTag  = 5 // repartition format; in an assignment, that of the group and then that of the member
+	pauseTag   = 6 // the pause that the member observes
 )
 
 // highestFormat stands for repartition format 2 with record identities. This package never reads the section that holds it. But during a
@@ -54,7 +56,11 @@ func (d memberData) sections() (list []section) {
 	if d.aliases != "" {
 		list = append(list, section{aliasesTag, []byte(d.aliases)})
 	}
-	return append(list, section{formatTag, []byte{highestFormat}})
+	list = append(list, section{formatTag, []byte{highestFormat}})
+	if d.pause != "" {
+		list = append(list, section{pauseTag, []byte(d.pause)})
+	}
+	return list
 }
 
 // encode returns the metadata for JoinGroup; topics are those the member subscribes to.
@@ -103,7 +109,7 @@ func parseMember(metadata []byte) (memberData, error) {
 		d.warm = append(d.warm, WarmTask{last, r.number(math.MaxInt64)})
 	}
 	sections := r.sections()
-	d.address, d.stores, d.aliases = sections[addressTag], sections[storesTag], sections[aliasesTag]
+	d.address, d.stores, d.aliases, d.pause = sections[addressTag], sections[storesTag], sections[aliasesTag], sections[pauseTag]
 	if body, has := sections[copyingTag]; has {
 		d.copying = &ReplicaStatus{}
 		r.within(body, func(r *wireReader) {

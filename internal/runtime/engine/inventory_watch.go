@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,7 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// inventoryWatch follows the inventory for the requests of savepoints, restores and deployments. It implements worker.Control.
+// inventoryWatch follows the inventory for the requests of savepoints, restores, deployments and users. It implements worker.Control.
 type inventoryWatch struct {
 	app        string
 	inventory  *inventory.Log
@@ -34,6 +35,7 @@ type inventoryWatch struct {
 
 	// Safe for concurrent use.
 	pause   atomic.Pointer[leasedPause]
+	byUser  userPause
 	checked atomic.Int64 // an end offset of the topic at which no restore had begun
 	denied  atomic.Bool  // the instance may not read the topic
 
@@ -46,6 +48,29 @@ type inventoryWatch struct {
 type leasedPause struct {
 	*inventory.Pause
 	until time.Time
+}
+
+// userPause holds the ID of a user's pause. Both run and CheckRestore read the inventory, and either may be ahead.
+type userPause struct {
+	mu   sync.Mutex
+	id   string
+	asOf int64 // an end offset of the topic
+}
+
+func (p *userPause) current() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.id
+}
+
+// update reports whether the ID has changed.
+func (p *userPause) update(id string, asOf int64) (changed bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if asOf > p.asOf {
+		changed, p.id, p.asOf = id != p.id, id, asOf
+	}
+	return changed
 }
 
 func (e *Engine) newInventoryWatch() *inventoryWatch {
@@ -63,6 +88,9 @@ func (w *inventoryWatch) Pause() *inventory.Pause {
 	}
 	return nil
 }
+
+// UserPause implements worker.Control.
+func (w *inventoryWatch) UserPause() string { return w.byUser.current() }
 
 // Admit implements worker.Control.
 func (w *inventoryWatch) Admit(ctx context.Context) error { return w.topics.Admit(ctx) }
@@ -124,9 +152,21 @@ func (w *inventoryWatch) checkMark(tail *inventory.Tail) error {
 		return fmt.Errorf("%w: a release of application %s that stores other data has started since this instance did; run that release instead",
 			errRestored, w.app)
 	default:
+		if inv != nil && w.byUser.update(inv.PauseID(), next) {
+			w.announce(inv.Paused)
+		}
 		w.checked.Store(next)
 		return nil
 	}
+}
+
+func (w *inventoryWatch) announce(paused time.Time) {
+	if paused.IsZero() {
+		w.log.Info("the application was resumed")
+	} else {
+		w.log.Warn("the application is paused, and processes nothing until you run streamrun resume "+w.app, "since", utc(paused))
+	}
+	w.wake()
 }
 
 // run follows the inventory until ctx is done. It fails only because of a restore or a deployment: processing does not depend on it

@@ -36,6 +36,7 @@ func (w *Worker) runSession(ctx context.Context) error {
 	var cl *client.Client
 	balance := w.cfg.Balance
 	balance.Releases = func() { w.revocations.close(cl) }
+	balance.Pause = w.observedPause
 	balancer, err := assignor.New(balance)
 	if err != nil {
 		return err

@@ -7,10 +7,12 @@ import (
 	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
-// Control is the worker's view of the inventory, through which savepoints and restores make their requests.
+// Control is the worker's view of the inventory, through which savepoints, restores and users make their requests.
 type Control interface {
 	// Pause returns the pause that is in effect, or nil. It does not block.
 	Pause() *inventory.Pause
+	// UserPause returns inventory.Control.PauseID, as of the last CheckRestore or later. It does not block.
+	UserPause() string
 	// CheckRestore returns an error if a restore has begun since the instance started. A worker calls it before it opens a task, when it
 	// is already a member of the group. A restore marks the inventory before it checks that the group is empty, so either the restore
 	// sees the member or the member sees the mark.

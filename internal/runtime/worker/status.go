@@ -17,6 +17,7 @@ type status struct {
 	blockedOn  atomic.Value                               // string; see Worker.BlockedOn
 	left       atomic.Bool                                // see Worker.Left
 	stayed     atomic.Bool                                // see Worker.Stayed
+	pause      atomic.Value                               // string; see Worker.observedPause
 	report     atomic.Pointer[reportRequest]              // nil unless a call of Worker.Reports is waiting
 }
 

@@ -220,7 +220,7 @@ func (w *Worker) Rejoin() {
 	w.waker.wake()
 }
 
-// Wake interrupts a poll, so that the worker notices a change of Control.Pause.
+// Wake interrupts a poll, so that the worker notices a change of Control.Pause or Control.UserPause.
 func (w *Worker) Wake() { w.waker.wake() }
 
 // loop polls, processes and commits until ctx is done.
@@ -253,19 +253,27 @@ func (w *Worker) loop(ctx context.Context) error {
 			return err
 		}
 		w.tasks.idleSince = time.Time{}
-		if err := w.work(ctx); err != nil {
-			return err
-		}
-		if err := w.keys.check(w.tasks.running, time.Now()); err != nil {
-			return cmp.Or(w.txn.awaitGrowthVerdict(ctx, w.tasks.running), err)
-		}
-		if err := w.commitIfDue(ctx); err != nil {
+		if err := w.processUnlessPaused(ctx); err != nil {
 			return err
 		}
 		w.tasks.publishState()
 		w.tasks.checkDrained()
-		w.diagnostics.check(w.session.ctx, w.tasks.running)
 	}
+	return nil
+}
+
+// process steps the tasks, and commits if that is due.
+func (w *Worker) process(ctx context.Context) error {
+	if err := w.work(ctx); err != nil {
+		return err
+	}
+	if err := w.keys.check(w.tasks.running, time.Now()); err != nil {
+		return cmp.Or(w.txn.awaitGrowthVerdict(ctx, w.tasks.running), err)
+	}
+	if err := w.commitIfDue(ctx); err != nil {
+		return err
+	}
+	w.diagnostics.check(w.session.ctx, w.tasks.running)
 	return nil
 }
 

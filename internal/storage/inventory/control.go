@@ -1,13 +1,14 @@
 package inventory
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/dataflow/flow"
 )
 
-// Control holds the fields through which savepoints, restores and deployments coordinate with running instances.
+// Control holds the fields through which savepoints, restores, deployments and pauses coordinate with running instances.
 type Control struct {
 	// Generation counts the restores of the application. An instance exits when it changes.
 	Generation int64 `json:"generation,omitempty"`
@@ -25,8 +26,27 @@ type Control struct {
 	Identities map[string][]string `json:"identities,omitempty"`
 	// Pause is set while a savepoint is being taken. It remains if that process is killed, and then has no further effect.
 	Pause *Pause `json:"pause,omitempty"`
+	// Paused is when a user paused the application, and zero unless it is paused. That pause has no lease.
+	Paused time.Time `json:"paused,omitzero"`
 
 	Releases
+}
+
+// PauseID identifies the user's pause, or is empty if there is none.
+func (c *Control) PauseID() string {
+	if c.Paused.IsZero() {
+		return ""
+	}
+	return c.Paused.UTC().Format(time.RFC3339Nano)
+}
+
+// CheckDrainable returns an error if a user has paused the application.
+func (c *Control) CheckDrainable(app string) error {
+	if c.Paused.IsZero() {
+		return nil
+	}
+	return fmt.Errorf("application %s is paused, so it cannot be drained (finish the records in its repartition topics); "+
+		"run streamrun resume %[1]s, and try again", app)
 }
 
 // Pause asks the running instances to commit and then suspend their tasks. It only helps a savepoint to succeed: the savepoint is

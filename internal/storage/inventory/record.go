@@ -26,14 +26,18 @@ const (
 	restoredLayout = 2
 	// logIDsLayout is written while there are LogIDs. A reader of layout 2 would erase them, and so lose the positions of database sinks.
 	logIDsLayout = 3
+	// pausedLayout is written while the application is paused. A reader of layout 3 would process records, and erase the mark.
+	pausedLayout = 4
 )
 
 // layoutOf returns the lowest format version that can hold the inventory.
 func layoutOf(inv *Inventory) int {
-	if len(inv.LogIDs) > 0 {
+	switch {
+	case !inv.Paused.IsZero():
+		return pausedLayout
+	case len(inv.LogIDs) > 0:
 		return logIDsLayout
-	}
-	if inv.Restoring != nil || inv.Generation != 0 {
+	case inv.Restoring != nil || inv.Generation != 0:
 		return restoredLayout
 	}
 	return layout
@@ -224,9 +228,9 @@ func decode(topic string, value []byte) (*Inventory, error) {
 			"about internal topics: delete it, and start the release that ran last, which recreates it; Weir then no longer knows of "+
 			"earlier restores and backfills", topic, cmp.Or(err, errNoLayout))
 	}
-	if inv.Layout > logIDsLayout {
+	if inv.Layout > pausedLayout {
 		return nil, fmt.Errorf("topic %s was written by a newer version of Weir (format %d; this version supports %d); upgrade Weir",
-			topic, inv.Layout, logIDsLayout)
+			topic, inv.Layout, pausedLayout)
 	}
 	return &inv, nil
 }

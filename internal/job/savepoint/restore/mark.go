@@ -196,7 +196,7 @@ func (r *restore) commit(ctx context.Context) error {
 		}
 		done.Created = slices.Sorted(maps.Values(ids))
 		restored.Control = inventory.Control{Generation: inv.Generation, Restored: &done, History: r.history(inv.History)}
-		restored.Identities = r.plan.IdentityPaths()
+		restored.Identities, restored.Paused = r.plan.IdentityPaths(), inv.Paused
 		restored.FilledDatabases, restored.StaleSinks = inv.FilledDatabases, r.staleSinks()
 		if r.opts.Holder != "" {
 			if !inv.IsHeldBy(r.opts.Holder) {

@@ -74,6 +74,11 @@ func (p *pause) requestIfRunning(ctx context.Context) error {
 			return fmt.Errorf("application %s is running with the at-least-once guarantee, so its state can be ahead of its offsets; "+
 				"stop it cleanly, wait until its consumer group is empty, and try again", t.app)
 		}
+		if inv, _ := p.tail.Current(); inv != nil && p.request.Drain {
+			if err := inv.CheckDrainable(t.app); err != nil {
+				return err
+			}
+		}
 		if err := p.alignSources(ctx); err != nil {
 			return err
 		}

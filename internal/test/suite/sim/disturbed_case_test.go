@@ -72,6 +72,7 @@ type disturbedCase struct {
 	ClockError                     time.Duration
 	ImportStep                     time.Duration // between the times of old records, which wrap around
 	Quiet, Loaded, Blocked         partition     // with few records or none, with an import or lag, and with an open transaction
+	UserPauses                     bool          // the whole job, in place of the clean restart of one instance
 
 	rng *rand.Rand
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,17 +35,16 @@ func TestGeneratedDisturbances(t *testing.T) {
 		covered = append(covered, generateDisturbed(n+1).Disturbances...)
 	}
 	require.Subset(t, covered, disturbances)
-	forSeeds(t, seeds, runDisturbed)
+	forSeeds(t, seeds, func(t *testing.T, seed uint64) { runDisturbed(t, seed, generateDisturbed(seed)) })
 }
 
 // TestDisturbanceRegressions runs the seeds that have found a fault in the engine.
 func TestDisturbanceRegressions(t *testing.T) {
 	seeds := []uint64{184, 331, 553, 733, 1386, 1882, 1930, 3484, 3697, 3726, 4182}
-	forSeeds(t, len(seeds), func(t *testing.T, n uint64) { runDisturbed(t, seeds[(n-1)%uint64(len(seeds))]) })
+	forSeeds(t, len(seeds), func(t *testing.T, n uint64) { runDisturbed(t, n, generateDisturbed(seeds[(n-1)%uint64(len(seeds))])) })
 }
 
-func runDisturbed(t *testing.T, seed uint64) {
-	c := generateDisturbed(seed)
+func runDisturbed(t *testing.T, seed uint64, c *disturbedCase) {
 	r := &disturbedRun{promise: promise{c, c.generateInput()}, got: map[string][]result{}}
 	var err error
 	synctest.Test(t, func(*testing.T) {
@@ -57,8 +57,8 @@ func runDisturbed(t *testing.T, seed uint64) {
 		t.Log(r.log.String())
 	}
 	if err != nil {
-		t.Fatalf("%v\nwrong: %v\nagain: go test ./internal/test/suite/sim -run TestGeneratedDisturbances -sim.seed %d -sim.delays %d -sim.log",
-			c, err, seed, *delay)
+		t.Fatalf("%v\nwrong: %v\nagain: go test ./internal/test/suite/sim -run %s -sim.seed %d -sim.delays %d -sim.log",
+			c, err, path.Dir(t.Name()), seed, *delay)
 	}
 	o := outcome{string(c.Kind): true, "live": c.isLive(), "required to count nothing": r.keepsOrder()}
 	for _, d := range c.Disturbances {
@@ -207,6 +207,9 @@ func (r *disturbedRun) changeGroup(ctx context.Context) error {
 	}
 	if r.has(scaleOut) {
 		return r.addMember(vfs.NewCrashableMem())
+	}
+	if r.UserPauses {
+		return r.pauseAndResume()
 	}
 	second := r.members[1]
 	if r.has(paused) {

@@ -23,6 +23,7 @@ type plan struct {
 	faults   []fault
 	markers  time.Duration // delay of transaction markers
 	standbys int           // standby replicas per task
+	pauses   []userPause
 }
 
 // onKafka3 reports whether the broker offers only the original transaction protocol.
@@ -104,6 +105,9 @@ func (p plan) String() string {
 	}
 	for _, t := range p.faults {
 		fmt.Fprintf(&b, "  %v\n", t)
+	}
+	for _, u := range p.pauses {
+		fmt.Fprintf(&b, "  after %v a user pauses the job for %v\n", u.after, u.duration)
 	}
 	return b.String()
 }

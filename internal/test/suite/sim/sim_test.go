@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path"
 	"regexp"
 	"runtime"
 	"strconv"
@@ -131,8 +132,8 @@ func runPlan(t *testing.T, p plan) {
 			t.Logf("%v%s", p, w.log.String())
 		}
 		if err != nil {
-			t.Errorf("%v%s\nwrong: %v\nagain: go test ./internal/test/suite/sim -run TestSeeds -sim.seed %d -sim.delays %d -count 10",
-				p, w.log.String(), err, p.seed, *delay)
+			t.Errorf("%v%s\nwrong: %v\nagain: go test ./internal/test/suite/sim -run %s -sim.seed %d -sim.delays %d -count 10",
+				p, w.log.String(), err, path.Dir(t.Name()), p.seed, *delay)
 		}
 	}()
 	synctest.Test(t, func(*testing.T) {

@@ -99,7 +99,7 @@ func (w *world) delayMarkers() error {
 
 // execute runs the input producer, the fault schedule and all processes concurrently.
 func (w *world) execute() error {
-	acts := []func() error{w.feed, w.injectFaults}
+	acts := []func() error{w.feed, w.injectFaults, w.pauseAsPlanned}
 	for _, p := range w.processes {
 		acts = append(acts, p.run)
 	}
