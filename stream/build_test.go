@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/serde"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
@@ -267,6 +268,15 @@ var invalidTopologies = []struct {
 	{"cogroup forever without aggregate", func(top *stream.Topology) {
 		top.Stream(orders).GroupByKey().Cogroup(plus).Forever(stream.EveryRecords(2)) // cogroup forever without aggregate
 	}, "cogroup cogroup-1: the cogroup is never aggregated: add Aggregate"},
+	{"empty batches", func(top *stream.Topology) {
+		top.Stream(orders).Into("db", streamtest.NewDatabase[string, int64](), stream.Batches(0, time.Second)) // empty batches
+	}, "invalid size 0 in the database sink's Batches option: pass the most records"},
+	{"negative batch wait", func(top *stream.Topology) {
+		top.Stream(orders).Into("db", streamtest.NewDatabase[string, int64](), stream.Batches(1, -time.Second)) // negative batch wait
+	}, "invalid wait -1s in the database sink's Batches option"},
+	{"batch wait without a unit", func(top *stream.Topology) {
+		top.Stream(orders).Into("db", streamtest.NewDatabase[string, int64](), stream.Batches(1, 30)) // batch wait without a unit
+	}, "invalid wait 30ns in the database sink's Batches option: pass at least a millisecond, such as 30*time.Second"},
 	{"two aggregates in one field", func(top *stream.Topology) {
 		count := aggregate.Into(func(n *int64) *int64 { return n }, aggregate.Count[int64]())
 		top.Stream(orders).GroupByKey().Summarize("s", aggregate.All(count, count)).Updates().To(totals) // two aggregates in one field

@@ -40,10 +40,11 @@ func (s Stream[K, V]) Into[_ OnDemand](name string, db Database[K, V], opts ...I
 		opt(&o)
 	}
 	n.KeepLog, n.WindowLost = o.keep, false
+	n.BatchSize, n.BatchWait = o.batchSize, o.batchWait
 	n.Check = func(n *graph.Node) error {
 		key, kerr := serdeOf[K](top)
 		value, verr := valueSerdeOf[V](top)
-		err := errors.Join(kerr, verr)
+		err := errors.Join(kerr, verr, o.checkBatches())
 		if db == nil {
 			err = errors.Join(err, errors.New("cannot add a database sink with Into: the database is nil"))
 		}
@@ -92,10 +93,49 @@ func hasOriginalKeys(n *graph.Node) bool {
 	return true
 }
 
-// IntoOption is an option, such as [KeepLog], for the database sink that [Stream.Into] creates.
+// IntoOption is an option, such as [Batches] or [KeepLog], for the database sink that [Stream.Into] creates.
 type IntoOption func(*intoSettings)
 
-type intoSettings struct{ keep time.Duration }
+type intoSettings struct {
+	keep       time.Duration
+	hasBatches bool
+	batchSize  int
+	batchWait  time.Duration
+}
+
+// Batches makes a database sink collect records, for a target that prefers few large writes, such as a warehouse or a file
+// store. Each task calls [Database.Apply] once it has size records, or once the oldest of them has waited for wait since
+// its commit. It never passes more than size records, and with a wait of 0 that is the only effect. Without Batches, a task
+// writes what is committed at once, up to 5,000 records at a time.
+//
+// The guarantee of [Stream.Into] is unchanged, because waiting records are committed to Kafka. They do not count as lag, and
+// the app stays ready. A new release may change both values.
+//
+// A batch is written early, or is smaller, in these cases:
+//   - Its memory is used up. The waiting records of an instance share a 32nd of [Config.MemoryLimit], divided by the number
+//     of database sinks, but at least 4 MiB per sink. A batch ends when it takes more than is left of that, so at half of it
+//     at most. A record counts with its encoded key, value and headers, and about 250 bytes more.
+//   - The app stops, also for a deployment, or [App.RunUntilEnd] or a backfill reaches its end. A stop waits 5 s for the
+//     database, and leaves the rest to the next start.
+//   - The task has started or moved, or a write has failed. What is committed by then does not wait again.
+//   - A failed write halves the size, and each successful one doubles it again. A batch with a rejected record is split.
+//
+// A savepoint includes the waiting records. Package streamtest applies size, but does not wait.
+func Batches(size int, wait time.Duration) IntoOption {
+	return func(o *intoSettings) { o.hasBatches, o.batchSize, o.batchWait = true, size, wait }
+}
+
+func (o intoSettings) checkBatches() error {
+	switch {
+	case o.hasBatches && o.batchSize < 1:
+		return fmt.Errorf("invalid size %d in the database sink's Batches option: pass the most records that one write may have, "+
+			"at least 1", o.batchSize)
+	case o.batchWait != 0 && o.batchWait < time.Millisecond:
+		return fmt.Errorf("invalid wait %v in the database sink's Batches option: pass at least a millisecond, such as 30*time.Second, "+
+			"or 0 to write without waiting", o.batchWait)
+	}
+	return nil
+}
 
 // KeepLog sets the retention of the internal Kafka topic through which [Stream.Into] sends records to a database.
 // Records are kept for d after they were written, so that a database restored from a backup up to d old can catch up.

@@ -1,9 +1,12 @@
 package streamtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -73,15 +76,15 @@ func (d *Driver) trySyncPartition(n *graph.Node, partition int32) error {
 			records = append(records, r)
 		}
 	}
-	if len(records) > 0 {
-		err = w.Write(context.Background(), records)
-	}
-	if err == nil {
-		w.next = next
+	for batch := range slices.Chunk(records, cmp.Or(n.BatchSize, math.MaxInt)) {
+		if err := w.Write(context.Background(), batch); err != nil {
+			return err
+		}
 		d.count(w.Task.Drops)
 		clear(w.Task.Drops)
 	}
-	return err
+	w.next = next
+	return nil
 }
 
 // claim returns the writer of a changelog partition, claiming the partition if necessary.

@@ -2,6 +2,7 @@ package streamtest_test
 
 import (
 	"errors"
+	"iter"
 	"slices"
 	"testing"
 	"time"
@@ -44,6 +45,28 @@ func TestDatabase(t *testing.T) {
 			sums = append(sums, r.Value)
 		}
 		require.Equal(t, []int64{3, 12, 21, 9}, sums)
+	})
+}
+
+func TestDatabaseBatchesKeepTheirSizeAndDoNotWait(t *testing.T) {
+	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
+		db, writes := streamtest.NewDatabase[string, int64](), 0
+		db.After = func(records []stream.Record[string, int64]) error {
+			require.LessOrEqual(t, len(records), 3)
+			if writes++; writes%2 == 0 {
+				return errors.New("the connection broke")
+			}
+			return nil
+		}
+		want := []int64{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
+		top := stream.New("app")
+		top.Stream(readings).FlatMap(func(int64) iter.Seq[int64] { return slices.Values(want) }).Into("rows", db, stream.Batches(3, time.Hour))
+		streamtest.New(t, top, vary).Send(readings, "a", 1, time.UnixMilli(1))
+		var stored []int64
+		for _, r := range db.Records() {
+			stored = append(stored, r.Value)
+		}
+		require.Equal(t, want, stored)
 	})
 }
 

@@ -141,6 +141,9 @@ type Node struct {
 	Database *flow.Database
 	KeepLog  time.Duration // retention of changelog records that the database has applied
 
+	BatchSize int           // most records per write to the database; 0 selects the default
+	BatchWait time.Duration // how long a record may wait for its batch to fill
+
 	// State store.
 	Store       *store.Descriptor
 	Layout      store.Layout // storage format of a table's rows

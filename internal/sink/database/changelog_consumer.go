@@ -30,6 +30,7 @@ type follower struct {
 	health      *health
 	task        *flow.Env // context for applying the error policy to rejected records
 	deadLetters *deadLetterBuffer
+	batcher     batcher
 
 	next        atomic.Int64 // next offset to process; -1 before the first claim
 	written     atomic.Int64 // offset after the last record in the database; 0 if unknown
@@ -51,7 +52,8 @@ func newFollower(k *Manager, n *graph.Node, partition int32, stop context.Cancel
 	f := &follower{
 		manager: k, node: n, topic: k.cfg.Plan.ChangelogTopic(n), partition: partition, stop: stop, health: k.health[n.ID],
 		reader:      k.readers[n.ID],
-		batchSize:   maxBatchSize,
+		batchSize:   maxBatchSize(n),
+		batcher:     batcher{size: n.BatchSize, wait: n.BatchWait, flushed: make(chan struct{}, 1)},
 		deadLetters: &deadLetterBuffer{catalog: k.cfg.Catalog},
 	}
 	f.task = flow.NewEnv(k.cfg.Plan.SubOf(n).ID, partition, f.deadLetters, k.cfg.Plan.Names, nil)
@@ -69,7 +71,6 @@ const (
 	maxBackoff    = 5 * time.Second
 	fencedBackoff = time.Second // delay before reclaiming a log from another instance
 	pollTimeout   = time.Second // a poll this long without records means caught up
-	maxBatchSize  = 5000        // records per write
 )
 
 // run follows the log until ctx is done. It retries transient errors and returns fatal ones.
@@ -146,9 +147,14 @@ func (f *follower) follow(ctx context.Context) error {
 	if err := f.rewindIfTruncated(ctx, claim); err != nil {
 		return err
 	}
-	if err := f.checkPosition(ctx, claim.Position); err != nil {
+	start, end, err := f.logRange(ctx, claim.Position+1)
+	if err != nil {
 		return err
 	}
+	if err := f.checkPosition(claim.Position, start, end); err != nil {
+		return err
+	}
+	f.batcher.flush(end) // these records may have waited under an earlier claim; repeated failures must not postpone them forever
 	f.deadLetters.records = nil
 	clear(f.task.Drops) // rejected records after the position will be counted again
 	clear(f.task.DeadLetters)
@@ -157,7 +163,7 @@ func (f *follower) follow(ctx context.Context) error {
 		f.prevWritten.Store(claim.Position + 1)
 	}
 	f.next.Store(claim.Position + 1)
-	log, err := f.reader.subscribe(ctx, f.partition, claim.Position+1)
+	log, err := f.reader.subscribe(ctx, f.partition, claim.Position+1, &f.batcher)
 	if err != nil {
 		return err
 	}
@@ -224,7 +230,7 @@ func (f *follower) writeBatch(ctx context.Context, w *Writer, fetched []*kgo.Rec
 	}
 	records := make([]*kgo.Record, 0, len(fetched))
 	for _, r := range fetched {
-		if !r.Attrs.IsControl() {
+		if isRecord(r) {
 			records = append(records, r)
 		}
 	}
@@ -234,7 +240,7 @@ func (f *follower) writeBatch(ctx context.Context, w *Writer, fetched []*kgo.Rec
 			return err
 		}
 		f.reportRejected()
-		f.batchSize = min(2*f.batchSize, maxBatchSize)
+		f.batchSize += min(f.batchSize, maxBatchSize(f.node)-f.batchSize) // doubles without overflow
 	}
 	f.next.Store(fetched[len(fetched)-1].Offset + 1)
 	return nil

@@ -40,6 +40,7 @@ func (k *Manager) Finish(ctx context.Context) error {
 }
 
 // await waits until each follower has reached the current end of its log or is abandoned, and reports whether all reached it.
+// It ends the wait of incomplete batches.
 func (k *Manager) await(ctx context.Context, followers []*follower, abandoned func(*follower) bool) (complete bool, _ error) {
 	if len(followers) == 0 {
 		return true, nil
@@ -47,6 +48,10 @@ func (k *Manager) await(ctx context.Context, followers []*follower, abandoned fu
 	ends, err := k.endOffsets(ctx, followers)
 	if err != nil {
 		return false, err
+	}
+	for _, f := range followers {
+		end, _ := ends.Lookup(f.topic, f.partition)
+		f.batcher.flush(end.Offset)
 	}
 	complete = true
 	for _, f := range followers {

@@ -37,6 +37,9 @@ func (k *Manager) updateLag(ctx context.Context) {
 		}
 		next := max(f.next.Load(), start.Offset) // before the first claim, assume that purged records were applied
 		lag := max(end.Offset-next, 0)
+		if f.batcher.isWaiting.Load() { // the sink is not behind, so it must cause neither an alert nor backpressure
+			lag = 0
+		}
 		k.cfg.Metrics.ObserveDatabase(f.node.Name, f.partition, lag, f.applied.Load())
 		f.backlogged.Store(lag > maxLag || f.backlogged.Load() && lag > maxLag/2)
 	}

@@ -29,6 +29,7 @@ const (
 type logReader struct {
 	topic      string
 	batchBytes int              // size of keys and values at which a poll returns no further records
+	shareBytes int              // the most that one queue holds before it is full; raises batchBytes for stream.Batches
 	client     *client.Consumer // also produces dead letters
 	maxBytes   int64            // of all queued records and those being written, at which it stops fetching
 	released   chan struct{}    // signals that usedBytes has shrunk
@@ -60,13 +61,13 @@ func newLogReader(c *Config, topic string) (*logReader, error) {
 	return &logReader{
 		topic: topic, client: cl, assigned: map[int32]bool{}, subscriptions: map[int32]*subscription{}, pending: map[int32]*subscription{},
 		batchBytes: max(int(c.Fetch), minBatchBytes), freeBytes: c.QueueBytes, interrupt: func() {},
-		maxBytes: 2 * c.QueueBytes, released: make(chan struct{}, 1),
+		shareBytes: int(c.QueueBytes / 2), maxBytes: 2 * c.QueueBytes, released: make(chan struct{}, 1),
 	}, nil
 }
 
 // subscribe returns once the partition is being read from the given offset. The caller must close the subscription.
-func (r *logReader) subscribe(ctx context.Context, partition int32, from int64) (*subscription, error) {
-	s := &subscription{reader: r, partition: partition, from: from, changed: make(chan struct{}, 1)}
+func (r *logReader) subscribe(ctx context.Context, partition int32, from int64, b *batcher) (*subscription, error) {
+	s := &subscription{reader: r, partition: partition, from: from, batcher: b, changed: make(chan struct{}, 1)}
 	r.mu.Lock()
 	if ctx.Err() == nil { // a stopped follower must not replace its successor
 		r.pending[partition] = s
@@ -176,7 +177,7 @@ func (r *logReader) distribute(fetches kgo.Fetches) {
 		}
 		switch s := r.subscriptions[p.Partition]; {
 		case s != nil:
-			s.add(p.Records, p.Err)
+			s.add(p.Records, p.LastStableOffset, p.Err)
 			if s.isFull() {
 				s.paused = true
 				pause = append(pause, p.Partition)
@@ -185,11 +186,17 @@ func (r *logReader) distribute(fetches kgo.Fetches) {
 			pause = append(pause, p.Partition)
 		case p.Err != nil:
 			for _, s := range r.subscriptions {
-				s.add(nil, p.Err)
+				s.add(nil, 0, p.Err)
 			}
 		}
 	})
 	if len(pause) > 0 {
 		r.client.PauseFetchPartitions(map[string][]int32{r.topic: pause})
+	}
+	// A large batch that waits in a quiet partition must yield its memory, or the busy partitions could collect only small ones.
+	for _, s := range r.subscriptions {
+		if s.batcher.isWaiting.Load() && s.isFull() {
+			s.notify()
+		}
 	}
 }

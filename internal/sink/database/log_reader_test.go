@@ -28,7 +28,7 @@ func TestPartitionsThatShareAReaderAreIndependent(t *testing.T) {
 		go func() { r.run(t.Context()); close(stopped) }()
 		t.Cleanup(func() { <-stopped })
 		subscribe := func(partition int32, from int64) *subscription {
-			s, err := r.subscribe(t.Context(), partition, from)
+			s, err := r.subscribe(t.Context(), partition, from, new(batcher))
 			require.NoError(t, err)
 			return s
 		}
@@ -54,7 +54,7 @@ func TestPartitionsThatShareAReaderAreIndependent(t *testing.T) {
 		retried.close()
 		revoked, revoke := context.WithCancel(t.Context())
 		revoke()
-		_, err = r.subscribe(revoked, 1, 0)
+		_, err = r.subscribe(revoked, 1, 0, new(batcher))
 		require.ErrorIs(t, err, context.Canceled)
 		read(successor, 50, records)
 		require.Positive(t, freeBytes(), "the blocked partition exceeds the budget")

@@ -20,7 +20,8 @@ type subscription struct {
 	reader    *logReader
 	partition int32
 	from      int64
-	changed   chan struct{} // signals the assignment, and after that new records or an error
+	changed   chan struct{} // signals the assignment, and after that new records, a lack of memory or an error
+	batcher   *batcher
 
 	queue  []*kgo.Record
 	bytes  int64 // memory of queue
@@ -45,31 +46,39 @@ func (s *subscription) account(bytes int64) {
 	s.reader.freeBytes -= bytes
 }
 
-func (s *subscription) add(records []*kgo.Record, err error) {
+func (s *subscription) add(records []*kgo.Record, lastStable int64, err error) {
 	for _, r := range records {
 		detach(r)
 		s.account(memoryOf(r))
 		s.reader.usedBytes += memoryOf(r)
 	}
 	s.queue = append(s.queue, records...)
+	s.batcher.add(records, lastStable)
 	if err != nil && s.err == nil {
 		s.err = &brokersError{fmt.Errorf("cannot fetch from topic %s, partition %d: %w", s.reader.topic, s.partition, err)}
 	}
 	s.notify()
 }
 
-// poll returns up to limit records, or none after pollTimeout. An error takes precedence over queued records, which a truncated log may
-// have lost. The caller must have finished with the records of the previous call.
+// poll returns up to limit records that are due, with the transaction markers around them, or nothing after pollTimeout. An error takes
+// precedence over queued records, which a truncated log may have lost. The caller must have finished with the records of the previous call.
 func (s *subscription) poll(ctx context.Context, limit int) ([]*kgo.Record, error) {
 	for timeout := time.After(pollTimeout); ctx.Err() == nil; {
 		s.reader.mu.Lock()
-		records, err := s.take(limit)
+		var due <-chan time.Time
+		allowed := limit
+		if wait := s.batcher.remainingWait(s.queue, s.isFull()); wait > 0 {
+			due, allowed = time.After(wait), 0
+		}
+		records, err := s.take(allowed)
 		s.reader.mu.Unlock()
 		if len(records) > 0 || err != nil {
 			return records, err
 		}
 		select {
 		case <-s.changed:
+		case <-s.batcher.flushed:
+		case <-due:
 		case <-ctx.Done():
 		case <-timeout:
 			return nil, nil
@@ -83,10 +92,8 @@ func (s *subscription) take(limit int) ([]*kgo.Record, error) {
 	if s.taken = 0; s.err != nil {
 		return nil, s.err
 	}
-	n := 0
-	for size := 0; n < min(limit, len(s.queue)) && size < s.reader.batchBytes; n++ {
-		size += len(s.queue[n].Key) + len(s.queue[n].Value)
-	}
+	n, count := s.nextBatch(limit)
+	s.batcher.remove(count)
 	records := slices.Clone(s.queue[:n])
 	clear(s.queue[:n])
 	s.queue = s.queue[n:]
@@ -101,6 +108,25 @@ func (s *subscription) take(limit int) ([]*kgo.Record, error) {
 	return records, nil
 }
 
+// nextBatch returns the length of the next batch in the queue, with and without transaction markers.
+func (s *subscription) nextBatch(limit int) (length, records int) {
+	maxBytes := s.reader.batchBytes
+	if s.batcher.size > 0 {
+		maxBytes = max(maxBytes, s.reader.shareBytes)
+	}
+	for size := 0; length < len(s.queue) && size < maxBytes; length++ {
+		r := s.queue[length]
+		if isRecord(r) {
+			if records == limit {
+				break
+			}
+			records++
+		}
+		size += len(r.Key) + len(r.Value)
+	}
+	return length, records
+}
+
 // close discards the queue. The reader pauses the partition when it next receives records of it.
 func (s *subscription) close() {
 	r := s.reader
@@ -109,6 +135,7 @@ func (s *subscription) close() {
 	r.release(s.bytes + s.taken)
 	s.taken = 0
 	s.account(-s.bytes)
+	s.batcher.reset()
 	if r.pending[s.partition] == s {
 		delete(r.pending, s.partition)
 	}

@@ -28,12 +28,9 @@ func (f *follower) logRange(ctx context.Context, minEnd int64) (start, end int64
 	return start, end, nil
 }
 
-// checkPosition returns an error unless the log contains every record after the database's position.
-func (f *follower) checkPosition(ctx context.Context, position int64) error {
-	start, end, err := f.logRange(ctx, position+1)
+// checkPosition returns an error unless the log, whose logRange is given, contains every record after the database's position.
+func (f *follower) checkPosition(position, start, end int64) error {
 	switch {
-	case err != nil:
-		return err
 	case start > position+1 && f.position != nil: // an unfenced previous owner has delivered and purged more; the next claim skips that
 		return &brokersError{fmt.Errorf("topic %s, partition %d: the log start offset advanced to %d, past the sink's position, probably "+
 			"because the task's previous instance has delivered and deleted more records", f.topic, f.partition, start)}

@@ -54,7 +54,7 @@ func (rows RowReader) batches(visit func([]*kgo.Record) error) error {
 	bytes := 0
 	err := rows(func(r *kgo.Record) error {
 		batch, bytes = append(batch, r), bytes+len(r.Key)+len(r.Value)
-		if len(batch) < maxBatchSize && bytes < savedBatchBytes {
+		if len(batch) < defaultBatchSize && bytes < savedBatchBytes {
 			return nil
 		}
 		full := batch

@@ -88,7 +88,7 @@ func (l *SavedLog) Add(ctx context.Context, r *kgo.Record) error {
 		return nil
 	}
 	l.batch, l.bytes = append(l.batch, r), l.bytes+len(r.Key)+len(r.Value)
-	if len(l.batch) < maxBatchSize && l.bytes < savedBatchBytes {
+	if len(l.batch) < maxBatchSize(l.writer.Node) && l.bytes < savedBatchBytes {
 		return nil
 	}
 	return l.Flush(ctx)

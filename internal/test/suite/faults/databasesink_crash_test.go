@@ -25,18 +25,22 @@ import (
 type rows = streamtest.Database[string, string]
 
 // sinkDatabases receive the unmodified input and the final window results.
-type sinkDatabases struct{ echo, finals *rows }
+type sinkDatabases struct {
+	echo, finals *rows
+	opts         []stream.IntoOption
+}
 
-func newSinkDatabases() sinkDatabases {
-	return sinkDatabases{streamtest.NewDatabase[string, string](), streamtest.NewDatabase[string, string]()}
+func newSinkDatabases(opts ...stream.IntoOption) sinkDatabases {
+	return sinkDatabases{streamtest.NewDatabase[string, string](), streamtest.NewDatabase[string, string](), opts}
 }
 
 func (h sinkDatabases) topology() *stream.Topology {
 	top := stream.New("job")
 	events := top.Stream(in, stream.Watermarks(watermark.Bounded(bound)))
-	events.MapRecord(func(r stream.Record[string, oracle.Event]) string { return strconv.FormatInt(r.Value.N, 10) }).Into("echo", h.echo)
+	events.MapRecord(func(r stream.Record[string, oracle.Event]) string { return strconv.FormatInt(r.Value.N, 10) }).
+		Into("echo", h.echo, h.opts...)
 	perWindow := events.GroupBy("by-user", oracle.Event.ByUser).Windowed(views).Aggregate("views", oracle.NoChain, oracle.Chain.Add)
-	withWindow(perWindow.Final()).Into("finals", h.finals)
+	withWindow(perWindow.Final()).Into("finals", h.finals, h.opts...)
 	return top
 }
 
@@ -83,7 +87,7 @@ func failRandomly(db *rows, seed uint64) (before, after *atomic.Int64) {
 //weir:race
 func TestIntoKilledAnytime(t *testing.T) {
 	t.Parallel()
-	for n := range 2 {
+	for n, opts := range [][]stream.IntoOption{nil, nil, {stream.Batches(40, 20*time.Millisecond)}, {stream.Batches(70, time.Hour)}} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			t.Parallel()
 			seed := seedOf(t)
@@ -99,7 +103,7 @@ func TestIntoKilledAnytime(t *testing.T) {
 				fetches.Add(1)
 				return nil, nil, false
 			})
-			h := newSinkDatabases()
+			h := newSinkDatabases(opts...)
 			before, after := failRandomly(h.echo, uint64(seed))
 			failRandomly(h.finals, uint64(seed)+1)
 			fs := vfs.NewCrashableMem()

@@ -24,6 +24,7 @@ func init() {
 	jobs["database-down"] = wideRowsInto(&countingDatabase{isDown: true})
 	// The hang gives a reader without a limit the time to show it. A correct one passes with any timing.
 	jobs["database-slow"] = wideRowsInto(&countingDatabase{name: "table", hang: 4 * time.Second})
+	jobs["database-batches"] = wideRowsInto(&countingDatabase{name: "table", hang: 4 * time.Second}, stream.Batches(100_000, time.Hour))
 }
 
 // A countingDatabase prints the number of rows after each write.
@@ -110,15 +111,21 @@ func TestLargeCommitsOfSeveralDatabaseSinks(t *testing.T) {
 }
 
 // wideRowsInto declares a job whose rows fill a Kafka batch each.
-func wideRowsInto(db *countingDatabase) func(*stream.Topology) {
+func wideRowsInto(db *countingDatabase, opts ...stream.IntoOption) func(*stream.Topology) {
 	return func(top *stream.Topology) {
 		records := top.Stream(in)
-		records.Map(func(string) string { return strings.Repeat(".", 900_000) }).Into("table", db)
+		records.Map(func(string) string { return strings.Repeat(".", 900_000) }).Into("table", db, opts...)
 		records.To(out)
 	}
 }
 
 func TestBacklogOfADatabaseSinkWithManyPartitions(t *testing.T) {
+	for _, name := range []string{"database-slow", "database-batches"} {
+		t.Run(name, func(t *testing.T) { writeBacklog(t, name) })
+	}
+}
+
+func writeBacklog(t *testing.T, jobName string) {
 	const partitions, rows = 100, 200
 	f, stateDir := newStrictFixture(t, partitions), t.TempDir()
 	kafkatest.CreateTopic(t, f.addrs, out.Name, 1, nil)
@@ -132,7 +139,7 @@ func TestBacklogOfADatabaseSinkWithManyPartitions(t *testing.T) {
 	f.requireOutput(job, slices.Repeat([]string{"v"}, rows)...)
 	job.Kill()
 
-	job = f.start("database-slow", stateDir, append(smallLimit, "-once")...)
+	job = f.start(jobName, stateDir, append(smallLimit, "-once")...)
 	f.requireExitWithin(smallLimitMiB, job)
 	require.Contains(t, job.Tail(), fmt.Sprintf("table has %d rows", rows))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -20,6 +21,8 @@ type bookings struct {
 	claims int64
 	logs   map[stream.Log]stream.Claim
 	totals map[string]int64
+
+	largestBatch int
 }
 
 func (b *bookings) Check(context.Context) error { return nil }
@@ -49,6 +52,7 @@ func (b *bookings) Apply(_ context.Context, claim stream.Claim, records []stream
 	for _, r := range records {
 		b.totals[r.Key] += r.Value
 	}
+	b.largestBatch = max(b.largestBatch, len(records))
 	claim.Position = position
 	b.logs[claim.Log] = claim
 	return nil
@@ -59,9 +63,9 @@ func newBookings() *bookings {
 }
 
 // withDatabase returns a world whose database has the first two hours, and a savepoint that holds a third in its log.
-func withDatabase(t *testing.T) (*world, *bookings, string) {
+func withDatabase(t *testing.T, opts ...stream.IntoOption) (*world, *bookings, string) {
 	w, db := newWorld(t, embedded(t)), newBookings()
-	w.release.Database = db
+	w.release.Database, w.release.DatabaseOptions = db, opts
 	w.pay(0, 2)
 	w.catchUp(w.release)
 	kafkatest.Eventually(t, timeout, func() error { // a shutdown waits only briefly for the database
@@ -100,6 +104,14 @@ func TestDatabaseReceivesSavedRecordsOnce(t *testing.T) {
 	w.pay(3, 4)
 	w.finish()
 	require.Equal(t, expected(w.payments).balances, db.totals)
+}
+
+func TestRestoreKeepsTheBatchSizeOfADatabase(t *testing.T) {
+	t.Parallel()
+	w, db, saved := withDatabase(t, stream.Batches(3, time.Hour))
+	w.restore(options{Savepoint: saved})
+	require.Equal(t, expected(w.payments).balances, db.totals)
+	require.Equal(t, 3, db.largestBatch)
 }
 
 func TestDatabasePastTheSavepointNeedsReplayInto(t *testing.T) {

@@ -29,6 +29,8 @@ type Release struct {
 
 	Database stream.Database[string, int64] // if set, receives every amount
 	Seen     func()                         // if set, is called for every source record
+
+	DatabaseOptions []stream.IntoOption
 }
 
 // Balance is the state of an account.
@@ -64,7 +66,7 @@ func (r Release) Topology() *stream.Topology {
 		amounts = amounts.Repartition("by-account")
 	}
 	if r.Database != nil {
-		amounts.Into("bookings", r.Database)
+		amounts.Into("bookings", r.Database, r.DatabaseOptions...)
 	}
 	r.balances(top, amounts.GroupByKey()).To(stream.NewTopic(r.Output+"-balances", serde.String, serde.Int64))
 	if r.NoWindows {
