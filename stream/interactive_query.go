@@ -24,15 +24,22 @@ type Store[K, V any] struct {
 	queryClient
 	key   serde.Serde[K]
 	value serde.Serde[V]
+
+	windowRows *windowRows[K] // replaces key for a table of ByWindow
 }
 
 // Windows runs interactive queries against a windowed or session table, with the same guarantees as [Store]. Only open
-// windows are visible. To query closed windows, write the output of [WindowedTable.Final] to a table and query that.
+// windows are visible. To query closed windows, pass [KeepRows] to [ByWindow], and query that table with [App.Store].
 type Windows[K, V any] struct{ store Store[K, V] }
 
 // Store returns a handle for interactive queries on t, which must belong to the app's topology. It may be called before
-// Run.
+// Run. For a table of [ByWindow], [Store.Range] is not supported.
 func (a *App) Store[K, V any](t Table[K, V]) Store[K, V] {
+	if rows := t.out.windowRows; rows != nil {
+		s := newStore[K, V](a, t.h.top, rows.store)
+		s.windowRows = rows
+		return s
+	}
 	s := newStore[K, V](a, t.h.top, t.out.node)
 	if s.err == nil && !t.out.isStored() {
 		s.err = errNotMaterialized(t.out)
@@ -50,7 +57,7 @@ func (a *App) Windows[K, V any](t WindowedTable[K, V]) Windows[K, V] {
 // Queries are served from the local replica. [Store.After] accepts offsets of the table's topic. Results have no
 // timestamp.
 func (a *App) Global[K, V any](t GlobalTable[K, V]) Store[K, V] {
-	s := Store[K, V]{queryClient{router: a.router, store: t.n.Name}, t.key, t.value}
+	s := Store[K, V]{queryClient: queryClient{router: a.router, store: t.n.Name}, key: t.key, value: t.value}
 	s.err = a.checkOwnsTable(t.n)
 	return s
 }
@@ -80,7 +87,7 @@ func (t WindowedTable[K, V]) Queried[_ OnDemand]() WindowedTable[K, V] {
 func newStore[K, V any](a *App, top *Topology, n *graph.Node) Store[K, V] {
 	key, kerr := serdeOf[K](top)
 	value, verr := valueSerdeOf[V](top)
-	s := Store[K, V]{queryClient{router: a.router, store: n.Name, err: errors.Join(kerr, verr)}, key, value}
+	s := Store[K, V]{queryClient: queryClient{router: a.router, store: n.Name, err: errors.Join(kerr, verr)}, key: key, value: value}
 	if err := a.checkOwnsTable(n); err != nil {
 		s.err = err
 	}
@@ -124,6 +131,9 @@ func (s Store[K, V]) Get(ctx context.Context, key K) (V, bool, error) {
 // GetRecord looks up key in the table. It returns the row as a [Record], whose Time is the timestamp of the latest
 // record that updated it. ok is false if the key does not exist.
 func (s Store[K, V]) GetRecord(ctx context.Context, key K) (r Record[K, V], ok bool, err error) {
+	if s.windowRows != nil {
+		return s.getWindowRow(ctx, key)
+	}
 	k, err := s.key.Append([]byte{}, key)
 	if err != nil {
 		return r, false, s.wrapError(fmt.Errorf("cannot encode the key: %w", err))
@@ -145,12 +155,18 @@ func (s Store[K, V]) GetRecord(ctx context.Context, key K) (r Record[K, V], ok b
 //
 // Rows are fetched in pages, and each page may reflect a different commit. Iteration stops after an error.
 func (s Store[K, V]) Range(ctx context.Context, from, to K) iter.Seq2[Record[K, V], error] {
+	if s.windowRows != nil {
+		return s.errorSeq(s.wrapError(errWindowRange))
+	}
 	return s.scan(ctx, query.Request{Kind: query.Range}, s.between(from, to))
 }
 
 // All iterates over all rows, partition by partition, in the order of the encoded keys. See [Store.Range] for paging
 // and errors.
 func (s Store[K, V]) All(ctx context.Context) iter.Seq2[Record[K, V], error] {
+	if s.windowRows != nil {
+		return s.rows(ctx, query.Request{Kind: query.All, Start: math.MinInt64, End: math.MaxInt64})
+	}
 	return s.rows(ctx, query.Request{Kind: query.Range})
 }
 
@@ -217,7 +233,12 @@ func (s Store[K, V]) decodeRow(from query.Row) (r Record[K, V], err error) {
 	if r.Window = from.Window; from.Time != store.NoTime {
 		r.Time = time.UnixMilli(from.Time).UTC()
 	}
-	if r.Key, err = s.key.Decode(from.Key); err != nil {
+	if s.windowRows != nil {
+		r.Key, err = s.windowRows.join(from.Key, from.Window)
+	} else {
+		r.Key, err = s.key.Decode(from.Key)
+	}
+	if err != nil {
 		return r, s.wrapError(fmt.Errorf("cannot decode the key %q: %w", from.Key, err))
 	}
 	if r.Value, err = s.value.Decode(from.Value); err != nil {

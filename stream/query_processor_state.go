@@ -83,7 +83,7 @@ func processorStore[K, MK, MV any](a *App, processor, name string) (Store[MK, MV
 		}
 	}
 	q := queryClient{router: a.router, store: processor, variable: name, err: errors.Join(err, kerr, verr)}
-	return Store[MK, MV]{q, key, value}, keySerde
+	return Store[MK, MV]{queryClient: q, key: key, value: value}, keySerde
 }
 
 // validated returns s with its error set if the processor has no state variable that matches the result of declare.

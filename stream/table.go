@@ -32,6 +32,7 @@ type tableOutlets[K, V any] struct {
 	retention    func() int64                   // ms that a row is kept after its window ends; nil if only tombstones remove rows
 	mutableFor   func() int64                   // ms after its timestamp that a row may still change; nil if unlimited
 	rowsAccessed bool                           // ByWindow or Queried needs one stored row per window
+	windowRows   *windowRows[K]                 // nil except for the result of ByWindow
 }
 
 // tableView creates the view through which other operators of a task look up rows.

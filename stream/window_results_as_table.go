@@ -22,7 +22,7 @@ import (
 // instead.
 //
 // When a window closes, its rows are removed without tombstones, so results derived from them keep their final values.
-// Lookups find only rows of open windows, unless [KeepRows] extends the retention.
+// Lookups and interactive queries find only rows of open windows, unless [KeepRows] extends the retention.
 //
 // Rows stay partitioned by the key without its window, so tables with the same key can be joined without a repartition
 // topic. State stores encode the keys with serde.Windowed unless [Topology.Use] overrides it.
@@ -68,6 +68,7 @@ func ByWindow[K, V any](t WindowedTable[K, V], opts ...RowsOption) Table[window.
 	}
 	out := &tableOutlets[window.Key[K], V]{
 		node: n, changes: &outlet[window.Key[K], operator.Change[V]]{node: n}, roots: []*graph.Node{t.out.node},
+		windowRows: windowRowsOf[K](top, rows.node),
 		retention:  func() int64 { return retention + watermarkDelay(t.out.node) },
 		mutableFor: func() int64 { return t.windows.maxLength() + t.delay + watermarkDelay(t.out.node) },
 		view: func(task *flow.Env, s operator.Visibility) operator.View[window.Key[K], V] {
@@ -91,7 +92,7 @@ type RowsOption struct {
 }
 
 // KeepRows returns an option for [ByWindow] that retains each window's results for d after the window closes, so that
-// later joins still find them. d must be a whole number of milliseconds.
+// later joins and interactive queries still find them. d must be a whole number of milliseconds.
 //
 // The results are kept in the state store called name. If the option is added to an existing app, only results that
 // change from then on are retained.

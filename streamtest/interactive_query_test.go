@@ -70,3 +70,53 @@ func TestInteractiveQueries(t *testing.T) {
 		require.ErrorContains(t, err, "does not belong to the topology")
 	})
 }
+
+func TestByWindowTableServesKeptRows(t *testing.T) {
+	streamtest.Variants(t, func(t *testing.T, vary streamtest.Option) {
+		words := stream.NewTopic("words", serde.String, serde.String)
+		top := stream.New("app")
+		grouped := top.Stream(words, noDisorder).GroupByKey()
+		perTen := grouped.Windowed(window.Tumbling(10 * time.Millisecond)).Count("per-ten")
+		sessions := grouped.Sessions(window.Gap(3 * time.Millisecond)).Count("sessions")
+		open := stream.ByWindow(perTen).Queried()
+		kept := stream.ByWindow(perTen, stream.KeepRows("kept", 50*time.Millisecond)).Queried()
+		keptSessions := stream.ByWindow(sessions, stream.KeepRows("kept-sessions", 50*time.Millisecond)).Queried()
+
+		d := streamtest.New(t, top, vary)
+		for _, ms := range []int64{20, 21, 40} {
+			d.Send(words, "a", "x", at(ms))
+		}
+		d.Advance(at(41))
+		type table = stream.Table[window.Key[string], int64]
+		key := func(start, end int64) window.Key[string] {
+			return window.Key[string]{Key: "a", Span: window.Millis(start, end)}
+		}
+		all := func(table table) map[window.Key[string]]int64 {
+			rows := map[window.Key[string]]int64{}
+			for r, err := range d.App().Store(table).All(t.Context()) {
+				require.NoError(t, err)
+				n, ok, err := d.App().Store(table).Get(t.Context(), r.Key)
+				require.NoError(t, err)
+				require.True(t, ok)
+				require.Equal(t, r.Value, n)
+				rows[r.Key] = r.Value
+			}
+			return rows
+		}
+		require.Equal(t, map[window.Key[string]]int64{key(40, 50): 1}, all(open))
+		require.Equal(t, map[window.Key[string]]int64{key(20, 30): 2, key(40, 50): 1}, all(kept))
+		require.Equal(t, map[window.Key[string]]int64{key(20, 22): 2, key(40, 41): 1}, all(keptSessions))
+		for _, table := range []table{kept, keptSessions} {
+			_, ok, err := d.App().Store(table).Get(t.Context(), key(20, 21))
+			require.NoError(t, err)
+			require.False(t, ok, "no window has these bounds")
+		}
+		var rangeErr error
+		for _, rangeErr = range d.App().Store(kept).Range(t.Context(), key(0, 10), key(40, 50)) {
+		}
+		require.ErrorContains(t, rangeErr, "use Get or All")
+
+		d.Advance(at(85))
+		require.Equal(t, map[window.Key[string]]int64{key(40, 50): 1}, all(kept), "the retention of the first window has ended")
+	})
+}
