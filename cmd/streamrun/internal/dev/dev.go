@@ -148,6 +148,8 @@ func (o *options) validateForExample(name string) error {
 	switch isTable := name == "flights" && !slices.Contains([]string{"", "month", "full"}, o.data); {
 	case len(o.loads) > 0:
 		return errors.New("--load does not apply to the built-in examples; choose their input with --data")
+	case o.speed > 0:
+		return errors.New("--speed does not apply to the built-in examples; it replays the files that --load gives to your own job")
 	case o.columns != "" && !isTable:
 		return errors.New("--columns requires a CSV file: pass one with --data for the flights example, or with --load for your own job")
 	}

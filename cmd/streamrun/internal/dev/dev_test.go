@@ -133,6 +133,8 @@ func TestDevErrorMessages(t *testing.T) {
 		{"../../../../examples/wordcount --load lines=x.csv --columns a,,b", false, "column name 2 is empty: list all column names"},
 		{"--columns= --data x.csv", false, "--columns is empty"},
 		{"--speed 10 --once", false, "--speed cannot be combined with --once"},
+		{"--speed 10", false, "--speed does not apply to the built-in examples"},
+		{"../../../../examples/wordcount --speed 10", false, "--speed requires --load"},
 		{"--guarantee maybe", false, `invalid --guarantee "maybe": must be exactly_once or at_least_once`},
 		{"--workers 0 --partitions 0 --commit-interval 0s", false, "invalid --partitions 0: must be at least 1"},
 		{"--fast", false, "unknown flag: --fast"},

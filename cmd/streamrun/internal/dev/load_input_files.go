@@ -43,21 +43,44 @@ func (s *session) loadFiles(ctx context.Context, top *describe.Topology, specs [
 		}
 		sets = append(sets, set)
 	}
+	if s.o.speed > 0 {
+		deferred, err = s.recordsToReplay(ctx, sets)
+		return 0, deferred, err
+	}
 	for _, set := range sets {
-		if s.o.speed > 0 {
-			records, err := set.Records(ctx)
-			if deferred = append(deferred, records...); err != nil {
-				return n, nil, err
-			}
-			continue
-		}
 		m, err := set.Write(ctx)
 		if n += m; err != nil {
 			return n, nil, err
 		}
 	}
-	slices.SortStableFunc(deferred, func(a, b *kgo.Record) int { return a.Timestamp.Compare(b.Timestamp) })
-	return n, deferred, nil
+	return n, nil, nil
+}
+
+// recordsToReplay returns the records of all sets in time order, and reports those whose pace --speed cannot set.
+func (s *session) recordsToReplay(ctx context.Context, sets []*fileimport.Set) (all []*kgo.Record, err error) {
+	for _, set := range sets {
+		began := time.Now()
+		records, err := set.Records(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if haveTimeOfLoad(records, began, time.Now()) {
+			fmt.Fprintf(s.errOut, "--speed has no effect on topic %s, whose records get the time of the load; name a time column with ?time=\n",
+				records[0].Topic)
+		}
+		all = append(all, records...)
+	}
+	slices.SortStableFunc(all, func(a, b *kgo.Record) int { return a.Timestamp.Compare(b.Timestamp) })
+	if dated := all[countUndated(all):]; len(dated) == 0 || dated[0].Timestamp.Equal(dated[len(dated)-1].Timestamp) {
+		fmt.Fprintln(s.errOut, "--speed has no effect, because the loaded records do not differ in time")
+	}
+	return all, nil
+}
+
+// haveTimeOfLoad reports whether there are records, and all were dated while they were read.
+func haveTimeOfLoad(records []*kgo.Record, began, ended time.Time) bool {
+	isDated := func(r *kgo.Record) bool { return r.Timestamp.Before(began) || r.Timestamp.After(ended) }
+	return len(records) > 0 && !slices.ContainsFunc(records, isDated)
 }
 
 // loader returns a Loader that prints notices and progress to standard error.
@@ -92,10 +115,18 @@ func (s *session) partitions(ctx context.Context, topic string) (int32, error) {
 	return int32(len(details[topic].Partitions)), nil
 }
 
+// countUndated returns the number of rows of undated tables at the start of sorted records.
+func countUndated(records []*kgo.Record) (n int) {
+	for n < len(records) && records[n].Timestamp.Equal(tableTime) {
+		n++
+	}
+	return n
+}
+
 // replay produces records at the pace of their timestamps, accelerated by --speed. The rows of undated tables come at once.
 func (s *session) replay(ctx context.Context, records []*kgo.Record) {
 	began := time.Now()
-	first := max(slices.IndexFunc(records, func(r *kgo.Record) bool { return !r.Timestamp.Equal(tableTime) }), 0)
+	first := countUndated(records)
 	for i, r := range records {
 		due := began
 		if i > first {

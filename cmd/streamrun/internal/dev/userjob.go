@@ -96,6 +96,9 @@ func ownTopics(top *describe.Topology, roles ...string) []string {
 
 // runUserJob builds or opens the job at target and runs it.
 func runUserJob(cmd *cobra.Command, target string, args []string, o *options) (err error) {
+	if o.speed > 0 && len(o.loads) == 0 {
+		return errors.New("--speed requires --load: it replays only the records of files")
+	}
 	loads, err := o.specs()
 	var inputs []string
 	for _, l := range loads {

@@ -79,6 +79,17 @@ func TestDevLoadsAnUndatedTableBeforeOlderRecords(t *testing.T) {
 	p = start("", "--speed", "100")
 	p.AwaitOutput(t, &p.Out, results)
 	require.NoError(t, p.Stop(t, syscall.SIGINT))
+	require.NotContains(t, p.Err.String(), "--speed has no effect")
+
+	for load, message := range map[string]string{
+		"orders=" + orders + "?key=item":         `--speed has no effect on topic (orders), whose records get the time of the load`,
+		"prices=" + prices + "?key=item":         `--speed has no effect, because the loaded records do not differ in (time)`,
+		"prices=" + prices + "?key=item&time=at": `--speed has no effect, because the loaded records do not differ in (time)`,
+	} {
+		p = streamruntest.Start(t, "dev", job, "--load", load, "--speed", "100")
+		p.AwaitOutput(t, &p.Err, message)
+		require.NoError(t, p.Stop(t, syscall.SIGINT))
+	}
 
 	for _, jobFlag := range []string{"-ttl=100000h", "-recent"} {
 		p = start("", "--once", "--", jobFlag)
