@@ -45,6 +45,12 @@ func (s *Sub) placesOwnKeys() bool {
 	return true
 }
 
+// RejectsQueries reports whether the store of n supports no kind of query.
+func (n *Node) RejectsQueries() bool {
+	kinds, _ := n.queryKinds()
+	return len(kinds) == 0
+}
+
 // queryKinds returns the kinds of query that a store supports, or the reason why it supports none.
 func (n *Node) queryKinds() (kinds []query.Kind, unsupported string) {
 	switch {

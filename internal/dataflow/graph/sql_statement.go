@@ -24,6 +24,16 @@ type Statement struct {
 	Definition
 
 	CapturedTopic string // the topic of a table that the job captures from a database
+	View          *View  // nil for a table
+}
+
+// A View tells tools where to find the rows of a view.
+type View struct {
+	Columns  []string
+	Updates  bool     // a record in its topic replaces the previous one with the same key
+	HasTable bool     // the store with the view's name holds its rows
+	Topic    string   // that receives its rows, or empty
+	Lookups  []string // the names of its lookup joins, which the engine generates
 }
 
 // A Definition is what the inventory records of a statement. Signatures decide whether state can continue, and this whether its

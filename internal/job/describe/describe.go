@@ -5,6 +5,7 @@ package describe
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/weirstream/weir/internal/data/remedy"
@@ -31,6 +32,8 @@ type Topology struct {
 	Consistency []string `json:"consistency,omitempty"`
 	// Warnings lists likely mistakes in a SQL file, each with its position.
 	Warnings []string `json:"warnings,omitempty"`
+	// Views lists the views of the SQL files.
+	Views []View `json:"views,omitempty"`
 }
 
 // A Sub is a sub-topology.
@@ -59,6 +62,8 @@ type Operator struct {
 	Watermarks string `json:"watermarks,omitempty"`
 	Errors     string `json:"errors,omitempty"`   // error policy; empty for the default, which is to fail
 	LooksUp    bool   `json:"looks_up,omitempty"` // joins with a table of its sub-topology
+	// LateRecords says where the late records of a store go, if it can drop any.
+	LateRecords string `json:"late_records,omitempty"`
 	// Rekeyed marks a sink whose keys have changed since the last topic, so that every task writes to every partition.
 	Rekeyed bool `json:"rekeyed,omitempty"`
 	// Feedback marks the source of a repartition topic that leads back to its own writer, and is therefore never ordered.
@@ -89,6 +94,9 @@ type Store struct {
 	Key       string `json:"key"`
 	Value     string `json:"value"`
 	Changelog string `json:"changelog"`
+
+	RejectsQueries bool     `json:"rejects_queries,omitempty"`
+	Variables      []string `json:"variables,omitempty"` // the state variables of a processor that queries can read
 }
 
 // Topic describes a topic that the application reads or writes.
@@ -203,7 +211,7 @@ var kinds = map[graph.Kind]string{
 // Topology would then recompile the generic code reachable from plans, including Pebble's.
 func Of(p *graph.Plan, guarantee string) *Topology {
 	t := &Topology{Format: Format, App: p.App, Guarantee: guarantee, Fingerprint: p.Fingerprint(), Warnings: p.SQL.Warnings()}
-	t.LateTopic = p.LateTopic()
+	t.LateTopic, t.Views = p.LateTopic(), viewsOf(p)
 	for _, f := range p.SQL {
 		t.Consistency = append(t.Consistency, "the consistency of "+f.Name+" is "+f.Consistency)
 	}
@@ -230,7 +238,7 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 		ID: n.ID, Kind: kinds[n.Kind], Op: n.Op.Name, Name: n.Name, Named: n.Named, Where: n.Where, Errors: policy(n.Policy),
 		LooksUp: n.LooksUp(), Timing: timing(p, n), Saga: sagaOf(n.Saga), Signature: n.Signature, Properties: n.Properties(),
 		Rekeyed: n.Kind == graph.Sink && n.NeedsRepartition(), Feedback: n.Feedback, AnyOrder: n.OrderWaived,
-		CombinesFor: combinesFor(p, n), NotCombined: n.NotCombined,
+		CombinesFor: combinesFor(p, n), NotCombined: n.NotCombined, LateRecords: p.LateDestination(n),
 	}
 	if n.Declared() != n.Name {
 		o.Renamed = n.Declared()
@@ -274,7 +282,7 @@ func operator(t *Topology, p *graph.Plan, n *graph.Node) Operator {
 func storeOf(t *Topology, p *graph.Plan, n *graph.Node) *Store {
 	s := &Store{
 		Name: n.Name, Kind: n.Store.Kind, Window: n.Window, TTL: n.Store.TTL, Key: n.Store.Key, Value: n.Store.Value,
-		Changelog: p.ChangelogTopic(n),
+		Changelog: p.ChangelogTopic(n), RejectsQueries: n.RejectsQueries(), Variables: slices.Sorted(maps.Keys(n.Pieces)),
 	}
 	t.Add(Topic{Name: s.Changelog, Key: s.Key, Value: s.Value}, Changelog)
 	return s

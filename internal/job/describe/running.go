@@ -25,6 +25,7 @@ func (t *Topology) Restrict(exposed []string) {
 		return hidden[o.ID]
 	}
 	t.Globals = slices.DeleteFunc(t.Globals, hide)
+	t.Views = slices.DeleteFunc(t.Views, func(v View) bool { return !slices.Contains(exposed, v.Name) })
 	used := map[string]bool{}
 	for _, o := range t.Globals {
 		used[o.Topic] = true

@@ -16,6 +16,9 @@ func (j *Job) declareFile(p *plan.Job) {
 	for _, s := range p.Statements {
 		file.Name = filepath.Base(s.At.File)
 		declared := j.statement(s)
+		if s.View != nil {
+			declared.View = j.view(p, s.View)
+		}
 		declared.Filters = p.FilterDigest(s)
 		if i := slices.IndexFunc(p.Captured, func(t *plan.Table) bool { return t.Owner.Name == s.Name }); i >= 0 {
 			declared.CapturedTopic = p.Captured[i].Topic
@@ -41,6 +44,17 @@ func (j *Job) statement(s plan.Statement) *graph.Statement {
 	}
 	for _, d := range j.renamesOf(s.Name) {
 		declared.StoredName = d.OldName
+	}
+	return declared
+}
+
+func (j *Job) view(p *plan.Job, v *plan.View) *graph.View {
+	declared := &graph.View{Updates: v.Delivery != plan.Appended, HasTable: v.HasTable(), Topic: v.Topic, Lookups: j.lookups[v.Name]}
+	if v.Topic == "" && v.Target.IsSet() && p.Disconnected {
+		declared.Topic = v.Target.SinkName()
+	}
+	for _, c := range v.Columns {
+		declared.Columns = append(declared.Columns, c.Name)
 	}
 	return declared
 }

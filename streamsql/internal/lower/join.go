@@ -3,6 +3,7 @@ package lower
 import (
 	"fmt"
 
+	"github.com/weirstream/weir/internal/dataflow/graph"
 	"github.com/weirstream/weir/join"
 	"github.com/weirstream/weir/streamsql/internal/operator"
 	"github.com/weirstream/weir/streamsql/internal/plan"
@@ -52,7 +53,7 @@ func (j *Job) lookup(n *plan.Join) changes {
 	table, reader := j.global(t), j.reader(t)
 	in.Key = nil
 	m, columns := operator.NewMatcher(n), operator.NewProjection(in, n.Owner)
-	return j.project(n.Info(), n.Inputs[plan.Left]).LeftJoinGlobal(table, keyOf, func(left change, row *change) change {
+	joined := j.project(n.Info(), n.Inputs[plan.Left]).LeftJoinGlobal(table, keyOf, func(left change, row *change) change {
 		if row == nil {
 			return m.Left(left, nil)
 		}
@@ -63,4 +64,7 @@ func (j *Job) lookup(n *plan.Join) changes {
 		right, _ := columns.Insertion(whole) // it only picks columns
 		return m.Inner(left, right)
 	})
+	nodes := graph.Of(j.top).Nodes
+	j.lookups[n.Owner.Name] = append(j.lookups[n.Owner.Name], nodes[len(nodes)-1].Name)
+	return joined
 }
