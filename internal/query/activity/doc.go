@@ -11,7 +11,8 @@
 //   - The top keys are up to ten with at least 1% of their topic. A key is hot from 20%, if that is also 70% or twice an even
 //     partition's share.
 //   - Join misses are lookups in a table or global table that found no row. Unmatched records of stream-stream joins do not count.
-//   - The last 16 late records are listed with the watermark that made each late. The total counts a record once per missed window.
+//   - The last 16 late records are listed with the watermark that made each late. The total is that of the instances' metrics, and
+//     counts a record once per missed window.
 //
 // # The figures of the console and of top --json
 //

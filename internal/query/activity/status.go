@@ -16,6 +16,10 @@ type Status struct {
 	WorkerRestarts int64            `json:"worker_restarts"`          // with a new Kafka client
 	Failed         []FailedRecords  `json:"failed_records,omitempty"`
 	Errors         []LoggedError    `json:"errors,omitempty"` // newest first
+
+	// Late counts the committed late records by operator, with "" for the stores that queries-stores hides. It is nil for an instance of
+	// an earlier version.
+	Late map[string]int64 `json:"late_records"`
 }
 
 // Restarts is the history of the runs in a state directory, which stores it in this form.

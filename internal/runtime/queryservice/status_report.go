@@ -18,10 +18,11 @@ import (
 // status reads the counters behind the instance's metrics. It does not involve the workers, which may be blocked.
 func (s *Service) status(view activityView) *activity.Status {
 	m := s.res.Metrics
+	dropped := metrics.Read(m.Dropped)
 	status := &activity.Status{
 		StartedAt: activity.Time(s.started.UnixMilli()), Uptime: time.Since(s.started).Seconds(), Restarts: s.res.Restarts,
 		Output: view.output(metrics.Read(m.Out)), Aborts: metrics.Count(m.Aborts), WorkerRestarts: metrics.Count(m.Rebuilds),
-		Failed: view.failedRecords(metrics.Read(m.Dropped)), Errors: s.cfg.Errors.Recent(),
+		Failed: view.failedRecords(dropped), Late: view.lateRecords(dropped), Errors: s.cfg.Errors.Recent(),
 	}
 	if view.exposed != nil { // an error may quote a record
 		for i := range status.Errors {
@@ -70,6 +71,22 @@ func (v activityView) failedRecords(dropped []metrics.Series) (list []activity.F
 		return cmp.Or(strings.Compare(a.Operator, b.Operator), strings.Compare(a.Reason, b.Reason))
 	})
 	return list
+}
+
+// lateRecords selects the late records among the dropped ones.
+func (v activityView) lateRecords(dropped []metrics.Series) map[string]int64 {
+	counts := map[string]int64{}
+	for _, s := range dropped {
+		if s.Labels["reason"] != flow.Late.String() {
+			continue
+		}
+		operator := s.Labels["operator"]
+		if v.hidesName(operator) {
+			operator = ""
+		}
+		counts[operator] += s.Count
+	}
+	return counts
 }
 
 // hidesName reports whether queries-stores hides the store or global table of that name.
