@@ -5,8 +5,8 @@
 //
 // It finds the key's task and the watermark that closes the window: its end, plus the grace period, plus the delay of upstream windows
 // and joins. It then follows the lowest input that is neither idle nor a lookup-only table, through repartition topics, to a source
-// partition. Without a key it explains the store's slowest task, and without a store every store. For a store without windows or
-// timers, it looks for records that are waiting upstream.
+// partition. If that one receives no records, it also names the other stalled ones. Without a key it explains the store's slowest task,
+// and without a store every store. For a store without windows or timers, it looks for records that are waiting upstream.
 //
 // If an ordered task commits nothing of its backlog while an open transaction blocks one of its sources, or one upstream, the cause is that
 // transaction and not the lag. For a store with wall-clock timers, any such transaction is a cause.

@@ -2,7 +2,6 @@ package explain
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -170,73 +169,6 @@ func (s *Snapshot) undelivered(in input) (f Finding, found bool) {
 		return openTransaction(in), true
 	}
 	return f, false
-}
-
-// recent is how far the newest event time of a partition may trail the clock for it to count as receiving records, in ms.
-const recent = 60_000
-
-// explainSource explains why a source partition that is read to its end holds the watermark back. need is the watermark that
-// it must reach, or eventtime.None.
-func (s *Snapshot) explainSource(in input, need int64) Finding {
-	send := "Send it records"
-	if need != eventtime.None {
-		send = fmt.Sprintf("Send it a record with event time %s or later", timeText(flow.Shift(need, in.timing.Bound)))
-	}
-	language, bound := s.Topology.Language(), goDuration(in.timing.Bound)
-	advice := fmt.Sprintf("%s, or give the source an idle timeout: %s.", send, remedy.Idle.In(language, bound))
-	timeout := "it has no idle timeout"
-	switch {
-	case in.timing.Idle > 0:
-		timeout = fmt.Sprintf("it becomes idle only after %v without records", durationText(in.timing.Idle))
-		advice = send + ", or wait for the idle timeout."
-	case !s.isAnotherAhead(in, need):
-		advice = fmt.Sprintf("%s. No other partition is far enough ahead, so an idle timeout alone would not help. %s",
-			send, remedy.IdleAndAdvance.In(language, bound))
-	}
-	newest := flow.Shift(in.Meta.Partition, in.timing.Bound)
-	switch {
-	case newest == eventtime.None && in.High > in.Earlier.High:
-		return finding(Advancing, "Wait for the next commit.", "Held by %v, which has just received its first records.", in)
-	case newest == eventtime.None && in.High > 0:
-		return finding(PartitionEmpty, advice, "Held by %v: the job has read no valid record from it, and %s.", in, timeout)
-	case newest == eventtime.None:
-		return finding(PartitionEmpty, advice, "Held by %v: it is empty, and %s.", in, timeout)
-	case in.High <= in.Earlier.High && newest != eventtime.Infinite && newest > s.Now.UnixMilli()+recent:
-		return finding(PartitionQuiet, "If that event time is wrong, set "+remedy.MaxAheadOfSource.In(language)+", and lower the "+
-			"watermark: streamrun savepoint take --drain, and streamrun restore --watermark TIME. Otherwise: "+advice,
-			"Held by %v: it is read to its end, and %s. Its newest event time, %s, is ahead of the clock, so records with the "+
-				"current time may be late.", in, timeout, timeText(newest))
-	case in.High > in.Earlier.High || newest > s.Now.UnixMilli()-recent && need == eventtime.None:
-		return finding(Advancing, "Nothing to do: windows close as newer records arrive.",
-			"The slowest input is %v, which is receiving records. Its newest event time is %s.", in, timeText(newest))
-	}
-	return finding(PartitionQuiet, advice, "Held by %v: it is read to its end, its newest event time is %s, and %s.",
-		in, timeText(newest), timeout)
-}
-
-// isAnotherAhead reports whether another source partition that counts for event time has passed in, and reached need.
-func (s *Snapshot) isAnotherAhead(in input, need int64) bool {
-	for _, sub := range s.Topology.Subs {
-		for _, t := range s.tasks(sub) {
-			if slices.ContainsFunc(t.inputs, func(o input) bool {
-				return !o.isInternal() && !o.timing.LookupOnly && o.Meta.Partition > in.Meta.Partition && o.Meta.Partition >= need
-			}) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// goDuration returns a Go expression for a duration.
-func goDuration(ms int64) string {
-	switch {
-	case ms == 0:
-		return "0"
-	case ms%1000 == 0:
-		return fmt.Sprintf("%d*time.Second", ms/1000)
-	}
-	return fmt.Sprintf("%d*time.Millisecond", ms)
 }
 
 func (s *Snapshot) allIdle(topics []string) Finding {

@@ -23,6 +23,7 @@ type Step struct {
 // A trace collects the findings and the path of one answer.
 type trace struct {
 	*Snapshot
+	tasks    []task // of the store whose watermark is followed
 	findings []Finding
 	path     []Step
 }
@@ -44,6 +45,7 @@ func step(t task, in input) Step {
 // followWatermark follows the lowest input that is neither idle nor lookup-only to a source partition. need is the watermark
 // that the stage must reach, or eventtime.None.
 func (tr *trace) followWatermark(t task, stage int, need int64) {
+	own, all := tr.sources([]task{t}, stage, need), tr.sources(tr.tasks, stage, need)
 	// A path cannot return to a stage, so it is shorter than the number of partitions. The limit guards against an invalid description.
 	for range len(tr.Partitions) {
 		tr.add(tr.notRunning(t))
@@ -55,7 +57,7 @@ func (tr *trace) followWatermark(t task, stage int, need int64) {
 		tr.path = append(tr.path, step(t, in))
 		if !in.isInternal() {
 			if !tr.add(tr.futureRecords(t, in)) && !tr.explainUndelivered(t, in) {
-				tr.add(tr.explainSource(in, need), true)
+				tr.explainSources(source{input: in, need: need, path: tr.path}, own, all)
 			}
 			return
 		}

@@ -197,7 +197,7 @@ func (s *Snapshot) explainStore(st store, q Question) (Answer, error) {
 		a.Summary = fmt.Sprintf("%s does not wait for the watermark.", st.Declared())
 		return s.explainRecords(tasks, a, q.Key), nil
 	}
-	tr := &trace{Snapshot: s}
+	tr := &trace{Snapshot: s, tasks: tasks}
 	if len(tasks) == 0 {
 		a.Summary = st.Declared() + " has no tasks."
 		return tr.finish(a), nil
