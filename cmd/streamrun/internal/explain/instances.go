@@ -20,6 +20,7 @@ type InstanceSummary struct {
 	WorkerRestarts *int64             `json:"worker_restarts"`
 	Aborts         *int64             `json:"aborts"`
 	Failed         *int64             `json:"failed_total"`
+	Late           *int64             `json:"late_total"`
 	OutputRate     *float64           `json:"output_records_per_second"`
 }
 
@@ -62,12 +63,17 @@ func (sum *Summary) addInstances(s *Snapshot) {
 	names := slices.AppendSeq(s.Group.Instances(), maps.Keys(reported)) // the two differ during a rebalance
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		if status := reported[name]; status != nil {
+		status, isListed := reported[name]
+		if status != nil {
 			sum.addStatus(name, status)
-		} else {
-			sum.Statuses = append(sum.Statuses, InstanceSummary{Instance: name})
+			continue
+		}
+		sum.Statuses = append(sum.Statuses, InstanceSummary{Instance: name})
+		if isListed || s.IsUnanswered {
+			sum.Unresponsive = append(sum.Unresponsive, name)
 		}
 	}
+	sum.LateTotal = total(sum.Statuses, func(i InstanceSummary) *int64 { return i.Late })
 	sum.FailedTotal = total(sum.Statuses, func(i InstanceSummary) *int64 { return i.Failed })
 	sum.Restarts = total(sum.Statuses, func(i InstanceSummary) *int64 {
 		if i.Restarts == nil {
@@ -91,11 +97,18 @@ func (sum *Summary) addStatus(instance string, status *activity.Status) {
 			sum.Failed[at].Count += f.Count
 		}
 	}
+	var late *int64
+	if status.Late != nil {
+		late = new(int64)
+	}
+	for _, n := range status.Late {
+		*late += n
+	}
 	for _, e := range status.Errors {
 		sum.Errors = append(sum.Errors, LoggedError{instance, e})
 	}
 	sum.Statuses = append(sum.Statuses, InstanceSummary{
 		Instance: instance, StartedAt: status.StartedAt, Uptime: &status.Uptime, Restarts: status.Restarts,
-		WorkerRestarts: &status.WorkerRestarts, Aborts: &status.Aborts, Failed: &failed,
+		WorkerRestarts: &status.WorkerRestarts, Aborts: &status.Aborts, Failed: &failed, Late: late,
 	})
 }

@@ -23,30 +23,33 @@ const (
 // Summary is the activity of an application. Lag and watermarks are committed values from the brokers. Rates and keys come from
 // the instances, and are null where no instance reported them.
 type Summary struct {
-	App        string              `json:"app"`
-	At         string              `json:"at"`
-	GroupState string              `json:"group_state"`
-	Instances  []string            `json:"instances"`
-	Running    int                 `json:"running_tasks"`
-	Rate       *float64            `json:"records_per_second"` // from source topics
-	Lag        int64               `json:"lag"`
-	Watermark  string              `json:"watermark,omitempty"` // lowest of the tasks that count for event time
-	Delay      *float64            `json:"watermark_delay_seconds"`
-	LateTotal  *int64              `json:"late_total"`
-	Topics     []TopicSummary      `json:"topics"`
-	Tasks      []TaskSummary       `json:"tasks"`
-	Keys       []KeyShare          `json:"top_keys"`
-	Operators  []activity.Operator `json:"operators"`
-	Late       []Late              `json:"late"`     // newest first
-	Warnings   []string            `json:"warnings"` // what is missing, and why
+	App        string            `json:"app"`
+	At         string            `json:"at"`
+	GroupState string            `json:"group_state"`
+	Instances  []string          `json:"instances"`
+	Running    int               `json:"running_tasks"`
+	Rate       *float64          `json:"records_per_second"` // from source topics
+	Lag        int64             `json:"lag"`
+	Watermark  string            `json:"watermark,omitempty"` // lowest of the tasks that count for event time
+	Delay      *float64          `json:"watermark_delay_seconds"`
+	Topics     []TopicSummary    `json:"topics"`
+	Tasks      []TaskSummary     `json:"tasks"`
+	Keys       []KeyShare        `json:"top_keys"`
+	Operators  []OperatorSummary `json:"operators"`
+	Late       []Late            `json:"late"`     // newest first
+	Warnings   []string          `json:"warnings"` // what is missing, and why
 
 	// Worst holds indexes into Tasks, worst first, if there are too many tasks to list.
 	Worst []int `json:"worst_tasks,omitempty"`
 
-	// Unlike Rate and LateTotal, these totals are null if any of their parts is unknown.
+	// Unresponsive lists the instances that have not responded to the request for their activity.
+	Unresponsive []string `json:"unresponsive_instances,omitempty"`
+
+	// Unlike Rate, these totals are null if any of their parts is unknown.
 	OutputRate  *float64       `json:"output_records_per_second"`
 	StateSize   *activity.Size `json:"state_size"`
 	FailedTotal *int64         `json:"failed_total"`
+	LateTotal   *int64         `json:"late_total"`
 	Restarts    *int64         `json:"restarts_total"`
 
 	Outputs  []OutputSummary          `json:"outputs"`
@@ -109,13 +112,6 @@ type KeyShare struct {
 	Hot   bool     `json:"hot"`   // it overloads its task
 }
 
-// Late is a late record with the task that dropped it.
-type Late struct {
-	Task      string `json:"task"`
-	Partition int32  `json:"partition"`
-	activity.Late
-}
-
 // add adds to a rate that is nil while it is unknown.
 func add(sum **float64, rate *float64) {
 	switch {
@@ -136,7 +132,7 @@ func Top(s *Snapshot) *Summary {
 	sum := &Summary{
 		App: s.Topology.App, At: activity.Time(s.Now.UnixMilli()), GroupState: s.Group.State,
 		Instances: append([]string{}, s.Group.Instances()...), Topics: []TopicSummary{}, Tasks: []TaskSummary{}, Keys: []KeyShare{},
-		Operators: []activity.Operator{}, Late: []Late{}, Warnings: s.warnings(), StateSize: &activity.Size{},
+		Operators: []OperatorSummary{}, Late: []Late{}, Warnings: s.warnings(), StateSize: &activity.Size{},
 		Outputs: []OutputSummary{}, Stores: []StoreSummary{}, Statuses: []InstanceSummary{}, Failed: []activity.FailedRecords{},
 		Errors: []LoggedError{},
 	}
@@ -151,7 +147,7 @@ func Top(s *Snapshot) *Summary {
 			live, _ := s.live(t.id)
 			one := s.summarizeTask(t, live)
 			add(&rate, one.Rate)
-			sum.addEvents(t, live)
+			sum.addEvents(s, t, live)
 			for _, in := range live.Inputs {
 				records += in.Records
 			}
@@ -174,6 +170,7 @@ func Top(s *Snapshot) *Summary {
 		sum.addTopics(s, tasks)
 		sum.addStores(s, sub, tasks, sum.Tasks[first:])
 	}
+	sum.addLateCounts(s)
 	if s.Coverage.Restricted {
 		sum.forgetStateSizes()
 	}
@@ -276,27 +273,6 @@ func (s *Snapshot) summarizeTask(t task, live activity.Task) TaskSummary {
 		one.Lag += in.lag()
 	}
 	return one
-}
-
-// addEvents adds a task's join misses and late records.
-func (sum *Summary) addEvents(t task, live activity.Task) {
-	if live.State == activity.Running && sum.LateTotal == nil {
-		sum.LateTotal = new(int64)
-	}
-	for _, o := range live.Operators {
-		at := slices.IndexFunc(sum.Operators, func(has activity.Operator) bool { return has.Name == o.Name })
-		if at < 0 {
-			at, sum.Operators = len(sum.Operators), append(sum.Operators, activity.Operator{Name: o.Name})
-		}
-		sum.Operators[at].MissRate += o.MissRate
-		sum.Operators[at].Late += o.Late
-		if sum.LateTotal != nil {
-			*sum.LateTotal += o.Late
-		}
-	}
-	for _, l := range slices.Backward(live.Late) {
-		sum.Late = append(sum.Late, Late{Task: t.id.String(), Partition: t.id.Partition, Late: l})
-	}
 }
 
 // addTopics adds the input topics of a sub-topology and their keys.

@@ -22,7 +22,6 @@ func TestTopSumsInstancesAndNamesHotKey(t *testing.T) {
 	w.flow(4*hour, 2*hour)
 	w.backlog(byRegion, 1, 70)
 	hot := measured("1_1", byRegion, 900, activity.Key{Key: "r1", Records: 800}, activity.Key{Key: "rare", Records: 1})
-	hot.Operators = []activity.Operator{{Name: "hourly", Late: 3}}
 	hot.Late = []activity.Late{{Offset: 1, DroppedAt: activity.Time(5)}, {Offset: 2, DroppedAt: activity.Time(5)}}
 	w.report(measured("0_0", "tx", 500, activity.Key{Null: true, Records: 500}), measured("1_0", byRegion, 100))
 	w.Activity.Instances = append(w.Activity.Instances, activity.Instance{Instance: "i3", Error: "it is unreachable"},
@@ -31,7 +30,7 @@ func TestTopSumsInstancesAndNamesHotKey(t *testing.T) {
 	s := explain.Top(&w.Snapshot)
 	require.InDelta(t, 100, *s.Rate, 1e-9, "only sources count")
 	require.EqualValues(t, 70, s.Lag)
-	require.EqualValues(t, 3, *s.LateTotal)
+	require.Nil(t, s.LateTotal, "a partial sum would look like a drop")
 	require.Equal(t, activity.Time(2*hour), s.Watermark)
 	require.Equal(t, []explain.KeyShare{
 		{Topic: byRegion, Key: "r1", Tasks: []string{"1_1"}, Rate: 80, Share: 0.8, Hot: true},

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -72,12 +73,17 @@ func (c *Client) connect(ctx context.Context) (*queryClient, error) {
 	return &client, err
 }
 
+// activityTimeout limits the wait for one instance, so that a suspended one does not hide the others. An instance waits 10 seconds for
+// its peers.
+const activityTimeout = 12 * time.Second
+
 // Activity returns the activity of all instances.
 func (c *Client) Activity(ctx context.Context) (*activity.Group, error) {
 	client, err := c.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
+	client.client.Timeout = activityTimeout
 	var group activity.Group
 	failure, err := client.queryOnce(ctx, activity.Path, nil, &group)
 	switch {

@@ -133,7 +133,7 @@ func (m *Monitor) read(ctx context.Context) (*explain.Snapshot, error) {
 		return nil, err
 	}
 	if s.Activity, err = m.Queries.Activity(ctx); err != nil {
-		s.NoActivity = oneLine(err)
+		s.NoActivity, s.IsUnanswered = oneLine(err), get.IsUnanswered(err)
 	}
 	s.Coverage = m.Coverage
 	s.Baseline = m.baselines.Next(s)
@@ -149,9 +149,13 @@ type Question struct {
 	Time  *int64
 }
 
-// ParseTime parses the TIME argument of why.
+// ParseTime parses the TIME argument of why. A time without a zone, as the console prints it, is in UTC.
 func ParseTime(text string) (*int64, error) {
+	text = strings.TrimSpace(text)
 	at, err := time.Parse(time.RFC3339, text)
+	if utc, perr := time.Parse(time.DateTime, text); perr == nil {
+		at, err = utc, nil
+	}
 	if ms, perr := strconv.ParseInt(text, 10, 64); perr == nil {
 		at, err = time.UnixMilli(ms).UTC(), nil
 	}

@@ -166,9 +166,9 @@ func printKeys(w io.Writer, s *explain.Summary) error {
 func printMissingResults(w io.Writer, s *explain.Summary) (err error) {
 	if len(s.Operators) > 0 {
 		fmt.Fprintln(w)
-		t := cli.NewTable(w, "operator", "join misses/s", "late since start")
+		t := cli.NewTable(w, "operator", "join misses/s", "late since start", "late records are")
 		for _, o := range s.Operators {
-			t.Row(o.Name, rateText(&o.MissRate), o.Late)
+			t.Row(o.Name, rateText(&o.MissRate), o.Late, o.LateRecords)
 		}
 		err = t.Flush()
 	}
