@@ -12,10 +12,8 @@ import (
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
 	"github.com/weirstream/weir/cmd/streamrun/internal/deadletters"
 	"github.com/weirstream/weir/cmd/streamrun/internal/explain"
-	"github.com/weirstream/weir/cmd/streamrun/internal/get"
 	"github.com/weirstream/weir/cmd/streamrun/internal/monitor"
 	"github.com/weirstream/weir/cmd/streamrun/internal/sagas"
-	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/query/activity"
 	"github.com/weirstream/weir/internal/sink/dlq"
@@ -36,28 +34,10 @@ type api struct {
 	diagram      *diagram
 }
 
-// storeInfo describes a store for the lookup form.
-type storeInfo struct {
-	Name     string `json:"name"`
-	Kind     string `json:"kind"`
-	Windowed bool   `json:"windowed"`
-}
-
 // job returns what does not change.
 func (a *api) job(context.Context, url.Values) (any, error) {
-	stores := []storeInfo{}
-	for _, sub := range a.Topology.Subs {
-		for _, o := range sub.Operators {
-			if o.Store != nil {
-				stores = append(stores, storeInfo{Name: o.Declared(), Kind: o.Store.Kind, Windowed: o.Store.Window != ""})
-			}
-		}
-	}
-	for _, o := range a.Topology.Globals {
-		stores = append(stores, storeInfo{Name: o.Name, Kind: describe.GlobalTable})
-	}
 	return map[string]any{
-		"app": a.Topology.App, "guarantee": a.Topology.Guarantee, "stores": stores, "diagram": a.diagram,
+		"app": a.Topology.App, "guarantee": a.Topology.Guarantee, "stores": choicesOf(a.Topology), "diagram": a.diagram,
 		"has_sagas": len(sagas.Of(a.Monitor)) > 0, "version": a.Version(),
 	}, nil
 }
@@ -115,14 +95,6 @@ func (a *api) why(ctx context.Context, p url.Values) (_ any, err error) {
 	return a.Why(ctx, q)
 }
 
-func (a *api) rows(ctx context.Context, p url.Values) (any, error) {
-	if p.Get("store") == "" {
-		return nil, errNoStore
-	}
-	rows, err := a.Queries.Rows(ctx, get.Query{Store: p.Get("store"), Key: keyOf(p), Kept: p.Get("kept"), Limit: maxRows + 1})
-	return map[string]any{"rows": rows[:min(len(rows), maxRows)], "more": len(rows) > maxRows}, err
-}
-
 // letter is a line of streamrun dlq list, with the key and value as dlq show prints them.
 type letter struct {
 	Topic     string `json:"topic"`
@@ -134,6 +106,8 @@ type letter struct {
 	Error     string `json:"error"`
 	Key       string `json:"key"`
 	Value     string `json:"value"`
+
+	offset int64
 }
 
 // deadLetters returns the number of open dead letters, and the newest of them.
@@ -143,7 +117,9 @@ func (a *api) deadLetters(ctx context.Context, _ url.Values) (any, error) {
 	}
 	topics, open, letters := append([]string{}, a.Topology.DeadLetterTopics()...), 0, []letter{}
 	keepNewest := func() {
-		slices.SortStableFunc(letters, func(a, b letter) int { return cmp.Compare(b.FirstSeen, a.FirstSeen) })
+		slices.SortStableFunc(letters, func(a, b letter) int { // the records of a batch fail in the same millisecond
+			return cmp.Or(cmp.Compare(b.FirstSeen, a.FirstSeen), cmp.Compare(b.offset, a.offset))
+		})
 		letters = letters[:min(len(letters), maxLetters)]
 	}
 	for _, name := range topics {
@@ -157,7 +133,7 @@ func (a *api) deadLetters(ctx context.Context, _ url.Values) (any, error) {
 				contents := deadletters.ContentsOf(l, a.Topology)
 				letters = append(letters, letter{
 					Topic: name, ID: l.ID.String(), FirstSeen: activity.Time(l.FirstSeen.UnixMilli()), From: l.Origin.String(),
-					Operator: l.Operator, Reason: l.Reason, Error: cli.Brief(l.Error, maxTextLength),
+					Operator: l.Operator, Reason: l.Reason, Error: l.Error, offset: l.ID.Offset,
 					Key: cli.Brief(contents.Printable(dlq.Key), maxTextLength), Value: cli.Brief(contents.Printable(dlq.Value), maxTextLength),
 				})
 				if len(letters) == 10*maxLetters {

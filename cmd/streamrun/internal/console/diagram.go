@@ -95,7 +95,7 @@ func (d *diagram) connect(o describe.Operator, to *node, byID map[int]describe.O
 
 // nodeOf returns nil for an operator that is not drawn.
 func nodeOf(t *describe.Topology, o describe.Operator) *node {
-	n := &node{Name: o.Declared(), Topic: o.Topic, Where: o.Where, Operator: o.ID}
+	n := &node{Name: t.DisplayName(o.Declared()), Topic: o.Topic, Where: o.Where, Operator: o.ID}
 	switch {
 	case o.Kind == "source":
 		n.Kind, n.Name = "source", o.Topic
@@ -103,6 +103,9 @@ func nodeOf(t *describe.Topology, o describe.Operator) *node {
 		n.Kind, n.Name = "repartition", strings.TrimSuffix(strings.TrimPrefix(o.Topic, t.App+"-"), "-repartition")
 	case o.Kind == "sink":
 		n.Kind, n.Name = "sink", cmp.Or(o.Topic, "chosen per record")
+		if at := slices.IndexFunc(t.Views, func(v describe.View) bool { return v.Topic != "" && v.Topic == o.Topic }); at >= 0 {
+			n.Name, n.Detail = t.Views[at].Name, "Topic "+o.Topic
+		}
 	case o.Kind == describe.GlobalTable:
 		n.Kind, n.Name = "global", o.Topic
 	case o.Kind == "database":

@@ -47,18 +47,24 @@ func requireChromium(t *testing.T) string {
 	return path
 }
 
-// render returns the DOM of a page on loopback after its first requests. Chromium can resolve no other host.
+// chromiumCommand returns a command for a browser with its profile in dir. It can resolve no host but loopback.
+func chromiumCommand(ctx context.Context, chromium, dir string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, chromium, append([]string{
+		"--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
+		"--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-crash-reporter", "--no-proxy-server",
+		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--user-data-dir=" + dir, "--enable-logging=stderr",
+	}, args...)...)
+	cmd.Env, cmd.WaitDelay = append(cmd.Environ(), "HOME="+dir), time.Minute
+	return cmd
+}
+
+// render returns the DOM of a page after its first requests.
 func render(t *testing.T, chromium, address string) (dom, log string) {
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
-	dir := t.TempDir()
-	cmd := exec.CommandContext(ctx, chromium, "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
-		"--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-crash-reporter", "--no-proxy-server",
-		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--user-data-dir="+dir, "--enable-logging=stderr",
-		"--virtual-time-budget=1000", "--dump-dom", address)
+	cmd := chromiumCommand(ctx, chromium, t.TempDir(), "--virtual-time-budget=1000", "--dump-dom", address)
 	var out, errOut bytes.Buffer
-	cmd.Env = append(cmd.Environ(), "HOME="+dir)
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &errOut, time.Minute
+	cmd.Stdout, cmd.Stderr = &out, &errOut
 	require.NoError(t, cmd.Run(), "%s", &errOut)
 	return out.String(), errOut.String()
 }
@@ -312,15 +318,15 @@ func TestConsoleShowsErrorsAsTextAndUnknownFiguresAsDashes(t *testing.T) {
 	dom, log := render(t, chromium, freeze(t, address, http.StatusOK, map[string][]byte{"/api/live": live}))
 	require.NotContains(t, log, "CONSOLE")
 	require.NotContains(t, dom, `<b id="injected">`)
-	textOf := func(id string) string {
+	plain := func(id string) string {
 		text := regexp.MustCompile(`<("[^"]*"|[^">])*>`).ReplaceAllString(section(dom, id), " ")
 		return strings.Join(strings.Fields(html.UnescapeString(text)), " ")
 	}
-	require.Equal(t, 7, strings.Count(textOf("errors"), markup))
-	require.Contains(t, textOf("instances"), "old – – – – – – "+markup+" 5s 1 failed")
-	require.Contains(t, textOf("tasks"), "1m 30s ahead")
-	require.Contains(t, textOf("topology"), "Output topic – records/s")
+	require.Equal(t, 7, strings.Count(plain("errors"), markup))
+	require.Contains(t, plain("instances"), "old – – – – – – "+markup+" 5s 1 failed")
+	require.Contains(t, plain("tasks"), "1m 30s ahead")
+	require.Contains(t, plain("topology"), "Output topic – records/s")
 	for _, want := range []string{"Output –", "Watermark delay –", "on disk –", "Failed records –", "Restarts – an instance failed recently"} {
-		require.Contains(t, textOf("stats"), want)
+		require.Contains(t, plain("stats"), want)
 	}
 }

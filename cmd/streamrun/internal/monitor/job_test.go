@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/serde"
+	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
@@ -49,6 +50,7 @@ var releases = map[string]func(app string) *stream.Topology{
 	"totals":         totals,
 	"combined":       combinedTotals,
 	"two-stores":     totalsAndCounts,
+	"many-stores":    manyStores,
 }
 
 // hourly sums payments per merchant and hour. Its lookup table stays empty.
@@ -84,4 +86,27 @@ func totalsAndCounts(app string) *stream.Topology {
 	top := totals(app)
 	top.Stream(paymentsOf(app)).GroupByKey().Count("payment-counts").Queried()
 	return top
+}
+
+// manyStores has a table, a window, a processor, and a sliding window, which cannot be queried.
+func manyStores(app string) *stream.Topology {
+	top := stream.New(app)
+	payments := top.Stream(paymentsOf(app), stream.Watermarks(watermark.Bounded(0)))
+	amounts := payments.SelectKey(Payment.merchant).Map(Payment.cents).Repartition("by-merchant")
+	grouped := amounts.GroupByKey()
+	grouped.Reduce("totals", add).Queried()
+	grouped.Windowed(window.Tumbling(time.Hour)).Reduce("hourly", add).Queried()
+	grouped.Sliding(window.Sliding(time.Hour)).Reduce("sliding", add).Final().
+		MapRecord(func(r stream.Record[string, int64]) int64 { return r.Value }).To(outputOf(app))
+	amounts.Process("last-payments", newLastPayment).To(outputOf(app))
+	return top
+}
+
+type lastPayment struct{ cents *state.Value[int64] }
+
+func newLastPayment(op *stream.Operator) *lastPayment { return &lastPayment{op.Value[int64]("cents")} }
+
+func (p *lastPayment) Process(_ *stream.Context[int64], r stream.Record[string, int64]) error {
+	p.cents.Set(r.Value)
+	return nil
 }

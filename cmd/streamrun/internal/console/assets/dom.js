@@ -20,12 +20,31 @@ export function el(selector, ...children) {
 export const svg = (tag, attributes, ...children) =>
   fill(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
 
-// show replaces the children of an element, unless they would not change or the user has selected text in them.
+// show gives an element new children. It changes only the nodes that differ, so that the user's selection outlasts an update.
 export function show(element, ...children) {
-  const next = fill(element.cloneNode(false), {}, children);
-  const selection = getSelection();
-  if (next.isEqualNode(element) || !selection.isCollapsed && element.contains(selection.anchorNode)) return;
-  element.replaceChildren(...next.childNodes);
+  patchChildren(element, fill(element.cloneNode(false), {}, children));
+}
+
+function patchChildren(element, next) {
+  const old = [...element.childNodes], wanted = [...next.childNodes];
+  wanted.forEach((node, i) => old[i] ? patch(old[i], node) : element.append(node));
+  old.slice(wanted.length).forEach(node => node.remove());
+}
+
+function patch(node, next) {
+  if (node.isEqualNode(next)) return;
+  if (node.nodeName !== next.nodeName || node.nodeType === Node.TEXT_NODE) {
+    node.replaceWith(next);
+    return;
+  }
+  for (const name of node.getAttributeNames()) {
+    if (!next.hasAttribute(name) && name !== 'open') node.removeAttribute(name); // the user opens a details element
+  }
+  for (const {name, value} of next.attributes) {
+    if (name === 'style') node.style.cssText = value; // the Content-Security-Policy forbids setting this attribute
+    else node.setAttribute(name, value);
+  }
+  patchChildren(node, next);
 }
 
 const whole = new Intl.NumberFormat('en-US', {maximumFractionDigits: 0});
@@ -75,5 +94,5 @@ export function table(columns, rows) {
 }
 
 export const empty = (title, ...hint) => el('p.empty', el('strong', title), hint);
-export const notice = (tone, title, message) => el(`p.notice.${tone}`, title && el('strong', title), message);
+export const notice = (tone, title, ...message) => el(`div.notice.${tone}`, title && el('strong', title), message);
 export const plural = (n, noun) => n === 1 ? noun : noun + 's';

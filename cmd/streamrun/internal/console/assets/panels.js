@@ -1,6 +1,6 @@
 // Each function renders the JSON of one command.
 
-import {bytes, count, delay, duration, el, empty, percent, plural, rate, share, svg, table, text, time} from './dom.js';
+import {bytes, count, delay, duration, el, empty, notice, percent, plural, rate, share, svg, table, text, time} from './dom.js';
 
 // sparkline leaves a gap where a value is unknown.
 function sparkline(values) {
@@ -25,12 +25,27 @@ export const trends = top => ({
 const recently = 600; // seconds for which a crash colors the summary
 const exitedBadly = ({restarts}) => ['failed', 'crashed'].includes(restarts?.last_exit);
 
+const isUnresponsive = top => top?.unresponsive_instances?.length > 0;
+
+// isDown reports whether no instance runs, or none answers.
+export const isDown = top => top.instance_statuses.length === (top.unresponsive_instances?.length ?? 0);
+
+// notices puts the warnings behind one notice while instances are down, because they only list the consequences.
+export function notices(top) {
+  if (!isDown(top) && !isUnresponsive(top)) return top.warnings.map(warning => notice('waiting', null, warning));
+  const details = top.warnings.length > 0 && el('details', el('summary', 'Details'), top.warnings.map(warning => el('p', warning)));
+  if (!isUnresponsive(top)) return notice('problem', 'No instance is running.', details);
+  const subject = isDown(top) ? 'The job does not answer.' : `No answer from ${briefList(top.unresponsive_instances)}.`;
+  return notice('problem', subject, 'It may be restarting, suspended or unreachable.', details);
+}
+
 // stats takes the latest result of top, which may be undefined, and the trends of the earlier ones.
 export function stats(top, history) {
   const stat = (title, figure, caption, {tone = 'ok', trend} = {}) => el(`div.stat.${tone}`,
     el('h2', title), el('div.figure', top ? figure : count(null)), el('p', top ? caption : 'measuring'),
     trend && sparkline(history.map(earlier => earlier[trend])));
   const instances = top?.instances.length, allRun = top?.running_tasks === top?.tasks.length;
+  const tasksTone = isUnresponsive(top) ? 'problem' : allRun ? 'ok' : instances ? 'waiting' : 'problem';
   const crashed = top?.instance_statuses.some(status => exitedBadly(status) && status.uptime_seconds < recently);
   return [
     stat('Input', rate(top?.records_per_second, 'top.records_per_second'), 'records per second', {trend: 'input'}),
@@ -39,8 +54,9 @@ export function stats(top, history) {
     stat('Watermark delay', delay(top?.watermark_delay_seconds, 'top.watermark_delay_seconds'),
       top?.watermark ? ['slowest task at ', time(top.watermark, 'top.watermark')] : 'a task has no event time yet', {trend: 'delay'}),
     stat('Tasks', [count(top?.running_tasks, 'top.running_tasks'), el('span.muted', ' / ', count(top?.tasks.length).textContent)],
-      instances ? `running on ${instances} ${plural(instances, 'instance')}` : 'no instance is running',
-      {tone: allRun ? 'ok' : instances ? 'waiting' : 'problem'}),
+      instances ? `${isUnresponsive(top) ? 'assigned to' : 'running on'} ${instances} ${plural(instances, 'instance')}` :
+        'no instance is running',
+      {tone: tasksTone}),
     stat('State on disk', bytes(top?.state_size?.disk_bytes, 'top.state_size.disk_bytes'),
       top?.state_size ? [bytes(top.state_size.cache_bytes, 'top.state_size.cache_bytes'), ' in memory'] : 'not reported for every store',
       {trend: 'state'}),
@@ -48,7 +64,7 @@ export function stats(top, history) {
       crashed ? 'an instance failed recently' : 'of the current instances', {tone: crashed ? 'problem' : 'ok'}),
     stat('Failed records', count(top?.failed_total, 'top.failed_total'), 'skipped or dead-lettered',
       {tone: top?.failed_total ? 'waiting' : 'ok'}),
-    stat('Late records', count(top?.late_total, 'top.late_total'), 'since the tasks started'),
+    stat('Late records', count(top?.late_total, 'top.late_total'), 'since the instances started'),
   ];
 }
 
@@ -104,9 +120,9 @@ function shortTopic(top, topic) {
   return topic.startsWith(prefix) && topic.endsWith(suffix) ? topic.slice(prefix.length, -suffix.length) : topic;
 }
 
-const unmeasured = () => empty('Not measured', 'This needs a running instance with ', el('code', '--queries'), '.');
+const unmeasured = top => empty('Not measured', !isDown(top) && ['This needs instances with ', el('code', '--queries'), '.']);
 
-const unreported = top => top.instance_statuses.some(status => !status.started_at) &&
+const unreported = top => !isUnresponsive(top) && top.instance_statuses.some(status => !status.started_at) &&
   el('p.more', 'Not every instance reports its status. That needs a reachable query port on each.');
 
 export function instances(top) {
@@ -155,7 +171,7 @@ export function errors(top) {
 }
 
 export function keys(top) {
-  if (top.records_per_second == null) return unmeasured();
+  if (top.records_per_second == null) return unmeasured(top);
   if (!top.top_keys.length) return empty('No frequent keys', 'A key appears here while it has at least 1% of its topic.');
   return table(['Key', 'Topic', '>Records/s', 'Share'], top.top_keys.map((key, i) => [
     [key.null ? el('span.muted', 'no key') : text(key.key), key.hot && [' ', el('span.pill.waiting', 'hot')]],
@@ -166,18 +182,22 @@ export function keys(top) {
 }
 
 export function late(top) {
-  if (top.late_total == null) return unmeasured();
-  if (!top.late.length) {
-    return top.late_total ? empty('None recently', 'Late records are kept only while this page is open or streamrun top is running.') :
-      empty('No late records', 'A record that arrives after its window has closed appears here.');
+  const counts = top.operators.flatMap((operator, i) => operator.late ? el('li',
+    count(operator.late, `top.operators.${i}.late`), ` late for ${operator.name}`,
+    operator.late_records && `: ${operator.late_records}`) : []);
+  if (!counts.length && !top.late.length) {
+    if (top.late_total == null) return isUnresponsive(top) ? empty('Unknown') : unmeasured(top);
+    return top.late_total ? empty('Late only for hidden stores') :
+      empty('No late records since the instances started', 'A record that arrives after its window has closed appears here.');
   }
-  return el('ul.list', top.late.map((record, i) => el('li',
+  return el('ul.list', counts, top.late.map((record, i) => el('li',
     el('div.row', record.key != null && text(record.key), el('span.muted.cut', `late for ${record.operator}`),
       el('span.end.muted', record.topic ? `${shortTopic(top, record.topic)} ${record.partition}:${record.offset}` : `task ${record.task}`)),
     el('p.muted', 'Event time ', time(record.time, `top.late.${i}.time`), ', watermark ', time(record.watermark, `top.late.${i}.watermark`)))));
 }
 
 export function rows(result) {
+  if (result.columns) return viewRows(result);
   if (!result.rows.length) return empty('No rows', 'The store has no such key, or its windows have closed.');
   const windowed = result.rows.some(row => row.start);
   return [
@@ -185,7 +205,22 @@ export function rows(result) {
       text(row.key), windowed && time(row.start, `rows.${i}.start`), windowed && time(row.end, `rows.${i}.end`),
       row.error ? el('span.muted', row.error) : text(row.value),
     ].filter(Boolean))),
-    result.more && el('p.more', `The first ${result.rows.length} rows. Enter a key, or use streamrun get for more.`),
+    result.more && moreRows(result),
+  ];
+}
+
+const moreRows = result => el('p.more', `The first ${result.rows.length} rows. Enter a key, or use streamrun get for more.`);
+
+// viewRows does not use table, because a column name is the user's text, and may begin with '>'.
+function viewRows(result) {
+  const cells = row => row.cells?.map(cell => el('td', cell == null ? el('span.muted', 'NULL') : text(cell))) ??
+    el('td.muted', {colspan: result.columns.length}, row.error);
+  return [
+    el('table',
+      el('thead', el('tr', el('th', 'Key'), result.columns.map(name => el('th', name)))),
+      el('tbody', result.rows.map(row => el('tr', el('td.muted', text(row.key)), cells(row))))),
+    !result.rows.length && empty('No rows'),
+    result.note ? el('p.more', result.note) : result.more && moreRows(result),
   ];
 }
 
@@ -196,8 +231,9 @@ export function letters(result) {
   if (!result.open) return empty('No open dead letters', `Records that fail are written to ${result.topics.join(', ')}.`);
   return [
     el('ul.list', result.letters.map(letter => el('li',
-      el('div.row', el('span.pill.problem', letter.reason), el('span.cut', {title: letter.error}, letter.error),
+      el('div.row', el('span.pill.problem', letter.reason), el('span.muted.cut', `in ${letter.operator}`),
         el('span.end.muted', time(letter.first_seen))),
+      el('p.text', letter.error),
       el('div.row', text(letter.key), el('span.text.muted.cut', {title: letter.value}, letter.value),
         el('span.end.muted', {title: `in ${letter.topic}, from ${letter.from}, failed in ${letter.operator}`}, `ID ${letter.id}`))))),
     result.open > result.letters.length && el('p.more', `The newest ${result.letters.length}. Use streamrun dlq list for all.`),
@@ -210,7 +246,7 @@ export function sagas(list, more) {
     el('ul.list', list.map(saga => el('li',
       el('div.row', text(saga.key),
         el('span.pill.problem', saga.step ? `${saga.phase === 'compensating' ? 'undo ' : ''}${saga.step}` : saga.phase),
-        el('span.cut', {title: saga.error}, saga.error), el('span.end.muted', 'since ', time(saga.updated))),
+        el('span.wrap', saga.error), el('span.end.muted', 'since ', time(saga.updated))),
       el('div.row', el('span.text.muted.cut', {title: saga.data}, saga.data),
         el('span.end.muted', [
           saga.saga, saga.tenant && `tenant ${saga.tenant}`, saga.step && `${saga.attempt} ${plural(saga.attempt, 'attempt')}`,

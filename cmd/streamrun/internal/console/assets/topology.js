@@ -90,7 +90,7 @@ function sizeLine(node, stores) {
 // A sink without a topic chooses one per record. It shows the busiest of the topics that no other sink names.
 function outputLines(node, outputs) {
   const line = output => [rate(output?.records_per_second, `top.outputs.${outputs.indexOf(output)}.records_per_second`), ' records/s'];
-  if (node.topic) return [roles[node.kind], line(outputs.find(output => output.topic === node.topic))];
+  if (node.topic) return [node.detail ?? roles[node.kind], line(outputs.find(output => output.topic === node.topic))];
   const busiest = outputs.filter(output => output.routed).sort((a, b) => b.records_per_second - a.records_per_second).slice(0, 2);
   return ['Busiest routed topics', ...busiest.map(output => [line(output), ` to ${output.topic}`])];
 }
