@@ -37,16 +37,20 @@ func lifecycle(t *testing.T, s setup) map[string]cost {
 	costs := map[string]cost{}
 	simulate(t, s, func(w *world) {
 		phase := func(name string, f func()) { costs[name] = w.measure(name, f) }
-		phase("first start", func() { w.start("a") })
+		start := func() {
+			w.start("a")
+			w.pass(time.Second) // tasks send and read their first reports after they are ready
+		}
+		phase("first start", start)
 		w.orderInEachPartition()
 		phase("steady input", func() { w.orderFor(steadyTime, steadyRate) })
 		w.settle()
 		phase("idleness", func() { w.pass(idleSeconds * time.Second) })
 		w.stop()
-		phase("restart", func() { w.start("a") })
+		phase("restart", start)
 		w.stop()
 		clear(w.disks)
-		phase("restart without state", func() { w.start("a") })
+		phase("restart without state", start)
 		phase("rebalance", func() { w.start("b") })
 		w.orderInEachPartition()
 		phase("savepoint", func() {

@@ -5,6 +5,7 @@ package scale
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/dataflow/task"
 	"github.com/weirstream/weir/internal/job/command"
@@ -127,10 +129,25 @@ func (w *world) launch(name string) {
 
 // start launches instances, and waits until all are ready and the tasks are spread evenly.
 func (w *world) start(names ...string) {
+	if len(w.running) == 0 {
+		w.delayFirstAssignment()
+	}
 	for _, name := range names {
 		w.launch(name)
 	}
 	w.await("the instances are not ready, or their tasks are not balanced", func() bool { return w.isReady() && w.isBalanced() })
+}
+
+// delayFirstAssignment stands in for group.initial.rebalance.delay.ms, which kfake lacks. Scheduling would otherwise decide whether the
+// first worker opens all tasks before the others join, which changes the cost of a start by two thirds.
+func (w *world) delayFirstAssignment() {
+	var isDelayed atomic.Bool
+	w.cluster.ControlKey(int16(kmsg.SyncGroup), func(kmsg.Request) (kmsg.Response, error, bool) {
+		if w.cluster.DropControl(); !isDelayed.Swap(true) {
+			w.cluster.SleepControl(func() { w.pass(100 * time.Millisecond) })
+		}
+		return nil, nil, false
+	})
 }
 
 func (w *world) await(failure string, done func() bool) {
