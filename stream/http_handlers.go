@@ -14,7 +14,7 @@ import (
 //     problem if a restart is needed: the state disk has failed, Run has returned an error or hangs during shutdown, or
 //     a worker has been stuck for 30 minutes, for example in a user function.
 //   - /readyz is the readiness probe. It returns 200 if all tasks of this instance are running. Otherwise it
-//     returns 503 with the restore progress, or with the task that is stuck and the kind of problem.
+//     returns 503 with the restore progress, or with the task, worker or sink that is stuck and the kind of problem.
 //   - /metrics serves the Prometheus metrics from gather.
 //
 // The routes have no authentication, so they omit the errors of serdes, user functions and databases. The log and [App.Ready] have those.

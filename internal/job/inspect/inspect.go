@@ -38,6 +38,8 @@ type Member struct {
 	Worker   string          `json:"worker"`
 	Host     string          `json:"host"`
 	Tasks    []assignor.Task `json:"tasks"`
+	// Condition is zero during a rebalance, when brokers may omit the metadata of the members.
+	Condition assignor.Condition `json:"-"`
 }
 
 // An Input is a partition that the app reads.
@@ -139,11 +141,13 @@ func member(m kadm.DescribedGroupMember) Member {
 	if a, ok := m.Assigned.AsConsumer(); ok {
 		out.Tasks, _ = assignor.Assigned(a.AppendTo(nil)) // a joining member has no assignment
 	}
+	if joined, ok := m.Join.AsConsumer(); ok {
+		out.Condition = assignor.ConditionOf(joined)
+	}
 	return out
 }
 
-// InstancesNotPaused returns the sorted IDs of the instances that have not confirmed a pause. During a rebalance, brokers may omit the
-// metadata of the members, and then none has.
+// InstancesNotPaused returns the sorted IDs of the instances that have not confirmed a pause.
 func InstancesNotPaused(ctx context.Context, admin *kadm.Client, name, pauseID string) ([]string, error) {
 	group, err := Group(ctx, admin, name)
 	if err != nil {
@@ -153,9 +157,9 @@ func InstancesNotPaused(ctx context.Context, admin *kadm.Client, name, pauseID s
 		return nil, fmt.Errorf("cannot describe consumer group %s: %w", name, group.Err)
 	}
 	var active App
-	for _, m := range group.Members {
-		if joined, ok := m.Join.AsConsumer(); !ok || assignor.ObservedPause(joined) != pauseID {
-			active.Members = append(active.Members, member(m))
+	for _, described := range group.Members {
+		if m := member(described); m.Condition.Pause != pauseID {
+			active.Members = append(active.Members, m)
 		}
 	}
 	return active.Instances(), nil

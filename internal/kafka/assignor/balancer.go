@@ -33,9 +33,8 @@ type Config struct {
 	// Copying returns the status of the instance's standby replicas, under the same rules as Warm. Nil means that the
 	// instance cannot host replicas.
 	Copying func() *ReplicaStatus
-	// Pause returns the ID of the pause for which the worker has stopped processing, or "", under the same rules as Warm. It may be nil.
-	// It does not affect assignment; see ObservedPause.
-	Pause func() string
+	// Condition returns the worker's Condition, under the same rules as Warm. It may be nil.
+	Condition func() Condition
 	// Releases is called when an Ownership with Releasing tasks has been published, before the client revokes them. It may be nil.
 	Releases func()
 	// Address is the host:port on which the instance serves interactive queries, or empty. Other instances read it with
@@ -142,8 +141,8 @@ func (b *Balancer) JoinGroupMetadata(_ []string, current map[string][]int32, gen
 
 	d := memberData{instance: b.cfg.Instance, fingerprint: b.layout.fingerprint, generation: now.Generation, attempt: b.attempt, warm: warm,
 		copying: copying, address: b.cfg.Address, stores: b.layout.stores, aliases: b.layout.aliases}
-	if b.cfg.Pause != nil {
-		d.pause = b.cfg.Pause()
+	if b.cfg.Condition != nil {
+		d.condition = b.cfg.Condition()
 	}
 	for _, g := range kept {
 		d.owned = append(d.owned, g.Task)

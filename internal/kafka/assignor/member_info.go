@@ -12,10 +12,16 @@ func Assigned(assignment []byte) ([]Task, error) {
 	return d.tasks, err
 }
 
-// ObservedPause returns what Config.Pause returned when a member last joined, or "" if its metadata cannot be read.
-func ObservedPause(joined *kmsg.ConsumerMemberMetadata) string {
+// A Condition is what a worker tells the commands that describe its group. It does not affect assignment.
+type Condition struct {
+	Pause   string // the ID of the pause for which it has stopped processing
+	Failure string // why its instance is not ready, if that needs attention
+}
+
+// ConditionOf returns a member's Condition as of its last join, or zero if its metadata cannot be read.
+func ConditionOf(joined *kmsg.ConsumerMemberMetadata) Condition {
 	member, _ := parseMember(joined.AppendTo(nil))
-	return member.pause
+	return member.condition
 }
 
 // MemberInfo describes a worker, as decoded from a DescribeGroups response.

@@ -23,7 +23,7 @@ type memberData struct {
 	address     string             // interactive query address, or empty
 	stores      string             // see storeList; empty if unknown
 	aliases     string             // see Config.Aliases; empty likewise
-	pause       string             // see Config.Pause
+	condition   Condition
 }
 
 // Section tags in member metadata.
@@ -33,7 +33,8 @@ const (
 	storesTag  = 3 // state stores; in an assignment, those of the group
 	aliasesTag = 4 // field aliases; in an assignment, those of the group
 	formatTag  = 5 // repartition format; in an assignment, that of the group and then that of the member
-	pauseTag   = 6 // the pause that the member observes
+	pauseTag   = 6 // see Condition
+	failureTag = 7
 )
 
 // highestFormat stands for repartition format 2 with record identities. This package never reads the section that holds it. But during a
@@ -57,8 +58,11 @@ func (d memberData) sections() (list []section) {
 		list = append(list, section{aliasesTag, []byte(d.aliases)})
 	}
 	list = append(list, section{formatTag, []byte{highestFormat}})
-	if d.pause != "" {
-		list = append(list, section{pauseTag, []byte(d.pause)})
+	if d.condition.Pause != "" {
+		list = append(list, section{pauseTag, []byte(d.condition.Pause)})
+	}
+	if d.condition.Failure != "" {
+		list = append(list, section{failureTag, []byte(d.condition.Failure)})
 	}
 	return list
 }
@@ -109,7 +113,8 @@ func parseMember(metadata []byte) (memberData, error) {
 		d.warm = append(d.warm, WarmTask{last, r.number(math.MaxInt64)})
 	}
 	sections := r.sections()
-	d.address, d.stores, d.aliases, d.pause = sections[addressTag], sections[storesTag], sections[aliasesTag], sections[pauseTag]
+	d.address, d.stores, d.aliases = sections[addressTag], sections[storesTag], sections[aliasesTag]
+	d.condition = Condition{Pause: sections[pauseTag], Failure: sections[failureTag]}
 	if body, has := sections[copyingTag]; has {
 		d.copying = &ReplicaStatus{}
 		r.within(body, func(r *wireReader) {

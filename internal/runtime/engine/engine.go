@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,6 +68,7 @@ type Config struct {
 	Replaced           hooks.Replacements
 	Deploy             deploy.Options // the deployment at startup, if Dest is set
 	Pacer              task.Pacer     // set if Plan is that of a side run
+	CapturesReady      func() error   // nil unless captures run beside the engine
 
 	InternalTopicConfig map[string]string // the user's overrides
 
@@ -171,15 +173,15 @@ func (e *Engine) Router() query.Router { return e.queries.Router() }
 // QueryHandler returns the HTTP handler of the JSON query API.
 func (e *Engine) QueryHandler() http.Handler { return e.queries.Handler() }
 
-// Ready returns nil if all assigned tasks are running and all sink databases are available. Otherwise the error describes
-// what the app is waiting for.
+// Ready returns nil if all assigned tasks are running, no worker is blocked and all sink databases are available. Otherwise the error
+// describes what the app is waiting for.
 func (e *Engine) Ready() error {
-	if err := e.health.ready(); err != nil {
+	if err := cmp.Or(e.health.blocked(), e.health.ready()); err != nil {
 		return err
 	}
 	if k := e.databases.Load(); k != nil {
 		if cause := k.TransientError(); cause != nil {
-			return fmt.Errorf("the app is waiting for %w", cause)
+			return failure{fmt.Errorf("the app is waiting for %w", cause)}
 		}
 	}
 	return nil
@@ -319,11 +321,12 @@ func (e *Engine) runWorkers(runCtx context.Context, end func(string, int32) int6
 	standbys := e.newStandbys()
 	databases := e.newDatabases()
 	control := e.newInventoryWatch()
+	report := &failureReport{check: e.failure, rejoin: e.workers.rejoin}
 	warnOfManyWorkers(e.cfg, e.layout.Tasks)
 	e.queries.Publish(e.cfg.Plan, e.layout) // first, because a query of a local task needs the layout
 	e.workers.start(e.cfg.Workers, func(i int) *worker.Worker {
 		cfg := e.workerConfig(i, end)
-		cfg.KeepMembership, cfg.Control = stay, control
+		cfg.KeepMembership, cfg.Control, cfg.Failure = stay, control, report.text
 		if standbys != nil {
 			cfg.Standbys, cfg.Balance.Copying = standbys, standbys.Report
 		}
@@ -343,6 +346,7 @@ func (e *Engine) runWorkers(runCtx context.Context, end func(string, int32) int6
 	g.Go(func() error { return e.watch.Run(ctx) })
 	g.Go(func() error { return e.updateInventory(ctx) })
 	g.Go(func() error { return control.run(ctx) })
+	g.Go(func() error { return report.run(ctx) })
 	g.Go(func() error { return watchBlockingTxns(ctx, e.cfg, e.admin, e.catalog, e.workers) })
 	g.Go(func() error { return e.health.monitor(ctx, e.client) })
 	if e.local.db != nil {

@@ -139,6 +139,19 @@ func (h *health) longestStall() (longest time.Duration) {
 	return longest
 }
 
+// blocked returns an error if a worker has stalled for long enough to be logged.
+func (h *health) blocked() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for i, t := range h.samples {
+		if t.warned && h.stoppingSince.IsZero() {
+			return failure{fmt.Errorf("the app is waiting for worker %s, which has made no progress since %s; a user function may be "+
+				"blocked, or a partition may not be accepting writes", workerName(h.cfg.Instance, i), utc(t.at))}
+		}
+	}
+	return nil
+}
+
 // recordRoundEnd notes that the workers have stopped, and that no others start for now.
 func (h *health) recordRoundEnd() {
 	h.mu.Lock()
@@ -184,7 +197,7 @@ func (h *health) live() error {
 // waiting for.
 func (h *health) ready() error {
 	if cause := h.globalErr.Load(); cause != nil && *cause != nil {
-		return fmt.Errorf("the app is waiting for %w", *cause)
+		return failure{fmt.Errorf("the app is waiting for %w", *cause)}
 	}
 	switch phase, _ := h.phase.Load().(string); phase {
 	case phaseRunning, phaseIdle:
@@ -204,7 +217,7 @@ func (h *health) ready() error {
 // notReady returns an error that describes what a worker is waiting for, including the progress of a restore.
 func (h *health) notReady(s worker.State) error {
 	if s.WaitErr != nil {
-		return fmt.Errorf("the app is waiting for %s: %w", s.WaitReason, redact.LogOnly(s.WaitErr))
+		return failure{fmt.Errorf("the app is waiting for %s: %w", s.WaitReason, redact.LogOnly(s.WaitErr))}
 	}
 	left := h.restoring.Remaining.Load()
 	if left <= 0 {

@@ -36,7 +36,9 @@ func (w *Worker) runSession(ctx context.Context) error {
 	var cl *client.Client
 	balance := w.cfg.Balance
 	balance.Releases = func() { w.revocations.close(cl) }
-	balance.Pause = w.observedPause
+	balance.Condition = func() assignor.Condition {
+		return assignor.Condition{Pause: w.observedPause(), Failure: w.cfg.Failure()}
+	}
 	balancer, err := assignor.New(balance)
 	if err != nil {
 		return err

@@ -64,6 +64,7 @@ type Config struct {
 	DrainTimeout   time.Duration
 	Bounded        func(topic string, partition int32) int64 // end offsets of all inputs when a bounded run began; nil otherwise
 	KeepMembership func(context.Context) bool                // reports whether to stay in the group at shutdown
+	Failure        func() string                             // see assignor.Condition
 	Hook           checkpoint.Hook
 	Log            *slog.Logger
 	LogOnce        *LogOnce
@@ -150,7 +151,6 @@ type Worker struct {
 	rebalancePending  atomic.Bool  // a rebalance is waiting for the next commit
 	rebalancesAllowed atomic.Int64 // counts the calls of allowRebalance
 	revocations       revocationGate
-	rejoinRequested   atomic.Bool
 	viewsRequested    atomic.Bool
 }
 
@@ -214,10 +214,12 @@ func (w *Worker) Run(ctx context.Context) error {
 	}
 }
 
-// Rejoin makes the worker rejoin the consumer group with up-to-date member metadata, which triggers a rebalance.
+// Rejoin makes the worker rejoin the consumer group with up-to-date member metadata, which triggers a rebalance. It works even while the
+// worker is blocked. A session that begins later joins with current metadata anyway.
 func (w *Worker) Rejoin() {
-	w.rejoinRequested.Store(true)
-	w.waker.wake()
+	if s := w.status.session.Load(); s != nil {
+		s.client.Kgo().ForceRebalance()
+	}
 }
 
 // Wake interrupts a poll, so that the worker notices a change of Control.Pause or Control.UserPause.
@@ -226,9 +228,6 @@ func (w *Worker) Wake() { w.waker.wake() }
 // loop polls, processes and commits until ctx is done.
 func (w *Worker) loop(ctx context.Context) error {
 	for ctx.Err() == nil {
-		if w.rejoinRequested.Swap(false) {
-			w.session.client.Kgo().ForceRebalance()
-		}
 		if w.txn.isClean(w.tasks.running) {
 			w.openViews()
 			if err := w.handleTransient(ctx, w.writeBehind()); err != nil {
