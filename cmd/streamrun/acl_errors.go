@@ -17,7 +17,7 @@ var commandACLs = map[string]string{
 	"streamrun dev": "Create, Describe, Read and Write on the job's topics and internal topics; Read on its consumer group; " +
 		"Write on its transactional IDs",
 	"streamrun status": "Describe on the app's group and its topics; optionally Read on its inventory and dead-letter topics",
-	"streamrun lag":    "Describe on the app's group and its topics",
+	"streamrun lag":    "Describe on the app's group and its topics; optionally Read on its inventory",
 	"streamrun tasks":  "Describe on the app's group and its topics; with its name instead of the JOB, Read on APP-weir-inventory",
 	"streamrun topics": "Describe on the app's group and its topics",
 	"streamrun pause":  "Describe on the app's group; Read and Write on APP-weir-inventory",

@@ -14,10 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/cmd/streamrun/internal/explain"
 	"github.com/weirstream/weir/internal/data/eventtime"
 	"github.com/weirstream/weir/internal/dataflow/graph"
+	"github.com/weirstream/weir/internal/job/command"
 	"github.com/weirstream/weir/internal/job/describe"
 	"github.com/weirstream/weir/internal/job/inspect"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 func lagCommand() *cobra.Command {
@@ -29,19 +32,29 @@ The watermark is the event time before which no more records are expected.
 
 ` + cli.AppHelp,
 		Example: `  streamrun lag clickstream --brokers localhost:9092`,
-	}, cli.OneApp, (*cli.Connection).Open, nil, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
+	}, cli.OneApp, (*cli.Connection).Open, lagJSON, func(_ *cli.Connection, s *explain.Snapshot, w io.Writer) error {
 		t := cli.NewTable(w, "topic", "partition", "committed", "end", "lag", "watermark")
-		for _, in := range app.Inputs {
+		for _, in := range s.Group.Inputs {
 			t.Row(in.Topic, in.Partition, in.Committed, in.End, in.Lag, cli.EventTime(in.Meta.Partition))
 		}
-		return errors.Join(t.Flush(), printTotalLag(w, app))
+		return errors.Join(t.Flush(), printTotalLag(w, s))
 	})
 }
 
-func printTotalLag(w io.Writer, app *inspect.App) error {
-	_, err := fmt.Fprintf(w, "\nTotal lag: %d offsets (records and transaction markers).\n", app.Lag())
+func printTotalLag(w io.Writer, s *explain.Snapshot) error {
+	_, err := fmt.Fprintf(w, "\nTotal lag: %d offsets (records and transaction markers).\n%s\n", s.Group.Lag(), s.Health().Lines("  "))
 	return err
 }
+
+// A judgedApp is the JSON that the commands have in common.
+type judgedApp struct {
+	*inspect.App
+	Health explain.Finding `json:"health"`
+}
+
+func judged(s *explain.Snapshot) judgedApp { return judgedApp{&s.Group, s.Health()} }
+
+func lagJSON(_ *cli.Connection, s *explain.Snapshot) (any, error) { return judged(s), nil }
 
 func tasksCommand() *cobra.Command {
 	return viewCommand(&cobra.Command{
@@ -56,9 +69,9 @@ HELD BY can name such a table while the task has no watermark, or while that of 
 
 ` + cli.AppHelp,
 		Example: `  streamrun tasks clickstream --brokers localhost:9092`,
-	}, cli.OneApp, (*cli.Connection).OpenOutline, tasksJSON, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
+	}, cli.OneApp, (*cli.Connection).OpenOutline, tasksJSON, func(a *cli.Connection, s *explain.Snapshot, w io.Writer) error {
 		t := cli.NewTable(w, "task", "instance", "host", "lag", "watermark", "held by")
-		for _, task := range app.List(a.Topology) {
+		for _, task := range s.Group.List(a.Topology) {
 			instance, host := "NOBODY", ""
 			if task.IsOwned {
 				instance, host = task.Owner.Worker, task.Owner.Host
@@ -82,7 +95,7 @@ count, number of retained offsets and encoding, or MISSING if the topic does not
 
 ` + cli.JobHelp,
 		Example: `  streamrun topics clickstream.job --brokers localhost:9092`,
-	}, cli.OneJob, (*cli.Connection).OpenJob, topicsJSON, func(a *cli.Connection, _ *inspect.App, w io.Writer) error {
+	}, cli.OneJob, (*cli.Connection).OpenJob, topicsJSON, func(a *cli.Connection, _ *explain.Snapshot, w io.Writer) error {
 		return showTopics(a, w)
 	})
 }
@@ -178,16 +191,16 @@ func showTopics(a *cli.Connection, w io.Writer) error {
 }
 
 // topicsJSON returns the application's status with its topics.
-func topicsJSON(a *cli.Connection, app *inspect.App) (any, error) {
+func topicsJSON(a *cli.Connection, s *explain.Snapshot) (any, error) {
 	topics, err := listTopics(a)
 	return struct {
-		*inspect.App
+		judgedApp
 		Topics []topicStatus `json:"topics"`
-	}{cmp.Or(app, &inspect.App{Name: a.App}), topics}, err
+	}{judged(s), topics}, err
 }
 
 // tasksJSON returns the application's status with its tasks.
-func tasksJSON(a *cli.Connection, app *inspect.App) (any, error) {
+func tasksJSON(a *cli.Connection, s *explain.Snapshot) (any, error) {
 	type taskStatus struct {
 		Task      string         `json:"task"`
 		Worker    string         `json:"worker,omitempty"` // empty if the task is unassigned
@@ -197,17 +210,17 @@ func tasksJSON(a *cli.Connection, app *inspect.App) (any, error) {
 		HeldBy    *inspect.Input `json:"held_by"`
 	}
 	tasks := []taskStatus{}
-	for _, t := range app.List(a.Topology) {
-		s := taskStatus{Task: t.Task.String(), Worker: t.Owner.Worker, Host: t.Owner.Host, Lag: t.Lag, HeldBy: t.Holding}
+	for _, t := range s.Group.List(a.Topology) {
+		one := taskStatus{Task: t.Task.String(), Worker: t.Owner.Worker, Host: t.Owner.Host, Lag: t.Lag, HeldBy: t.Holding}
 		if t.Watermark != eventtime.None {
-			s.Watermark = &t.Watermark
+			one.Watermark = &t.Watermark
 		}
-		tasks = append(tasks, s)
+		tasks = append(tasks, one)
 	}
 	return struct {
-		*inspect.App
+		judgedApp
 		Tasks []taskStatus `json:"tasks"`
-	}{app, tasks}, nil
+	}{judged(s), tasks}, nil
 }
 
 func formatSerdes(t topicStatus) string {
@@ -221,69 +234,54 @@ func statusCommand() *cobra.Command {
 	return viewCommand(&cobra.Command{
 		Use:   "status APP|JOB",
 		Short: "Check an application's health; exit with 0 if it is healthy",
-		Long: `status summarizes an application: instances, tasks, lag, lowest watermark, pause and deployment. The exit code is 0 if the
-application is running and every task is assigned, and 1 otherwise. It also warns about source partitions whose
-watermark is more than a day ahead of the wall clock; this does not affect the exit code.
+		Long: `status prints the health of an application, with its cause and remedy, and summarizes its instances, tasks, lag,
+lowest watermark and deployment. The exit code is 0 if the application is healthy or paused, and 1 otherwise.
+It also warns about source partitions whose watermark is more than a day ahead of the wall clock; this does not affect
+the exit code, and neither does anything with --json.
 
 Brokers hide the offsets of topics that the user may not describe. status, lag and tasks name those topics in a warning,
 and in denied_topics with --json. To detect them for a stopped application, specify the JOB instead of the name.
 
 ` + cli.AppHelp,
 		Example: `  streamrun status clickstream --brokers localhost:9092`,
-	}, cli.OneApp, (*cli.Connection).Open, statusJSON, func(a *cli.Connection, app *inspect.App, w io.Writer) error {
+	}, cli.OneApp, (*cli.Connection).Open, statusJSON, func(a *cli.Connection, s *explain.Snapshot, w io.Writer) error {
+		app, health := &s.Group, s.Health()
 		fmt.Fprintf(w, "app        %s\n", app.Name)
+		fmt.Fprintf(w, "health     %s\n", health.Lines("           "))
 		fmt.Fprintf(w, "group      %s\n", strings.ToLower(cmp.Or(app.State, "unknown")))
 		fmt.Fprintf(w, "instances  %d%s\n", len(app.Instances()), inParens(app.Instances()))
 		tasks := fmt.Sprint(app.Tasks())
-		var unassigned []string
 		if a.Topology != nil {
-			all := app.List(a.Topology)
-			tasks = fmt.Sprintf("%d of %d assigned", app.Tasks(), len(all))
-			for _, t := range all {
-				if !t.IsOwned {
-					unassigned = append(unassigned, t.Task.String())
-				}
-			}
+			tasks = fmt.Sprintf("%d of %d assigned", app.Tasks(), len(app.List(a.Topology)))
 		}
 		fmt.Fprintf(w, "tasks      %s\n", tasks)
 		fmt.Fprintf(w, "lag        %d offsets\n", app.Lag())
 		fmt.Fprintf(w, "watermark  %s (lowest committed watermark of all tasks)\n", cli.EventTime(app.Watermark()))
-		printOpenLetters(w, a)
-		deployment := printControl(w, a)
+		printOpenLetters(w, countOpenLetters(a, s.Inventory))
+		printControl(w, s.Inventory)
 		printFutureInputs(w, app.FutureInputs(time.Now()))
-		switch {
-		case len(app.Members) == 0 && deployment.Outage != "":
-			return fmt.Errorf("no instance is processing records\n%s\n%s", deployment.Outage, deployment.Remedy)
-		case len(app.Members) == 0:
-			return errors.New("no instance is running: start one with streamrun run")
-		case !strings.EqualFold(app.State, "Stable"):
-			return errors.New("the consumer group is rebalancing: try again in a few seconds")
-		case len(unassigned) > 0:
-			return fmt.Errorf("tasks %s are unassigned, so no instance processes their partitions: try again in a few seconds, "+
-				"and if they are still unassigned, check the instance logs", cli.BriefList(unassigned, ", "))
+		if s.Unchecked != "" {
+			fmt.Fprintf(w, "note       %s\n", s.UncheckedNote())
+		}
+		if health.Cause != explain.Healthy && health.Cause != explain.Paused {
+			return command.Exit(cli.ExitFailed)
 		}
 		return nil
 	})
 }
 
-// printControl prints the pause and the deployment that the inventory records. It returns the deployment, or zero.
-func printControl(w io.Writer, a *cli.Connection) inspect.Deployment {
-	inv, err := inspect.Inventory(context.Background(), a.Client, a.App)
+// printControl prints the pause and the deployment that an inventory records. inv may be nil.
+func printControl(w io.Writer, inv *inventory.Inventory) {
 	if inv != nil && !inv.Paused.IsZero() {
-		fmt.Fprintf(w, "paused     since %s; streamrun resume %s ends the pause\n", inv.Paused.UTC().Format(time.RFC3339), a.App)
+		fmt.Fprintf(w, "paused     since %s\n", inv.Paused.UTC().Format(time.RFC3339))
 	}
-	switch d := inspect.DeploymentOf(inv); {
-	case err != nil:
-		fmt.Fprintf(w, "deployment unknown: %v\n", err)
-	case d != nil:
+	if d := inspect.DeploymentOf(inv); d != nil {
 		fmt.Fprintf(w, "deployment %s (%s)\n", d.ID, d.Status)
-		// Idle instances are outside the group, and stopped ones stay in it until their sessions end, so its members prove nothing.
-		if rollback := inspect.RollbackOf(inv); rollback != "" {
-			fmt.Fprintf(w, "rollback   a replaced release stays idle; to return to it, %s\n", rollback)
-		}
-		return *d
 	}
-	return inspect.Deployment{}
+	// Idle instances are outside the group, and stopped ones stay in it until their sessions end, so its members prove nothing.
+	if rollback := inspect.RollbackOf(inv); rollback != "" {
+		fmt.Fprintf(w, "rollback   a replaced release stays idle; to return to it, %s\n", rollback)
+	}
 }
 
 func printFutureInputs(w io.Writer, inputs []inspect.Input) {
@@ -309,10 +307,10 @@ func inParens(names []string) string {
 }
 
 // viewCommand turns cmd into a read-only command that fetches an application's status from the brokers and prints it
-// with show, or as JSON. extend, if not nil, adds the command's own fields to the JSON.
+// with show, or as JSON. extend returns that JSON.
 func viewCommand(
 	cmd *cobra.Command, args cobra.PositionalArgs, open func(*cli.Connection, context.Context, string, ...string) error,
-	extend func(*cli.Connection, *inspect.App) (any, error), show func(*cli.Connection, *inspect.App, io.Writer) error,
+	extend func(*cli.Connection, *explain.Snapshot) (any, error), show func(*cli.Connection, *explain.Snapshot, io.Writer) error,
 ) *cobra.Command {
 	a := cli.AddConnection(cmd)
 	isJSON := cmd.Flags().Bool("json", false, "print the application's status as JSON")
@@ -327,22 +325,25 @@ func viewCommand(
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: tasks, lag and watermarks are incomplete, because this user lacks the Describe ACL "+
 				"on these topics: %s\n", strings.Join(app.DeniedTopics, ", "))
 		}
-		if errors.Is(err, inspect.ErrUnknown) && a.Topology != nil && cmd.Name() == "topics" {
-			err = nil // the application has never run
+		var s *explain.Snapshot
+		if err == nil || errors.Is(err, inspect.ErrUnknown) {
+			reader := explain.Reader{Admin: a.Admin, Options: a.Client.Opts(), Topology: a.Topology}
+			s = reader.Inspect(cmd.Context(), cmp.Or(app, &inspect.App{Name: a.App}))
+			if cmd.Name() == "topics" || s.Health().Cause != explain.NoOwner { // it has never run, or the verdict says what has happened
+				err = nil
+			}
 		}
 		switch {
 		case err != nil:
 			return cli.Failed(fmt.Errorf("app %s: %w", a.App, err))
-		case *isJSON && extend == nil:
-			return cli.Failed(writeJSON(cmd.OutOrStdout(), app))
 		case *isJSON:
-			extended, err := extend(a, app)
+			extended, err := extend(a, s)
 			if err != nil {
 				return cli.Failed(err)
 			}
 			return cli.Failed(writeJSON(cmd.OutOrStdout(), extended))
 		}
-		return cli.Failed(show(a, app, cmd.OutOrStdout()))
+		return cli.Failed(show(a, s, cmd.OutOrStdout()))
 	}
 	return cmd
 }

@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
-	"github.com/weirstream/weir/internal/job/inspect"
+	"github.com/weirstream/weir/cmd/streamrun/internal/explain"
 	"github.com/weirstream/weir/internal/sink/dlq"
+	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // countTimeout limits the time that status spends on dead letters, because it also serves as a health check.
@@ -22,13 +23,13 @@ type openLetters struct {
 	Error  string    `json:"error,omitempty"` // why the count is incomplete
 }
 
-func countOpenLetters(a *cli.Connection) (counts []openLetters) {
+func countOpenLetters(a *cli.Connection, inv *inventory.Inventory) (counts []openLetters) {
 	ctx, cancel := context.WithTimeout(context.Background(), countTimeout)
 	defer cancel()
 	var topics []string
 	if a.Topology != nil {
 		topics = a.Topology.DeadLetterTopics()
-	} else if inv, _ := inspect.Inventory(ctx, a.Client, a.App); inv != nil { // printControl reports an error
+	} else if inv != nil {
 		topics = inv.DeadLetters
 	}
 	for _, name := range topics {
@@ -58,8 +59,8 @@ func (o *openLetters) read(ctx context.Context, a *cli.Connection) error {
 	})
 }
 
-func printOpenLetters(w io.Writer, a *cli.Connection) {
-	for _, c := range countOpenLetters(a) {
+func printOpenLetters(w io.Writer, counts []openLetters) {
+	for _, c := range counts {
 		switch {
 		case c.Error != "":
 			fmt.Fprintf(w, "dlq        %s: cannot count the dead letters; use streamrun dlq list: %s\n", c.Topic, c.Error)
@@ -73,11 +74,10 @@ func printOpenLetters(w io.Writer, a *cli.Connection) {
 }
 
 // statusJSON returns the application's status with its pause and its open dead letters.
-func statusJSON(a *cli.Connection, app *inspect.App) (any, error) {
-	inv, err := inspect.Inventory(context.Background(), a.Client, a.App)
+func statusJSON(a *cli.Connection, s *explain.Snapshot) (any, error) {
 	return struct {
-		*inspect.App
+		judgedApp
 		Paused      time.Time     `json:"paused,omitzero"`
 		DeadLetters []openLetters `json:"dead_letters,omitempty"`
-	}{app, inv.Clone().Paused, countOpenLetters(a)}, err
+	}{judged(s), s.Inventory.Clone().Paused, countOpenLetters(a, s.Inventory)}, nil
 }

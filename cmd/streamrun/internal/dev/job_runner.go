@@ -18,10 +18,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/streamrun/internal/cli"
+	"github.com/weirstream/weir/cmd/streamrun/internal/explain"
 	"github.com/weirstream/weir/cmd/streamrun/internal/fileexport"
 	"github.com/weirstream/weir/cmd/streamrun/internal/fileimport"
 	"github.com/weirstream/weir/cmd/streamrun/internal/live"
 	"github.com/weirstream/weir/internal/job/describe"
+	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/kafka/client"
 	"github.com/weirstream/weir/internal/runtime/hooks"
 	"github.com/weirstream/weir/stream"
@@ -117,6 +119,14 @@ func (s *session) watch(ctx context.Context, url string) (end func()) {
 	job := live.Subject{
 		Name: s.job.name(), About: s.job.describe(), HasWindows: s.job.hasWindows(), State: filepath.Join(s.dir, "state"), Metrics: url,
 		Brokers: strings.Join(s.brokers, ","), IsEmbedded: len(s.o.brokers) == 0, Console: s.consoleURL,
+	}
+	reader := explain.Reader{Admin: s.admin, Options: s.client.Opts()}
+	job.Health = func(ctx context.Context) explain.Finding {
+		app, err := inspect.Describe(ctx, s.admin, job.Name, nil)
+		if err != nil {
+			return explain.Finding{}
+		}
+		return reader.Inspect(ctx, app).Health()
 	}
 	if user, ok := s.job.(*userJob); ok {
 		job.Language = user.top.Language()

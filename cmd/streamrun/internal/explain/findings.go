@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/internal/data/remedy"
 	"github.com/weirstream/weir/internal/dataflow/flow"
 	"github.com/weirstream/weir/internal/query/activity"
-	"github.com/weirstream/weir/internal/storage/inventory"
 )
 
 // A Cause classifies a Finding. The values appear in JSON.
@@ -17,6 +16,10 @@ type Cause string
 
 // Causes.
 const (
+	Healthy           Cause = "healthy"
+	Paused            Cause = "paused"
+	Rebalancing       Cause = "rebalancing"
+	Unanswered        Cause = "unanswered"
 	NoOwner           Cause = "no_owner"
 	Deploying         Cause = "deploying"
 	ReleaseNotRunning Cause = "release_not_running"
@@ -52,15 +55,15 @@ const (
 
 func (c Cause) severity() string {
 	switch c {
-	case Advancing, Current, Closed, Closing:
+	case Healthy, Advancing, Current, Closed, Closing:
 		return OK
-	case NoOwner, Deploying, ReleaseNotRunning, RestoreIncomplete, OffsetsLost, Failing, MissingTopic, AheadOfClock:
+	case Unanswered, NoOwner, Deploying, ReleaseNotRunning, RestoreIncomplete, OffsetsLost, Failing, MissingTopic, AheadOfClock:
 		return Problem
 	}
 	return Waiting
 }
 
-// A Finding is one reason for the state of a result.
+// A Finding is one reason for the state of a result, or the health of a job.
 type Finding struct {
 	Cause    Cause  `json:"cause"`
 	Severity string `json:"severity"`
@@ -97,26 +100,13 @@ func (in input) String() string {
 	return fmt.Sprintf("%s partition %d", in.Topic, in.Partition.Partition)
 }
 
-// cannotStart returns the reason why starting a stopped job would fail.
-func (s *Snapshot) cannotStart() (f Finding, found bool) {
-	switch r, d := s.Restore, s.Deployment; {
-	case d != nil && d.Stopped: // a restore in progress is then a part of it
-		return finding(Deploying, d.Remedy, "%s", d.Outage), true
-	case r != nil:
-		return finding(RestoreIncomplete, "Wait for the restore to end. If it was interrupted, run streamrun restore again with the same "+
-			"arguments.", "The restore of savepoint %s from %s is in progress or was interrupted, so the job cannot start.",
-			r.Savepoint, r.Location), true
-	case s.WrittenWithoutOffsets != "":
-		remedies := inventory.LostOffsetsRemedies("to discard it, reset the application")
-		return finding(OffsetsLost, "The job cannot tell where to resume"+remedy.OneOf(remedies),
-			"The consumer group has no committed offsets, but %s was written to, so the job cannot start. Brokers expire the offsets "+
-				"of an empty group after offsets.retention.minutes.", s.WrittenWithoutOffsets), true
-	}
-	return f, false
-}
-
 // notRunning returns the reason why a task processes nothing.
 func (s *Snapshot) notRunning(t task) (f Finding, found bool) {
+	for _, check := range []func() (Finding, bool){s.noInstance, s.paused} {
+		if f, found := check(); found {
+			return f, true
+		}
+	}
 	owner, isOwned := s.index.owners[t.id]
 	live, _ := s.live(t.id)
 	reason := ""
@@ -124,16 +114,11 @@ func (s *Snapshot) notRunning(t task) (f Finding, found bool) {
 		reason = ": " + live.Reason
 	}
 	switch {
-	case s.Deployment != nil && s.Deployment.Outage != "":
-		return finding(ReleaseNotRunning, s.Deployment.Remedy, "%s", s.Deployment.Outage), true
-	case len(s.Group.Members) == 0:
-		return finding(NoOwner, "Start the job with streamrun run.", "No instance is running."), true
 	case !isOwned:
 		return finding(NoOwner, "Wait for the rebalance to end. If it does not, check the logs of the instances.",
 			"Task %v has no owner; the consumer group is in state %s.", t.id, s.Group.State), true
 	case live.State == activity.Restoring:
-		return finding(Restoring, "Wait while weir_restore_remaining_records falls. Standby replicas (--standbys) avoid this delay.",
-			"Task %v is restoring its state on %s.", t.id, owner.Instance), true
+		return restoringTask(t.id.String(), owner.Instance), true
 	case live.State == activity.Failing || live.State == activity.Blocked:
 		return finding(Failing, "Check /readyz and the log of that instance.",
 			"Task %v is %s on %s%s.", t.id, live.State, owner.Instance, reason), true

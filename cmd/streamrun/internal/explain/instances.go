@@ -41,6 +41,22 @@ func statuses(g *activity.Group) map[string]*activity.Status {
 	return byName
 }
 
+// instances returns the instances that are in the group or in the Activity. The two differ during a rebalance.
+func (s *Snapshot) instances() []string {
+	names := slices.AppendSeq(s.Group.Instances(), maps.Keys(statuses(s.Activity)))
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// unresponsive returns the instances that were asked for their activity, and have not responded.
+func (s *Snapshot) unresponsive() []string {
+	reported := statuses(s.Activity)
+	return slices.DeleteFunc(s.instances(), func(name string) bool {
+		status, isListed := reported[name]
+		return status != nil || !isListed && !s.IsUnanswered
+	})
+}
+
 // total sums a figure over the instances. It returns nil unless each has the figure, because a partial sum would look like a drop.
 func total[N int64 | float64](instances []InstanceSummary, figure func(InstanceSummary) *N) *N {
 	if len(instances) == 0 {
@@ -60,19 +76,14 @@ func total[N int64 | float64](instances []InstanceSummary, figure func(InstanceS
 // addInstances adds the status of each instance, with its errors and restarts.
 func (sum *Summary) addInstances(s *Snapshot) {
 	reported := statuses(s.Activity)
-	names := slices.AppendSeq(s.Group.Instances(), maps.Keys(reported)) // the two differ during a rebalance
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
-		status, isListed := reported[name]
-		if status != nil {
+	for _, name := range s.instances() {
+		if status := reported[name]; status != nil {
 			sum.addStatus(name, status)
-			continue
-		}
-		sum.Statuses = append(sum.Statuses, InstanceSummary{Instance: name})
-		if isListed || s.IsUnanswered {
-			sum.Unresponsive = append(sum.Unresponsive, name)
+		} else {
+			sum.Statuses = append(sum.Statuses, InstanceSummary{Instance: name})
 		}
 	}
+	sum.Unresponsive = s.unresponsive()
 	sum.LateTotal = total(sum.Statuses, func(i InstanceSummary) *int64 { return i.Late })
 	sum.FailedTotal = total(sum.Statuses, func(i InstanceSummary) *int64 { return i.Failed })
 	sum.Restarts = total(sum.Statuses, func(i InstanceSummary) *int64 {

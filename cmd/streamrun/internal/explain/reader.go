@@ -28,7 +28,9 @@ type Reader struct {
 	Options  []kgo.Opt // for the consumer that reads the inventory
 	Topology *describe.Topology
 
-	readings []*Snapshot // oldest first
+	readings     []*Snapshot // oldest first
+	inventory    *inventory.Inventory
+	inventoryEnd int64 // the end offset at which it was read
 }
 
 // Read returns a snapshot without Activity. In the first one, Partition.Earlier equals the current end offsets.
@@ -43,15 +45,9 @@ func (r *Reader) Read(ctx context.Context) (*Snapshot, error) {
 	if len(app.DeniedTopics) > 0 {
 		return nil, fmt.Errorf("cannot read the offsets of %s: %w", strings.Join(app.DeniedTopics, ", "), kerr.TopicAuthorizationFailed)
 	}
-	s := &Snapshot{Topology: r.Topology, Now: time.Now(), Group: *app}
+	s := r.Inspect(ctx, app)
 	if s.Partitions, err = r.partitions(ctx, app); err != nil {
 		return nil, err
-	}
-	if len(app.Members) == 0 {
-		// An operator may lack access to the internal topics, and the rest of the snapshot is still of use.
-		if err := cmp.Or(r.readRestore(ctx, s), r.findLostOffsets(ctx, s)); err != nil {
-			s.Unchecked = err.Error()
-		}
 	}
 	for len(r.readings) > 1 && s.Now.Sub(r.readings[0].Now) > history {
 		r.readings = r.readings[1:]
@@ -69,41 +65,32 @@ func (r *Reader) Read(ctx context.Context) (*Snapshot, error) {
 	return s, nil
 }
 
-// readRestore sets s.Restore and s.Deployment from the inventory.
-func (r *Reader) readRestore(ctx context.Context, s *Snapshot) error {
-	log := inventory.Log{Topic: inventory.TopicOf(r.Topology.App), Options: r.Options}
-	details, err := r.Admin.ListTopics(ctx, log.Topic)
-	switch err = cmp.Or(err, details[log.Topic].Err); {
-	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		return nil
-	case err != nil:
-		return fmt.Errorf("cannot describe topic %s: %w", log.Topic, err)
+// Inspect returns a snapshot that has only what Health needs. For it, Topology may be nil.
+func (r *Reader) Inspect(ctx context.Context, app *inspect.App) *Snapshot {
+	s := &Snapshot{Topology: r.Topology, Now: time.Now(), Group: *app}
+	// An operator may lack access to the inventory, and the rest of the snapshot is still of use.
+	if err := r.readInventory(ctx, s); err != nil {
+		s.Unchecked = err.Error()
 	}
-	inv, _, _, err := log.Read(ctx)
-	if inv != nil {
-		s.Restore, s.Deployment = inv.Restoring, inspect.DeploymentOf(inv)
-	}
-	return err
+	return s
 }
 
-// findLostOffsets sets s.WrittenWithoutOffsets. Tasks commit their start offsets before they write to any internal topic.
-func (r *Reader) findLostOffsets(ctx context.Context, s *Snapshot) error {
-	if slices.ContainsFunc(s.Group.Inputs, func(in inspect.Input) bool { return in.Committed >= 0 }) {
+// readInventory sets s.Inventory. It reads the topic only if that has grown, because each reading needs a new connection.
+func (r *Reader) readInventory(ctx context.Context, s *Snapshot) error {
+	log := inventory.Log{Topic: inventory.TopicOf(s.Group.Name), Options: r.Options}
+	ends, err := r.Admin.ListEndOffsets(ctx, log.Topic)
+	switch err = cmp.Or(err, ends.Error()); {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		r.inventory, r.inventoryEnd = nil, 0
 		return nil
+	case err != nil:
+		return fmt.Errorf("cannot list the offsets of %s: %w", log.Topic, err)
 	}
-	for _, topic := range r.Topology.With(describe.InternalRoles...) {
-		ends, err := r.Admin.ListEndOffsets(ctx, topic)
-		if err = cmp.Or(err, ends.Error()); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return fmt.Errorf("cannot list the offsets of %s: %w", topic, err)
-		}
-		for _, end := range ends[topic] {
-			if end.Offset > 0 {
-				s.WrittenWithoutOffsets = topic
-				return nil
-			}
-		}
+	if end, _ := ends.Lookup(log.Topic, 0); end.Offset != r.inventoryEnd {
+		r.inventory, r.inventoryEnd, _, err = log.Read(ctx)
 	}
-	return nil
+	s.Inventory = r.inventory
+	return err
 }
 
 func comparePartitions(a, b Partition) int {

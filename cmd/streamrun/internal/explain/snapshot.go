@@ -18,14 +18,11 @@ type Snapshot struct {
 	Topology   *describe.Topology
 	Coverage   Coverage
 	Now        time.Time
-	Group      inspect.App // only State and Members are used
+	Group      inspect.App
 	Partitions []Partition // of all existing input topics, ordered by topic and number
 
-	// These are read only while no instance is running.
-	Deployment            *inspect.Deployment // the last one, if any
-	Restore               *inventory.Restore  // that has begun and not completed
-	WrittenWithoutOffsets string              // an internal topic with records, if the group has no committed offsets
-	Unchecked             string              // why the fields above may be incomplete
+	Inventory *inventory.Inventory // nil if there is none
+	Unchecked string               // why the inventory is unknown
 
 	// Activity is nil if no query port could be reached. NoActivity then says why.
 	Activity   *activity.Group
@@ -36,6 +33,11 @@ type Snapshot struct {
 	Baseline *activity.Group
 
 	index *taskIndex // set by Top and Why
+}
+
+// UncheckedNote is the sentence for Unchecked.
+func (s *Snapshot) UncheckedNote() string {
+	return "A pause, an incomplete restore or deployment, or lost offsets could not be ruled out: " + s.Unchecked + "."
 }
 
 // Partition is an input partition.

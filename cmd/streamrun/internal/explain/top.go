@@ -25,6 +25,7 @@ const (
 type Summary struct {
 	App        string            `json:"app"`
 	At         string            `json:"at"`
+	Health     Finding           `json:"health"`
 	GroupState string            `json:"group_state"`
 	Instances  []string          `json:"instances"`
 	Running    int               `json:"running_tasks"`
@@ -130,7 +131,7 @@ func isOverloaded(share float64, n int) bool { return n > 1 && share >= min(2/fl
 func Top(s *Snapshot) *Summary {
 	s = s.indexed()
 	sum := &Summary{
-		App: s.Topology.App, At: activity.Time(s.Now.UnixMilli()), GroupState: s.Group.State,
+		App: s.Topology.App, At: activity.Time(s.Now.UnixMilli()), Health: s.Health(), GroupState: s.Group.State,
 		Instances: append([]string{}, s.Group.Instances()...), Topics: []TopicSummary{}, Tasks: []TaskSummary{}, Keys: []KeyShare{},
 		Operators: []OperatorSummary{}, Late: []Late{}, Warnings: s.warnings(), StateSize: &activity.Size{},
 		Outputs: []OutputSummary{}, Stores: []StoreSummary{}, Statuses: []InstanceSummary{}, Failed: []activity.FailedRecords{},
@@ -205,9 +206,6 @@ func (k KeyShare) rank() int {
 
 func (s *Snapshot) warnings() []string {
 	list := append([]string{}, s.Coverage.Notes...)
-	if d := s.Deployment; d != nil && d.Outage != "" {
-		list = append(list, d.Outage+" "+d.Remedy)
-	}
 	if s.Activity == nil {
 		if s.NoActivity != "" && !s.Coverage.Outline { // the note on an outline says why no instance responds
 			list = append(list, "Rates and keys are unknown: "+s.NoActivity+".")

@@ -42,6 +42,7 @@ type Row struct {
 // Report is the result of Why.
 type Report struct {
 	App     string   `json:"app"`
+	Health  Finding  `json:"health"`
 	Answers []Answer `json:"answers"`         // most severe first
 	Notes   []string `json:"notes,omitempty"` // limits of all answers
 }
@@ -116,7 +117,7 @@ func (s *Snapshot) Layout(name string) (tasks int32, topics []string, err error)
 // Why explains what delays the results that q selects.
 func Why(s *Snapshot, q Question) (*Report, error) {
 	s = s.indexed()
-	r := &Report{App: s.Topology.App, Notes: s.Coverage.Notes}
+	r := &Report{App: s.Topology.App, Health: s.Health(), Notes: s.Coverage.Notes}
 	if q.Store != "" {
 		st, err := s.store(q.Store)
 		if err != nil {
@@ -157,10 +158,13 @@ func (tr *trace) finish(a Answer) Answer {
 	if f, found := tr.cannotStart(); found { // the other findings rest on topics and offsets that are gone
 		tr.findings, tr.path = []Finding{f}, nil
 	} else if tr.Unchecked != "" {
-		a.Notes = append(a.Notes, "An incomplete restore or lost offsets could not be ruled out: "+tr.Unchecked+".")
+		a.Notes = append(a.Notes, tr.UncheckedNote())
 	}
 	if len(tr.findings) == 0 {
 		tr.add(missingTopic, true)
+	}
+	if f, found := tr.failure(); found && tr.findings[0].Severity == OK { // the tasks keep up, but a sink may not
+		tr.findings = []Finding{f}
 	}
 	a.Findings, a.Path = tr.findings, append([]Step{}, tr.path...)
 	a.Cause, a.Severity = a.Findings[0].Cause, a.Findings[0].Severity

@@ -1,11 +1,13 @@
 package live
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/cmd/streamrun/internal/explain"
 	"github.com/weirstream/weir/internal/data/remedy"
 )
 
@@ -13,11 +15,10 @@ import (
 type health struct {
 	now, before     sample
 	hasSample       bool
-	lastScrape      time.Time // last successful scrape
-	lastProgress    time.Time // last time a record was processed or the lag was zero
-	lastReady       time.Time // last time all tasks were running or restoring
-	lastWatermarked time.Time // last time no empty partition was stalling the watermark
-	crashed         time.Time // last time a process restart was detected, or zero
+	verdict         explain.Finding // zero while it is unknown
+	lastScrape      time.Time       // last successful scrape
+	lastWatermarked time.Time       // last time no empty partition was stalling the watermark
+	crashed         time.Time       // last time a process restart was detected, or zero
 }
 
 // update returns h with the sample v applied.
@@ -27,17 +28,11 @@ func (h health) update(v sample) health {
 		return h // the job is shutting down and has started to unregister its metrics
 	}
 	first := !h.hasSample
-	if first || v.in > h.now.in || v.lag() == 0 {
-		h.lastProgress = v.at
-	}
-	if first || v.running == v.assigned || v.restoreRemaining > 0 {
-		h.lastReady = v.at
-	}
 	if first || len(v.emptyInputs()) == 0 {
 		h.lastWatermarked = v.at
 	}
 	if countersReset || !first && v.processStart != h.now.processStart {
-		h.crashed, h.lastProgress, h.lastReady, h.now = v.at, v.at, v.at, sample{at: v.at}
+		h.crashed, h.now = v.at, sample{at: v.at}
 	}
 	h.before, h.now, h.lastScrape, h.hasSample = h.now, v, v.at, true
 	return h
@@ -71,9 +66,22 @@ type Subject struct {
 	Console     string // URL
 	HasWindows  bool
 	Language    remedy.Language
+	// Health returns explain.Snapshot.Health, or zero if that is unknown.
+	Health func(context.Context) explain.Finding
 }
 
-// problems returns the job's current problems, most severe first.
+// judgement returns the job's verdict. The absence of an instance is left out: the process is starting or stopping, or does not answer.
+func (h health) judgement(now time.Time) explain.Finding {
+	switch {
+	case h.hasSample && now.Sub(h.lastScrape) > problemThreshold:
+		return explain.NoAnswer
+	case h.verdict.Cause == explain.NoOwner:
+		return explain.Finding{}
+	}
+	return h.verdict
+}
+
+// problems returns the verdict if that is a problem, followed by the events that a developer should know of.
 func (h health) problems(s Subject, now time.Time) (list []problem) {
 	add := func(advice, format string, args ...any) {
 		list = append(list, problem{fmt.Sprintf(format, args...), advice})
@@ -82,19 +90,12 @@ func (h health) problems(s Subject, now time.Time) (list []problem) {
 	if !h.hasSample {
 		return nil
 	}
-	if silent := now.Sub(h.lastScrape); silent > problemThreshold {
-		add("Check the log for its last activity.", "The job has not responded for %s.", seconds(silent))
-		return list
+	if f := h.judgement(now); f.Severity == explain.Problem {
+		add(f.Remedy, "%s", f.Text)
 	}
 	if !h.crashed.IsZero() && now.Sub(h.crashed) < crashNoticeDuration {
 		add("See the log for the cause. No data is lost: the job resumes from its last commit.", "The job crashed %s ago and was restarted.",
 			seconds(now.Sub(h.crashed)))
-	}
-	transactions := "An open transaction may be blocking the job: streamrun txn list --brokers " + s.Brokers
-	if late := now.Sub(h.lastReady); late > problemThreshold {
-		add(transactions, "%d of %d tasks have not run for %s.", v.assigned-v.running, v.assigned, seconds(late))
-	} else if late := now.Sub(h.lastProgress); late > problemThreshold {
-		add(transactions, "No progress for %s, with %s.", seconds(late), formatLag(v.lag()))
 	}
 	for _, l := range v.deadLetters {
 		add(fmt.Sprintf("For details, run: streamrun dlq list %s --brokers %s", l.name, s.Brokers),
@@ -153,11 +154,13 @@ func dropReasons(l remedy.Language) map[string]dropReason {
 // state returns a one-word status and a short explanation.
 func (h health) state(s Subject, now time.Time) (word, detail string) {
 	v := h.now
-	switch problems := h.problems(s, now); {
-	case !h.hasSample || v.assigned == 0 && len(problems) == 0:
-		return "STARTING", "waiting for task assignment"
-	case len(problems) > 0:
+	switch f := h.judgement(now); {
+	case f.Severity == explain.Problem:
 		return "PROBLEM", "see details below"
+	case f.Cause == explain.Paused:
+		return "PAUSED", f.Remedy
+	case v.assigned == 0:
+		return "STARTING", "waiting for task assignment"
 	case v.restoreRemaining > 0:
 		return "RESTORING", "restoring state from changelogs"
 	case v.running < v.assigned:

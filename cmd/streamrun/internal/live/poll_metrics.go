@@ -35,7 +35,7 @@ func Watch(ctx context.Context, url string, job Subject, isPlain bool, out, errO
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		watch(ctx, url, every, d)
+		watch(ctx, url, job, every, d)
 	}()
 	return func() {
 		cancel()
@@ -45,7 +45,7 @@ func Watch(ctx context.Context, url string, job Subject, isPlain bool, out, errO
 }
 
 // watch periodically scrapes url and updates d until ctx is canceled.
-func watch(ctx context.Context, url string, every time.Duration, d display) {
+func watch(ctx context.Context, url string, job Subject, every time.Duration, d display) {
 	var h health
 	t := time.NewTicker(every)
 	defer t.Stop()
@@ -55,9 +55,12 @@ func watch(ctx context.Context, url string, every time.Duration, d display) {
 			return
 		case <-t.C:
 		}
-		if v, err := scrape(ctx, url); err == nil { // fails while the job is starting or stopping
+		limited, cancel := context.WithTimeout(ctx, problemThreshold/2) // a suspended job accepts connections
+		h.verdict = job.Health(limited)
+		if v, err := scrape(limited, url); err == nil { // fails while the job is starting or stopping
 			h = h.update(v)
 		}
+		cancel()
 		d.show(h, time.Now())
 	}
 }

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"encoding/json"
 	"regexp"
 	"strings"
 	"testing"
@@ -38,6 +39,8 @@ func TestPanel(t *testing.T) {
 			v, err := parseSample(strings.NewReader(text), s.at)
 			require.NoError(t, err)
 			s.health = s.update(v)
+		case "verdict":
+			require.NoError(t, json.Unmarshal([]byte(d.Input), &s.verdict))
 		case "results":
 			s.results = strings.Split(d.Input, "\n")
 		case "log":

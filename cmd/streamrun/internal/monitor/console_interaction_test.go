@@ -70,7 +70,8 @@ func TestConsoleReportsOutagesWithOneNotice(t *testing.T) {
 	job := newGate(t, queries)
 	streamrun := newGate(t, w.serveConsole("--at", job.Listener.Addr().String()).Host)
 	p := openPage(t, chromium, streamrun.URL)
-	const healthy, unanswered = `^ok$`, `^problem\|The job does not answer\.It may be restarting, suspended or unreachable\.\s+Details$`
+	const healthy = `^ok\|Healthy\.All tasks are assigned[^|]*$`
+	const unanswered = `^problem\|The job does not answer\.It may be restarting, suspended or unreachable\.\s+Details$`
 	p.await(status, healthy)
 
 	resume := job.suspend()
@@ -85,7 +86,7 @@ func TestConsoleReportsOutagesWithOneNotice(t *testing.T) {
 	p.await(status, healthy)
 
 	stop()
-	p.await(status, `^problem\|No instance is running\.\s+Details$`)
+	p.await(status, `^problem\|No instance is running\.Start the job with streamrun run\.\s+Details$`)
 	require.NotContains(t, p.run(textOf("main")), "--queries")
 	w.start("only", withPort)
 	p.await(status, healthy)

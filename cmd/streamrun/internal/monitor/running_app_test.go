@@ -168,6 +168,6 @@ func TestWhyExplainsJobThatDeploymentHasStopped(t *testing.T) {
 		require.Contains(t, w.awaitWhyText("release not running", "hourly"), "rollback=first")
 	}
 	w.awaitTop(func(s explain.Summary) bool {
-		return s.Running == 0 && strings.Contains(strings.Join(s.Warnings, ""), "rollback=first")
+		return s.Running == 0 && strings.Contains(s.Health.Remedy, "rollback=first")
 	})
 }

@@ -79,8 +79,9 @@ func shareText(share *float64) string {
 }
 
 func printSummary(w io.Writer, s *explain.Summary, all bool) (err error) {
-	fmt.Fprintf(w, "app        %s\ninstances  %d\ntasks      %d of %d running\ninput      %s records/s\nlag        %d offsets\n\n",
-		s.App, len(s.Instances), s.Running, len(s.Tasks), rateText(s.Rate), s.Lag)
+	fmt.Fprintf(w, "app        %s\nhealth     %s\n", s.App, s.Health.Lines("           "))
+	fmt.Fprintf(w, "instances  %d\ntasks      %d of %d running\ninput      %s records/s\nlag        %d offsets\n\n",
+		len(s.Instances), s.Running, len(s.Tasks), rateText(s.Rate), s.Lag)
 	listed := s.Tasks
 	if s.Worst != nil && !all {
 		listed = nil

@@ -89,9 +89,10 @@ func parseQuestion(args []string) (q Question, err error) {
 // printReport prints a finding that several stores share only once.
 func printReport(w io.Writer, r *explain.Report) error {
 	var b strings.Builder
-	printedFor := map[explain.Finding]string{}
+	fmt.Fprintln(&b, r.Health.Lines("  "))
+	printedFor := map[explain.Finding]string{r.Health: "the whole job"}
 	var current []string
-	for i, a := range r.Answers {
+	for _, a := range r.Answers {
 		where := ""
 		if a.Where != "" {
 			where = " (" + cli.EscapeControls(a.Where) + ")"
@@ -100,10 +101,7 @@ func printReport(w io.Writer, r *explain.Report) error {
 			current = append(current, a.Store+where)
 			continue
 		}
-		if i > 0 {
-			b.WriteString("\n")
-		}
-		fmt.Fprintln(&b, cli.EscapeControls(a.Summary)+where)
+		fmt.Fprintln(&b, "\n"+cli.EscapeControls(a.Summary)+where)
 		for _, f := range a.Findings {
 			label := strings.ReplaceAll(string(f.Cause), "_", " ")
 			if first, seen := printedFor[f]; seen && f.Cause != explain.Current {
@@ -111,10 +109,10 @@ func printReport(w io.Writer, r *explain.Report) error {
 				continue
 			}
 			printedFor[f] = cmp.Or(a.Store, "the output above")
-			fmt.Fprintf(&b, "  %s: %s\n", label, cli.EscapeControls(f.Text))
-			if f.Cause != explain.Current {
-				fmt.Fprintf(&b, "    %s\n", strings.ReplaceAll(f.Remedy, "\n", "\n    "))
+			if f.Cause == explain.Current {
+				f.Remedy = ""
 			}
+			fmt.Fprintf(&b, "  %s\n", f.Lines("    "))
 		}
 		if len(a.Path) > 1 {
 			fmt.Fprintf(&b, "  path: %s", cmp.Or(a.Store, "output"))
@@ -133,6 +131,6 @@ func printReport(w io.Writer, r *explain.Report) error {
 	for _, note := range r.Notes {
 		fmt.Fprintf(&b, "\nnote: %s\n", cli.EscapeControls(note))
 	}
-	_, err := io.WriteString(w, strings.TrimPrefix(b.String(), "\n"))
+	_, err := io.WriteString(w, b.String())
 	return err
 }

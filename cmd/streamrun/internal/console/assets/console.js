@@ -95,8 +95,7 @@ async function refreshLive() {
   state.history = [...state.history.slice(1 - historyLength), panels.trends(top)];
   document.querySelector('main').classList.remove('stale');
   state.hasOutage = panels.isDown(top);
-  const tone = state.hasOutage || top.unresponsive_instances ? 'problem' : 'ok';
-  if (!state.paused) showConnection(tone, 'Updated ', time(top.at, 'top.at', 'clock'));
+  if (!state.paused) showConnection(top.health.severity, 'Updated ', time(top.at, 'top.at', 'clock'));
   show(byId('notices'), panels.notices(top));
   showPanelErrors();
   show(byId('stats'), panels.stats(top, state.history));

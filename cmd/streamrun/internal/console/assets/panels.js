@@ -30,13 +30,15 @@ const isUnresponsive = top => top?.unresponsive_instances?.length > 0;
 // isDown reports whether no instance runs, or none answers.
 export const isDown = top => top.instance_statuses.length === (top.unresponsive_instances?.length ?? 0);
 
-// notices puts the warnings behind one notice while instances are down, because they only list the consequences.
+// notices begins with the verdict. While instances are down, it holds the warnings, because they only list the consequences.
 export function notices(top) {
-  if (!isDown(top) && !isUnresponsive(top)) return top.warnings.map(warning => notice('waiting', null, warning));
+  const {severity, cause, text: verdict, remedy} = top.health, title = cause === 'healthy' ? 'Healthy.' : verdict;
+  const message = cause === 'healthy' ? verdict : remedy;
+  if (!isDown(top) && !isUnresponsive(top)) {
+    return [notice(severity, title, message), top.warnings.map(warning => notice('waiting', null, warning))];
+  }
   const details = top.warnings.length > 0 && el('details', el('summary', 'Details'), top.warnings.map(warning => el('p', warning)));
-  if (!isUnresponsive(top)) return notice('problem', 'No instance is running.', details);
-  const subject = isDown(top) ? 'The job does not answer.' : `No answer from ${briefList(top.unresponsive_instances)}.`;
-  return notice('problem', subject, 'It may be restarting, suspended or unreachable.', details);
+  return notice(severity, title, message, details);
 }
 
 // stats takes the latest result of top, which may be undefined, and the trends of the earlier ones.
