@@ -38,7 +38,7 @@ func TestWhyExplainsJobThatNeverRan(t *testing.T) {
 	w := newWorld(t, kafkatest.Fake(t).ListenAddrs(), "hourly")
 	out, err := w.run(monitor.WhyCommand())
 	require.NoError(t, err)
-	require.Contains(t, out, "no owner: No instance is running.\n    Start the job with streamrun run.")
+	require.Contains(t, out, "no owner: No instance is running.\n  Start the job with streamrun run.")
 	require.Contains(t, out, "missing topic")
 }
 
