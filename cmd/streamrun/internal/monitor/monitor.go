@@ -140,7 +140,10 @@ func (m *Monitor) read(ctx context.Context) (*explain.Snapshot, error) {
 	return s, nil
 }
 
-func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", ". ") }
+// oneLine joins the lines of an error, which may end with a list of remedies.
+func oneLine(err error) string {
+	return strings.NewReplacer(":\n  - ", ": ", "\n  - ", "; ", "\n", ". ").Replace(err.Error())
+}
 
 // Question holds the arguments of why.
 type Question struct {

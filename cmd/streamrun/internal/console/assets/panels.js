@@ -122,7 +122,8 @@ function shortTopic(top, topic) {
   return topic.startsWith(prefix) && topic.endsWith(suffix) ? topic.slice(prefix.length, -suffix.length) : topic;
 }
 
-const unmeasured = top => empty('Not measured', !isDown(top) && ['This needs instances with ', el('code', '--queries'), '.']);
+const unmeasured = top =>
+  empty('Not measured', !isDown(top) && ['This needs access to the query ports (', el('code', '--queries'), ').']);
 
 const unreported = top => !isUnresponsive(top) && top.instance_statuses.some(status => !status.started_at) &&
   el('p.more', 'Not every instance reports its status. That needs a reachable query port on each.');
