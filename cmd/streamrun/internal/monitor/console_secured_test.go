@@ -87,7 +87,8 @@ func (w *world) payOneMerchantPerTask() map[string]int64 {
 // query port reports.
 func (p *page) awaitHealthyOn(instances ...string) {
 	p.t.Helper()
-	const rows = `[...document.querySelectorAll('#instances tbody tr')].map(row => '|' + row.cells[0].innerText + ' ' + row.cells[1].innerText)`
+	const rows = `[...document.querySelectorAll('#instances tbody tr')].
+		map(row => '|' + row.cells[0].innerText + ' ' + row.cells[1].innerText)`
 	pattern := `^ok\|Healthy\.All tasks are assigned[^|]*`
 	for _, instance := range instances {
 		pattern += `\|` + instance + ` \d[^|]*`
