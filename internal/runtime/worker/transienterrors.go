@@ -76,6 +76,8 @@ func wrapIfTransient(t *task.Task, err error) error {
 func (m *taskManager) transientError(t *task.Task) error {
 	retry := m.retries[t.ID]
 	switch {
+	case t.Suspended() && m.cfg.Control.UserPause() != "": // it does not retry, so the error would outlast its cause
+		return nil
 	case t.TransientError() != nil:
 		return t.TransientError()
 	case retry == nil:
