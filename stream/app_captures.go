@@ -47,6 +47,7 @@ type captureRunner struct {
 	cfg      Config
 	captures []tablehooks.Capture
 	status   atomic.Value // holds the func() error that ready calls
+	failures atomic.Value // holds the func() error that failure calls
 }
 
 // newCaptureRunner returns nil if there is nothing to run.
@@ -109,15 +110,9 @@ func (r *captureRunner) captureUntil(ctx context.Context, mustStop func() bool) 
 			return err
 		}
 	}
-	r.status.Store(func() (all error) {
-		for i, in := range ingesters {
-			if err := in.Ready(); err != nil {
-				// The health port shows the cause too, because a capture runs no user code and its errors have the remedy.
-				all = errors.Join(all, fmt.Errorf("capture of database %s: %s", r.captures[i].Database, redact.Text(err)))
-			}
-		}
-		return all
-	})
+	r.status.Store(func() error { return r.checkAll(ingesters, (*ingest.Monitor).Ready) })
+	r.failures.Store(func() error { return r.checkAll(ingesters, (*ingest.Monitor).Failure) })
+	defer r.failures.Store(func() error { return nil })
 	ctx, stop := context.WithCancel(ctx)
 	g, ctx := errgroup.WithContext(ctx)
 	for _, in := range ingesters {
@@ -126,6 +121,17 @@ func (r *captureRunner) captureUntil(ctx context.Context, mustStop func() bool) 
 	pollUntil(ctx, mustStop)
 	stop()
 	return g.Wait()
+}
+
+// checkAll joins the errors that check returns for the ingesters of all captures.
+func (r *captureRunner) checkAll(ingesters []*Ingester, check func(*ingest.Monitor) error) (all error) {
+	for i, in := range ingesters {
+		if err := check(in.monitor); err != nil {
+			// The health port shows the cause too, because a capture runs no user code and its errors have the remedy.
+			all = errors.Join(all, fmt.Errorf("capture of database %s: %s", r.captures[i].Database, redact.Text(err)))
+		}
+	}
+	return all
 }
 
 func (r *captureRunner) newIngester(c tablehooks.Capture) (*Ingester, error) {
@@ -192,6 +198,17 @@ func (r *captureRunner) ready() error {
 	}
 	if status, ok := r.status.Load().(func() error); ok {
 		return status()
+	}
+	return nil
+}
+
+// failure is ready without the causes that need no action, such as the copy of a table.
+func (r *captureRunner) failure() error {
+	if r == nil {
+		return nil
+	}
+	if failures, ok := r.failures.Load().(func() error); ok {
+		return failures()
 	}
 	return nil
 }

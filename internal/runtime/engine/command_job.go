@@ -32,7 +32,7 @@ func (e *Engine) newSideRun(slice *graph.Plan, files vfs.FS, dir string, pacer t
 	cfg.Replaced.FS = files
 	cfg.OrderWait = 0 // a side run has no live input
 	cfg.CommitInterval, cfg.Log = min(cfg.CommitInterval, sideRunCommitInterval), command.WarningsOnly(cfg.Log.With("side_run", slice.App))
-	cfg.Standbys, cfg.Queries, cfg.Metrics, cfg.Tracer, cfg.CapturesReady, cfg.Deploy.Dest = 0, nil, nil, nil, nil, ""
+	cfg.Standbys, cfg.Queries, cfg.Metrics, cfg.Tracer, cfg.CaptureFailure, cfg.Deploy.Dest = 0, nil, nil, nil, nil, ""
 	cfg.Replaced.StallWarnAfter = math.MaxInt64 // the pacer moves the watermark of a quiet partition
 	return sideRun{New(cfg)}
 }

@@ -68,7 +68,7 @@ type Config struct {
 	Replaced           hooks.Replacements
 	Deploy             deploy.Options // the deployment at startup, if Dest is set
 	Pacer              task.Pacer     // set if Plan is that of a side run
-	CapturesReady      func() error   // nil unless captures run beside the engine
+	CaptureFailure     func() error   // of the captures that run beside the engine; may be nil
 
 	InternalTopicConfig map[string]string // the user's overrides
 
@@ -181,7 +181,7 @@ func (e *Engine) Ready() error {
 	}
 	if k := e.databases.Load(); k != nil {
 		if cause := k.TransientError(); cause != nil {
-			return failure{fmt.Errorf("the app is waiting for %w", cause)}
+			return failure{"sink", fmt.Errorf("the app is waiting for %w", cause)}
 		}
 	}
 	return nil

@@ -12,28 +12,34 @@ import (
 )
 
 // A failure is a reason for not being ready that needs attention, unlike a start or a restore.
-type failure struct{ error }
+type failure struct {
+	kind string // of the part that fails
+	error
+}
 
 func (f failure) Unwrap() error { return f.error }
 
-// failure returns why the instance or one of its captures needs attention, or nil.
-func (e *Engine) failure() error {
+// failure returns why the instance or one of its captures needs attention, or the zero value.
+func (e *Engine) failure() failure {
 	if f, ok := errors.AsType[failure](e.Ready()); ok {
 		return f
 	}
-	if e.cfg.CapturesReady != nil {
-		return e.cfg.CapturesReady()
+	if e.cfg.CaptureFailure != nil {
+		if err := e.cfg.CaptureFailure(); err != nil {
+			return failure{"capture", err}
+		}
 	}
-	return nil
+	return failure{}
 }
 
 // A failureReport publishes an instance's failure in its group metadata, where commands find it without a port. The group also forgets it
 // with the instance.
 //
 // Only a rebalance changes that metadata. So a change must last before it is published, and restores are left out: in a rolling restart,
-// the rebalance after one instance's restore would wait for the next instance, which has just stopped.
+// the rebalance after one instance's restore would wait for the next instance, which has just stopped. A new text is a change only if
+// another kind of part fails, because the text alternates while several tasks or sinks are failing.
 type failureReport struct {
-	check  func() error
+	check  func() failure
 	rejoin func()
 
 	published atomic.Value // string
@@ -51,16 +57,17 @@ func (r *failureReport) text() string {
 }
 
 func (r *failureReport) run(ctx context.Context) error {
+	publishedKind := ""
 	for differing := 0; sleep.For(ctx, failureCheckInterval) == nil; {
-		text := ""
-		if err := r.check(); err != nil {
-			text = activity.ErrorText(errors.New(redact.Public(err)))
+		f, text := r.check(), ""
+		if f.error != nil {
+			text = activity.ErrorText(errors.New(redact.Public(f)))
 		}
-		if (text == "") == (r.text() == "") {
+		if f.kind == publishedKind {
 			differing = 0
 			r.published.Store(text) // for the next rebalance, whatever its cause
 		} else if differing++; differing == checksBeforeReport {
-			differing = 0
+			differing, publishedKind = 0, f.kind
 			r.published.Store(text)
 			r.rejoin()
 		}

@@ -145,8 +145,8 @@ func (h *health) blocked() error {
 	defer h.mu.Unlock()
 	for i, t := range h.samples {
 		if t.warned && h.stoppingSince.IsZero() {
-			return failure{fmt.Errorf("the app is waiting for worker %s, which has made no progress since %s; a user function may be "+
-				"blocked, or a partition may not be accepting writes", workerName(h.cfg.Instance, i), utc(t.at))}
+			return failure{"worker", fmt.Errorf("the app is waiting for worker %s, which has made no progress since %s; a user "+
+				"function may be blocked, or a partition may not be accepting writes", workerName(h.cfg.Instance, i), utc(t.at))}
 		}
 	}
 	return nil
@@ -197,7 +197,7 @@ func (h *health) live() error {
 // waiting for.
 func (h *health) ready() error {
 	if cause := h.globalErr.Load(); cause != nil && *cause != nil {
-		return failure{fmt.Errorf("the app is waiting for %w", *cause)}
+		return failure{"global table", fmt.Errorf("the app is waiting for %w", *cause)}
 	}
 	switch phase, _ := h.phase.Load().(string); phase {
 	case phaseRunning, phaseIdle:
@@ -217,7 +217,7 @@ func (h *health) ready() error {
 // notReady returns an error that describes what a worker is waiting for, including the progress of a restore.
 func (h *health) notReady(s worker.State) error {
 	if s.WaitErr != nil {
-		return failure{fmt.Errorf("the app is waiting for %s: %w", s.WaitReason, redact.LogOnly(s.WaitErr))}
+		return failure{"task", fmt.Errorf("the app is waiting for %s: %w", s.WaitReason, redact.LogOnly(s.WaitErr))}
 	}
 	left := h.restoring.Remaining.Load()
 	if left <= 0 {

@@ -67,6 +67,15 @@ func (m *Monitor) Ready() error {
 	return cmp.Or(m.unready, m.unfinished)
 }
 
+// Failure is Ready without the causes that need no action: a start, and a part that is Unfinished.
+func (m *Monitor) Failure() error {
+	err := m.Ready()
+	if _, isUnfinished := errors.AsType[Unfinished](err); isUnfinished || errors.Is(err, errStarting) {
+		return nil
+	}
+	return err
+}
+
 // Report is the Loop's function of that name.
 func (m *Monitor) Report(problems []error) {
 	m.mu.Lock()
