@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/sys/sleep"
 )
 
-// A failure is a reason for not being ready that needs attention, unlike a start or a restore.
+// A failure is a reason for not being ready that needs attention, unlike a start, or a restore that makes progress.
 type failure struct {
 	kind string // of the part that fails
 	error

@@ -227,7 +227,8 @@ func (h *health) notReady(s worker.State) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if read := h.replayedAt; time.Since(read) > cmp.Or(h.cfg.Replaced.StuckAfter, restoreStalledAfter) {
-		text += fmt.Sprintf("; no progress since %s, possibly because of an open transaction in the changelog: see streamrun txn list", utc(read))
+		return failure{"restore", fmt.Errorf("%s; no progress since %s, possibly because of an open transaction in the changelog: "+
+			"see streamrun txn list", text, utc(read))}
 	}
 	return errors.New(text)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/data/tablehooks"
 	"github.com/weirstream/weir/internal/job/inspect"
 	"github.com/weirstream/weir/internal/runtime/ingest"
+	"github.com/weirstream/weir/internal/test/kit/kafkatest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -97,5 +98,25 @@ func TestCaptureThatStartsOrCopiesIsNotReportedAsFailing(t *testing.T) {
 
 		source.problems <- errors.New("table orders has no primary key")
 		require.Contains(t, w.reportedFailure(), "table orders has no primary key")
+	})
+}
+
+func TestStalledRestoreIsReportedAsFailing(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.start(balances(1))
+		w.send("in", 0, "ann=100")
+		w.settle()
+		w.stop()
+
+		blocker := kafkatest.NewClient(t, w.addrs, kgo.TransactionalID("blocker"), kgo.TransactionTimeout(10*time.Minute))
+		require.NoError(t, blocker.BeginTransaction())
+		open := &kgo.Record{Topic: app + "-balances-changelog", Key: []byte("ann"), Value: []byte("0")}
+		require.NoError(t, blocker.ProduceSync(t.Context(), open).FirstErr())
+		w.launch(balances(1))
+		require.Contains(t, w.reportedFailure(), "streamrun txn list")
+
+		require.NoError(t, blocker.EndTransaction(t.Context(), kgo.TryAbort))
+		require.Empty(t, w.reportedFailure())
+		require.NoError(t, w.app.Ready())
 	})
 }
