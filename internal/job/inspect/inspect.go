@@ -156,13 +156,17 @@ func InstancesNotPaused(ctx context.Context, admin *kadm.Client, name, pauseID s
 	if group.Err != nil && !errors.Is(group.Err, kerr.GroupIDNotFound) {
 		return nil, fmt.Errorf("cannot describe consumer group %s: %w", name, group.Err)
 	}
-	var active App
+	var app App
 	for _, described := range group.Members {
-		if m := member(described); m.Condition.Pause != pauseID {
-			active.Members = append(active.Members, m)
-		}
+		app.Members = append(app.Members, member(described))
 	}
-	return active.Instances(), nil
+	return app.NotPaused(pauseID), nil
+}
+
+// NotPaused returns the sorted IDs of the instances with a member that has not confirmed a pause.
+func (a *App) NotPaused(pauseID string) []string {
+	active := App{Members: slices.DeleteFunc(slices.Clone(a.Members), func(m Member) bool { return m.Condition.Pause == pauseID })}
+	return active.Instances()
 }
 
 // computeLag fills a.Inputs from the committed offsets and the high watermarks.

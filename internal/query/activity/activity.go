@@ -17,6 +17,9 @@ type Group struct {
 	Incomplete string `json:"incomplete,omitempty"`
 }
 
+// NoQueryPort is the Error of an Instance that was sent no request.
+const NoQueryPort = "it has no query port; start it with --queries"
+
 // Instance is the activity of one instance.
 type Instance struct {
 	Instance string `json:"instance"`

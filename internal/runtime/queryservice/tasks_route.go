@@ -88,7 +88,7 @@ func (t tasksRoute) otherInstances(ctx context.Context) (others []route.Member, 
 // fetch requests the activity of another instance. That instance applies its own queries-stores.
 func (t tasksRoute) fetch(ctx context.Context, m route.Member) (none activity.Instance, err error) {
 	if m.Address == "" {
-		return none, errors.New("it has no query port; start it with --queries")
+		return none, errors.New(activity.NoQueryPort)
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.Address+activity.Path+"?local=true", nil)
 	if err != nil {

@@ -85,8 +85,13 @@ func (s *Snapshot) paused() (f Finding, found bool) {
 	if s.Inventory == nil || s.Inventory.Paused.IsZero() {
 		return f, false
 	}
-	return finding(Paused, "Run streamrun resume "+s.Group.Name+" to continue.", "The job has been paused since %s.",
-		s.Inventory.Paused.UTC().Format(time.RFC3339)), true
+	f = finding(Paused, "Run streamrun resume "+s.Group.Name+" to continue.", "The job has been paused since %s.",
+		s.Inventory.Paused.UTC().Format(time.RFC3339))
+	// During a rebalance, the brokers may omit the confirmations.
+	if active := s.Group.NotPaused(s.Inventory.PauseID()); len(active) > 0 && strings.EqualFold(s.Group.State, "Stable") {
+		f.Text += " These instances have not confirmed it, and may still be processing: " + cli.BriefList(active, ", ") + "."
+	}
+	return f, true
 }
 
 // rebalancing includes the time between the two rebalances that move a task.

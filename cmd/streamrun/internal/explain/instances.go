@@ -50,11 +50,18 @@ func (s *Snapshot) instances() []string {
 
 // unresponsive returns the instances that were asked for their activity, and have not responded.
 func (s *Snapshot) unresponsive() []string {
-	reported := statuses(s.Activity)
-	return slices.DeleteFunc(s.instances(), func(name string) bool {
-		status, isListed := reported[name]
-		return status != nil || !isListed && !s.IsUnanswered
-	})
+	if s.Activity == nil && s.IsUnanswered {
+		return s.instances()
+	}
+	names := []string{}
+	if s.Activity != nil {
+		for _, instance := range s.Activity.Instances {
+			if instance.Error != "" && instance.Error != activity.NoQueryPort {
+				names = append(names, instance.Instance)
+			}
+		}
+	}
+	return names
 }
 
 // total sums a figure over the instances. It returns nil unless each has the figure, because a partial sum would look like a drop.

@@ -8,14 +8,15 @@ import (
 
 // taskIndex finds the owner and the report of a task without searching all tasks.
 type taskIndex struct {
-	owners  map[assignor.Task]inspect.Member
-	reports map[string]activity.Task
+	owners       map[assignor.Task]inspect.Member
+	reports      map[string]activity.Task
+	unresponsive []string
 }
 
 // indexed returns a copy of s with its index. Concurrent requests may share s itself.
 func (s *Snapshot) indexed() *Snapshot {
 	c := *s
-	c.index = &taskIndex{owners: s.Group.Owners(), reports: map[string]activity.Task{}}
+	c.index = &taskIndex{owners: s.Group.Owners(), reports: map[string]activity.Task{}, unresponsive: s.unresponsive()}
 	if s.Activity == nil {
 		return &c
 	}

@@ -255,6 +255,9 @@ func (s *Snapshot) summarizeTask(t task, live activity.Task) TaskSummary {
 	}
 	if owner, ok := s.index.owners[t.id]; ok {
 		one.Instance, one.State = owner.Instance, cmp.Or(live.State, "assigned")
+		if live.State == "" && slices.Contains(s.index.unresponsive, owner.Instance) {
+			one.State = string(Unanswered)
+		}
 	}
 	if holder, ok := t.holder(t.lastStage()); ok {
 		one.HeldBy = holder.Topic
