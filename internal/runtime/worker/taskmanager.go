@@ -47,17 +47,17 @@ type taskManager struct {
 	alignment  writerAlignment
 	rereads    rereads
 	starting   startQueue
-	idleSince  time.Time                 // when processing paused to allow a rebalance; zero during processing
-	retries    map[task.ID]*flow.Backoff // backoff state of tasks with transient errors
-	failed     map[task.ID]bool          // tasks with fatal errors; nil until startDrain
-	drained    func()                    // ends the drain; see Worker.drainAfterFailure
+	idleSince  time.Time              // when processing paused to allow a rebalance; zero during processing
+	retries    map[task.ID]*taskRetry // backoff state of tasks with transient errors
+	failed     map[task.ID]bool       // tasks with fatal errors; nil until startDrain
+	drained    func()                 // ends the drain; see Worker.drainAfterFailure
 }
 
 func newTaskManager(cfg *Config, status *status, waker *waker, pause *atomic.Bool) *taskManager {
 	return &taskManager{
 		callBudget: flow.CallBudget{Limit: cfg.Client.BufferBytes},
 		cfg:        cfg, offsets: newStartOffsets(cfg), status: status, waker: waker, pause: pause,
-		opened: make(chan openResult, 16), retries: map[task.ID]*flow.Backoff{},
+		opened: make(chan openResult, 16), retries: map[task.ID]*taskRetry{},
 		lanes: cfg.newLanePool(), alignment: newWriterAlignment(cfg.Plan), rereads: newRereads(),
 	}
 }
@@ -140,7 +140,7 @@ func (m *taskManager) reconcile(ctx context.Context) error {
 	m.cancelCalls(want)
 	for id, g := range want {
 		if m.assigned[id] == nil {
-			m.openAsync(ctx, g, 0)
+			m.openAsync(ctx, g, m.remainingBackoff(id))
 		}
 	}
 	if owned.Generation < 0 { // no current assignment

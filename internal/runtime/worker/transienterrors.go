@@ -25,8 +25,7 @@ func (w *Worker) handleTransient(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return abortIfTransient(err) // shutting down; the task's next owner reprocesses the input
 	}
-	backoff, shouldLog := w.tasks.recordFailure(taskErr.id, taskErr.err)
-	if shouldLog {
+	if _, shouldLog := w.tasks.recordFailure(taskErr.id, taskErr.err); shouldLog {
 		w.cfg.Log.Warn("transient serde or service error; reprocessing from the last committed offsets until the error "+
 			"stops; if it lasts, fix its cause", "task", taskErr.id, "worker", w.cfg.Client.Instance, "error", taskErr.err)
 	}
@@ -35,24 +34,32 @@ func (w *Worker) handleTransient(ctx context.Context, err error) error {
 	if rerr := w.abortAndReopen(ctx); rerr != nil {
 		return errors.Join(err, rerr)
 	}
-	w.tasks.reopenAfter(ctx, taskErr.id, backoff)
 	return nil
 }
 
-// reopenAfter closes a task, if it is still assigned, and opens it again after backoff.
-func (m *taskManager) reopenAfter(ctx context.Context, id task.ID, backoff time.Duration) {
-	if entry := m.assigned[id]; entry != nil {
-		m.drop(id)
-		m.openAsync(ctx, entry.grant, backoff)
+// A taskRetry is the state of a task that has not recovered from a transient error.
+type taskRetry struct {
+	flow.Backoff
+	at time.Time // when it may open again
+}
+
+// remainingBackoff returns how long a task must wait before it opens. An abort reopens all tasks, so two that fail would otherwise end
+// each other's backoff.
+func (m *taskManager) remainingBackoff(id task.ID) time.Duration {
+	if retry := m.retries[id]; retry != nil {
+		return max(time.Until(retry.at), 0)
 	}
+	return 0
 }
 
 // recordFailure records a transient task error, and returns the backoff and whether to log the error.
 func (m *taskManager) recordFailure(id task.ID, err error) (backoff time.Duration, shouldLog bool) {
 	if m.retries[id] == nil {
-		m.retries[id] = &flow.Backoff{}
+		m.retries[id] = &taskRetry{}
 	}
-	return m.retries[id].RecordFailure(err, time.Now().UnixMilli())
+	backoff, shouldLog = m.retries[id].RecordFailure(err, time.Now().UnixMilli())
+	m.retries[id].at = time.Now().Add(backoff)
+	return backoff, shouldLog
 }
 
 // abortIfTransient wraps a transient error in checkpoint.NotCommittedError, so that it is handled as a failed commit.
