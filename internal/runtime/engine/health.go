@@ -139,12 +139,12 @@ func (h *health) longestStall() (longest time.Duration) {
 	return longest
 }
 
-// blocked returns an error if a worker has stalled for long enough to be logged.
+// blocked returns an error if a worker has stalled for long enough to be logged, and cannot commit its transaction any more.
 func (h *health) blocked() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for i, t := range h.samples {
-		if t.warned && h.stoppingSince.IsZero() {
+		if t.warned && t.stall > cmp.Or(h.cfg.Replaced.StuckAfter/2, h.cfg.TransactionTimeout) && h.stoppingSince.IsZero() {
 			return failure{"worker", fmt.Errorf("the app is waiting for worker %s, which has made no progress since %s; a user "+
 				"function may be blocked, or a partition may not be accepting writes", workerName(h.cfg.Instance, i), utc(t.at))}
 		}
