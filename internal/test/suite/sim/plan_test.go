@@ -16,7 +16,8 @@ import (
 // A plan is the complete schedule of a simulation, generated from a seed.
 type plan struct {
 	seed     uint64
-	kind     string // key in jobs
+	kind     string // names the job
+	job      func(rng *rand.Rand, n int) job
 	records  int
 	duration time.Duration // time over which the input is produced
 	runs     [][]runSpec   // consecutive runs of each process
@@ -122,6 +123,7 @@ var points = []checkpoint.Point{
 func generatePlan(seed uint64) plan {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	p := plan{seed: seed, kind: pick(rng, slices.Sorted(keys(jobs))...), records: 40 + rng.IntN(200)}
+	p.job = jobs[p.kind]
 	p.duration = time.Duration(2+rng.IntN(20)) * time.Second
 	processes := pick(rng, 1, 1, 2, 2, 3)
 	for range processes {

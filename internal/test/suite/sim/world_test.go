@@ -43,7 +43,7 @@ type savedDisk struct {
 
 // simulate executes a plan and verifies the result. It must run in a synctest bubble.
 func simulate(p plan) (w *world, err error) {
-	w = &world{plan: p, job: jobs[p.kind](rand.New(rand.NewPCG(p.seed, 2)), p.records), began: time.Now()}
+	w = &world{plan: p, job: p.job(rand.New(rand.NewPCG(p.seed, 2)), p.records), began: time.Now()}
 	opts := []kfake.Opt{kfake.Ports(9092), kfake.ListenFn(w.net.Listen)}
 	if p.onKafka3() {
 		opts = append(opts, kfake.MaxVersions(kversion.V3_9_0()))
