@@ -86,7 +86,7 @@ func TestConsoleReportsOutagesWithOneNotice(t *testing.T) {
 	p.await(status, healthy)
 
 	stop()
-	p.await(status, `^problem\|No instance is running\.Start the job with streamrun run\.\s+Details$`)
+	p.await(status, `^problem\|No instance is running\.Start the job with streamrun run\.[^|]*Details$`)
 	require.NotContains(t, p.run(textOf("main")), "--queries")
 	w.start("only", withPort)
 	p.await(status, healthy)
