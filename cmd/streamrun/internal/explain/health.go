@@ -58,7 +58,8 @@ func (s *Snapshot) noInstance() (f Finding, found bool) {
 	if d := inspect.DeploymentOf(s.Inventory); d != nil && d.Outage != "" {
 		return finding(ReleaseNotRunning, d.Remedy, "%s", d.Outage), true
 	}
-	return finding(NoOwner, "Start the job with streamrun run. If it is starting, /readyz says what it is waiting for.", "No instance is running."), true
+	return finding(NoOwner, "Start the job with streamrun run. If it is starting, /readyz says what it is waiting for.",
+		"No instance is running."), true
 }
 
 func (s *Snapshot) noAnswer() (f Finding, found bool) {
