@@ -390,6 +390,9 @@ func (w *writeback) decode(r *rowBase, value []byte) error {
 	if err == nil && w.sliced != (value[1]&rowcodec.IsSlice != 0) {
 		err = errLayout
 	}
+	if err == nil && !w.session && value[1]&rowcodec.IsMarker != 0 {
+		err = errors.New("the row has no value")
+	}
 	if err != nil {
 		return w.part.undecodable(r.key, err)
 	}
