@@ -208,7 +208,7 @@ func TestStalledInputDoesNotDelayOtherTasks(t *testing.T) {
 				p.cl.Produce(w.t.Context(), &kgo.Record{Topic: "prices", Value: []byte("v")}, nil)
 			}
 			require.NoError(w.t, p.cl.Flush(w.t.Context()))
-			w.sleep(credit)
+			w.sleep(10*time.Second + credit) // the instance reports the failure once, with a rebalance that can delay a commit
 			p.send(int(max(3*time.Second/gap, 10)), gap)
 			require.LessOrEqual(w.t, slices.Max(p.latencies()), limit)
 		})
