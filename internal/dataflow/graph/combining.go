@@ -120,7 +120,8 @@ func (p *Plan) markCombining() {
 			store := readers[i]
 			target := &flow.PartialTarget{Node: store.ID, ID: store.PartialID()}
 			if sink.NotCombined = p.obstacleToCombining(sink, store, readers); sink.NotCombined == "" {
-				sink.Combined, sink.addsValues = target, store.Merges != ValueMerge && store.Properties().Values == Keeps
+				sink.Combined = target
+				sink.addsValues = store.Merges != ValueMerge && store.Properties().Values == Keeps && !store.Borrows
 			}
 			if store.Merges == ValueMerge {
 				sink.ValueMerger = target
