@@ -18,8 +18,8 @@ type futureRecords struct {
 
 func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }
 
-// isFuture reports whether an event time is further ahead than maxOrderAhead. A source with MaxAhead has declared its own limit, and
-// rejects the records beyond it.
+// isFuture reports whether an event time is further ahead than eventtime.MaxAheadOfClock. A source with MaxAhead has declared its own
+// limit, and rejects the records beyond it.
 func (in *sourceInput) isFuture(ms int64) bool {
 	return ms > in.order.horizon && in.strategy.MaxAheadMs() == 0
 }

@@ -49,8 +49,7 @@ const (
 	// maxClockSkew is the difference, in ms, up to which two clocks agree.
 	maxClockSkew = 1000
 
-	// Beyond these limits, a time is believed. They do not depend on the memory limit, which must not change a result.
-	maxVoters        = 256
+	// Beyond this size of the voters, a time is believed. It does not depend on the memory limit, which must not change a result.
 	maxEvidenceBytes = 256 << 10
 )
 
@@ -110,8 +109,8 @@ func (c *timeCheck) mayGuess(ms int64) bool {
 }
 
 // needsEvidence reports whether a live record with the time ms would make punctual records late if it were believed now. Without a
-// verdict, it waits until the clock has ended that, which takes at most maxOrderAhead. Keeping it from the watermark instead would make
-// the watermark depend on the clock, even if all producers agree.
+// verdict, it waits until the clock has ended that, which takes at most eventtime.MaxAheadOfClock. Keeping it from the watermark
+// instead would make the watermark depend on the clock, even if all producers agree.
 func (c *timeCheck) needsEvidence(ms int64) bool {
 	in, o := c.in, c.in.order
 	if !c.guardsWatermark() || o.cfg.Wait == 0 || o.ctx.Bounded || ms > o.horizon || in.strategy.MaxAheadMs() > 0 {
@@ -186,7 +185,7 @@ func (s *witnessSearch) isOver() bool {
 // compareWithWitness judges a record that has the Kafka timestamp written, but claims to be from the time earliest or later.
 func (c *timeCheck) compareWithWitness(written, earliest int64) verdict {
 	in, s := c.in, &c.witness
-	if c.reached() > flow.Shift(written, maxOrderAhead) { // the whole partition is ahead of its timestamps
+	if c.reached() > flow.Shift(written, eventtime.MaxAheadOfClock) { // the whole partition is ahead of its timestamps
 		return believed
 	}
 	queue := in.queue[in.first:]
@@ -216,7 +215,7 @@ func (c *timeCheck) isWitness(ms, written int64) bool {
 	if reached := c.reached(); reached != eventtime.None {
 		recent = min(recent, reached)
 	}
-	return flow.Shift(recent, -maxOrderAhead) <= ms && ms <= flow.Shift(written, maxClockSkew)
+	return flow.Shift(recent, -eventtime.MaxAheadOfClock) <= ms && ms <= flow.Shift(written, maxClockSkew)
 }
 
 // vote judges the time ms of the first queued record. If that is wrong, written is the timestamp of the first record against it.
@@ -238,11 +237,11 @@ func (c *timeCheck) vote(ms int64) (written int64, _ verdict) {
 		if result == wrong {
 			return v.resumesAt, wrong
 		}
-		if bytes += len(r.Value); result == believed && !isAhead || i == maxVoters || bytes > maxEvidenceBytes {
+		if bytes += len(r.Value); result == believed && !isAhead || i == eventtime.MaxVoters || bytes > maxEvidenceBytes {
 			return ms, believed
 		}
 	}
-	if c.openVoteAt < 0 || in.next > c.openVoteAt+maxVoters {
+	if c.openVoteAt < 0 || in.next > c.openVoteAt+eventtime.MaxVoters {
 		c.lateVoters = 0
 	}
 	if in.Unfetched() == 0 {
@@ -260,7 +259,7 @@ func (c *timeCheck) contradictsVote(r *kgo.Record, ms int64) bool {
 		return false
 	}
 	c.hasHadWrong = c.hasHadWrong || c.isAheadOfClock(in.orderTime) && !c.isAheadOfClock(ms)
-	isVoter := c.openVoteAt >= 0 && r.Offset <= c.openVoteAt+maxVoters
+	isVoter := c.openVoteAt >= 0 && r.Offset <= c.openVoteAt+eventtime.MaxVoters
 	if !isVoter || r.Timestamp.UnixMilli() >= flow.Shift(earliest, -in.strategy.BoundMs()) {
 		return false
 	}

@@ -18,11 +18,8 @@ import (
 // alignMargin is the time for a request to reach all instances, and again for their last records to pass the repartition topics.
 const alignMargin = time.Second
 
-// A source with only a few unprocessed records may be waiting for the clock to reach their times, for up to maxClockWait.
-const (
-	fewRecords   = 256
-	maxClockWait = time.Minute
-)
+// maxClockWait is how long a source with no more than eventtime.MaxVoters unprocessed records may wait for the clock to reach their times.
+const maxClockWait = eventtime.MaxAheadOfClock * time.Millisecond
 
 // An Alignment makes sources stop at one order time in a drain, even if the application does not keep their order.
 type Alignment struct {
@@ -128,7 +125,7 @@ func (p *pause) noteBacklog(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		if n := p.longestBacklog(at); n == 0 || n > fewRecords && time.Since(began) >= alignMargin {
+		if n := p.longestBacklog(at); n == 0 || n > eventtime.MaxVoters && time.Since(began) >= alignMargin {
 			break
 		}
 	}
