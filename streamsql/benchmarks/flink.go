@@ -132,7 +132,11 @@ func (b *bench) startFlink(ctx context.Context, system string, q query, id strin
 		return nil, err
 	}
 	_, err := fmt.Fprintln(jvm.commands, path)
-	return &job{jvm.Child, func() error {
+	interval := b.commitInterval
+	if system == flinkHeap {
+		interval = largeJob.commitInterval
+	}
+	return &job{jvm.Child, interval, func() error {
 		if _, err := fmt.Fprintln(jvm.commands); err != nil {
 			return err
 		}

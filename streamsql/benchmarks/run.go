@@ -21,7 +21,8 @@ import (
 // A job is a running query. Stopping it ends a Weir process, but not Flink's.
 type job struct {
 	*proc.Child
-	stop func() error
+	interval time.Duration // between its commits or checkpoints
+	stop     func() error
 }
 
 // A run is one job with its own topics, whose names start with its ID.
@@ -125,7 +126,7 @@ func (r *run) finish(ctx context.Context, check func([]message) error) error {
 		}
 		return errors.Join(err, verdict)
 	}
-	timeout := 30*time.Second + 5*max(r.commitInterval, largeJob.commitInterval)
+	timeout := 30*time.Second + 5*r.interval
 	if err := wait.For(r.Running, timeout, verify); err != nil {
 		return err
 	}

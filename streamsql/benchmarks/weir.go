@@ -79,5 +79,5 @@ func (b *bench) start(program measure.System, id string, size jobSize, env ...st
 	})
 	cmd.Env = append(cmd.Env, env...)
 	child, err := proc.Start(cmd)
-	return &job{child, child.Stop}, err
+	return &job{child, size.commitInterval, child.Stop}, err
 }
