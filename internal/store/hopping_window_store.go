@@ -16,6 +16,9 @@ import (
 //
 // A late record may have missed some of its windows. Such records are aggregated in separate rows, so that they count
 // only toward the remaining windows. The time in such a row's key is the slice start plus the number of missed windows.
+//
+// Unlike a sliding window, each window merges all its slices again. The two-stacks algorithm would need a further aggregate per row in
+// memory, by key, whereas rows are cached and evicted by slice.
 type Slices[V any] struct {
 	Window[V]
 	zero  func() V
