@@ -10,7 +10,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.2
 	github.com/johannesboyne/gofakes3 v1.4.0
 	github.com/stretchr/testify v1.12.1
-	github.com/weirstream/weir v0.0.0-20270109210834-e0ecf93efd95
+	github.com/weirstream/weir v0.0.0-20270110012341-aa86e12c8838
 )
 
 require (
