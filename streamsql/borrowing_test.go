@@ -39,7 +39,9 @@ func TestOperatorsKeepNoBorrowedText(t *testing.T) {
 		"as-of":     {`SELECT e.k || r.n AS x FROM ` + asOf, "kiwi7 kiwi7 lime8"},
 		"as-of top": {`SELECT DISTINCT ON (e.k) e.k || e.n AS x FROM ` + asOf + ` ORDER BY e.k, e.n`, "kiwi2 lime5"},
 		"lookup":    {`SELECT max(e.k || i.k) || min(e.k) AS x FROM ` + lookup, "plumfigdate"},
-		"slices": {`SELECT k || max(k) || extract(epoch FROM window_start)::int AS x
+		"tumbling": {`SELECT k || max(k) AS x FROM tumble(events, ts, INTERVAL '1 second')
+			GROUP BY k, window_start HAVING count(*) = 2`, "kiwikiwi"},
+		"hopping": {`SELECT k || max(k) || extract(epoch FROM window_start)::int AS x
 			FROM hop(events, ts, INTERVAL '1 second', INTERVAL '2 seconds')
 			GROUP BY k, window_start HAVING count(*) = 2 EMIT ON WINDOW CLOSE`, "kiwikiwi0 kiwikiwi1"},
 		"sessions": {`SELECT k || min(k) AS x FROM session(events, ts, INTERVAL '1 second')

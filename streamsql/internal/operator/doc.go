@@ -21,7 +21,7 @@
 // A Change records whether its rows, or also their texts, are borrowed. [Change.DeepCopy] copies exactly that, and the engine calls it for
 // every operator that package lower has not declared as a borrower. A borrower has these duties:
 //
-//   - It copies what it keeps beyond the call, and nothing else. [Top], [LocalTop], [LocalGroup] and [Aggregation.Summary] thus never
+//   - It copies what it may keep beyond the call, and nothing else. [Top], [LocalTop], [LocalGroup] and [Aggregation.Summary] thus never
 //     copy a row that they discard.
 //   - A Change that it makes from borrowed values has at least the loan of its input.
 //   - It gives owned values to an expression that keeps them, such as a Go function.
