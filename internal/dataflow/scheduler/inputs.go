@@ -125,6 +125,12 @@ func (u Update) Tick() {
 	u.followEarlierStages()
 }
 
+// NeedsTicks reports whether the wall clock alone may make something due by untilMs, or move a watermark.
+func (s *Scheduler) NeedsTicks(untilMs int64) bool {
+	canBeIdle := slices.ContainsFunc(s.inputs, func(in *input) bool { return in.idleTimeout > 0 })
+	return canBeIdle || s.idleClock.isEnabled || s.PendingCalls() > 0 || s.HasWallTimerBy(untilMs)
+}
+
 // DecideEnd lets the operators fire, after the watermarks have been set at which the task continues.
 func (u Update) DecideEnd() {
 	if u.s.InStep() {
