@@ -10,7 +10,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.2
 	github.com/johannesboyne/gofakes3 v1.4.0
 	github.com/stretchr/testify v1.12.1
-	github.com/weirstream/weir v0.0.0-20270110014750-dc2b296a28dd
+	github.com/weirstream/weir v0.0.0-20270110033243-ba990621ff11
 )
 
 require (

@@ -13,9 +13,9 @@ require (
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3
 	github.com/twmb/franz-go/pkg/sr v1.9.0
-	github.com/weirstream/weir v0.0.0-20270110014750-dc2b296a28dd
-	github.com/weirstream/weir/postgres v0.0.0-20270110014750-dc2b296a28dd
-	github.com/weirstream/weir/registry v0.0.0-20270110014750-dc2b296a28dd
+	github.com/weirstream/weir v0.0.0-20270110033243-ba990621ff11
+	github.com/weirstream/weir/postgres v0.0.0-20270110033243-ba990621ff11
+	github.com/weirstream/weir/registry v0.0.0-20270110033243-ba990621ff11
 	google.golang.org/protobuf v1.36.12
 )
 

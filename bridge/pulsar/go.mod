@@ -9,8 +9,8 @@ require (
 	github.com/stretchr/testify v1.12.1
 	github.com/twmb/franz-go v1.22.5
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
-	github.com/weirstream/weir v0.0.0-20270110014750-dc2b296a28dd
-	github.com/weirstream/weir/bridge v0.0.0-20270110014750-dc2b296a28dd
+	github.com/weirstream/weir v0.0.0-20270110033243-ba990621ff11
+	github.com/weirstream/weir/bridge v0.0.0-20270110033243-ba990621ff11
 	google.golang.org/protobuf v1.36.12
 )
 
